@@ -1,6 +1,6 @@
 // Loads a program that the build has put into one file, with the code that V8 compiled for it in an earlier run: compiling takes
 // half of the time of a short command. Node finds this file through links to the programs, too.
-const { readFileSync, renameSync, writeFileSync } = require('node:fs')
+const { readFileSync, readdirSync, renameSync, writeFileSync } = require('node:fs')
 const paths = require('node:path')
 const { Script } = require('node:vm')
 
@@ -19,9 +19,65 @@ exports.load = function load(name) {
   const script = new Script(text, { filename: path, cachedData })
   if (cachedData === undefined || script.cachedDataRejected)
     process.once('exit', () => keepCompiled(compiledPath, source, script.createCachedData()))
+  else if (name === 'server') for (const bytes of [source, cachedData]) release(bytes)
   const module = { exports: {} }
   script.runInThisContext()(module.exports, requireFrom(path), module, path, paths.dirname(path))
   return module.exports
+}
+
+/** The kernel gives a thread a tenth of the time of one that is so much before it. */
+const HELPERS_BELOW = 10
+
+/**
+ * Lets the main thread go before those that compile its code and collect its garbage. They are as many as there may be processors, and
+ * when new work begins, all of them want one at once. Without an effect on systems other than Linux.
+ *
+ * This comes before `load`, which starts other threads: those that check passwords are as important as the main one.
+ */
+exports.goBeforeHelpers = function goBeforeHelpers() {
+  if (process.platform !== 'linux') return
+  const { constants, getPriority, setPriority } = require('node:os')
+  try {
+    const priority = Math.min(getPriority() + HELPERS_BELOW, constants.priority.PRIORITY_LOW)
+    for (const thread of readdirSync('/proc/self/task').map(Number))
+      if (thread !== process.pid) setPriority(thread, priority)
+  } catch {
+    // Some sandboxes forbid it, and the work can be done all the same.
+  }
+}
+
+/** When V8 optimizes a function, by the major version of Node: the usual flag, and the one for a server. */
+const optimizing = {
+  20: ['--interrupt-budget=67584', '--interrupt-budget=10000'],
+  22: ['--invocation-count-for-turbofan=3000', '--invocation-count-for-turbofan=1000'],
+}
+
+/**
+ * Sets V8's flags for a server.
+ *
+ * V8 optimizes functions sooner than usual. Otherwise a member with few calls takes thousands of them to get fast, because the V8 of
+ * these versions has nothing between quick compiling and full optimization.
+ *
+ * The main thread collects young garbage alone, which takes a few milliseconds. If other threads help, it waits for the last of
+ * them, and on a busy machine that one may have to wait for a processor.
+ *
+ * The whole heap is collected when it has three times its size. Usually a heap as small as a server's may grow by little, and the
+ * buffers of requests count, too: under load, V8 would look at all of it several times a second.
+ *
+ * Kept code fits only the flags with which it was made: this comes after `load`, and ends before the code of this run is kept.
+ */
+exports.setServerFlags = function setServerFlags() {
+  const { setFlagsFromString } = require('node:v8')
+  const flags = [
+    ['--parallel-scavenge', '--no-parallel-scavenge'],
+    ['--heap-growing-percent=0', '--heap-growing-percent=200'],
+  ]
+  const sooner = optimizing[process.versions.node.split('.')[0]]
+  if (sooner !== undefined) flags.push(sooner)
+  for (const [, ours] of flags) setFlagsFromString(ours)
+  process.prependOnceListener('exit', () => {
+    for (const [usual] of flags) setFlagsFromString(usual)
+  })
 }
 
 function readIfThere(path) {
@@ -53,6 +109,14 @@ function compiledOf(source, file) {
   const middle = (source.length + file.length) / 2
   const compiled = file.subarray(source.length, middle)
   return compiled.length > 0 && compiled.equals(file.subarray(middle)) ? compiled : undefined
+}
+
+/**
+ * Moves the memory of a file into a buffer that nobody has, which V8 frees soon. A quiet member would keep these megabytes until its
+ * first full garbage collection. Short commands do without, because Node loads its cryptography for this.
+ */
+function release({ buffer }) {
+  structuredClone(buffer, { transfer: [buffer] })
 }
 
 /** Keeps what was compiled until now. */

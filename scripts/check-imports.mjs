@@ -40,10 +40,12 @@ const allowed = {
 const floors = {
   server: [
     'embedded',
+    'proxy',
     'frontend',
     'member',
     'bootstrap',
     'snapshots',
+    'relay',
     'listen',
     'peer',
     'v2',

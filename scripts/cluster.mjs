@@ -251,8 +251,8 @@ async function switchMember(verb, number, members) {
 }
 
 const options = readOptions(process.argv.slice(2))
-if (options.build) await setup()
 await checkPorts(options.ports)
+if (options.build) await setup()
 openBaseDir(options)
 const members = options.ports.map((_, index) => new Member(index, options))
 
@@ -277,7 +277,7 @@ for (const member of members) member.start()
 createInterface({ input: process.stdin }).on('line', (line) => void obey(line, members, quit))
 
 while (!quitting) {
-  const failed = members.find((member) => !member.running)
+  const failed = members.find((member) => !member.running && !member.expectsEnd)
   if (failed !== undefined) {
     say(`${failed.name} could not be started: its last lines above say why`)
     await quit(1)
@@ -292,4 +292,5 @@ if (!quitting) {
   say(
     `${what} ready; in another shell, type: bin/etcdctl --endpoints=${endpoints} endpoint status --cluster -w table`,
   )
+  say(`In a browser: ${members[0].url}/ui/`)
 }

@@ -55,6 +55,7 @@ function describeClient() {
     license,
     main: './index.js',
     types: './index.d.ts',
+    typesVersions: { '*': { web: ['./web.d.mts'] } },
     exports: {
       '.': { types: './index.d.ts', default: './index.js' },
       './web': { types: './web.d.mts', default: './web.mjs' },

@@ -9,6 +9,7 @@ import { dirname, join } from 'node:path'
 const server = {
   server: 'server/dist/index.js',
   // Worker threads are found beside the file that starts them.
+  'tls-process': 'server/dist/relay/tls-process.js',
   'disk-sync-worker': 'platform/dist/disk-sync-worker.js',
   'closer-worker': 'backend/dist/closer-worker.js',
   'import-worker': 'backend/dist/bbolt/import-worker.js',

@@ -21,7 +21,7 @@ function run(title, command, args) {
     shell: process.platform === 'win32',
   })
   if (done.status !== 0) {
-    process.stderr.write(`${title} failed; the lines above say why\n`)
+    process.stderr.write(`${title} failed; ${done.error?.message ?? 'the lines above say why'}\n`)
     process.exit(done.status ?? 1)
   }
 }
@@ -58,7 +58,9 @@ export async function setup(options = {}) {
     run('Installing dependencies (once, about ten seconds) ...', 'npm', install)
   }
   if (options.clean) clean()
-  run('Building ...', process.execPath, [join(root, 'node_modules', 'typescript', 'bin', 'tsc'), '-b'])
+  const isFirst = !existsSync(join(root, 'packages', 'platform', 'dist'))
+  const title = isFirst ? 'Building (the first time, up to a minute) ...' : 'Building ...'
+  run(title, process.execPath, [join(root, 'node_modules', 'typescript', 'bin', 'tsc'), '-b'])
   const { publishConsole } = await import('./console.mjs')
   await publishConsole(root, { isWanted: !options.withoutConsole })
   const { bundlePrograms } = await import('./programs.mjs')

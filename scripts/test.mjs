@@ -29,21 +29,30 @@ function testFilesIn(folder) {
 const sourceOf = (file) => relative(root, file).replace('/dist/', '/src/').replace(/\.js$/, '.ts')
 
 /**
- * Writes modules into `target` that import several of `files` each, so that these share a process. For every other file that
- * saves half a second of processor time, in which it would load the same packages again.
+ * Writes modules that import several of `files` each, so that these share a process. For every other file that saves half a
+ * second of processor time, in which it would load the same packages again.
+ *
+ * @param hasOwnProcess says which files share with no other
+ * @param first a module that each process loads before `node:test`
  */
-function modulesOf(files, filesEach, target) {
-  const modules = []
-  for (let i = 0; i < files.length; i += filesEach) {
-    const imported = files.slice(i, i + filesEach)
-    const module = join(target, `${relative(root, imported[0]).replaceAll(/[\\/]/g, '-')}.mjs`)
-    writeFileSync(
-      module,
-      imported.map((file) => `import ${JSON.stringify(pathToFileURL(file).href)}\n`).join(''),
-    )
-    modules.push(module)
+function modulesOf(files, hasOwnProcess, first) {
+  const groups = []
+  for (const file of files) {
+    const last = groups.at(-1)
+    const isShared = last !== undefined && last.length < FILES_EACH && ![last[0], file].some(hasOwnProcess)
+    if (isShared) last.push(file)
+    else groups.push([file])
   }
-  return modules
+  return groups.map((group) => {
+    const path = join(target, `${relative(root, group[0]).replaceAll(/[\\/]/g, '-')}.mjs`)
+    const urls = group.map((file) => JSON.stringify(pathToFileURL(file).href))
+    const imports =
+      first === undefined
+        ? urls.map((url) => `import ${url}\n`)
+        : [`import ${JSON.stringify(first)}\n`, ...urls.map((url) => `await import(${url})\n`)]
+    writeFileSync(path, imports.join(''))
+    return path
+  })
 }
 
 const SLOWEST_SHOWN = 20
@@ -51,12 +60,13 @@ const SLOWEST_SHOWN = 20
 const FILES_EACH = 5
 /** How long the tests of each file took, in milliseconds. */
 const durations = new Map()
+/** The file whose results are being printed. */
+let shown = ''
 
 /** Runs `files`, printing what fails as it happens; resolves to the counts. */
 async function runFiles(files, concurrency) {
   const counts = { passed: 0, failed: 0, skipped: 0 }
   const stream = run({ files, concurrency })
-  let shown = ''
   const showFile = (file) => {
     if (file === undefined || file === shown) return
     shown = file
@@ -104,28 +114,36 @@ const files = workspaceFolders()
   // The compiler leaves the output of a source that has been moved or removed.
   .filter((file) => existsSync(join(root, sourceOf(file))))
   .filter(wanted)
-// Tests across packages start servers of their own, so they come after the others, which keep all processors busy; then come
-// those of clusters in trouble, which also look at the time.
-const isAcross = (file) => file.startsWith(acrossPackages) && !file.includes('simulation')
+const isSimulation = (file) => file.includes('simulation')
+const isAcross = (file) => file.startsWith(acrossPackages) && !isSimulation(file)
+// Clusters in trouble also look at the time, so they come last, when there is less beside them.
 const isCluster = (file) => isAcross(file) && /^(cluster|mixed)-|members/.test(basename(file))
 // Files that take a minute start before the others, so that none of them is left to run alone.
-const isLong = (file) => /^(golden|mixed|ctl-members)|simulation/.test(basename(file))
-// In CI, long cases keep two processors busy, and each file has its own process. Elsewhere the cases are short, and files that
-// start servers mostly wait for them.
+const isLong = (file) => /^(golden|mixed|ctl-members|cluster-simulation)/.test(basename(file))
+// In CI, long cases keep two processors busy. Elsewhere the cases are short.
 const inCi = process.env.CI === 'true'
 const processors = inCi ? 2 : Math.max(2, availableParallelism())
-const withServers = inCi ? 2 : processors + 1
 const target = mkdtempSync(join(tmpdir(), 'etcd-ts-tests-'))
-const runs = []
-for (const [isPart, concurrency] of [
-  [(file) => !isAcross(file), processors],
-  [(file) => isAcross(file) && !isCluster(file), withServers],
-  [isCluster, withServers],
-]) {
+
+/** Runs those of the files that `isPart` chooses; `first` is a module that each process loads before `node:test`. */
+function runPart(isPart, concurrency, first) {
   const part = files.filter(isPart)
   const inOrder = [...part.filter(isLong), ...part.filter((file) => !isLong(file))]
-  runs.push(await runFiles(inCi ? inOrder : modulesOf(inOrder, FILES_EACH, target), concurrency))
+  // In CI, files with long cases do not share a process.
+  const hasOwnProcess = (file) => inCi && (isSimulation(file) || isAcross(file))
+  return runFiles(modulesOf(inOrder, hasOwnProcess, first), concurrency)
 }
+
+async function runInRealTime() {
+  // One more than there are processors: files that start servers mostly wait for them.
+  const others = await runPart((file) => !isSimulation(file) && !isCluster(file), processors + 1)
+  return [others, await runPart(isCluster, inCi ? processors : processors + 1)]
+}
+
+const simulationProcess = new URL('simulation-process.mjs', import.meta.url).href
+const runs = (
+  await Promise.all([runInRealTime(), runPart(isSimulation, processors, simulationProcess)])
+).flat()
 rmSync(target, { recursive: true })
 process.stdout.write(`${files.length} files in ${(performance.now() / 1000).toFixed(0)} s; the slowest:\n`)
 for (const [file, ms] of [...durations].sort((a, b) => b[1] - a[1]).slice(0, SLOWEST_SHOWN))

@@ -1,4 +1,5 @@
 export { base64Text, compareBytes, joinBytes } from '@etcd-ts/platform/bytes'
+export { decodeBase64 } from './base64.ts'
 export { bytesOf, runesOf, textOf, type Rune } from './byte-text.ts'
 export type { AnyCodec, Codec, Field, Service, ServiceMethod } from './codec.ts'
 export { editDistance } from './edit-distance.ts'
@@ -13,20 +14,22 @@ export {
   parseInteger,
 } from './go-numbers.ts'
 export { quote, unquotePrefix } from './go-quote.ts'
-export {
-  decodeBase64,
-  formatJson,
-  JsonError,
-  JsonNumber,
-  JsonReader,
-  parseJson,
-  type JsonValue,
-} from './json.ts'
+export { formatJson, JsonError, JsonNumber, JsonReader, parseJson, type JsonValue } from './json.ts'
 export { decodeProposal, type Proposal } from './proposal.ts'
+export { compareEnds, isOpenEnd } from './range-ends.ts'
 export { gatewayMethods, services } from './services.ts'
 export { OWN_VERSION } from './generated/version.ts'
 export { API_VERSION, COMPAT_CLUSTER_VERSION, COMPAT_VERSION, USER_AGENT } from './version.ts'
-export { DecodeError, EMPTY, sizeOfVarint, sizeOfVarint64, writeVarint, writeVarint64 } from './wire.ts'
+export {
+  DecodeError,
+  EMPTY,
+  readLength,
+  sizeOfPayload,
+  sizeOfVarint,
+  sizeOfVarint64,
+  writeVarint,
+  writeVarint64,
+} from './wire.ts'
 export * as authpb from './generated/authpb.ts'
 export * as etcdserverpb from './generated/etcdserverpb.ts'
 export * as healthpb from './generated/grpc-health-v1.ts'

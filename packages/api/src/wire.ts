@@ -302,22 +302,17 @@ export function sizeOfPayload(length: number): number {
 
 /** Writes a whole number as a varint. @returns the next offset */
 export function writeVarint(out: Uint8Array, at: number, value: number): number {
-  if (value >= 0 && value < 0x80) {
-    out[at] = value
-    return at + 1
-  }
-  if (value < 0) return writeVarint64(out, at, BigInt(value))
-  if (value > Number.MAX_SAFE_INTEGER) throw new RangeError(`counter above 2^53 - 1: ${value}`)
-  while (value >= 0x1000_0000) {
-    out[at++] = (value & 0x7f) | 0x80
-    value = Math.floor(value / 0x80)
-  }
-  while (value >= 0x80) {
-    out[at++] = (value & 0x7f) | 0x80
-    value >>>= 7
-  }
+  if (value < 0 || value >= 0x1000_0000) return writeLongVarint(out, at, value)
+  for (; value >= 0x80; value >>>= 7) out[at++] = (value & 0x7f) | 0x80
   out[at] = value
   return at + 1
+}
+
+function writeLongVarint(out: Uint8Array, at: number, value: number): number {
+  if (value < 0) return writeVarint64(out, at, BigInt(value))
+  if (value > Number.MAX_SAFE_INTEGER) throw new RangeError(`counter above 2^53 - 1: ${value}`)
+  for (; value >= 0x1000_0000; value = Math.floor(value / 0x80)) out[at++] = (value & 0x7f) | 0x80
+  return writeVarint(out, at, value)
 }
 
 /** Writes a 64-bit number, signed or not, as a varint. @returns the next offset */

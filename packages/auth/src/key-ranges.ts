@@ -1,4 +1,4 @@
-import { ApiError, type authpb } from '@etcd-ts/api'
+import { ApiError, type authpb, isOpenEnd } from '@etcd-ts/api'
 
 /** Compares two keys, as `Buffer.compare` does. For keys of the usual length, calling that takes longer. */
 function compareKeys(a: Uint8Array, b: Uint8Array): number {
@@ -14,11 +14,6 @@ interface KeyRange {
   readonly from: Uint8Array
   /** Exclusive; undefined for no upper end. */
   to: Uint8Array | undefined
-}
-
-/** Whether the end of a range in a request or permission means that it has none. */
-function isOpenEnd(rangeEnd: Uint8Array): boolean {
-  return rangeEnd.length === 1 && rangeEnd[0] === 0
 }
 
 /**

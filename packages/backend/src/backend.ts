@@ -14,6 +14,20 @@ export type Row = readonly [key: Uint8Array, value: Uint8Array]
  */
 export type RowVisitor = (key: Uint8Array, value: Uint8Array) => boolean
 
+/**
+ * Goes through rows in the order of their keys, and makes no object for each. After `next`, the key of the row is
+ * `bytes[keyAt, valueAt)`, and its value is `bytes[valueAt, end)`. Both are valid until the next call.
+ */
+export interface RowCursor {
+  readonly bytes: Uint8Array
+  readonly keyAt: number
+  readonly valueAt: number
+  readonly end: number
+  /** Goes to the next row. @returns false when there is none */
+  next(): boolean
+  close(): void
+}
+
 /** Reads rows. Keys are ordered by their unsigned bytes, and a prefix comes before longer keys. */
 export interface RowReader {
   /** Returns the value of `key`, which the caller owns, or undefined. */
@@ -24,6 +38,11 @@ export interface RowReader {
    * @param to exclusive; undefined for no end
    */
   scan(bucket: Bucket, from: Uint8Array, to: Uint8Array | undefined, visit: RowVisitor): void
+  /**
+   * Returns a cursor before the first row, the fastest way to read a whole bucket. The caller closes it, and may do other work in
+   * between. Of rows that change meanwhile, it shows the old or the new state.
+   */
+  allRows(bucket: Bucket): RowCursor
   /** Returns all rows of `[from, to)` at once, for buckets that are known to be small. */
   range(bucket: Bucket, from?: Uint8Array, to?: Uint8Array): Row[]
 }
@@ -43,18 +62,22 @@ export interface BackendSnapshot extends RowReader {
 
 export interface ExportOptions {
   /**
-   * Whether the export leaves the processors to everybody else, and so takes longer on a busy machine. Without an effect where
-   * the system has no priorities for threads. Default: false
+   * Whether the export leaves the processors to everybody else, and so takes longer in a busy process. Default: false
    */
   readonly givesWay?: boolean
+  /**
+   * Whether a piece is valid only until the next one is asked for, so that its memory is used again. The garbage of a large file would
+   * hold the reader up. Default: false
+   */
+  readonly lendsPieces?: boolean
 }
 
 /** All rows of a backend at one moment, as a bbolt file, the format that members and tools of etcd exchange. */
 export interface BboltExport {
   readonly sizeBytes: number
   /**
-   * Returns the file from its first byte to its last, in pieces of at most 128 KiB that the receiver owns. Call it once. Only a
-   * few pieces are made ahead of the reader, and a reader that stops early closes the export.
+   * Returns the file from its first byte to its last, in pieces of at most 128 KiB that the receiver owns, unless they are lent.
+   * Call it once. Only a few pieces are made ahead of the reader, and a reader that stops early closes the export.
    *
    * @throws BackendError `transferFailed` or `closed`, during the iteration: the file is then incomplete
    */
@@ -77,6 +100,9 @@ export interface RowSlot {
   readonly valueAt: number
   readonly valueLength: number
 }
+
+/** Makes the next few thousand rows of a change, with the function that it is given. @returns whether there are more */
+export type LateRows = (reserve: Backend['reserve']) => boolean
 
 /** The steps of a defragmentation, in order. A crash after any of them leaves a complete data file. */
 export type DefragmentStep = 'copied' | 'synced' | 'opened' | 'renamed' | 'finished'
@@ -104,8 +130,13 @@ export interface Backend extends RowReader {
    * again. Other writes count at once.
    */
   beginChange(bucket: Bucket, from: Uint8Array): void
-  /** Ends the change. The rows that are written in the same turn of the event loop count from the same moment on. */
-  endChange(): void
+  /**
+   * Ends the change. The rows that are written in the same turn of the event loop count from the same moment on.
+   *
+   * @param late makes rows that are still missing. It is called whenever some of them can be committed, before everything that is
+   * written after this call. Reads see each row once it is made
+   */
+  endChange(late?: LateRows): void
   /** Does the same as `get`, but returns a view that is valid until the next call of the backend. */
   peek(bucket: Bucket, key: Uint8Array): Uint8Array | undefined
 
@@ -124,8 +155,12 @@ export interface Backend extends RowReader {
   size(): number
   /** Returns `size` without the free pages. */
   sizeInUse(): number
-  /** Estimates `size` after everything written so far is committed; rather a little too much than too little. */
-  sizeProjected(): number
+  /**
+   * Estimates `size` after everything written so far is committed; rather a little too much than too little.
+   *
+   * @param limit a rough estimate will do if it is below this, and takes less time
+   */
+  sizeProjected(limit?: number): number
   /** Returns how many written bytes are not durable yet. */
   pendingBytes(): number
   /** Resolves when `pendingBytes` is within the limit that the backend was opened with. */

@@ -7,8 +7,9 @@ import {
   type DefragmentStep,
   type ExportOptions,
   KEY_BYTES_MAX,
+  type LateRows,
   type Row,
-  type RowReader,
+  type RowCursor,
   type RowSlot,
   type RowVisitor,
 } from './backend.ts'
@@ -17,8 +18,11 @@ import { type Bucket, bucketIndex } from './buckets.ts'
 import { BackendError } from './error.ts'
 import { RowArena } from './row-arena.ts'
 import { scanMerged } from './merged-scan.ts'
-import { type PendingRow, REMOVED, RowBatch } from './row-batch.ts'
-import type { RowStore, StoreReader, StoreReplacement } from './row-store.ts'
+import { OpenBatch, type Waiter } from './open-batch.ts'
+import { type PendingRow, REMOVED, type RowBatch } from './row-batch.ts'
+import { getFrom, rangeOf, readerOf } from './reading.ts'
+import { ScannedRows } from './scanned-rows.ts'
+import type { RowStore, StoreReplacement } from './row-store.ts'
 import { removeBeginning, removeUnfinished, withoutUnfinished, writeBeginning } from './unfinished-change.ts'
 
 /** Decides when rows are committed, and how much may wait for the disk. */
@@ -38,50 +42,11 @@ export interface BufferedBackendOptions {
 
 export const BATCH_INTERVAL_MS = 100
 export const BATCH_LIMIT = 10_000
-export const PENDING_BYTES_MAX = 64 * 1024 * 1024
+const PENDING_BYTES_MAX = 64 * 1024 * 1024
 /** Rows take this many times their own length in pages, because of node headers, offsets and unused space. */
 const PAGE_OVERHEAD = 1.4
 /** Every commit needs about this much for new copies of the pages between the root and the changed rows. */
 const COMMIT_BYTES = 16 * 1024
-
-const FROM_START: Uint8Array = new Uint8Array(0)
-
-interface Waiter {
-  resolve(): void
-  reject(error: BackendError): void
-  /** Is called when the awaited rows have been replaced, and the new ones are durable. */
-  replaced(): void
-}
-
-/** A batch, and the callers that wait for its commit. */
-class OpenBatch extends RowBatch {
-  readonly waiters: Waiter[] = []
-}
-
-function rangeOf(reader: RowReader, bucket: Bucket, from = FROM_START, to?: Uint8Array): Row[] {
-  const rows: Row[] = []
-  reader.scan(bucket, from, to, (key, value) => {
-    rows.push([new Uint8Array(key), new Uint8Array(value)])
-    return true
-  })
-  return rows
-}
-
-function getFrom(store: StoreReader, bucket: Bucket, key: Uint8Array): Uint8Array | undefined {
-  const value = store.peek(bucket, key)
-  return value === undefined ? undefined : new Uint8Array(value)
-}
-
-/** Makes a reader out of a view of committed rows. */
-export function readerOf(view: StoreReader): RowReader {
-  return {
-    get: (bucket, key) => getFrom(view, bucket, key),
-    scan: (bucket, from, to, visit) => view.scan(bucket, from, to, visit),
-    range(bucket, from, to) {
-      return rangeOf(this, bucket, from, to)
-    },
-  }
-}
 
 /**
  * Keeps writes in memory until a store has committed them.
@@ -105,6 +70,8 @@ export class BufferedBackend implements Backend {
   #busy = false
   /** The batch that the store is writing. */
   #committing: OpenBatch | undefined
+  /** Set while disk and processors are left to others, between two batches of late rows. */
+  #isResting = false
   /** Tasks for the store during which it does nothing else. */
   readonly #tasks: (() => Promise<void>)[] = []
   #order = 0
@@ -134,6 +101,14 @@ export class BufferedBackend implements Backend {
       throw new BackendError('keyTooLong', `a key of ${keyLength} bytes in the bucket ${bucket}`)
     }
     if (this.#closed) throw new BackendError('closed', 'the backend is closed')
+    const batch = this.#current
+    const row = this.#add(batch, bucket, keyLength, valueLength)
+    if (batch.count === 1) this.#armTimer()
+    else if (batch.count >= this.#batchLimit && !this.#limitReached) this.#closeSoon()
+    return row
+  }
+
+  #add(batch: RowBatch, bucket: Bucket, keyLength: number, valueLength: number): PendingRow {
     const keyAt = this.#arena.take(keyLength + Math.max(0, valueLength))
     const row: PendingRow = {
       bytes: this.#arena.bytes,
@@ -143,10 +118,7 @@ export class BufferedBackend implements Backend {
       valueLength,
       order: this.#order++,
     }
-    const batch = this.#current
     batch.add(bucketIndex[bucket], row)
-    if (batch.count === 1) this.#armTimer()
-    else if (batch.count >= this.#batchLimit && !this.#limitReached) this.#closeSoon()
     return row
   }
 
@@ -165,7 +137,12 @@ export class BufferedBackend implements Backend {
     writeBeginning(this, { bucket, from })
   }
 
-  endChange(): void {
+  endChange(late?: LateRows): void {
+    if (late !== undefined) {
+      this.#closeBatch()
+      this.#waiting.push(new OpenBatch(late))
+      this.#next()
+    }
     removeBeginning(this)
   }
 
@@ -190,6 +167,11 @@ export class BufferedBackend implements Backend {
 
   scan(bucket: Bucket, from: Uint8Array, to: Uint8Array | undefined, visit: RowVisitor): void {
     scanMerged(this.#store, [...this.#waiting, this.#current], bucket, from, to, visit)
+  }
+
+  allRows(bucket: Bucket): RowCursor {
+    const isCommitted = this.#waiting.length === 0 && this.#current.count === 0
+    return (isCommitted ? this.#store.allRows?.(bucket) : undefined) ?? new ScannedRows(this, bucket)
   }
 
   setCommitHook(hook: () => void): void {
@@ -286,12 +268,14 @@ export class BufferedBackend implements Backend {
     return this.#store.sizeInUse()
   }
 
-  sizeProjected(): number {
+  sizeProjected(limit = 0): number {
     const size = this.#store.size()
     const pending = this.pendingBytes()
     if (pending === 0) return size
+    const needed = Math.ceil(pending * PAGE_OVERHEAD) + COMMIT_BYTES
+    if (size + needed < limit) return size + needed
     const free = size - this.#store.sizeInUse()
-    return size + Math.max(0, Math.ceil(pending * PAGE_OVERHEAD) + COMMIT_BYTES - free)
+    return size + Math.max(0, needed - free)
   }
 
   pendingBytes(): number {
@@ -386,18 +370,46 @@ export class BufferedBackend implements Backend {
       void task().finally(() => this.#finished())
       return
     }
-    const batch = this.#waiting[0]
-    if (batch === undefined || this.#failure !== undefined) return
+    if (this.#waiting.length === 0 || this.#failure !== undefined || this.#isResting) return
+    const startedMs = this.#options.clock.monotonicMs()
+    const batch = this.#oldest()
     this.#busy = true
     this.#committing = batch
-    const startedMs = this.#options.clock.monotonicMs()
     this.#store.commit(batch).then(
       () => {
-        this.#options.onCommitted?.(this.#options.clock.monotonicMs() - startedMs)
+        const tookMs = this.#options.clock.monotonicMs() - startedMs
+        this.#options.onCommitted?.(tookMs)
+        if (this.#waiting[1]?.late !== undefined) void this.#rest(tookMs)
         this.#committed(batch)
       },
       (error: unknown) => this.#failed(error),
     )
+  }
+
+  /** Commits nothing for a while. Late rows are very many, and hardly anybody waits for them. */
+  async #rest(durationMs: number): Promise<void> {
+    if (this.#closed) return
+    this.#isResting = true
+    await this.#options.clock.sleep(durationMs)
+    this.#isResting = false
+    this.#next()
+  }
+
+  /** The batch that is committed next. Of late rows it makes some. */
+  #oldest(): OpenBatch {
+    const first = this.#waiting[0]!
+    if (first.late === undefined) return first
+    const batch = new OpenBatch()
+    const hasMore = first.late((bucket, keyLength, valueLength) =>
+      this.#add(batch, bucket, keyLength, valueLength),
+    )
+    if (!hasMore) {
+      this.#waiting.shift()
+      batch.waiters.push(...first.waiters)
+    }
+    this.#waiting.unshift(batch)
+    this.#waitingBytes += batch.bytes
+    return batch
   }
 
   #finished(): void {

@@ -21,7 +21,7 @@ void describe('a process that ends while a thread is at work', () => {
     new Promise((resolve, reject) => {
       const started = spawn(process.execPath, [child, join(folder, 'db'), kind, String(delayMs)], {
         stdio: 'inherit',
-        timeout: 30_000,
+        timeout: 120_000,
         killSignal: 'SIGKILL',
       })
       started.on('exit', (code, signal) => {

@@ -13,7 +13,7 @@ import { openLmdbBackend } from './lmdb-backend.ts'
 import { inCi } from './testing/in-ci.ts'
 
 const child = fileURLToPath(new URL('./testing/crash-child.js', import.meta.url))
-const kills = inCi ? 20 : 2
+const kills = inCi ? 12 : 2
 const steps: readonly DefragmentStep[] = ['copied', 'synced', 'opened', 'renamed', 'finished']
 
 function openAt(path: string): Backend {

@@ -13,10 +13,21 @@
  * A bbolt file, as etcd itself writes it, has the magic 0xED0CDAED at offset 16.
  */
 // oxlint-disable-next-line no-restricted-imports -- LMDB does its own I/O, past any Disk that could be given to it
-import { closeSync, existsSync, fstatSync, fsyncSync, openSync, readSync, readdirSync, rmSync } from 'node:fs'
+import {
+  closeSync,
+  existsSync,
+  fstatSync,
+  fsyncSync,
+  openSync,
+  readSync,
+  readdirSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
 // oxlint-disable-next-line no-restricted-imports -- as above
 import { open } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
+import { errorCode } from '@etcd-ts/platform'
 import { BackendError } from './error.ts'
 
 const BBOLT_MAGIC = 0xed0cdaed
@@ -32,10 +43,30 @@ const HEAD_BYTES = 160
 const NO_PAGE = 0xffff_ffff_ffff_ffffn
 const PAGE_BYTES_MIN = 512
 const PAGE_BYTES_MAX = 65_536
+/** Somewhat more than LMDB would make it. */
+const LOCK_BYTES = 16_384
+export const FILE_MODE = 0o600
 
 /** Returns the path of LMDB's lock file for the data file at `path`. */
 export function lockFileOf(path: string): string {
   return `${path}-lock`
+}
+
+/**
+ * Makes the lock file for the data file at `path`, if there is none. LMDB would make one without blocks on the disk and map it, and
+ * a full disk would end the process.
+ *
+ * @throws a file system error if the disk is full
+ */
+export function reserveLockFile(path: string): void {
+  const lockFile = lockFileOf(path)
+  try {
+    writeFileSync(lockFile, new Uint8Array(LOCK_BYTES), { flag: 'wx', mode: FILE_MODE })
+  } catch (error) {
+    if (errorCode(error) !== 'ENOSPC') return // it exists, or LMDB tells what is wrong
+    rmSync(lockFile, { force: true })
+    throw error
+  }
 }
 
 /** Returns the path of the file that a defragmentation writes next to the data file at `path`. */
@@ -99,7 +130,8 @@ export function checkDataFile(path: string): void {
     if (first === 'bbolt') {
       throw new BackendError('bboltFile', `${path} is a database of etcd (bbolt), not of etcd-ts`)
     }
-    if (first === undefined) throw new BackendError('foreignFile', `${path} is not a database of etcd-ts`)
+    if (first === undefined)
+      throw new BackendError('foreignFile', `${path} is not a database of etcd-ts or etcd`)
     const { pageSize } = first
     const isPageSize =
       pageSize >= PAGE_BYTES_MIN && pageSize <= PAGE_BYTES_MAX && (pageSize & (pageSize - 1)) === 0

@@ -1,13 +1,14 @@
 import { type RangeOptions, type RootDatabase, type Transaction, open } from 'lmdb'
-import type { RowVisitor } from './backend.ts'
+import type { RowCursor, RowVisitor } from './backend.ts'
 import type { CloserThread } from './closer-thread.ts'
 import { type Bucket, bucketIndex, bucketNames } from './buckets.ts'
+import { FILE_MODE, reserveLockFile } from './lmdb-file.ts'
+import { PagedRows } from './lmdb-rows.ts'
 import { type Table, keyEncoder } from './lmdb-writing.ts'
 import type { StoreReader, StoreSnapshot } from './row-store.ts'
 
 /** Address space for the file. It cannot grow while the file is open, and costs nothing until the file needs it. */
 const MAP_BYTES = 2 ** 40
-export const FILE_MODE = 0o600
 /** Number of pages that describe the file itself. */
 const META_PAGES = 2
 
@@ -70,6 +71,8 @@ export interface LmdbFileOptions {
 export class LmdbFile implements StoreReader {
   readonly root: RootDatabase<Uint8Array, Uint8Array>
   readonly tables: readonly Table[]
+  /** Where the file is. Who renames it sets the new path. */
+  path: string
   /** How many snapshots still read from it. */
   #snapshots = 0
   /** Set when a newer file has replaced this one, which closes with its last snapshot then. */
@@ -77,6 +80,8 @@ export class LmdbFile implements StoreReader {
 
   /** @param options with `noSync` the caller has to sync the file */
   constructor(path: string, options: LmdbFileOptions = {}) {
+    this.path = path
+    reserveLockFile(path)
     this.root = open<Uint8Array, Uint8Array>(path, { ...rootOptions, ...options })
     this.tables = bucketNames.map((name) => this.root.openDB<Uint8Array, Uint8Array>(name, tableOptions))
   }
@@ -109,6 +114,11 @@ export class LmdbFile implements StoreReader {
     scanTable(this.tables[bucketIndex[bucket]]!, from, to, undefined, visit)
   }
 
+  allRows(bucket: Bucket): RowCursor {
+    const pinned = this.root.useReadTransaction()
+    return PagedRows.of(this.path, bucket, () => pinned.done())
+  }
+
   snapshot(): StoreSnapshot {
     const transaction = this.root.useReadTransaction()
     this.#snapshots++
@@ -124,15 +134,17 @@ export class LmdbFile implements StoreReader {
     }
   }
 
-  sizes(): { readonly size: number; readonly sizeInUse: number } {
-    let pages = META_PAGES
-    let stats = this.root.getStats() as FileStats
-    pages += pagesOf(stats.root) + pagesOf(stats.free)
-    for (const table of this.tables) {
-      stats = table.getStats() as FileStats
-      pages += pagesOf(stats)
-    }
-    return { size: (stats.lastPageNumber + 1) * stats.pageSize, sizeInUse: pages * stats.pageSize }
+  size(): number {
+    const { lastPageNumber, pageSize } = this.root.getStats() as FileStats
+    return (lastPageNumber + 1) * pageSize
+  }
+
+  /** Takes ten times as long as `size`: the library looks at each table. */
+  sizeInUse(): number {
+    const { root, free, pageSize } = this.root.getStats() as FileStats
+    let pages = META_PAGES + pagesOf(root) + pagesOf(free)
+    for (const table of this.tables) pages += pagesOf(table.getStats() as FileStats)
+    return pages * pageSize
   }
 
   /** Closes the file when no snapshot needs it any more, and then `closer`. */

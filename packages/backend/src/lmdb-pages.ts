@@ -14,23 +14,38 @@ import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
 import { BackendError } from './error.ts'
 import { compareBytes } from './key-order.ts'
 
-const HEADER_BYTES = 24
-const NODE_HEADER_BYTES = 8
-const TABLE_BYTES = 48
-const ROOT_AT = 40
-const NO_PAGE = 0xffff_ffff_ffff_ffffn
+export const HEADER_BYTES = 24
+export const NODE_HEADER_BYTES = 8
+export const TABLE_BYTES = 48
+export const ROOT_AT = 40
+export const NO_PAGE = 0xffff_ffff_ffff_ffffn
 const DEPTH_MAX = 32
 
-const Kind = { branch: 1, leaf: 2, long: 4 } as const
-const KINDS = 7
-const Flag = { long: 1, table: 2 } as const
+export const Kind = { branch: 1, leaf: 2, long: 4 } as const
+export const KINDS = 7
+export const Flag = { long: 1, table: 2 } as const
 
 /** In the two first pages. */
 const PAGE_SIZE_AT = 48
 const FREE_TABLE_AT = 48
-const MAIN_TABLE_AT = 96
+export const MAIN_TABLE_AT = 96
 const TRANSACTION_AT = 152
 const HEAD_BYTES = 160
+
+/** Returns the newer one of the two pages that describe an open data file, up to what is known of it. */
+export function newestHead(file: number): { readonly head: Buffer; readonly pageSize: number } {
+  const first = readPart(file, 0, HEAD_BYTES)
+  const pageSize = first.readUInt32LE(PAGE_SIZE_AT)
+  const second = readPart(file, pageSize, HEAD_BYTES)
+  const isSecondNewer = second.readBigUInt64LE(TRANSACTION_AT) > first.readBigUInt64LE(TRANSACTION_AT)
+  return { head: isSecondNewer ? second : first, pageSize }
+}
+
+function readPart(file: number, position: number, length: number): Buffer {
+  const bytes = Buffer.alloc(length)
+  readSync(file, bytes, 0, length, position)
+  return bytes
+}
 
 /** Checks the data file at `path`, whose first two pages are in order. @throws BackendError `damagedFile` with the place */
 export function checkPages(path: string): void {
@@ -54,11 +69,9 @@ class PageCheck {
   constructor(file: number, path: string) {
     this.#file = file
     this.#path = path
-    const first = this.#read(0, HEAD_BYTES)
-    this.#pageSize = first.readUInt32LE(PAGE_SIZE_AT)
-    const second = this.#read(this.#pageSize, HEAD_BYTES)
-    const isSecondNewer = second.readBigUInt64LE(TRANSACTION_AT) > first.readBigUInt64LE(TRANSACTION_AT)
-    this.#head = isSecondNewer ? second : first
+    const { head, pageSize } = newestHead(file)
+    this.#head = head
+    this.#pageSize = pageSize
     this.#pageCount = Math.floor(fstatSync(file).size / this.#pageSize)
     this.#met = new Uint8Array(Math.ceil(this.#pageCount / 8))
   }
@@ -66,12 +79,6 @@ class PageCheck {
   run(): void {
     this.#checkTable(this.#head.subarray(FREE_TABLE_AT, FREE_TABLE_AT + TABLE_BYTES), false)
     this.#checkTable(this.#head.subarray(MAIN_TABLE_AT, MAIN_TABLE_AT + TABLE_BYTES), false)
-  }
-
-  #read(position: number, length: number): Buffer {
-    const bytes = Buffer.alloc(length)
-    readSync(this.#file, bytes, 0, length, position)
-    return bytes
   }
 
   /** @param isSorted whether the keys are in the order of their bytes, as in the tables of a backend */
@@ -134,7 +141,7 @@ class PageCheck {
       if ((this.#met[each >>> 3]! & bit) !== 0) throw this.#damaged(each, 'is used twice')
       this.#met[each >>> 3]! |= bit
     }
-    const page = this.#read(number * this.#pageSize, this.#pageSize)
+    const page = readPart(this.#file, number * this.#pageSize, this.#pageSize)
     if (page.readBigUInt64LE(0) !== BigInt(number))
       throw this.#damaged(number, 'has the number of another page')
     return page

@@ -1,12 +1,12 @@
 // oxlint-disable-next-line no-restricted-imports -- LMDB does its own I/O, past any Disk that could be given to it
-import { existsSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs'
+import { existsSync, mkdtempSync, rmSync, statSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import type { RowReader } from './backend.ts'
-import { readerOf } from './buffered-backend.ts'
 import { BackendError } from './error.ts'
 import { checkDataFile, lockFileOf } from './lmdb-file.ts'
 import { LmdbFile } from './lmdb-open.ts'
+import { readerOf } from './reading.ts'
 
 /** A data file that is open only to be read. */
 export interface DataFile extends RowReader {
@@ -26,6 +26,8 @@ export interface DataFileOptions {
  */
 export function openDataFile(path: string, { isUnused = false }: DataFileOptions = {}): DataFile {
   checkDataFile(path)
+  // LMDB would crash, because it cannot write the pages that a new file begins with.
+  if (statSync(path).size === 0) throw new BackendError('damagedFile', `${path} is empty`)
   // LMDB writes a lock file beside the name by which it knows the file.
   const folder = isUnused ? mkdtempSync(join(tmpdir(), 'etcd-ts-')) : undefined
   const name = folder === undefined ? path : join(folder, 'db')
@@ -44,7 +46,7 @@ export function openDataFile(path: string, { isUnused = false }: DataFileOptions
   }
   return {
     ...readerOf(file),
-    sizeBytes: file.sizes().size,
+    sizeBytes: file.size(),
     async close() {
       await file.root.close()
       removeTraces()

@@ -4,14 +4,15 @@ import { existsSync, renameSync, rmSync } from 'node:fs'
 import { chmod } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { messageOf } from '@etcd-ts/platform'
-import type { DefragmentStep, ExportOptions, RowVisitor } from './backend.ts'
+import type { DefragmentStep, ExportOptions, RowCursor, RowVisitor } from './backend.ts'
 import type { Bucket } from './buckets.ts'
 import { CloserThread } from './closer-thread.ts'
 import { ExportThread } from './bbolt/export-thread.ts'
 import { BackendError } from './error.ts'
-import { FILE_MODE, LmdbFile } from './lmdb-open.ts'
+import { LmdbFile } from './lmdb-open.ts'
 import { RowWriter } from './lmdb-writing.ts'
 import {
+  FILE_MODE,
   checkDataFile,
   lockFileOf,
   removeStrayLocks,
@@ -33,7 +34,9 @@ export class LmdbStore implements RowStore {
   readonly #path: string
   readonly #isSynced: boolean
   #file: LmdbFile
-  #sizes: { readonly size: number; readonly sizeInUse: number } | undefined
+  /** Sizes of the file since the last commit, once somebody has asked for them. */
+  #size: number | undefined
+  #sizeInUse: number | undefined
 
   readonly #exports = new Set<ExportThread>()
 
@@ -55,6 +58,10 @@ export class LmdbStore implements RowStore {
     this.#file.scan(bucket, from, to, visit)
   }
 
+  allRows(bucket: Bucket): RowCursor {
+    return this.#file.allRows(bucket)
+  }
+
   snapshot(): StoreSnapshot {
     return this.#file.snapshot()
   }
@@ -74,17 +81,20 @@ export class LmdbStore implements RowStore {
     } catch (error) {
       throw await commitFailure(this.#path, error)
     }
-    this.#sizes = undefined
+    this.#forgetSizes()
   }
 
   size(): number {
-    this.#sizes ??= this.#file.sizes()
-    return this.#sizes.size
+    return (this.#size ??= this.#file.size())
   }
 
   sizeInUse(): number {
-    this.#sizes ??= this.#file.sizes()
-    return this.#sizes.sizeInUse
+    return (this.#sizeInUse ??= this.#file.sizeInUse())
+  }
+
+  #forgetSizes(): void {
+    this.#size = undefined
+    this.#sizeInUse = undefined
   }
 
   /**
@@ -149,7 +159,8 @@ export class LmdbStore implements RowStore {
   #useInstead(next: LmdbFile, closer: CloserThread): void {
     this.#file.retire(closer)
     this.#file = next
-    this.#sizes = undefined
+    next.path = this.#path
+    this.#forgetSizes()
   }
 
   /** Makes the new name of a file durable that was renamed from `from`. */
@@ -190,6 +201,10 @@ class LmdbReplacement implements StoreReplacement {
 
   scan(bucket: Bucket, from: Uint8Array, to: Uint8Array | undefined, visit: RowVisitor): void {
     this.#file.scan(bucket, from, to, visit)
+  }
+
+  allRows(bucket: Bucket): RowCursor {
+    return this.#file.allRows(bucket)
   }
 
   take(): LmdbFile {

@@ -25,7 +25,7 @@ export function compareToKey(row: PendingRow, key: Uint8Array): number {
  * Collects rows, and sorts them by their keys when they are read. Rows that arrive in order, like revisions do, cost only one
  * comparison each. Of each key only the newest row is kept.
  */
-export class RowList {
+class RowList {
   #rows: PendingRow[] = []
   /** How many rows at the front are in strictly ascending order. */
   #sorted = 0

@@ -1,5 +1,5 @@
 import type { Bucket } from './buckets.ts'
-import type { BboltExport, DefragmentStep, ExportOptions, RowVisitor } from './backend.ts'
+import type { BboltExport, DefragmentStep, ExportOptions, RowCursor, RowVisitor } from './backend.ts'
 import type { RowBatch } from './row-batch.ts'
 
 /** Reads committed rows. */
@@ -8,6 +8,8 @@ export interface StoreReader {
   peek(bucket: Bucket, key: Uint8Array): Uint8Array | undefined
   /** Does the same as `RowReader.scan`. */
   scan(bucket: Bucket, from: Uint8Array, to: Uint8Array | undefined, visit: RowVisitor): void
+  /** Does the same as `RowReader.allRows`, if there is a faster way than to scan. */
+  allRows?(bucket: Bucket): RowCursor
 }
 
 /** Reads the committed rows of one moment. */

@@ -1,5 +1,5 @@
 /** Who may read or write which keys, by the rules of etcd: the permissions of all roles of a user count together. */
-import { authpb, compareBytes, joinBytes } from '@etcd-ts/api'
+import { authpb, compareBytes, compareEnds, isOpenEnd, joinBytes } from '@etcd-ts/api'
 
 const { PermissionType } = authpb
 
@@ -46,8 +46,7 @@ function intervalOf(
   { key, rangeEnd }: { readonly key: Uint8Array; readonly rangeEnd: Uint8Array },
 ): Interval {
   if (rangeEnd.length === 0) return { role, from: key, to: joinBytes([key, Uint8Array.of(0)]) }
-  const isEndless = rangeEnd.length === 1 && rangeEnd[0] === 0
-  return { role, from: key, to: isEndless ? undefined : rangeEnd }
+  return { role, from: key, to: isOpenEnd(rangeEnd) ? undefined : rangeEnd }
 }
 
 /** Goes from the first wanted key to the last, each time by the interval that reaches furthest. */
@@ -62,10 +61,4 @@ function rolesCovering(wanted: Interval, intervals: readonly Interval[]): readon
     if (compareEnds(furthest.to, wanted.to) >= 0) return [...roles]
     at = furthest.to!
   }
-}
-
-/** Compares two ends; undefined is behind all keys. */
-function compareEnds(a: Uint8Array | undefined, b: Uint8Array | undefined): number {
-  if (a === undefined || b === undefined) return Number(a === undefined) - Number(b === undefined)
-  return compareBytes(a, b)
 }

@@ -142,7 +142,8 @@ export class Caller {
           if (token !== this.#tokens.token) continue
           if (await this.#tokens.renew({ timeoutMs: ends.leftMs(), ...(signal && { signal }) })) continue
         }
-        if (!this.retries || attempt + 1 >= ATTEMPTS_MAX || !mayRetry(error, policy)) throw failure
+        const again = mayRetry(error, policy) || (this.#quorum > 1 && isLearners(failure))
+        if (!this.retries || attempt + 1 >= ATTEMPTS_MAX || !again) throw failure
         await this.#pause(attempt + 1, ends)
       }
     }
@@ -261,4 +262,9 @@ export function isTokenProblem(error: Error): boolean {
 
 function mayRetry(error: GrpcError, policy: RetryPolicy): boolean {
   return error.code === Code.Unavailable && (policy === 'repeatable' || error.unprocessed)
+}
+
+/** Whether the member has refused the call because it is a learner. Others may take it. */
+function isLearners(error: Error): boolean {
+  return error instanceof ApiError && error.reason === 'notSupportedForLearner'
 }

@@ -53,6 +53,20 @@ void test('a write that a member has seen is not sent again', async (t) => {
   assert.equal(calls, 1)
 })
 
+void test('a write that a learner has refused goes to another member', async (t) => {
+  const learner = await StubMember.start(t, {
+    [KVService.Put.path]: (call) => refuse(call, 'notSupportedForLearner'),
+  })
+  const voter = await StubMember.start(t, {
+    [KVService.Put.path]: (call) => call.respond(KVService.Put.response.encode({})),
+  })
+  const client = await connect(t, { endpoints: [learner.endpoint, voter.endpoint] })
+  for (let i = 0; i < 4; i++) await client.kv.put({ key })
+
+  const alone = await connect(t, { endpoints: [learner.endpoint] })
+  await assert.rejects(alone.kv.put({ key }), { reason: 'notSupportedForLearner' })
+})
+
 void test("an error that is none of etcd's keeps its status", async (t) => {
   const member = await StubMember.start(t, {
     [KVService.Put.path]: (call) => call.fail({ code: Code.ResourceExhausted, message: 'too much' }),
@@ -89,7 +103,7 @@ void test('without a reachable endpoint a call waits until its deadline', async 
   const endpoint = await deadEndpoint()
   const client = await connect(t, { endpoints: [endpoint], onRetry: ({ text }) => texts.push(text) })
   await assert.rejects(
-    client.kv.put({ key }, { timeoutMs: 50 }),
+    client.kv.put({ key }, { timeoutMs: 1000 }),
     (error) => error instanceof ApiError && error.message === 'context deadline exceeded',
   )
   assert.match(

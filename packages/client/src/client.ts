@@ -2,6 +2,7 @@
 import { USER_AGENT } from '@etcd-ts/api'
 import type { FailedAttempt } from './caller.ts'
 import { type Clock, defaultChance, defaultClock, TIMER_MS_MAX } from './clock.ts'
+import { refuseMisspelt } from './misspelt-option.ts'
 import type { BalancerOptions } from './sockets/balancer.ts'
 import type { TlsOptions } from './sockets/dial.ts'
 import { SocketTransport } from './sockets/socket-transport.ts'
@@ -55,8 +56,9 @@ export class Client extends TransportClient {
     return client
   }
 
-  /** Makes a client at once; the first call authenticates the user. @throws Error without endpoints */
+  /** Makes a client at once; the first call authenticates the user. @throws Error without endpoints, TypeError for misspelt options */
   static create(options: ClientOptions): Client {
+    refuseMisspelt(options)
     const { endpoints, clock = defaultClock, dialTimeoutMs = DIAL_TIMEOUT_MS, credentials } = options
     if (endpoints.length === 0) throw new Error('etcdclient: no available endpoints')
     const sockets = socketOptions(options, clock, dialTimeoutMs)

@@ -1,4 +1,7 @@
 import assert from 'node:assert/strict'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
 import { test, type TestContext } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
 import { run } from './main.ts'
@@ -245,6 +248,26 @@ for (const { args, request, stdout } of [
     assert.deepEqual(Downgrade.request.decode(requests[0]!), request)
   })
 }
+
+void test('snapshot save without a user tells why there is no snapshot', async (t) => {
+  const { Snapshot, Status } = MaintenanceService
+  const endpoint = await startStub(t, [
+    [
+      Status.path,
+      { kind: 'unary', handle: (call) => call.fail({ code: 3, message: 'etcdserver: user name is empty' }) },
+    ],
+    [
+      Snapshot.path,
+      { kind: 'stream', handle: (call) => call.end({ code: 2, message: 'auth: user name is empty' }) },
+    ],
+  ])
+  const io = new MemoryIo({ ETCDCTL_ENDPOINTS: endpoint })
+  const path = join(mkdtempSync(join(tmpdir(), 'etcd-snapshot-')), 'db')
+  t.after(() => rmSync(dirname(path), { recursive: true }))
+  await run(['snapshot', 'save', path], io)
+  // A log line comes before it.
+  assert.match(io.stderr, /^Error: rpc error: code = Unknown desc = auth: user name is empty\n$/m)
+})
 
 for (const { args, stderr } of [
   { args: ['validate'], stderr: 'Error: TARGET_VERSION not provided\n' },

@@ -32,5 +32,5 @@ async function fail(error: unknown, io: Io): Promise<number> {
 
 /** Runs the command line of this process, and ends it. */
 export function main(): Promise<never> {
-  return runProcess(run)
+  return runProcess('etcdctl', run)
 }

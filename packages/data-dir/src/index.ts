@@ -29,12 +29,14 @@ export { checkDuplicates, verifyExisting, verifyNew } from './initial-cluster/ve
 export { type BackupStore, folderStore } from './kept-backups/backup-store.ts'
 export { BackupWriter, type Position } from './kept-backups/backup-writer.ts'
 export { Backups, type LastChange } from './kept-backups/backups.ts'
-export { checkStopped, lockMember } from './lock-member.ts'
+export { checkStopped, isMemberRunning, lockMember } from './lock-member.ts'
 export { type NewLog, createLog } from './log/create-log.ts'
 export { type ForcedLog, type LostCluster, forceNewCluster } from './log/force-new-cluster.ts'
 export { type StoredLog, openLog, readLog } from './log/stored-log.ts'
 export { type V2Content, findV2Content } from './log/v2-content.ts'
-export { addedMemberId, bootstrapMemberId, clusterIdOf, hexId } from './members/ids.ts'
+export { Camps } from './members/camps.ts'
+export { confStateJson } from './members/conf-state.ts'
+export { addedMemberId, bootstrapMemberId, clusterIdOf, hexId, parseHexId } from './members/ids.ts'
 export { type JsonFields, jsonFields } from './members/json-fields.ts'
 export {
   type Member,

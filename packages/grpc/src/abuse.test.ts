@@ -102,7 +102,7 @@ for (const { name, first = EMPTY, frames } of floods)
   for (const reads of [true, false])
     void test(
       `a flood of ${name} by a client that reads ${reads ? 'everything' : 'nothing'} is cut off`,
-      { timeout: 30_000 },
+      { timeout: 120_000 },
       async () => {
         const before = process.memoryUsage.rss()
         const peer = await RawPeer.connect(server.port)

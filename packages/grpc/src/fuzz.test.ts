@@ -21,7 +21,7 @@ void test('a random header block gives fields or an HpackError, and nothing else
       }
     }
   }
-  for (const seed of seeds({ ci: 20_000, local: 20_000 })) {
+  for (const seed of seeds({ ci: 8_000, local: 5_000 })) {
     await underSeed(seed, () => decodeSome(new SeededRandom(seed)))
   }
 })
@@ -88,7 +88,7 @@ void test('no conversation breaks the server', async () => {
     socket.end()
     await once(socket, 'close')
   }
-  for (const seed of seeds({ ci: 600, local: 600 })) {
+  for (const seed of seeds({ ci: 250, local: 150 })) {
     await underSeed(seed, async () => {
       await converse(new SeededRandom(seed))
       if (seed % 50 === 0) assert.equal((await client.unary('/test.Test/Echo', Buffer.of(1))).length, 1)

@@ -6,7 +6,9 @@ export type {
   Method,
   ServiceTable,
   StreamCall,
+  StreamMethod,
   UnaryCall,
+  UnaryMethod,
 } from './call/service.ts'
 export {
   GrpcServer,
@@ -20,11 +22,13 @@ export {
   type ClientStream,
   type GrpcClientOptions,
 } from './client/client.ts'
+export { alertText, handshakeErrorText } from './client/handshake-error.ts'
 export type { CallOptions, StreamListener, Transport, TransportStream } from './call/transport.ts'
 export type { HttpHead, HttpStream } from './server/http-stream.ts'
 export { GrpcError, type GrpcErrorOptions } from './call/grpc-error.ts'
 export { MetadataList } from './call/metadata.ts'
 export type { MethodStats } from './server/method-table.ts'
 export { AnswerBudget, type AnswerReader } from './http2/answer-budget.ts'
+export { isTls } from './http2/is-tls.ts'
 export { defaultLimits, type Limits } from './http2/limits.ts'
 export { sniff, type SniffHandlers } from './http2/sniff.ts'

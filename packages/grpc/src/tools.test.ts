@@ -8,6 +8,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { after, before } from 'node:test'
 import { promisify } from 'node:util'
+import { reservePorts } from '@etcd-ts/testkit'
 import { GrpcError } from './call/grpc-error.ts'
 import type { Method } from './call/service.ts'
 import { Code } from './call/status.ts'
@@ -195,8 +196,8 @@ void test('etcdctl puts and gets', { skip: skipWithout('etcdctl', 'version') }, 
 
 // ---- real etcd as the server
 
-void test('our client talks to etcd', { skip: skipWithout('etcd', '--version') }, async () => {
-  const [clientPort, peerPort] = await freePorts()
+void test('our client talks to etcd', { skip: skipWithout('etcd', '--version') }, async (t) => {
+  const [clientPort = 0, peerPort] = await reservePorts(t, 2)
   const clientUrl = `http://127.0.0.1:${clientPort}`
   const peerUrl = `http://127.0.0.1:${peerPort}`
   const etcd = spawn(
@@ -239,13 +240,6 @@ void test('our client talks to etcd', { skip: skipWithout('etcd', '--version') }
     await once(etcd, 'exit')
   }
 })
-
-async function freePorts(): Promise<[number, number]> {
-  const listeners = [net.createServer(), net.createServer()] as const
-  const ports = await Promise.all([listen(listeners[0]), listen(listeners[1])])
-  for (const each of listeners) each.close()
-  return ports
-}
 
 /** Connecting fails until etcd listens. */
 async function connectWhenUp(client: GrpcClient): Promise<void> {

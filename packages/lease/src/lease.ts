@@ -57,6 +57,11 @@ export class Lease {
     else if (typeof this.#keys === 'object') this.#keys.names.delete(key)
   }
 
+  get keyCount(): number {
+    if (this.#keys === undefined) return 0
+    return typeof this.#keys === 'string' ? 1 : this.#keys.names.size
+  }
+
   /** In no particular order, one character per byte. */
   keys(): Iterable<string> {
     if (this.#keys === undefined) return NO_KEYS

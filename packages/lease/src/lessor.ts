@@ -137,18 +137,23 @@ export class Lessor {
 
   /** Does the same as `keysOf`, for any number of keys. It returns those that were attached at the first step. */
   *keysInSteps(leaseId: bigint): Steps<Uint8Array[]> {
+    const keys: Uint8Array[] = []
+    for (const name of yield* this.keyNamesInSteps(leaseId)) {
+      keys.push(Buffer.from(name, 'latin1'))
+      if (keys.length % this.#perStep === 0) yield
+    }
+    return keys
+  }
+
+  /** Does the same as `keysInSteps`, with one character per byte, which takes less memory. */
+  *keyNamesInSteps(leaseId: bigint): Steps<readonly string[]> {
     const keys = [...this.#known(leaseId).keys()]
     const runs = new SortedRuns<string>((a, b) => (a < b ? -1 : 1), Infinity)
     for (let i = 0; i < keys.length; i += this.#perStep) {
       if (i > 0) yield
       yield* runs.add(keys.slice(i, i + this.#perStep))
     }
-    const sorted: Uint8Array[] = []
-    for (const key of yield* runs.all()) {
-      sorted.push(Buffer.from(key, 'latin1'))
-      if (sorted.length % this.#perStep === 0) yield
-    }
-    return sorted
+    return yield* runs.all()
   }
 
   /** Ends a lease. The caller deletes its keys before that. @throws ApiError `leaseNotFound` */

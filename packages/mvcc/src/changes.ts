@@ -18,6 +18,13 @@ export interface ChangeLimits {
 /** Receives the changes of a revision, in the order in which they were made, after the transaction has ended. */
 export type ChangeListener = (revision: number, changes: readonly Change[]) => void
 
+/** Is told of revisions that have too many changes for a list. `readChanges` reads them in steps. */
+export interface ManyChangesListener {
+  made(): void
+  /** The changes can be read now, which may be later. */
+  readable(): void
+}
+
 const reader = new KeyValueReader()
 
 /** Changes of a revision that somebody wants. */

@@ -3,6 +3,7 @@
  * request, so that every member can rely on it.
  */
 import { ApiError, etcdserverpb } from '@etcd-ts/api'
+import { latin1 } from './latin1.ts'
 
 const { SortOrder, SortTarget } = etcdserverpb
 
@@ -67,11 +68,6 @@ function checkOperation({ request }: etcdserverpb.RequestOp, opsMax: number): vo
   }
 }
 
-/** Bytes as a string whose order is theirs. */
-function textOf(bytes: Uint8Array): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1')
-}
-
 interface Deletion {
   readonly from: string
   /** Exclusive. A range to the end of all keys is here the empty one that its zero byte says, as in etcd. */
@@ -83,18 +79,22 @@ interface Writes {
   readonly deletions: Deletion[]
 }
 
+/** Of an empty list, as most txns have one; nobody adds to them. */
+const NO_WRITES: Writes = { puts: new Set(), deletions: [] }
+
 /**
  * Refuses a list of operations in which one key is put twice, or put and lies in a range that is deleted. Of the two
  * branches of a nested txn only one runs, so these may put the same key. Deletions of a nested txn count for the puts
  * of its own list and for nested ones behind it, but not for those before it, as in etcd.
  */
 function checkOverlaps(operations: readonly etcdserverpb.RequestOp[]): Writes {
+  if (operations.length === 0) return NO_WRITES
   const writes: Writes = { puts: new Set(), deletions: [] }
   for (const { request } of operations) {
     if (request?.case !== 'requestDeleteRange') continue
-    const from = textOf(request.value.key)
+    const from = latin1(request.value.key)
     const { rangeEnd } = request.value
-    writes.deletions.push({ from, to: rangeEnd.length === 0 ? `${from}\0` : textOf(rangeEnd) })
+    writes.deletions.push({ from, to: rangeEnd.length === 0 ? `${from}\0` : latin1(rangeEnd) })
   }
   for (const { request } of operations) {
     if (request?.case !== 'requestTxn') continue
@@ -108,7 +108,7 @@ function checkOverlaps(operations: readonly etcdserverpb.RequestOp[]): Writes {
     writes.deletions.push(...success.deletions, ...failure.deletions)
   }
   for (const { request } of operations) {
-    if (request?.case === 'requestPut') addPut(writes, textOf(request.value.key))
+    if (request?.case === 'requestPut') addPut(writes, latin1(request.value.key))
   }
   return writes
 }

@@ -10,7 +10,11 @@ import { type Turns, inTurns, yieldTurn } from './turns.ts'
 export const SCHEDULED = Buffer.from('scheduledCompactRev')
 export const FINISHED = Buffer.from('finishedCompactRev')
 
-const KEYS_PER_SLICE = 2000
+/** Other work has a turn after this time, which is looked at now and then. */
+const SLICE_MS = 2
+const ROWS_PER_LOOK = 32
+const KEYS_PER_LOOK = 64
+const KEYS_PER_SLICE_MAX = 32 * KEYS_PER_LOOK
 const PAGES_PER_SLICE = 1
 
 export interface CompactionOptions {
@@ -37,7 +41,7 @@ export interface CompactionDone {
 
 /**
  * Removes the rows that a compaction at `revision` makes unreadable, in batches. Then it removes them from the index, and
- * records that the compaction is done. Each batch takes one turn of the event loop, so nothing else reads rows meanwhile.
+ * records that the compaction is done. A batch takes a few turns of the event loop, in none of which anything else reads rows.
  *
  * @param previous the revision of the previous compaction, or -1
  * @throws CompactionStopped
@@ -57,6 +61,7 @@ export async function compactRows(
   const checkRunning = (): void => {
     if (signal.aborted) throw new CompactionStopped()
   }
+  if (!(await index.deletions.written(revision, clock, signal))) throw new CompactionStopped()
   const hash = await turns.run(async () => {
     checkRunning()
     return new HistoryHash(index, revision, previous, await inTurns(leftBy(index, revision), clock))
@@ -76,16 +81,20 @@ export async function compactRows(
     )
   }
 
-  const removeBatch = (): void => {
+  /** Goes on for one turn. @returns the rows that it has looked at, up to `rowsMax` */
+  const removeSome = (rowsMax: number): number => {
     checkRunning()
     const start = from!
+    const endMs = clock.monotonicMs() + SLICE_MS
     let seen = 0
     from = undefined
     backend.scan('key', start, end, (key, value) => {
-      if (seen++ === batchRows) {
+      const isLate = seen > 0 && seen % ROWS_PER_LOOK === 0 && clock.monotonicMs() >= endMs
+      if (seen === rowsMax || isLate) {
         from = new Uint8Array(key)
         return false
       }
+      seen++
       hash.add(key, value)
       if (isUnreadable(key, value)) removed.push(new Uint8Array(key))
       return true
@@ -93,36 +102,40 @@ export async function compactRows(
     for (const key of removed) backend.delete('key', key)
     removedRows += removed.length
     removed.length = 0
+    return seen
   }
 
-  while (from !== undefined) {
-    await turns.run(removeBatch)
-    if (from !== undefined && !(await clock.sleep(pauseMs, signal))) throw new CompactionStopped()
+  for (let left = batchRows; from !== undefined;) {
+    left -= await turns.run(() => removeSome(left))
+    if (left > 0) await yieldTurn(clock)
+    else if (from !== undefined && !(await clock.sleep(pauseMs, signal))) throw new CompactionStopped()
+    if (left === 0) left = batchRows
   }
-  const indexPauseMs = await turns.run(() => compactIndex(rows, revision, clock, checkRunning))
+  const indexPauseMs = await turns.run(() => compactIndex(rows, revision, clock, signal))
   checkRunning()
   backend.put('meta', FINISHED, revisionKey(revision))
   await backend.commit()
   return { hash: { hash: hash.value, revision, compactRevision: previous }, removedRows, indexPauseMs }
 }
 
-/** @returns the longest time that it took without a pause */
+/** Rests as long as it works: the other members compact at the same time, and may share this machine. @returns its longest turn */
 async function compactIndex(
   { index }: Rows,
   revision: number,
   clock: Clock,
-  checkRunning: () => void,
+  signal: AbortSignal,
 ): Promise<number> {
   let longestMs = 0
   let startedMs = clock.monotonicMs()
   const pause = async (): Promise<void> => {
     longestMs = Math.max(longestMs, clock.monotonicMs() - startedMs)
-    await yieldTurn(clock)
-    checkRunning()
+    if (!(await clock.sleep(SLICE_MS, signal))) throw new CompactionStopped()
     startedMs = clock.monotonicMs()
   }
   for (let id = 1; id !== 0;) {
-    id = index.compact(id, KEYS_PER_SLICE, revision)
+    const first = id
+    do id = index.compact(id, KEYS_PER_LOOK, revision)
+    while (id !== 0 && id - first < KEYS_PER_SLICE_MAX && clock.monotonicMs() - startedMs < SLICE_MS)
     await pause()
   }
   for (let place = index.tidy(0, PAGES_PER_SLICE); place !== 0;) {

@@ -1,11 +1,16 @@
 import { etcdserverpb } from '@etcd-ts/api'
 import type { Steps } from '@etcd-ts/platform'
 import { KeyValueReader } from './key-value.ts'
+import { CREATED, MAIN, VERSION } from './key-table.ts'
+import type { NumberField } from './leaf-numbers.ts'
+import { checkNumbers } from './leaf-ranges.ts'
 import { toBound } from './range-steps.ts'
 import type { Rows } from './rows.ts'
 import type { TxnView } from './txn.ts'
 
 const { CompareResult, CompareTarget } = etcdserverpb
+/** To check a number that the index has takes so much less time than other work on a row. */
+const NUMBERS_A_ROW = 16
 const EMPTY = new Uint8Array(0)
 const reader = new KeyValueReader()
 
@@ -14,7 +19,7 @@ export function holdsForKey(compare: etcdserverpb.Compare, { rows, current }: Tx
   const { index } = rows
   const id = index.find(compare.key)
   if (id === 0 || !index.findLiveAt(id, current)) return holdsWithoutKeys(compare)
-  return holdsFor(compare, rows, id, index.main, index.sub, true)
+  return holdsFor(compare, givenNumber(compare), rows, id, index.main, index.sub, true)
 }
 
 /** Whether a compare holds for all keys of its range. */
@@ -23,29 +28,68 @@ export function* holdsForRange(
   { rows, current, rowsPerStep }: TxnView,
 ): Steps<boolean> {
   const { index } = rows
+  const { result, rangeEnd } = compare
+  const given = givenNumber(compare)
+  const field = fieldOf(compare.target)
+  const test = testOf(result)
   let isEmpty = true
   for (let from: Uint8Array | undefined = compare.key; from !== undefined;) {
-    from = index.collectPart(from, compare.rangeEnd, current, rowsPerStep)
+    if (field !== undefined) {
+      const checked = checkNumbers(
+        index,
+        from,
+        rangeEnd,
+        current,
+        field,
+        given,
+        test,
+        NUMBERS_A_ROW * rowsPerStep,
+      )
+      if (!checked.havePassed) return false
+      isEmpty &&= checked.isEmpty
+      if (checked.next !== from) {
+        from = checked.next
+        yield
+        continue
+      }
+    }
+    from = index.collectPart(from, rangeEnd, current, rowsPerStep)
     const { ids, mains, subs } = index
     for (let i = 0; i < ids.length; i++)
-      if (!holdsFor(compare, rows, ids[i]!, mains[i]!, subs[i]!, false)) return false
+      if (!holdsFor(compare, given, rows, ids[i]!, mains[i]!, subs[i]!, false)) return false
     isEmpty &&= ids.length === 0
     if (from !== undefined) yield
   }
   return isEmpty ? holdsWithoutKeys(compare) : true
 }
 
+/** The number of a key that is compared, if the index has it. */
+function fieldOf(target: etcdserverpb.CompareTarget): NumberField | undefined {
+  switch (target) {
+    case CompareTarget.VERSION:
+      return VERSION
+    case CompareTarget.CREATE:
+      return CREATED
+    case CompareTarget.MOD:
+      return MAIN
+    default:
+      return undefined
+  }
+}
+
 function holdsWithoutKeys(compare: etcdserverpb.Compare): boolean {
   if (compare.target === CompareTarget.VALUE) return false
-  return holdsBy(compare.result, -sign(givenNumber(compare)))
+  return testOf(compare.result)(-sign(givenNumber(compare)))
 }
 
 /**
+ * @param given what `givenNumber` says
  * @param main with `sub`, the revision of the key that is compared
  * @param keep remember its row, which is likely to be compared again
  */
 function holdsFor(
   compare: etcdserverpb.Compare,
+  given: number,
   rows: Rows,
   id: number,
   main: number,
@@ -55,30 +99,30 @@ function holdsFor(
   let difference = 0
   switch (compare.target) {
     case CompareTarget.VERSION:
-      difference = sign(rows.versionOf(id, main, sub) - givenNumber(compare))
+      difference = sign(rows.versionOf(id, main, sub) - given)
       break
     case CompareTarget.CREATE:
-      difference = sign(rows.createdOf(id, main, sub) - givenNumber(compare))
+      difference = sign(rows.createdOf(id, main, sub) - given)
       break
     case CompareTarget.MOD:
-      difference = sign(main - givenNumber(compare))
+      difference = sign(main - given)
       break
     case CompareTarget.VALUE: {
-      const given = compare.targetUnion?.case === 'value' ? compare.targetUnion.value : EMPTY
+      const value = compare.targetUnion?.case === 'value' ? compare.targetUnion.value : EMPTY
       const row = keep ? rows.at(id, main, sub, true) : rows.peek(id, main, sub)
       reader.read(row)
-      difference = Buffer.compare(row.subarray(reader.valueAt, reader.valueAt + reader.valueLength), given)
+      difference = Buffer.compare(row.subarray(reader.valueAt, reader.valueAt + reader.valueLength), value)
       break
     }
     case CompareTarget.LEASE: {
       reader.read(keep ? rows.at(id, main, sub, true) : rows.peek(id, main, sub))
       const { lease } = reader
-      const given = compare.targetUnion?.case === 'lease' ? compare.targetUnion.value : 0n
-      difference = lease < given ? -1 : lease > given ? 1 : 0
+      const other = compare.targetUnion?.case === 'lease' ? compare.targetUnion.value : 0n
+      difference = lease < other ? -1 : lease > other ? 1 : 0
       break
     }
   }
-  return holdsBy(compare.result, difference)
+  return testOf(compare.result)(difference)
 }
 
 function sign(difference: number): number {
@@ -101,18 +145,18 @@ function givenNumber({ target, targetUnion }: etcdserverpb.Compare): number {
   }
 }
 
-/** @param difference of what is stored and what is given */
-function holdsBy(result: etcdserverpb.CompareResult, difference: number): boolean {
+/** Tells by the difference of what is stored and what is given whether a compare holds. */
+function testOf(result: etcdserverpb.CompareResult): (difference: number) => boolean {
   switch (result) {
     case CompareResult.EQUAL:
-      return difference === 0
+      return (difference) => difference === 0
     case CompareResult.NOT_EQUAL:
-      return difference !== 0
+      return (difference) => difference !== 0
     case CompareResult.GREATER:
-      return difference > 0
+      return (difference) => difference > 0
     case CompareResult.LESS:
-      return difference < 0
+      return (difference) => difference < 0
     default:
-      return true
+      return () => true
   }
 }

@@ -1,6 +1,5 @@
 import { ApiError } from '@etcd-ts/api'
-import type { Backend, Bucket, RowReader } from '@etcd-ts/backend'
-import { bucketNames } from '@etcd-ts/backend'
+import { type Backend, type RowReader, bucketNames } from '@etcd-ts/backend'
 import { type Clock, type Steps, crc32c } from '@etcd-ts/platform'
 import type { KeyIndex } from './key-index.ts'
 import { KeyValueReader } from './key-value.ts'
@@ -8,13 +7,8 @@ import { TOMBSTONE_BIT } from './revision-history.ts'
 import { toBound } from './range-steps.ts'
 import type { HashKvResult } from './results.ts'
 import { isTombstoneKey, readMain, readSub, revisionKey } from './revision-key.ts'
-import { inTurns, yieldTurn } from './turns.ts'
-
-/** A scan gives way to other work after this many rows or bytes, or this time, at which it looks now and then. */
-const SLICE_ROWS_MAX = 1000
-const SLICE_BYTES_MAX = 1024 * 1024
-const SLICE_MS_MAX = 2
-const ROWS_PER_LOOK = 64
+import { ScanStopped, scanInSlices } from './scan.ts'
+import { inTurns } from './turns.ts'
 
 const NAME = Buffer.from('key')
 /** Rows of `meta` that differ between members with the same data. */
@@ -28,7 +22,7 @@ export interface KeepRule {
 }
 
 /** The rows that a reader at `revision` sees. */
-export function* visibleAt(index: KeyIndex, revision: number): Steps<KeepRule> {
+function* visibleAt(index: KeyIndex, revision: number): Steps<KeepRule> {
   return {
     isEmpty: !(yield* index.hasAnyAt(revision, false)),
     keeps: (id, main, sub) => index.isVisible(id, main, sub, revision),
@@ -91,47 +85,6 @@ export class HistoryHash {
   }
 }
 
-/** A scan was given up, because its rows are not those of the store any more or the store is closing. */
-export class ScanStopped extends Error {
-  override readonly name = 'ScanStopped'
-}
-
-/**
- * Calls `visit` for all rows of a bucket, with pauses for other work. It may see a row that changes meanwhile in its old or new
- * state.
- *
- * @param to exclusive; undefined for no end
- * @throws ScanStopped when the signal is aborted
- */
-export async function scanInSlices(
-  reader: RowReader,
-  bucket: Bucket,
-  to: Uint8Array | undefined,
-  clock: Clock,
-  visit: (key: Uint8Array, value: Uint8Array) => void,
-  signal?: AbortSignal,
-): Promise<void> {
-  for (let from: Uint8Array | undefined = new Uint8Array(0); from !== undefined;) {
-    const start: Uint8Array = from
-    let rows = 0
-    let bytes = 0
-    if (signal?.aborted === true) throw new ScanStopped()
-    const endMs = clock.monotonicMs() + SLICE_MS_MAX
-    from = undefined
-    reader.scan(bucket, start, to, (key, value) => {
-      const isLate = rows > 0 && rows % ROWS_PER_LOOK === 0 && clock.monotonicMs() >= endMs
-      if (rows++ === SLICE_ROWS_MAX || bytes > SLICE_BYTES_MAX || isLate) {
-        from = new Uint8Array(key)
-        return false
-      }
-      bytes += value.length
-      visit(key, value)
-      return true
-    })
-    if (from !== undefined) await yieldTurn(clock)
-  }
-}
-
 /** Computes the CRC-32C of the whole backend, the answer of the Maintenance service's Hash. */
 export async function hashBackend(backend: Backend, clock: Clock): Promise<number> {
   const view = await backend.snapshot()
@@ -166,6 +119,7 @@ export async function hashHistory(
   if (asked > 0n && asked < compacted) throw new ApiError('compacted')
   if (asked > current) throw new ApiError('futureRevision')
   const revision = asked === 0n ? current : toBound(asked)
+  if (!(await index.deletions.written(revision, clock, signal))) throw new ScanStopped()
   const kept = await inTurns(visibleAt(index, revision), clock)
   const hash = new HistoryHash(index, revision, compacted, kept)
   // Nothing has a negative revision, nor has anything a hash at one: that of no rows.

@@ -30,7 +30,7 @@ export {
   skipTo,
   storeRevision,
 } from './stored-history.ts'
-export { isReadOnlyTxn } from './txn.ts'
+export { asksForRevision, isReadOnlyTxn } from './txn.ts'
 export { BATCH_HEAD_BYTES, type WatchBatch, Wants } from './watch/event.ts'
 export { WatchHub, type WatchHubOptions } from './watch/watch-hub.ts'
 export { WatchReceiver, Watcher } from './watch/watcher.ts'

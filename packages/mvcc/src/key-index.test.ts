@@ -211,13 +211,24 @@ void test('enough keys for several pages of leaves, added up, down and at random
     // All but every hundredth goes, and the rest is found as before.
     let main = 100_000
     for (let i = 0; i < 60_000; i++) if (i % 100 > 0) index.tombstone(index.find(key(i)), ++main, 0)
+    const countAt = (atMain: number, from = bytes(''), to = bytes('\0')): number =>
+      index.collect(from, to, atMain, 0)
+    assert.deepEqual(
+      [countAt(Infinity), countAt(100_000), countAt(1), countAt(30_001)],
+      [600, 60_000, 0, 30_000],
+    )
+    assert.equal(countAt(Infinity, key(10_000), key(50_000)), 400)
     for (let id = 1; id !== 0;) id = index.compact(id, 10_000, main + 1)
     for (let place = index.tidy(0, 5); place !== 0;) place = index.tidy(place, 5)
+    assert.equal(countAt(Infinity), 600)
     assert.equal(index.collect(bytes(''), bytes('\0'), Infinity, Infinity), 600)
     assert.deepEqual(
       index.ids.map((id) => Buffer.from(index.keyOf(id)).toString()),
       Array.from({ length: 600 }, (_, i) => Buffer.from(key(i * 100)).toString()),
     )
+    for (let i = 0; i < 60_000; i++) if (i % 100 > 0) index.put(index.add(key(i)), ++main, 0, main, 1)
+    assert.deepEqual([countAt(Infinity), countAt(main - 1)], [60_000, 59_999])
+    assert.equal(countAt(Infinity, key(10_000), key(50_000)), 40_000)
   }
 })
 

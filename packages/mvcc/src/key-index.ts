@@ -1,19 +1,13 @@
+import { isOpenEnd } from '@etcd-ts/api'
 import type { Steps } from '@etcd-ts/platform'
 import { KeyHasher } from './key-hash.ts'
 import { KeyOrder } from './key-order.ts'
 import { CREATED, HISTORY, KEY, KeyTable, LEAF, MAIN, ROW, ROW_LENGTH, SUB, VERSION } from './key-table.ts'
+import { type LeafDeletion, LeafDeletions } from './leaf-deletions.ts'
 import { RevisionHistory, TOMBSTONE_BIT } from './revision-history.ts'
 
-/** To estimate the size of a range, every eighth key is looked at, in the first leaves and then in every sixteenth. */
-const SLOTS_PER_KEY_SEEN = 8
-const LEAVES_SEEN = 16
 /** In a look at all keys. */
 const KEYS_PER_STEP = 10_000
-
-/** Whether a `range_end` is the one zero byte that stands for no upper end. */
-export function isOpenEnd(to: Uint8Array): boolean {
-  return to.length === 1 && to[0] === 0
-}
 
 /**
  * Keeps the revisions of each key in memory: everything about a key except its values.
@@ -25,8 +19,9 @@ export function isOpenEnd(to: Uint8Array): boolean {
  */
 export class KeyIndex {
   readonly table: KeyTable
-  readonly #order: KeyOrder
+  readonly order: KeyOrder
   readonly #history = new RevisionHistory()
+  readonly deletions = new LeafDeletions()
   /** Keys that can be read now. */
   liveKeys = 0
   /** The revision that `findAt` found; `sub` with TOMBSTONE_BIT. */
@@ -40,23 +35,37 @@ export class KeyIndex {
   /** @param secret eight bytes that no client can guess */
   constructor(secret: Uint8Array) {
     this.table = new KeyTable(new KeyHasher(secret))
-    this.#order = new KeyOrder(this.table)
+    this.order = new KeyOrder(this.table)
   }
 
   /** Bytes of memory taken. */
   get byteLength(): number {
-    return this.table.byteLength + this.#order.byteLength + this.#history.byteLength
+    return this.table.byteLength + this.order.byteLength + this.#history.byteLength
   }
 
   /** The key `bytes[start, start + length)`, or 0. */
   find(bytes: Uint8Array, start = 0, length = bytes.length): number {
-    return this.table.find(bytes, start, length)
+    const id = this.table.find(bytes, start, length)
+    if (id !== 0 && this.deletions.hasNoted) this.#completeDeletion(this.table.word(id, LEAF))
+    return id
   }
 
   /** Adds a key that is not there yet; it has no revision. */
   add(bytes: Uint8Array, start = 0, length = bytes.length): number {
+    if (this.deletions.hasNoted) this.#completeDeletion(this.order.leafFor(bytes, start, length))
     const id = this.table.add(bytes, start, length)
-    this.#order.insert(id)
+    this.order.insert(id)
+    return id
+  }
+
+  /** The key `bytes[start, start + length)`, which is added unless it is there. For an index that is being built. */
+  findOrAdd(bytes: Uint8Array, start: number, length: number): number {
+    const { table } = this
+    const hash = table.hash(bytes, start, length)
+    const found = table.find(bytes, start, length, hash)
+    if (found !== 0) return found
+    const id = table.add(bytes, start, length, hash)
+    this.order.insert(id)
     return id
   }
 
@@ -91,16 +100,75 @@ export class KeyIndex {
     return this.table.word(id, ROW_LENGTH)
   }
 
+  /** @param lease 0n for none */
+  setLease(id: number, lease: bigint): void {
+    const { table } = this
+    const change = (lease === 0n ? 0 : 1) - (table.hasLease(id) ? 1 : 0)
+    table.setLease(id, lease)
+    this.order.leaseChanged(table.word(id, LEAF), lease, change)
+  }
+
   /** Gives a key a revision that is newer than all revisions before. */
   put(id: number, main: number, sub: number, created: number, version: number): void {
     this.#push(id, main, sub, 1)
     this.table.setFloat(id, CREATED, created)
     this.table.setFloat(id, VERSION, version)
+    const leaf = this.table.word(id, LEAF)
+    const { numbers } = this.order
+    if (this.order.live(leaf) === 1) numbers.clear(leaf)
+    numbers.add(leaf, main, created, version)
   }
 
   /** Gives a key a revision that is its deletion. */
   tombstone(id: number, main: number, sub: number): void {
     this.#push(id, main, (sub | TOMBSTONE_BIT) >>> 0, 0)
+  }
+
+  /** The leaf of which `ids`, in the order of their keys, are all live keys; -1 if there is none. */
+  leafWith(ids: readonly number[]): number {
+    if (ids.length === 0) return -1
+    const leaf = this.table.word(ids[0]!, LEAF)
+    const isLeaf = ids.length === this.order.live(leaf) && this.table.word(ids.at(-1)!, LEAF) === leaf
+    return isLeaf ? leaf : -1
+  }
+
+  /**
+   * Deletes all keys of a leaf at once. Each of them gets its deletion later, but nobody sees a difference.
+   *
+   * @param sub of the first key; the others follow
+   */
+  deleteLeaf(leaf: number, main: number, sub: number): void {
+    const count = this.order.live(leaf)
+    this.order.touched(leaf, main, -count)
+    this.order.leaseChanged(leaf, 0n, -this.order.leased(leaf))
+    this.liveKeys -= count
+    this.deletions.add(leaf, main, sub)
+  }
+
+  #completeDeletion(leaf: number): void {
+    const deletion = this.deletions.take(leaf)
+    if (deletion === undefined) return
+    const order = this.order
+    const ids: number[] = []
+    for (let slot = 0; slot < order.count(leaf); slot++) {
+      const id = order.id(leaf, slot)
+      if (this.table.isLive(id)) ids.push(id)
+    }
+    const { main, sub } = deletion
+    // They are not counted any more, and `tombstone` takes them off once again.
+    order.touched(leaf, main, ids.length)
+    this.liveKeys += ids.length
+    for (let i = 0; i < ids.length; i++) {
+      this.tombstone(ids[i]!, main, sub + i)
+      this.table.setLease(ids[i]!, 0n)
+    }
+    deletion.ids = ids
+  }
+
+  /** The keys that were deleted with a leaf. */
+  deletedBy(deletion: LeafDeletion): readonly number[] {
+    if (deletion.ids === undefined) this.#completeDeletion(deletion.leaf)
+    return deletion.ids!
   }
 
   #push(id: number, main: number, sub: number, live: 0 | 1): void {
@@ -114,7 +182,7 @@ export class KeyIndex {
     table.setWord(id, SUB, sub)
     table.setFloat(id, ROW, 0)
     this.liveKeys += live - wasLive
-    this.#order.touched(table.word(id, LEAF), main, live - wasLive)
+    this.order.touched(table.word(id, LEAF), main, live - wasLive)
   }
 
   /** Finds a key's newest revision whose main is not above `atMain`, be it a deletion. @returns false if none */
@@ -143,37 +211,41 @@ export class KeyIndex {
    * `mains` and `subs`.
    *
    * @param to one zero byte for no upper end
-   * @param keysMax keys to look at; leaves that are only counted are free
+   * @param keysMax keys to look at; pages and leaves that are only counted are free
    * @returns the count, or -1 when there are more keys to look at
    */
   collect(from: Uint8Array, to: Uint8Array, atMain: number, limit: number, keysMax = Infinity): number {
-    const order = this.#order
+    const order = this.order
     const ids: number[] = []
     const mains: number[] = []
     const subs: number[] = []
     this.ids = ids
     this.mains = mains
     this.subs = subs
-    if (!isOpenEnd(to) && Buffer.compare(from, to) >= 0) return 0
-    if (isOpenEnd(to)) order.seekEnd()
-    else order.seek(to, 0, to.length)
-    const endLeaf = order.leaf
-    const endSlot = order.slot
-    order.seek(from, 0, from.length)
-    if (limit > keysMax && order.isFar(endLeaf, keysMax)) return -1
+    order.seekRange(from, to)
+    const { endLeaf, endSlot } = order
+    if (limit > keysMax && order.isFar(keysMax)) return -1
     let count = 0
     let looked = 0
     for (; order.leaf >= 0; order.next()) {
       const { leaf } = order
       const isEnd = leaf === endLeaf
-      if (!isEnd && order.slot === 0 && ids.length >= limit && order.newest(leaf) <= atMain) {
-        count += order.live(leaf)
-        continue
+      if (!isEnd && order.slot === 0 && ids.length >= limit) {
+        const keysOfPage = order.passPage(atMain)
+        if (keysOfPage >= 0) {
+          count += keysOfPage
+          continue
+        }
+        if (order.newest(leaf) <= atMain) {
+          count += order.live(leaf)
+          continue
+        }
       }
       const end = isEnd ? endSlot : order.count(leaf)
       looked += end - order.slot
       if (looked > keysMax) return -1
-      for (let { slot } = order; slot < end; slot++) {
+      const isDeleted = this.deletions.hasNoted && this.deletions.covers(leaf, atMain)
+      for (let { slot } = order; slot < end && !isDeleted; slot++) {
         const id = order.id(leaf, slot)
         if (!this.findLiveAt(id, atMain)) continue
         count++
@@ -194,7 +266,7 @@ export class KeyIndex {
    * @returns a copy of a key, or undefined when `to` is nearer
    */
   partEnd(from: Uint8Array, to: Uint8Array, keysMax: number): Uint8Array | undefined {
-    const order = this.#order
+    const order = this.order
     order.seek(from, 0, from.length)
     if (order.leaf < 0) return undefined
     if (order.slot + keysMax < order.count(order.leaf)) order.slot += keysMax
@@ -215,32 +287,6 @@ export class KeyIndex {
     const next = this.partEnd(from, to, keysMax)
     this.collect(from, next ?? to, atMain, Infinity)
     return next
-  }
-
-  /** Estimates the size of the newest rows of the first `limit` keys of `[from, to)`, in bytes, from a few of them. */
-  estimateBytes(from: Uint8Array, to: Uint8Array, limit: number, keysOnly: boolean): number {
-    const order = this.#order
-    let keys = 0
-    let seen = 0
-    let seenBytes = 0
-    if (isOpenEnd(to)) order.seekEnd()
-    else order.seek(to, 0, to.length)
-    const { leaf: endLeaf, slot: endSlot } = order
-    order.seek(from, 0, from.length)
-    for (let leaves = 0; order.leaf >= 0 && keys < limit; leaves++) {
-      const { leaf, slot } = order
-      const end = leaf === endLeaf ? endSlot : order.count(leaf)
-      keys += Math.max(0, end - slot)
-      if (leaves < LEAVES_SEEN || leaves % LEAVES_SEEN === 0) {
-        for (let at = slot; at < end; at += SLOTS_PER_KEY_SEEN, seen++) {
-          const id = order.id(leaf, at)
-          seenBytes += keysOnly ? this.keyOf(id).length : this.rowLengthOf(id)
-        }
-      }
-      if (leaf === endLeaf) break
-      order.next()
-    }
-    return seen === 0 ? 0 : Math.ceil((Math.min(keys, limit) * seenBytes) / seen)
   }
 
   /** As `collect`, for a single key. */
@@ -298,7 +344,7 @@ export class KeyIndex {
         this.#history.free(history)
         table.setWord(id, HISTORY, 0)
         if (table.word(id, SUB) >= TOMBSTONE_BIT && table.float(id, MAIN) < atMain) {
-          this.#order.remove(id)
+          this.order.remove(id)
           table.remove(id)
           continue
         }
@@ -312,14 +358,16 @@ export class KeyIndex {
   #moveIfSparse(id: number): void {
     const moved = this.table.copyIfSparse(id)
     if (moved === 0) return
-    this.#order.moved(id, moved)
+    this.order.moved(id, moved)
     this.table.bytes.remove(this.table.word(id, KEY))
     this.table.setWord(id, KEY, moved)
   }
 
   /** Joins leaves that removals left small, `pages` of them at a time. @returns the place to go on from, or 0 */
   tidy(place: number, pages: number): number {
-    do place = this.#order.tidy(place)
+    // What is deleted as a leaf has to stay one for now. The next compaction looks again.
+    if (this.deletions.hasNoted) return 0
+    do place = this.order.tidy(place)
     while (place !== 0 && --pages > 0)
     return place
   }

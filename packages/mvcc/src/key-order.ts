@@ -3,12 +3,15 @@
  *
  *     root:     page, page, ...      and the first key of each: one flat array, a hundred entries for a million keys
  *     page:     leaf, leaf, ...      each under its first key
- *     leaf:     record, record, ...  and: how many of the keys are live, and the newest main of any
+ *     leaf:     record, record, ...  and: how many of the keys are live, how many have a lease, and the newest main of any
  *
- * Each leaf knows how many of its keys are live. So counting a range reads its leaves, but not its keys.
+ * So deleting a range reads its leaves, but not its keys. Pages know how many keys are live, too, and the newest main. So counting a
+ * range reads its pages, and leaves only at both ends: each answer tells the size of the whole range.
  */
+import { isOpenEnd } from '@etcd-ts/api'
 import type { KeyBytes } from './key-bytes.ts'
 import { KEY, LEAF, type KeyTable } from './key-table.ts'
+import { LeafNumbers } from './leaf-numbers.ts'
 import { NODE_ENTRIES, SortedNodes } from './sorted-nodes.ts'
 
 const LEAVES_AT_FIRST = 512
@@ -21,11 +24,18 @@ export class KeyOrder {
   readonly #bytes: KeyBytes
   readonly #leaves: SortedNodes
   readonly #pages: SortedNodes
+  readonly numbers = new LeafNumbers()
   #live = new Uint16Array(LEAVES_AT_FIRST)
+  #leased = new Uint16Array(LEAVES_AT_FIRST)
+  /** The lease of all keys of the leaf that have one; 0 if they may have several. */
+  #lease = new BigInt64Array(LEAVES_AT_FIRST)
   /** No key of the leaf has a newer revision than this. */
   #newest = new Float64Array(LEAVES_AT_FIRST)
   /** The page that a leaf is in. */
   #pageOf = new Uint32Array(LEAVES_AT_FIRST)
+  /** The same as of leaves. */
+  #pageLive = new Uint32Array(PAGES_AT_FIRST)
+  #pageNewest = new Float64Array(PAGES_AT_FIRST)
   #root = new Uint32Array(PAGES_AT_FIRST)
   #firsts = new Uint32Array(PAGES_AT_FIRST)
   #rootCount = 0
@@ -35,6 +45,9 @@ export class KeyOrder {
   /** The leaf that `seek` or `next` stands in, -1 at the end; and the slot in it. */
   leaf = -1
   slot = 0
+  /** Where `seekRange` found the first key behind the range; the leaf is -1 if there is none. */
+  endLeaf = -1
+  endSlot = 0
 
   constructor(table: KeyTable) {
     this.#table = table
@@ -45,7 +58,9 @@ export class KeyOrder {
 
   /** Bytes of memory taken. */
   get byteLength(): number {
-    return this.#leaves.byteLength + this.#pages.byteLength + this.#live.length * 14 + this.#root.length * 8
+    const ofPages = this.#root.length * 8 + this.#pageLive.length * 12
+    const ofLeaves = this.#live.length * 24 + this.numbers.byteLength
+    return this.#leaves.byteLength + this.#pages.byteLength + ofLeaves + ofPages
   }
 
   /** Number of keys in a leaf. */
@@ -56,6 +71,16 @@ export class KeyOrder {
   /** Number of keys in a leaf that can be read now. */
   live(leaf: number): number {
     return this.#live[leaf]!
+  }
+
+  /** Number of keys in a leaf that have a lease. */
+  leased(leaf: number): number {
+    return this.#leased[leaf]!
+  }
+
+  /** Whether all keys of a leaf that can be read now have this lease. It may miss that, but not claim it wrongly. */
+  isLeasedBy(leaf: number, lease: bigint): boolean {
+    return this.#leased[leaf] === this.#live[leaf] && this.#lease[leaf] === lease
   }
 
   /** No key of the leaf has a newer revision. */
@@ -86,6 +111,28 @@ export class KeyOrder {
     this.slot = this.#leaves.search(this.leaf, bytes, start, length)
   }
 
+  /** The leaf that a key is in or would be put into; there is at least one. */
+  leafFor(bytes: Uint8Array, start: number, length: number): number {
+    this.#descend(bytes, start, length)
+    return this.leaf
+  }
+
+  /** Goes to the end of the last leaf, if this key comes after all others: many stores are filled in order. */
+  #goBehindLast(bytes: Uint8Array, start: number, length: number): boolean {
+    const place = this.#rootCount - 1
+    const page = this.#root[place]!
+    const leafSlot = this.#pages.count(page) - 1
+    const leaf = this.#pages.value(page, leafSlot)
+    const count = this.#leaves.count(leaf)
+    if (count === 0 || this.#bytes.compare(this.#leaves.key(leaf, count - 1), bytes, start, length) >= 0)
+      return false
+    this.#place = place
+    this.#leafSlot = leafSlot
+    this.leaf = leaf
+    this.slot = count
+    return true
+  }
+
   /** Goes to the first key that is not below `bytes[start, start + length)`. */
   seek(bytes: Uint8Array, start: number, length: number): void {
     this.leaf = -1
@@ -95,10 +142,20 @@ export class KeyOrder {
     if (this.slot === this.#leaves.count(this.leaf)) this.next()
   }
 
-  /** Goes behind the last key. */
-  seekEnd(): void {
+  /**
+   * Goes to the first key that is not below `from`, or behind the last key if the range is empty, and finds the end of the range.
+   *
+   * @param to one zero byte for no upper end
+   */
+  seekRange(from: Uint8Array, to: Uint8Array): void {
     this.leaf = -1
     this.slot = 0
+    const isOpen = isOpenEnd(to)
+    const isEmpty = !isOpen && Buffer.compare(from, to) >= 0
+    if (!isOpen && !isEmpty) this.seek(to, 0, to.length)
+    this.endLeaf = this.leaf
+    this.endSlot = this.slot
+    if (!isEmpty) this.seek(from, 0, from.length)
   }
 
   /** Goes to the first key of the next leaf. */
@@ -113,12 +170,25 @@ export class KeyOrder {
       this.#place < this.#rootCount ? this.#pages.value(this.#root[this.#place]!, this.#leafSlot) : -1
   }
 
-  /** Whether more than `keysMax` keys lie between where `seek` stands and a leaf behind it, -1 for the end. */
-  isFar(endLeaf: number, keysMax: number): boolean {
+  /**
+   * Passes over a page that `next` has just entered, unless the range ends in it or a key has a revision after `atMain`.
+   *
+   * @returns how many keys of the page can be read, or -1 when it has to be looked through
+   */
+  passPage(atMain: number): number {
+    const page = this.#root[this.#place]!
+    const isWhole = this.#leafSlot === 0 && (this.endLeaf < 0 || this.#pageOf[this.endLeaf] !== page)
+    if (!isWhole || this.#pageNewest[page]! > atMain) return -1
+    this.#leafSlot = this.#pages.count(page) - 1
+    return this.#pageLive[page]!
+  }
+
+  /** Whether more than `keysMax` keys lie between where `seekRange` stands and the leaf in which the range ends. */
+  isFar(keysMax: number): boolean {
     let place = this.#place
     let leafSlot = this.#leafSlot
     let keys = -this.slot
-    for (let { leaf } = this; leaf !== endLeaf;) {
+    for (let { leaf } = this; leaf !== this.endLeaf;) {
       keys += this.#leaves.count(leaf)
       if (keys > keysMax) return true
       if (++leafSlot === this.#pages.count(this.#root[place]!)) {
@@ -134,18 +204,21 @@ export class KeyOrder {
   insert(id: number): void {
     const key = this.#table.word(id, KEY)
     if (this.#rootCount === 0) {
-      const page = this.#pages.create()
+      const page = this.#newPage()
       this.#pages.insert(page, 0, key, this.#newLeaf(page))
       this.#addToRoot(0, page)
     }
-    this.#descend(this.#bytes.bufferOf(key), this.#bytes.offsetOf(key), this.#bytes.lengthOf(key))
+    const bytes = this.#bytes.bufferOf(key)
+    const start = this.#bytes.offsetOf(key)
+    const length = this.#bytes.lengthOf(key)
+    if (!this.#goBehindLast(bytes, start, length)) this.#descend(bytes, start, length)
     let { leaf, slot } = this
     if (this.#leaves.count(leaf) === NODE_ENTRIES) {
       // Keys that only grow fill their leaves.
       const isLast = slot === NODE_ENTRIES
       const kept = isLast ? NODE_ENTRIES : NODE_ENTRIES / 2
       const right = this.#newLeaf(this.#pageOf[leaf]!)
-      this.#moveTail(leaf, kept, right)
+      if (!isLast) this.#moveTail(leaf, kept, right)
       this.#newest[right] = this.#newest[leaf]!
       this.#addLeaf(right, isLast ? key : this.#leaves.key(right, 0))
       if (isLast || slot > kept) {
@@ -163,13 +236,41 @@ export class KeyOrder {
     const leaf = this.#leaves.create()
     if (leaf >= this.#live.length) {
       this.#live = grown(this.#live, new Uint16Array(leaf * 2))
+      this.#leased = grown(this.#leased, new Uint16Array(leaf * 2))
+      this.#lease = grown(this.#lease, new BigInt64Array(leaf * 2))
       this.#newest = grown(this.#newest, new Float64Array(leaf * 2))
       this.#pageOf = grown(this.#pageOf, new Uint32Array(leaf * 2))
     }
     this.#live[leaf] = 0
+    this.#leased[leaf] = 0
     this.#newest[leaf] = 0
+    this.numbers.clear(leaf)
     this.#pageOf[leaf] = page
     return leaf
+  }
+
+  #newPage(): number {
+    const page = this.#pages.create()
+    if (page >= this.#pageLive.length) {
+      this.#pageLive = grown(this.#pageLive, new Uint32Array(page * 2))
+      this.#pageNewest = grown(this.#pageNewest, new Float64Array(page * 2))
+    }
+    this.#pageLive[page] = 0
+    this.#pageNewest[page] = 0
+    return page
+  }
+
+  /** Counts anew what a page has, after leaves have come or gone. */
+  #recount(page: number): void {
+    let live = 0
+    let newest = 0
+    for (let slot = 0; slot < this.#pages.count(page); slot++) {
+      const leaf = this.#pages.value(page, slot)
+      live += this.#live[leaf]!
+      newest = Math.max(newest, this.#newest[leaf]!)
+    }
+    this.#pageLive[page] = live
+    this.#pageNewest[page] = newest
   }
 
   /** Puts a new leaf behind the one that `#descend` found. */
@@ -178,7 +279,7 @@ export class KeyOrder {
     let slot = this.#leafSlot + 1
     if (this.#pages.count(page) === NODE_ENTRIES) {
       const kept = slot === NODE_ENTRIES ? NODE_ENTRIES - 1 : NODE_ENTRIES / 2
-      const right = this.#pages.create()
+      const right = this.#newPage()
       this.#movePageTail(page, kept, right)
       this.#addToRoot(this.#place + 1, right)
       if (slot > kept) {
@@ -188,6 +289,7 @@ export class KeyOrder {
     }
     this.#pages.insert(page, slot, firstKey, leaf)
     this.#pageOf[leaf] = page
+    this.#recount(page)
   }
 
   #addToRoot(place: number, page: number): void {
@@ -219,14 +321,19 @@ export class KeyOrder {
   #moveTail(from: number, kept: number, to: number): void {
     const before = this.#leaves.count(to)
     this.#leaves.moveTail(from, kept, to)
+    this.numbers.addAll(from, to)
     let live = 0
+    let leased = 0
     for (let slot = before; slot < this.#leaves.count(to); slot++) {
       const id = this.#leaves.value(to, slot)
       this.#table.setWord(id, LEAF, to)
       if (this.#table.isLive(id)) live++
+      if (this.#table.hasLease(id)) leased++
     }
     this.#live[from]! -= live
     this.#live[to]! += live
+    this.leaseChanged(from, 0n, -leased)
+    if (leased > 0) this.leaseChanged(to, this.#lease[from]!, leased)
   }
 
   #movePageTail(from: number, kept: number, to: number): void {
@@ -234,12 +341,27 @@ export class KeyOrder {
     this.#pages.moveTail(from, kept, to)
     for (let slot = before; slot < this.#pages.count(to); slot++)
       this.#pageOf[this.#pages.value(to, slot)] = to
+    this.#recount(from)
+    this.#recount(to)
   }
 
-  /** A key of the leaf has a new revision; `liveChange` is 1 if that brought it to life, -1 if it removed it. */
+  /** Keys of the leaf have a new revision. @param liveChange how many more of them are live now */
   touched(leaf: number, main: number, liveChange: number): void {
     this.#newest[leaf] = main
     this.#live[leaf]! += liveChange
+    const page = this.#pageOf[leaf]!
+    this.#pageLive[page]! += liveChange
+    // A deletion that is completed late is older than what has changed in other leaves.
+    if (main > this.#pageNewest[page]!) this.#pageNewest[page] = main
+  }
+
+  /** Keys of the leaf have another lease, 0n for none. @param change how many more of them have one now */
+  leaseChanged(leaf: number, lease: bigint, change: number): void {
+    if (lease !== 0n || change > 0) {
+      if (this.#leased[leaf] === 0) this.#lease[leaf] = lease
+      else if (this.#lease[leaf] !== lease) this.#lease[leaf] = 0n
+    }
+    this.#leased[leaf]! += change
   }
 
   /** Takes a record that is not live out of the order; its bytes are still there. */
@@ -312,7 +434,7 @@ export class KeyOrder {
   }
 }
 
-function grown<A extends Uint16Array | Uint32Array | Float64Array>(from: A, to: A): A {
-  to.set(from)
+function grown<A extends Uint16Array | Uint32Array | Float64Array | BigInt64Array>(from: A, to: A): A {
+  to.set(from as never)
   return to
 }

@@ -15,7 +15,8 @@
  *           7   (int64) lease
  *
  * Records come in segments of 16384 and never move; record 0 is not used. The hash table is 256 small tables with
- * linear probing, chosen by the top bits of the hash, so that none ever takes long to grow.
+ * linear probing, chosen by the top bits of the hash, so that none ever takes long to grow. A slot has the hash and the record:
+ * so only the record that is looked for need be read, and none to grow, which would miss the processor's cache each time.
  */
 import { KeyBytes } from './key-bytes.ts'
 import type { KeyHasher } from './key-hash.ts'
@@ -43,6 +44,7 @@ const PART_SLOTS_MIN = 16
 const LOAD_MAX = 0.75
 
 interface Part {
+  /** Hash and record of each slot; 0 for no record. */
   slots: Uint32Array
   count: number
 }
@@ -54,7 +56,7 @@ export class KeyTable {
   readonly #floats: Float64Array[] = []
   readonly #leases: BigInt64Array[] = []
   readonly #parts: Part[] = Array.from({ length: 1 << PART_BITS }, () => ({
-    slots: new Uint32Array(PART_SLOTS_MIN),
+    slots: new Uint32Array(2 * PART_SLOTS_MIN),
     count: 0,
   }))
   readonly #freeIds: number[] = []
@@ -119,41 +121,42 @@ export class KeyTable {
     this.#leases[id >>> SEGMENT_BITS]![((id & RECORD_MASK) << 3) + LEASE] = lease
   }
 
-  /** The record of the key `bytes[start, start + length)`, or 0. */
-  find(bytes: Uint8Array, start: number, length: number): number {
-    const hash = this.#hasher.hash(bytes, start, length)
+  hash(bytes: Uint8Array, start: number, length: number): number {
+    return this.#hasher.hash(bytes, start, length)
+  }
+
+  /** The record of the key `bytes[start, start + length)`, which has this hash, or 0. */
+  find(bytes: Uint8Array, start: number, length: number, hash = this.hash(bytes, start, length)): number {
     const { slots } = this.#parts[hash >>> (32 - PART_BITS)]!
     const mask = slots.length - 1
-    for (let slot = hash & mask; ; slot = (slot + 1) & mask) {
-      const id = slots[slot]!
+    for (let slot = (hash << 1) & mask; ; slot = (slot + 2) & mask) {
+      const id = slots[slot + 1]!
       if (id === 0) return 0
-      const words = this.#words[id >>> SEGMENT_BITS]!
-      const record = (id & RECORD_MASK) << 4
-      if (words[record + HASH] === hash && this.bytes.equals(words[record + KEY]!, bytes, start, length))
-        return id
+      if (slots[slot] === hash && this.bytes.equals(this.word(id, KEY), bytes, start, length)) return id
     }
   }
 
   /** Makes a record, all zeros, for a key that has none. @returns its number */
-  add(bytes: Uint8Array, start: number, length: number): number {
+  add(bytes: Uint8Array, start: number, length: number, hash = this.hash(bytes, start, length)): number {
     const id = this.#freeIds.pop() ?? this.idEnd++
     if (id >>> SEGMENT_BITS >= this.#words.length) this.#addSegment()
     const words = this.#words[id >>> SEGMENT_BITS]!
     const record = (id & RECORD_MASK) << 4
-    const hash = this.#hasher.hash(bytes, start, length)
     words[record + HASH] = hash
     words[record + KEY] = this.bytes.add(bytes, start, length)
     const part = this.#parts[hash >>> (32 - PART_BITS)]!
     part.count++
-    if (part.count > part.slots.length * LOAD_MAX) this.#grow(part)
+    if (2 * part.count > part.slots.length * LOAD_MAX) this.#grow(part)
     insert(part.slots, hash, id)
     return id
   }
 
   #grow(part: Part): void {
-    const slots = new Uint32Array(part.slots.length * 2)
-    for (const id of part.slots) if (id !== 0) insert(slots, this.word(id, HASH), id)
-    part.slots = slots
+    const before = part.slots
+    part.slots = new Uint32Array(before.length * 2)
+    for (let slot = 0; slot < before.length; slot += 2) {
+      if (before[slot + 1] !== 0) insert(part.slots, before[slot]!, before[slot + 1]!)
+    }
   }
 
   /** Gives up a record; its history and its place in the order are the caller's business. */
@@ -170,16 +173,16 @@ export class KeyTable {
   /** Takes `id` out and moves those behind it up, so that no search ends too early (Knuth 6.4, algorithm R). */
   #unlink(slots: Uint32Array, id: number): void {
     const mask = slots.length - 1
-    let hole = this.word(id, HASH) & mask
-    while (slots[hole] !== id) hole = (hole + 1) & mask
-    for (let slot = (hole + 1) & mask; slots[slot] !== 0; slot = (slot + 1) & mask) {
-      const home = this.word(slots[slot]!, HASH) & mask
+    let hole = (this.word(id, HASH) << 1) & mask
+    while (slots[hole + 1] !== id) hole = (hole + 2) & mask
+    for (let slot = (hole + 2) & mask; slots[slot + 1] !== 0; slot = (slot + 2) & mask) {
+      const home = (slots[slot]! << 1) & mask
       if (((slot - home) & mask) >= ((slot - hole) & mask)) {
-        slots[hole] = slots[slot]!
+        slots.copyWithin(hole, slot, slot + 2)
         hole = slot
       }
     }
-    slots[hole] = 0
+    slots[hole + 1] = 0
   }
 
   /** Gives the bytes of a key a new place, if the chunk that they are in is mostly empty. @returns its number, or 0 */
@@ -192,7 +195,8 @@ export class KeyTable {
 
 function insert(slots: Uint32Array, hash: number, id: number): void {
   const mask = slots.length - 1
-  let slot = hash & mask
-  while (slots[slot] !== 0) slot = (slot + 1) & mask
-  slots[slot] = id
+  let slot = (hash << 1) & mask
+  while (slots[slot + 1] !== 0) slot = (slot + 2) & mask
+  slots[slot] = hash
+  slots[slot + 1] = id
 }

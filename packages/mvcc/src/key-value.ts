@@ -7,6 +7,7 @@
  *
  * A deletion has only the key.
  */
+import { sizeOfPayload, sizeOfVarint, sizeOfVarint64, writeVarint, writeVarint64 } from '@etcd-ts/api'
 
 const KEY_TAG = 0x0a
 const CREATE_TAG = 0x10
@@ -14,42 +15,14 @@ const MOD_TAG = 0x18
 const VERSION_TAG = 0x20
 const VALUE_TAG = 0x2a
 const LEASE_TAG = 0x30
-const TWO_28 = 0x1000_0000
 
 /** The bytes are not a KeyValue. */
 export class KeyValueError extends Error {
   override readonly name = 'KeyValueError'
 }
 
-function sizeOf(value: number): number {
-  let size = 1
-  for (; value >= TWO_28; value = Math.floor(value / TWO_28)) size += 4
-  for (; value >= 0x80; value >>>= 7) size++
-  return size
-}
-
-function write(out: Uint8Array, at: number, value: number): number {
-  for (; value >= TWO_28; value = Math.floor(value / 0x80)) out[at++] = (value % 0x80) | 0x80
-  for (; value >= 0x80; value >>>= 7) out[at++] = (value & 0x7f) | 0x80
-  out[at++] = value
-  return at
-}
-
-function leaseSizeOf(lease: bigint): number {
-  let size = 1
-  for (let rest = BigInt.asUintN(64, lease); rest >= 0x80n; rest >>= 7n) size++
-  return size
-}
-
-function writeLease(out: Uint8Array, at: number, lease: bigint): number {
-  let rest = BigInt.asUintN(64, lease)
-  for (; rest >= 0x80n; rest >>= 7n) out[at++] = Number(rest & 0x7fn) | 0x80
-  out[at++] = Number(rest)
-  return at
-}
-
 function bytesSize(length: number): number {
-  return length === 0 ? 0 : 1 + sizeOf(length) + length
+  return length === 0 ? 0 : 1 + sizeOfPayload(length)
 }
 
 /** Bytes of a KeyValue. */
@@ -61,8 +34,10 @@ export function keyValueSize(
   valueLength: number,
   lease: bigint,
 ): number {
-  const numbers = 3 + sizeOf(created) + sizeOf(main) + sizeOf(version)
-  return bytesSize(keyLength) + numbers + bytesSize(valueLength) + (lease === 0n ? 0 : 1 + leaseSizeOf(lease))
+  const numbers = 3 + sizeOfVarint(created) + sizeOfVarint(main) + sizeOfVarint(version)
+  return (
+    bytesSize(keyLength) + numbers + bytesSize(valueLength) + (lease === 0n ? 0 : 1 + sizeOfVarint64(lease))
+  )
 }
 
 /** Writes a KeyValue of `keyValueSize` bytes to `out` at `at`; created, main and version are above 0. */
@@ -78,15 +53,15 @@ export function writeKeyValue(
 ): void {
   at = writeBytes(out, at, KEY_TAG, key)
   out[at++] = CREATE_TAG
-  at = write(out, at, created)
+  at = writeVarint(out, at, created)
   out[at++] = MOD_TAG
-  at = write(out, at, main)
+  at = writeVarint(out, at, main)
   out[at++] = VERSION_TAG
-  at = write(out, at, version)
+  at = writeVarint(out, at, version)
   at = writeBytes(out, at, VALUE_TAG, value)
   if (lease === 0n) return
   out[at++] = LEASE_TAG
-  writeLease(out, at, lease)
+  writeVarint64(out, at, lease)
 }
 
 /** Copying a short key byte by byte is faster than a call of `set`. */
@@ -96,7 +71,7 @@ function writeBytes(out: Uint8Array, at: number, tag: number, bytes: Uint8Array)
   const { length } = bytes
   if (length === 0) return at
   out[at++] = tag
-  at = write(out, at, length)
+  at = writeVarint(out, at, length)
   if (length <= SHORT_BYTES) for (let i = 0; i < length; i++) out[at + i] = bytes[i]!
   else out.set(bytes, at)
   return at + length
@@ -114,10 +89,10 @@ export function writeTombstone(out: Uint8Array, at: number, key: Uint8Array): vo
 
 /** The KeyValue of a deletion as a watcher sees it: the key and the revision that deleted it. */
 export function deletedKeyValue(key: Uint8Array, main: number): Uint8Array {
-  const out = new Uint8Array(bytesSize(key.length) + 1 + sizeOf(main))
+  const out = new Uint8Array(bytesSize(key.length) + 1 + sizeOfVarint(main))
   const at = writeBytes(out, 0, KEY_TAG, key)
   out[at] = MOD_TAG
-  write(out, at + 1, main)
+  writeVarint(out, at + 1, main)
   return out
 }
 
@@ -135,11 +110,11 @@ export class KeyValueReader {
   valueLength = 0
   lease = 0n
 
-  /** @throws KeyValueError when `bytes` are not a KeyValue */
-  read(bytes: Uint8Array): void {
+  /** @throws KeyValueError when `bytes[start, end)` is not a KeyValue */
+  read(bytes: Uint8Array, start = 0, end = bytes.length): void {
     this.#bytes = bytes
-    this.#at = 0
-    this.#end = bytes.length
+    this.#at = start
+    this.#end = end
     this.keyAt = this.keyLength = this.valueAt = this.valueLength = 0
     this.createRevision = this.modRevision = this.version = 0
     this.lease = 0n
@@ -222,12 +197,12 @@ export class KeyValueReader {
     return this.#bytes[this.#at++]!
   }
 
-  /** A copy of what was read last without its value. */
+  /** A copy of what was read last, a whole array, without its value. */
   withoutValue(): Uint8Array {
     const bytes = this.#bytes
     if (this.valueLength === 0) return bytes
     const valueEnd = this.valueAt + this.valueLength
-    const tagAt = this.valueAt - sizeOf(this.valueLength) - 1
+    const tagAt = this.valueAt - sizeOfVarint(this.valueLength) - 1
     const out = new Uint8Array(tagAt + bytes.length - valueEnd)
     out.set(bytes.subarray(0, tagAt))
     out.set(bytes.subarray(valueEnd), tagAt)

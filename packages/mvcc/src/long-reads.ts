@@ -1,6 +1,6 @@
 import type { Clock, Steps } from '@etcd-ts/platform'
 import { CompactionStopped } from './compaction.ts'
-import { ScanStopped } from './hash.ts'
+import { ScanStopped } from './scan.ts'
 
 /** How often a compaction looks whether the reads that it waits for have ended. */
 const LOOK_AGAIN_MS = 10

@@ -1,4 +1,4 @@
-import { sizeOfVarint, writeVarint } from '@etcd-ts/api'
+import { sizeOfPayload, writeVarint } from '@etcd-ts/api'
 import { KeyValueReader } from './key-value.ts'
 
 /** `kvs` of RangeResponse, and `prev_kvs` of DeleteRangeResponse. */
@@ -33,7 +33,7 @@ export class PackedPairs {
   /** Copies the encoded KeyValue `bytes[start, end)`. */
   push(bytes: Uint8Array, start = 0, end = bytes.length): void {
     const length = end - start
-    const size = 1 + sizeOfVarint(length) + length
+    const size = 1 + sizeOfPayload(length)
     if (this.#at + size > this.#piece.length) {
       this.#closePiece()
       this.#piece = Buffer.allocUnsafeSlow(Math.max(PIECE_BYTES, size))
@@ -44,7 +44,7 @@ export class PackedPairs {
     this.#lastAt = at
     if (length <= LOOP_COPY_BYTES) for (let i = start; i < end; i++) piece[at++] = bytes[i]!
     else {
-      piece.set(start === 0 && end === bytes.length ? bytes : bytes.subarray(start, end), at)
+      piece.set(new Uint8Array(bytes.buffer, bytes.byteOffset + start, length), at)
       at += length
     }
     this.#at = at

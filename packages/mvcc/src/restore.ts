@@ -1,14 +1,21 @@
-import type { RowReader } from '@etcd-ts/backend'
+import type { RowCursor, RowReader } from '@etcd-ts/backend'
 import type { Clock, Steps } from '@etcd-ts/platform'
 import { FINISHED, SCHEDULED } from './compaction.ts'
-import { ScanStopped, scanInSlices } from './hash.ts'
+import { ScanStopped } from './scan.ts'
 import type { KeyIndex } from './key-index.ts'
 import { ROW_LENGTH } from './key-table.ts'
 import { KeyValueReader } from './key-value.ts'
 import type { LeaseIndex } from './lease-index.ts'
-import { checkRevisionKey, isTombstoneKey, readMain, readSub } from './revision-key.ts'
+import { TOMBSTONE_BYTES, checkRevisionKey, readMain, readSub } from './revision-key.ts'
+import { yieldTurn } from './turns.ts'
 
 const KEYS_PER_STEP = 2000
+
+/** Other work has a turn after this time, which is looked at now and then, and after so many rows at the latest. */
+const SLICE_MS = 2
+const ROWS_PER_LOOK = 64
+const ROWS_PER_SLICE_MAX = 64 * ROWS_PER_LOOK
+const LARGE_ROW_BYTES = 64 * 1024
 
 /** The facts about a store that its backend records. */
 export interface Restored {
@@ -63,24 +70,42 @@ async function restoreIndex(
   signal: AbortSignal,
 ): Promise<number> {
   const reader = new KeyValueReader()
+  const row = rows.allRows('key')
   let main = 0
-  const visit = (key: Uint8Array, value: Uint8Array): void => {
-    checkRevisionKey(key)
-    main = readMain(key)
-    const sub = readSub(key)
-    reader.read(value) // a row without a value stands for a revision that a restored backup skipped
-    const found = index.find(value, reader.keyAt, reader.keyLength)
-    const id = found === 0 ? index.add(value, reader.keyAt, reader.keyLength) : found
-    if (isTombstoneKey(key)) {
-      index.tombstone(id, main, sub)
-      index.table.setLease(id, 0n)
-    } else {
-      index.put(id, main, sub, reader.createRevision, reader.version)
-      index.table.setWord(id, ROW_LENGTH, value.length)
-      if (reader.lease !== 0n || index.table.hasLease(id)) index.table.setLease(id, reader.lease)
+  try {
+    for (let endMs = clock.monotonicMs() + SLICE_MS, count = 1; row.next(); count++) {
+      main = restoreRow(row, reader, index)
+      const isLookDue = count % ROWS_PER_LOOK === 0 || row.end - row.valueAt > LARGE_ROW_BYTES
+      if (!isLookDue || (count % ROWS_PER_SLICE_MAX !== 0 && clock.monotonicMs() < endMs)) continue
+      await yieldTurn(clock)
+      if (signal.aborted) throw new ScanStopped()
+      endMs = clock.monotonicMs() + SLICE_MS
     }
+    return main
+  } finally {
+    row.close()
   }
-  await scanInSlices(rows, 'key', undefined, clock, visit, signal)
+}
+
+/** @returns the revision that the row belongs to */
+function restoreRow(
+  { bytes, keyAt, valueAt, end }: RowCursor,
+  reader: KeyValueReader,
+  index: KeyIndex,
+): number {
+  checkRevisionKey(bytes, keyAt, valueAt)
+  const main = readMain(bytes, keyAt)
+  const sub = readSub(bytes, keyAt)
+  reader.read(bytes, valueAt, end) // a row without a value stands for a revision that a restored backup skipped
+  const id = index.findOrAdd(bytes, reader.keyAt, reader.keyLength)
+  if (valueAt - keyAt === TOMBSTONE_BYTES) {
+    index.tombstone(id, main, sub)
+    if (index.table.hasLease(id)) index.setLease(id, 0n)
+  } else {
+    index.put(id, main, sub, reader.createRevision, reader.version)
+    index.table.setWord(id, ROW_LENGTH, end - valueAt)
+    if (reader.lease !== 0n || index.table.hasLease(id)) index.setLease(id, reader.lease)
+  }
   return main
 }
 
@@ -92,6 +117,6 @@ export function* attachLeases(index: KeyIndex, leases: LeaseIndex): Steps<void> 
     if (!table.hasLease(id)) continue
     const lease = table.lease(id)
     if (leases.has(lease)) leases.attach(lease, index.keyOf(id))
-    else table.setLease(id, 0n)
+    else index.setLease(id, 0n)
   }
 }

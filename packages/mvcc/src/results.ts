@@ -2,6 +2,7 @@
  * The results of a store's operations. Key-value pairs are encoded mvccpb.KeyValue messages, ready to be sent. Their bytes
  * never change, so the caller may keep them. But a small pair may keep a megabyte of its neighbours in memory.
  */
+import type { Steps } from '@etcd-ts/platform'
 import type { PackedPairs } from './packed-pairs.ts'
 
 /** Pairs in the order of the answer; very many of them are packed. */
@@ -29,6 +30,11 @@ export interface DeleteRangeResult {
   readonly revision: number
   readonly deleted: number
   readonly prevKvs: Pairs
+  /**
+   * Reads `prevKvs` if they are so many that the next write should not wait for them. Who wants them takes the first step in the
+   * turn in which the result is there; from then on, compactions leave them alone.
+   */
+  readonly unread?: Steps<PackedPairs>
 }
 
 export interface TxnResult {

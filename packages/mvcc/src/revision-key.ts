@@ -40,27 +40,29 @@ export function revisionKey(main: number, sub = 0): Uint8Array {
   return key
 }
 
-/** @throws RevisionKeyError when `key` is not a revision */
-export function checkRevisionKey(key: Uint8Array): void {
-  const { length } = key
+/** @throws RevisionKeyError when `bytes[at, end)` is not a revision */
+export function checkRevisionKey(bytes: Uint8Array, at = 0, end = bytes.length): void {
+  const length = end - at
   if (
-    key[8] !== SEPARATOR ||
-    (length !== REVISION_BYTES && (length !== TOMBSTONE_BYTES || key[REVISION_BYTES] !== TOMBSTONE)) ||
-    key[0]! * 256 + key[1]! >= 0x20 || // not a safe integer, or negative
-    readUint32(key, 9) !== 0
+    bytes[at + 8] !== SEPARATOR ||
+    (length !== REVISION_BYTES && (length !== TOMBSTONE_BYTES || bytes[at + REVISION_BYTES] !== TOMBSTONE)) ||
+    bytes[at]! * 256 + bytes[at + 1]! >= 0x20 || // not a safe integer, or negative
+    readUint32(bytes, at + 9) !== 0
   ) {
-    throw new RevisionKeyError(`not the key of a revision: ${Buffer.from(key).toString('hex')}`)
+    throw new RevisionKeyError(
+      `not the key of a revision: ${Buffer.from(bytes.subarray(at, end)).toString('hex')}`,
+    )
   }
 }
 
-/** `main` of a checked key. */
-export function readMain(key: Uint8Array): number {
-  return readUint32(key, 0) * TWO_32 + readUint32(key, 4)
+/** `main` of a checked key, which begins at `at`. */
+export function readMain(key: Uint8Array, at = 0): number {
+  return readUint32(key, at) * TWO_32 + readUint32(key, at + 4)
 }
 
-/** `sub` of a checked key. */
-export function readSub(key: Uint8Array): number {
-  return readUint32(key, 13)
+/** `sub` of a checked key, which begins at `at`. */
+export function readSub(key: Uint8Array, at = 0): number {
+  return readUint32(key, at + 13)
 }
 
 /** Whether a checked key says that its row is a deletion. */

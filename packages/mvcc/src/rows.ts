@@ -1,4 +1,4 @@
-import type { Backend, RowSlot } from '@etcd-ts/backend'
+import type { Backend, LateRows, RowSlot } from '@etcd-ts/backend'
 import type { KeyIndex } from './key-index.ts'
 import { KeyValueReader, keyValueSize, tombstoneSize, writeKeyValue, writeTombstone } from './key-value.ts'
 import { ROW, ROW_LENGTH } from './key-table.ts'
@@ -36,6 +36,7 @@ export class Rows {
     const row = this.#stored(main, sub)
     if (keep && this.#isNewest(id, main, sub)) {
       const { table } = this.index
+      this.#cache.forget(table.float(id, ROW))
       const place = this.#cache.copy(row)
       table.setFloat(id, ROW, place)
       const copy = this.#cache.view(place, row.length)
@@ -121,6 +122,7 @@ export class Rows {
     writeRevisionKey(slot.bytes, slot.keyAt, main, sub)
     writeKeyValue(slot.bytes, slot.valueAt, key, created, main, version, value, lease)
     const { index } = this
+    this.#cache.forget(index.table.float(id, ROW))
     index.put(id, main, sub, created, version)
     index.table.setFloat(id, ROW, this.#cache.note(slot.bytes, slot.valueAt))
     index.table.setWord(id, ROW_LENGTH, length)
@@ -130,8 +132,38 @@ export class Rows {
   /** Writes the deletion of a key. */
   tombstone(id: number, key: Uint8Array, main: number, sub: number): void {
     const slot = this.backend.reserve(BUCKET, TOMBSTONE_BYTES, tombstoneSize(key.length))
-    writeTombstoneKey(slot.bytes, slot.keyAt, main, sub)
-    writeTombstone(slot.bytes, slot.valueAt, key)
+    writeDeletion(slot, key, main, sub)
+    this.#cache.forget(this.index.table.float(id, ROW))
     this.index.tombstone(id, main, sub)
   }
+
+  /**
+   * Makes the rows for the leaves that revision `main` has deleted as a whole.
+   *
+   * @param rowsMax about so many at once
+   * @param written is called when all are there
+   */
+  deletionsOf(main: number, rowsMax: number, written: () => void): LateRows {
+    const { index } = this
+    const { deletions } = index
+    return (reserve) => {
+      let next = deletions.firstUnwritten(main)
+      for (let rows = 0; next !== undefined && rows < rowsMax; next = deletions.firstUnwritten(main)) {
+        const ids = index.deletedBy(next)
+        for (let i = 0; i < ids.length; i++) {
+          const key = index.keyOf(ids[i]!)
+          writeDeletion(reserve(BUCKET, TOMBSTONE_BYTES, tombstoneSize(key.length)), key, main, next.sub + i)
+        }
+        rows += ids.length
+        deletions.finish(next)
+      }
+      if (next === undefined) written()
+      return next !== undefined
+    }
+  }
+}
+
+function writeDeletion(slot: RowSlot, key: Uint8Array, main: number, sub: number): void {
+  writeTombstoneKey(slot.bytes, slot.keyAt, main, sub)
+  writeTombstone(slot.bytes, slot.valueAt, key)
 }

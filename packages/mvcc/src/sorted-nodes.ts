@@ -143,16 +143,16 @@ export class SortedNodes {
     const count = this.#counts[node]!
     const common = count === 0 ? this.#bytes.lengthOf(key) : this.#commonWith(node, key, 0)
     const end = at - slot + count
-    this.#keys[segment]!.copyWithin(at + 1, at, end)
-    this.#values[segment]!.copyWithin(at + 1, at, end)
+    if (at < end) {
+      this.#keys[segment]!.copyWithin(at + 1, at, end)
+      this.#values[segment]!.copyWithin(at + 1, at, end)
+      this.#heads[segment]!.copyWithin(at + 1, at, end)
+    }
     this.#keys[segment]![at] = key
     this.#values[segment]![at] = value
     this.#counts[node] = count + 1
     if (count === 0 || common < this.#common[node]!) this.#setHeads(node, common)
-    else {
-      this.#heads[segment]!.copyWithin(at + 1, at, end)
-      this.#setHead(node, slot)
-    }
+    else this.#setHead(node, slot)
   }
 
   /** How many of the bytes that a node's keys have in common the key at `slot` has in common with `key`. */

@@ -1,11 +1,13 @@
 import { ApiError, type etcdserverpb } from '@etcd-ts/api'
 import type { Backend, RowReader } from '@etcd-ts/backend'
 import { type Clock, ROWS_PER_STEP, type Steps, allAtOnce } from '@etcd-ts/platform'
-import { type ChangeLimits, type ChangeListener, ChangeReading } from './changes.ts'
+import { type ChangeLimits, type ChangeListener, ChangeReading, type ManyChangesListener } from './changes.ts'
 import { Compactions } from './compactions.ts'
-import { ScanStopped, hashBackend, hashHistory } from './hash.ts'
+import { readDeletedPairs } from './deleted-pairs.ts'
+import { hashBackend, hashHistory } from './hash.ts'
 import { KeyIndex } from './key-index.ts'
 import { KeyValueReader } from './key-value.ts'
+import { estimateBytes } from './leaf-ranges.ts'
 import { type LeaseIndex, noLeases } from './lease-index.ts'
 import { LongReads } from './long-reads.ts'
 import type { PackedPairs } from './packed-pairs.ts'
@@ -14,6 +16,7 @@ import { limitOf } from './range-steps.ts'
 import { type Restored, attachLeases, restoreRows } from './restore.ts'
 import type { Change, DeleteRangeResult, HashKvResult, PutResult, RangeResult, TxnResult } from './results.ts'
 import { Rows } from './rows.ts'
+import { ScanStopped } from './scan.ts'
 import type { MvccStoreOptions } from './store-options.ts'
 import { Turns, inTurns } from './turns.ts'
 import { type TxnView, checkTxnRevisions, isReadOnlyTxn, readTxn, writeTxn } from './txn.ts'
@@ -22,7 +25,7 @@ import { WriteTxn } from './write-txn.ts'
 const CACHE_BYTES = 32 * 1024 * 1024
 
 /** Reading a change from the history takes so much less time than other work on a row. */
-const CHANGES_A_ROW = 8
+const CHANGES_A_ROW = 2
 
 const reader = new KeyValueReader()
 
@@ -50,7 +53,7 @@ export class MvccStore {
   #revision = 0
   #installing: Promise<void> = Promise.resolve()
   #listener: ChangeListener | undefined
-  #onManyChanges: (() => void) | undefined
+  #manyChanges: ManyChangesListener | undefined
 
   /**
    * Builds the index of all keys from `backend`, and continues a compaction that was interrupted.
@@ -133,7 +136,10 @@ export class MvccStore {
 
   #adopt(index: KeyIndex, restored: Restored): void {
     this.#rows = new Rows(this.#backend, index, this.#options.cacheBytes ?? CACHE_BYTES)
-    this.#txn = new WriteTxn(this.#rows, this.#leases, this.#rowsPerStep)
+    this.#txn = new WriteTxn(this.#rows, this.#leases, this.#rowsPerStep, {
+      ended: this.#end,
+      written: () => this.#manyChanges?.readable(),
+    })
     this.#revision = restored.revision
     this.#compactions.adopt(this.#rows, restored, this.#present.signal)
   }
@@ -141,6 +147,11 @@ export class MvccStore {
   /** The newest revision. It is 1 in a new store. */
   get revision(): number {
     return this.#revision
+  }
+
+  /** The newest revision whose changes can be read. Those of a large deletion come a little later. */
+  get readableRevision(): number {
+    return this.#rows.index.deletions.completeRevision(this.#revision)
   }
 
   /** Revisions below this one cannot be read; -1 before the first compaction. */
@@ -161,11 +172,11 @@ export class MvccStore {
   /**
    * Calls `listener` with the changes of each revision from now on. With undefined it calls nobody.
    *
-   * @param onManyChanges is called instead after a revision with thousands of changes, which `readChanges` can read in steps
+   * @param manyChanges is told instead of a revision with thousands of changes
    */
-  setChangeListener(listener: ChangeListener | undefined, onManyChanges?: () => void): void {
+  setChangeListener(listener: ChangeListener | undefined, manyChanges?: ManyChangesListener): void {
     this.#listener = listener
-    this.#onManyChanges = onManyChanges
+    this.#manyChanges = manyChanges
   }
 
   /** Reads a range. @throws ApiError `futureRevision`, `compacted` */
@@ -183,7 +194,7 @@ export class MvccStore {
     const { key, rangeEnd, keysOnly } = request
     if (request.countOnly) return 0
     const end = rangeEnd.length === 0 ? Buffer.concat([key, Buffer.of(0)]) : rangeEnd
-    return this.#rows.index.estimateBytes(key, end, limitOf(request), keysOnly)
+    return estimateBytes(this.#rows.index, key, end, limitOf(request), keysOnly)
   }
 
   /**
@@ -211,16 +222,22 @@ export class MvccStore {
   }
 
   deleteRange(request: etcdserverpb.DeleteRangeRequest): DeleteRangeResult {
-    return allAtOnce(this.deleteRangeInSteps(request))
+    const { unread, ...result } = allAtOnce(this.deleteRangeInSteps(request))
+    return unread === undefined ? result : { ...result, prevKvs: allAtOnce(unread) }
   }
 
   /**
    * Deletes a range of any size. Until the last step, everybody else sees the store as it was before; the next write has to wait
-   * for it. The same holds for the other changes in steps.
+   * for it. The same holds for the other changes in steps. Of very many pairs the result says how to read them.
    */
-  deleteRangeInSteps(request: etcdserverpb.DeleteRangeRequest): Steps<DeleteRangeResult> {
+  *deleteRangeInSteps(request: etcdserverpb.DeleteRangeRequest): Steps<DeleteRangeResult> {
     const txn = this.#begin()
-    return this.#write(txn, txn.deleteRange(request))
+    if (!request.prevKv || !txn.isVeryLarge(request)) return yield* txn.run(txn.deleteRange(request))
+    const before = this.#revision
+    const result = yield* txn.run(txn.deleteRange({ ...request, prevKv: false }))
+    const { signal } = this.#present
+    const unread = readDeletedPairs(request, before, this.#rows, this.#rowsPerStep, this.#longReads, signal)
+    return { ...result, unread }
   }
 
   /** Deletes those of `keys` that exist, in the given order and as one revision. */
@@ -231,7 +248,16 @@ export class MvccStore {
   /** Does the same as `deleteKeys`. Revoking a lease does this. */
   deleteKeysInSteps(keys: readonly Uint8Array[]): Steps<void> {
     const txn = this.#begin()
-    return this.#write(txn, txn.deleteKeys(keys))
+    return txn.run(txn.deleteKeys(keys))
+  }
+
+  /**
+   * Deletes the keys of a lease that lie in a range, in the order of their bytes and as one revision. The lease has to end after
+   * that: it is not told that it has lost them.
+   */
+  deleteLeasedInSteps(leaseId: bigint, from: Uint8Array, to: Uint8Array): Steps<void> {
+    const txn = this.#begin()
+    return txn.run(txn.deleteLeased(leaseId, from, to))
   }
 
   /** Does the same as `txnInSteps`. */
@@ -248,7 +274,7 @@ export class MvccStore {
   *txnInSteps(request: etcdserverpb.TxnRequest): Steps<TxnResult> {
     if (isReadOnlyTxn(request)) return yield* this.#read((view) => readTxn(request, view))
     const txn = this.#begin()
-    const { result, rangeError } = yield* this.#write(txn, writeTxn(request, txn, this.#view()))
+    const { result, rangeError } = yield* txn.run(writeTxn(request, txn, this.#view()))
     if (rangeError !== undefined) throw rangeError
     return result
   }
@@ -297,12 +323,9 @@ export class MvccStore {
     }
   }
 
-  #write<Result>(txn: WriteTxn, steps: Steps<Result>): Steps<Result> {
-    return txn.run(steps, this.#onManyChanges === undefined, this.#end)
-  }
-
   #begin(): WriteTxn {
-    this.#txn.begin(this.#revision, this.compactedRevision, this.#listener !== undefined)
+    const isWanted = this.#listener !== undefined
+    this.#txn.begin(this.#revision, this.compactedRevision, isWanted, this.#manyChanges === undefined)
     return this.#txn
   }
 
@@ -310,7 +333,7 @@ export class MvccStore {
     if (txn.changed === 0) return
     this.#revision = txn.revision
     if (txn.changes !== undefined) this.#listener?.(this.#revision, txn.changes)
-    else this.#onManyChanges?.()
+    else this.#manyChanges?.made()
   }
 
   /**
@@ -362,7 +385,8 @@ export class MvccStore {
   }
 
   /**
-   * Reads the changes since a revision, oldest first, and always whole revisions. Compactions wait until it ends.
+   * Reads the changes since a revision, which is `readableRevision` at most, oldest first, and always whole revisions. Compactions
+   * wait until it ends.
    *
    * @param limits the call ends with the revision that reaches one of them
    * @param isWanted is called with each key, as a string with one character for each byte; it must not call the store
@@ -377,7 +401,7 @@ export class MvccStore {
   ): Steps<number> {
     if (from < this.compactedRevision) throw new ApiError('compacted')
     const reading = new ChangeReading(this.#rows, limits, isWanted)
-    const steps = reading.read(from, this.#revision, CHANGES_A_ROW * this.#rowsPerStep)
+    const steps = reading.read(from, this.readableRevision, CHANGES_A_ROW * this.#rowsPerStep)
     const next = yield* this.#longReads.run(steps, from, this.#present.signal)
     // Not from within the scan: who looks at changes may read the store.
     for (const { revision, changes } of reading.found) visit(revision, changes)

@@ -1,7 +1,6 @@
-import { ApiError, type etcdserverpb } from '@etcd-ts/api'
+import { ApiError, type etcdserverpb, isOpenEnd } from '@etcd-ts/api'
 import type { Steps } from '@etcd-ts/platform'
 import { holdsForKey, holdsForRange } from './compares.ts'
-import { isOpenEnd } from './key-index.ts'
 import type { LeaseIndex } from './lease-index.ts'
 import { readRangeInSteps } from './range.ts'
 import type { OperationResult, TxnResult } from './results.ts'
@@ -43,9 +42,9 @@ function* choosePath(request: etcdserverpb.TxnRequest, view: TxnView): Steps<Pat
   }
   const operations = succeeded ? request.success : request.failure
   const nested: Path[] = []
-  for (const operation of operations) {
-    if (operation.request?.case === 'requestTxn')
-      nested.push(yield* choosePath(operation.request.value, view))
+  for (let i = 0; i < operations.length; i++) {
+    const inner = operations[i]!.request
+    if (inner?.case === 'requestTxn') nested.push(yield* choosePath(inner.value, view))
   }
   return { succeeded, operations, nested }
 }
@@ -111,8 +110,8 @@ function rangeError(
   return revision < compacted ? new ApiError('compacted') : undefined
 }
 
-/** Whether any range in a txn asks for a revision, on whichever path. */
-function asksForRevision({ success, failure }: etcdserverpb.TxnRequest): boolean {
+/** Whether any range in a txn asks for a revision, on whichever path. Without one, `checkTxnRevisions` finds nothing. */
+export function asksForRevision({ success, failure }: etcdserverpb.TxnRequest): boolean {
   return success.some(isAsking) || failure.some(isAsking)
 }
 
@@ -129,7 +128,6 @@ function isAsking({ request }: etcdserverpb.RequestOp): boolean {
  * @throws ApiError `futureRevision`, `compacted`
  */
 export function* checkTxnRevisions(request: etcdserverpb.TxnRequest, view: TxnView): Steps<void> {
-  if (!asksForRevision(request)) return
   const path = yield* choosePath(request, view)
   try {
     checkPuts(path, view)
@@ -194,8 +192,8 @@ function* runPath({ succeeded, operations, nested }: Path, run: Run, isTop: bool
   const { txn } = run
   const responses: OperationResult[] = []
   let next = 0
-  for (const operation of operations) {
-    const inner = operation.request
+  for (let i = 0; i < operations.length; i++) {
+    const inner = operations[i]!.request
     switch (inner?.case) {
       case 'requestPut':
         responses.push(txn.put(inner.value))

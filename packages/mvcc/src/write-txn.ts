@@ -1,6 +1,8 @@
 import { ApiError, type etcdserverpb } from '@etcd-ts/api'
+import type { LateRows } from '@etcd-ts/backend'
 import type { Steps } from '@etcd-ts/platform'
 import { KeyValueReader, deletedKeyValue } from './key-value.ts'
+import { deleteLeaves, hasMore } from './leaf-ranges.ts'
 import type { LeaseIndex } from './lease-index.ts'
 import { readRangeInSteps } from './range.ts'
 import { PREV_KVS_TAG, PackedPairs } from './packed-pairs.ts'
@@ -8,10 +10,17 @@ import type { Change, DeleteRangeResult, Pairs, PutResult, RangeResult } from '.
 import { revisionKey } from './revision-key.ts'
 import type { Rows } from './rows.ts'
 
-/** A transaction has very many changes if they are more than this, times the rows of a step. */
-const CHANGES_LISTED_MAX = 16
+/** A transaction has very many changes if they are more than this, times the rows of a step. Nobody makes a list of them then. */
+const STEPS_LISTED_MAX = 16
 
 const reader = new KeyValueReader()
+
+export interface TxnListener {
+  /** Is called in the turn of the last step. */
+  ended(txn: WriteTxn): void
+  /** Is called when the last rows of a transaction are there, if that is later. */
+  written(): void
+}
 
 /**
  * Makes several changes that become one revision. Reads within the transaction see each of them at once. Everybody else reads
@@ -22,50 +31,74 @@ export class WriteTxn {
   readonly #rows: Rows
   readonly #leases: LeaseIndex
   readonly #rowsPerStep: number
+  readonly #listener: TxnListener
   #base = 0
   #compacted = -1
   /** Keys written and deleted so far; the sub-revision of the next one. */
   changed = 0
   /** The changes themselves, if somebody wants them. */
   changes: Change[] | undefined
+  /** Whether to keep a list of any number of changes. */
+  #listsAll = false
+  /** Set when it has very many changes. */
+  #hasVeryMany = false
+  /** Whether some rows are written only after the transaction has ended. */
+  #hasLateRows = false
 
-  constructor(rows: Rows, leases: LeaseIndex, rowsPerStep: number) {
+  constructor(rows: Rows, leases: LeaseIndex, rowsPerStep: number, listener: TxnListener) {
     this.#rows = rows
     this.#leases = leases
     this.#rowsPerStep = rowsPerStep
+    this.#listener = listener
   }
 
-  /** Begins anew, on top of `revision`. */
-  begin(revision: number, compacted: number, wantsChanges: boolean): void {
+  /**
+   * Begins anew, on top of `revision`.
+   *
+   * @param wantsChanges keep a list of the changes, unless they are very many
+   * @param listsAll keep it for any number
+   */
+  begin(revision: number, compacted: number, wantsChanges: boolean, listsAll: boolean): void {
     this.#base = revision
     this.#compacted = compacted
     this.changed = 0
     this.changes = wantsChanges ? [] : undefined
+    this.#listsAll = listsAll
+    this.#hasVeryMany = false
+    this.#hasLateRows = false
   }
 
-  /**
-   * Does the steps of the transaction. If the program ends between two of them, the backend forgets what they have written.
-   *
-   * @param listsAll keep a list of any number of changes; otherwise `changes` is undefined after very many
-   * @param ended is called in the turn of the last step
-   */
-  *run<Result>(steps: Steps<Result>, listsAll: boolean, ended: (txn: WriteTxn) => void): Steps<Result> {
+  /** Does the steps of the transaction. If the program ends between two of them, the backend forgets what they have written. */
+  *run<Result>(steps: Steps<Result>): Steps<Result> {
     const { backend } = this.#rows
-    let isLarge = false
+    let hasBegun = false
     for (;;) {
       const next = steps.next()
+      if (!hasBegun && (this.#hasLateRows || (next.done !== true && this.changed > 0))) {
+        backend.beginChange('key', revisionKey(this.#base + 1))
+        hasBegun = true
+      }
       if (next.done === true) {
-        if (isLarge) backend.endChange()
-        ended(this)
+        if (hasBegun) backend.endChange(this.#hasLateRows ? this.#lateRows() : undefined)
+        this.#listener.ended(this)
         return next.value
       }
-      if (this.changed > 0 && !isLarge) {
-        backend.beginChange('key', revisionKey(this.#base + 1))
-        isLarge = true
-      }
-      if (!listsAll && this.changed > CHANGES_LISTED_MAX * this.#rowsPerStep) this.changes = undefined
+      if (this.changed > this.#changesListedMax) this.#becomeVeryLarge()
       yield
     }
+  }
+
+  get #changesListedMax(): number {
+    return STEPS_LISTED_MAX * this.#rowsPerStep
+  }
+
+  #becomeVeryLarge(): void {
+    this.#hasVeryMany = true
+    if (!this.#listsAll) this.changes = undefined
+  }
+
+  #lateRows(): LateRows {
+    return this.#rows.deletionsOf(this.#base + 1, this.#changesListedMax, () => this.#listener.written())
   }
 
   /** The revision that a reader sees: the transaction's own once it has changed anything. */
@@ -103,13 +136,10 @@ export class WriteTxn {
     const created = isLive ? index.createdOf(id) : main
     const version = isLive ? index.versionOf(id) + 1 : 1
     const slot = this.#rows.put(id, key, main, this.changed++, created, version, value, lease)
-    if (table.hasLease(id)) {
-      this.#leases.detach(table.lease(id), key)
-      table.setLease(id, 0n)
-    }
+    if (table.hasLease(id)) this.#detach(id, key)
     if (lease !== 0n && this.#leases.has(lease)) {
       this.#leases.attach(lease, key)
-      table.setLease(id, lease)
+      index.setLease(id, lease)
     }
     if (this.changes !== undefined) {
       const kv = slot.bytes.subarray(slot.valueAt, slot.valueAt + slot.valueLength)
@@ -121,27 +151,75 @@ export class WriteTxn {
   *deleteRange({ key, rangeEnd, prevKv }: etcdserverpb.DeleteRangeRequest): Steps<DeleteRangeResult> {
     const { index } = this.#rows
     let prevKvs: Uint8Array[] | PackedPairs = []
-    let deleted = 0
+    const before = this.changed
     if (rangeEnd.length === 0) {
       const id = index.find(key)
       if (id !== 0 && index.table.isLive(id)) {
         if (prevKv) prevKvs.push(this.#rows.newest(id))
         this.#delete(id, key)
-        deleted = 1
       }
     } else {
+      if (this.isVeryLarge({ key, rangeEnd })) this.#becomeVeryLarge()
       for (let from: Uint8Array | undefined = key; from !== undefined;) {
-        const next = index.collectPart(from, rangeEnd, Infinity, this.#rowsPerStep)
-        const { ids } = index
-        if (prevKv && next !== undefined && deleted === 0) prevKvs = new PackedPairs(PREV_KVS_TAG)
-        if (prevKv) for (const id of ids) prevKvs.push(this.#rows.newest(id))
-        for (const id of ids) this.#delete(id, index.keyOf(id))
-        deleted += ids.length
-        from = next
+        const next: Uint8Array | undefined = prevKv ? from : this.#deleteLeaves(from, rangeEnd, 0n)
+        if (next !== from) from = next
+        else {
+          from = index.collectPart(from, rangeEnd, Infinity, this.#rowsPerStep)
+          const { ids } = index
+          if (prevKv && from !== undefined && this.changed === before) prevKvs = new PackedPairs(PREV_KVS_TAG)
+          if (prevKv) for (const id of ids) prevKvs.push(this.#rows.newest(id))
+          this.#deleteAll(ids)
+        }
         if (from !== undefined) yield
       }
     }
-    return { kind: 'deleteRange', revision: this.revision, deleted, prevKvs }
+    return { kind: 'deleteRange', revision: this.revision, deleted: this.changed - before, prevKvs }
+  }
+
+  /**
+   * Deletes the keys of a lease that lie in a range, and leaves the lease as it is: it ends afterwards.
+   *
+   * @param to one zero byte for no upper end
+   */
+  *deleteLeased(lease: bigint, from: Uint8Array, to: Uint8Array): Steps<void> {
+    const { index } = this.#rows
+    if (this.isVeryLarge({ key: from, rangeEnd: to })) this.#becomeVeryLarge()
+    for (let start: Uint8Array | undefined = from; start !== undefined;) {
+      const next: Uint8Array | undefined = this.#deleteLeaves(start, to, lease)
+      if (next !== start) start = next
+      else {
+        start = index.collectPart(start, to, Infinity, this.#rowsPerStep)
+        const ids = index.ids.filter((id) => index.table.lease(id) === lease)
+        for (const id of ids) index.setLease(id, 0n)
+        this.#deleteAll(ids)
+      }
+      if (start !== undefined) yield
+    }
+  }
+
+  /** Whether a range has so many keys that nobody makes a list of their changes. */
+  isVeryLarge({ key, rangeEnd }: Pick<etcdserverpb.DeleteRangeRequest, 'key' | 'rangeEnd'>): boolean {
+    return rangeEnd.length > 0 && hasMore(this.#rows.index, key, rangeEnd, this.#changesListedMax)
+  }
+
+  /**
+   * Deletes whole leaves of the index at the beginning of a range, if it has very many keys.
+   *
+   * @param lease whose keys are deleted, or 0n for all
+   * @returns the key to go on from: `from` itself if there was no such leaf, and undefined when that was all
+   */
+  #deleteLeaves(from: Uint8Array, to: Uint8Array, lease: bigint): Uint8Array | undefined {
+    if (!this.#deletesLeaves) return from
+    const main = this.#base + 1
+    const { index } = this.#rows
+    const { deleted, next } = deleteLeaves(index, from, to, lease, main, this.changed, this.#rowsPerStep)
+    this.changed += deleted
+    if (deleted > 0) this.#hasLateRows = true
+    return next
+  }
+
+  get #deletesLeaves(): boolean {
+    return this.#hasVeryMany && this.changes === undefined
   }
 
   /** Deletes those of `keys` that exist, in the given order. */
@@ -155,14 +233,30 @@ export class WriteTxn {
     }
   }
 
+  /** Deletes keys that are given in their order. */
+  #deleteAll(ids: readonly number[]): void {
+    const { index } = this.#rows
+    const leaf = this.#deletesLeaves ? index.leafWith(ids) : -1
+    if (leaf < 0) {
+      for (const id of ids) this.#delete(id, index.keyOf(id))
+      return
+    }
+    for (const id of ids) if (index.table.hasLease(id)) this.#detach(id, index.keyOf(id))
+    index.deleteLeaf(leaf, this.#base + 1, this.changed)
+    this.changed += ids.length
+    this.#hasLateRows = true
+  }
+
   #delete(id: number, key: Uint8Array): void {
     const main = this.#base + 1
     this.#rows.tombstone(id, key, main, this.changed++)
-    const { table } = this.#rows.index
-    if (table.hasLease(id)) {
-      this.#leases.detach(table.lease(id), key)
-      table.setLease(id, 0n)
-    }
+    if (this.#rows.index.table.hasLease(id)) this.#detach(id, key)
     this.changes?.push({ deleted: true, kv: deletedKeyValue(key, main) })
+  }
+
+  #detach(id: number, key: Uint8Array): void {
+    const { index } = this.#rows
+    this.#leases.detach(index.table.lease(id), key)
+    index.setLease(id, 0n)
   }
 }

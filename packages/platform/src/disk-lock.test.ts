@@ -1,7 +1,16 @@
 import assert from 'node:assert/strict'
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, utimesSync, writeFileSync } from 'node:fs'
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  rmSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type TestContext } from 'node:test'
@@ -48,6 +57,18 @@ void test('a folder held by another process is refused, and taken once that was 
   lock.release()
   lock.release()
   assert.deepEqual(readdirSync(folder), [])
+})
+
+void test('a copy of a folder that another process holds is free', async (context) => {
+  const folder = join(tempDir(context), 'held')
+  mkdirSync(folder)
+  await runOther(context, holdTheFolder, folder)
+  const copy = join(tempDir(context), 'copy')
+  cpSync(folder, copy, { recursive: true, preserveTimestamps: true })
+  const lock = lockDirectory(copy)
+  assert.equal(readdirSync(copy).length, 1, 'the copied mark was removed')
+  lock.release()
+  assert.throws(() => lockDirectory(folder), DirectoryInUseError)
 })
 
 void test('a folder that this process holds is refused until it is released', (context) => {

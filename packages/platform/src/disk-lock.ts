@@ -1,7 +1,7 @@
 /**
  * Makes sure that only one process uses a folder. Node does not offer the system's file locks, so processes leave marks.
  *
- * A process that wants the folder first makes its mark, an empty file whose name identifies the process. Then it looks at the
+ * A process that wants the folder first makes its mark, a file whose name identifies the process. Then it looks at the
  * other marks. If one belongs to a live process, it removes its own and gives up; marks of dead processes it removes. When two
  * processes come at the same time, at least the later one sees the other's mark. So two never hold the folder, but both may
  * give up.
@@ -13,6 +13,9 @@
  * other's pids for their own. A process cannot look up a process of another namespace, so it counts that one as alive as long
  * as its mark is touched, which every holder does once a second.
  *
+ * A mark holds its own inode number. Who copies the folder of a live process copies the mark as well, but not that number.
+ * Some file systems change the numbers of files, so a mark that does not fit counts as long as it is touched.
+ *
  * Other programs, etcd among them, lock files in the folder with flock(2). Linux tells which process holds such a lock, and
  * that process counts as the holder of the folder.
  *
@@ -21,6 +24,7 @@
 import { execFileSync } from 'node:child_process'
 import {
   closeSync,
+  fstatSync,
   openSync,
   readFileSync,
   readdirSync,
@@ -28,6 +32,7 @@ import {
   statSync,
   unlinkSync,
   utimesSync,
+  writeSync,
 } from 'node:fs'
 import { join } from 'node:path'
 import { DirectoryInUseError, type DirectoryLock, errorCode } from './disk.ts'
@@ -52,7 +57,7 @@ export function lockDirectory(path: string): DirectoryLock {
   const self = ownIdentity()
   const mark = join(path, markName(self))
   try {
-    closeSync(openSync(mark, 'wx', 0o600))
+    makeMark(mark)
   } catch (error) {
     if (errorCode(error) === 'EEXIST') throw new DirectoryInUseError(path, 'this process', true)
     throw error
@@ -114,6 +119,22 @@ function systemLockHolder(path: string): string | undefined {
   for (const [, pid, file] of locks.matchAll(/FLOCK +\S+ +\S+ +(\S+) +(\S+)/g))
     if (files.has(file!)) return pid
   return undefined
+}
+
+function makeMark(path: string): void {
+  const fd = openSync(path, 'wx', 0o600)
+  try {
+    writeSync(fd, String(fstatSync(fd).ino))
+  } catch {
+    // The disk is full. An empty mark counts, too; only a copy of it cannot be told from it.
+  } finally {
+    closeSync(fd)
+  }
+}
+
+function isCopy(mark: string): boolean {
+  const inode = firstOf(() => readFileSync(mark, 'latin1'))
+  return /^\d+$/.test(inode) && inode !== String(statSync(mark, { throwIfNoEntry: false })?.ino)
 }
 
 function markName(identity: Identity): string {
@@ -185,7 +206,8 @@ function isAlive(other: Identity, self: Identity, mark: string, ownMark?: string
   if (other.namespace !== self.namespace) return isTouched(mark, ownMark)
   const start = startOf(other.pid)
   if (start === undefined) return false
-  return start === other.start || start === UNKNOWN_START || other.start === UNKNOWN_START
+  if (start !== other.start && start !== UNKNOWN_START && other.start !== UNKNOWN_START) return false
+  return !isCopy(mark) || isTouched(mark, ownMark)
 }
 
 /** Whether a process that cannot be looked up still touches `mark`. The time of `ownMark`, on the same file system, saves waiting. */

@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
-import { pbkdf2 } from 'node:crypto'
-import { mkdtempSync, readFileSync, rmSync, utimesSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs'
+import { readFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type TestContext } from 'node:test'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { SyncThread } from './disk-sync-thread.ts'
@@ -33,7 +34,7 @@ void test('a folder is made with those above it; where none can be made, that is
   )
   // In a process of its own, which can be ended should it never come back.
   const script = `import { SystemDisk } from ${moduleUrl}; new SystemDisk().makeDirectory('/proc/nothing/here')`
-  const made = runFile(process.execPath, ['--input-type=module', '--eval', script], { timeout: 10_000 })
+  const made = runFile(process.execPath, ['--input-type=module', '--eval', script], { timeout: 120_000 })
   await assert.rejects(made, (error: Error & { stderr?: string }) => /ENOENT/.test(error.stderr ?? ''))
 })
 
@@ -87,19 +88,22 @@ void test('an error names the call and the file, also where the system knows onl
 })
 
 void test('a sync does not wait behind the work of the libuv pool', async (context) => {
-  const disk = new SystemDisk()
-  const file = disk.open(join(tempDir(context), 'file'), 'create')
+  const folder = tempDir(context)
+  const file = new SystemDisk().open(join(folder, 'file'), 'create')
   await file.datasync()
-  let hashesDone = 0
-  const hashes = Array.from({ length: 4 }, async () => {
-    await promisify(pbkdf2)('password', 'salt', 1_500_000, 32, 'sha256')
-    hashesDone++
-  })
+  // Who opens a pipe to read waits until somebody writes.
+  const pipes = Array.from({ length: 4 }, (_, i) => join(folder, `pipe ${i}`))
+  await runFile('mkfifo', pipes)
+  const reads = pipes.map((pipe) => readFile(pipe, 'utf8'))
   file.writeAt(Uint8Array.of(1), 0)
-  await file.datasync()
-  assert.equal(hashesDone, 0)
+  const isSynced = await Promise.race([
+    file.datasync().then(() => true),
+    sleep(60_000, false, { ref: false }),
+  ])
+  for (const pipe of pipes) writeFileSync(pipe, 'end')
+  assert.ok(isSynced)
   file.close()
-  await Promise.all(hashes)
+  assert.deepEqual(await Promise.all(reads), ['end', 'end', 'end', 'end'])
 })
 
 void test('the process ends while the sync thread is idle, and not while a sync is under way', async (context) => {
@@ -111,7 +115,7 @@ void test('the process ends while the sync thread is idle, and not while a sync 
     file.writeAt(new Uint8Array(100_000), 0)
     file.datasync().then(() => console.log('synced twice'))`
   const arguments_ = ['--input-type=module', '-e', script, join(tempDir(context), 'file')]
-  const { stdout } = await runFile(process.execPath, arguments_, { timeout: 20_000 })
+  const { stdout } = await runFile(process.execPath, arguments_, { timeout: 120_000 })
   assert.equal(stdout, 'synced twice\n')
 })
 

@@ -112,11 +112,6 @@ export function errorCode(error: unknown): string | undefined {
   return typeof error.code === 'string' ? error.code : undefined
 }
 
-/** Returns the text of anything that was thrown. */
-export function messageOf(thrown: unknown): string {
-  return thrown instanceof Error ? thrown.message : String(thrown)
-}
-
 /**
  * Adds the path to the error of a call that was made with a descriptor, in Node's own form: `EIO: i/o error, fsync '/a/b'`.
  */

@@ -9,15 +9,23 @@ export {
   type OpenMode,
   errorCode,
   makeDurableDirectory,
-  messageOf,
   withPath,
 } from './disk.ts'
 export { directoryHolder } from './disk-lock.ts'
 export { SystemDisk, systemDisk } from './disk-system.ts'
+export { certificateTexts, messageOf, systemTexts } from './error-texts.ts'
 export { LongWork, type LongWorkOptions, ROWS_PER_STEP, type Steps, allAtOnce } from './long-work.ts'
-export { giveWay } from './priority.ts'
+export { ModestWork, giveWay } from './priority.ts'
 export { type Random, systemRandom } from './random.ts'
 export { SimClock } from './sim-clock.ts'
 export { SortedRuns } from './sorted-runs.ts'
 export { TextError, decodeText, encodingOf } from './text.ts'
-export { TlsFileError, certificatesIn, chainOf, derIn, privateKeyIn, validToMs } from './tls-files.ts'
+export {
+  TlsFileError,
+  certificatesIn,
+  chainOf,
+  derIn,
+  privateKeyIn,
+  validFromMs,
+  validToMs,
+} from './tls-files.ts'

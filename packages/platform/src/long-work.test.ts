@@ -56,6 +56,23 @@ void test('what asks for it comes before the next slice, but cannot put long wor
   assert.deepEqual(log, ['urgent', 'a1', 'a2', 'a3'])
 })
 
+void test('long work misses the turns before more is expected, but not for ever', async () => {
+  const log: string[] = []
+  const work = new LongWork(systemClock, { sliceMs: 0 })
+  let isDone = false
+  const arrived = (): void => {
+    if (isDone) return
+    log.push('.')
+    work.expectMore()
+    setImmediate(arrived)
+  }
+  const done = work.run(count('a', 2, log))
+  arrived()
+  await done
+  isDone = true
+  assert.equal(log.join(''), '.........a1.........a2.........')
+})
+
 void test('work that nobody wants any more ends early and cleans up', async () => {
   let isWanted = true
   let hasCleanedUp = false

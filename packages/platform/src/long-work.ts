@@ -17,6 +17,9 @@ export function allAtOnce<Result>(steps: Steps<Result>): Result {
 /** Rows that a step has by default: well below a millisecond. */
 export const ROWS_PER_STEP = 128
 
+/** Long work may miss so many turns in a row. */
+const TURNS_MISSED_MAX = 8
+
 export interface LongWorkOptions {
   /** How long other work may have to wait. Default: 2. With 0, other work may come in after every step. */
   readonly sliceMs?: number
@@ -39,6 +42,8 @@ export class LongWork {
   /** The number of the next turn; those with lower numbers do nothing. */
   #next = 0
   #isPutOff = false
+  #expectsMore = false
+  #turnsMissed = 0
 
   constructor(clock: Clock, options: LongWorkOptions = {}) {
     const { sliceMs = 2, rowsAtOnce = 2000, rowsPerStep = ROWS_PER_STEP } = options
@@ -78,6 +83,14 @@ export class LongWork {
     this.#schedule()
   }
 
+  /**
+   * Leaves this turn to everybody else, because the next one may bring more of what has just arrived. Node accepts one connection in
+   * each turn, so the last of a hundred new clients would wait for a hundred slices.
+   */
+  expectMore(): void {
+    this.#expectsMore = true
+  }
+
   #schedule(): void {
     const turn = ++this.#next
     this.#clock.soon(() => {
@@ -88,6 +101,13 @@ export class LongWork {
   /** One slice: for the piece whose turn it is, and for the next ones if it ends early. */
   #turn(): void {
     this.#isPutOff = false
+    const isMissed = this.#expectsMore && this.#turnsMissed < TURNS_MISSED_MAX
+    this.#expectsMore = false
+    this.#turnsMissed = isMissed ? this.#turnsMissed + 1 : 0
+    if (isMissed) {
+      this.#schedule()
+      return
+    }
     const endMs = this.#clock.monotonicMs() + this.#sliceMs
     do {
       // It stays the first of the list meanwhile, so that nothing schedules a second turn.

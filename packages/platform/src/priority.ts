@@ -1,14 +1,74 @@
+import { readdirSync } from 'node:fs'
 import { constants, setPriority } from 'node:os'
+import { systemClock } from './clock.ts'
 
-/**
- * Lets other threads go first where this one competes with them for a processor: it gets about a tenth then. Only Linux has
- * priorities for single threads, so nothing changes elsewhere.
- */
+/** Stands for the calling thread. */
+const THIS_THREAD = 0
+
+const { PRIORITY_LOW } = constants.priority
+
+/** Lets everybody else go first where this process competes for a processor. Without an effect on systems other than Linux. */
 export function giveWay(): void {
+  // On Linux, each thread has a priority of its own, and Node has several from the start.
+  lowerPriority(() => readdirSync('/proc/self/task').map(Number))
+}
+
+function lowerPriority(threads: () => readonly number[]): void {
   if (process.platform !== 'linux') return
   try {
-    setPriority(constants.priority.PRIORITY_BELOW_NORMAL)
+    for (const thread of threads()) setPriority(thread, PRIORITY_LOW)
   } catch {
     // Some sandboxes forbid it, and the work can be done all the same.
+  }
+}
+
+/** How much longer a thread rests than it works while the rest of the process keeps a processor busy. */
+const REST_PER_WORK = 9
+/** A timer cannot be shorter. */
+const REST_MS_MIN = 1
+const LOOK_EVERY_MS = 50
+
+/**
+ * Makes long work on a thread of its own give way to the rest of the process: in a busy one the thread rests after each step. A low
+ * priority is not enough, because whoever wakes up may have to wait until the running thread has used up its slice of the processor.
+ */
+export class ModestWork {
+  #workedMs = 0
+  #owedMs = 0
+  /** The part of a processor that the other threads of the process use. */
+  #load = 1
+  #lookedMs = systemClock.monotonicMs()
+  #cpu = process.cpuUsage()
+
+  constructor() {
+    lowerPriority(() => [THIS_THREAD])
+  }
+
+  /** Does a step, which should take a millisecond or less. */
+  step<Result>(run: () => Result): Result {
+    const beganMs = systemClock.monotonicMs()
+    const result = run()
+    const workedMs = systemClock.monotonicMs() - beganMs
+    this.#workedMs += workedMs
+    this.#owedMs += workedMs * REST_PER_WORK * this.#load
+    return result
+  }
+
+  /** Resolves when it is time for the next step, and not before the events that have arrived are handled. */
+  async rest(): Promise<void> {
+    if (systemClock.monotonicMs() - this.#lookedMs >= LOOK_EVERY_MS) this.#look()
+    if (this.#owedMs < REST_MS_MIN) return new Promise((resolve) => systemClock.soon(resolve))
+    await systemClock.sleep(this.#owedMs)
+    this.#owedMs = 0
+  }
+
+  #look(): void {
+    const nowMs = systemClock.monotonicMs()
+    const { user, system } = process.cpuUsage(this.#cpu)
+    const othersMs = (user + system) / 1000 - this.#workedMs
+    this.#load = Math.min(Math.max(othersMs / (nowMs - this.#lookedMs), 0), 1)
+    this.#lookedMs = nowMs
+    this.#cpu = process.cpuUsage()
+    this.#workedMs = 0
   }
 }

@@ -85,7 +85,12 @@ export function derIn(
   return found.map(({ body }) => Buffer.from(body, 'base64'))
 }
 
-/** The last moment at which a certificate is valid, in milliseconds since the Unix epoch. */
+/** The first moment at which a certificate is valid, in milliseconds since the Unix epoch. */
+export function validFromMs(certificate: X509Certificate): number {
+  return Date.parse(certificate.validFrom)
+}
+
+/** The last one. */
 export function validToMs(certificate: X509Certificate): number {
   return Date.parse(certificate.validTo)
 }

@@ -1,4 +1,5 @@
 /** Runs elections: asks for votes, gives them and counts them (section 5.2; for pre-votes, section 9.6 of the dissertation). */
+import { hasContext, leaderIsGone } from './campaign-context.ts'
 import { handleAppend, handleHeartbeat, handleSnapshot } from './follower.ts'
 import { hex } from './logger.ts'
 import { messageTypeName } from './message-names.ts'
@@ -9,32 +10,41 @@ import type { Refusal } from './refusal.ts'
 import { broadcastAppend } from './replication.ts'
 import type { Candidate, PreCandidate } from './role.ts'
 
+type VoteRequest = typeof MessageType.MsgVote | typeof MessageType.MsgPreVote
+
 /** Starts an election, or asks how one would end. `context` goes along with the requests. */
 export function campaign(raft: Raft, kind: 'preVote' | 'vote', context: Uint8Array | undefined): void {
   const isPreVote = kind === 'preVote'
   if (isPreVote) raft.becomePreCandidate()
   else raft.becomeCandidate()
-  const term = isPreVote ? raft.term + 1 : raft.term
   const request = isPreVote ? MessageType.MsgPreVote : MessageType.MsgVote
-  const { log } = raft
   for (const id of votersOfBoth(raft.tracker.config.voters)) {
     if (id === raft.id) {
       // Its own vote counts when it is on disk, like that of any other.
       const response = newMessage(responseOf(request), id)
-      response.term = term
+      response.term = termOf(raft, request)
       raft.send(response)
-      continue
+    } else {
+      askForVote(raft, request, id, context)
     }
-    raft.logger.info?.(
-      `${raft.name} [${raft.describeLast()}] sent ${messageTypeName(request)} request to ${hex(id)} at term ${raft.term}`,
-    )
-    const message = newMessage(request, id)
-    message.term = term
-    message.index = log.lastIndex
-    message.logTerm = log.lastTerm
-    message.context = context
-    raft.send(message)
   }
+}
+
+function askForVote(raft: Raft, request: VoteRequest, id: bigint, context: Uint8Array | undefined): void {
+  raft.logger.info?.(
+    `${raft.name} [${raft.describeLast()}] sent ${messageTypeName(request)} request to ${hex(id)} at term ${raft.term}`,
+  )
+  const message = newMessage(request, id)
+  message.term = termOf(raft, request)
+  message.index = raft.log.lastIndex
+  message.logTerm = raft.log.lastTerm
+  message.context = context
+  raft.send(message)
+}
+
+/** The term that a candidate asks for: with a pre-vote, the one that would come. */
+function termOf({ term }: Raft, request: VoteRequest): number {
+  return request === MessageType.MsgPreVote ? term + 1 : term
 }
 
 function responseOf(request: MessageType): MessageType {
@@ -47,7 +57,8 @@ export function handleVoteRequest(raft: Raft, message: Message): void {
   const isPreVote = type === MessageType.MsgPreVote
   const isFree =
     raft.vote === from || (raft.vote === NONE && raft.lead === NONE) || (isPreVote && term > raft.term)
-  const isGranted = isFree && raft.log.isUpToDate(index, logTerm)
+  const isRival = goesBefore(raft, message)
+  const isGranted = isFree && raft.log.isUpToDate(index, logTerm) && !isRival
   raft.logger.info?.(
     `${raft.name} [${raft.describeLast()}, vote: ${hex(raft.vote)}] ${isGranted ? 'cast' : 'rejected'} ${messageTypeName(type)} ${isGranted ? 'for' : 'from'} ${hex(from)} [logterm: ${logTerm}, index: ${index}] at term ${raft.term}`,
   )
@@ -61,6 +72,19 @@ export function handleVoteRequest(raft: Raft, message: Message): void {
     raft.electionElapsed = 0
     raft.vote = from
   }
+  // It may have refused this member as long as it had the leader.
+  if (isRival) askForVote(raft, MessageType.MsgPreVote, from, leaderIsGone)
+}
+
+/**
+ * Whether this member should lead in place of the one that asks. All followers of a leader see its end at the same moment, and
+ * would split the votes: so the one with the newest log goes first, and of two alike, the one with the higher id.
+ */
+function goesBefore({ id, role, log }: Raft, message: Message): boolean {
+  if (role.kind !== 'preCandidate' || !hasContext(message, leaderIsGone)) return false
+  const { from, index, logTerm } = message
+  const isAlike = index === log.lastIndex && logTerm === log.lastTerm
+  return isAlike ? id > from : !log.isUpToDate(index, logTerm)
 }
 
 export function stepCandidate(

@@ -1,6 +1,15 @@
 import { countWithin } from './entry-size.ts'
 import { broken } from './invariant.ts'
-import { type ConfState, type Entry, type HardState, NONE, type Snapshot, emptySnapshot } from './messages.ts'
+import {
+  type ConfState,
+  type Entry,
+  EntryType,
+  type HardState,
+  NONE,
+  type Snapshot,
+  emptySnapshot,
+  newEntry,
+} from './messages.ts'
 import type { Storage } from './storage.ts'
 
 /** The reason why `MemoryStorage` cannot do what it was asked to. */
@@ -22,11 +31,14 @@ export class StorageError extends Error {
   }
 }
 
+/** Takes the place of a dropped entry, whose memory is free then. */
+const DROPPED = newEntry(EntryType.EntryNormal, undefined)
+
 /**
  * Keeps the log in memory, for a driver that also writes it to a disk.
  *
  * Compaction is cheap. It only counts the dropped entries, and shortens the array when half of it has been dropped. So a
- * dropped entry costs at most one copied pointer, and the array is at most twice as long as necessary.
+ * dropped entry costs at most two copied pointers, and the array is at most twice as long as necessary.
  */
 export class MemoryStorage implements Storage {
   #hardState: HardState = { term: 0, vote: NONE, commit: 0 }
@@ -130,7 +142,9 @@ export class MemoryStorage implements Storage {
     if (index <= this.#baseIndex) throw new StorageError('compacted')
     if (index > this.lastIndex()) broken(`compact ${index} is out of bound lastindex(${this.lastIndex()})`)
     this.#baseTerm = this.term(index)
-    this.#dropped += index - this.#baseIndex
+    const dropped = this.#dropped + index - this.#baseIndex
+    this.#entries.fill(DROPPED, this.#dropped, dropped)
+    this.#dropped = dropped
     this.#baseIndex = index
     if (2 * this.#dropped >= this.#entries.length) {
       this.#entries = this.#entries.slice(this.#dropped)

@@ -1,3 +1,4 @@
+import { hasContext, leaderHandsOver, leaderIsGone } from './campaign-context.ts'
 import { type Membership, restoreMembership } from './changer.ts'
 import { switchConfig } from './configuration.ts'
 import { describeConfState } from './describe-config.ts'
@@ -29,9 +30,6 @@ import type { ReadState } from './read-only.ts'
 import type { Refusal } from './refusal.ts'
 import { type Leader, type RaftState, type Role, candidate, follower, leader, preCandidate } from './role.ts'
 import { Tracker } from './tracker.ts'
-
-/** Context of a vote request that a leader asked for: it is granted even while that leader is alive. */
-const transferContext = Uint8Array.from('CampaignTransfer', (letter) => letter.charCodeAt(0))
 
 /**
  * The state of one member, and its transitions. Functions in the modules of the roles handle the messages, and leave their
@@ -209,7 +207,21 @@ export class Raft {
 
   /** The same because the leader asks for it: at once, and heard even by those who still hear that leader. */
   campaignForTransfer(): void {
-    this.#hup('vote', transferContext)
+    this.#hup('vote', leaderHandsOver)
+  }
+
+  /**
+   * Stands for election without waiting for a timeout because the process of `lost`, its leader, has ended. Others vote as
+   * soon as they have lost the leader, too, so a false alarm changes nothing.
+   */
+  replaceLeader(lost: bigint): void {
+    const { role } = this
+    if (role.kind !== 'follower' || role.lead === NONE || role.lead !== lost) return
+    const { preVote, checkQuorum, readOnlyOption } = this.options
+    // Without these a false alarm could depose a leader; and one that reads by its lease counts on its followers.
+    if (!preVote || !checkQuorum || readOnlyOption === 'leaseBased') return
+    role.lead = NONE
+    if (this.isPromotable) this.#hup('preVote', leaderIsGone)
   }
 
   #hup(kind: 'preVote' | 'vote', context: Uint8Array | undefined): void {
@@ -274,7 +286,7 @@ export class Raft {
     if (isElectionType(type)) {
       const { checkQuorum, electionTicks } = this.options
       const hasLease = checkQuorum && this.lead !== NONE && this.electionElapsed < electionTicks
-      if (hasLease && !isTransferContext(message.context)) {
+      if (hasLease && !hasContext(message, leaderHandsOver)) {
         // A leader that was heard from within the shortest election timeout is not given up for a member that
         // was cut off, or removed.
         this.logger.info?.(
@@ -382,11 +394,5 @@ function carriesOwnTerm(type: MessageType): boolean {
     type === MessageType.MsgVoteResp ||
     type === MessageType.MsgPreVote ||
     type === MessageType.MsgPreVoteResp
-  )
-}
-
-function isTransferContext(context: Uint8Array | undefined): boolean {
-  return (
-    context?.length === transferContext.length && transferContext.every((byte, at) => byte === context[at])
   )
 }

@@ -55,6 +55,7 @@ import {
   type ConfState,
   type Entry,
   EntryType,
+  type HardState,
   LOCAL_APPEND_THREAD,
   LOCAL_APPLY_THREAD,
   type Message,
@@ -207,6 +208,11 @@ export class RawNode {
     this.#stepFrom(MessageType.MsgUnreachable, id, false)
   }
 
+  /** Reports that the process of `id` has ended. If it led, the group can elect another leader at once. */
+  reportGone(id: bigint): void {
+    this.raft.replaceLeader(id)
+  }
+
   /** Reports whether the snapshot for `id` has arrived. Call this for every MsgSnap: without it that member waits forever. */
   reportSnapshot(id: bigint, isDelivered: boolean): void {
     this.#stepFrom(MessageType.MsgSnapStatus, id, !isDelivered)
@@ -278,43 +284,23 @@ export class RawNode {
     const { messages, messagesAfterAppend, readStates } = raft
     const mustSync = entries.length > 0 || raft.term !== this.#term || raft.vote !== this.#vote
     const appended = this.#appendResponse(snapshot)
+    const applied = committedEntries.length > 0 ? this.#applyResponse(committedEntries) : undefined
 
     if (isAsync) {
-      if (
-        entries.length > 0 ||
-        hardState !== undefined ||
-        snapshot !== undefined ||
-        messagesAfterAppend.length > 0
-      ) {
-        const append = newMessage(MessageType.MsgStorageAppend, LOCAL_APPEND_THREAD)
-        append.from = raft.id
-        append.entries = entries
-        append.snapshot = snapshot
-        if (hardState !== undefined) {
-          append.term = hardState.term
-          append.vote = hardState.vote
-          append.commit = hardState.commit
-        }
-        // The answers of this member to itself come before the storage's: the terms they are about are then
-        // still at hand.
-        append.responses = messagesAfterAppend
-        if (appended !== undefined) append.responses.push(appended)
-        messages.push(append)
+      const hasNews = entries.length > 0 || hardState !== undefined || snapshot !== undefined
+      if (hasNews || messagesAfterAppend.length > 0) {
+        // The answers of this member to itself come before the storage's: the terms they are about are then still at hand.
+        if (appended !== undefined) messagesAfterAppend.push(appended)
+        messages.push(this.#appendRequest(entries, snapshot, hardState, messagesAfterAppend))
       }
-      if (committedEntries.length > 0) {
-        const apply = newMessage(MessageType.MsgStorageApply, LOCAL_APPLY_THREAD)
-        apply.from = raft.id
-        apply.entries = committedEntries
-        apply.responses = [this.#applyResponse(committedEntries)]
-        messages.push(apply)
-      }
+      if (applied !== undefined) messages.push(this.#applyRequest(committedEntries, applied))
     } else {
       for (const message of messagesAfterAppend) {
         if (message.to === raft.id) this.#stepsOnAdvance.push(message)
         else messages.push(message)
       }
       if (appended !== undefined) this.#stepsOnAdvance.push(appended)
-      if (committedEntries.length > 0) this.#stepsOnAdvance.push(this.#applyResponse(committedEntries))
+      if (applied !== undefined) this.#stepsOnAdvance.push(applied)
     }
 
     this.#lead = raft.lead
@@ -369,6 +355,34 @@ export class RawNode {
   get #hasNewHardState(): boolean {
     const { raft } = this
     return raft.log.committed !== this.#commit || raft.term !== this.#term || raft.vote !== this.#vote
+  }
+
+  /** Asks the storage to write, and then to send `responses`. */
+  #appendRequest(
+    entries: Entry[],
+    snapshot: Snapshot | undefined,
+    hardState: HardState | undefined,
+    responses: Message[],
+  ): Message {
+    const message = newMessage(MessageType.MsgStorageAppend, LOCAL_APPEND_THREAD)
+    message.from = this.raft.id
+    message.entries = entries
+    message.snapshot = snapshot
+    if (hardState !== undefined) {
+      message.term = hardState.term
+      message.vote = hardState.vote
+      message.commit = hardState.commit
+    }
+    message.responses = responses
+    return message
+  }
+
+  #applyRequest(entries: Entry[], response: Message): Message {
+    const message = newMessage(MessageType.MsgStorageApply, LOCAL_APPLY_THREAD)
+    message.from = this.raft.id
+    message.entries = entries
+    message.responses = [response]
+    return message
   }
 
   /**

@@ -1,8 +1,13 @@
-import { type LongWorkOptions, decodeText, systemClock, systemDisk } from '@etcd-ts/platform'
-import { type ServerConfig, defaultLogSettings, parseServerArguments, textOf } from './config/index.ts'
+import { type LongWorkOptions, decodeText, messageOf, systemClock, systemDisk } from '@etcd-ts/platform'
+import {
+  type ServerConfig,
+  defaultLogSettings,
+  parseProxyArguments,
+  parseServerArguments,
+} from './config/index.ts'
 import { type RootLogger, createLogger, writeNotes } from './log/index.ts'
-import { processMetrics } from './metrics/index.ts'
 import { type ServedMember, serveMember } from './frontend/serve-member.ts'
+import { runProxy } from './proxy/run-proxy.ts'
 import { tellSupervisor } from './supervisor.ts'
 
 export interface RunServerOptions {
@@ -13,7 +18,7 @@ export interface RunServerOptions {
 }
 
 /**
- * The `etcd` program: reads its arguments, runs a member until it receives a signal, and exits.
+ * The `etcd` program: reads its arguments, runs a member or a proxy until it receives a signal, and exits.
  *
  * @param argv arguments without the program's name
  */
@@ -22,6 +27,8 @@ export async function runServer(
   env: Readonly<Record<string, string | undefined>>,
   options: RunServerOptions = {},
 ): Promise<void> {
+  const proxy = parseProxyArguments(argv)
+  if (proxy !== undefined) return runProxy(proxy)
   const parsed = parseServerArguments(argv, env, (path) => decodeText(systemDisk.readFile(path)))
   if (parsed.kind === 'exit') {
     const logger = createLogger(defaultLogSettings, systemClock, 'etcdmain')
@@ -37,7 +44,7 @@ export async function runServer(
     logger = createLogger(parsed.config.log, systemClock, 'etcdmain')
   } catch (error) {
     logger = createLogger(defaultLogSettings, systemClock, 'etcdmain')
-    logger.fatal('failed to open the log outputs', { error: textOf(error) })
+    logger.fatal('failed to open the log outputs', { error: messageOf(error) })
     logger.close()
     process.exitCode = 1
     return
@@ -57,10 +64,9 @@ async function runMember(config: ServerConfig, logger: RootLogger, options: RunS
     process.exit(code)
   }
   const fail = (message: string, error: unknown): never => {
-    logger.fatal(message, { error: textOf(error) })
+    logger.fatal(message, { error: messageOf(error) })
     return exit(1)
   }
-  processMetrics() // counts from the start of the program on
   let member: ServedMember
   let isEnding = false
   const end = async (exitProcess: () => void): Promise<void> => {

@@ -1,68 +1,88 @@
 import { formatJson } from '@etcd-ts/api'
 import { formatTime } from './rfc3339.ts'
-import type { V2Event, V2Node } from './v2-event.ts'
+import type { V2Event, V2Listing } from './v2-event.ts'
 
 /** Characters a chunk may have before the next one begins. */
-const CHUNK_CHARS = 64 * 1024
+const CHUNK_CHARS = 4 * 1024
 
 /**
- * Formats an event as etcd's JSON: `{"action":..,"node":{..},"prevNode":{..}}`. It comes in pieces of about 64 KiB, so that
+ * Formats an event as etcd's JSON: `{"action":..,"node":{..},"prevNode":{..}}`. It comes in pieces of about 4 KiB, so that
  * other work can run while a large directory is sent.
  *
  * @param prefix is removed from the keys: `/1` for clients; a key that is empty then is left out
  */
-export function* eventChunks(event: V2Event, prefix: string): Generator<string> {
-  let text = `{"action":"${event.action}","node":`
-  for (const piece of nodePieces(event.node, prefix)) {
-    text += piece
-    if (text.length < CHUNK_CHARS) continue
-    yield text
-    text = ''
+export function* eventChunks(
+  event: Pick<V2Event, 'action' | 'prevNode'> & { readonly node: V2Listing },
+  prefix: string,
+): Generator<string> {
+  const { action, node, prevNode } = event
+  let text = `{"action":"${action}","node":`
+  if (node.nodes === undefined) text += nodeJson(node, prefix)
+  else {
+    for (const piece of listingPieces(node, prefix)) {
+      text += piece
+      if (text.length < CHUNK_CHARS) continue
+      yield text
+      text = ''
+    }
   }
-  if (event.prevNode !== undefined) {
-    text += ',"prevNode":'
-    for (const piece of nodePieces(event.prevNode, prefix)) text += piece
-  }
-  yield `${text}}`
+  yield prevNode === undefined ? `${text}}` : `${text},"prevNode":${nodeJson(prevNode, prefix)}}`
+}
+
+/** Formats an event like `eventChunks`, as one text. */
+export function eventText(event: V2Event, prefix: string): string {
+  return [...eventChunks(event, prefix)].join('')
 }
 
 /** Formats an event for a snapshot. */
 export function eventJson(event: V2Event): string {
-  const text = [...eventChunks(event, '')].join('')
+  const text = eventText(event, '')
   return event.refresh ? `${text.slice(0, -1)},"refresh":true}` : text
 }
 
-/** One piece for each beginning and each end of a node; without recursion, since trees may be deep. */
-function* nodePieces(root: V2Node, prefix: string): Generator<string> {
+/** One piece for each file, and for each beginning and end of a directory; without recursion, since trees may be deep. */
+function* listingPieces(root: V2Listing, prefix: string): Generator<string> {
   yield headJson(root, prefix)
-  if (root.nodes === undefined || root.nodes.length === 0) {
-    yield tailJson(root)
-    return
-  }
-  yield ',"nodes":['
-  const open: { readonly node: V2Node; next: number }[] = [{ node: root, next: 0 }]
+  const open = [openNode(root)]
   for (let top = open.at(-1); top !== undefined; top = open.at(-1)) {
-    const nodes = top.node.nodes ?? []
-    const child = nodes[top.next]
-    if (child === undefined) {
+    const next = top.children?.next()
+    if (next === undefined || next.done === true) {
       open.pop()
-      yield `]${tailJson(top.node)}`
+      yield `${top.hasChildren ? ']' : ''}${tailJson(top.node)}`
       continue
     }
-    const comma = top.next === 0 ? '' : ','
-    top.next++
-    if (child.nodes === undefined || child.nodes.length === 0) {
-      yield comma + headJson(child, prefix) + tailJson(child)
-    } else {
-      yield `${comma}${headJson(child, prefix)},"nodes":[`
-      open.push({ node: child, next: 0 })
+    const child = next.value
+    const head = `${top.hasChildren ? ',' : ',"nodes":['}${headJson(child, prefix)}`
+    top.hasChildren = true
+    if (child.nodes === undefined) yield head + tailJson(child)
+    else {
+      yield head
+      open.push(openNode(child))
     }
   }
 }
 
+interface OpenNode {
+  readonly node: V2Listing
+  readonly children: Iterator<V2Listing> | undefined
+  hasChildren: boolean
+}
+
+function openNode(node: V2Listing): OpenNode {
+  return { node, children: node.nodes?.[Symbol.iterator](), hasChildren: false }
+}
+
+/** A node without children. */
+function nodeJson(node: V2Listing, prefix: string): string {
+  return headJson(node, prefix) + tailJson(node)
+}
+
 /** The members before `nodes`, which may be none. */
-function headJson(node: V2Node, prefix: string): string {
+function headJson(node: V2Listing, prefix: string): string {
   const key = node.key.slice(prefix.length)
+  // Most nodes are like this, and listings have thousands of them.
+  if (key !== '' && node.value !== undefined && node.expirationNs === undefined)
+    return `{"key":${formatJson(key)},"value":${formatJson(node.value)}`
   const parts: string[] = []
   if (key !== '') parts.push(`"key":${formatJson(key)}`)
   if (node.value !== undefined) parts.push(`"value":${formatJson(node.value)}`)
@@ -73,7 +93,7 @@ function headJson(node: V2Node, prefix: string): string {
 }
 
 /** The members after `nodes`; one of those before them is always there. */
-function tailJson({ modifiedIndex, createdIndex }: V2Node): string {
+function tailJson({ modifiedIndex, createdIndex }: V2Listing): string {
   const modified = modifiedIndex === 0 ? '' : `,"modifiedIndex":${modifiedIndex}`
   const created = createdIndex === 0 ? '' : `,"createdIndex":${createdIndex}`
   return `${modified}${created}}`

@@ -1,4 +1,5 @@
-import { compareUtf8 } from './path.ts'
+import { compareUtf8, pathsBelow } from './path.ts'
+import { SortedMap } from './sorted-map.ts'
 
 interface Expiration {
   readonly path: string
@@ -10,7 +11,7 @@ interface Expiration {
 /** A heap of the paths that expire, ordered by time. It knows the place of each path. */
 export class Expirations {
   readonly #heap: Expiration[] = []
-  readonly #byPath = new Map<string, Expiration>()
+  readonly #byPath = new SortedMap<string, Expiration>(compareUtf8)
 
   get size(): number {
     return this.#heap.length
@@ -29,6 +30,11 @@ export class Expirations {
     this.#byPath.set(path, expiration)
     this.#heap.push(expiration)
     this.#rise(expiration)
+  }
+
+  /** Forgets a path and everything below it. */
+  remove(path: string): void {
+    for (const removed of [path, ...pathsBelow(this.#byPath, path)]) this.#remove(removed)
   }
 
   clear(): void {

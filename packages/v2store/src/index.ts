@@ -1,7 +1,7 @@
 export { formatTime } from './rfc3339.ts'
-export { eventChunks } from './event-json.ts'
+export { eventChunks, eventText } from './event-json.ts'
 export { V2Code, V2Error } from './v2-error.ts'
-export type { V2Action, V2Event, V2Node } from './v2-event.ts'
+export type { V2Action, V2Event, V2Listing, V2Node, V2Reading } from './v2-event.ts'
 export type { V2Image } from './snapshot-format.ts'
 export type { V2Stats } from './v2-stats.ts'
 export {

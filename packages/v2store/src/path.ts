@@ -1,4 +1,5 @@
 import { bytesOf } from '@etcd-ts/api'
+import type { SortedMap } from './sorted-map.ts'
 
 /** The names on the way from the root to `path`, with `.`, `..` and empty ones resolved; none for the root. */
 export function namesOf(path: string): string[] {
@@ -30,16 +31,30 @@ export function isHiddenBelow(watchedPath: string, key: string): boolean {
   return key.indexOf('/_', watchedPath === '/' ? 0 : watchedPath.length) !== -1
 }
 
-const SURROGATE = /[\ud800-\udfff]/
-
-/** Sorts texts by their bytes, in place. */
-export function sortUtf8(texts: string[]): string[] {
-  // Without surrogates that is the order of the runtime, which needs no calls.
-  return texts.some((text) => SURROGATE.test(text)) ? texts.sort(compareUtf8) : texts.sort()
+/** The paths below `path`, in their order. */
+export function pathsBelow(paths: SortedMap<string, unknown>, path: string): string[] {
+  const found: string[] = []
+  for (const [other] of paths.entries(`${path}/`)) {
+    if (!other.startsWith(`${path}/`)) break
+    found.push(other)
+  }
+  return found
 }
 
 /** The order of two texts by their bytes. */
 export function compareUtf8(a: string, b: string): number {
-  if (SURROGATE.test(a) || SURROGATE.test(b)) return Buffer.compare(bytesOf(a), bytesOf(b))
-  return a < b ? -1 : a > b ? 1 : 0
+  // Most paths are slices of longer texts, which the runtime compares far more slowly than this loop.
+  const length = Math.min(a.length, b.length)
+  for (let i = 0; i < length; i++) {
+    const x = a.charCodeAt(i)
+    const y = b.charCodeAt(i)
+    if (x === y) continue
+    return isSurrogate(x) || isSurrogate(y) ? Buffer.compare(bytesOf(a), bytesOf(b)) : x - y
+  }
+  return a.length - b.length
+}
+
+/** Surrogates stand for characters after all others, or for single bytes. */
+function isSurrogate(unit: number): boolean {
+  return unit >= 0xd800 && unit <= 0xdfff
 }

@@ -12,7 +12,7 @@
 import { formatJson } from '@etcd-ts/api'
 import { HISTORY_CAPACITY } from './event-history.ts'
 import { eventJson } from './event-json.ts'
-import { childPath, sortUtf8 } from './path.ts'
+import { childPath } from './path.ts'
 import { formatTime } from './rfc3339.ts'
 import type { TreeNode } from './tree.ts'
 import type { V2Event } from './v2-event.ts'
@@ -24,9 +24,7 @@ const CHUNK_CHARS = 64 * 1024
 /** The state of the store at one moment. Later changes do not affect it. */
 export interface V2Image {
   readonly index: number
-  /**
-   * Its JSON, in pieces of some 64 KiB; each takes about a millisecond, except where a directory with very many names begins.
-   */
+  /** Its JSON, in pieces of some 64 KiB; each takes about a millisecond. */
   chunks(): Generator<string>
 }
 
@@ -68,24 +66,31 @@ function* chunks({ root, index, stats, history }: ImageParts): Generator<string>
 /** One piece for each beginning and each end of a node; without recursion, since trees may be deep. */
 function* nodePieces(root: TreeNode): Generator<string> {
   yield headJson('/', root)
-  const open = [{ path: '/', node: root, names: namesIn(root), next: 0 }]
+  const open = [openDirectory('/', root)]
   for (let top = open.at(-1); top !== undefined; top = open.at(-1)) {
-    const name = top.names[top.next]
-    if (name === undefined) {
+    const next = top.children?.next()
+    if (next === undefined || next.done === true) {
       open.pop()
       yield '}}'
       continue
     }
-    const node = top.node.children?.get(name) as TreeNode
+    const [name, node] = next.value
     const path = childPath(top.path, name)
-    yield `${top.next === 0 ? '' : ','}${formatJson(name)}:${headJson(path, node)}`
-    top.next++
-    if (node.children !== undefined) open.push({ path, node, names: namesIn(node), next: 0 })
+    yield `${top.isEmpty ? '' : ','}${formatJson(name)}:${headJson(path, node)}`
+    top.isEmpty = false
+    if (node.children !== undefined) open.push(openDirectory(path, node))
   }
 }
 
-function namesIn({ children }: TreeNode): string[] {
-  return sortUtf8([...(children?.keys() ?? [])])
+interface OpenDirectory {
+  readonly path: string
+  readonly children: Iterator<readonly [name: string, node: TreeNode]> | undefined
+  /** Whether none of its children has been written. */
+  isEmpty: boolean
+}
+
+function openDirectory(path: string, { children }: TreeNode): OpenDirectory {
+  return { path, children: children?.byName(), isEmpty: true }
 }
 
 /** A whole file, or a directory up to its first child. */

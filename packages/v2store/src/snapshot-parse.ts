@@ -1,3 +1,4 @@
+import { Children } from './children.ts'
 import { parseTime } from './rfc3339.ts'
 import { HISTORY_CAPACITY } from './event-history.ts'
 import { PERMANENT } from './snapshot-format.ts'
@@ -35,12 +36,13 @@ export function parseSnapshot(text: string): ParsedSnapshot {
 
 /** Without recursion, since trees may be deep. */
 function parseTree(json: unknown): TreeNode {
-  const root = parseTreeNode(json)
+  const root = parseTreeNode(json, 0)
   const open = [{ json, node: root }]
   for (let top = open.pop(); top !== undefined; top = open.pop()) {
     if (top.node.children === undefined) continue
-    for (const [name, child] of Object.entries(fieldsOf(fieldsOf(top.json)['Children']))) {
-      const node = parseTreeNode(child)
+    const children = Object.entries(fieldsOf(fieldsOf(top.json)['Children']))
+    for (const [i, [name, child]] of children.entries()) {
+      const node = parseTreeNode(child, i - children.length - 1)
       top.node.children.set(name, node)
       if (node.children !== undefined) open.push({ json: child, node })
     }
@@ -48,7 +50,7 @@ function parseTree(json: unknown): TreeNode {
   return root
 }
 
-function parseTreeNode(json: unknown): TreeNode {
+function parseTreeNode(json: unknown, position: number): TreeNode {
   const { Value: value, Children: children, ExpireTime: expireTime, ...indexes } = fieldsOf(json)
   const isFile = children === null || children === undefined
   const hasEnd = typeof expireTime === 'string' && expireTime !== PERMANENT
@@ -56,9 +58,10 @@ function parseTreeNode(json: unknown): TreeNode {
     generation: 0,
     createdIndex: numberOf(indexes['CreatedIndex']),
     modifiedIndex: numberOf(indexes['ModifiedIndex']),
+    position,
     value: isFile && typeof value === 'string' ? value : '',
     expirationNs: hasEnd ? timeOf(expireTime) : undefined,
-    children: isFile ? undefined : new Map(),
+    children: isFile ? undefined : new Children(),
   }
 }
 

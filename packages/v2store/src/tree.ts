@@ -1,23 +1,28 @@
-/** A file or directory. The nodes of a frozen tree never change; see `Tree`. */
+import { Children } from './children.ts'
+import { childPath } from './path.ts'
+
+/** A file or directory. It never changes, except for the children of a directory; those of a frozen tree never do, see `Tree`. */
 export interface TreeNode {
-  /** Of the tree that may change this object. */
+  /** Of the tree that may change its children. */
   readonly generation: number
   readonly createdIndex: number
-  modifiedIndex: number
+  readonly modifiedIndex: number
+  /** Its place among its siblings by age: the index that added it, or a number below 0 if that was a snapshot. */
+  readonly position: number
   /** Empty in a directory. */
-  value: string
+  readonly value: string
   /** When its life ends, in nanoseconds since the epoch; undefined: never. */
-  expirationNs: bigint | undefined
+  readonly expirationNs: bigint | undefined
   /** Undefined in a file. */
-  readonly children: Map<string, TreeNode> | undefined
+  readonly children: Children<TreeNode> | undefined
 }
 
 /** A node that a tree of another kind describes, as `Tree.add` takes it. */
 export type NewNode = Pick<TreeNode, 'value' | 'expirationNs'> & { readonly isDirectory: boolean }
 
 /**
- * A tree that can be frozen at no cost. After that, a change first copies the node and the directories above it. So the frozen
- * root always shows the old state.
+ * A tree that can be frozen at no cost. After that, a change first copies the node and the directories above it, which share
+ * what stays as it is. So the frozen root always shows the old state.
  */
 export class Tree {
   #root: TreeNode
@@ -37,52 +42,53 @@ export class Tree {
     return this.#root
   }
 
-  /** The node at `names`, to be changed. It must be there. */
-  writable(names: readonly string[]): TreeNode {
-    let node = (this.#root = this.#owned(this.#root))
-    for (const name of names) {
-      const children = node.children as Map<string, TreeNode>
-      const child = children.get(name) as TreeNode
-      const own = this.#owned(child)
-      if (own !== child) children.set(name, own)
-      node = own
-    }
-    return node
+  /** Puts a changed copy in the place of the node at `names`, which must be there and not be the root. */
+  change(
+    names: readonly string[],
+    changes: Partial<Omit<TreeNode, 'generation' | 'position' | 'children'>>,
+  ): TreeNode {
+    const children = this.#writable(names.slice(0, -1))
+    const name = names.at(-1) as string
+    const changed = { ...this.#owned(children.get(name) as TreeNode), ...changes }
+    children.set(name, changed)
+    return changed
   }
 
   /** Puts a new node at `names`, in place of the one that may be there; missing directories above it get the same index. */
-  add(names: readonly string[], node: NewNode, index: number): TreeNode {
-    let directory = (this.#root = this.#owned(this.#root))
-    for (const name of names.slice(0, -1)) {
-      const children = directory.children as Map<string, TreeNode>
-      const child = children.get(name)
-      const own = child === undefined ? newDirectory(index, this.#generation) : this.#owned(child)
-      if (own !== child) children.set(name, own)
-      directory = own
-    }
-    const { isDirectory, value, expirationNs } = node
+  add(names: readonly string[], { isDirectory, value, expirationNs }: NewNode, index: number): TreeNode {
     const added: TreeNode = {
       generation: this.#generation,
       createdIndex: index,
       modifiedIndex: index,
+      position: index,
       value: isDirectory ? '' : value,
       expirationNs,
-      children: isDirectory ? new Map() : undefined,
+      children: isDirectory ? new Children() : undefined,
     }
-    const children = directory.children as Map<string, TreeNode>
-    const name = names.at(-1) as string
-    children.delete(name)
-    children.set(name, added)
+    this.#writable(names.slice(0, -1), index).set(names.at(-1) as string, added)
     return added
   }
 
   remove(names: readonly string[]): void {
-    this.writable(names.slice(0, -1)).children?.delete(names.at(-1) as string)
+    this.#writable(names.slice(0, -1)).delete(names.at(-1) as string)
+  }
+
+  /** The children of the directory at `names`, which may be changed. Missing directories are made, with `index`. */
+  #writable(names: readonly string[], index = 0): Children<TreeNode> {
+    this.#root = this.#owned(this.#root)
+    let children = this.#root.children as Children<TreeNode>
+    for (const name of names) {
+      const child = children.get(name)
+      const own = child === undefined ? newDirectory(index, this.#generation) : this.#owned(child)
+      if (own !== child) children.set(name, own)
+      children = own.children as Children<TreeNode>
+    }
+    return children
   }
 
   #owned(node: TreeNode): TreeNode {
     if (node.generation === this.#generation) return node
-    const children = node.children === undefined ? undefined : new Map(node.children)
+    const children = node.children?.copy()
     return { ...node, generation: this.#generation, children }
   }
 }
@@ -92,8 +98,20 @@ export function newDirectory(index: number, generation: number): TreeNode {
     generation,
     createdIndex: index,
     modifiedIndex: index,
+    position: index,
     value: '',
     expirationNs: undefined,
-    children: new Map(),
+    children: new Children(),
   }
+}
+
+/** A node and everything below it; without recursion, since trees may be deep. */
+export function below(path: string, node: TreeNode): { readonly path: string; readonly node: TreeNode }[] {
+  const found = [{ path, node }]
+  for (let i = 0; i < found.length; i++) {
+    const parent = found[i] as { path: string; node: TreeNode }
+    for (const [name, child] of parent.node.children?.byName() ?? [])
+      found.push({ path: childPath(parent.path, name), node: child })
+  }
+  return found
 }

@@ -1,73 +1,47 @@
-/** The codes of the v2 API's errors: the store's own (1xx), those of its HTTP endpoints (2xx), and those around it. */
-export const V2Code = {
-  keyNotFound: 100,
-  compareFailed: 101,
-  notFile: 102,
-  noMorePeer: 103,
-  notDirectory: 104,
-  nodeExists: 105,
-  keyIsPreserved: 106,
-  rootReadOnly: 107,
-  directoryNotEmpty: 108,
-  existingPeerAddress: 109,
-  unauthorized: 110,
-  valueRequired: 200,
-  prevValueRequired: 201,
-  ttlNotANumber: 202,
-  indexNotANumber: 203,
-  valueOrTtlRequired: 204,
-  timeoutNotANumber: 205,
-  nameRequired: 206,
-  indexOrValueRequired: 207,
-  indexValueMutex: 208,
-  invalidField: 209,
-  invalidForm: 210,
-  refreshValue: 211,
-  refreshTtlRequired: 212,
-  raftInternal: 300,
-  leaderElect: 301,
-  watcherCleared: 400,
-  eventIndexCleared: 401,
-  standbyInternal: 402,
-  invalidActiveSize: 403,
-  invalidRemoveDelay: 404,
-  clientInternal: 500,
+/** The errors of the v2 API, with code and message: the store's own (1xx), those of its HTTP endpoints (2xx), and those around it. */
+const errors = {
+  keyNotFound: [100, 'Key not found'],
+  compareFailed: [101, 'Compare failed'],
+  notFile: [102, 'Not a file'],
+  noMorePeer: [103, 'Reached the max number of peers in the cluster'],
+  notDirectory: [104, 'Not a directory'],
+  nodeExists: [105, 'Key already exists'],
+  keyIsPreserved: [106, 'The prefix of given key is a keyword in etcd'],
+  rootReadOnly: [107, 'Root is read only'],
+  directoryNotEmpty: [108, 'Directory not empty'],
+  existingPeerAddress: [109, 'Peer address has existed'],
+  unauthorized: [110, 'The request requires user authentication'],
+  valueRequired: [200, 'Value is Required in POST form'],
+  prevValueRequired: [201, 'PrevValue is Required in POST form'],
+  ttlNotANumber: [202, 'The given TTL in POST form is not a number'],
+  indexNotANumber: [203, 'The given index in POST form is not a number'],
+  valueOrTtlRequired: [204, 'Value or TTL is required in POST form'],
+  timeoutNotANumber: [205, 'The given timeout in POST form is not a number'],
+  nameRequired: [206, 'Name is required in POST form'],
+  indexOrValueRequired: [207, 'Index or value is required'],
+  indexValueMutex: [208, 'Index and value cannot both be specified'],
+  invalidField: [209, 'Invalid field'],
+  invalidForm: [210, 'Invalid POST form'],
+  refreshValue: [211, 'Value provided on refresh'],
+  refreshTtlRequired: [212, 'A TTL must be provided on refresh'],
+  raftInternal: [300, 'Raft Internal Error'],
+  leaderElect: [301, 'During Leader Election'],
+  watcherCleared: [400, 'watcher is cleared due to etcd recovery'],
+  eventIndexCleared: [401, 'The event in requested index is outdated and cleared'],
+  standbyInternal: [402, 'Standby Internal Error'],
+  invalidActiveSize: [403, 'Invalid active size'],
+  invalidRemoveDelay: [404, 'Standby remove delay'],
+  clientInternal: [500, 'Client Internal Error'],
 } as const
 
-const messages: Readonly<Record<number, string>> = {
-  100: 'Key not found',
-  101: 'Compare failed',
-  102: 'Not a file',
-  103: 'Reached the max number of peers in the cluster',
-  104: 'Not a directory',
-  105: 'Key already exists',
-  106: 'The prefix of given key is a keyword in etcd',
-  107: 'Root is read only',
-  108: 'Directory not empty',
-  109: 'Peer address has existed',
-  110: 'The request requires user authentication',
-  200: 'Value is Required in POST form',
-  201: 'PrevValue is Required in POST form',
-  202: 'The given TTL in POST form is not a number',
-  203: 'The given index in POST form is not a number',
-  204: 'Value or TTL is required in POST form',
-  205: 'The given timeout in POST form is not a number',
-  206: 'Name is required in POST form',
-  207: 'Index or value is required',
-  208: 'Index and value cannot both be specified',
-  209: 'Invalid field',
-  210: 'Invalid POST form',
-  211: 'Value provided on refresh',
-  212: 'A TTL must be provided on refresh',
-  300: 'Raft Internal Error',
-  301: 'During Leader Election',
-  400: 'watcher is cleared due to etcd recovery',
-  401: 'The event in requested index is outdated and cleared',
-  402: 'Standby Internal Error',
-  403: 'Invalid active size',
-  404: 'Standby remove delay',
-  500: 'Client Internal Error',
-}
+type Errors = typeof errors
+
+/** The codes of the errors. */
+export const V2Code = Object.fromEntries(
+  Object.entries(errors).map(([name, [code]]) => [name, code]),
+) as unknown as { readonly [Name in keyof Errors]: Errors[Name][0] }
+
+const messages: ReadonlyMap<number, string> = new Map(Object.values(errors))
 
 /** An error of the v2 API. Its JSON is `{"errorCode":code,"message":message,"cause":cause,"index":index}`. */
 export class V2Error extends Error {
@@ -80,7 +54,7 @@ export class V2Error extends Error {
   readonly index: number
 
   constructor(code: number, cause: string, index: number) {
-    super(messages[code] ?? '')
+    super(messages.get(code) ?? '')
     this.code = code
     this.cause = cause
     this.index = index

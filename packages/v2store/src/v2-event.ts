@@ -18,6 +18,11 @@ export interface V2Node {
   readonly createdIndex: number
 }
 
+/** A node whose children can be made while they are taken, once. */
+export interface V2Listing extends Omit<V2Node, 'nodes'> {
+  readonly nodes?: Iterable<V2Listing>
+}
+
 /** The result of a request, and the message to watchers. It never changes. */
 export interface V2Event {
   readonly action: V2Action
@@ -27,4 +32,13 @@ export interface V2Event {
   readonly index: number
   /** Whether the event only renewed the node's life. Watchers do not get such events. */
   readonly refresh?: true
+}
+
+/** What a read finds, as the JSON of its event. */
+export interface V2Reading {
+  /** The store's index. */
+  readonly index: number
+  readonly text: string
+  /** What follows the text; undefined when that is all. */
+  readonly rest: Iterator<string> | undefined
 }

@@ -42,3 +42,16 @@ export function newStats(): V2Stats {
     watchers: 0,
   }
 }
+
+/** The statistics that each operation counts in. */
+export const COUNTERS = {
+  gets: { done: 'getsSuccess', refused: 'getsFail' },
+  sets: { done: 'setsSuccess', refused: 'setsFail' },
+  delete: { done: 'deleteSuccess', refused: 'deleteFail' },
+  update: { done: 'updateSuccess', refused: 'updateFail' },
+  create: { done: 'createSuccess', refused: 'createFail' },
+  compareAndSwap: { done: 'compareAndSwapSuccess', refused: 'compareAndSwapFail' },
+  compareAndDelete: { done: 'compareAndDeleteSuccess', refused: 'compareAndDeleteFail' },
+} as const
+
+export type Operation = keyof typeof COUNTERS

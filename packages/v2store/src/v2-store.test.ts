@@ -83,6 +83,20 @@ void test('directories are listed by the bytes of their names, without hidden on
   assert.equal(store.get('/1/_hidden', { recursive: false, sorted: false }).node.key, '/1/_hidden')
 })
 
+void test('directories that are not sorted are listed by age, also after a snapshot', () => {
+  const store = openStore()
+  const listed = (): string[] | undefined =>
+    store.get('/1', { recursive: false, sorted: false }).node.nodes?.map(({ key }) => key.slice(3))
+  for (const name of ['c', 'a', '10', 'b', '9']) store.set(`/1/${name}`, file(''))
+  store.update('/1/a', file('changed'))
+  store.set('/1/c', file('replaced'))
+  assert.deepEqual(listed(), ['a', '10', 'b', '9', 'c'])
+  // A snapshot does not tell the age.
+  store.restore(store.format())
+  store.set('/1/0', file(''))
+  assert.deepEqual(listed(), ['9', '10', 'a', 'b', 'c', '0'])
+})
+
 // A row is a refused call on a store whose index is 3: /1/file, and /1/dir with a file in it.
 for (const { name, call, expected } of [
   { name: 'get of nothing', call: (s) => s.get('/1/no/more', FLAT), expected: [V2Code.keyNotFound, '/1/no'] },

@@ -1,13 +1,14 @@
 import { EventHistory } from './event-history.ts'
+import { eventChunks } from './event-json.ts'
 import { Expirations } from './expirations.ts'
-import { childPath, namesOf, pathOf } from './path.ts'
-import { showNode, showTree } from './show-node.ts'
+import { namesOf, pathOf } from './path.ts'
+import { listNode, showNode, showTree } from './show-node.ts'
 import { type V2Image, imageOf } from './snapshot-format.ts'
 import { parseSnapshot } from './snapshot-parse.ts'
-import { Tree, type TreeNode, newDirectory } from './tree.ts'
+import { Tree, type TreeNode, below, newDirectory } from './tree.ts'
 import { V2Code, V2Error } from './v2-error.ts'
-import type { V2Action, V2Event, V2Node } from './v2-event.ts'
-import { type V2Stats, newStats } from './v2-stats.ts'
+import type { V2Action, V2Event, V2Node, V2Reading } from './v2-event.ts'
+import { COUNTERS, type Operation, type V2Stats, newStats } from './v2-stats.ts'
 import { type V2WatchOptions, V2Watcher, WatcherHub } from './watcher-hub.ts'
 
 export interface V2StoreOptions {
@@ -41,8 +42,6 @@ export interface V2Compare {
 const READ_ONLY: ReadonlySet<string> = new Set(['/', '/0', '/1'])
 /** The year 2000: an earlier end is taken for none when a node is made. */
 const EXPIRATION_MIN_NS = 946_684_800_000_000_000n
-
-type Operation = 'gets' | 'sets' | 'delete' | 'update' | 'create' | 'compareAndSwap' | 'compareAndDelete'
 
 /**
  * The store of the v2 API: a tree of directories and files. Each change gets the next index.
@@ -84,13 +83,37 @@ export class V2Store {
 
   /**
    * Reads the node at `path`. A directory comes with its children, and with everything below them if `recursive`.
-   * @param options `sorted` sorts each level by the bytes of the keys; otherwise they have no order
+   * @param options `sorted` sorts each level by the bytes of the keys; otherwise the oldest come first
    */
   get(path: string, { recursive, sorted }: { recursive: boolean; sorted: boolean }): V2Event {
     return this.#counted('gets', () => {
       const names = namesOf(path)
-      const node = showTree(this.#find(names), pathOf(names), { recursive, sorted, nowNs: this.#nowNs() })
+      const node = showTree(pathOf(names), this.#find(names), { recursive, sorted, nowNs: this.#nowNs() })
       return { action: 'get', node, index: this.#index }
+    })
+  }
+
+  /**
+   * Reads like `get`, and returns the event as JSON. A large directory comes in several texts, which the caller may take later:
+   * they all show the present state.
+   *
+   * @param prefix is removed from the keys, see `eventChunks`
+   */
+  read(
+    path: string,
+    { recursive, sorted }: { recursive: boolean; sorted: boolean },
+    prefix: string,
+  ): V2Reading {
+    return this.#counted('gets', () => {
+      const names = namesOf(path)
+      const options = { recursive, sorted, nowNs: this.#nowNs() }
+      const node = listNode(pathOf(names), this.#find(names), options)
+      const texts = eventChunks({ action: 'get', node }, prefix)
+      const text = texts.next().value as string
+      const next = texts.next()
+      if (next.done === true) return { index: this.#index, text, rest: undefined }
+      this.#tree.freeze()
+      return { index: this.#index, text: text + next.value, rest: texts }
     })
   }
 
@@ -100,9 +123,9 @@ export class V2Store {
     return node?.children === undefined ? node : undefined
   }
 
-  /** Returns the names in the directory at `path`, in no order, and none if there is no such directory. It counts as a read. */
+  /** Returns the names in the directory at `path`, and none if there is no such directory. It counts as a read. */
   namesIn(path: string): string[] {
-    return [...(this.#countedNodeAt(path)?.children?.keys() ?? [])]
+    return Array.from(this.#countedNodeAt(path)?.children?.byName() ?? [], ([name]) => name)
   }
 
   #countedNodeAt(path: string): TreeNode | undefined {
@@ -122,9 +145,7 @@ export class V2Store {
     return this.#counted('create', () => {
       const names = namesOf(path)
       if (unique) names.push(String(this.#index + 1).padStart(20, '0'))
-      const event = this.#add('create', names, { dir, value, expirationNs })
-      this.#publish(event)
-      return event
+      return this.#add('create', names, this.#existing(names), { dir, value, expirationNs })
     })
   }
 
@@ -135,11 +156,9 @@ export class V2Store {
   set(path: string, { dir = false, value, expirationNs, refresh = false }: V2SetOptions): V2Event {
     return this.#counted('sets', () => {
       const names = namesOf(path)
-      const before = this.#lookUp(names)
-      if (before === undefined && refresh) this.#find(names)
-      const kept = refresh ? (before as TreeNode).value : value
-      const event = this.#add('set', names, { dir, value: kept, expirationNs, replaces: true })
-      return this.#publish(event, refresh)
+      const before = refresh ? this.#find(names) : this.#lookUp(names)
+      const kept = refresh && before !== undefined ? before.value : value
+      return this.#add('set', names, before, { dir, value: kept, expirationNs, refresh })
     })
   }
 
@@ -153,10 +172,9 @@ export class V2Store {
       const names = namesOf(path)
       this.#checkWritable(names, 'update')
       const before = this.#find(names)
-      const isDirectory = before.children !== undefined
-      if (isDirectory && value !== '')
+      if (before.children !== undefined && value !== '')
         throw this.#countedAsDone('update', new V2Error(V2Code.notFile, pathOf(names), this.#index))
-      return this.#change('update', names, { value, expirationNs, refresh })
+      return this.#change('update', names, before, { value, expirationNs, refresh })
     })
   }
 
@@ -168,9 +186,10 @@ export class V2Store {
     return this.#counted('compareAndSwap', () => {
       const names = namesOf(path)
       this.#checkWritable(names, 'compareAndSwap')
-      const refusal = this.#differenceOf(this.#find(names), names, compare)
+      const before = this.#find(names)
+      const refusal = this.#differenceOf(before, names, compare)
       if (refusal !== undefined) throw refusal
-      return this.#change('compareAndSwap', names, { value, expirationNs, refresh })
+      return this.#change('compareAndSwap', names, before, { value, expirationNs, refresh })
     })
   }
 
@@ -183,12 +202,13 @@ export class V2Store {
     return this.#counted('delete', () => {
       const names = namesOf(path)
       this.#checkWritable(names, 'delete')
-      const { children } = this.#find(names)
+      const node = this.#find(names)
+      const { children } = node
       if (children !== undefined && !dir && !recursive)
         throw new V2Error(V2Code.notFile, pathOf(names), this.#index)
       if (children !== undefined && children.size > 0 && !recursive)
         throw new V2Error(V2Code.directoryNotEmpty, pathOf(names), this.#index)
-      return this.#remove('delete', names)
+      return this.#remove('delete', names, node)
     })
   }
 
@@ -196,9 +216,10 @@ export class V2Store {
   compareAndDelete(path: string, compare: V2Compare): V2Event {
     return this.#counted('compareAndDelete', () => {
       const names = namesOf(path)
-      const refusal = this.#differenceOf(this.#find(names), names, compare)
+      const node = this.#find(names)
+      const refusal = this.#differenceOf(node, names, compare)
       if (refusal !== undefined) throw this.#countedAsDone('compareAndDelete', refusal)
-      return this.#remove('compareAndDelete', names)
+      return this.#remove('compareAndDelete', names, node)
     })
   }
 
@@ -206,7 +227,8 @@ export class V2Store {
   deleteExpired(nowNs: bigint): void {
     for (let next = this.#expirations.first(); next !== undefined; next = this.#expirations.first()) {
       if (next.atNs > nowNs) return
-      this.#remove('expire', namesOf(next.path))
+      const names = namesOf(next.path)
+      this.#remove('expire', names, this.#find(names))
       this.#stats.expireCount++
     }
   }
@@ -260,16 +282,21 @@ export class V2Store {
 
   #addNamespaces(): void {
     const { children } = this.#tree.root
-    for (const name of ['0', '1']) if (!children?.has(name)) children?.set(name, newDirectory(0, 0))
+    // Behind what a snapshot had, and before what the first change adds.
+    for (const [name, position] of [
+      ['0', -1],
+      ['1', 0],
+    ] as const)
+      if (children?.get(name) === undefined) children?.set(name, { ...newDirectory(0, 0), position })
   }
 
-  #counted(operation: Operation, run: () => V2Event): V2Event {
+  #counted<Result>(operation: Operation, run: () => Result): Result {
     try {
-      const event = run()
-      this.#stats[`${operation}Success`]++
-      return event
+      const result = run()
+      this.#stats[COUNTERS[operation].done]++
+      return result
     } catch (error) {
-      this.#stats[`${operation}Fail`]++
+      this.#stats[COUNTERS[operation].refused]++
       throw error
     }
   }
@@ -281,30 +308,29 @@ export class V2Store {
 
   /** As in etcd, which counts some refusals as successes. */
   #countedAsDone(operation: Operation, refusal: V2Error): V2Error {
-    this.#stats[`${operation}Success`]++
-    this.#stats[`${operation}Fail`]--
+    this.#stats[COUNTERS[operation].done]++
+    this.#stats[COUNTERS[operation].refused]--
     return refusal
   }
 
   #find(names: readonly string[]): TreeNode {
-    let node = this.#tree.root
-    for (const [i, name] of names.entries()) {
-      if (node.children === undefined) throw new V2Error(V2Code.notDirectory, pathOf(names, i), this.#index)
-      const child = node.children.get(name)
-      if (child === undefined) throw new V2Error(V2Code.keyNotFound, pathOf(names, i + 1), this.#index)
-      node = child
-    }
-    return node
+    const node = this.#lookUp(names)
+    if (node !== undefined) return node
+    let found = 0
+    while (this.#lookUp(names.slice(0, found + 1)) !== undefined) found++
+    throw new V2Error(V2Code.keyNotFound, pathOf(names, found + 1), this.#index)
   }
 
   /** `#find`, but undefined where there is nothing. */
   #lookUp(names: readonly string[]): TreeNode | undefined {
-    try {
-      return this.#find(names)
-    } catch (error) {
-      if (error instanceof V2Error && error.code === V2Code.keyNotFound) return undefined
-      throw error
+    let node = this.#tree.root
+    for (let i = 0; i < names.length; i++) {
+      if (node.children === undefined) throw new V2Error(V2Code.notDirectory, pathOf(names, i), this.#index)
+      const child = node.children.get(names[i] as string)
+      if (child === undefined) return undefined
+      node = child
     }
+    return node
   }
 
   /** Why a node is not a file as `compare` says. */
@@ -322,27 +348,25 @@ export class V2Store {
     return new V2Error(V2Code.compareFailed, causes.join(' '), this.#index)
   }
 
+  /** Puts a new node at `names`, where `before` is. */
   #add(
-    action: V2Action,
+    action: 'create' | 'set',
     names: readonly string[],
-    {
-      dir,
-      value,
-      expirationNs,
-      replaces = false,
-    }: { dir: boolean; value: string; expirationNs: bigint | undefined; replaces?: boolean },
+    before: TreeNode | undefined,
+    { dir = false, value, expirationNs, refresh = false }: V2SetOptions,
   ): V2Event {
     const key = pathOf(names)
     if (READ_ONLY.has(key)) throw new V2Error(V2Code.rootReadOnly, '/', this.#index)
-    const before = this.#existing(names)
-    if (before !== undefined && !replaces) throw new V2Error(V2Code.nodeExists, key, this.#index)
+    if (before !== undefined && action === 'create') throw new V2Error(V2Code.nodeExists, key, this.#index)
     if (before?.children !== undefined) throw new V2Error(V2Code.notFile, key, this.#index)
     const prevNode = before && this.#show(key, before)
     const endNs = expirationNs !== undefined && expirationNs >= EXPIRATION_MIN_NS ? expirationNs : undefined
     const index = ++this.#index
     const added = this.#tree.add(names, { isDirectory: dir, value, expirationNs: endNs }, index)
     if (before?.expirationNs !== undefined || endNs !== undefined) this.#expirations.set(key, endNs)
-    return { action, node: this.#show(key, added), ...(prevNode && { prevNode }), index }
+    const node = this.#show(key, added)
+    const event = prevNode === undefined ? { action, node, index } : { action, node, prevNode, index }
+    return this.#publish(event, refresh)
   }
 
   /** What is at `names`, where a node is to be made. */
@@ -359,26 +383,24 @@ export class V2Store {
   #change(
     action: V2Action,
     names: readonly string[],
+    before: TreeNode,
     { value, expirationNs, refresh = false }: V2UpdateOptions,
   ): V2Event {
     const key = pathOf(names)
-    const node = this.#tree.writable(names)
-    const prevNode = this.#show(key, node)
+    const prevNode = this.#show(key, before)
     const index = ++this.#index
-    if (node.children === undefined) {
-      if (!refresh) node.value = value
-      node.modifiedIndex = index
-    }
-    if (node.expirationNs !== undefined || expirationNs !== undefined)
+    const changes =
+      before.children !== undefined
+        ? { expirationNs }
+        : { expirationNs, modifiedIndex: index, value: refresh ? before.value : value }
+    if (before.expirationNs !== undefined || expirationNs !== undefined)
       this.#expirations.set(key, expirationNs)
-    node.expirationNs = expirationNs
-    const shown = { ...this.#show(key, node), modifiedIndex: index }
+    const shown = { ...this.#show(key, this.#tree.change(names, changes)), modifiedIndex: index }
     return this.#publish({ action, node: shown, prevNode, index }, refresh)
   }
 
-  #remove(action: V2Action, names: readonly string[]): V2Event {
+  #remove(action: V2Action, names: readonly string[], node: TreeNode): V2Event {
     const key = pathOf(names)
-    const node = this.#find(names)
     const index = ++this.#index
     const prevNode = this.#show(key, node)
     const event: V2Event = {
@@ -392,16 +414,10 @@ export class V2Store {
       prevNode,
       index,
     }
-    if (this.#hub.size > 0 || this.#expirations.size > 0) {
-      for (const { path, node: removed } of below(key, node)) this.#forget(path, removed, event)
-    }
+    this.#hub.notifyRemoved(event, (path) => this.#nodeAt(path) !== undefined)
+    this.#expirations.remove(key)
     this.#tree.remove(names)
     return this.#publish(event)
-  }
-
-  #forget(path: string, node: TreeNode, event: V2Event): void {
-    this.#hub.notifyRemoved(path, event)
-    if (node.expirationNs !== undefined) this.#expirations.set(path, undefined)
   }
 
   #publish(event: V2Event, refresh = false): V2Event {
@@ -419,15 +435,4 @@ export class V2Store {
   #show(key: string, node: TreeNode): V2Node {
     return showNode(key, node, this.#nowNs())
   }
-}
-
-/** A node and everything below it, children before their parents; without recursion, since trees may be deep. */
-function below(path: string, node: TreeNode): { readonly path: string; readonly node: TreeNode }[] {
-  const found = [{ path, node }]
-  for (let i = 0; i < found.length; i++) {
-    const parent = found[i] as { path: string; node: TreeNode }
-    for (const [name, child] of parent.node.children ?? [])
-      found.push({ path: childPath(parent.path, name), node: child })
-  }
-  return found.reverse()
 }

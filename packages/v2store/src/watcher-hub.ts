@@ -1,6 +1,7 @@
 import { V2Code, V2Error } from './v2-error.ts'
 import type { V2Event } from './v2-event.ts'
-import { isHiddenBelow } from './path.ts'
+import { compareUtf8, isHiddenBelow, pathsBelow } from './path.ts'
+import { SortedMap } from './sorted-map.ts'
 
 /** How many unread events a watcher can have. With one more it ends. */
 const UNREAD_MAX = 100
@@ -92,7 +93,7 @@ export class V2Watcher {
 
 /** Holds all watchers, by the path that they watch. */
 export class WatcherHub {
-  readonly #byPath = new Map<string, Set<V2Watcher>>()
+  readonly #byPath = new SortedMap<string, Set<V2Watcher>>(compareUtf8)
   #size = 0
 
   get size(): number {
@@ -118,14 +119,20 @@ export class WatcherHub {
     this.#notifyAt(key, event, { isForced: false })
   }
 
-  /** Tells the watchers of a path that was removed, itself or with a directory above it. */
-  notifyRemoved(path: string, event: V2Event): void {
-    this.#notifyAt(path, event, { isForced: true })
+  /**
+   * Tells the removal of a node to the watchers of its path, and of all below that are removed with it, children before their
+   * parents.
+   */
+  notifyRemoved(event: V2Event, isRemoved: (path: string) => boolean): void {
+    const { key } = event.node
+    for (const path of [key, ...pathsBelow(this.#byPath, key)].reverse())
+      if (isRemoved(path)) this.#notifyAt(path, event, { isForced: true })
   }
 
   /** Ends all watchers. */
   clear(end: V2WatchEnd): void {
-    for (const watchers of this.#byPath.values()) for (const watcher of watchers) watcher.finish(end)
+    const all = Array.from(this.#byPath.entries(), ([, watchers]) => [...watchers]).flat()
+    for (const watcher of all) watcher.finish(end)
   }
 
   #notifyAt(path: string, event: V2Event, { isForced }: { isForced: boolean }): void {

@@ -64,8 +64,15 @@ export function replaySoundPart(
 }
 
 /** @see Wal.snapshotsIn */
-export function validSnapshots(disk: Disk, dir: string): SnapshotPoint[] {
-  const segments = lastRun(listSegments(disk, dir))
+export function validSnapshots(disk: Disk, dir: string, since: number): SnapshotPoint[] {
+  const run = lastRun(listSegments(disk, dir))
+  // The point of a snapshot is never in a segment that ends before it.
+  const segments = run.slice(
+    Math.max(
+      0,
+      run.findLastIndex(({ index }) => index <= since),
+    ),
+  )
   const found: { point: SnapshotPoint; segment: SegmentName }[] = []
   let commit = 0
   let lastIndex = 0
@@ -145,7 +152,7 @@ function decodeSnapshot({ bytes, dataStart, dataEnd }: FrameReader): walpb.Snaps
 interface RecordSink {
   /** Index of the entry or snapshot taken last. */
   readonly lastIndex: number
-  /** Takes the record that the reader has just read. Its bytes belong to the segment. */
+  /** Takes the record that the reader has just read. Its bytes are valid until the call returns. */
   take(reader: FrameReader, segment: SegmentName): void
 }
 
@@ -159,15 +166,38 @@ function readSegments(
   sink: RecordSink,
 ): ReplayedTail {
   let tail: ReplayedTail | undefined
+  const files = new FileReader(disk)
   for (const [i, segment] of segments.entries()) {
-    tail = readSegment(disk, dir, segment, tail?.crc, i === segments.length - 1, sink)
+    tail = readSegment(files, dir, segment, tail?.crc, i === segments.length - 1, sink)
   }
   if (tail === undefined) throw new WalError('missing', `wal: file not found: no segment in ${dir}`)
   return tail
 }
 
+/** Reads one file after another into the same memory: the system takes as long to provide new memory as to read. */
+class FileReader {
+  readonly disk: Disk
+  #memory = Buffer.alloc(0)
+
+  constructor(disk: Disk) {
+    this.disk = disk
+  }
+
+  /** @returns the content of a file, valid until the next call */
+  read(path: string): Uint8Array {
+    const file = this.disk.open(path, 'read')
+    try {
+      const size = file.size()
+      if (size > this.#memory.length) this.#memory = Buffer.allocUnsafeSlow(size)
+      return this.#memory.subarray(0, file.readAt(this.#memory.subarray(0, size), 0))
+    } finally {
+      file.close()
+    }
+  }
+}
+
 function readSegment(
-  disk: Disk,
+  files: FileReader,
   dir: string,
   segment: SegmentName,
   crcBefore: number | undefined,
@@ -175,7 +205,7 @@ function readSegment(
   sink: RecordSink,
 ): ReplayedTail {
   const path = join(dir, segment.name)
-  const bytes = disk.readFile(path)
+  const bytes = files.read(path)
   const reader = new FrameReader(bytes, crcBefore)
   const damaged = (offset: number, what: string): WalError =>
     new WalError('damaged', `wal: ${path}: offset ${offset}: damaged: ${what}`)
@@ -204,7 +234,7 @@ function readSegment(
     problem,
     lastIndex: sink.lastIndex,
     // A segment was synced before the next one got its name.
-    mayHaveLostPower: isLast && disk.mayHaveLostPower(path),
+    mayHaveLostPower: isLast && files.disk.mayHaveLostPower(path),
   })
   if (verdict.kind === 'damaged') throw damaged(reader.end, verdict.evidence)
   if (verdict.kind === 'torn' && !isLast) throw damaged(reader.end, `${problem}, and segments follow`)

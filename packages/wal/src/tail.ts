@@ -94,7 +94,7 @@ function isZero(bytes: Uint8Array, start: number, end: number): boolean {
 const ZEROS = new Uint8Array(4096)
 
 /** Returns the offset after the last byte that is not zero, and at least `from`. */
-export function endOfContent(bytes: Uint8Array, from: number): number {
+function endOfContent(bytes: Uint8Array, from: number): number {
   let end = bytes.length
   while (end - ZEROS.length >= from && Buffer.compare(bytes.subarray(end - ZEROS.length, end), ZEROS) === 0)
     end -= ZEROS.length

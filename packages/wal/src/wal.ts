@@ -206,10 +206,11 @@ export class Wal {
    * Returns the committed points at which, by the log, a snapshot was taken or received, oldest first. A `.snap` file counts
    * only if its point is among them. The first point is {0, 0}, unless its segment has been purged.
    *
+   * @param since earlier points may be left out, which saves time
    * @throws WalError like `open`
    */
-  static snapshotsIn(disk: Disk, dir: string): SnapshotPoint[] {
-    return validSnapshots(disk, dir)
+  static snapshotsIn(disk: Disk, dir: string, since = 0): SnapshotPoint[] {
+    return validSnapshots(disk, dir, since)
   }
 
   /** Index of the last entry or snapshot that was appended. */
@@ -220,6 +221,11 @@ export class Wal {
   /** Index up to which entries are durable. */
   get durableIndex(): number {
     return this.#durableIndex
+  }
+
+  /** Index of the first entry that belongs into the newest segment; 0 for the very first one. */
+  get segmentIndex(): number {
+    return this.#tail.name.index
   }
 
   /** Number of bytes written since the log was opened. */

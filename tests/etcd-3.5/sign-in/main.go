@@ -1,10 +1,14 @@
 // Signs in with etcd's own Go client, and stays within the rights of its user, who may read and write what begins with own/.
 //
-//	sign-in ENDPOINT USER PASSWORD
+//	sign-in ENDPOINT USER PASSWORD [AUTHORITY]
+//
+// AUTHORITY is a file with the certificate that the server's must be signed by.
 package main
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"log"
@@ -24,6 +28,13 @@ func check(err error) {
 
 func main() {
 	config := clientv3.Config{Endpoints: os.Args[1:2], Username: os.Args[2], Password: os.Args[3], DialTimeout: 30 * time.Second}
+	if len(os.Args) > 4 {
+		pem, err := os.ReadFile(os.Args[4])
+		check(err)
+		authorities := x509.NewCertPool()
+		authorities.AppendCertsFromPEM(pem)
+		config.TLS = &tls.Config{RootCAs: authorities}
+	}
 	client, err := clientv3.New(config)
 	check(err)
 	defer client.Close()

@@ -34,6 +34,10 @@ void test('the audit file tells of changes and refusals, and no secrets', async 
       { request: { case: 'requestDeleteRange', value: { key: a, rangeEnd: b } } },
     ],
   })
+  // Neither makes a revision.
+  const deletion = { case: 'requestDeleteRange', value: { key: a } } as const
+  await anybody.kv.deleteRange({ key: a })
+  await anybody.kv.txn({ success: [{ request: deletion }] })
   for (const name of ['root', 'alice']) await anybody.auth.userAdd({ name, password: SECRET })
   await anybody.auth.userGrantRole({ user: 'root', role: 'root' })
   await anybody.auth.roleAdd({ name: 'reader' })
@@ -82,6 +86,11 @@ void test('the audit file tells of changes and refusals, and no secrets', async 
         3,
         { succeeded: true },
       ),
+      changed('DeleteRange', { key: 'a' }, 3, { changed: false }),
+      changed('Txn', { success: [{ request_delete_range: { key: 'a' } }] }, 3, {
+        succeeded: true,
+        changed: false,
+      }),
       changed('UserAdd', { name: 'root' }),
       changed('UserAdd', { name: 'alice' }),
       changed('UserGrantRole', { user: 'root', role: 'root' }),
@@ -121,7 +130,7 @@ void test('a change whose client left before the answer is in the audit file', a
   })
   call.end(Buffer.concat([Buffer.from([0, 0, 0, 0, message.length]), message]))
   call.close(constants.NGHTTP2_CANCEL)
-  const line = await eventually('the change is told', 20_000, async () => {
+  const line = await eventually('the change is told', 120_000, async () => {
     const text = readFileSync(path, 'utf8')
     return text === '' ? undefined : (JSON.parse(text) as { result: string; revision: number })
   })

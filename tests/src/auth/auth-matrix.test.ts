@@ -29,6 +29,7 @@ const refusals: Readonly<Record<Caller, string>> = {
   root: 'permission denied',
 }
 const OF_AUTH = /(?:user name is empty|invalid auth token|permission denied|revision of auth store is old)$/
+const TIMED_OUT = 'etcdserver: request timed out'
 
 /** A status in the words of gRPC; empty for success. */
 type Call = (row: Row, token: string | undefined) => Promise<string>
@@ -90,7 +91,12 @@ void test('each call is answered for those alone who have a right to it', async 
 
 async function checkRow(row: Row, call: Call, tokens: Partial<Record<Caller, string>>): Promise<void> {
   const calling = callers.filter((caller) => caller !== 'root' || !row.notAsRoot)
-  const statuses = await Promise.all(calling.map((caller) => call(row, tokens[caller])))
+  const statusOf = async (caller: Caller): Promise<string> => {
+    const status = await call(row, tokens[caller])
+    // While the members elect a leader, they say nothing about rights.
+    return !row.may.includes(caller) && status.includes(TIMED_OUT) ? statusOf(caller) : status
+  }
+  const statuses = await Promise.all(calling.map(statusOf))
   for (const [i, caller] of calling.entries()) {
     const status = statuses[i]!
     const what = `${row.method.path} ${formatJson(describe(row))} as ${caller}: "${status}"`

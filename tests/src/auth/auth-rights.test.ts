@@ -105,7 +105,7 @@ void describe('a user who may read and write the key `m`, and write `w`', () => 
       watch.send({
         requestUnion: { case: 'createRequest', value: { key: toBytes(key), rangeEnd: toBytes(rangeEnd) } },
       })
-    await eventually('all are answered', 10_000, async () =>
+    await eventually('all are answered', 120_000, async () =>
       answers.length >= asked.length ? true : undefined,
     )
     const denied = `rpc error: code = PermissionDenied desc = ${DENIED}`
@@ -114,7 +114,7 @@ void describe('a user who may read and write the key `m`, and write `w`', () => 
       [...asked.slice(1).map(() => [true, true, denied]), [true, false, '']],
     )
     for (const key of ['a', 'n', 'secret', 'm']) await root!.call(KVService.Put, { key: toBytes(key) })
-    await eventually('the event has come', 10_000, async () => (answers.length > 0 ? true : undefined))
+    await eventually('the event has come', 120_000, async () => (answers.length > 0 ? true : undefined))
     assert.deepEqual(
       answers.flatMap(({ events }) => events.map(({ kv }) => fromBytes(kv!.key))),
       ['m'],
@@ -178,9 +178,9 @@ void describe('a user who may read and write the key `m`, and write `w`', () => 
   })
 
   void test('an expired lease deletes its keys, whoever has written them', async () => {
-    const { ID } = await user!.call(LeaseService.LeaseGrant, { TTL: 1n })
+    const { ID } = await user!.call(LeaseService.LeaseGrant, { TTL: 5n })
     await root!.call(KVService.Put, { key: toBytes('short'), lease: ID })
-    await eventually('the key is gone', 20_000, async () => {
+    await eventually('the key is gone', 120_000, async () => {
       const { count } = await root!.call(KVService.Range, { key: toBytes('short') })
       return count === 0 ? true : undefined
     })

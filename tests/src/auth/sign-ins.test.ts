@@ -4,43 +4,54 @@ import { connect } from 'node:net'
 import { test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
 import { GrpcClient } from '@etcd-ts/grpc'
-import { ClusterProcess, count, freeAfter } from '@etcd-ts/testkit'
+import { count, freeAfter } from '@etcd-ts/testkit'
+import { startPatientCluster } from '../common/cluster-faults.ts'
 import { addUser, enableAuth } from './users.ts'
 
 const { Authenticate } = etcdserverpb.AuthService
+const { Put } = etcdserverpb.KVService
+/** One after the other. */
+const PUTS = 50
+/** A busy machine may stop a leader for a second. All passwords, one after the other, take longer than this. */
+const ELECTION_MS = 5000
 /** Of each kind. */
 const clients = count('ETCD_TS_SIGN_INS', { ci: 1000, local: 200 })
 const skip = process.platform === 'linux' ? false : 'only Linux has a second address without being asked'
 
-void test('a flood of wrong passwords holds up neither the leader nor other hosts', { skip }, async (t) => {
-  // A password takes as long as it usually does.
-  const cluster = await ClusterProcess.start(t)
-  const leader = await cluster.leader()
-  await addUser(leader.grpc, 'alice')
-  await enableAuth(leader.grpc)
-  const { raftTerm } = await leader.status()
+void test(
+  'a flood of wrong passwords holds up neither the leader, nor puts, nor other hosts',
+  { skip },
+  async (t) => {
+    // A password takes as long as it usually does.
+    const cluster = await startPatientCluster(t, ELECTION_MS)
+    const leader = await cluster.leader()
+    await addUser(leader.grpc, 'alice')
+    await enableAuth(leader.grpc)
+    const { raftTerm } = await leader.status()
 
-  /** Has many sign in at once. */
-  const signIns = (localAddress: string, passwordOf: (i: number) => string): Promise<string>[] => {
-    const port = leader.server.clientPort
-    const client = new GrpcClient({
-      authority: leader.endpoint,
-      connect: () => connect({ host: '127.0.0.1', port, localAddress }),
-    })
-    freeAfter(t, () => client.close())
-    return Array.from({ length: clients }, (_, i) => {
-      const request = Authenticate.request.encode({ name: 'alice', password: passwordOf(i) })
-      return client.unary(Authenticate.path, request).then(
-        () => 'signed in',
-        (error: Error) => error.message,
-      )
-    })
-  }
-  const wrong = signIns('127.0.0.2', (i) => `guess ${i}`)
-  let answered = 0
-  for (const each of wrong) void each.then(() => answered++)
-  const right = await Promise.all(signIns('127.0.0.1', () => 'alice'))
-  assert.deepEqual(new Set(right), new Set(['signed in']))
-  assert.ok(answered < clients, 'the flood was over before')
-  assert.equal((await leader.status()).raftTerm, raftTerm)
-})
+    /** Has many sign in at once. */
+    const signIns = (localAddress: string, passwordOf: (i: number) => string): Promise<string>[] => {
+      const port = leader.server.clientPort
+      const client = new GrpcClient({
+        authority: leader.endpoint,
+        connect: () => connect({ host: '127.0.0.1', port, localAddress }),
+      })
+      freeAfter(t, () => client.close())
+      return Array.from({ length: clients }, (_, i) => {
+        const request = Authenticate.request.encode({ name: 'alice', password: passwordOf(i) })
+        return client.unary(Authenticate.path, request).then(
+          () => 'signed in',
+          (error: Error) => error.message,
+        )
+      })
+    }
+    const wrong = signIns('127.0.0.2', (i) => `guess ${i}`)
+    let answered = 0
+    for (const each of wrong) void each.then(() => answered++)
+    const right = signIns('127.0.0.1', () => 'alice')
+    for (let i = 0; i < PUTS; i++) await leader.grpc.call(Put, { key: Buffer.from(`key ${i}`) })
+    assert.deepEqual(new Set(await Promise.all(right)), new Set(['signed in']))
+    assert.ok(answered < clients, 'the flood was over before')
+    assert.equal((await leader.status()).raftTerm, raftTerm)
+  },
+)

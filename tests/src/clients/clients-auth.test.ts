@@ -26,7 +26,7 @@ const goClient = builtGoClient()
 const PYTHON_CLIENT = `
 import sys, etcd3
 # It sends tokens over TLS alone.
-client = etcd3.client(host='localhost', port=int(sys.argv[1]), ca_cert=sys.argv[2], timeout=10, user='alice', password='alice')
+client = etcd3.client(host='localhost', port=int(sys.argv[1]), ca_cert=sys.argv[2], timeout=60, user='alice', password='alice')
 client.put('own/a', 'one')
 assert client.get('own/a')[0] == b'one'
 with client.lock('own/lock', ttl=10): pass
@@ -68,14 +68,19 @@ void describe('clients of etcd with a user', () => {
     assert.equal(stdout, 'done\n')
   })
 
-  void test(
-    "etcd's Go client",
-    { skip: goClient ? false : 'not built: .ci/run does it with Go' },
-    async () => {
-      const { stdout } = await run(goClient ?? '', [`127.0.0.1:${port}`, 'alice', 'alice'])
-      assert.equal(stdout, 'one\nPUT\n')
-    },
-  )
+  for (const { scheme, authority } of [
+    { scheme: 'http', authority: [] },
+    { scheme: 'https', authority: [file('localhost.crt')] },
+  ])
+    void test(
+      `etcd's Go client, ${scheme}`,
+      { skip: goClient ? false : 'not built: .ci/run does it with Go' },
+      async () => {
+        const endpoint = `${scheme}://localhost:${port}`
+        const { stdout } = await run(goClient ?? '', [endpoint, 'alice', 'alice', ...authority])
+        assert.equal(stdout, 'one\nPUT\n')
+      },
+    )
 
   void test("npm's etcd3", async (t) => {
     const auth = { username: 'alice', password: 'alice' }

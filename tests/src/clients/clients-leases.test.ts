@@ -18,13 +18,13 @@ import { Etcd3 } from 'etcd3'
 import { python } from './python.ts'
 
 const run = promisify(execFile)
-const TIMEOUT_MS = 60_000
+const TIMEOUT_MS = 120_000
 
 const PYTHON_CLIENT = `
 import sys, threading, time, queue, etcd3
 from etcd3 import events
-client = etcd3.client(host='127.0.0.1', port=int(sys.argv[1]), timeout=10)
-other = etcd3.client(host='127.0.0.1', port=int(sys.argv[1]), timeout=10)
+client = etcd3.client(host='127.0.0.1', port=int(sys.argv[1]), timeout=60)
+other = etcd3.client(host='127.0.0.1', port=int(sys.argv[1]), timeout=60)
 
 # Watches: one key by an iterator, a prefix by a callback, history, one event only, cancelled ones.
 told, cancel = client.watch('w/a')
@@ -38,7 +38,7 @@ cancel()
 assert list(told) == []
 got = []
 while len(got) < 3:
-    got += seen.get(timeout=10).events
+    got += seen.get(timeout=60).events
 assert [(type(e), e.key, e.value, e.prev_value) for e in got] == [
     (events.PutEvent, b'w/a', b'1', b''),
     (events.PutEvent, b'w/b', b'2', b''),
@@ -47,8 +47,9 @@ client.cancel_watch(prefix_id)
 history, cancel = client.watch('w/a', start_revision=put.mod_revision)
 assert next(history).value == b'1' and isinstance(next(history), events.DeleteEvent)
 cancel()
+# What changes may do so before the watch is there, which therefore begins in the past.
 threading.Timer(0.2, lambda: other.put('w/once', 'x')).start()
-assert client.watch_once('w/once', timeout=10).value == b'x'
+assert client.watch_once('w/once', timeout=60, start_revision=put.mod_revision).value == b'x'
 try:
     client.watch_once('w/never', timeout=0.1)
     assert False
@@ -84,26 +85,29 @@ assert [next(deaths).key for _ in range(3)] == [b'l/a', b'l/b', b'l/c']
 cancel()
 assert lease.remaining_ttl == -1
 assert lease.refresh()[0].TTL == 0
-named = client.lease(2, lease_id=4711)
+started = time.monotonic()
+named = client.lease(5, lease_id=4711)
 assert named.id == 4711
 deaths, cancel = client.watch('l/short')
 client.put('l/short', '1', lease=named)
 assert isinstance(next(deaths), events.PutEvent)
-started = time.monotonic()
-assert isinstance(next(deaths), events.DeleteEvent) and time.monotonic() - started > 1.5
+assert isinstance(next(deaths), events.DeleteEvent) and time.monotonic() - started >= 5
 cancel()
 
 # Locks: handed over by a release, and by the end of a lease. (Debian's tenacity is too new for its waiting by itself.)
+def wait_for_release(key, held):
+    client.watch_once(key, timeout=60, start_revision=held + 1)
 mine, yours = client.lock('name', ttl=60), other.lock('name', ttl=60)
 assert mine.acquire(timeout=0) and mine.is_acquired()
 assert not yours.acquire(timeout=0) and not yours.is_acquired()
+held = client.get(mine.key)[1].mod_revision
 threading.Timer(0.3, mine.release).start()
-other.watch_once(yours.key, timeout=30)
+wait_for_release(mine.key, held)
 assert yours.acquire(timeout=0) and yours.refresh()[0].TTL == 60 and not mine.is_acquired()
 assert yours.release()
-dying = other.lock('name', ttl=2)
+dying = other.lock('name', ttl=5)
 assert dying.acquire(timeout=0) and not mine.acquire(timeout=0)
-client.watch_once(mine.key, timeout=30)
+wait_for_release(mine.key, client.get(mine.key)[1].mod_revision)
 assert mine.acquire(timeout=0) and not dying.is_acquired() and mine.release()
 print('done')
 `
@@ -167,11 +171,11 @@ function describeClients(title: string, program: ServerProgram | undefined): voi
 
       void test("leases of npm's etcd3", async (t) => {
         const client = connect(t)
-        const lease = client.lease(2)
+        const lease = client.lease(5)
         await lease.put('jl/b').value('1')
         await lease.put('jl/a').value('1')
         const { TTL } = await lease.keepaliveOnce()
-        assert.equal(TTL, '2')
+        assert.equal(TTL, '5')
         // The client renews the lease by itself.
         await once(lease, 'keepaliveSucceeded')
         const watcher = await client.watch().prefix('jl/').create()
@@ -188,7 +192,7 @@ function describeClients(title: string, program: ServerProgram | undefined): voi
         await lost
         assert.ok(lease.revoked())
         await assert.rejects(client.put('jl/c').value('1').lease('4712').exec(), /requested lease not found/)
-        const left = client.lease(2, { autoKeepAlive: false })
+        const left = client.lease(5, { autoKeepAlive: false })
         await left.put('jl/left').value('1')
         await once(watcher, 'delete')
         assert.equal(await client.get('jl/left').string(), null)
@@ -202,7 +206,7 @@ function describeClients(title: string, program: ServerProgram | undefined): voi
         await lock.release()
         assert.equal(await other.lock('jlock').do(() => 'done'), 'done')
 
-        const election = client.election('jelection', 2)
+        const election = client.election('jelection', 10)
         const first = await election.campaign('first').wait()
         // An observer that begins before there is a leader takes the newest candidate for the leader.
         const observer = await other.election('jelection').observe()

@@ -12,7 +12,7 @@ const run = promisify(execFile)
 
 const PYTHON_CLIENT = `
 import sys, etcd3
-client = etcd3.client(host='127.0.0.1', port=int(sys.argv[1]), timeout=10)
+client = etcd3.client(host='127.0.0.1', port=int(sys.argv[1]), timeout=60)
 client.put('py/a', 'one'); client.put('py/b', 'two')
 value, meta = client.get('py/a')
 assert value == b'one' and meta.key == b'py/a' and meta.version == 1, (value, meta)

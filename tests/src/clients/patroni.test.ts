@@ -1,17 +1,19 @@
 // Patroni keeps PostgreSQL available with the help of our server. The holder of a key with a lease is the
 // primary, and when the key disappears, a replica takes over. With `etcd3:` Patroni uses the JSON gateway,
-// with `etcd:` API 2. With `etcd3:` it signs in.
+// with `etcd:` API 2. With `etcd3:` it signs in, also over TLS.
 import assert from 'node:assert/strict'
 import { type ChildProcess, execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { chownSync, existsSync, readFileSync, readdirSync, writeFileSync } from 'node:fs'
+import { chownSync, copyFileSync, existsSync, readFileSync, readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, test } from 'node:test'
+import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import {
-  type ClusterProcess,
+  GrpcClient,
   OutputLog,
   type Scope,
+  ServerProcess,
   eventually,
   findProgram,
   freeAfter,
@@ -26,7 +28,7 @@ import { pythonOfV2 } from './python.ts'
 const run = promisify(execFile)
 const POSTGRES = '/usr/lib/postgresql'
 const TTL_S = 5
-const WAIT_MS = 60_000
+const WAIT_MS = 120_000
 
 const patroni = findProgram('patroni')
 const postgresBin = existsSync(POSTGRES)
@@ -106,7 +108,7 @@ class Node {
   async sql(statement: string): Promise<string | undefined> {
     const words = ['-h', '127.0.0.1', '-p', String(this.#port), '-U', 'postgres', '-XAtqc', statement]
     try {
-      const { stdout } = await run(join(postgresBin ?? '', 'psql'), words, { timeout: 10_000 })
+      const { stdout } = await run(join(postgresBin ?? '', 'psql'), words, { timeout: 120_000 })
       return stdout.trim()
     } catch {
       return undefined
@@ -131,7 +133,12 @@ class Node {
       restapi: { listen: `127.0.0.1:${apiPort}`, connect_address: `127.0.0.1:${apiPort}` },
       ...dcs,
       bootstrap: {
-        dcs: { ttl: TTL_S, loop_wait: 1, retry_timeout: 2, postgresql: { use_pg_rewind: false, parameters } },
+        dcs: {
+          ttl: TTL_S,
+          loop_wait: 1,
+          retry_timeout: 10,
+          postgresql: { use_pg_rewind: false, parameters },
+        },
         initdb: [{ encoding: 'UTF8' }, { locale: 'C' }, 'no-sync'],
         pg_hba: ['host all all 127.0.0.1/32 trust', 'host replication all 127.0.0.1/32 trust'],
       },
@@ -157,12 +164,10 @@ const IS_REPLICA = 'select pg_is_in_recovery()'
 const COUNT = 'select count(*) from numbers'
 
 /** Turns authentication on. @returns how Patroni signs in */
-async function withUser(cluster: ClusterProcess): Promise<object> {
-  const { grpc } = cluster.members[0]!
+async function withUser(grpc: GrpcClient): Promise<object> {
   await addRole(grpc, 'patroni', [['READWRITE', '/service/', '/service0']])
   await addUser(grpc, 'patroni', 'patroni')
   await enableAuth(grpc)
-  await signInAtAll(cluster.members)
   // This version asks for the members before it signs in, unless it is told that it knows them.
   return { username: 'patroni', password: 'patroni', use_proxies: true }
 }
@@ -173,7 +178,8 @@ async function failOver(scope: Scope, api: Dcs): Promise<void> {
     flags: (program) => [...faultFlags(program), QUICK_PASSWORDS],
   })
   const ports = await reservePorts(scope, 4)
-  const user = api === 'etcd3' ? await withUser(cluster) : {}
+  const user = api === 'etcd3' ? await withUser(cluster.members[0]!.grpc) : {}
+  if (api === 'etcd3') await signInAtAll(cluster.members)
   const dcs = { [api]: { hosts: cluster.endpoints, ...user } }
   const [first, second] = [
     new Node(scope, 'first', dcs, ports.slice(0, 2)),
@@ -207,6 +213,40 @@ async function failOver(scope: Scope, api: Dcs): Promise<void> {
   await first.gives(COUNT, '1002')
   assert.equal(await second.sql(IS_REPLICA), 'f')
 }
+
+/** A member that only clients with a certificate reach. @returns Patroni's settings for it */
+async function secureMember(scope: Scope): Promise<object> {
+  const [port = 0, plainPort = 0] = await reservePorts(scope, 2)
+  const folder = makeTempDir(scope, 'certificates')
+  const { uid = -1, gid = -1 } = userIds() ?? {}
+  const [certificate, key] = ['localhost.crt', 'localhost.key'].map((name) => {
+    const path = join(folder, name)
+    copyFileSync(fileURLToPath(new URL(`../../../packages/server/testdata/${name}`, import.meta.url)), path)
+    chownSync(path, uid, gid)
+    return path
+  })
+  chownSync(folder, uid, gid)
+  await ServerProcess.start(scope, {
+    flags: [
+      QUICK_PASSWORDS,
+      `--listen-client-urls=https://127.0.0.1:${port},http://127.0.0.1:${plainPort}`,
+      `--advertise-client-urls=https://127.0.0.1:${port}`,
+      `--cert-file=${certificate}`,
+      `--key-file=${key}`,
+      `--trusted-ca-file=${certificate}`,
+    ],
+  })
+  const admin = new GrpcClient(`127.0.0.1:${plainPort}`)
+  freeAfter(scope, () => admin.close())
+  const files = { cacert: certificate, cert: certificate, key }
+  return { protocol: 'https', hosts: [`127.0.0.1:${port}`], ...files, ...(await withUser(admin)) }
+}
+
+void test('Patroni uses a member that wants a certificate and a password', { skip }, async (t) => {
+  const node = new Node(t, 'only', { etcd3: await secureMember(t) }, await reservePorts(t, 2))
+  node.start()
+  await node.gives(IS_REPLICA, 'f')
+})
 
 // Side by side, because both mostly wait.
 void describe(

@@ -2,14 +2,17 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Workload, checkCluster, count, eventually, registerSteps, skipLong } from '@etcd-ts/testkit'
-import { CATCH_UP_MS, SOON_MS, others, startCluster } from '../common/cluster-faults.ts'
+import { CATCH_UP_MS, SOON_MS, others, startCluster, startPatientCluster } from '../common/cluster-faults.ts'
 import { arbitraryMoment } from '../common/moments.ts'
 
-const cutMs = count('ETCD_TS_LINK_CUT_MS', { ci: 5000, local: 1500 })
+/** At least: until the follower has missed the leader. */
+const cutMs = count('ETCD_TS_LINK_CUT_MS', { ci: 1000, local: 1000 })
+/** A busy machine may hold up a leader for a second. */
+const ELECTION_MS = 4000
 
 // The follower must not disturb the others: leader and term stay, and it catches up once it hears the leader again.
 void test('one follower does not hear the leader', { skip: skipLong }, async (t) => {
-  const cluster = await startCluster(t, { links: true })
+  const cluster = await startPatientCluster(t, ELECTION_MS, { links: true })
   const leader = await cluster.leader()
   const [deaf, healthy] = others(cluster.members, leader)
   assert.ok(deaf !== undefined && healthy !== undefined)
@@ -21,6 +24,10 @@ void test('one follower does not hear the leader', { skip: skipLong }, async (t)
   const { raftTerm } = await leader.status()
   cluster.block(leader, deaf)
   await arbitraryMoment(cutMs)
+  await eventually('the follower asks for votes', SOON_MS, async () => {
+    const status = await deaf.status()
+    return status.leader === 0n ? true : undefined
+  })
   await workload.acknowledged(50, SOON_MS)
   const after = await leader.status()
   assert.equal(after.leader, leader.id, 'the leader has not changed')

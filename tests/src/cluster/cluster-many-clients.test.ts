@@ -15,12 +15,14 @@ import {
   toBytes,
   skipLong,
 } from '@etcd-ts/testkit'
-import { SOON_MS, startCluster } from '../common/cluster-faults.ts'
+import { SOON_MS, startPatientCluster } from '../common/cluster-faults.ts'
 import { arbitraryMoment } from '../common/moments.ts'
 
 const clients = count('ETCD_TS_CLIENTS', { ci: 200, local: 40 })
 const phaseMs = count('ETCD_TS_CLIENTS_MS', { ci: 2000, local: 500 })
 const KILLS = 2
+/** A busy machine may stop a leader for a second. The end of its process is noticed at once. */
+const ELECTION_MS = 5000
 const TTL = 30
 const PUT_PERIOD_MS = 2_000
 const PAUSE_AFTER_FAILURE_MS = 30
@@ -132,7 +134,7 @@ void test(
   `${clients} clients with a lease, a watch and puts, while the leader is killed twice`,
   { skip: process.platform === 'linux' ? skipLong : 'memory and open files are read from /proc' },
   async (t) => {
-    const cluster = await startCluster(t)
+    const cluster = await startPatientCluster(t, ELECTION_MS)
     const before = new Map(cluster.members.map((member) => [member, takenBy(member)]))
     const { raftTerm } = await (await cluster.leader()).status()
     const all = Array.from({ length: clients }, (_, i) => {

@@ -69,7 +69,8 @@ void test('a cluster starts, loses a member, gets it back, stops, and keeps its 
   assert.equal(endpoints, `--endpoints=${ports.map((port) => `127.0.0.1:${port}`).join(',')}`)
   assert.equal((await etcdctl(endpoints, 'endpoint', 'status')).trimEnd().split('\n').length, 3)
   assert.equal(await etcdctl(endpoints, 'put', 'a', 'b'), 'OK\n')
-  assert.ok(cluster.log.find(/^etcd2 \| info {2}\S.* \S+=\S/), 'log lines are rendered')
+  // Log lines are rendered.
+  await cluster.log.waitFor(/^etcd2 \| info {2}\S.* \S+=\S/)
 
   cluster.type('leader')
   await cluster.log.waitFor(/^etcd[123] leads$/)
@@ -86,6 +87,10 @@ void test('a cluster starts, loses a member, gets it back, stops, and keeps its 
   assert.equal(await cluster.interrupt(), 0)
 
   const again = start(t, flags)
+  // A member that is stopped before all are ready has not failed.
+  again.type('kill 2')
+  await again.log.waitFor(/^etcd2 is down/)
+  again.type('start 2')
   await again.log.waitFor(/^All 3 members are ready/)
   assert.equal(await etcdctl(endpoints, 'get', 'a'), 'a\nb\n')
   const beside = start(t, flags)

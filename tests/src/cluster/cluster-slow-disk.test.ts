@@ -15,11 +15,7 @@ import {
 import { SOON_MS, isOurs, others, startCluster } from '../common/cluster-faults.ts'
 import { arbitraryMoment } from '../common/moments.ts'
 
-const slowMs = count('ETCD_TS_SLOW_DISK_MS', { ci: 5000, local: 1000 })
-const stallMs = count('ETCD_TS_STALL_MS', { ci: 8000, local: 8000 })
-
-/** A leader whose disk stalls loses its place within this time. */
-const LEADERSHIP_MOVES_MS = 3000
+const slowMs = count('ETCD_TS_SLOW_DISK_MS', { ci: 3000, local: 1000 })
 
 void test(
   'the disk of the leader is slow, and then stalls',
@@ -44,18 +40,17 @@ void test(
     const before = faults.journal().length
     const stalled = await cluster.leader()
     let attempts = 0
-    faults.inject({ calls, path: log(stalled), delayMs: stallMs, times: 1 })
-    const stallEnds = arbitraryMoment(stallMs)
-    await eventually('another member leads', LEADERSHIP_MOVES_MS, async () => {
+    const goOn = faults.inject({ calls, path: log(stalled), stalls: true })
+    await eventually('another member leads', SOON_MS, async () => {
       const [other] = others(cluster.members, stalled)
       const { leader } = (await other?.status()) ?? { leader: 0n }
       return leader !== 0n && leader !== stalled.id ? true : undefined
     })
-    // The other members serve writes before the stall is over.
+    // The other members serve writes while the disk stands still.
     const startMs = performance.now()
     for (const { name, endpoint } of others(cluster.members, stalled)) {
       for (let i = 0; i < 20; i++) {
-        await eventually(`a write through ${name}`, stallMs / 2, async () => {
+        await eventually(`a write through ${name}`, SOON_MS, async () => {
           const value = `${name} ${i} ${attempts++}`
           const { outcome } = await workload.call(endpoint, { kind: 'put', key: 'in the stall', value })
           return outcome.kind === 'answered' ? true : undefined
@@ -63,9 +58,8 @@ void test(
       }
     }
     const writesMs = performance.now() - startMs
-    assert.ok(writesMs < stallMs, 'the stall was not over')
-    assert.equal(faults.journal().length, before + 1, 'the disk stalled')
-    await stallEnds
+    assert.ok(faults.journal().length > before, 'the disk stalled')
+    goOn()
     await workload.acknowledged(20, SOON_MS)
     const leader = await cluster.leader()
     t.diagnostic(

@@ -18,7 +18,7 @@ const { MemberList } = etcdserverpb.ClusterService
 
 /** Clears the list of members, which every test server gets and which discovery flags exclude. */
 const NO_LIST = '--initial-cluster='
-const WAIT_MS = 30_000
+const WAIT_MS = 120_000
 
 interface Service {
   /** Sets the size of a token's cluster. */

@@ -10,7 +10,7 @@ import { openFlags, ours, real, skipWithoutReal } from '../common/mixed-programs
 import { runWell } from '../ctl/run-tool.ts'
 
 const { AlarmAction, AlarmType, KVService, MaintenanceService } = etcdserverpb
-const WAIT_MS = 30_000
+const WAIT_MS = 120_000
 
 /** Changes a value on the disk of a stopped member. */
 async function spoil({ server }: ClusterMember, from: string, to: string): Promise<void> {

@@ -19,9 +19,9 @@ export const isOurs = ourServer().title === 'etcd-ts'
 const UNAVAILABLE = 14
 
 /** A limit for everything that needs two or three elections, on a busy machine. */
-export const SOON_MS = 30_000
+export const SOON_MS = 120_000
 /** A limit for a member that has much to catch up with. */
-export const CATCH_UP_MS = 30_000
+export const CATCH_UP_MS = 120_000
 
 /**
  * Flags of every member. The log is cut often, so that a member that comes back needs a snapshot; pre-votes keep single members
@@ -35,6 +35,25 @@ export function faultFlags(program: ServerProgram): string[] {
 /** A cluster of the server under test, with all members up. */
 export function startCluster(scope: Scope, options: ClusterOptions = {}): Promise<ClusterProcess> {
   return ClusterProcess.start(scope, { flags: faultFlags, ...options })
+}
+
+/**
+ * A cluster whose members wait long for their leader. It grows from one member, because the first election of several would
+ * take as long.
+ */
+export async function startPatientCluster(
+  scope: Scope,
+  electionMs: number,
+  options: ClusterOptions = {},
+): Promise<ClusterProcess> {
+  const flags = (program: ServerProgram): string[] => [
+    ...faultFlags(program),
+    `--election-timeout=${electionMs}`,
+  ]
+  const cluster = await startCluster(scope, { ...options, size: 1, flags })
+  await cluster.join()
+  await cluster.join()
+  return cluster
 }
 
 /** The error with which a member refuses a call. @throws when it answers */

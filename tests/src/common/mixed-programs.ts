@@ -25,7 +25,7 @@ export const real = realServer() ?? ours
 
 /** The number of entries that etcd 3.4 keeps in its log behind a snapshot; no flag changes it. */
 const REAL_CATCH_UP_ENTRIES = 5000
-const FILL_TIMEOUT_MS = 30_000
+const FILL_TIMEOUT_MS = 120_000
 
 /** Flags with which the membership can change before members have been connected for five seconds, and etcd 3.4 can join. */
 export function openFlags(program: ServerProgram): string[] {
@@ -39,9 +39,12 @@ export function quickFlags(program: ServerProgram): string[] {
   return program.title === 'etcd-ts' ? [...flags, '--snapshot-catchup-entries=100'] : flags
 }
 
-/** The number of writes after which no member with `quickFlags` has the start of the log. */
+/** The number of writes after which members with `quickFlags` lack the first entry of the log, so that new members need a snapshot. */
+export const WRITES_BEFORE_SNAPSHOTS = 3200
+
+/** The number of writes after which a member that was away for so long needs a snapshot. */
 export function writesThatCutTheLog(program: ServerProgram): number {
-  return program.title === 'etcd-ts' ? 3200 : REAL_CATCH_UP_ENTRIES + 3200
+  return WRITES_BEFORE_SNAPSHOTS + (program.title === 'etcd-ts' ? 0 : REAL_CATCH_UP_ENTRIES)
 }
 
 /**

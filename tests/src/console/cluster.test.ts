@@ -21,7 +21,7 @@ test(
     const own = leader.server.clientUrl
     const follower = cluster.members.find((member) => member !== leader)!
     const { page, expect } = await openConsole(t, { url: own, others })
-    expect(/status of 503/) // between two leaders
+    expect(/status of 503|ERR_CONNECTION_RE(FUSED|SET)/) // between two leaders, and when the removed member ends
     await page.getByRole('link', { name: follower.name }).click()
     await page.getByRole('button', { name: 'Let it lead' }).click()
     await page.getByRole('dialog').getByRole('button', { name: 'Let it lead' }).click()
@@ -43,6 +43,20 @@ test(
     assert.equal(members.find(({ isLearner }) => isLearner)?.peerUrls[0], 'http://127.0.0.1:1')
   },
 )
+
+test('a member that joins later says how it is once the page is loaded anew', { skip }, async (t) => {
+  const cluster = await ClusterProcess.start(t, { size: 1 })
+  const url = cluster.members[0]!.server.clientUrl
+  const { page } = await openConsole(t, { url })
+  await page.getByRole('heading', { name: 'The member is healthy.' }).waitFor()
+  const { name, server } = await cluster.join({ learner: true })
+  await page.getByRole('link', { name }).click()
+  await page.getByRole('button', { name: 'Load anew' }).waitFor()
+  const { hash } = new URL(page.url())
+  const anew = await openConsole(t, { url, others: [server.clientUrl], path: hash })
+  await anew.page.getByText('Changes to catch up with').waitFor()
+  assert.equal(await anew.page.getByRole('button', { name: 'Load anew' }).count(), 0)
+})
 
 test('the store is saved, and its history forgotten', { skip }, async (t) => {
   const { clientUrl: url } = await ServerProcess.start(t)

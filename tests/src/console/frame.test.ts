@@ -1,5 +1,4 @@
 /** The first page of the web console, and what is around all pages. */
-import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Etcd } from '@etcd-ts/client'
 import { ClusterProcess, inCi, ServerProcess, skipLong } from '@etcd-ts/testkit'
@@ -41,7 +40,7 @@ test(
     await page.getByText('stops if another one fails').waitFor()
     await page.getByRole('link', { name: 'Keys' }).click()
     await page.getByRole('link', { name: 'Create the first key' }).click()
-    await page.getByLabel('Name').fill('greeting')
+    await page.getByLabel('Name', { exact: true }).fill('greeting')
     await page.getByRole('button', { name: 'Go on' }).click()
     await page.getByRole('textbox', { name: 'Value' }).fill('hello')
     await page.getByRole('button', { name: 'Create' }).click()
@@ -69,9 +68,11 @@ test('the keys of the keyboard are listed', { skip }, async (t) => {
   await assertReadable(page)
   await page.keyboard.press('Escape')
   await page.getByRole('link', { name: 'Keys' }).click()
+  // Shown by what has come after the shortcuts.
+  await page.getByText('There are no keys yet.').waitFor()
   await page.keyboard.press('/')
   await page.keyboard.type('/config')
-  assert.match(page.url(), /find=\/config$/)
+  await page.waitForURL(/find=\/config$/)
 })
 
 test('one signs in, and what was typed outlives the session', { skip }, async (t) => {

@@ -27,7 +27,7 @@ import {
   type ServerOptions,
   skipWithout,
 } from '@etcd-ts/testkit'
-import { type Browser, type BrowserContextOptions, chromium, type Page } from 'playwright-core'
+import { type Browser, type BrowserContextOptions, chromium, type Locator, type Page } from 'playwright-core'
 
 export interface ConsoleOptions {
   /** Default: a member of its own, started with `server`. */
@@ -73,9 +73,13 @@ export const withoutBrowser = withoutPages || (skipWithout(program, 'chromium') 
 let browser: Promise<Browser> | undefined
 after(async () => (await browser)?.close())
 
+/** For a busy machine. */
+const WAIT_MS = 90_000
+
 function launch(): Promise<Browser> {
   return chromium.launch({
     executablePath: program!,
+    timeout: WAIT_MS,
     args: [
       // The browser itself has nothing to ask anybody, and names lead nowhere.
       '--disable-background-networking',
@@ -83,6 +87,16 @@ function launch(): Promise<Browser> {
       '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE localhost, EXCLUDE 127.0.0.1',
     ],
   })
+}
+
+/**
+ * Writes a text in the place of the editor's. Playwright's `fill` would have Chromium give it the colours of the old text, as
+ * styles that the page refuses.
+ */
+export async function rewrite(editor: Locator, text: string): Promise<void> {
+  await editor.press('ControlOrMeta+a')
+  await editor.press('Delete')
+  await editor.page().keyboard.insertText(text)
 }
 
 /** Opens the console, and waits until the page is loaded. */
@@ -98,8 +112,10 @@ export async function openConsole(scope: Scope, options: ConsoleOptions = {}): P
     viewport: { width, height },
     ...options.context,
   })
+  context.setDefaultTimeout(WAIT_MS)
   const faults: string[] = []
-  const expected: RegExp[] = []
+  // Chromium always says so of a watch that is still being opened when the page no longer needs it.
+  const expected = [/WebSocket is closed before the connection is established/]
   freeAfter(scope, async () => {
     await context.close()
     const unexpected = faults.filter((fault) => !expected.some((error) => error.test(fault)))

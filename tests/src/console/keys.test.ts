@@ -35,6 +35,7 @@ test('the tree opens by keys, and follows what happens', { skip }, async (t) => 
   await tree.getByRole('treeitem', { name: '/config/ 2' }).waitFor()
   await tree.press('ArrowDown')
   await tree.press('ArrowRight')
+  await tree.getByRole('treeitem', { name: 'color' }).waitFor()
   await tree.press('ArrowDown')
   await page.getByRole('heading', { name: '/config/color' }).waitFor()
   await page.getByRole('textbox', { name: 'Value' }).getByText('blue').waitFor()
@@ -94,6 +95,34 @@ test('history shows what a key was, and brings it back', { skip }, async (t) => 
   await page.getByRole('button', { name: 'Put it back so' }).click()
   await page.getByText('It is as it was.').waitFor()
   assert.deepEqual(await valuesOf(etcd), { '/k': 'old' })
+})
+
+test('a change of JSON in one line is shown by its entries', { skip }, async (t) => {
+  const { page, etcd } = await open(t, { '/k': '{"port":80,"tls":true}' })
+  const { revision } = await etcd.put('/k', '{"port":81,"tls":true}')
+  await page.goto(`${page.url()}?key=/k&revision=${revision}`)
+  await page.locator('.cm-deletedChunk').getByText('"port": 80,').waitFor()
+  assert.equal(await page.locator('.cm-changedLine').count(), 1)
+})
+
+test('changes are followed by a part of the key, and wait while somebody reads them', { skip }, async (t) => {
+  const { page, etcd } = await open(t, { '/jobs/1': 'x', '/config/color': 'blue' }, { path: '' })
+  const changes = page.getByRole('region', { name: 'Newest changes' })
+  await changes.getByRole('link', { name: 'created /jobs/1' }).waitFor()
+  await changes.getByLabel('Part of the key').fill('color')
+  await changes.getByRole('link', { name: '/jobs/1' }).waitFor({ state: 'detached' })
+  // More of them than the page keeps of all keys.
+  await Promise.all(Array.from({ length: 300 }, (_, i) => etcd.put(`/jobs/${i}`, 'y')))
+  await etcd.put('/config/color', 'red')
+  await changes.getByRole('link', { name: 'changed /config/color' }).waitFor()
+  await changes.getByRole('link', { name: 'created /config/color' }).waitFor()
+  await changes.getByRole('button', { name: 'Stop the list' }).click()
+  await etcd.delete('/config/color')
+  await page.locator('.figures').getByText('300', { exact: true }).waitFor()
+  assert.equal(await changes.getByRole('link', { name: 'deleted' }).count(), 0)
+  await assertReadable(page)
+  await changes.getByRole('button', { name: 'Go on' }).click()
+  await changes.getByRole('link', { name: 'deleted /config/color' }).waitFor()
 })
 
 test('a deleted key is found by its name', { skip }, async (t) => {

@@ -20,9 +20,22 @@ test('a lock has its queue, and a lease that is ended lets the next one have it'
   await assertReadable(page)
   await page.getByRole('listitem').filter({ hasText: 'of 60 s' }).getByRole('button', { name: 'End' }).click()
   await page.getByRole('dialog').getByText('One key is deleted with it.').waitFor()
+  await page.getByRole('dialog').getByRole('link', { name: '/jobs/nightly/' }).waitFor()
   await page.getByRole('dialog').getByRole('button', { name: 'End' }).click()
   await next
   await queue.filter({ hasText: 'waits' }).waitFor({ state: 'detached' })
+})
+
+test('a lock is found among any number of leases', { skip }, async (t) => {
+  const { clientUrl: url } = await ServerProcess.start(t)
+  const etcd = new Etcd(url)
+  freeAfter(t, () => etcd.close())
+  const grantMany = (): Promise<unknown> => Promise.all(Array.from({ length: 60 }, () => etcd.lease(60)))
+  await grantMany()
+  await etcd.lock('/jobs/nightly', { ttl: 60 })
+  await grantMany()
+  const { page } = await openConsole(t, { url, path: '#/leases' })
+  await page.getByRole('region', { name: '/jobs/nightly' }).getByText('has it').waitFor()
 })
 
 test('one sees who may do what, and each user only what he may', { skip }, async (t) => {
@@ -58,4 +71,9 @@ test('one sees who may do what, and each user only what he may', { skip }, async
   )
   assert.equal(await opened.page.getByRole('button', { name: 'Edit' }).count(), 0)
   assert.equal(await opened.page.getByRole('link', { name: 'Users' }).count(), 0)
+  const root = new Etcd({ endpoints: url, credentials: { name: 'root', password: 'secret' } })
+  freeAfter(t, () => root.close())
+  await root.roles.grant('app', { keys: prefix('/'), access: 'readwrite' })
+  await opened.page.getByRole('treeitem', { name: '/secret' }).waitFor()
+  await opened.page.getByRole('button', { name: 'Edit' }).waitFor()
 })

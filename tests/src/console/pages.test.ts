@@ -169,14 +169,14 @@ test('it works in a browser, and behind a proxy below a path', { skip: withoutBr
   await openConsole(t, { url: server.clientUrl })
   const { url, targets } = await proxyBelow(t, '/clusters/one', server.clientUrl)
   await openConsole(t, { url })
-  await eventually('the page to call the member', 30_000, async () => {
+  await eventually('the page to call the member', 120_000, async () => {
     return targets.some((target) => target.startsWith('/clusters/one/v3/')) || undefined
   })
 })
 
 test(
   'the page goes on with another member when its own dies',
-  { skip: withoutBrowser || skipLong, timeout: 120_000 },
+  { skip: withoutBrowser || skipLong, timeout: 600_000 },
   async (t) => {
     const cluster = await ClusterProcess.start(t)
     const [own, ...others] = cluster.members.map(({ server }) => server.clientUrl)

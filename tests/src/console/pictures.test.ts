@@ -30,7 +30,12 @@ test(
     for (const { name, ready, ...options } of pictures) {
       const { page } = await openConsole(t, { url: others[0]!, others, width: 1120, ...options })
       await page.getByText(ready).first().waitFor()
-      await page.locator('.change, .cm-content').first().waitFor()
+      await page
+        .locator(
+          '.cluster:has(meter):has(.change):not(:has-text("–")), .keys-page:has(.cm-content):has(.history li) .row[aria-selected="true"]',
+        )
+        .first()
+        .waitFor()
       if (isTaking)
         await page.screenshot({ path: join(repositoryRoot, 'docs', 'images', `console-${name}.png`) })
     }

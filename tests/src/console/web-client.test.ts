@@ -73,7 +73,7 @@ test('a user signs in, and gets no more than his rights', async (t) => {
   })
 })
 
-test('when a member dies, calls and watches go on with another', { timeout: 120_000 }, async (t) => {
+test('when a member dies, calls and watches go on with another', { timeout: 600_000 }, async (t) => {
   const cluster = await ClusterProcess.start(t)
   const moves: string[] = []
   const endpoints = cluster.members.map(({ server }) => server.clientUrl)

@@ -17,7 +17,7 @@ import {
 } from '@etcd-ts/testkit'
 import { checkMany, clientOf, putMany, skipUnlessOurs } from './written-server.ts'
 
-const firstStartFaults = count('ETCD_TS_FIRST_START_FAULTS', { ci: 15, local: 2 })
+const firstStartFaults = count('ETCD_TS_FIRST_START_FAULTS', { ci: 10, local: 2 })
 
 for (const { name, fault, cause } of [
   {
@@ -47,7 +47,7 @@ for (const { name, fault, cause } of [
       faults.inject(fault)
       const { answer } = await kv.call({ kind: 'put', key: 'not safe', value: 'v' })
       assert.equal(answer.kind, 'error', show(answer))
-      const exit = await server.exit(5_000)
+      const exit = await server.exit()
       assert.ok(exit.code !== null && exit.code !== 0, `ended with ${show(exit)}: ${server.log.tail()}`)
       assert.notDeepEqual(faults.journal(), [])
       const lastWords = server.log

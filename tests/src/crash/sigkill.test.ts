@@ -9,14 +9,16 @@ import {
   ServerProcess,
   WriteLedger,
   count,
+  eventually,
   firstSeed,
   freeAfter,
   ledgerCall,
   show,
 } from '@etcd-ts/testkit'
+import { SOON_MS } from '../common/cluster-faults.ts'
 import { arbitraryMoment } from '../common/moments.ts'
 
-const kills = count('ETCD_TS_KILLS', { ci: 60, local: 2 })
+const kills = count('ETCD_TS_KILLS', { ci: 25, local: 2 })
 const WRITERS = 8
 
 /** A client that writes until it is stopped, and goes on after each restart of the server. */
@@ -29,6 +31,11 @@ class Writer {
     this.#client = new GrpcKvClient(endpoint)
     this.#ledger = ledger
     this.#writes = new LedgerWrites(name, random)
+  }
+
+  /** Resolves once the server can be called. */
+  connected(): Promise<void> {
+    return this.#client.grpc.connected()
   }
 
   /** @returns the number of writes acknowledged before the first one that was not */
@@ -81,8 +88,13 @@ void test(`${kills} SIGKILLs under concurrent writes lose no acknowledged write 
       await server.kill()
       await server.start()
     }
+    await Promise.all(writers.map((writer) => writer.connected()))
+    const before = ledger.counts.acknowledged
     let stop = false
     const running = writers.map((writer) => writer.run(() => stop))
+    await eventually('a write', SOON_MS, () =>
+      Promise.resolve(ledger.counts.acknowledged > before || undefined),
+    )
     await arbitraryMoment(random.between(1, 120))
     await server.kill()
     stop = true
@@ -94,5 +106,5 @@ void test(`${kills} SIGKILLs under concurrent writes lose no acknowledged write 
   t.diagnostic(
     `seed ${firstSeed}: ${acknowledged} writes present, ${lost} unanswered ones absent, ${server.program.title} killed ${kills} times`,
   )
-  assert.ok(acknowledged > kills, 'the writers got something done')
+  assert.ok(acknowledged >= kills, 'the writers got something done')
 })

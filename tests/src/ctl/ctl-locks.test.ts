@@ -20,7 +20,7 @@ import {
 } from '@etcd-ts/testkit'
 import { RunningCtl } from './running-ctl.ts'
 
-const WAIT_MS = 30_000
+const WAIT_MS = 120_000
 const FORMATS = ['simple', 'json', 'fields', 'protobuf', 'table'] as const
 const real = realServer()
 const realCtl = findProgram('etcdctl')
@@ -34,7 +34,7 @@ interface Answer {
 
 function run([program = '', ...words]: readonly string[], args: readonly string[]): Promise<Answer> {
   return new Promise((resolve) => {
-    const options = { encoding: 'latin1', timeout: 30_000 } as const
+    const options = { encoding: 'latin1', timeout: 120_000 } as const
     const child = execFile(program, [...words, ...args], options, (_, stdout, stderr) => {
       resolve({ code: child.exitCode, stdout, stderr })
     })
@@ -193,7 +193,7 @@ void describe('etcdctl lease, lock and elect', { concurrency: true }, () => {
   ]) {
     const skip = skipWithout(realCtl, 'etcdctl') ?? skipWithout(program, 'etcd') ?? false
 
-    void test(`commands that end by themselves, on ${title}`, { skip, timeout: 120_000 }, async (t) => {
+    void test(`commands that end by themselves, on ${title}`, { skip, timeout: 600_000 }, async (t) => {
       const answersOf = async (ctl: readonly string[]): Promise<(readonly [string, Answer])[]> => {
         const setup = await setUp(t, program!)
         const leaseIds: string[] = []
@@ -214,7 +214,7 @@ void describe('etcdctl lease, lock and elect', { concurrency: true }, () => {
       }
     })
 
-    void test(`commands that wait, on ${title}`, { skip, timeout: 120_000 }, async (t) => {
+    void test(`commands that wait, on ${title}`, { skip, timeout: 600_000 }, async (t) => {
       const setup = await setUp(t, program!)
       const [theirs, ours] = await Promise.all([
         scene(t, setup, ctls.theirs, 'theirs'),
@@ -223,7 +223,7 @@ void describe('etcdctl lease, lock and elect', { concurrency: true }, () => {
       assert.deepEqual(ours, theirs)
     })
 
-    void test(`one queue of both and of our client, on ${title}`, { skip, timeout: 120_000 }, async (t) => {
+    void test(`one queue of both and of our client, on ${title}`, { skip, timeout: 600_000 }, async (t) => {
       const setup = await setUp(t, program!)
       const { client, endpoint } = setup
       const log = join(makeTempDir(t, 'queue'), 'log')

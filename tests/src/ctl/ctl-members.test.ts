@@ -17,7 +17,7 @@ import {
   skipWithout,
 } from '@etcd-ts/testkit'
 
-const WAIT_MS = 30_000
+const WAIT_MS = 120_000
 const FORMATS = ['simple', 'json', 'fields', 'table', 'protobuf'] as const
 type Format = (typeof FORMATS)[number]
 
@@ -33,10 +33,21 @@ const realCtl = findProgram('etcdctl')
 function run(command: readonly string[], args: readonly string[]): Promise<Answer> {
   const [program = '', ...words] = command
   return new Promise((resolve) => {
-    const options = { encoding: 'latin1', timeout: 20_000 } as const
+    const options = { encoding: 'latin1', timeout: 120_000 } as const
     const child = execFile(program, [...words, ...args], options, (_, stdout, stderr) => {
       resolve({ code: child.exitCode, stdout, stderr })
     })
+  })
+}
+
+/**
+ * Runs a command against members that are all up. One whose connections to the others have not lasted for five seconds, because the
+ * members have just started or the machine is busy, refuses any change: it is asked again.
+ */
+function runHealthy(command: readonly string[], args: readonly string[]): Promise<Answer> {
+  return eventually(`a healthy cluster for ${args.join(' ')}`, WAIT_MS, async () => {
+    const answer = await run(command, args)
+    return answer.stderr.includes('etcdserver: unhealthy cluster') ? undefined : answer
   })
 }
 
@@ -97,28 +108,31 @@ function describeCommands(program: ServerProgram | undefined, title: string): vo
     })
     after(() => scope.end())
 
-    /** Runs a read-only command with both programs. */
-    async function same(endpoints: readonly string[], args: readonly string[]): Promise<void> {
+    /** Runs a command that changes nothing with both programs. */
+    async function same(
+      endpoints: readonly string[],
+      args: readonly string[],
+      runOne: typeof run = runHealthy,
+    ): Promise<void> {
       const all = [`--endpoints=${endpoints.join(',')}`, '--command-timeout=5s', ...args]
-      const [theirs, ours] = [await run(programs[0]!, all), await run(programs[1]!, all)]
+      const [theirs, ours] = [await runOne(programs[0]!, all), await runOne(programs[1]!, all)]
       assert.deepEqual(masked(ours), masked(theirs), args.join(' '))
     }
 
-    for (const format of FORMATS) {
+    for (const [i, format] of FORMATS.entries()) {
       void test(`reading commands, ${format}`, async () => {
-        for (const member of [leader, follower]) {
-          await same([member.endpoint], ['member', 'list', '-w', format])
-          await same([member.endpoint], ['endpoint', 'status', '--cluster', '-w', format])
-          await same([member.endpoint], ['endpoint', 'health', '--cluster', '-w', format])
-          await same([member.endpoint], ['endpoint', 'hashkv', '--cluster', '-w', format])
-        }
+        const { endpoint } = i % 2 === 0 ? leader : follower
+        await same([endpoint], ['member', 'list', '-w', format])
+        await same([endpoint], ['endpoint', 'status', '--cluster', '-w', format])
+        await same([endpoint], ['endpoint', 'health', '--cluster', '-w', format])
+        await same([endpoint], ['endpoint', 'hashkv', '--cluster', '-w', format])
         await same(cluster.endpoints, ['endpoint', 'status', '-w', format])
       })
     }
 
     void test('refused commands', async () => {
       const { idHex, peerUrl } = leader
-      const rows = [
+      const refusedUnasked = [
         ['add'],
         ['add', 'a', 'b', '--peer-urls=http://127.0.0.1:1'],
         ['add', 'a', 'http://127.0.0.1:1'],
@@ -134,27 +148,24 @@ function describeCommands(program: ServerProgram | undefined, title: string): vo
         ['remove', '-1'],
         ['remove', '--', '-1'],
         ['remove', '11112222333344445'],
+        ['update', idHex],
+        ['update', idHex, '--peer-urls=bad'],
+        ['promote'],
+        ['promote', 'x'],
+        ['promote', idHex, idHex],
+      ]
+      const refusedByMembers = [
         ['remove', '1234abcd'],
         ['remove', '0'],
         ['update', '1234abcd', '--peer-urls=http://127.0.0.1:1'],
-        ['update', idHex],
-        ['update', idHex, '--peer-urls=bad'],
         ['update', follower.idHex, `--peer-urls=${peerUrl}`],
-        ['promote'],
-        ['promote', 'x'],
         ['promote', '1234abcd'],
         ['promote', idHex],
-        ['promote', idHex, idHex],
         ['add', 'a', `--peer-urls=${peerUrl}`],
       ]
-      // Until members have been connected for 5 s, the cluster counts as unhealthy and refuses changes.
-      await eventually('a cluster that takes changes', WAIT_MS, async () => {
-        const args = [`--endpoints=${leader.endpoint}`, 'member', 'add', 'a', `--peer-urls=${peerUrl}`]
-        const { stderr } = await run(programs[1]!, args)
-        return stderr.includes('Peer URLs already exists') ? true : undefined
-      })
+      for (const row of refusedUnasked) await same([leader.endpoint], ['member', ...row])
       for (const member of [leader, follower]) {
-        for (const row of rows) await same([member.endpoint], ['member', ...row])
+        for (const row of refusedByMembers) await same([member.endpoint], ['member', ...row])
       }
       await same([follower.endpoint], ['move-leader', follower.idHex])
       await same([leader.endpoint], ['move-leader', '1234abcd'])
@@ -180,7 +191,7 @@ function describeCommands(program: ServerProgram | undefined, title: string): vo
         // A member's id is a hash of its URLs and the time in seconds, and no id is used twice.
         const url = `http://127.0.0.1:${++lastPort}`
         const addWords = args.map((word) => word.replace('<url>', url))
-        const added = await run(command, [...flags, 'member', 'add', ...addWords])
+        const added = await runHealthy(command, [...flags, 'member', 'add', ...addWords])
         // The member that is asked may learn of the change a moment later.
         const member = await eventually(`${args.join(' ')} (${added.stderr})`, WAIT_MS, async () =>
           (await cluster.memberList()).find(({ name }) => name === ''),
@@ -188,7 +199,8 @@ function describeCommands(program: ServerProgram | undefined, title: string): vo
         const newId = member.ID.toString(16)
         const answers = [masked(readable(added, MemberAddResponse, format), newId)]
         for (const words of [...between, ['member', 'remove', '<new>']]) {
-          const answer = await run(command, [...flags, ...words.map((word) => word.replace('<new>', newId))])
+          const filled = words.map((word) => word.replace('<new>', newId))
+          const answer = await runHealthy(command, [...flags, ...filled])
           answers.push(masked(readable(answer, MemberListResponse, format), newId))
         }
         const gone = `waiting for the removal of ${newId}`
@@ -201,20 +213,19 @@ function describeCommands(program: ServerProgram | undefined, title: string): vo
       assert.deepEqual(ours, theirs)
     }
 
-    for (const format of FORMATS) {
+    for (const [i, format] of FORMATS.entries()) {
       void test(`members are added and removed, ${format}`, async () => {
-        for (const member of [leader, follower]) {
-          await compareAround(
-            member.endpoint,
-            format,
-            ['m9', '--peer-urls=<url>,http://localhost:1'],
-            [
-              ['member', 'list'],
-              ['member', 'promote', '<new>'],
-              ['member', 'update', '<new>', '--peer-urls=http://127.0.0.1:3'],
-            ],
-          )
-        }
+        const member = i % 2 === 0 ? leader : follower
+        await compareAround(
+          member.endpoint,
+          format,
+          ['m9', '--peer-urls=<url>,http://localhost:1'],
+          [
+            ['member', 'list'],
+            ['member', 'promote', '<new>'],
+            ['member', 'update', '<new>', '--peer-urls=http://127.0.0.1:3'],
+          ],
+        )
       })
 
       void test(`learners are added and removed, ${format}`, async () => {
@@ -279,12 +290,13 @@ function describeCommands(program: ServerProgram | undefined, title: string): vo
           return (await run(programs[1]!, args)).stderr.includes('unhealthy cluster') ? true : undefined
         })
         const endpoints = [member.endpoint]
-        await same(endpoints, ['member', 'add', 'a', '--peer-urls=http://127.0.0.1:1'])
-        await same(endpoints, ['member', 'add', 'a', '--learner', '--peer-urls=http://127.0.0.1:1'])
-        await same(endpoints, ['member', 'remove', member.idHex])
-        await same(endpoints, ['endpoint', 'health', '--cluster', '--command-timeout=500ms'])
-        await same(endpoints, ['endpoint', 'status', '--cluster', '--command-timeout=500ms'])
+        await same(endpoints, ['member', 'add', 'a', '--peer-urls=http://127.0.0.1:1'], run)
+        await same(endpoints, ['member', 'add', 'a', '--learner', '--peer-urls=http://127.0.0.1:1'], run)
+        await same(endpoints, ['member', 'remove', member.idHex], run)
       }
+      // The whole time passes, and the members that are up must answer within it.
+      for (const about of ['health', 'status'])
+        await same([up!.endpoint], ['endpoint', about, '--cluster', '--command-timeout=4s'])
     })
   })
 }

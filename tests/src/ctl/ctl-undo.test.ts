@@ -32,6 +32,11 @@ for (const { program, skip } of [
     assert.equal(await ctl('get', '', '--prefix'), 'app/color\nblue\napp/gone\nkept\nother\n2\n')
     assert.equal(await ctl(...undo), '')
 
+    const back = ['undo', 'other', '--rev=4', '--apply']
+    const refused = await runTool(ourCtlCommand(), `--endpoints=${endpoint}`, ...back, '-w', 'table')
+    assert.deepEqual([refused.code, await ctl('get', 'other')], [4, 'other\n2\n'])
+    assert.equal(await ctl(...back, '-w', 'json'), '{"restored":1,"refused":0,"expired":0}\n')
+
     await ctl('compaction', '6')
     const { code, stderr } = await runTool(ourCtlCommand(), `--endpoints=${endpoint}`, ...undo)
     assert.deepEqual([code, stderr], [1, 'Error: etcdserver: mvcc: required revision has been compacted\n'])

@@ -15,8 +15,8 @@ import {
 } from '@etcd-ts/testkit'
 import { RunningCtl } from './running-ctl.ts'
 
-const WAIT_MS = 30_000
-const FLAGS = ['--heartbeat-interval=50', '--election-timeout=500']
+const WAIT_MS = 120_000
+const FLAGS = ['--heartbeat-interval=50', '--election-timeout=1500']
 const real = realServer()
 const realCtl = findProgram('etcdctl')
 const ctls = [
@@ -35,7 +35,7 @@ function describeWatch(program: ServerProgram | undefined, title: string): void 
     const skip = skipWithout(realCtl, 'etcdctl') ?? skipWithout(program, 'etcd')
     void test(
       `${ctl.title} watch ends when ${title} loses its leader`,
-      { skip: skip ?? false, timeout: 60_000 },
+      { skip: skip ?? false, timeout: 600_000 },
       async (t) => {
         const cluster = await ClusterProcess.start(t, { size: 2, ...(program && { program }), flags: FLAGS })
         const [member, other] = cluster.members
@@ -74,7 +74,7 @@ function describeMirror(from: ServerProgram | undefined, to: ServerProgram | und
   const skip = skipWithout(real, 'etcd')
   void test(
     `our etcdctl mirrors ${title}, through restarts of both`,
-    { skip: skip ?? false, timeout: 90_000 },
+    { skip: skip ?? false, timeout: 600_000 },
     async (t) => {
       const [source, destination] = await Promise.all(
         [from, to].map((program) => ServerProcess.start(t, { ...(program && { program }), flags: FLAGS })),

@@ -1,10 +1,18 @@
 // `etcdutl` on the data directories of stopped members, of this project and of etcd.
 import assert from 'node:assert/strict'
-import { statSync } from 'node:fs'
+import { spawnSync } from 'node:child_process'
+import { statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
-import { GrpcClient, type Scope, ServerProcess, freeAfter, ourUtlCommand } from '@etcd-ts/testkit'
+import {
+  GrpcClient,
+  type Scope,
+  ServerProcess,
+  freeAfter,
+  makeTempDir,
+  ourUtlCommand,
+} from '@etcd-ts/testkit'
 import { ours, real, skipWithoutReal } from '../common/mixed-programs.ts'
 import { runTool, runWell } from './run-tool.ts'
 
@@ -120,4 +128,55 @@ void test('a release that cannot read the directory is refused, unless forced', 
     assert.deepEqual(await migrate(version), { code, stdout: '', stderr: `Error: ${error}\n` })
   }
   assert.equal((await migrate('3.99', '--force')).code, 0)
+})
+
+void test('with --timeout, a member that is still running is waited for', async (t) => {
+  const server = await ServerProcess.start(t)
+  const directory = `--data-dir=${server.dataDir}`
+  const patient = runWell(utl, 'defrag', directory, '--timeout=0')
+  // This program starts later than the other one, which is waiting by the time it ends.
+  const { stderr } = await runTool(utl, 'defrag', directory, '--timeout=10ms')
+  assert.match(stderr, /is in use: stop the member first/)
+  await server.stop()
+  await patient
+})
+
+void test("errors have etcd's words, and the log names the program", async (t) => {
+  const file = join(makeTempDir(t, 'words'), 'file')
+  writeFileSync(file, 'no database')
+  const unset = 'Error: required flag(s) "data-dir" not set\n'
+  for (const [words, code, error] of [
+    [
+      ['defrag', '--data-dir=no'],
+      2,
+      /^Error: cannot open database at (no\S+) \(open \1: no such file or directory\)$/m,
+    ],
+    [
+      ['migrate', '--data-dir=no', '--target-version=3.6'],
+      1,
+      /^Error: open no\/member: no such file or directory$/m,
+    ],
+    [['check', 'v2store', '--data-dir=no'], 1, /^Error: open no\/member\/snap: no such file or directory$/m],
+    [
+      ['snapshot', 'restore', file, `--data-dir=${file}`],
+      1,
+      /^Error: data-dir ".*file" not empty or could not be read$/m,
+    ],
+    [
+      ['snapshot', 'save', file],
+      128,
+      /^Command "save" is deprecated, .*\nError: In order to download snapshot use/,
+    ],
+    [['snapshot', 'restore', file], 1, new RegExp(`^${unset}[^]*\\n${unset}$`.replaceAll(/[()]/g, '\\$&'))],
+  ] as const) {
+    const run = await runTool(utl, ...words)
+    assert.match(run.stderr, error)
+    assert.equal(run.code, code)
+  }
+  const [program = '', ...words] = utl
+  const args = [...words, 'snapshot', 'restore', file, `--data-dir=${file}.etcd`]
+  assert.match(
+    spawnSync(program, args, { encoding: 'utf8' }).stderr,
+    /^\{"level":"info",.*"caller":"etcdutl"/,
+  )
 })

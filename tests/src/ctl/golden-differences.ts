@@ -1,3 +1,5 @@
+import type { SignedIn } from './golden-users.ts'
+
 /** The families of recorded calls that are repeated. */
 export const families: readonly string[] = [
   'alarm',
@@ -46,19 +48,66 @@ export const families: readonly string[] = [
 /** Where the recordings of a family are, if not with those of the main reference, which lacks the program. */
 export const recordedIn: Readonly<Record<string, string>> = { etcdutl: '3.5.9' }
 
+/** The families that run no etcdctl: another one beside our etcd changes nothing, and real etcd gave the recorded answers. */
+export const familiesWithoutCtl: readonly string[] = ['etcd', 'v2-http']
+
 /** The families that run everywhere. */
 export const usualFamilies: readonly string[] = ['compaction', 'txn', 'v2-http']
+
+/**
+ * The families that are repeated with authentication on, and the user who makes their calls. He may do everything that the family
+ * does, so that the answers are the recorded ones. With API 2 he is a user of API 2. The other families are about users, or need no
+ * member.
+ */
+export const signedInFamilies: Readonly<Record<string, SignedIn>> = {
+  alarm: 'root',
+  check: 'root',
+  compaction: 'root',
+  defrag: 'root',
+  elect: 'writer',
+  endpoint: 'root',
+  kv: 'writer',
+  lease: 'writer',
+  lock: 'writer',
+  member: 'root',
+  snapshot: 'root',
+  'make-mirror': 'writer',
+  'move-leader': 'root',
+  txn: 'root',
+  watch: 'root',
+  'v2-backup': 'writer',
+  'v2-cluster-health': 'writer',
+  'v2-exec-watch': 'writer',
+  'v2-general': 'writer',
+  'v2-get': 'writer',
+  'v2-http': 'root',
+  'v2-ls': 'writer',
+  'v2-member': 'root',
+  'v2-mk': 'writer',
+  'v2-mkdir': 'writer',
+  'v2-rm': 'writer',
+  'v2-rmdir': 'writer',
+  'v2-set': 'writer',
+  'v2-setdir': 'writer',
+  'v2-update': 'writer',
+  'v2-updatedir': 'writer',
+  'v2-watch': 'writer',
+}
 
 /** Steps that run with other settings than they were recorded with, by the start of their case's name. */
 export const adapted: readonly {
   readonly case: string
   readonly step: number
-  readonly change: { readonly until?: string; readonly timeout?: number }
+  readonly change: { readonly until?: string; readonly timeout?: number; readonly cmd?: readonly string[] }
 }[] = [
   // The recording allows a fraction of a second for the output; here a busy machine gets more.
   { case: 'elect-06', step: 0, change: { until: 'kvs' } },
   { case: 'lease-15', step: 0, change: { until: 'TTL' } },
   { case: 'lock-07', step: 0, change: { until: '/' } },
+  // The lease of the key may end before the watcher is there, which then asks for what it has missed.
+  { case: 'watch-27', step: 2, change: { cmd: ['etcdctl', '--endpoints=${ep}', 'watch', 'foo', '--rev=3'] } },
+  // A revoked lease is noticed at the next renewal.
+  { case: 'lease-13', step: 2, change: { timeout: 60 } },
   // A command that does not end by itself runs for 20 seconds.
   { case: 'lease-20', step: 1, change: { timeout: 3 } },
 ]
@@ -159,6 +208,11 @@ export const expectedDifferences: readonly {
   {
     steps: [
       'etcdutl-01-version-no-command-unknown-command-and-flags step 2',
+      'etcdutl-01-version-no-command-unknown-command-and-flags step 4',
+      'etcdutl-01-version-no-command-unknown-command-and-flags step 5',
+      'etcdutl-03-snapshot-status-of-what-is-no-snapshot step 4',
+      'etcdutl-03-snapshot-status-of-what-is-no-snapshot step 5',
+      'etcdutl-09-defragment-with-bad-arguments step 0',
       'etcdutl-05-restore-with-bad-arguments',
     ],
     reason: 'the etcdutl of 3.5.9 has fewer commands and flags',

@@ -1,11 +1,11 @@
 // `etcdctl snapshot save --every`: a folder of backups, and what can be restored from it.
 import assert from 'node:assert/strict'
-import { readdirSync, writeFileSync } from 'node:fs'
+import { readdirSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { etcdserverpb } from '@etcd-ts/api'
 import {
+  ClusterProcess,
   FaultInjector,
   GrpcClient,
   ServerProcess,
@@ -14,6 +14,7 @@ import {
   makeTempDir,
   ourCtlCommand,
   ourUtlCommand,
+  reservePort,
   skipLong,
 } from '@etcd-ts/testkit'
 import { ours, real, skipWithoutReal } from '../common/mixed-programs.ts'
@@ -23,11 +24,13 @@ import { RunningCtl } from './running-ctl.ts'
 const { KVService, LeaseService, MaintenanceService } = etcdserverpb
 const ctl = ourCtlCommand()
 const utl = ourUtlCommand()
-const SOON_MS = 30_000
+const SOON_MS = 120_000
 
 interface FolderStatus {
   readonly secondsAtRisk: number
   readonly revision: number
+  /** Like 2026-12-20T04:15:00.000Z. */
+  readonly time: string
   readonly snapshots: number
 }
 
@@ -74,12 +77,12 @@ class World {
     return header?.revision ?? 0
   }
 
-  /** Resolves when everything up to `revision` can be restored. */
-  saved(revision: number): Promise<FolderStatus> {
+  /** Resolves when everything up to `revision`, and up to `time`, can be restored. */
+  saved(revision: number, time = ''): Promise<FolderStatus> {
     return eventually(`revision ${revision} in the folder`, SOON_MS, async () => {
       const { code, stdout } = await runTool(ctl, 'snapshot', 'status', this.folder, '-w', 'json')
       const status = code === 0 ? (JSON.parse(stdout) as FolderStatus) : undefined
-      return status !== undefined && status.revision >= revision ? status : undefined
+      return status !== undefined && status.revision >= revision && status.time >= time ? status : undefined
     })
   }
 
@@ -106,8 +109,6 @@ for (const { title, program, skip } of [
     await world.put('before', '1')
     const first = world.keep()
     await first.printed('Snapshot saved at')
-    // One can go back to the end of that second, and to any moment after it.
-    await sleep(1001 - (Date.now() % 1000))
     const { ID } = await world.client.call(LeaseService.LeaseGrant, { TTL: 1000n })
     const early = await world.put('a', '1', ID)
     await world.client.call(KVService.Txn, {
@@ -120,7 +121,12 @@ for (const { title, program, skip } of [
     const middle = await world.put('a', '2')
     await world.saved(middle)
     const time = new Date().toISOString()
+    await world.saved(middle, time)
     await first.end('SIGKILL')
+    // Earlier programs named files by the second.
+    for (const name of readdirSync(world.folder)) {
+      renameSync(join(world.folder, name), join(world.folder, name.replace(/\.\d{3}Z/, 'Z')))
+    }
 
     // What changes while nobody saves it is there after the next start, too.
     for (let i = 0; i < 50; i++) await world.put(`key ${i}`, 'x'.repeat(i * 100))
@@ -137,6 +143,17 @@ for (const { title, program, skip } of [
     assert.equal(await second.end('SIGTERM'), 0, second.stderr)
   })
 }
+
+void test('a member that is away, or that is a learner, leaves the snapshot to the next one', async (t) => {
+  const cluster = await ClusterProcess.start(t, { size: 1 })
+  const learner = await cluster.join({ learner: true })
+  const away = await reservePort(t)
+  const endpoints = [`127.0.0.1:${away}`, learner.server.endpoint, cluster.members[0]!.server.endpoint]
+  const folder = join(makeTempDir(t, 'backups'), 'folder')
+  const words = [`--endpoints=${endpoints.join()}`, 'snapshot', 'save', '--every=1h', folder]
+  const program = new RunningCtl(t, ctl, words)
+  await program.printed('Snapshot saved at')
+})
 
 void test('a key that is restored still ends with its lease', { skip: skipLong }, async (t) => {
   const world = await World.start(t)
@@ -233,7 +250,7 @@ void test('what does not fit is refused by name', { skip: skipLong }, async (t) 
   assert.match((await save(world.server.endpoint, '--every=1h', world.folder)).stderr, /in use by process/)
   await keeper.end('SIGTERM')
   assert.match((await save(other.endpoint, '--every=1h', world.folder)).stderr, /backups of another cluster/)
-  assert.match((await save(other.endpoint, '--every=1h', file)).stderr, /not a directory|file already exists/)
+  assert.match((await save(other.endpoint, '--every=1h', file)).stderr, /is a file: --every needs a folder/)
   assert.match((await save(other.endpoint, '--every=1ms', world.folder)).stderr, /--every must be 1s or more/)
   assert.match((await save(other.endpoint, '--keep=1h', file)).stderr, /--keep needs --every/)
   assert.match((await restore(file, '--rev=3')).stderr, /need a folder/)

@@ -14,9 +14,7 @@ import {
   ServerProcess,
   eventually,
   freeAfter,
-  inCi,
   makeTempDir,
-  ourCtlCommand,
   ourUtlCommand,
   skipLong,
 } from '@etcd-ts/testkit'
@@ -26,7 +24,6 @@ import { runTool, runWell } from './run-tool.ts'
 
 const { ClusterService, KVService, WatchService } = etcdserverpb
 const utl = ourUtlCommand()
-const WAIT_MS = 30_000
 const PUTS = 120
 
 interface Report {
@@ -62,27 +59,6 @@ function contentOf(directory: string): Record<string, string> {
   return Object.fromEntries(names.map((name) => [name, digest(join(directory, name))]))
 }
 
-/** Starts a member as the commands of a step say: adds it, starts it with the printed settings, and promotes it. */
-async function bringBack(t: Scope, step: string, old: ServerProcess): Promise<ServerProcess> {
-  const commands = [...step.matchAll(/^ *etcdctl (.*)$/gm)].map(([, words]) => words!.split(' '))
-  const [add = [], promote = []] = commands
-  const printed = await runWell(ourCtlCommand(), ...add)
-  const [, initialCluster = ''] = /^ETCD_INITIAL_CLUSTER="(.*)"$/m.exec(printed) ?? []
-  const [, id = ''] = /^Member +(\w+) added/.exec(printed) ?? []
-  const { name, clientPort: client, peerPort: peer } = old
-  const server = await ServerProcess.create(t, {
-    name,
-    ports: { client, peer },
-    cluster: { initialCluster, state: 'existing' },
-  })
-  await server.start()
-  await eventually(`${name} votes`, WAIT_MS, async () => {
-    const { code } = await runTool(ourCtlCommand(), ...promote.map((word) => (word === 'ID' ? id : word)))
-    return code === 0 || undefined
-  })
-  return server
-}
-
 void test('what is left of a cluster becomes a new one, in which the others are again', async (t) => {
   const cluster = await ClusterProcess.start(t, { flags: ['--enable-v2'] })
   const { server: leader } = await cluster.leader()
@@ -110,8 +86,7 @@ void test('what is left of a cluster becomes a new one, in which the others are 
     name: old.name,
     dataDir,
     ports: { client: old.clientPort, peer: old.peerPort },
-    // By default, a member has to be connected for five seconds before the next one can be added.
-    flags: ['--enable-v2', '--strict-reconfig-check=false'],
+    flags: ['--enable-v2'],
   })
   const client = clientOf(t, survivor)
   assert.equal(await valueOf(client, 'last'), 'kept')
@@ -124,19 +99,40 @@ void test('what is left of a cluster becomes a new one, in which the others are 
   })
   assert.ok(ended.compactRevision > 1_000_000_000)
 
-  const lost = cluster.members.map(({ server }) => server).filter((server) => server !== old)
-  const others = inCi ? lost : []
-  for (const other of others) {
-    const step = report.steps.find((text) => text.includes(`member add ${other.name} `))!
-    const joined = clientOf(t, await bringBack(t, step, other))
-    assert.equal(await valueOf(joined, 'last'), 'kept')
+  const others = cluster.members.map(({ server }) => server).filter((server) => server !== old)
+  const steps = report.steps.join('\n')
+  const [, initialCluster = ''] = /--initial-cluster=(\S+)/.exec(steps) ?? []
+  const joined = others.map(({ name, clientPort, peerPort }) => {
+    const ports = { client: clientPort, peer: peerPort }
+    const flags = ['--become-voter']
+    return ServerProcess.start(t, { name, ports, flags, cluster: { initialCluster, state: 'existing' } })
+  })
+  await eventually('three voters', 120_000, async () => {
+    const { members } = await client.call(ClusterService.MemberList, {})
+    return members.filter(({ isLearner }) => !isLearner).length === cluster.members.length
+  })
+  for (const server of await Promise.all(joined)) {
+    assert.equal(await valueOf(clientOf(t, server), 'last'), 'kept')
   }
-  const { members } = await client.call(ClusterService.MemberList, {})
-  assert.deepEqual(
-    members.map(({ isLearner }) => isLearner),
-    [survivor, ...others].map(() => false),
-  )
 })
+
+void test(
+  'a log with an early snapshot is used from its first entry on, if the database is damaged',
+  { skip: skipLong },
+  async (t) => {
+    const cluster = await ClusterProcess.start(t, { flags: ['--snapshot-count=2'] })
+    await cluster.call(KVService.Put, { key: Buffer.from('key'), value: Buffer.from('value') })
+    await cluster.settled()
+    await cluster.kill()
+    const { dataDir } = cluster.members[0]!.server
+    writeFileSync(join(dataDir, 'member', 'snap', 'db'), '')
+    const recovered = join(makeTempDir(t, 'recovered'), 'data')
+    await recover(dataDir, `--data-dir=${recovered}`, '--yes')
+    const database = openDataFile(join(recovered, 'member', 'snap', 'db'))
+    freeAfter(t, () => database.close())
+    assert.equal(database.range('key').length, 2)
+  },
+)
 
 void test(
   'a directory of etcd becomes another one of etcd',
@@ -204,6 +200,13 @@ for (const { name, skip = false, file, change, mayMiss, fault } of [
     change: (bytes: Buffer) => bytes.subarray(0, 20_000),
     mayMiss: false,
     fault: /snap\/db is damaged: /,
+  },
+  {
+    name: 'an empty database',
+    file: /snap\/db$/,
+    change: () => Buffer.alloc(0),
+    mayMiss: false,
+    fault: /snap\/db is empty/,
   },
   {
     name: 'a text instead of the database',
@@ -283,6 +286,17 @@ void test('nothing is created from what cannot be used, nor over anything', asyn
     /none of the directories has a log or a data/,
   )
 
+  // The log of a restored member has none of the keys from before.
+  await recover(whole, `--data-dir=${at('restored')}`, '--yes')
+  writeFileSync(at('restored/member/snap/db'), '')
+  const noState = /none of the directories has a log or a data.*\ndamaged: .*snap\/db is empty/
+  assert.match(await refusal(utl, at('restored'), target, '--yes'), noState)
+  const [segment = ''] = readdirSync(at('restored/member/wal'))
+  const log = at(`restored/member/wal/${segment}`)
+  const bytes = readFileSync(log)
+  writeFileSync(log, flipped(bytes, bytes.indexOf('peerURLs')))
+  assert.match(await refusal(utl, at('restored'), target, '--yes'), noState)
+
   const stranger = await ServerProcess.start(scope)
   await stranger.stop()
   assert.match(await refusal(utl, whole, stranger.dataDir, target), /are of different clusters/)
@@ -297,7 +311,7 @@ void test('every format shows what the directories hold', async () => {
     runWell(utl, 'recover', whole, `--data-dir=${at('new')}`, '-w', format)
   assert.match(await show('simple'), /^.*whole, \w+, \d+, \d+, \d+, 121, m1\n\nThe most advanced is .*whole/)
   assert.match(await show('table'), /^\+-.*\n\| +DATA DIRECTORY/)
-  assert.match(await show('fields'), /^"DataDir" : ".*whole"\n"MemberID" : "\w+"\n/)
+  assert.match(await show('fields'), /^"DataDir" : ".*whole"\n"MemberID" : \d+\n"RaftTerm" : \d+\n/)
   const { code, stderr } = await runTool(utl, 'recover', whole, '-w', 'protobuf')
   assert.deepEqual([code, stderr], [4, 'Error: protobuf not supported as output format\n'])
 })

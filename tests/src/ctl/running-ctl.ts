@@ -2,7 +2,7 @@ import { spawn, type ChildProcess } from 'node:child_process'
 import type { TestContext } from 'node:test'
 import { eventually } from '@etcd-ts/testkit'
 
-const WAIT_MS = 30_000
+const WAIT_MS = 120_000
 
 /** A running etcdctl, which ends with the test at the latest. */
 export class RunningCtl {

@@ -66,6 +66,11 @@ for (const { name, args, error } of [
   },
   { name: 'a text, whatever its checksum', args: ['text.db', '--skip-hash-check'], error: /text\.db is not/ },
   {
+    name: 'an empty file',
+    args: ['empty.db', '--skip-hash-check'],
+    error: /^Error: .*empty\.db is empty\n$/,
+  },
+  {
     name: 'a cut file, whatever its checksum',
     args: ['cut.db', '--skip-hash-check'],
     error: /cut\.db is damaged/,
@@ -97,6 +102,7 @@ for (const { name, file, error } of [
     file: 'cut.db',
     error: /^Error: snapshot file integrity check failed\. 1 errors found\.\n.*cut\.db is damaged/,
   },
+  { name: 'an empty file', file: 'empty.db', error: /empty\.db is empty\n$/ },
   { name: 'a text', file: 'text.db', error: /^Error: invalid database\n$/ },
   { name: 'no file', file: 'none.db', error: /^Error: stat .*none\.db: no such file or directory\n$/ },
 ]) {
@@ -120,6 +126,25 @@ void test('the directory of a running member is not touched', async () => {
   const restore = await failure(ourUtlCommand(), 'snapshot', 'restore', snapshot, directory)
   assert.match(restore.stderr, /not empty/)
 })
+
+for (const { name, args, error } of [
+  {
+    name: 'a snapshot as a folder',
+    args: ['full'],
+    error: /full is a folder: name a file in it, or add --every/,
+  },
+  {
+    name: 'backups in a file',
+    args: ['text.db', '--every=1h'],
+    error: /text\.db is a file: --every needs a f/,
+  },
+]) {
+  void test(`nobody can save ${name}, and the error says what to do`, async () => {
+    const [target = '', ...flags] = args
+    const save = [`--endpoints=${server.endpoint}`, 'snapshot', 'save', at(target), ...flags]
+    assert.match((await failure(ourCtlCommand(), ...save)).stderr, error)
+  })
+}
 
 void test('a snapshot that does not fit on the disk replaces no older one', async () => {
   copyFileSync(snapshot, at('kept.db'))

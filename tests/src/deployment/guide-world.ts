@@ -17,7 +17,7 @@ const PEER_PORTS = CLIENT_PORTS.map((port) => port + 1)
 const TOKEN = 'etcd-cluster-1'
 /** The index of the v2 store in a new cluster of three. It is one more when two members were ready before the third. */
 const FIRST_INDEX = 7
-const WAIT_MS = 30_000
+const WAIT_MS = 120_000
 
 /** Indexes of the v2 store in answers, in the output of etcdctl, and as the names of in-order keys. */
 const INDEX =

@@ -10,7 +10,7 @@ import { GuideWorld, type Shell } from './guide-world.ts'
 // guide starts, on free ports; "How to read the transcripts" says what may differ. ETCD_TS_REWRITE=1 writes what appeared
 // into the guides, so that the difference can be looked at.
 
-const WAIT_MS = 20_000
+const WAIT_MS = 120_000
 const CONTROL_C = '^C'
 
 const pathOf = (file: string): string => join(repositoryRoot, file)

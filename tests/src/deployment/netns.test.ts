@@ -18,7 +18,7 @@ import { type Finished, type Host, type HostProgram, makeHosts, missingForHosts 
 const names = ['etcd-node1', 'etcd-node2', 'etcd-node3']
 const memberIds = ['5b926f852fa1811', '9b3cd975d37c44ce', '9e13ad3ed0f8a26b']
 const ours = join(repositoryRoot, 'bin')
-const WAIT_MS = 30_000
+const WAIT_MS = 120_000
 
 /** The command of member `i` as a list of words. */
 const serverWords = readCommands()

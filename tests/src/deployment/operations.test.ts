@@ -99,13 +99,13 @@ void test('continuous backup', { skip }, async (t) => {
   const [save = '', status = '', restore = ''] = blocksOf('Continuous backup')
   const keeper = spawn('bash', ['-c', `exec ${translate(save, [server])}`], { cwd: folder, stdio: 'ignore' })
   freeAfter(t, () => void keeper.kill('SIGKILL'))
-  const saved = await eventually('a backup', 30_000, () =>
+  const saved = await eventually('a backup', 120_000, () =>
     type(status, folder, [server]).catch(() => undefined),
   )
   assert.match(saved, /^[\d.]+ seconds of changes would be lost now\n/)
   const time = new Date().toISOString()
   await client.call(KVService.Put, { key: pair.key, value: Buffer.from('mistake') })
-  await eventually('the mistake in the backup', 30_000, async () => {
+  await eventually('the mistake in the backup', 120_000, async () => {
     return (await type(status, folder, [server])).includes(' to 3 (') || undefined
   })
   await server.kill()
@@ -136,20 +136,31 @@ void test('a damaged member is replaced', { skip }, async (t) => {
   const joined = clientOf(t, servers[0]!)
   const { members } = await client.call(ClusterService.MemberList, {})
   const ID = members.find(({ isLearner }) => isLearner)!.ID
-  await eventually('a vote', 30_000, () => client.call(ClusterService.MemberPromote, { ID }))
-  assert.equal(await eventually('an answer', 30_000, () => valueOf(joined)), 'value')
+  await eventually('a vote', 120_000, () => client.call(ClusterService.MemberPromote, { ID }))
+  assert.equal(await eventually('an answer', 120_000, () => valueOf(joined)), 'value')
 })
 
 void test('lost quorum', { skip }, async (t) => {
   const cluster = await ClusterProcess.start(t)
   const servers = cluster.members.map((member) => member.server)
   await clientOf(t, servers[2]!).call(KVService.Put, pair)
+  // Otherwise, m2 may be ahead of m1.
+  await cluster.settled()
   await cluster.kill()
-  startAs(t, commandsOf('Lost quorum'), makeTempDir(t, 'operations'), servers)
+  const [look = '', begin = '', join = ''] = blocksOf('Lost quorum')
+  const folder = makeTempDir(t, 'operations')
+  startAs(t, look + begin, folder, servers)
   const client = clientOf(t, servers[0]!)
-  assert.equal(await eventually('an answer', 30_000, () => valueOf(client)), 'value')
-  const { members } = await client.call(ClusterService.MemberList, {})
-  assert.equal(members.length, 1)
+  assert.equal(await eventually('an answer', 120_000, () => valueOf(client)), 'value')
+  startAs(t, join, folder, servers)
+  const third = join
+    .replace('--name m2', '--name m3')
+    .replaceAll('urls http://10.0.0.2', 'urls http://10.0.0.3')
+  startAs(t, third, makeTempDir(t, 'operations'), servers)
+  await eventually('three voters', 120_000, async () => {
+    const { members } = await client.call(ClusterService.MemberList, {})
+    return members.filter(({ isLearner }) => !isLearner).length === 3
+  })
 })
 
 void test('different data', { skip }, async (t) => {

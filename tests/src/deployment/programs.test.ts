@@ -2,9 +2,10 @@
 import assert from 'node:assert/strict'
 import { execFileSync, spawnSync } from 'node:child_process'
 import { cpSync, readFileSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs'
+import { getPriority } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { makeTempDir, repositoryRoot, reservePort } from '@etcd-ts/testkit'
+import { ServerProcess, makeTempDir, repositoryRoot, reservePort } from '@etcd-ts/testkit'
 
 void test('a program survives damaged compiled code, replaces it, and can be started through links', (t) => {
   const folder = makeTempDir(t, 'program')
@@ -29,6 +30,19 @@ void test('a program survives damaged compiled code, replaces it, and can be sta
     assert.ok(readFileSync(path).length > 1000, 'it is kept anew')
   }
 })
+
+void test(
+  'of the threads of a member, only those that help V8 come after others',
+  { skip: process.platform !== 'linux' },
+  async (t) => {
+    const { pid } = await ServerProcess.start(t)
+    const priorities = readdirSync(`/proc/${pid}/task`).map((thread) => getPriority(Number(thread)))
+    const usual = getPriority(pid)
+    assert.ok(priorities.some((priority) => priority > usual))
+    // The main thread, and the four that check passwords.
+    assert.ok(priorities.filter((priority) => priority === usual).length >= 5, priorities.join())
+  },
+)
 
 void test('a call of etcdctl without TLS loads no cryptography', async (t) => {
   const port = await reservePort(t)

@@ -1,4 +1,4 @@
-// One address that serves http and https.
+// Members that serve clients with TLS and without.
 import assert from 'node:assert/strict'
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -32,20 +32,24 @@ const haproxy = findProgram('haproxy')
 /** Also in CI, which has it only where somebody has installed it. */
 const skipHaproxy = haproxy === undefined ? 'haproxy is not installed' : false
 
-void describe('one address for http and https', () => {
+/** The tests of a member that serves http and https, with so many TLS processes. */
+const servesBoth = (processes: number) => (): void => {
   const scope = new ManualScope()
   let port: number
+  let plainPort: number
 
   after(() => scope.end())
   before(async () => {
     port = await reservePort(scope)
-    const plain = `http://127.0.0.1:${port}`
+    plainPort = processes === 0 ? port : await reservePort(scope)
+    const plain = `http://127.0.0.1:${plainPort}`
     await ServerProcess.start(scope, {
       flags: [
         `--listen-client-urls=${plain},https://127.0.0.1:${port}`,
         `--advertise-client-urls=${plain}`,
         `--cert-file=${file('localhost.crt')}`,
         `--key-file=${file('localhost.key')}`,
+        `--tls-processes=${processes}`,
       ],
     })
   })
@@ -81,7 +85,7 @@ void describe('one address for http and https', () => {
     freeAfter(t, () => void proxy.kill('SIGKILL'))
 
     const endpoints = [`https://127.0.0.1:${proxyPort}`]
-    const client = await eventually('HAProxy listens', 30_000, () =>
+    const client = await eventually('HAProxy listens', 120_000, () =>
       Client.connect({ endpoints, tls: { authorities: ca } }).catch(() => undefined),
     )
     freeAfter(t, () => client.close())
@@ -105,7 +109,7 @@ void describe('one address for http and https', () => {
 
   for (const scheme of ['http', 'https']) {
     void test(`HTTP/2 carries all that HTTP/1.1 does: ${scheme}`, async () => {
-      const session = connectHttp2(`${scheme}://127.0.0.1:${port}`, { ca })
+      const session = connectHttp2(`${scheme}://127.0.0.1:${scheme === 'http' ? plainPort : port}`, { ca })
       const ask = async (path: string, fields: OutgoingHttpHeaders = {}, body = ''): Promise<string> => {
         const request = session.request({ ':path': path, ...fields })
         if (!request.writableEnded) request.end(body)
@@ -162,17 +166,29 @@ void describe('one address for http and https', () => {
       call.once('error', reject)
       call.end()
     })
-    const plain = await (await fetch(`http://127.0.0.1:${port}/version`)).text()
+    const plain = await (await fetch(`http://127.0.0.1:${plainPort}/version`)).text()
     assert.equal(secure, plain)
     assert.match(plain, /"etcdserver":"3\.5\.33"/)
   })
+}
+
+void describe('one address for http and https', servesBoth(0))
+void describe('an address each, and other processes do the TLS', servesBoth(2))
+
+void test('a certificate that no client URL needs is not looked for', async (t) => {
+  const server = await ServerProcess.start(t, { flags: ['--cert-file=none.crt', '--key-file=none.key'] })
+  assert.equal((await fetch(`${server.clientUrl}/health`)).status, 200)
 })
 
 void test('SIGHUP has a member look at its certificates, and tell of a broken one', async (t) => {
   const certFile = join(makeTempDir(t, 'certs'), 'cert.pem')
   copyFileSync(file('localhost.crt'), certFile)
   const server = await ServerProcess.start(t, {
-    flags: [`--cert-file=${certFile}`, `--key-file=${file('localhost.key')}`],
+    flags: [
+      `--listen-metrics-urls=https://127.0.0.1:${await reservePort(t)}`,
+      `--cert-file=${certFile}`,
+      `--key-file=${file('localhost.key')}`,
+    ],
   })
   const metrics = await (await fetch(`${server.clientUrl}/metrics`)).text()
   assert.match(

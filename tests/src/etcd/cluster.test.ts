@@ -29,15 +29,15 @@ onServers('members and maintenance', ({ connect, server, program }) => {
     assert.equal(await etcd.timeToLive(lease.id), undefined)
   })
 
-  void test('a member that is cut off from the others holds no call up', { timeout: 120_000 }, async (t) => {
-    const flags = ['--heartbeat-interval=50', '--election-timeout=500']
+  void test('a member that is cut off from the others holds no call up', { timeout: 600_000 }, async (t) => {
+    const flags = ['--heartbeat-interval=50', '--election-timeout=2000']
     const cluster = await ClusterProcess.start(t, { program, flags, links: true })
     // Shorter than a member waits for a leader.
-    const etcd = connect(t, { endpoints: cluster.endpoints, timeoutMs: 4_000 })
+    const etcd = connect(t, { endpoints: cluster.endpoints, timeoutMs: 8_000 })
     await etcd.put('a', '1')
     const [lonely] = await cluster.followers()
     cluster.isolate(lonely!)
-    await eventually('the member to know that it has no leader', 30_000, async () => {
+    await eventually('the member to know that it has no leader', 120_000, async () => {
       return (await lonely!.status()).leader === 0n || undefined
     })
     for (let i = 0; i < 9; i++) {
@@ -46,7 +46,7 @@ onServers('members and maintenance', ({ connect, server, program }) => {
     }
   })
 
-  void test('members come and go, and one hands over to another', { timeout: 120_000 }, async (t) => {
+  void test('members come and go, and one hands over to another', { timeout: 600_000 }, async (t) => {
     const cluster = await ClusterProcess.start(t, { program })
     const etcd = connect(t, { endpoints: cluster.endpoints })
     const next = (await cluster.followers())[0]!
@@ -55,13 +55,13 @@ onServers('members and maintenance', ({ connect, server, program }) => {
     const added = await etcd.members.add('http://127.0.0.1:1', { learner: true })
     assert.deepEqual([added.isLearner, added.name], [true, ''])
     await etcd.members.update(added.id, ['http://127.0.0.1:2'])
-    await eventually('the new address', 30_000, async () => {
+    await eventually('the new address', 120_000, async () => {
       const members = await etcd.members.list()
       return members.some(({ peerUrls }) => peerUrls[0] === 'http://127.0.0.1:2') || undefined
     })
     await assert.rejects(etcd.members.promote(added.id), { reason: 'learnerNotReady' })
     await etcd.members.remove(added.id)
-    await eventually('three members', 30_000, async () => {
+    await eventually('three members', 120_000, async () => {
       return (await etcd.members.list()).length === 3 || undefined
     })
   })

@@ -17,6 +17,6 @@ const look = (): void => {
     return
   }
   ownAt = now
-  setImmediate(look)
+  setTimeout(look, 1)
 }
 look()

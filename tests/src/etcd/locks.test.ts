@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
+import { setTimeout as delay } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { test } from 'node:test'
 import { type Entry, Etcd, type Lock, prefix, type Store } from '@etcd-ts/client'
@@ -20,7 +21,7 @@ const realCtl = findProgram('etcdctl')
 
 /** Resolves when that many stand in a queue. */
 function queued(store: Store, name: string, count: number): Promise<true> {
-  return eventually(`${count} in the queue ${name}`, 30_000, async () => {
+  return eventually(`${count} in the queue ${name}`, 120_000, async () => {
     return (await store.count(prefix(`${name}/`))) === count || undefined
   })
 }
@@ -79,12 +80,12 @@ onServers('locks and elections', ({ connect, storeFor, server }) => {
 
   void test(
     'an owner who is cut off learns that before others have the lock',
-    { timeout: 60_000 },
+    { timeout: 600_000 },
     async (t) => {
       const store = storeFor(t)
       const link = await ClientLink.start(t, server().clientPort)
       const cutOff = new Etcd(link.endpoint)
-      const lock = await cutOff.at(`/${t.name}/`).lock('a', { ttl: 2 })
+      const lock = await cutOff.at(`/${t.name}/`).lock('a', { ttl: 5 })
       link.stall()
       const next = await store.lock('a')
       assert.equal(lock.signal.aborted, true)
@@ -96,11 +97,12 @@ onServers('locks and elections', ({ connect, storeFor, server }) => {
 
   void test(
     'an owner who stood still, or whose clock jumps, never believes to have it still',
-    { timeout: 60_000 },
+    { timeout: 600_000 },
     async (t) => {
       const store = storeFor(t)
+      const etcd = connect(t)
       const path = fileURLToPath(new URL('lock-holder.js', import.meta.url))
-      const child = spawn(process.execPath, [path, server().endpoint, `/${t.name}/a`, '2'], {
+      const child = spawn(process.execPath, [path, server().endpoint, `/${t.name}/a`, '5'], {
         stdio: ['ignore', 'pipe', 'inherit'],
         env: { ...process.env, ...clockStepsEnvironment(300) },
       })
@@ -108,8 +110,16 @@ onServers('locks and elections', ({ connect, storeFor, server }) => {
       const exited = once(child, 'exit')
       const lines = createInterface(child.stdout)[Symbol.asyncIterator]()
       assert.equal((await lines.next()).value, 'locked')
-      // Steps of the clock do no harm to a lock that is renewed.
-      assert.equal(await store.lock('a', { timeoutMs: 4_000 }).catch(() => 'in time'), 'in time')
+      // Steps of the clock do no harm: the lock is renewed.
+      const [place] = await store.list(prefix('a/')).all()
+      let left = Infinity
+      for (let renewals = 0; renewals < 2;) {
+        const lease = await etcd.timeToLive(place!.lease)
+        assert(lease, 'the lock is lost')
+        if (lease.left > left) renewals++
+        left = lease.left
+        await delay(100)
+      }
       child.kill('SIGSTOP')
       const next = await store.lock('a')
       const ownedAt = process.hrtime.bigint()
@@ -129,7 +139,7 @@ onServers('locks and elections', ({ connect, storeFor, server }) => {
     const skip = skipWithout(command.length > 0, 'etcdctl') ?? false
     const endpoints = (): string => `--endpoints=${server().endpoint}`
 
-    void test(`locks share their queue with ${who} lock`, { skip, timeout: 60_000 }, async (t) => {
+    void test(`locks share their queue with ${who} lock`, { skip, timeout: 600_000 }, async (t) => {
       const store = storeFor(t)
       const lock = await store.lock('a')
       const program = new RunningCtl(t, command, [endpoints(), 'lock', `/${t.name}/a`])
@@ -143,7 +153,7 @@ onServers('locks and elections', ({ connect, storeFor, server }) => {
       await (await last).unlock()
     })
 
-    void test(`elections are those of ${who} elect`, { skip, timeout: 60_000 }, async (t) => {
+    void test(`elections are those of ${who} elect`, { skip, timeout: 600_000 }, async (t) => {
       const store = storeFor(t)
       assert.equal((await store.leader('e')).value, undefined)
       const seen: Entry[] = []
@@ -151,7 +161,7 @@ onServers('locks and elections', ({ connect, storeFor, server }) => {
         for await (const entry of store.leaders('e')) if (seen.push(entry) === 4) return
       })()
       const ours = await store.campaign('e', 'one')
-      await eventually('the first leader to be seen', 30_000, () =>
+      await eventually('the first leader to be seen', 120_000, () =>
         Promise.resolve(seen.length > 0 || undefined),
       )
       const program = new RunningCtl(t, command, [endpoints(), 'elect', `/${t.name}/e`, 'theirs'])
@@ -163,7 +173,7 @@ onServers('locks and elections', ({ connect, storeFor, server }) => {
       await program.printed('theirs')
       const last = store.campaign('e', 'last')
       await queued(store, 'e', 2)
-      await eventually('the third leader to be seen', 30_000, () =>
+      await eventually('the third leader to be seen', 120_000, () =>
         Promise.resolve(seen.length > 2 || undefined),
       )
       await program.end('SIGINT')

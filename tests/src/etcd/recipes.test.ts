@@ -16,7 +16,7 @@ import { onServers } from './on-servers.ts'
 
 /** Resolves when that many keys are there. */
 function there(store: Store, count: number): Promise<true> {
-  return eventually(`${count} keys`, 30_000, async () => (await store.count()) === count || undefined)
+  return eventually(`${count} keys`, 120_000, async () => (await store.count()) === count || undefined)
 }
 
 onServers('recipes', ({ connect, storeFor }) => {
@@ -118,12 +118,12 @@ onServers('recipes', ({ connect, storeFor }) => {
     const store = storeFor(t)
     const semaphore = new Semaphore(store, 1)
     const first = await semaphore.acquire()
-    const second = semaphore.acquire({ ttl: 2 })
+    const second = semaphore.acquire({ ttl: 10 })
     await there(store, 2)
     const places = await store.list().all()
     const lost = places.find(({ lease }) => lease !== first.id)!
     await connect(t).revoke(lost.lease)
-    await eventually('another place', 30_000, async () => {
+    await eventually('another place', 120_000, async () => {
       const keys = (await store.list().all()).map(({ key }) => key)
       return (keys.length === 2 && !keys.includes(lost.key)) || undefined
     })
@@ -142,7 +142,7 @@ onServers('recipes', ({ connect, storeFor }) => {
     assert.throws(() => found.pick(), { reason: 'unavailable' })
     const registrations = []
     for (const [name, weight] of Object.entries({ a: 1, b: 3 })) {
-      registrations.push(await services.register(name, { weight }, { ttl: 2 }))
+      registrations.push(await services.register(name, { weight }, { ttl: 5 }))
     }
     await found.services.reached((await store.get('b')).revision)
     const picked = (count: number, pick = found): string => {
@@ -154,7 +154,7 @@ onServers('recipes', ({ connect, storeFor }) => {
     // As after an outage that has outlasted the lease.
     const { lease } = await store.get('a')
     await connect(t).revoke(lease)
-    await eventually('the service to be offered again', 30_000, () =>
+    await eventually('the service to be offered again', 120_000, () =>
       store.exists('a').then((is) => is || undefined),
     )
     assert.notEqual((await store.get('a')).lease, lease)

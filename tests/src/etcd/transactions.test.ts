@@ -40,6 +40,14 @@ onServers('transactions', ({ connect, storeFor }) => {
     assert.deepEqual([owner.value, first?.value, first?.key], ['me', undefined, 'owner'])
   })
 
+  void test('a step of no known kind is refused', async (t) => {
+    const step = { putt: 'a', value: '1' } as unknown as { put: string; value: string }
+    await assert.rejects(storeFor(t).txn({ do: [step] }), {
+      name: 'TypeError',
+      message: /^a step has one of/,
+    })
+  })
+
   void test('each kind of condition holds, and does not, where it should', async (t) => {
     const store = storeFor(t)
     const { revision: created } = await store.put('a', '5', { ttl: 100 })

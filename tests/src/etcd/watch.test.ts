@@ -60,7 +60,7 @@ onServers('watches', ({ connect, storeFor, server, program }) => {
 
   void test(
     'nothing is missed or repeated, wherever a connection is cut',
-    { timeout: 120_000 },
+    { timeout: 600_000 },
     async (t) => {
       const store = storeFor(t)
       const { first, last, lines } = await change(store)
@@ -133,7 +133,7 @@ onServers('watches', ({ connect, storeFor, server, program }) => {
     assert.equal(count, 41)
   })
 
-  void test('there may be more watches than members take on one stream', { timeout: 120_000 }, async (t) => {
+  void test('there may be more watches than members take on one stream', { timeout: 600_000 }, async (t) => {
     const store = storeFor(t)
     const watches = Array.from({ length: 10_100 }, () => store.watch('a'))
     await Promise.all(watches.map(({ ready }) => ready))

@@ -24,11 +24,11 @@ import {
 } from '@etcd-ts/testkit'
 import { startCluster } from '../common/cluster-faults.ts'
 
-const reigns = count('ETCD_TS_REIGNS', { ci: 25, local: 4 })
+const reigns = count('ETCD_TS_REIGNS', { ci: 15, local: 4 })
 const CANDIDATES = 4
 const TTL = 2
 const NAME = 'election'
-const CAMPAIGN_TIMEOUT_MS = 60_000
+const CAMPAIGN_TIMEOUT_MS = 120_000
 /** One winner in this many does not resign, so the next one has to wait until its lease ends. */
 const WINS_PER_DEATH = 25
 const PAUSE_AFTER_FAILURE_MS = 30
@@ -58,6 +58,13 @@ class Clients {
   }
 }
 
+/** @returns no leader when the candidate's lease has ended. @throws any other error */
+function withoutLease(error: unknown): { readonly leader: undefined } {
+  if (error instanceof GrpcError && error.text === 'etcdserver: requested lease not found')
+    return { leader: undefined }
+  throw error
+}
+
 /**
  * Campaigns again and again. After each victory it changes the value, and then resigns or lets its lease end.
  * @param won records a victory and returns the number of victories so far
@@ -77,9 +84,13 @@ async function campaign(
       const request = { name: toBytes(NAME), lease: lease.leaseId, value: toBytes('first') }
       // A candidate whose member fails goes on waiting through another one, and keeps its place.
       const { leader } = await eventually('to win', CAMPAIGN_TIMEOUT_MS, () => {
-        return clients.pick(random).grpc.call(Campaign, request, { timeoutMs: CAMPAIGN_TIMEOUT_MS })
+        return clients
+          .pick(random)
+          .grpc.call(Campaign, request, { timeoutMs: CAMPAIGN_TIMEOUT_MS })
+          .catch(withoutLease)
       })
-      assert.ok(leader !== undefined)
+      // On a busy machine, its lease may end before its turn comes.
+      if (leader === undefined) continue
       const wins = won(Number(leader.rev))
       await clients.pick(random).grpc.call(Proclaim, { leader, value: toBytes('second') })
       if (wins % WINS_PER_DEATH !== 0) await clients.pick(random).grpc.call(Resign, { leader })

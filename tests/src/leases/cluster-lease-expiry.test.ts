@@ -32,8 +32,8 @@ void test(
     assert.equal(tooLong.text, 'etcdserver: too large lease TTL')
 
     const ttl = (): number => run.random.between(TTL_MIN, ttlMax)
-    // On a busy machine, a renewal may take longer than two seconds.
-    const keptTtl = (): number => run.random.between(TTL_MIN + 1, ttlMax)
+    // On a busy machine, a renewal may take seconds.
+    const keptTtl = (): number => run.random.between(ttlMax + 1, 2 * ttlMax)
     const [left, kept] = await Promise.all([
       run.grant(leases / 2, { ttl, keys: KEYS }),
       run.grant(leases / 2, { ttl: keptTtl, keys: KEYS }, (lease) => run.keeper.keep(lease)),
@@ -43,7 +43,7 @@ void test(
     await moving.stop()
     await run.keeper.stop()
     run.assertKept(kept)
-    await run.gone(kept, (ttlMax + GONE_WITHIN_S) * 1000)
+    await run.gone(kept, (2 * ttlMax + GONE_WITHIN_S) * 1000)
 
     if (isOurs) {
       const times = leader.server.log.lines.flatMap((line) => {

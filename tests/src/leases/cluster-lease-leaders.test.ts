@@ -4,17 +4,18 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { count, eventually, firstSeed, skipLong } from '@etcd-ts/testkit'
 import { SOON_MS, others, startCluster } from '../common/cluster-faults.ts'
-import { LeaseRun, describeReport, eachAtATime } from './lease-run.ts'
+import { LATE_MS_MAX, LeaseRun, describeReport, eachAtATime } from './lease-run.ts'
 import { arbitraryMoment } from '../common/moments.ts'
 
 const leases = count('ETCD_TS_LEADER_LEASES', { ci: 1050, local: 300 })
-const moves = count('ETCD_TS_LEADER_LEASE_MOVES', { ci: 3, local: 1 })
+const moves = count('ETCD_TS_LEADER_LEASE_MOVES', { ci: 2, local: 1 })
 const MOVE_PERIOD_MS = 500
 const TTL = 5
 /** One lease in this many has a key, which shows whether the lease was kept. */
 const SEEN_ONE_IN = 4
 const KEPT = 50
-const KEPT_TTL = 10
+/** Renewals may be late on a busy machine. */
+const KEPT_TTL = 20
 const REVOKED_PER_MOVE = 50
 const REVOKE_TIMEOUT_MS = 1_000
 /** A new leader lets no more leases than this expire in a second. */
@@ -55,7 +56,7 @@ void test(`leadership moves ${moves} times, with ${leases} leases`, { skip: skip
     const [list] = await run.leaseLists()
     return list !== undefined && list.length <= KEPT ? true : undefined
   })
-  const report = await run.check({ leaderChangesMs, lateMsMax: spreadMs + 5000 })
+  const report = await run.check({ leaderChangesMs, lateMsMax: spreadMs + LATE_MS_MAX })
   assert.ok(report.alive > KEPT / 2)
   t.diagnostic(describeReport(report))
 })

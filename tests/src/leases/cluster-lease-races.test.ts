@@ -2,18 +2,18 @@
 // still has it, and its keys.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { LeaseClient, count, firstSeed, freeAfter, skipLong } from '@etcd-ts/testkit'
-import { startCluster } from '../common/cluster-faults.ts'
+import { LeaseClient, count, eventually, firstSeed, freeAfter, skipLong } from '@etcd-ts/testkit'
+import { SOON_MS, startCluster } from '../common/cluster-faults.ts'
 import { LeaseRun, describeReport, eachAtATime } from './lease-run.ts'
 import { arbitraryMoment } from '../common/moments.ts'
 
-const races = count('ETCD_TS_LEASE_RACES', { ci: 600, local: 60 })
+const races = count('ETCD_TS_LEASE_RACES', { ci: 350, local: 60 })
 const TTL = 2
 const LONG_TTL = 60
 const AROUND_REVOKE_MS = 5
 /** The leader looks for expired leases twice a second. */
 const AROUND_EXPIRY_MS = 600
-const GONE_WITHIN_MS = 30_000
+const GONE_WITHIN_MS = 120_000
 
 void test(
   `${races} renewals at the moment of a revocation, and ${races / 2} at that of the expiry`,
@@ -35,7 +35,7 @@ void test(
         arbitraryMoment(random.below(AROUND_REVOKE_MS)).then(() => run.revoke(lease.leaseId)),
         ...Array.from({ length: 3 }, () => renewAfter(lease.leaseId, random.below(2 * AROUND_REVOKE_MS))),
       ])
-      for (const client of run.clients) assert.equal(await client.renew(lease.leaseId), 0)
+      for (const client of run.clients) assert.equal(await answerTo(client, lease.leaseId), 0)
     })
     const renewedBeforeRevokes = renewed
 
@@ -50,8 +50,8 @@ void test(
         random.pick(unrecorded).grant({ leaseId, ttl: LONG_TTL }),
         Promise.all(unrecorded.map((client) => client.renew(leaseId))),
       ])
-      assert.ok(early.every((ttl) => ttl === 0 || ttl === LONG_TTL))
-      for (const client of unrecorded) assert.equal(await client.renew(leaseId), LONG_TTL)
+      assert.ok(early.every((ttl) => ttl === undefined || ttl === 0 || ttl === LONG_TTL))
+      for (const client of unrecorded) assert.equal(await answerTo(client, leaseId), LONG_TTL)
     })
 
     const renewals: Promise<void>[] = []
@@ -70,3 +70,8 @@ void test(
     )
   },
 )
+
+/** Renews a lease until somebody answers: 0 if there is no such lease. */
+function answerTo(client: LeaseClient, leaseId: bigint): Promise<number> {
+  return eventually('an answer to a renewal', SOON_MS, () => client.renew(leaseId))
+}

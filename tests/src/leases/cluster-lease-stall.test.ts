@@ -7,10 +7,10 @@ import { SOON_MS, isOurs, others, startCluster } from '../common/cluster-faults.
 import { LeaseRun, describeReport } from './lease-run.ts'
 import { arbitraryMoment } from '../common/moments.ts'
 
-const stallMs = count('ETCD_TS_STALL_MS', { ci: 7000, local: 7000 })
+const stallMs = count('ETCD_TS_STALL_MS', { ci: 11_000, local: 11_000 })
 const KEPT = 100
 const LEFT = 20
-const KEPT_TTL = 6
+const KEPT_TTL = 10
 const LEFT_TTL = 3
 
 void test(
@@ -24,12 +24,12 @@ void test(
     await run.renewed(kept)
     const stalled = await cluster.leader()
     const left = await run.grant(LEFT, { ttl: () => LEFT_TTL, keys: 2 })
-    faults.inject({
+    const goOn = faults.inject({
       calls: ['fdatasync', 'fsync'],
       path: `^${stalled.server.dataDir}/member/wal`,
-      delayMs: stallMs,
-      times: 1,
+      stalls: true,
     })
+    // Longer than the leases live without a renewal.
     const stallEnds = arbitraryMoment(stallMs)
     await eventually('another member leads', SOON_MS, async () => {
       const [other] = others(cluster.members, stalled)
@@ -37,8 +37,9 @@ void test(
       return leader !== 0n && leader !== stalled.id ? true : undefined
     })
     const leaderChangesMs = [performance.now()]
-    assert.equal(faults.journal().length, 1, 'the disk stands still')
+    assert.ok(faults.journal().length > 0, 'the disk stands still')
     await stallEnds
+    goOn()
     await run.gone(left, SOON_MS)
     // Leases that the old leader may still have been about to revoke.
     await arbitraryMoment(LEFT_TTL * 1000)

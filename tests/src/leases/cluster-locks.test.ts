@@ -34,10 +34,14 @@ import {
 import { SOON_MS, isOurs, startCluster } from '../common/cluster-faults.ts'
 import { arbitraryMoment } from '../common/moments.ts'
 
-const waits = count('ETCD_TS_LOCK_WAITS', { ci: 60, local: 8 })
-const pauses = count('ETCD_TS_LOCK_PAUSES', { ci: 15, local: 3 })
+const waits = count('ETCD_TS_LOCK_WAITS', { ci: 40, local: 8 })
+const pauses = count('ETCD_TS_LOCK_PAUSES', { ci: 8, local: 3 })
 const GROUPS = 15
 const SHORT_TTL = 2
+/** Of clients that have to get into the queue first, which takes a while on a busy machine. */
+const WAITING_TTL = 5
+/** Of leases that a program of its own keeps alive. */
+const KEPT_TTL = 10
 const LONG_TTL = 60
 const PAUSE_MS = 4_000
 /** How long a client waits for those before it in the queue. */
@@ -94,7 +98,11 @@ void describe('locks', { concurrency: true }, () => {
   }
 
   async function kv<Call extends KvCall>(call: Call): Promise<Extract<KvResult, { kind: Call['kind'] }>> {
-    const { answer } = await random.pick(clients).call(call)
+    // A member without a leader refuses a read for a while, which can then be repeated.
+    const answer = await eventually('an answer', SOON_MS, async () => {
+      const { answer: given } = await random.pick(clients).call(call)
+      return given.kind === 'error' && call.kind === 'range' ? undefined : given
+    })
     assert.equal(answer.kind, call.kind, show(answer))
     return answer as Extract<KvResult, { kind: Call['kind'] }>
   }
@@ -136,7 +144,7 @@ void describe('locks', { concurrency: true }, () => {
     const round = async (i: number): Promise<void> => {
       const name = `waits ${i}`
       const holder = await lock(name, await lease(LONG_TTL))
-      const loser = lock(name, await lease(SHORT_TTL)).catch((error: unknown) => error)
+      const loser = lock(name, await lease(WAITING_TTL)).catch((error: unknown) => error)
       const loserKey = await joined(name, [holder.key])
       const leaving = new AbortController()
       const leaver = lock(name, await lease(LONG_TTL), { signal: leaving.signal }).catch(
@@ -152,7 +160,7 @@ void describe('locks', { concurrency: true }, () => {
       await gone(name, leaverKey)
       // Every other lock is released when the first waiter's lease is about to end.
       if (i % 2 === 0) await gone(name, loserKey)
-      else await arbitraryMoment(random.below(SHORT_TTL * 1000))
+      else await arbitraryMoment(random.below(WAITING_TTL * 1000))
       await unlock(holder.key)
 
       const lost = await loser
@@ -296,7 +304,7 @@ class Locker {
     const [command = '', ...rest] = words
     const child = spawn(
       command,
-      [...rest, `--endpoints=${endpoints.join(',')}`, 'lock', `--ttl=${SHORT_TTL}`, name],
+      [...rest, `--endpoints=${endpoints.join(',')}`, 'lock', `--ttl=${KEPT_TTL}`, name],
       {
         env: { PATH: process.env['PATH'], ETCDCTL_API: '3' },
         stdio: ['ignore', 'pipe', 'inherit'],

@@ -27,8 +27,8 @@ export interface GrantedLease {
   readonly keys: readonly string[]
 }
 
-/** How late a lease may expire on a busy machine. */
-const LATE_MS_MAX = 5_000
+/** How late a lease may expire on a busy machine. Simulations look at the exact time. */
+export const LATE_MS_MAX = 15_000
 const CALLS_AT_A_TIME = 100
 const NOT_FOUND = 5
 

@@ -21,7 +21,7 @@ const text = (part: Uint8Array | undefined): string => Buffer.from(part ?? []).t
 const GRANTED = [77n, -78n, 79n]
 /** How long a caller waits that must not get the lock, in milliseconds. */
 const PATIENCE_MS = 400
-const SOON_MS = 10_000
+const SOON_MS = 120_000
 
 /** Calls one member, and records the answers. */
 class Session {

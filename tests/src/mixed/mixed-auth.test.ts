@@ -8,6 +8,7 @@ import {
   type GrpcClient,
   GrpcError,
   type UnaryMethod,
+  builtServer,
   toBytes,
 } from '@etcd-ts/testkit'
 import { QUICK_PASSWORDS, addRole, addUser, enableAuth, signIn, signInAtAll } from '../auth/users.ts'
@@ -15,43 +16,61 @@ import { openFlags, ours, real, skipWithoutReal } from '../common/mixed-programs
 
 const { AuthService, KVService } = etcdserverpb
 
-void test(
-  'a cluster of real etcd with users is taken over, one member after the other',
-  { skip: skipWithoutReal },
-  async (t) => {
-    const flags = (program: typeof ours): string[] => [...openFlags(program), QUICK_PASSWORDS]
-    const cluster = await ClusterProcess.start(t, { program: real, flags })
-    const { members } = cluster
-    const [first] = members as [ClusterMember]
-    await addRole(first.grpc, 'team', [
-      ['READWRITE', 'team/', 'team0'],
-      ['READ', 'shared'],
-    ])
-    await addUser(first.grpc, 'alice', 'team')
-    await addUser(first.grpc, 'bob')
-    await enableAuth(first.grpc)
-    await signInAtAll(members)
-    await assertAlike(cluster)
+const built = builtServer()
+/** Turns authentication on. The team may do things, and alice is in it; bob is not. */
+async function protect(grpc: GrpcClient): Promise<void> {
+  await addRole(grpc, 'team', [
+    ['READWRITE', 'team/', 'team0'],
+    ['READ', 'shared'],
+  ])
+  await addUser(grpc, 'alice', 'team')
+  await addUser(grpc, 'bob')
+  await enableAuth(grpc)
+}
 
-    for (const [i, member] of members.entries()) {
-      await member.stop()
-      member.server.program = ours
-      member.server.flags = flags(ours)
-      await member.start()
+for (const { title, theirs, skip } of [
+  { title: 'real etcd', theirs: real, skip: skipWithoutReal },
+  {
+    title: 'etcd 3.5',
+    theirs: built ?? real,
+    skip: built ? false : 'not built: .ci/run does it with Go',
+  },
+])
+  void test(
+    `a cluster of ${title} with users is taken over, one member after the other`,
+    { skip },
+    async (t) => {
+      // Only members of 3.4 need a cluster that stays with it.
+      const flags = (program: typeof ours): string[] => [
+        ...(theirs === real ? openFlags(program) : ['--strict-reconfig-check=false']),
+        QUICK_PASSWORDS,
+      ]
+      const cluster = await ClusterProcess.start(t, { program: theirs, flags })
+      const { members } = cluster
+      const [first] = members as [ClusterMember]
+      await protect(first.grpc)
       await signInAtAll(members)
       await assertAlike(cluster)
-      // Users and rights that one program has made are those of the other.
-      const name = `user ${i}`
-      await addUser(member.grpc, name, 'team')
-      await assertAlike(cluster, name)
-      await member.grpc.call(AuthService.UserRevokeRole, { name, role: 'team' })
-      await member.grpc.call(AuthService.UserChangePassword, { name, password: 'new' })
-      for (const other of members) await assert.rejects(signIn(other.grpc, name), GrpcError)
-      await signIn(member.grpc, name, 'new')
-    }
-    await cluster.assertEqualHashes()
-  },
-)
+
+      for (const [i, member] of members.entries()) {
+        await member.stop()
+        member.server.program = ours
+        member.server.flags = flags(ours)
+        await member.start()
+        await signInAtAll(members)
+        await assertAlike(cluster)
+        // Users and rights that one program has made are those of the other.
+        const name = `user ${i}`
+        await addUser(member.grpc, name, 'team')
+        await assertAlike(cluster, name)
+        await member.grpc.call(AuthService.UserRevokeRole, { name, role: 'team' })
+        await member.grpc.call(AuthService.UserChangePassword, { name, password: 'new' })
+        for (const other of members) await assert.rejects(signIn(other.grpc, name), GrpcError)
+        await signIn(member.grpc, name, 'new')
+      }
+      await cluster.assertEqualHashes()
+    },
+  )
 
 void test(
   'a member of real etcd gets users and roles from a snapshot of ours',
@@ -63,13 +82,7 @@ void test(
         : [...openFlags(real), QUICK_PASSWORDS]
     const cluster = await ClusterProcess.start(t, { size: 1, program: ours, flags })
     const [first] = cluster.members as [ClusterMember]
-    await addRole(first.grpc, 'team', [
-      ['READWRITE', 'team/', 'team0'],
-      ['READ', 'shared'],
-    ])
-    await addUser(first.grpc, 'alice', 'team')
-    await addUser(first.grpc, 'bob')
-    await enableAuth(first.grpc)
+    await protect(first.grpc)
     for (let i = 0; i < 120; i++) await first.grpc.call(KVService.Put, { key: toBytes(`key ${i}`) })
     const guest = await cluster.join({ program: real })
     await first.server.log.waitFor(/sent database snapshot/)

@@ -8,10 +8,12 @@ import {
   LeaseClient,
   ManualScope,
   type ServerProgram,
+  eventually,
   fromBytes,
   toBytes,
 } from '@etcd-ts/testkit'
 import {
+  WRITES_BEFORE_SNAPSHOTS,
   assertEqualPairs,
   fill,
   ours,
@@ -46,16 +48,14 @@ function joinSuite(host: ServerProgram, guest: ServerProgram): void {
     for (const role of ['learner', 'voter'] as const) {
       void test(`joins as a ${role} and catches up from the ${catchUp}`, async (t) => {
         const leaseId = await leaseWithKeys(cluster)
-        if (catchUp === 'snapshot') await fill(t, cluster, writesThatCutTheLog(host))
-        else await fill(t, cluster, 100)
+        // The first entry does not come back for the voter.
+        const isCut = catchUp === 'snapshot' && role === 'learner'
+        await fill(t, cluster, isCut ? WRITES_BEFORE_SNAPSHOTS : 100)
         const sentBefore = snapshotsSent(cluster)
         const member = await cluster.join({ program: guest, learner: role === 'learner' })
         await assertEqualPairs(cluster)
-        assert.equal(
-          snapshotsSent(cluster) > sentBefore,
-          catchUp === 'snapshot',
-          'whether a member has sent a snapshot',
-        )
+        if (catchUp === 'snapshot') await moreSnapshotsSent(cluster, sentBefore)
+        else assert.equal(snapshotsSent(cluster), sentBefore)
         if (role === 'learner') {
           const { isLearner } = await member.status()
           assert.equal(isLearner, true)
@@ -111,7 +111,7 @@ function joinSuite(host: ServerProgram, guest: ServerProgram): void {
     await fill(t, cluster, writesThatCutTheLog(guest))
     await away.start()
     await cluster.assertEqualHashes()
-    assert.ok(snapshotsSent(cluster) > sentBefore, 'a member has sent a snapshot')
+    await moreSnapshotsSent(cluster, sentBefore)
     await away.server.restart()
     await cluster.assertEqualHashes()
     await cluster.remove(member)
@@ -138,6 +138,13 @@ async function assertKnowsLease(member: ClusterMember, leaseId: bigint): Promise
   } finally {
     client.close()
   }
+}
+
+/** Waits for the log, which may arrive after what it tells of. */
+async function moreSnapshotsSent(cluster: ClusterProcess, before: number): Promise<void> {
+  await eventually('a member to send a snapshot', 120_000, () =>
+    Promise.resolve(snapshotsSent(cluster) > before || undefined),
+  )
 }
 
 function snapshotsSent(cluster: ClusterProcess): number {

@@ -9,7 +9,9 @@ import { openFlags, ours, real, skipWithoutReal } from '../common/mixed-programs
 const leases = count('ETCD_TS_MIXED_LEASES', { ci: 60, local: 60 })
 const KEYS = 4
 const NO_LEASE = 4711n
-const GONE_WITHIN_MS = 20_000
+const GONE_WITHIN_MS = 120_000
+/** Within this time after the grant, members are asked how long a lease still lives. */
+const TOLD_WITHIN_S = 30
 
 void test(
   'leases in a cluster of real etcd and ours: whoever leads, they are granted, renewed, told of, revoked and expire alike',
@@ -48,7 +50,7 @@ void test(
 async function underOneLeader(run: LeaseRun): Promise<GrantedLease[]> {
   const ttl = (): number => run.random.between(2, 4)
   const [kept, revoked, left] = await Promise.all([
-    run.grant(leases / 3, { ttl: () => 5, keys: KEYS }, (lease) => run.keeper.keep(lease)),
+    run.grant(leases / 3, { ttl: () => 20, keys: KEYS }, (lease) => run.keeper.keep(lease)),
     run.grant(leases / 3, { ttl: () => 60, keys: KEYS }),
     run.grant(leases / 3, { ttl, keys: KEYS }),
   ])
@@ -69,7 +71,7 @@ async function everyMemberTellsOf(run: LeaseRun, lease: GrantedLease): Promise<v
     const told = await eventually('the time to live', SOON_MS, () => client.timeToLive(lease.leaseId))
     assert.equal(told.ID, lease.leaseId)
     assert.equal(Number(told.grantedTTL), lease.ttl)
-    assert.ok(Number(told.TTL) <= lease.ttl && Number(told.TTL) > lease.ttl - SOON_MS / 1000, `${told.TTL}`)
+    assert.ok(Number(told.TTL) <= lease.ttl && Number(told.TTL) > lease.ttl - TOLD_WITHIN_S, `${told.TTL}`)
     assert.deepEqual(told.keys.map(fromBytes).sort(), [...lease.keys].sort())
   }
 }

@@ -11,18 +11,18 @@ import {
 } from '@etcd-ts/testkit'
 import { SOON_MS } from '../common/cluster-faults.ts'
 import {
+  WRITES_BEFORE_SNAPSHOTS,
   fill,
   ours,
   quickFlags,
   real,
   skipWithoutReal,
-  writesThatCutTheLog,
 } from '../common/mixed-programs.ts'
-import { V2Client, type V2EventJson } from '../v2/v2-client.ts'
+import { V2Client, type V2EventJson, withoutRemainingTime } from '../v2/v2-client.ts'
 import { V2Generator } from '../v2/v2-requests.ts'
 
 const TREE = '/v2/keys/?recursive=true&sorted=true'
-const SETTLED = { skip: skipWithoutReal, timeout: 180_000 }
+const SETTLED = { skip: skipWithoutReal, timeout: 600_000 }
 
 function flags(program: ServerProgram): string[] {
   return [...quickFlags(program), '--enable-v2']
@@ -82,7 +82,7 @@ async function letLivesEnd(
   for (let i = 0; i < 6; i++)
     await clients[i % clients.length]!.event('PUT', `/v2/keys/short/${i}`, `value=${i}&ttl=1`)
   const expiriesOf = ({ lines }: (typeof streams)[number]): V2EventJson[] =>
-    lines.map((line) => JSON.parse(line) as V2EventJson).filter(({ action }) => action === 'expire')
+    lines.map(withoutRemainingTime).filter(({ action }) => action === 'expire')
   await eventually('lives to end', SOON_MS, () =>
     Promise.resolve(streams.every((stream) => expiriesOf(stream).length >= 6) || undefined),
   )
@@ -100,7 +100,7 @@ for (const { host, guest, title } of [
     void test(`${title} has the v2 tree after it caught up by ${catchUp}`, SETTLED, async (t) => {
       const cluster = await ClusterProcess.start(t, { size: 2, program: host, flags })
       await write(clientsOf(t, cluster), 5, 300)
-      if (catchUp === 'snapshot') await fill(t, cluster, writesThatCutTheLog(host))
+      if (catchUp === 'snapshot') await fill(t, cluster, WRITES_BEFORE_SNAPSHOTS)
       const member = await cluster.join({ program: guest })
       const clients = clientsOf(t, cluster)
       await assertEqualTrees(cluster, clients)

@@ -106,6 +106,7 @@ void test('the packages hold what they need and nothing else', () => {
       'dist/package.json',
       'dist/server.d.ts',
       'dist/server.js',
+      'dist/tls-process.js',
       'package.json',
     ],
   )
@@ -118,6 +119,16 @@ void test('the packages hold what they need and nothing else', () => {
     'web.d.mts',
     'web.mjs',
   ])
+})
+
+void test("the client's page links to nothing that its package lacks", () => {
+  const page = readFileSync(join(repositoryRoot, 'dist', 'client', 'README.md'), 'utf8')
+  const files = new Set(client.files.map(({ path }) => path))
+  const links = [...page.matchAll(/\]\(([^)]+)\)/g)].map(([, link = '']) => link)
+  assert.deepEqual(
+    links.filter((link) => !/^[a-z]+:/.test(link) && !files.has(link)),
+    [],
+  )
 })
 
 void test('the installed member serves the console', { skip: withoutPages }, async () => {
@@ -174,17 +185,20 @@ void test('a program has a member of its own, from import and from require', () 
     await etcd.close()
     const stale = await member.client().put('greeting', '', { ifRevision: 0 }).catch((error) => error)
     console.log(stale instanceof ConflictError, stale instanceof EtcdError, stale.current.value)
+    const refused = await member.client().put('', '').catch((error) => error)
+    console.log(refused.constructor.name) // stands above the stack trace
     await member.close()`
   const imported = `
     import { ConflictError, Etcd, EtcdError } from 'etcd-ts'
     import { startMember } from 'etcd-ts/server'
     ${body}`
-  assert.equal(run('embedded.mjs', imported), 'true true hello\n')
+  const output = 'true true hello\nEtcdError\n'
+  assert.equal(run('embedded.mjs', imported), output)
   const required = `
     const { ConflictError, Etcd, EtcdError } = require('etcd-ts')
     const { startMember } = require('etcd-ts/server')
     ;(async () => {${body}})()`
-  assert.equal(run('embedded.cjs', required), 'true true hello\n')
+  assert.equal(run('embedded.cjs', required), output)
 })
 
 void test('a test has a cluster of its own', () => {
@@ -241,10 +255,16 @@ void test('a program with the client bundles into one file', { skip: skipLong },
   )
 })
 
-for (const [module, moduleResolution, file, skip] of [
-  ['nodenext', 'nodenext', 'types.mts', false],
-  ['nodenext', 'nodenext', 'types.cts', skipLong],
-  ['preserve', 'bundler', 'types.ts', skipLong],
+const tsc = join(repositoryRoot, 'node_modules', 'typescript', 'bin', 'tsc')
+/** The release that `tsc --init` made projects with CommonJS for, whose resolution does not read `exports`. */
+const tsc5 = join(runners, 'typescript', 'bin', 'tsc')
+const skipTsc5 = skipWithout(existsSync(tsc5), 'TypeScript 5 (.ci/run installs it)') ?? false
+
+for (const [module, moduleResolution, file, skip, compiler] of [
+  ['nodenext', 'nodenext', 'types.mts', false, tsc],
+  ['nodenext', 'nodenext', 'types.cts', skipLong, tsc],
+  ['preserve', 'bundler', 'types.ts', skipLong, tsc],
+  ['commonjs', 'node10', 'types.ts', skipTsc5, tsc5],
 ] as const) {
   void test(`the types hold with ${moduleResolution} resolution in a ${file.slice(5)} file`, { skip }, () => {
     const source = `
@@ -257,10 +277,9 @@ for (const [module, moduleResolution, file, skip] of [
       export const ofMember = startMember({ dataDir: 'data' }).then((member: EmbeddedMember) => read(member.client()))
       export const ofCluster = startCluster({ members: 1, time: 'simulated' }).then((cluster) => read(cluster.client()))`
     writeFileSync(join(project, file), source)
-    const flags = ['--noEmit', '--strict', '--target', 'es2023', '--skipLibCheck', 'false', '--types', '']
-    const tsc = join(repositoryRoot, 'node_modules', 'typescript', 'bin', 'tsc')
+    const flags = ['--noEmit', '--strict', '--target', 'es2023', '--skipLibCheck', 'false']
     const options = { cwd: project, encoding: 'utf8' } as const
     const resolution = ['--module', module, '--moduleResolution', moduleResolution]
-    execFileSync(process.execPath, [tsc, ...flags, ...resolution, file], options)
+    execFileSync(process.execPath, [compiler, ...flags, ...resolution, file], options)
   })
 }

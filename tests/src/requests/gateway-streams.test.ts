@@ -13,7 +13,7 @@ import {
 } from '@etcd-ts/testkit'
 import { GatewayStream, comparable } from './gateway-client.ts'
 
-const SOON_MS = 10_000
+const SOON_MS = 120_000
 
 const base64 = (text: string): string => Buffer.from(text).toString('base64')
 const json = (value: unknown): string => JSON.stringify(value)

@@ -18,6 +18,7 @@ const ALL = { key: Buffer.from('k'), rangeEnd: Buffer.from('l') }
 const BUDGET_BYTES = 16 * MEBIBYTE
 
 const nameOf = (i: number): string => `k${String(i).padStart(5, '0')}`
+const textOf = (key: Uint8Array): string => Buffer.from(key).toString()
 
 void describe('a range of 12 MB', { skip: skipLong }, () => {
   const scope = new ManualScope()
@@ -46,6 +47,15 @@ void describe('a range of 12 MB', { skip: skipLong }, () => {
     const newest = await client.kv.range({ ...ALL, ...last })
     assert.deepEqual([newest.kvs.length, newest.count, newest.more], [3, KEYS, true])
     assert.ok(newest.kvs.every(({ modRevision }) => modRevision === newest.header!.revision))
+  })
+
+  void test('comes to all who ask for the same at once', async () => {
+    const limit = 4000
+    const ask = (): Promise<etcdserverpb.RangeResponse> => client.kv.range({ ...ALL, limit: BigInt(limit) })
+    for (const { kvs, count, more } of await Promise.all(Array.from({ length: 10 }, ask))) {
+      assert.deepEqual([kvs.length, count, more], [limit, KEYS, true])
+      assert.ok(kvs.every(({ key, value }, i) => textOf(key) === nameOf(i) && value.length === VALUE.length))
+    }
   })
 
   void test('comes in a transaction, beside other answers', async () => {
@@ -165,16 +175,20 @@ void test('a deletion of thousands of keys returns them, and so does their lease
   freeAfter(context, () => client.close())
   const { ID } = await client.lease.grant({ TTL: 1000n })
   const names = Array.from({ length: 2500 }, (_, i) => nameOf(i))
+  let revision = 0
   for (let from = 0; from < names.length; from += 100) {
     const puts = names.slice(from, from + 100).map((name) => {
       return { request: { case: 'requestPut', value: { key: Buffer.from(name), lease: ID } } } as const
     })
-    await client.kv.txn({ success: puts })
+    revision = (await client.kv.txn({ success: puts })).header!.revision
   }
-  const textOf = (key: Uint8Array): string => Buffer.from(key).toString()
   const life = await client.lease.timeToLive({ ID, keys: true })
   assert.deepEqual([life.ID, life.grantedTTL, life.keys.map(textOf)], [ID, 1000n, names])
-  const { deleted, prevKvs } = await client.kv.deleteRange({ ...ALL, prevKv: true })
+  // The pairs are read after the deletion, and the compaction just behind it must not take them away.
+  const [{ deleted, prevKvs }] = await Promise.all([
+    client.kv.deleteRange({ ...ALL, prevKv: true }),
+    client.kv.compact({ revision: BigInt(revision + 1) }),
+  ])
   assert.deepEqual([deleted, prevKvs.map(({ key }) => textOf(key))], [names.length, names])
 })
 

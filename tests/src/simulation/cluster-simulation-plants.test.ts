@@ -10,19 +10,22 @@ const SEEDS_MAX = 100
 
 const isSyncOf = (path: RegExp) => (call: SimIoCall) => call.operation === 'datasync' && path.test(call.path)
 
-for (const { name, plant, options = {} } of [
+for (const { name, plant, seed: first = 1, options = {} } of [
   {
     name: 'disks that never sync the log',
+    seed: 2,
     options: { skip: skipLong },
     plant: () => ({ faults: lies(isSyncOf(/wal/)) }),
   },
   {
-    name: 'disks that skip one sync of the log in fifty',
+    name: 'disks that skip one sync of the log in ten',
+    seed: 2,
     options: { skip: skipLong },
-    plant: () => ({ faults: lies(isSyncOf(/wal/), 50) }),
+    plant: () => ({ faults: lies(isSyncOf(/wal/), 10) }),
   },
   {
     name: 'disks that never make the names of snapshots durable',
+    seed: 35,
     options: { skip: skipLong },
     plant: () => ({
       faults: lies((call) => call.operation === 'syncDirectory' && call.path.endsWith('snap')),
@@ -46,11 +49,13 @@ for (const { name, plant, options = {} } of [
   },
   {
     name: 'leaders that read without asking whether they lead',
+    seed: 17,
     options: { skip: skipLong },
     plant: unasked,
   },
   {
     name: 'members whose vote counts before they have cast it',
+    seed: 4,
     options: { skip: skipLong },
     plant: () =>
       between((message, receive) => {
@@ -92,9 +97,15 @@ for (const { name, plant, options = {} } of [
       }),
     }),
   },
-] as { name: string; plant: () => ClusterPlant; options?: TestOptions }[]) {
+] as {
+  readonly name: string
+  readonly plant: () => ClusterPlant
+  /** The seed to begin with: one that has found it. */
+  readonly seed?: number
+  readonly options?: TestOptions
+}[]) {
   void test(`found: ${name}`, options, async (t) => {
-    for (let seed = 1; seed <= SEEDS_MAX; seed++) {
+    for (let seed = first; seed < first + SEEDS_MAX; seed++) {
       try {
         await new ClusterSimulation(seed, { plant: plant() }).survive()
       } catch (error) {

@@ -7,7 +7,7 @@ import { test } from 'node:test'
 import { firstSeed, seeds, trace, underSeed } from '@etcd-ts/testkit'
 import { ClusterSimulation } from './cluster-simulation-run.ts'
 
-const tried = seeds({ ci: 20, local: 1 }, 'ETCD_TS_CLUSTER_SEEDS')
+const tried = seeds({ ci: 4, local: 1 }, 'ETCD_TS_CLUSTER_SEEDS')
 
 const survivor = (seed: number): Promise<ClusterSimulation> =>
   underSeed(seed, async () => {

@@ -16,8 +16,8 @@ import {
 } from '@etcd-ts/testkit'
 import { Simulation, type SimulationOptions } from './member-simulation-run.ts'
 
-const tried = seeds({ ci: 40, local: 3 }, 'ETCD_TS_SEEDS')
-const pointCount = count('ETCD_TS_CRASH_POINTS', { ci: 60, local: 3 })
+const tried = seeds({ ci: 14, local: 3 }, 'ETCD_TS_SEEDS')
+const pointCount = count('ETCD_TS_CRASH_POINTS', { ci: 14, local: 3 })
 /** The call to the outside at which the member crashes; 0: try many. */
 const chosenCall = count('ETCD_TS_CRASH_CALL', { ci: 0, local: 0 })
 

@@ -74,6 +74,11 @@ export class SimPeerNetwork {
     return this.#links.isAttached(to) && !this.#links.isCut(from, to)
   }
 
+  /** Whether the system at `to` answers that no process is there. */
+  refuses(from: string, to: string): boolean {
+    return !this.#links.isAttached(to) && !this.#links.isCut(from, to) && !this.#links.isCut(to, from)
+  }
+
   /** Gives a process its place. */
   attach(address: string, process: SimProcess): StationPorts {
     const station: Station = { address, process, transport: undefined, member: undefined }
@@ -201,9 +206,10 @@ class SimPeerTransport implements PeerTransport {
   async #probe(): Promise<void> {
     const { clock } = this.#station.process
     while (!this.isOver) {
-      for (const peer of this.#peers.values()) {
+      for (const [id, peer] of this.#peers) {
         if (!this.#isConnected(peer.address)) peer.activeSinceMs = undefined
         else peer.activeSinceMs ??= clock.monotonicMs()
+        if (this.#network.refuses(this.#station.address, peer.address)) this.#options.loop.reportGone(id)
       }
       await clock.sleep(PROBE_MS)
     }

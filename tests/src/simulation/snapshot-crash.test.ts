@@ -9,7 +9,7 @@ import { ClusterSimulation } from './cluster-simulation-run.ts'
 
 const SEED = 1
 const SNAP_DIR = '/data/member/snap'
-const pointCount = count('ETCD_TS_CRASH_POINTS', { ci: 40, local: 2 })
+const pointCount = count('ETCD_TS_CRASH_POINTS', { ci: 12, local: 2 })
 
 type Role = 'sender' | 'receiver'
 

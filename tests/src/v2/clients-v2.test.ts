@@ -74,9 +74,9 @@ attempt('contains', lambda: ('/dir/a' in client, '/dir/z' in client))
 
 attempt('ttl', lambda: client.write('/ttl', 'short', ttl=60))
 attempt('left', lambda: 55 < client.read('/ttl').ttl <= 60)
-attempt('refresh', lambda: client.refresh('/ttl', 1))
+attempt('refresh', lambda: client.refresh('/ttl', 5))
 start = client.read('/ttl').etcd_index + 1
-attempt('expired', lambda: client.watch('/ttl', index=start, timeout=20))
+attempt('expired', lambda: client.watch('/ttl', index=start, timeout=60))
 attempt('gone', lambda: client.read('/ttl'))
 
 heard = []
@@ -88,7 +88,7 @@ listener = threading.Thread(target=listen)
 listener.start()
 writer = etcd.Client(host='127.0.0.1', port=port)
 for value in ('1', '2', 'end'): writer.write('/watched/' + value, value)
-listener.join(20)
+listener.join(60)
 show('heard', heard)
 attempt('one event', lambda: client.watch('/watched', index=start, recursive=True))
 try: show('event', client.watch('/watched', timeout=0.2))
@@ -100,7 +100,7 @@ show('lock', (one.acquire(lock_ttl=60), one.is_acquired, two.acquire(blocking=Fa
 waiter = threading.Thread(target=lambda: show('got', two.acquire(lock_ttl=60)))
 waiter.start()
 one.release()
-waiter.join(20)
+waiter.join(60)
 two.release()
 show('released', (one.is_acquired, two.is_acquired))
 
@@ -200,7 +200,10 @@ async function askNodeEtcd(server: ServerProcess): Promise<unknown[]> {
 
 function withoutMoments(told: unknown): unknown {
   const text = JSON.stringify(told)
-  return JSON.parse(text.replace(/"expiration":"[^"]+"/g, '"expiration":"then"')) as unknown
+    .replaceAll(/"expiration":"[^"]+"/g, '"expiration":"then"')
+    // A member that is late tells of a negative time.
+    .replaceAll(/"ttl":-\d+,/g, '')
+  return JSON.parse(text) as unknown
 }
 
 void describe('clients of API 2', () => {

@@ -11,7 +11,7 @@ import {
   skipLong,
 } from '@etcd-ts/testkit'
 import { SOON_MS, faultFlags } from '../common/cluster-faults.ts'
-import { V2Client, type V2EventJson } from './v2-client.ts'
+import { V2Client, type V2EventJson, withoutRemainingTime } from './v2-client.ts'
 
 const WRITES = 60
 const TREE = '/v2/keys/?recursive=true&sorted=true'
@@ -78,20 +78,25 @@ async function persist(
   })
 }
 
-/** The trees of all members, once all have applied the same log. */
+/**
+ * Asserts that all members have the same tree, once all have applied the same log.
+ *
+ * @returns the tree without the seconds that its keys have left, which pass between the answers
+ */
 async function assertEqualTrees(cluster: ClusterProcess, clients: readonly V2Client[]): Promise<string> {
   await cluster.settled(SOON_MS)
   const answers = await Promise.all(clients.map((client) => client.ask({ method: 'GET', path: TREE })))
-  for (const { status, headers, body } of answers) {
+  const trees = answers.map(({ body }) => body.replace(/"ttl":\d+/g, '"ttl":0'))
+  for (const [i, { status, headers }] of answers.entries()) {
     assert.equal(status, 200)
-    assert.deepEqual([body, headers['x-etcd-index']], [answers[0]!.body, answers[0]!.headers['x-etcd-index']])
+    assert.deepEqual([trees[i], headers['x-etcd-index']], [trees[0], answers[0]!.headers['x-etcd-index']])
   }
-  return answers[0]!.body
+  return trees[0]!
 }
 
 void test(
   'who waits at any member is told the same, in order, while leaders are moved and killed',
-  { skip: skipLong, timeout: 120_000 },
+  { skip: skipLong, timeout: 600_000 },
   async (t) => {
     const cluster = await startCluster(t)
     const clients = cluster.members.map((member) => clientOf(t, member))
@@ -125,11 +130,14 @@ void test(
   },
 )
 
+/** On a busy machine, a renewal may take seconds. */
+const LIFE_S = 15
+
 /** Keeps a key alive. @returns the number of renewals, once the last one is answered */
 async function refreshUntil(signal: AbortSignal, client: V2Client): Promise<number> {
   let count = 0
   while (!signal.aborted) {
-    await client.event('PUT', '/v2/keys/kept', 'refresh=true&prevExist=true&ttl=2')
+    await client.event('PUT', '/v2/keys/kept', `refresh=true&prevExist=true&ttl=${LIFE_S}`)
     count++
     await setTimeout(400, undefined, { signal }).catch(() => undefined)
   }
@@ -138,35 +146,24 @@ async function refreshUntil(signal: AbortSignal, client: V2Client): Promise<numb
 
 void test(
   'lives end once, on all members at the same index, whoever leads; not early, and not when they are refreshed',
-  { skip: skipLong, timeout: 120_000 },
+  { skip: skipLong, timeout: 600_000 },
   async (t) => {
     const cluster = await startCluster(t)
     const clients = cluster.members.map((member) => clientOf(t, member))
     const streams = await Promise.all(
       clients.map((client) => client.wait('/v2/keys/?wait=true&recursive=true&stream=true')),
     )
-    const ttlMs = 2000
     const endsAfter = new Map<string, number>()
     for (let i = 0; i < 20; i++) {
-      const event = await clients[i % 3]!.event(
-        'PUT',
-        `/v2/keys/short/${i}`,
-        `value=${i}&ttl=${ttlMs / 1000}`,
-      )
+      const event = await clients[i % 3]!.event('PUT', `/v2/keys/short/${i}`, `value=${i}&ttl=${LIFE_S}`)
       endsAfter.set(event!.node.key!, Date.parse(event!.node.expiration!))
     }
-    await clients[0]!.event('PUT', '/v2/keys/kept', 'value=x&ttl=2')
+    await clients[0]!.event('PUT', '/v2/keys/kept', `value=x&ttl=${LIFE_S}`)
     const isOver = new AbortController()
     const refreshed = refreshUntil(isOver.signal, clients[1]!)
     await cluster.moveLeader((await cluster.followers())[0]!)
     const expiriesOf = ({ lines }: (typeof streams)[number]): V2EventJson[] =>
-      lines
-        // The remaining time depends on the moment; it is negative if the member is late.
-        .map(
-          (line) =>
-            JSON.parse(line, (name, value: unknown) => (name === 'ttl' ? undefined : value)) as V2EventJson,
-        )
-        .filter(({ action }) => action === 'expire')
+      lines.map(withoutRemainingTime).filter(({ action }) => action === 'expire')
     const arrived = new Map<string, number>()
     await eventually('all lives to end', SOON_MS, () => {
       for (const { node } of expiriesOf(streams[0]!))
@@ -185,7 +182,7 @@ void test(
 
 void test(
   'lives go on ending after the leader was killed and after a restart',
-  { timeout: 120_000 },
+  { timeout: 600_000 },
   async (t) => {
     const cluster = await startCluster(t)
     const clients = cluster.members.map((member) => clientOf(t, member))
@@ -273,8 +270,7 @@ void test(
 
     await cluster.kill()
     await cluster.start()
-    const stripped = (text: string): string => text.replace(/"ttl":\d+/g, '"ttl":0')
-    const after = stripped(await assertEqualTrees(cluster, clients))
+    const after = await assertEqualTrees(cluster, clients)
     assert.ok(after.includes('"key":"/many/7","value":"again"'))
     assert.deepEqual(await fromPast(), [told, ...others])
   },

@@ -27,6 +27,11 @@ export interface V2EventJson {
   readonly prevNode?: V2NodeJson
 }
 
+/** The event in a line, without the time that nodes have left: that depends on the moment, and is negative if the member is late. */
+export function withoutRemainingTime(line: string): V2EventJson {
+  return JSON.parse(line, (name, value: unknown) => (name === 'ttl' ? undefined : value)) as V2EventJson
+}
+
 /** A waiting request, and the lines that it has received. */
 export interface V2Wait {
   readonly path: string

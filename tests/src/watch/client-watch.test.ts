@@ -92,7 +92,7 @@ function describeWatchers(program: ServerProgram | undefined, title: string): vo
 
     void test(
       'survive the death of each member of three, restarts and new leaders',
-      { timeout: 120_000 },
+      { timeout: 600_000 },
       async (t) => {
         const cluster = await ClusterProcess.start(t, server)
         const client = await connect(t, cluster.endpoints)
@@ -119,7 +119,7 @@ function describeWatchers(program: ServerProgram | undefined, title: string): vo
       },
     )
 
-    void test('lose nothing while their reader pauses', { timeout: 60_000 }, async (t) => {
+    void test('lose nothing while their reader pauses', { timeout: 600_000 }, async (t) => {
       const alone = await ServerProcess.start(t, server)
       const client = await connect(t, [alone.endpoint])
       const watcher = client.watch({ key, rangeEnd })

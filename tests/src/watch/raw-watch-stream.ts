@@ -14,7 +14,7 @@ import {
 type Stream = GrpcStream<etcdserverpb.WatchRequestInit, etcdserverpb.WatchResponse>
 type Control = Omit<WatchAnswer, 'receivedMs' | 'fragment' | 'events'>
 
-const WAIT_MS = 30_000
+const WAIT_MS = 120_000
 
 /** A watch stream that sends only what the test sends, and keeps every answer. */
 export class RawWatchStream {

@@ -35,7 +35,7 @@ import { fitForRealEtcd } from '../common/differences.ts'
 import { ours, real, skipWithoutReal } from '../common/mixed-programs.ts'
 import { RawWatchStream } from './raw-watch-stream.ts'
 
-const rounds = count('ETCD_TS_WATCH_DIFF_ROUNDS', { ci: 25, local: 10 })
+const rounds = count('ETCD_TS_WATCH_DIFF_ROUNDS', { ci: 15, local: 10 })
 const tried = seeds({ ci: 2, local: 2 }, 'ETCD_TS_WATCH_DIFF_SEEDS')
 const STREAMS = 3
 

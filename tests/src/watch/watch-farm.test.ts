@@ -12,23 +12,26 @@ import {
   registerSteps,
   seenRevisions,
 } from '@etcd-ts/testkit'
-import { CATCH_UP_MS, SOON_MS, startCluster } from '../common/cluster-faults.ts'
+import { CATCH_UP_MS, SOON_MS, startPatientCluster } from '../common/cluster-faults.ts'
 import { arbitraryMoment } from '../common/moments.ts'
 import { Compactions, checkTold, randomAsk, recorderOf, watchEverything } from './watch-run.ts'
 
-const lastsMs = count('ETCD_TS_WATCH_FARM_MS', { ci: 6000, local: 1000 })
+const lastsMs = count('ETCD_TS_WATCH_FARM_MS', { ci: 4000, local: 1000 })
+/** A busy machine may hold up a leader for a second, and no call may fail. */
+const ELECTION_MS = 5000
 const WATCHERS = 8
 const REGISTERS = 10
 
 void test(`clients write and watch for ${lastsMs} ms, with a compaction every 200 ms`, async (t) => {
   const random = new SeededRandom(firstSeed)
-  const cluster = await startCluster(t)
+  const cluster = await startPatientCluster(t, ELECTION_MS)
   const full = await watchEverything(t, cluster.members)
   const workload = Workload.start(t, {
     endpoints: () => cluster.endpoints,
     step: registerSteps(REGISTERS),
     seed: firstSeed,
     pauseMsMax: 2,
+    timeoutMs: SOON_MS,
   })
   await workload.acknowledged(50, SOON_MS)
   const compactions = new Compactions(t, full, { random: random.fork(), periodMs: 200, behindMax: 100 })

@@ -112,7 +112,7 @@ class Session {
   /** Waits for as many more answers, and compares them. */
   async expect(...expected: string[]): Promise<void> {
     const upTo = this.#checked + expected.length
-    await eventually(`${expected.length} answers`, 10_000, () =>
+    await eventually(`${expected.length} answers`, 120_000, () =>
       Promise.resolve(this.#received.length >= upTo ? true : undefined),
     ).catch((error: unknown) => {
       assert.deepEqual(this.#received.slice(this.#checked), expected)
@@ -125,7 +125,7 @@ class Session {
   /** Asserts that there were no other answers. */
   async end(): Promise<void> {
     this.create({ on: 'nobody', watchId: 999n })
-    await eventually('the last watcher', 10_000, () =>
+    await eventually('the last watcher', 120_000, () =>
       Promise.resolve(this.#received.at(-1)?.startsWith('#999') === true ? true : undefined),
     )
     assert.equal(this.#received.length, this.#checked + 1, this.#received.slice(this.#checked).join('\n'))

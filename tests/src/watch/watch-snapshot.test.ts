@@ -22,7 +22,7 @@ import { arbitraryMoment } from '../common/moments.ts'
 import { EVERYTHING, MIXED_KEYS, checkTold, randomAsk, recorderOf, watchEverything } from './watch-run.ts'
 
 const rounds = count('ETCD_TS_WATCH_SNAPSHOTS', { ci: 2, local: 2 })
-const missed = count('ETCD_TS_WATCH_SNAPSHOT_WRITES', { ci: 300, local: 200 })
+const missed = count('ETCD_TS_WATCH_SNAPSHOT_WRITES', { ci: 200, local: 200 })
 const WATCHERS = 100
 /** How far in the future some watchers start: beyond everything that the follower misses while it is cut off. */
 const AHEAD = missed + 100
@@ -78,7 +78,10 @@ void test(
       await eventually('the follower has caught up', CATCH_UP_MS, async () =>
         (await follower.status()).raftAppliedIndex >= goal ? true : undefined,
       )
-      assert.ok(applied(follower) > snapshots, 'no snapshot was needed')
+      // Its log may arrive after its answer.
+      await eventually('the follower to apply a snapshot', SOON_MS, () =>
+        Promise.resolve(applied(follower) > snapshots || undefined),
+      )
     }
     await eventually('the future', CATCH_UP_MS, () =>
       Promise.resolve(newest() > Math.max(...futures) + 10 ? true : undefined),

@@ -75,7 +75,7 @@ export class BboltEditor implements RowEditor {
     else this.#appended = { bucket, row: [key, value] }
   }
 
-  /** Makes the changes durable. Use the object no more after that. */
+  /** Makes the changes durable. Do not use the object after that. */
   async commit(): Promise<void> {
     const file = this.#file
     const { pageCount, transaction: last } = this.#reader.meta

@@ -57,9 +57,18 @@ export function* measureBbolt(reader: StoreReader): Generator<void, BboltLayout>
   return { rootPage, pageCount: pages.nextPage }
 }
 
-/** Encodes a bbolt file in chunks that the receiver owns. `layout` must have been measured for the same rows. */
-export function* encodeBbolt(reader: StoreReader, layout: BboltLayout): Generator<Uint8Array> {
-  const pages = new PageEncoder()
+/**
+ * Encodes a bbolt file in chunks that the receiver owns.
+ *
+ * @param layout must have been measured for the same rows
+ * @param spare memory of earlier chunks, which is taken from here for new ones
+ */
+export function* encodeBbolt(
+  reader: StoreReader,
+  layout: BboltLayout,
+  spare: ArrayBuffer[] = [],
+): Generator<Uint8Array> {
+  const pages = new PageEncoder(spare)
   const meta = Buffer.alloc(PAGE_BYTES)
   for (const page of [0, 1]) {
     writeMetaPage(meta, page, { ...layout, pageBytes: PAGE_BYTES, transaction: TRANSACTION - BigInt(page) })

@@ -27,6 +27,7 @@ function pending<T>(): Pending<T> {
 /** Exports an LMDB file on a thread of its own. The calling thread must have the file open, too. */
 export class ExportThread implements PinnedExport {
   readonly #worker: Worker
+  readonly #lendsPieces: boolean
   readonly #pinned = pending<void>()
   readonly #measured = pending<BboltExport>()
   readonly #ended = pending<void>()
@@ -36,7 +37,8 @@ export class ExportThread implements PinnedExport {
   #isRead = false
   #wake: () => void = () => undefined
 
-  constructor(path: string, { givesWay = false }: ExportOptions) {
+  constructor(path: string, { givesWay = false, lendsPieces = false }: ExportOptions) {
+    this.#lendsPieces = lendsPieces
     const task: ExportTask = { path, givesWay }
     this.#worker = startLmdbThread(new URL('./export-worker.js', import.meta.url), 'bbolt-export', task)
     this.#worker.on('message', (message: ExportMessage) => this.#received(message))
@@ -70,9 +72,8 @@ export class ExportThread implements PinnedExport {
     this.#send('close')
   }
 
-  #send(request: ExportRequest): void {
-    // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a thread, not a window
-    this.#worker.postMessage(request)
+  #send(request: ExportRequest, transfer: ArrayBuffer[] = []): void {
+    this.#worker.postMessage(request, transfer)
   }
 
   #received(message: ExportMessage): void {
@@ -110,6 +111,12 @@ export class ExportThread implements PinnedExport {
     this.#wake()
   }
 
+  /** @param read the memory of the chunk that has just been read */
+  #askForNext(read: ArrayBuffer): void {
+    if (this.#lendsPieces) this.#send({ more: 1, spare: read }, [read])
+    else this.#send({ more: 1 })
+  }
+
   async *#chunks(): AsyncGenerator<Uint8Array> {
     if (this.#isRead) throw new Error('the chunks of an export can be read once')
     this.#isRead = true
@@ -118,8 +125,8 @@ export class ExportThread implements PinnedExport {
       for (;;) {
         const chunk = this.#arrived.shift()
         if (chunk !== undefined) {
-          this.#send({ more: 1 })
           yield chunk
+          this.#askForNext(chunk.buffer as ArrayBuffer)
         } else if (this.#state === 'complete') {
           return
         } else if (this.#state === 'running') {

@@ -4,14 +4,11 @@
  */
 import { setImmediate } from 'node:timers/promises'
 import { parentPort } from 'node:worker_threads'
-import { giveWay } from '@etcd-ts/platform'
+import { ModestWork } from '@etcd-ts/platform'
 import { LmdbFile } from '../lmdb-open.ts'
 import { lmdbTask, outsideLmdb } from '../lmdb-thread.ts'
 import { encodeBbolt, measureBbolt, sizeOf } from './encode.ts'
 import { type ExportMessage, type ExportRequest, type ExportTask, toSent } from './messages.ts'
-
-/** While the thread measures, it handles messages after every this many slices. */
-const SLICES_PER_TURN = 50
 
 const port = parentPort!
 const { path, givesWay } = lmdbTask<ExportTask>()
@@ -20,42 +17,50 @@ function send(message: ExportMessage, transfer: ArrayBuffer[] = []): void {
   port.postMessage(message, transfer)
 }
 
+/** Rests only to handle messages. */
+const eagerWork: Pick<ModestWork, 'step' | 'rest'> = { step: (run) => run(), rest: () => setImmediate() }
+
 async function run(): Promise<void> {
   const file = new LmdbFile(path, { readOnly: true })
   const view = file.snapshot()
   let isClosed = false
   let wanted = 0
+  const spare: ArrayBuffer[] = []
   let wake: () => void = () => undefined
   port.on('message', (request: ExportRequest) => {
     if (request === 'close') isClosed = true
-    else wanted += request.more
+    else {
+      wanted += request.more
+      if (request.spare !== undefined) spare.push(request.spare)
+    }
     wake()
   })
   try {
     send({ kind: 'pinned' })
-    if (givesWay) giveWay()
+    const work = givesWay ? new ModestWork() : eagerWork
     const measuring = measureBbolt(view)
-    let step = measuring.next()
-    for (let slices = 1; step.done !== true && !isClosed; slices++) {
-      if (slices % SLICES_PER_TURN === 0) await outsideLmdb(setImmediate())
-      step = measuring.next()
+    let measured = work.step(() => measuring.next())
+    while (measured.done !== true) {
+      await outsideLmdb(work.rest())
+      if (isClosed) return
+      measured = work.step(() => measuring.next())
     }
-    if (step.done !== true) return
-    send({ kind: 'measured', sizeBytes: sizeOf(step.value) })
-    const chunks = encodeBbolt(view, step.value)
+    const layout = measured.value
+    send({ kind: 'measured', sizeBytes: sizeOf(layout) })
+    const chunks = encodeBbolt(view, layout, spare)
     while (!isClosed) {
       if (wanted === 0) {
         await outsideLmdb(new Promise<void>((resolve) => (wake = resolve)))
         continue
       }
-      const chunk = chunks.next()
+      const chunk = work.step(() => chunks.next())
       if (chunk.done === true) {
         send({ kind: 'end' })
         return
       }
       wanted--
       send({ kind: 'chunk', bytes: chunk.value }, [chunk.value.buffer as ArrayBuffer])
-      await outsideLmdb(setImmediate())
+      await outsideLmdb(work.rest())
     }
   } finally {
     view.close()

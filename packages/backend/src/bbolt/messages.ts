@@ -25,7 +25,13 @@ export type ExportMessage =
   | { readonly kind: 'error'; readonly error: SentError }
 
 /** Sent to the exporting thread: a request for more chunks, or `close` when the reader needs no more. */
-export type ExportRequest = { readonly more: number } | 'close'
+export type ExportRequest =
+  | {
+      readonly more: number
+      /** The memory of a chunk that has been read. */
+      readonly spare?: ArrayBuffer
+    }
+  | 'close'
 
 export interface ImportTask {
   readonly source: string

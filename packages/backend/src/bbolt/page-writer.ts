@@ -25,10 +25,22 @@ export class PageCounter implements PageWriter {
 /** Writes pages one after another into chunks of a fixed length. */
 export class PageEncoder implements PageWriter {
   nextPage = FIRST_PAGE
-  #chunk = Buffer.allocUnsafeSlow(CHUNK_BYTES)
+  readonly #spare: ArrayBuffer[]
+  #chunk: Buffer
   #at = 0
   /** Chunks that are full. */
   readonly full: Uint8Array[] = []
+
+  /** @param spare memory of as many bytes as a chunk has, for new ones */
+  constructor(spare: ArrayBuffer[] = []) {
+    this.#spare = spare
+    this.#chunk = this.#newChunk()
+  }
+
+  #newChunk(): Buffer {
+    const memory = this.#spare.pop()
+    return memory === undefined ? Buffer.allocUnsafeSlow(CHUNK_BYTES) : Buffer.from(memory)
+  }
 
   write(page: OpenPage): number {
     const number = this.nextPage
@@ -61,7 +73,7 @@ export class PageEncoder implements PageWriter {
     this.#at += length
     if (this.#at < CHUNK_BYTES) return
     this.full.push(this.#chunk)
-    this.#chunk = Buffer.allocUnsafeSlow(CHUNK_BYTES)
+    this.#chunk = this.#newChunk()
     this.#at = 0
   }
 

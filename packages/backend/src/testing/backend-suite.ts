@@ -62,15 +62,29 @@ const rowsOf = (reader: RowReader, bucket: Bucket, from?: string, to?: string): 
   reader
     .range(bucket, from === undefined ? undefined : bytes(from), to === undefined ? undefined : bytes(to))
     .map(([key, value]) => `${text(key)}=${text(value)}`)
+/** The same for a whole bucket, by a cursor. */
+function walkedRowsOf(reader: RowReader, bucket: Bucket): string[] {
+  const rows: string[] = []
+  const row = reader.allRows(bucket)
+  while (row.next()) {
+    const [key, value] = [
+      row.bytes.subarray(row.keyAt, row.valueAt),
+      row.bytes.subarray(row.valueAt, row.end),
+    ]
+    rows.push(`${text(key)}=${text(value)}`)
+  }
+  row.close()
+  return rows
+}
 const isReason =
   (reason: string) =>
   (error: unknown): boolean =>
     error instanceof BackendError && error.reason === reason
 
 /** Reads an export to its end. */
-async function contentOf(file: BboltExport): Promise<Buffer> {
+async function contentOf(file: BboltExport, lendsPieces = false): Promise<Buffer> {
   const chunks: Uint8Array[] = []
-  for await (const chunk of file.chunks()) chunks.push(chunk)
+  for await (const chunk of file.chunks()) chunks.push(lendsPieces ? Buffer.from(chunk) : chunk)
   const content = Buffer.concat(chunks)
   assert.equal(content.length, file.sizeBytes)
   return content
@@ -170,6 +184,50 @@ export function backendSuite(name: string, createPlace: () => BackendPlace): voi
       place.remove()
     })
 
+    void test('rows of a change that are made late come before everything that is written after it', async () => {
+      const place = createPlace()
+      let commits = 0
+      let abandoned: Promise<void> | undefined
+      const open = (commitsMax: number): Backend => {
+        commits = 0
+        const onCommitted = (): void => {
+          if (++commits === commitsMax) abandoned = backend.abandon()
+        }
+        const backend = place.open({ ...defaults, onCommitted })
+        return backend
+      }
+      const change = (backend: Backend): void => {
+        const late = ['c', 'd', 'e']
+        backend.beginChange('key', bytes('b'))
+        backend.put('key', bytes('b'), bytes('2'))
+        backend.endChange((reserve) => {
+          const slot = reserve('key', 1, 1)
+          slot.bytes.write(`${late.shift()}3`, slot.keyAt)
+          return late.length > 0
+        })
+        backend.put('key', bytes('f'), bytes('4'))
+      }
+      const first = open(3)
+      first.put('key', bytes('a'), bytes('1'))
+      change(first)
+      await assert.rejects(first.commit(), isReason('closed'))
+      await abandoned
+
+      const second = open(Infinity)
+      assert.deepEqual([rowsOf(second, 'key'), rowsOf(second, 'meta')], [['a=1'], []])
+      change(second)
+      const all = ['a=1', 'b=2', 'c=3', 'd=3', 'e=3', 'f=4']
+      const view = await second.snapshot()
+      assert.deepEqual([rowsOf(view, 'key'), rowsOf(view, 'meta')], [all, []])
+      view.close()
+      change(second)
+      await second.close()
+      const third = place.open(defaults)
+      assert.deepEqual([rowsOf(third, 'key'), rowsOf(third, 'meta')], [all, []])
+      await third.close()
+      place.remove()
+    })
+
     void test('close commits what was written', async () => {
       const place = createPlace()
       const first = place.open(defaults)
@@ -244,10 +302,9 @@ export function backendSuite(name: string, createPlace: () => BackendPlace): voi
         ): void => {
           for (const bucket of bucketNames) {
             const rows = [...expected.get(bucket)!].sort(([a], [b]) => (a < b ? -1 : 1))
-            assert.deepEqual(
-              rowsOf(reader, bucket),
-              rows.map(([key, value]) => `${key}=${value}`),
-            )
+            const texts = rows.map(([key, value]) => `${key}=${value}`)
+            assert.deepEqual(rowsOf(reader, bucket), texts)
+            assert.deepEqual(walkedRowsOf(reader, bucket), texts)
           }
         }
         let pinned: { view: BackendSnapshot; expected: Map<string, Map<string, string>> } | undefined
@@ -318,6 +375,30 @@ export function backendSuite(name: string, createPlace: () => BackendPlace): voi
             Array.from({ length: limit }, (_, i) => `k${i}`),
           )
         }
+      }))
+
+    void test('a cursor finds every row that stays, while others are written, removed and committed', () =>
+      withBackend(async (backend) => {
+        const valueOf = (i: number): string => `${i}`.repeat(i % 300 === 0 ? 5000 : 30)
+        const count = 3000
+        for (let i = 0; i < count; i++) backend.put('key', bytes(`k${10_000 + i}`), bytes(valueOf(i)))
+        await backend.commit()
+        const row = backend.allRows('key')
+        let seen = 0
+        for (let round = 0; row.next();) {
+          if (row.bytes[row.keyAt] !== 0x6b) continue
+          assert.equal(text(row.bytes.subarray(row.keyAt, row.valueAt)), `k${10_000 + seen}`)
+          assert.equal(text(row.bytes.subarray(row.valueAt, row.end)), valueOf(seen))
+          if (++seen % 250 !== 0) continue
+          for (let i = 0; i < 500; i++) {
+            backend.put('key', bytes(`j${round}/${i}`), bytes(valueOf(i)))
+            backend.delete('key', bytes(`j${round - 1}/${i}`))
+          }
+          round++
+          await backend.commit()
+        }
+        row.close()
+        assert.equal(seen, count)
       }))
 
     void test('a snapshot holds what was written before it was asked for and nothing later', () =>
@@ -480,10 +561,12 @@ export function backendSuite(name: string, createPlace: () => BackendPlace): voi
         assert.deepEqual(rowsIn(again, 'meta'), ['consistent_index=8'])
       }))
 
-    void test('exports of one moment are equal to the byte; closed or left early they do no harm', () =>
+    void test('exports of one moment are equal to the byte, though one lends its pieces; closed or left early they do no harm', () =>
       withBackend(async (backend) => {
         for (let i = 0; i < 2000; i++) backend.put('key', bytes(`k${i}`), Buffer.alloc(500, i))
-        const files = await Promise.all([1, 2, 3, 4].map(() => backend.exportBbolt()))
+        const files = await Promise.all(
+          [false, true, false, false].map((lendsPieces) => backend.exportBbolt({ lendsPieces })),
+        )
         const [first, second, third, fourth] = files as [BboltExport, BboltExport, BboltExport, BboltExport]
         third.close()
         third.close()
@@ -493,7 +576,7 @@ export function backendSuite(name: string, createPlace: () => BackendPlace): voi
           break
         }
         await backend.defragment()
-        const [a, b] = await Promise.all([contentOf(first), contentOf(second)])
+        const [a, b] = await Promise.all([contentOf(first), contentOf(second, true)])
         assert.ok(a.equals(b))
         assert.deepEqual(rowsIn(a, 'key'), rowsOf(backend, 'key'))
         await assert.rejects(contentOf(first))

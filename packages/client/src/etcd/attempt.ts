@@ -1,5 +1,5 @@
 /** One run of a function that was given to `transact`: what it has read, and what it is to write. Keys are whole here. */
-import { compareBytes, type etcdserverpb, mvccpb, textOf } from '@etcd-ts/api'
+import { compareBytes, type etcdserverpb, isOpenEnd, mvccpb, textOf } from '@etcd-ts/api'
 import type { Calls, Limits } from './calls.ts'
 import { bytes } from './codecs.ts'
 import type { WriteOptions } from './requests.ts'
@@ -117,6 +117,5 @@ function pairOf({ key, read, written }: Known): Pair | undefined {
 }
 
 function isIn({ key: from, rangeEnd: to }: WireRange, key: Uint8Array): boolean {
-  const isEndless = to.length === 1 && to[0] === 0
-  return compareBytes(from, key) <= 0 && (isEndless || compareBytes(key, to) < 0)
+  return compareBytes(from, key) <= 0 && (isOpenEnd(to) || compareBytes(key, to) < 0)
 }

@@ -3,7 +3,7 @@ import type { CallOptions } from '../caller.ts'
 import { type Clock, factorBetween, sleep, TIMER_MS_MAX } from '../clock.ts'
 import { withAnySignal } from '../signals.ts'
 import type { TransportClient } from '../transport-client.ts'
-import { errorOf, EtcdError, type Reason } from './errors.ts'
+import { errorOf, EtcdError, inDoubt, type Reason } from './errors.ts'
 
 /** What every call takes. */
 export interface Limits {
@@ -188,7 +188,7 @@ export class Calls {
         if (!mayRepeat(last, effect)) break
       }
     }
-    throw isDoubtful ? last.inDoubt() : last
+    throw isDoubtful ? inDoubt(last) : last
   }
 
   /**

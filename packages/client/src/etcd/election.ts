@@ -18,7 +18,7 @@ import type { Claim } from './txn-types.ts'
 export class Leadership<Written = string | Uint8Array> implements Claim, AsyncDisposable {
   /** Greater than that of every leader before. */
   readonly revision: number
-  /** Aborts when we lead no more: before another can, because the lease could not be renewed in time, and also after `resign`. */
+  /** Aborts when we no longer lead: before another can, because the lease could not be renewed in time, and also after `resign`. */
   readonly signal: AbortSignal
   /** For `holding`. */
   readonly claim: Claim['claim']

@@ -2,7 +2,7 @@
 export interface Entry<Value = string> {
   /** As the store names it: below a prefix without the prefix. */
   readonly key: string
-  /** As the store's codec reads it; text unless told otherwise. */
+  /** As the store's codec reads it; text by default. */
   readonly value: Value
   /** Of the newest change; to be handed to `ifRevision`. */
   readonly revision: number

@@ -54,12 +54,14 @@ export class EtcdError extends Error {
     this.endpoint = endpoint
     this.outcome = outcome
   }
+}
 
-  /** The same failure, after an attempt of which nobody knows what became. */
-  inDoubt(): EtcdError {
-    const { reason, message, code, endpoint, cause } = this
-    return new EtcdError(reason, message, { code, endpoint, outcome: 'unknown', cause })
-  }
+/**
+ * The same failure, after an attempt of which nobody knows what became. It is no method, because a bundler renames a class that names
+ * itself, and people would read `_EtcdError` above their stack traces.
+ */
+export function inDoubt({ reason, message, code, endpoint, cause }: EtcdError): EtcdError {
+  return new EtcdError(reason, message, { code, endpoint, outcome: 'unknown', cause })
 }
 
 /** The key has changed since the revision that `ifRevision` names, or was there and should not be. Nothing was changed. */

@@ -1,4 +1,5 @@
 import { Client, type ClientOptions } from '../client.ts'
+import { refuseMisspelt } from '../misspelt-option.ts'
 import { parseEndpoint } from '../sockets/endpoint.ts'
 import { TransportClient } from '../transport-client.ts'
 import { AnyEtcd } from './any-etcd.ts'
@@ -33,7 +34,10 @@ const KEEPALIVE = { intervalMs: 10_000, timeoutMs: 5_000 }
  * It connects when that is first needed, and again whenever a connection is lost. One client is enough for a program.
  */
 export class Etcd extends AnyEtcd {
-  /** @param target endpoints or options; or a client of the lower layer, which then ends with this one */
+  /**
+   * @param target endpoints or options; or a client of the lower layer, which then ends with this one
+   * @throws TypeError for what is no endpoint, and for misspelt options
+   */
   constructor(target: string | readonly string[] | EtcdOptions | TransportClient = {}) {
     super(callsTo(target))
   }
@@ -43,6 +47,7 @@ function callsTo(target: string | readonly string[] | EtcdOptions | TransportCli
   if (target instanceof TransportClient) return new Calls(target, TIMEOUT_MS)
   const isPlace = typeof target === 'string' || Array.isArray(target)
   const options: EtcdOptions = isPlace ? { endpoints: target } : (target as EtcdOptions)
+  refuseMisspelt(options, 'timeoutMs')
   const { endpoints = 'localhost', timeoutMs = TIMEOUT_MS, keepalive = KEEPALIVE, ...rest } = options
   const places = typeof endpoints === 'string' ? endpoints.split(',') : endpoints
   return new Calls(Client.create({ ...rest, keepalive, endpoints: places.map(wholeEndpoint) }), timeoutMs)

@@ -2,7 +2,7 @@
  * How a call names its keys. A string or its bytes is always exactly one key; many keys are a `Keys`, made by `prefix`,
  * `range` or `everything`, so that a forgotten slash never turns one key into many.
  */
-import { bytesOf, EMPTY } from '@etcd-ts/api'
+import { bytesOf, EMPTY, isOpenEnd } from '@etcd-ts/api'
 import { prefixEnd } from '../kv.ts'
 
 /** One key: text, which stands for its UTF-8, or bytes. */
@@ -46,5 +46,5 @@ export function isKeys(keys: Key | Keys): keys is Keys {
 /** The smallest key above all that begin with `start`; undefined where there is none. */
 export function endOfPrefix(start: Uint8Array): Uint8Array | undefined {
   const end = prefixEnd(start)
-  return end.length === 1 && end[0] === 0 ? undefined : end
+  return isOpenEnd(end) ? undefined : end
 }

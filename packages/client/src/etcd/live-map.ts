@@ -139,7 +139,7 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value>, AsyncDisposab
     })
   }
 
-  /** Ends it: it changes no more, and loops over its changes end. */
+  /** Ends it: its values no longer change, and loops over its changes end. */
   close(): void {
     this.#end(new EtcdError('closed', 'the live map is closed'))
   }

@@ -1,4 +1,4 @@
-import { authpb, textOf } from '@etcd-ts/api'
+import { authpb, isOpenEnd, textOf } from '@etcd-ts/api'
 import type { Calls, Limits } from './calls.ts'
 import { bytes } from './codecs.ts'
 import type { Key, Keys } from './keys.ts'
@@ -74,6 +74,5 @@ export class Roles {
 
 function keysOf({ key, rangeEnd }: authpb.Permission): Key | Keys {
   if (rangeEnd.length === 0) return textOf(key)
-  const isEndless = rangeEnd.length === 1 && rangeEnd[0] === 0
-  return { from: key, to: isEndless ? undefined : rangeEnd }
+  return { from: key, to: isOpenEnd(rangeEnd) ? undefined : rangeEnd }
 }

@@ -80,7 +80,8 @@ function wireStep<Written>(space: Space<unknown, Written>, step: Step<Written>):
     const value = { ...space.placeOf(step.delete), prevKv: step.previous }
     return { request: { case: 'requestDeleteRange', value } }
   }
-  return { request: { case: 'requestTxn', value: txnRequest(space, step.txn) } }
+  if ('txn' in step) return { request: { case: 'requestTxn', value: txnRequest(space, step.txn) } }
+  throw new TypeError('a step has one of get, list, count, put, delete and txn')
 }
 
 function txnResult<Read>(

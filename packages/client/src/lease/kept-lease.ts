@@ -1,14 +1,12 @@
 import { ApiError, type etcdserverpb } from '@etcd-ts/api'
 import { type Clock, TIMER_MS_MAX, type Timer } from '../clock.ts'
+import { withResolver } from '../resolver.ts'
 
 /** How a lease is kept alive. */
 export interface KeepAliveOptions {
   /** Called with the answer to every renewal, while the lease is live. */
   readonly onRenewed?: (answer: etcdserverpb.LeaseKeepAliveResponse) => void
-  /**
-   * The time to live, if it is known. Otherwise the first renewal is sent at once, and the lease counts as live from
-   * then on.
-   */
+  /** The time to live, if it is known. Otherwise the first renewal is sent at once, and the lease counts as live from then on. */
   readonly granted?: Granted
   /** Gives up with the error of the members after they have refused to renew it for this long. Default: never. */
   readonly patienceMs?: number
@@ -102,11 +100,9 @@ export class Renewed implements KeptLease {
     this.#onRenewed = onRenewed
     this.#marginMs = marginMs
     this.#triesUntilMs = clock.monotonicMs() + patienceMs
-    let tellEnded: (error: Error | undefined) => void = () => undefined
-    this.ended = new Promise((resolve) => {
-      tellEnded = resolve
-    })
-    this.#tellEnded = tellEnded
+    const { promise, resolve } = withResolver<Error | undefined>()
+    this.ended = promise
+    this.#tellEnded = resolve
     if (granted !== undefined) this.#prolong(granted)
   }
 

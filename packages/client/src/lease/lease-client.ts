@@ -49,10 +49,7 @@ export class LeaseClient {
     }
   }
 
-  /**
-   * The remaining time of a lease, with `TTL` -1 when there is none; with `keys`, also the keys that are attached to
-   * it.
-   */
+  /** The remaining time of a lease, with `TTL` -1 when there is none; with `keys`, also the keys that are attached to it. */
   timeToLive(
     request: etcdserverpb.LeaseTimeToLiveRequestInit,
     options?: CallOptions,

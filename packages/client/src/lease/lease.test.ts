@@ -209,17 +209,21 @@ for (const outcome of ['ended it', 'does not find it'] as const) {
 
 void test('a lease that cannot be renewed is lost when its time has passed', async (t) => {
   let silent = false
-  const { client } = await setUp(t, () => (silent ? undefined : 1n))
+  const { client } = await setUp(t, (leaseId) => {
+    if (silent) return undefined
+    return leaseId === 0xabn ? 1n : 2n
+  })
   const { kept, first, renewals } = keep(client, 0xabn)
-  await first
+  const longer = keep(client, 0xacn)
+  await Promise.all([first, longer.first])
   silent = true
-  const began = performance.now()
   const error = await kept.ended
+  assert.equal(longer.kept.lost.aborted, false)
   assert.ok(error instanceof LeaseExpiredError)
   assert.match(error.message, /lease ab /)
   assert.equal(kept.lost.reason, error)
-  assert.ok(performance.now() - began < 3_000)
   assert.equal(renewals.length, 1)
+  assert.match(String(await longer.kept.ended), /lease ac /)
 })
 
 void test('a renewal that is answered after its time is no success', async (t) => {

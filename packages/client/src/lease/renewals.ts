@@ -3,6 +3,7 @@ import { Code } from '@etcd-ts/grpc/call'
 import type { CallStream } from '../call-stream.ts'
 import { isTokenProblem, type Caller } from '../caller.ts'
 import { clientError, RpcError } from '../errors.ts'
+import { withResolver } from '../resolver.ts'
 import { type KeepAliveOptions, type KeptLease, Renewed, type Renewer } from './kept-lease.ts'
 
 type Answer = etcdserverpb.LeaseKeepAliveResponse
@@ -104,10 +105,7 @@ export class Renewals implements Renewer {
 
   /** Serves one stream from its opening to its end. @returns the reason for the end */
   async #serve(): Promise<{ readonly error: Error | undefined; readonly final: boolean }> {
-    let onEnd: (error: Error | undefined) => void = () => undefined
-    const ended = new Promise<Error | undefined>((resolve) => {
-      onEnd = resolve
-    })
+    const { promise: ended, resolve: onEnd } = withResolver<Error | undefined>()
     const onAnswer = (answer: Answer): void => this.#onAnswer(answer)
     try {
       const options = { requireLeader: true, signal: this.#stop.signal }

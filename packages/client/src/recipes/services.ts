@@ -71,7 +71,7 @@ export class Registration implements AsyncDisposable {
     this.#follow(lease)
   }
 
-  /** Offers it no more. */
+  /** Stops offering it. */
   async withdraw(limits?: Limits): Promise<void> {
     this.#over.abort(new EtcdError('lost', 'the service was withdrawn'))
     await this.#lease.revoke(limits)
@@ -119,7 +119,7 @@ export class Discovery<Value> implements AsyncDisposable {
     return this.#pick(entries)
   }
 
-  /** Follows them no more. */
+  /** Stops following them. */
   close(): void {
     this.services.close()
   }

@@ -3,6 +3,7 @@ import { Code } from '@etcd-ts/grpc/call'
 import type { CallStream } from '../call-stream.ts'
 import { isTokenProblem, type Caller } from '../caller.ts'
 import { clientError, RpcError } from '../errors.ts'
+import { withResolver } from '../resolver.ts'
 import { CompactedError, type WatchOptions, type WatchRequest } from './watch-types.ts'
 import { BufferedWatcher, type WatcherOwner } from './watcher.ts'
 
@@ -99,16 +100,10 @@ export class WatchStream implements WatcherOwner {
     }
   }
 
-  /**
-   * Serves one stream from its opening to its end. @returns the reason for the end; all watchers must be created
-   * again
-   */
+  /** Serves one stream from its opening to its end. @returns the reason for the end; all watchers must be created again */
   async #serve(): Promise<Error | undefined> {
     const { caller, requireLeader = false } = this.#options
-    let onEnd: (error: Error | undefined) => void = () => undefined
-    const ended = new Promise<Error | undefined>((resolve) => {
-      onEnd = resolve
-    })
+    const { promise: ended, resolve: onEnd } = withResolver<Error | undefined>()
     const onAnswer = (answer: WatchResponse, sizeBytes: number): void => this.#onAnswer(answer, sizeBytes)
     try {
       const options = { requireLeader, signal: this.#stop.signal }

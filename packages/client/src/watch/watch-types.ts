@@ -41,10 +41,7 @@ export interface WatchOptions {
  * ApiError or RpcError for a status that another attempt would not change.
  */
 export interface Watcher extends AsyncIterableIterator<etcdserverpb.WatchResponse, undefined> {
-  /**
-   * Resolves when a member has created the watcher, which then sees all later changes; also when the watcher has
-   * ended.
-   */
+  /** Resolves when a member has created the watcher, which then sees all later changes; also when the watcher has ended. */
   readonly created: Promise<void>
   /** The next response. */
   next(): Promise<IteratorResult<etcdserverpb.WatchResponse, undefined>>

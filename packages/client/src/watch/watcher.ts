@@ -1,4 +1,5 @@
 import { ApiError, type etcdserverpb, type mvccpb } from '@etcd-ts/api'
+import { withResolver } from '../resolver.ts'
 import type { Watcher, WatchOptions, WatchRequest } from './watch-types.ts'
 
 type WatchResponse = etcdserverpb.WatchResponse
@@ -31,10 +32,7 @@ export interface BufferOptions extends Pick<WatchOptions, 'noGap'> {
   readonly bufferBytes: number
 }
 
-/**
- * One watcher. A stream puts responses in, a reader takes them out, and the watcher knows from where a new stream has
- * to go on.
- */
+/** One watcher. A stream puts responses in, a reader takes them out, and the watcher knows from where a new stream has to go on. */
 export class BufferedWatcher implements Watcher {
   readonly created: Promise<void>
   /** Its id on the current stream, once it is created there. */
@@ -66,11 +64,9 @@ export class BufferedWatcher implements Watcher {
     this.#bufferBytes = bufferBytes
     this.#nextRevision = request.startRevision ?? 0n
     this.#needsProof = noGap
-    let tellCreated: () => void = () => undefined
-    this.created = new Promise((resolve) => {
-      tellCreated = resolve
-    })
-    this.#tellCreated = tellCreated
+    const { promise, resolve } = withResolver<void>()
+    this.created = promise
+    this.#tellCreated = resolve
   }
 
   get over(): boolean {
@@ -118,10 +114,7 @@ export class BufferedWatcher implements Watcher {
     return events.length > 0
   }
 
-  /**
-   * Takes a progress report for the whole stream. Old members send it ahead of events, so the watcher cannot go on
-   * from there.
-   */
+  /** Takes a progress report for the whole stream. Old members send it ahead of events, so the watcher cannot go on from there. */
   onStreamProgress(response: WatchResponse, sizeBytes: number): void {
     this.#deliver(response, sizeBytes)
   }

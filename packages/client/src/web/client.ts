@@ -1,5 +1,6 @@
 import type { FailedAttempt } from '../caller.ts'
 import { type Clock, defaultClock } from '../clock.ts'
+import { refuseMisspelt } from '../misspelt-option.ts'
 import type { Credentials } from '../tokens.ts'
 import { TransportClient, type TransportClientOptions } from '../transport-client.ts'
 import { WebTransport } from './web-transport.ts'
@@ -28,8 +29,9 @@ declare const location: { readonly href: string }
 export class Client extends TransportClient {
   readonly #transport: WebTransport
 
-  /** Makes a client; the first call authenticates the user. @throws TypeError when an endpoint is no URL */
+  /** Makes a client; the first call authenticates the user. @throws TypeError when an endpoint is no URL or an option is misspelt */
   static create(options: ClientOptions = {}): Client {
+    refuseMisspelt(options)
     const { clock = defaultClock, credentials, onEndpoint, onRetry } = options
     const { endpoints = [new URL('..', location.href).href] } = options
     const transport = new WebTransport(endpoints, { clock, onEndpoint })

@@ -1,5 +1,6 @@
 import { AnyEtcd } from '../etcd/any-etcd.ts'
 import { Calls, TIMEOUT_MS } from '../etcd/calls.ts'
+import { refuseMisspelt } from '../misspelt-option.ts'
 import { TransportClient } from '../transport-client.ts'
 import { Client, type ClientOptions } from './client.ts'
 
@@ -29,6 +30,7 @@ export class Etcd extends AnyEtcd {
 
 function callsTo(target: EtcdOptions | TransportClient): Calls {
   if (target instanceof TransportClient) return new Calls(target, TIMEOUT_MS)
+  refuseMisspelt(target, 'timeoutMs')
   const { timeoutMs = TIMEOUT_MS, ...options } = target
   return new Calls(Client.create(options), timeoutMs)
 }

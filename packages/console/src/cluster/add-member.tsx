@@ -1,10 +1,11 @@
 import { useState } from 'preact/hooks'
 import type { VNode } from 'preact'
 import { addMemberCommands } from '../commands/cluster-commands.ts'
-import { CopyButton } from '../parts/copy-button.tsx'
+import { shellWord } from '../commands/shell.ts'
+import { AskButton } from '../parts/ask-button.tsx'
 import { Dialog } from '../parts/dialog.tsx'
-import { Icon } from '../parts/icon.tsx'
 import { Question } from '../parts/question.tsx'
+import { Command } from '../parts/same-as.tsx'
 import { commandTarget } from '../session/command-target.ts'
 import { ask } from '../session/session.ts'
 import { words } from '../words/words.ts'
@@ -14,22 +15,16 @@ import { votesAfter } from './votes.ts'
 
 /** Adds a member, and says how to start it. */
 export function AddMember({ facts }: { readonly facts: ClusterFacts }): VNode {
-  const [isAsking, setAsking] = useState(false)
   const [startCommand, setStartCommand] = useState('')
   return (
     <div>
-      <button type="button" onClick={() => setAsking(true)}>
-        <Icon name="add" />
-        {words.addMember}
-      </button>
-      {isAsking && <AskMember facts={facts} onAdded={setStartCommand} onEnd={() => setAsking(false)} />}
+      <AskButton text={words.addMember} icon="add">
+        {(onEnd) => <AskMember facts={facts} onAdded={setStartCommand} onEnd={onEnd} />}
+      </AskButton>
       {startCommand !== '' && (
         <Dialog title={words.startMember} onEnd={() => setStartCommand('')}>
           <p>{words.startMemberHow}</p>
-          <div class="command">
-            <pre tabIndex={0}>{startCommand}</pre>
-            <CopyButton text={startCommand} says={words.copyCommand('etcd')} />
-          </div>
+          <Command name="etcd" text={startCommand} />
           <form method="dialog" class="actions">
             <button autofocus>{words.close}</button>
           </form>
@@ -97,15 +92,23 @@ function AskMember({ facts, onAdded, onEnd }: AskMemberProps): VNode {
   )
 }
 
-/** What starts a member that the cluster waits for. */
+/** What starts a member that the cluster waits for. Its clients get the port below that of the members, as is usual. */
 function commandToStart(name: string, peerUrl: string, { members = [] }: ClusterFacts): string {
   const others = members
     .filter((member) => member.name !== '')
     .flatMap(({ name, peerUrls }) => peerUrls.map((url) => `${name}=${url}`))
-  return [
-    `etcd --name=${name}`,
-    `--initial-advertise-peer-urls=${peerUrl} --listen-peer-urls=${peerUrl}`,
-    `--initial-cluster=${[...others, `${name}=${peerUrl}`].join(',')}`,
-    '--initial-cluster-state=existing',
-  ].join(' \\\n  ')
+  const { protocol, hostname, port } = new URL(peerUrl)
+  const clientUrl = `${protocol}//${hostname}:${Number(port || 2380) - 1}`
+  const flags = {
+    name,
+    'initial-advertise-peer-urls': peerUrl,
+    'listen-peer-urls': peerUrl,
+    'advertise-client-urls': clientUrl,
+    'listen-client-urls': clientUrl,
+    'initial-cluster': [...others, `${name}=${peerUrl}`].join(','),
+    'initial-cluster-state': 'existing',
+  }
+  return ['etcd', ...Object.entries(flags).map(([flag, value]) => `--${flag}=${shellWord(value)}`)].join(
+    ' \\\n  ',
+  )
 }

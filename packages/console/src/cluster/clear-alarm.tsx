@@ -1,7 +1,7 @@
-import { useState } from 'preact/hooks'
 import type { VNode } from 'preact'
 import type { Alarm } from '@etcd-ts/client/web'
 import { disarmCommands } from '../commands/cluster-commands.ts'
+import { AskButton } from '../parts/ask-button.tsx'
 import { Question } from '../parts/question.tsx'
 import { commandTarget } from '../session/command-target.ts'
 import { ask } from '../session/session.ts'
@@ -10,27 +10,23 @@ import { readCluster } from './cluster.ts'
 
 /** Clears alarms, once what has raised them is gone. */
 export function ClearAlarm({ alarms }: { readonly alarms: readonly Alarm[] }): VNode {
-  const [isAsking, setAsking] = useState(false)
   const run = async (): Promise<void> => {
     for (const alarm of alarms) await ask((etcd) => etcd.maintenance.disarm(alarm))
     await readCluster()
   }
   return (
-    <>
-      <button type="button" onClick={() => setAsking(true)}>
-        {words.clearAlarm}
-      </button>
-      {isAsking && (
+    <AskButton text={words.clearAlarm}>
+      {(onEnd) => (
         <Question
           title={words.clearAlarm}
           action={words.clearAlarm}
           commands={disarmCommands(commandTarget(), alarms)}
           run={run}
-          onEnd={() => setAsking(false)}
+          onEnd={onEnd}
         >
           <p>{words.whatClearingDoes}</p>
         </Question>
       )}
-    </>
+    </AskButton>
   )
 }

@@ -2,7 +2,7 @@
 import { signal } from '@preact/signals'
 import type { Etcd, Member, Status } from '@etcd-ts/client/web'
 import { type Connection, ownMember } from '../session/connection.ts'
-import { ask, session } from '../session/session.ts'
+import { ask } from '../session/session.ts'
 import { type ClusterFacts, idText } from './health.ts'
 import { connectedPeers, type Metrics, parseMetrics, ratesBetween } from './metrics.ts'
 import { readStatuses } from './statuses.ts'
@@ -20,13 +20,15 @@ export const cluster = signal<Cluster | undefined>(undefined)
 export const clusterFailure = signal<unknown>(undefined)
 
 const PERIOD_MS = 3_000
+/** Until the second reading, which gives the rates. */
+const FIRST_PERIOD_MS = 1_000
 const LIMITS = { timeoutMs: 2_500 }
 
 /** Reads it now and from then on. */
 export async function followCluster(): Promise<void> {
-  for (;;) {
+  for (let pauseMs = FIRST_PERIOD_MS; ; pauseMs = PERIOD_MS) {
     if (!document.hidden) await readCluster()
-    await new Promise((resolve) => setTimeout(resolve, PERIOD_MS))
+    await new Promise((resolve) => setTimeout(resolve, pauseMs))
   }
 }
 
@@ -57,18 +59,21 @@ async function readNow(etcd: Etcd, { core }: Connection): Promise<Cluster> {
   // From now on the page finds another member when this one ends.
   const others = members?.flatMap(({ id, clientUrls }) => (id === status.memberId ? [] : clientUrls)) ?? []
   if (endpoint === ownMember) core.useEndpoints([ownMember, ...others])
-  const now = { endpoint, metrics, atMs: performance.now() }
-  const rates = last?.endpoint === endpoint ? ratesBetween(last, now) : undefined
-  last = now
+  let rates = cluster.peek()?.rates
+  if (metrics !== last?.metrics) {
+    const now = { endpoint, metrics, atMs: performance.now() }
+    rates = last?.endpoint === endpoint ? ratesBetween(last, now) : undefined
+    last = now
+  }
   const quotaBytes = metrics.get('etcd_server_quota_backend_bytes') || undefined
   const peers = connectedPeers(metrics)
   const isAway = ({ id }: Member): boolean => peers.get(idText(id)) === false
-  const statuses = await readStatuses(etcd, members ?? [], status, isAway)
-  return {
-    facts: { status, statuses, members, alarms, peers, quotaBytes },
-    rates,
-    keys: metrics.get('etcd_debugging_mvcc_keys_total'),
-  }
+  const statuses = new Map([[status.memberId, status]])
+  const facts = { status, statuses, members, alarms, peers, quotaBytes }
+  const known = { facts, rates, keys: metrics.get('etcd_debugging_mvcc_keys_total') }
+  // The other members may take a while to answer.
+  cluster.value ??= known
+  return { ...known, facts: { ...facts, statuses: await readStatuses(etcd, members ?? [], status, isAway) } }
 }
 
 /** Asks members in turn until one answers. */
@@ -93,17 +98,17 @@ async function readMembers(etcd: Etcd): Promise<readonly Member[] | undefined> {
     const members = await etcd.members.list(LIMITS)
     return members.toSorted((a, b) => a.name.localeCompare(b.name))
   } catch {
-    return etcd === session.peek().etcd ? cluster.peek()?.facts.members : undefined
+    return cluster.peek()?.facts.members
   }
 }
 
-/** Nothing where a proxy keeps them back. */
+/** Nothing where a proxy keeps them back. Where a busy member takes too long, what it had counted before. */
 async function readMetrics(endpoint: string): Promise<Metrics> {
   try {
     const url = `${endpoint.replace(/\/$/, '')}/metrics`
     const answer = await fetch(url, { signal: AbortSignal.timeout(LIMITS.timeoutMs) })
     return parseMetrics(answer.ok ? await answer.text() : '')
   } catch {
-    return new Map()
+    return last?.endpoint === endpoint ? last.metrics : new Map()
   }
 }

@@ -1,52 +1,33 @@
-import type { ComponentChildren, VNode } from 'preact'
+import type { VNode } from 'preact'
 import { live } from '../feed/live.ts'
-import { words } from '../words/words.ts'
+import { addressOf } from '../route/route.ts'
 import { ClearAlarm } from './clear-alarm.tsx'
-import { cluster, clusterFailure } from './cluster.ts'
-import { healthTexts } from './health-texts.ts'
-import { healthOf } from './health.ts'
+import { cluster } from './cluster.ts'
+import { situation } from './situation.ts'
 
-/** How the cluster is, in a sentence, and what to do. */
+/** The first thing to read: how the cluster is. */
 export function Headline(): VNode {
-  const now = cluster.value
-  if (clusterFailure.value !== undefined) return <Sentence tone="bad" {...words.health.unreachable} />
-  if (now === undefined) return <Sentence tone="waiting" title={words.health.asking} advice="" />
-  const health = healthOf(now.facts)
-  const { alarms } = now.facts
-  return (
-    <Sentence tone={tones[health.is]} {...healthTexts(health)}>
-      {alarms.length > 0 && live.value?.rights.isRoot === true && <ClearAlarm alarms={alarms} />}
-    </Sentence>
-  )
-}
-
-type Tone = 'good' | 'warn' | 'bad' | 'waiting'
-
-const tones = {
-  well: 'good',
-  away: 'warn',
-  nearlyFull: 'warn',
-  noLeader: 'bad',
-  corrupt: 'bad',
-  full: 'bad',
-} as const satisfies Record<string, Tone>
-
-function Sentence({
-  tone,
-  title,
-  advice,
-  children,
-}: {
-  readonly tone: Tone
-  readonly title: string
-  readonly advice: string
-  readonly children?: ComponentChildren
-}): VNode {
+  const { tone, title, advice } = situation()
+  const alarms = cluster.value?.facts.alarms ?? []
   return (
     <div class={`headline ${tone}`} role="status">
       <h1>{title}</h1>
       <p>{advice}</p>
-      {children}
+      {alarms.length > 0 && live.value?.rights.isRoot === true && <ClearAlarm alarms={alarms} />}
+    </div>
+  )
+}
+
+/** The same on all other pages, where something is wrong. */
+export function Trouble(): VNode {
+  const { tone, title } = situation()
+  return (
+    <div role="status">
+      {(tone === 'warn' || tone === 'bad') && (
+        <a class={`trouble ${tone}`} href={addressOf({ page: 'cluster' })}>
+          {title}
+        </a>
+      )}
     </div>
   )
 }

@@ -15,6 +15,8 @@ export function healthTexts(health: Health): { readonly title: string; readonly 
       return texts.full
     case 'away':
       return texts.away(health.names, health.spare)
+    case 'notStarted':
+      return texts.notStarted(health.names)
     case 'nearlyFull':
       return texts.nearlyFull(Math.round(100 * health.part))
   }

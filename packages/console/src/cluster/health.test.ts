@@ -41,6 +41,11 @@ for (const [name, facts, health] of [
   ['all members answer', three, { is: 'well', members: 3 }],
   ['a member is away', { ...three, peers: oneAway }, { is: 'away', names: ['m3'], members: 3, spare: 0 }],
   [
+    'a new member has not started',
+    { ...three, members: [member(1n), member(2n), { ...member(3n), name: '' }], peers: oneAway },
+    { is: 'notStarted', names: ['http://10.0.0.3:2380'] },
+  ],
+  [
     'a learner is away, which takes nothing from the quorum',
     { ...three, members: [member(1n), member(2n), member(3n, true)], peers: oneAway },
     { is: 'away', names: ['m3'], members: 3, spare: 0 },
@@ -97,4 +102,6 @@ etcd_network_active_peers{Local="a",Remote="c"} 2
     reads: 0,
     writes: 10,
   })
+  // All that was ever counted is no rate.
+  assert.equal(ratesBetween({ metrics: new Map(), atMs: 0 }, { metrics, atMs: 2000 }), undefined)
 })

@@ -47,6 +47,7 @@ export type Health =
       readonly members: number
       readonly spare: number
     }
+  | { readonly is: 'notStarted'; readonly names: readonly string[] }
   | { readonly is: 'nearlyFull'; readonly part: number }
 
 /** From here on the store counts as nearly full. */
@@ -67,6 +68,7 @@ export function healthOf(facts: ClusterFacts): Health {
   const away = members.filter(isAway)
   if (away.length > 0) {
     const names = away.map(({ id }) => nameOf(id, members))
+    if (away.every(({ name }) => name === '')) return { is: 'notStarted', names }
     return { is: 'away', names, members: members.length, spare: reached - needed }
   }
   const part = quotaBytes === undefined ? 0 : status.sizeBytes / quotaBytes

@@ -1,13 +1,14 @@
-import { useState } from 'preact/hooks'
 import type { VNode } from 'preact'
 import type { Member } from '@etcd-ts/client/web'
 import { live } from '../feed/live.ts'
+import { AskButton } from '../parts/ask-button.tsx'
 import { PlainText } from '../parts/plain-text.tsx'
-import { size } from '../words/amounts.ts'
+import { count, size } from '../words/amounts.ts'
 import { words } from '../words/words.ts'
 import { cluster } from './cluster.ts'
-import { type ClusterFacts, idText, nameOf, stateOf } from './health.ts'
+import { type ClusterFacts, entriesBehind, idText, nameOf, stateOf } from './health.ts'
 import { AskAboutMember, type MemberAction } from './member-actions.tsx'
+import { isNewcomer } from './statuses.ts'
 
 /** A member, and what one can do with it. */
 export function MemberPage({ id }: { readonly id: string }): VNode {
@@ -29,6 +30,7 @@ function MemberView({ member, facts }: { readonly member: Member; readonly facts
     [words.memberId, idText(id)],
     [words.version, status?.version],
     [words.space, status && size(status.sizeBytes)],
+    [words.toCatchUp, status && count(entriesBehind(member, facts) ?? 0)],
     [words.clientUrls, clientUrls.join(' ')],
     [words.peerUrls, peerUrls.join(' ')],
   ] as const
@@ -41,6 +43,14 @@ function MemberView({ member, facts }: { readonly member: Member; readonly facts
       <dl class="rows">
         {rows.map(([name, value]) => value && <Row key={name} name={name} value={value} />)}
       </dl>
+      {isNewcomer(member) && (
+        <p class="note">
+          {words.joinedSince}{' '}
+          <button type="button" onClick={() => location.reload()}>
+            {words.loadAnew}
+          </button>
+        </p>
+      )}
       {live.value?.rights.isRoot === true && <Actions member={member} facts={facts} />}
     </article>
   )
@@ -58,7 +68,6 @@ function Row({ name, value }: { readonly name: string; readonly value: string })
 }
 
 function Actions({ member, facts }: { readonly member: Member; readonly facts: ClusterFacts }): VNode {
-  const [asked, setAsked] = useState<MemberAction | undefined>(undefined)
   const offered: Record<MemberAction, boolean> = {
     promote: member.isLearner,
     lead: stateOf(member, facts) === 'follows',
@@ -68,13 +77,10 @@ function Actions({ member, facts }: { readonly member: Member; readonly facts: C
   return (
     <div class="toolbar">
       {actions.map((action) => (
-        <button key={action} type="button" onClick={() => setAsked(action)}>
-          {words.memberActions[action]}
-        </button>
+        <AskButton key={action} text={words.memberActions[action]}>
+          {(onEnd) => <AskAboutMember action={action} member={member} facts={facts} onEnd={onEnd} />}
+        </AskButton>
       ))}
-      {asked && (
-        <AskAboutMember action={asked} member={member} facts={facts} onEnd={() => setAsked(undefined)} />
-      )}
     </div>
   )
 }

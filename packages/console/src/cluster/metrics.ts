@@ -20,11 +20,12 @@ export function connectedPeers(metrics: Metrics): ReadonlyMap<string, boolean> {
   return peers
 }
 
-/** Calls a second between two readings. */
+/** Calls a second between two readings; undefined where one of them has failed. */
 export function ratesBetween(
   before: { readonly metrics: Metrics; readonly atMs: number },
   now: { readonly metrics: Metrics; readonly atMs: number },
-): { readonly reads: number; readonly writes: number } {
+): { readonly reads: number; readonly writes: number } | undefined {
+  if (before.metrics.size === 0 || now.metrics.size === 0) return undefined
   const seconds = (now.atMs - before.atMs) / 1000
   const rise = (name: string): number =>
     Math.max(0, (now.metrics.get(name) ?? 0) - (before.metrics.get(name) ?? 0)) / seconds

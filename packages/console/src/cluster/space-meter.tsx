@@ -24,7 +24,7 @@ export function SpaceMeter({ facts: { status, quotaBytes }, rates, keys }: Clust
       )}
       <dl class="figures">
         {keys !== undefined && <Figure name={words.keys} value={count(keys)} />}
-        <Figure name={words.revision} value={count(status.revision)} />
+        <Figure name={words.revision} value={String(status.revision)} />
         <Figure name={words.writesASecond} value={rates ? rate(rates.writes) : '–'} />
         <Figure name={words.readsASecond} value={rates ? rate(rates.reads) : '–'} />
       </dl>

@@ -1,7 +1,18 @@
 import type { Etcd, Member, Status } from '@etcd-ts/client/web'
 
-/** Addresses that the browser does not reach: a member may have another one for its clients. */
-const unreached = new Set<string>()
+/** Addresses that the browser has not reached, and when it is worth another try: a member may have other addresses for its clients. */
+const unreached = new Map<string, { readonly againAtMs: number; readonly pauseMs: number }>()
+
+/** Addresses of the members that there were when the page was loaded: its policy lets it call no others. */
+let allowed: ReadonlySet<string> | undefined
+
+/** Whether a member has joined since, so that the page cannot ask it before it is loaded anew. */
+export function isNewcomer({ clientUrls: [url] }: Member): boolean {
+  return url !== undefined && allowed?.has(url) === false
+}
+
+const PAUSE_FIRST_MS = 5_000
+const PAUSE_MAX_MS = 300_000
 
 /**
  * Asks each member how it is, where the browser reaches it.
@@ -15,15 +26,24 @@ export async function readStatuses(
   own: Status,
   isAway: (member: Member) => boolean,
 ): Promise<ReadonlyMap<bigint, Status>> {
+  if (members.length > 0) allowed ??= new Set(members.flatMap(({ clientUrls }) => clientUrls))
   const statuses = new Map([[own.memberId, own]])
   const others = members.filter((member) => member.id !== own.memberId && !isAway(member))
   await Promise.all(
-    others.map(async ({ id, clientUrls: [url] }) => {
-      if (url === undefined || unreached.has(url)) return
+    others.map(async (member) => {
+      const {
+        id,
+        clientUrls: [url],
+      } = member
+      if (url === undefined || isNewcomer(member)) return
+      const failure = unreached.get(url)
+      if (failure && performance.now() < failure.againAtMs) return
       try {
         statuses.set(id, await etcd.maintenance.status(url, { timeoutMs: 1_000 }))
+        unreached.delete(url)
       } catch {
-        unreached.add(url)
+        const pauseMs = Math.min(2 * (failure?.pauseMs ?? PAUSE_FIRST_MS / 2), PAUSE_MAX_MS)
+        unreached.set(url, { pauseMs, againAtMs: performance.now() + pauseMs })
       }
     }),
   )

@@ -1,8 +1,10 @@
 import { useState } from 'preact/hooks'
 import type { VNode } from 'preact'
 import { compactCommands, defragmentCommands } from '../commands/cluster-commands.ts'
+import { AskButton } from '../parts/ask-button.tsx'
 import { tell, tellFailure } from '../parts/notices.ts'
 import { Question } from '../parts/question.tsx'
+import { saveFile } from '../parts/save-file.ts'
 import { commandTarget } from '../session/command-target.ts'
 import { ask } from '../session/session.ts'
 import { words } from '../words/words.ts'
@@ -10,21 +12,13 @@ import { readCluster } from './cluster.ts'
 
 /** What one does for the store now and then. */
 export function Upkeep({ revision }: { readonly revision: number }): VNode {
-  const [asked, setAsked] = useState<'compact' | 'defragment' | undefined>(undefined)
-  const end = (): void => setAsked(undefined)
   return (
     <div class="toolbar">
       <button type="button" onClick={() => void saveBackup().catch(tellFailure)}>
         {words.saveBackup}
       </button>
-      <button type="button" onClick={() => setAsked('compact')}>
-        {words.compact}
-      </button>
-      <button type="button" onClick={() => setAsked('defragment')}>
-        {words.defragment}
-      </button>
-      {asked === 'compact' && <Compact newest={revision} onEnd={end} />}
-      {asked === 'defragment' && <Defragment onEnd={end} />}
+      <AskButton text={words.compact}>{(onEnd) => <Compact newest={revision} onEnd={onEnd} />}</AskButton>
+      <AskButton text={words.defragment}>{(onEnd) => <Defragment onEnd={onEnd} />}</AskButton>
     </div>
   )
 }
@@ -88,13 +82,7 @@ async function saveBackup(): Promise<void> {
     for await (const part of etcd.maintenance.snapshot(core.endpoint)) parts.push(new Blob([part.slice()]))
     return parts
   })
-  const link = document.createElement('a')
-  link.href = URL.createObjectURL(new Blob(parts))
-  link.download = `etcd-${new Date().toISOString().slice(0, 16).replace(/\D/g, '-')}.db`
-  link.click()
-  setTimeout(() => URL.revokeObjectURL(link.href), LINK_MS)
-  tell({ text: words.backupSaved(link.download) })
+  const name = `etcd-${new Date().toISOString().slice(0, 16).replace(/\D/g, '-')}.db`
+  saveFile(new Blob(parts), name)
+  tell({ text: words.backupSaved(name) })
 }
-
-/** A browser begins to save well before that. */
-const LINK_MS = 60_000

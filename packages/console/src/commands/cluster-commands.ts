@@ -1,6 +1,7 @@
 /** Commands about the members and their store. */
 import type { Alarm } from '@etcd-ts/client/web'
 import { type Commands, curl, etcdctl, type Target } from './command-line.ts'
+import { shellWord } from './shell.ts'
 
 /** @param id as `etcdctl` writes it */
 function memberCommands(target: Target, action: string, path: string, id: bigint): Commands {
@@ -16,10 +17,11 @@ export function addMemberCommands(
   peerUrl: string,
   isLearner: boolean,
 ): Commands {
-  const command = `member add ${name} --peer-urls=${peerUrl}${isLearner ? ' --learner' : ''}`
+  const learner = isLearner ? ' --learner' : ''
+  const body = { peerURLs: [peerUrl], ...(isLearner && { isLearner }) }
   return {
-    etcdctl: etcdctl(target, command),
-    curl: curl(target, 'cluster/member/add', { peerURLs: [peerUrl], ...(isLearner && { isLearner }) }),
+    etcdctl: etcdctl(target, `member add ${shellWord(name)} --peer-urls=${shellWord(peerUrl)}${learner}`),
+    curl: curl(target, 'cluster/member/add', shellWord(JSON.stringify(body))),
   }
 }
 

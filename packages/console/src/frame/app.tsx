@@ -3,10 +3,14 @@ import type { VNode } from 'preact'
 import { MemberPage } from '../cluster/member-page.tsx'
 import { KeysPage } from '../keys/keys-page.tsx'
 import { ClusterPage } from '../cluster/cluster-page.tsx'
+import { Trouble } from '../cluster/headline.tsx'
 import { LeasesPage } from '../leases/leases-page.tsx'
 import { route } from '../route/location.ts'
+import type { Route } from '../route/route.ts'
 import { isSignInNeeded } from '../session/session.ts'
-import { UsersPage } from '../users/users-page.tsx'
+import { UsersPages } from '../users/users-pages.tsx'
+import { V2Link } from '../v2/v2-link.tsx'
+import { V2Page } from '../v2/v2-page.tsx'
 import { words } from '../words/words.ts'
 import { Header } from './header.tsx'
 import { NoticeBar } from './notice-bar.tsx'
@@ -15,21 +19,35 @@ import { SignIn } from './sign-in.tsx'
 
 export function App(): VNode {
   const place = route.value
-  const title = (place.page === 'keys' && (place.key || place.folder)) || words.pageNames[place.page]
+  const title = nameOf(place) || words.pageNames[place.page]
   useEffect(() => {
     document.title = `${title} – etcd`
   }, [title])
   return (
     <>
       <Header />
+      {place.page !== 'cluster' && <Trouble />}
       {place.page === 'cluster' && <ClusterPage />}
       {place.page === 'member' && <MemberPage id={place.id} />}
-      {place.page === 'keys' && <KeysPage />}
+      {place.page === 'keys' && place.api !== 2 && (
+        <KeysPage>
+          <V2Link />
+        </KeysPage>
+      )}
+      {place.page === 'keys' && place.api === 2 && <V2Page />}
       {place.page === 'leases' && <LeasesPage />}
-      {place.page === 'users' && <UsersPage />}
+      {(place.page === 'users' || place.page === 'user' || place.page === 'role') && (
+        <UsersPages place={place} />
+      )}
       <NoticeBar />
       <ShortcutsDialog />
       {isSignInNeeded.value && <SignIn />}
     </>
   )
+}
+
+/** What a page is about, where that has a name of its own. */
+function nameOf(place: Route): string | undefined {
+  if (place.page === 'keys') return place.key || place.folder
+  return 'name' in place ? place.name : undefined
 }

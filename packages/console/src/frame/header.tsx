@@ -6,8 +6,16 @@ import { addressOf, type Route } from '../route/route.ts'
 import { session, signOut } from '../session/session.ts'
 import { words } from '../words/words.ts'
 
+/** Pages that belong to another one. */
+const partOf: Partial<Record<Route['page'], Route['page']>> = {
+  member: 'cluster',
+  user: 'users',
+  role: 'users',
+}
+
 export function Header(): VNode {
   const { page } = route.value
+  const here = partOf[page] ?? page
   const { user } = session.value
   const places: Route[] = [{ page: 'cluster' }, keysRoute(), { page: 'leases' }]
   if (live.value?.rights.isRoot === true) places.push({ page: 'users' })
@@ -19,9 +27,12 @@ export function Header(): VNode {
       </a>
       <nav aria-label={words.pages}>
         {places.map((place) => {
-          const isHere = place.page === page || (place.page === 'cluster' && page === 'member')
           return (
-            <a key={place.page} href={addressOf(place)} aria-current={isHere ? 'page' : undefined}>
+            <a
+              key={place.page}
+              href={addressOf(place)}
+              aria-current={place.page === here ? 'page' : undefined}
+            >
               {words.pageNames[place.page]}
             </a>
           )
@@ -29,7 +40,9 @@ export function Header(): VNode {
       </nav>
       {user !== undefined && (
         <div class="user">
-          <span>{user}</span>
+          <a href={addressOf({ page: 'user', name: user })} title={words.whatYouMayDo}>
+            {user}
+          </a>
           <button
             type="button"
             class="quiet icon-only"

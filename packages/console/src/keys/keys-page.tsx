@@ -1,21 +1,22 @@
-import { useEffect } from 'preact/hooks'
-import type { VNode } from 'preact'
+import type { ComponentChildren, VNode } from 'preact'
 import { keysRoute } from '../route/location.ts'
 import { words } from '../words/words.ts'
 import { FolderPage } from './folder/folder-page.tsx'
 import { NewKey } from './new-key.tsx'
 import { TreePane } from './tree/tree-pane.tsx'
-import { loadEditor } from './value/code-editor.tsx'
 import { KeyPage } from './value/key-page.tsx'
 
-/** The keys, and what somebody looks at: a key or a folder. On a narrow screen it is one or the other. */
-export function KeysPage(): VNode {
+/**
+ * The keys, and what somebody looks at: a key or a folder. On a narrow screen it is one or the other.
+ *
+ * @param children links to other keys
+ */
+export function KeysPage({ children }: { readonly children?: ComponentChildren }): VNode {
   const { find, folder, key, revision } = keysRoute()
-  useEffect(loadEditor, [])
   const isTreeAlone = key === undefined && folder === undefined
   return (
     <div class={`keys-page${isTreeAlone ? '' : ' has-key'}`}>
-      <TreePane />
+      <TreePane>{children}</TreePane>
       <main class="key-pane">
         {isTreeAlone && <p class="hint">{words.chooseKey}</p>}
         {key === '' && <NewKey start={folder ?? find ?? ''} />}

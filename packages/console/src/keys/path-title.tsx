@@ -3,28 +3,37 @@ import { CopyButton } from '../parts/copy-button.tsx'
 import { Icon } from '../parts/icon.tsx'
 import { PlainText } from '../parts/plain-text.tsx'
 import { keysRouteTo } from '../route/location.ts'
-import { addressOf } from '../route/route.ts'
+import { addressOf, type KeysRoute } from '../route/route.ts'
 import { words } from '../words/words.ts'
 import { childOf } from './tree/children.ts'
 
-/** The name of a key or a folder, whose parts lead to the folders that it lies in. */
-export function PathTitle({ path }: { readonly path: string }): VNode {
+/**
+ * The name of a key or a folder, whose parts lead to the folders that it lies in.
+ *
+ * @param path nothing for all keys
+ * @param api whose key it is; default: API 3
+ */
+export function PathTitle({ path, api }: { readonly path: string; readonly api?: KeysRoute['api'] }): VNode {
   const folders = foldersOf(path)
   const rest = path.slice(folders.at(-1)?.length ?? 0)
   return (
     <header class="path">
-      <a class="button quiet icon-only back" href={addressOf(keysRouteTo({}))} aria-label={words.backToKeys}>
+      <a
+        class="button quiet icon-only back"
+        href={addressOf(keysRouteTo({ api }))}
+        aria-label={words.backToKeys}
+      >
         <Icon name="back" />
       </a>
       <h1 id="path">
         {folders.map((folder, i) => (
-          <a key={folder} href={addressOf(keysRouteTo({ folder }))}>
+          <a key={folder} href={addressOf(keysRouteTo({ api, folder }))}>
             <PlainText text={folder.slice(folders[i - 1]?.length ?? 0)} />
           </a>
         ))}
-        <PlainText text={rest} />
+        {path === '' ? words.everyKey : <PlainText text={rest} />}
       </h1>
-      <CopyButton text={path} says={words.copyKey} />
+      {path !== '' && <CopyButton text={path} says={words.copyKey} />}
     </header>
   )
 }

@@ -1,9 +1,11 @@
-import { useState } from 'preact/hooks'
 import type { VNode } from 'preact'
 import { revokeCommands } from '../commands/cluster-commands.ts'
+import { etcdctl } from '../commands/command-line.ts'
+import { live, mayWrite } from '../feed/live.ts'
+import { AskButton } from '../parts/ask-button.tsx'
+import { Lesson } from '../parts/lesson.tsx'
 import { PlainText } from '../parts/plain-text.tsx'
 import { Question } from '../parts/question.tsx'
-import { usePolled } from '../parts/use-polled.ts'
 import { keysRouteTo } from '../route/location.ts'
 import { addressOf } from '../route/route.ts'
 import { commandTarget } from '../session/command-target.ts'
@@ -11,29 +13,37 @@ import { ask } from '../session/session.ts'
 import { count } from '../words/amounts.ts'
 import { failureText } from '../words/failure.ts'
 import { words } from '../words/words.ts'
-import { type Contest, type HeldLease, readLeases } from './leases.ts'
-
-const PERIOD_MS = 2_000
+import { type Contest, type HeldLease, leases } from './leases.ts'
 
 /** What ends by itself: locks and leaderships with those who wait for them, and leases with their keys. */
 export function LeasesPage(): VNode {
-  const { value, error } = usePolled(readLeases, PERIOD_MS)
+  const { value, error } = leases.use()
   return (
     <main class="cluster">
       <h1 class="unseen">{words.leases}</h1>
-      {error !== undefined && <p class="failure">{failureText(error)}</p>}
+      {error !== undefined && <p>{isDenied(error) ? words.leasesAreHidden : failureText(error)}</p>}
+      {value === undefined && error === undefined && <p class="aside">{words.reading}</p>}
       {value && (
         <div class="columns">
           <section class="panel" aria-labelledby="contests">
             <h2 id="contests">{words.contests}</h2>
-            {value.contests.length === 0 && <p class="aside">{words.noContests}</p>}
+            {value.contests.length === 0 && (
+              <Lesson
+                text={words.noContests}
+                commands={['lock /jobs/nightly', 'elect /leader node-1'].map((command) => {
+                  return etcdctl(commandTarget(), command)
+                })}
+              />
+            )}
             {value.contests.map((contest) => (
               <ContestView key={contest.name} contest={contest} />
             ))}
           </section>
           <section class="panel" aria-labelledby="leases">
             <h2 id="leases">{words.leasesAlive(count(value.count))}</h2>
-            {value.leases.length === 0 && <p class="aside">{words.noLeases}</p>}
+            {value.leases.length === 0 && (
+              <Lesson text={words.noLeases} commands={[etcdctl(commandTarget(), 'lease grant 60')]} />
+            )}
             <ul class="leases">
               {value.leases.map((lease) => (
                 <LeaseView key={lease.id} lease={lease} />
@@ -69,37 +79,66 @@ function ContestView({ contest: { name, contenders } }: { readonly contest: Cont
 }
 
 function LeaseView({ lease }: { readonly lease: HeldLease }): VNode {
-  const [isEnding, setEnding] = useState(false)
   const { id, left, granted, keys } = lease
+  const isOurs = live.value?.rights.isRoot === true || keys.every(mayWrite)
   return (
     <li>
       <div class="lease">
         <span>{words.leftOf(left, granted)}</span>
         <span class="aside">{id.toString(16)}</span>
-        <button type="button" class="quiet" onClick={() => setEnding(true)}>
-          {words.endLease}
-        </button>
+        {isOurs && (
+          <AskButton text={words.endLease} isQuiet>
+            {(onEnd) => <EndLease lease={lease} onEnd={onEnd} />}
+          </AskButton>
+        )}
       </div>
+      <LeaseKeys keys={keys} />
+    </li>
+  )
+}
+
+function LeaseKeys({ keys }: Pick<HeldLease, 'keys'>): VNode {
+  return (
+    <>
       {keys.slice(0, KEYS_SHOWN).map((key) => (
         <a key={key} href={addressOf(keysRouteTo({ key }))}>
           <PlainText text={key} />
         </a>
       ))}
       {keys.length > KEYS_SHOWN && <span class="aside">{words.andMore}</span>}
-      {isEnding && (
-        <Question
-          title={words.endLeaseTitle}
-          action={words.endLease}
-          isLoss
-          commands={revokeCommands(commandTarget(), id)}
-          run={() => ask((etcd) => etcd.revoke(id))}
-          onEnd={() => setEnding(false)}
-        >
-          <p>{words.whatEndingDoes(keys.length)}</p>
-        </Question>
-      )}
-    </li>
+    </>
+  )
+}
+
+function EndLease({
+  lease: { id, keys },
+  onEnd,
+}: {
+  readonly lease: HeldLease
+  readonly onEnd: () => void
+}): VNode {
+  const run = async (): Promise<void> => {
+    await ask((etcd) => etcd.revoke(id))
+    await leases.refresh()
+  }
+  return (
+    <Question
+      title={words.endLeaseTitle}
+      action={words.endLease}
+      isLoss
+      commands={revokeCommands(commandTarget(), id)}
+      run={run}
+      onEnd={onEnd}
+    >
+      <p>{words.whatEndingDoes(keys.length)}</p>
+      <LeaseKeys keys={keys} />
+    </Question>
   )
 }
 
 const KEYS_SHOWN = 5
+
+/** Members list leases only to those who may read all of their keys. */
+function isDenied(error: unknown): boolean {
+  return error instanceof Error && 'reason' in error && error.reason === 'permissionDenied'
+}

@@ -1,5 +1,17 @@
 import { useEffect, useRef } from 'preact/hooks'
-import type { ComponentChildren, VNode } from 'preact'
+import type { ComponentChildren, RefObject, VNode } from 'preact'
+
+/** Shows a dialog in front of everything else, and gives the focus back when it is taken away. */
+export function useModal(): RefObject<HTMLDialogElement | null> {
+  const dialog = useRef<HTMLDialogElement>(null)
+  useEffect(() => {
+    const shown = dialog.current
+    shown?.showModal()
+    // Taken away without that, it would take the focus along.
+    return () => shown?.close()
+  }, [])
+  return dialog
+}
 
 /** A question in front of the page. Escape, or a click beside it, ends it. */
 export function Dialog({
@@ -11,8 +23,7 @@ export function Dialog({
   readonly onEnd: () => void
   readonly children: ComponentChildren
 }): VNode {
-  const dialog = useRef<HTMLDialogElement>(null)
-  useEffect(() => dialog.current?.showModal(), [])
+  const dialog = useModal()
   return (
     <dialog
       ref={dialog}

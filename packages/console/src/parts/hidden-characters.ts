@@ -1,7 +1,11 @@
 /** Text in which nothing hides: what is not printed is written as an escape sequence. */
 
-/** Control and format characters (among them those that turn the direction), lone surrogates, and what Unicode has not given out. */
-const HIDDEN = /([\p{C}\p{Zl}\p{Zp}])/u
+/**
+ * Control and format characters (among them those that turn the direction), lone surrogates, and what Unicode has not given out.
+ * What joins pictures into one, such as a family, is seen by that.
+ */
+const HIDDEN =
+  /((?!(?<=\p{Extended_Pictographic}[\u{fe0f}\p{Emoji_Modifier}]?)\u{200d}\p{Extended_Pictographic})[\p{C}\p{Zl}\p{Zp}])/u
 
 /** A piece of a text, or one hidden character. */
 export interface Piece {

@@ -1,12 +1,6 @@
 /** The order of keys: that of their bytes, which differs from that of JavaScript's strings. */
 import { bytesOf, compareBytes, joinBytes } from '@etcd-ts/api'
 
-/** Compares the ends of two ranges; undefined is behind all keys. */
-export function compareEnds(a: Uint8Array | undefined, b: Uint8Array | undefined): number {
-  if (a === undefined || b === undefined) return Number(a === undefined) - Number(b === undefined)
-  return compareBytes(a, b)
-}
-
 export function compareKeys(a: string, b: string): number {
   return compareBytes(bytesOf(a), bytesOf(b))
 }

@@ -1,7 +1,7 @@
 /** Which keys the user of the page may read and write. */
-import { compareBytes } from '@etcd-ts/api'
+import { compareBytes, compareEnds } from '@etcd-ts/api'
 import { type Etcd, everything, type Key, type Keys, type Permission, range } from '@etcd-ts/client/web'
-import { compareEnds, endOf } from './key-order.ts'
+import { endOf } from './key-order.ts'
 
 /** Ranges in order, none of which touches another one. */
 export type Reach = readonly Keys[]
@@ -13,6 +13,9 @@ export interface Rights {
   /** Whether he may change the cluster, its users and their roles. */
   readonly isRoot: boolean
 }
+
+/** The user without whom authentication cannot be on, and the role that may do everything. */
+export const ROOT = 'root'
 
 const ALL: Rights = { read: [everything], write: [everything], isRoot: true }
 
@@ -26,8 +29,15 @@ export async function rightsOf(etcd: Etcd, user: string | undefined): Promise<Ri
     return ALL
   }
   const roles = await etcd.users.roles(user)
-  if (roles.includes('root')) return ALL
-  const permissions = (await Promise.all(roles.map((role) => etcd.roles.permissions(role)))).flat()
+  // The role `root` need not exist.
+  const others = roles.filter((role) => role !== ROOT)
+  const permissions = await Promise.all(others.map((role) => etcd.roles.permissions(role)))
+  return rightsWith(roles, permissions.flat())
+}
+
+/** What roles allow together. @param permissions of all of them */
+export function rightsWith(roles: readonly string[], permissions: readonly Permission[]): Rights {
+  if (roles.includes(ROOT)) return ALL
   const reachBut = (other: Permission['access']): Reach =>
     joined(permissions.filter(({ access }) => access !== other).map(({ keys }) => rangeOf(keys)))
   return { read: reachBut('write'), write: reachBut('read'), isRoot: false }

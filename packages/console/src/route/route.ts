@@ -4,10 +4,12 @@
  *
  *     #/                                      the cluster
  *     #/leases, #/users                       leases, locks and elections; users and roles
+ *     #/users/ada, #/roles/app                a user, a role
  *     #/members/8e9e05c52164694d              a member
  *     #/keys?find=/config/                    the keys that begin so
  *     #/keys?folder=/config/                  a folder
  *     #/keys?key=/config/color&revision=12    a key, as it is now or as it was
+ *     #/keys?api=2&key=/config/color          a key of API 2
  *
  * A key is written as the bytes that it has: those outside of UTF-8 come back, too.
  */
@@ -15,6 +17,8 @@ import { bytesOf, textOf } from '@etcd-ts/api'
 
 export interface KeysRoute {
   readonly page: 'keys'
+  /** The keys of API 2, which are others; default: those of API 3. */
+  readonly api?: 2 | undefined
   /** The key that is shown; without one, and without a folder, it is the tree alone. */
   readonly key?: string | undefined
   /** The folder that is shown: what the keys in it begin with. */
@@ -31,19 +35,26 @@ export interface MemberRoute {
   readonly id: string
 }
 
+/** A user or a role. */
+export interface NamedRoute {
+  readonly page: 'user' | 'role'
+  readonly name: string
+}
+
 /** A page that is always the same. */
 export interface PlainRoute {
   readonly page: 'cluster' | 'leases' | 'users'
 }
 
-export type Route = PlainRoute | MemberRoute | KeysRoute
+export type Route = PlainRoute | MemberRoute | NamedRoute | KeysRoute
 
 export function addressOf(route: Route): string {
   if (route.page === 'cluster') return '#/'
   if (route.page === 'member') return `#/members/${route.id}`
+  if (route.page === 'user' || route.page === 'role') return `#/${route.page}s/${escaped(route.name)}`
   if (route.page !== 'keys') return `#/${route.page}`
-  const { find, folder, key, revision } = route
-  const parts = Object.entries({ find, folder, key, revision })
+  const { api, find, folder, key, revision } = route
+  const parts = Object.entries({ api, find, folder, key, revision })
     .filter(([, value]) => value !== undefined)
     .map(([name, value]) => `${name}=${escaped(String(value))}`)
   return parts.length === 0 ? '#/keys' : `#/keys?${parts.join('&')}`
@@ -54,6 +65,8 @@ export function routeOf(address: string): Route {
   const [path = '', query = ''] = address.split(/\?(.*)/s)
   const [, member] = /^#\/members\/([\da-f]+)$/.exec(path) ?? []
   if (member !== undefined) return { page: 'member', id: member }
+  const [, kind, name] = /^#\/(user|role)s\/(.+)$/s.exec(path) ?? []
+  if (name !== undefined) return { page: kind === 'user' ? 'user' : 'role', name: unescaped(name) }
   if (path === '#/leases') return { page: 'leases' }
   if (path === '#/users') return { page: 'users' }
   if (path !== '#/keys') return { page: 'cluster' }
@@ -65,6 +78,7 @@ export function routeOf(address: string): Route {
   const at = Number(revision)
   return {
     page: 'keys',
+    ...(parts.get('api') === '2' && { api: 2 }),
     ...(find !== undefined && { find }),
     ...(folder !== undefined && { folder }),
     ...(key !== undefined && { key }),
@@ -75,7 +89,8 @@ export function routeOf(address: string): Route {
 /** What stays readable in an address. */
 const PLAIN = /[\w/.:@,~-]/
 
-function escaped(text: string): string {
+/** A text in an address, as the bytes that it has. Slashes stay. */
+export function escaped(text: string): string {
   return Array.from(bytesOf(text), (byte) => {
     const character = String.fromCharCode(byte)
     return PLAIN.test(character) ? character : `%${byte.toString(16).padStart(2, '0')}`

@@ -10,7 +10,9 @@ export interface Connection {
 /** The member that serves the page. */
 export const ownMember = new URL('..', location.href).href
 
-export function connect(credentials?: Credentials): Connection {
-  const core = Client.create({ endpoints: [ownMember], credentials })
+/** @param before the connection that this one follows, and whose members it knows from the start */
+export function connect(credentials?: Credentials, before?: Connection): Connection {
+  const endpoints = before ? [before.core.endpoint, ...before.core.endpoints] : [ownMember]
+  const core = Client.create({ endpoints: [...new Set(endpoints)], credentials })
   return { core, etcd: new Etcd(core) }
 }

@@ -57,9 +57,10 @@ export function signedIn(): Promise<void> {
 
 /** @throws EtcdError `authFailed` for a wrong name or password */
 export async function signIn(name: string, password: string): Promise<void> {
-  const connection = connect({ name, password })
+  const connection = connect({ name, password }, session.peek())
   try {
-    await connection.core.auth.authenticate({ name, password })
+    // Any call of the user's own will do: it gets the token, from another member if need be.
+    await connection.etcd.users.roles(name)
   } catch (error) {
     await connection.etcd.close()
     throw error
@@ -68,6 +69,11 @@ export async function signIn(name: string, password: string): Promise<void> {
   isSignInNeeded.value = false
   for (const go of waiting) go()
   waiting = []
+}
+
+/** Goes on without a user, where authentication has been turned off. */
+export function goOnWithoutUser(): void {
+  change({ ...connect(undefined, session.peek()), user: undefined })
 }
 
 /** Begins anew, so that nothing of the user stays in the page. */

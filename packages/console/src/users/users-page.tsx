@@ -1,28 +1,38 @@
 import { useState } from 'preact/hooks'
 import type { VNode } from 'preact'
+import { addRoleCommands, addUserCommands } from '../commands/auth-commands.ts'
+import { AskButton } from '../parts/ask-button.tsx'
+import { Lesson } from '../parts/lesson.tsx'
 import { PlainText } from '../parts/plain-text.tsx'
-import { usePolled } from '../parts/use-polled.ts'
-import { covers, type Reach } from '../rights/rights.ts'
-import { failureText } from '../words/failure.ts'
+import { covers } from '../rights/rights.ts'
+import { addressOf } from '../route/route.ts'
+import { commandTarget } from '../session/command-target.ts'
 import { words } from '../words/words.ts'
-import { KeysText } from './keys-text.tsx'
-import { readUsers, type Role, type User } from './users.ts'
-
-const PERIOD_MS = 5_000
+import { Authentication } from './authentication.tsx'
+import { Permissions } from './permissions.tsx'
+import { Reaches } from './reaches.tsx'
+import { NewRole } from './role-questions.tsx'
+import { NewUser } from './user-questions.tsx'
+import type { Role, User, Users } from './users.ts'
 
 /** Users and roles, and what each of them may do. */
-export function UsersPage(): VNode {
-  const { value, error } = usePolled(readUsers, PERIOD_MS)
+export function UsersPage({ all }: { readonly all: Users }): VNode {
+  const { users, roles } = all
   const [key, setKey] = useState('')
   return (
-    <main class="cluster">
+    <>
       <h1 class="unseen">{words.users}</h1>
-      {error !== undefined && <p class="failure">{failureText(error)}</p>}
-      {value?.isOn === false && <p class="note warn users-off">{words.authenticationIsOff}</p>}
-      {value && (
-        <div class="columns">
-          <section class="panel" aria-labelledby="users">
-            <h2 id="users">{words.users}</h2>
+      <Authentication all={all} />
+      <div class="columns">
+        <section class="panel" aria-labelledby="users">
+          <h2 id="users">{words.users}</h2>
+          {users.length === 0 && (
+            <Lesson
+              text={words.whatUsersAre}
+              commands={[addUserCommands(commandTarget(), 'ada', true).etcdctl]}
+            />
+          )}
+          {users.length > 0 && (
             <label>
               {words.whoMay}
               <input
@@ -34,25 +44,36 @@ export function UsersPage(): VNode {
                 onInput={({ currentTarget }) => setKey(currentTarget.value)}
               />
             </label>
-            {value.users.length === 0 && <p class="aside">{words.noUsers}</p>}
-            <ul class="people">
-              {value.users.map((user) => (
-                <UserView key={user.name} user={user} asked={key} />
-              ))}
-            </ul>
-          </section>
-          <section class="panel" aria-labelledby="roles">
-            <h2 id="roles">{words.roles}</h2>
-            {value.roles.length === 0 && <p class="aside">{words.noRoles}</p>}
-            <ul class="people">
-              {value.roles.map((role) => (
-                <RoleView key={role.name} role={role} />
-              ))}
-            </ul>
-          </section>
-        </div>
-      )}
-    </main>
+          )}
+          <ul class="people">
+            {users.map((user) => (
+              <UserView key={user.name} user={user} asked={key} />
+            ))}
+          </ul>
+          <div>
+            <AskButton text={words.newUser} icon="add">
+              {(onEnd) => <NewUser onEnd={onEnd} />}
+            </AskButton>
+          </div>
+        </section>
+        <section class="panel" aria-labelledby="roles">
+          <h2 id="roles">{words.roles}</h2>
+          {roles.length === 0 && (
+            <Lesson text={words.whatRolesAre} commands={[addRoleCommands(commandTarget(), 'app').etcdctl]} />
+          )}
+          <ul class="people">
+            {roles.map((role) => (
+              <RoleView key={role.name} role={role} />
+            ))}
+          </ul>
+          <div>
+            <AskButton text={words.newRole} icon="add">
+              {(onEnd) => <NewRole onEnd={onEnd} />}
+            </AskButton>
+          </div>
+        </section>
+      </div>
+    </>
   )
 }
 
@@ -64,51 +85,30 @@ function UserView({ user, asked }: { readonly user: User; readonly asked: string
   return (
     <li>
       <span class="person">
-        <strong>
+        <a href={addressOf({ page: 'user', name })}>
           <PlainText text={name} />
-        </strong>
+        </a>
         <span class="aside">{roles.join(', ') || words.noRole}</span>
       </span>
-      {asked !== '' && (
+      {asked === '' ? (
+        roles.length > 0 && <Reaches rights={rights} />
+      ) : (
         <span class={mayRead || mayWrite ? 'may' : 'may-not'}>{words.mayDo(mayRead, mayWrite)}</span>
-      )}
-      {asked === '' && (
-        <>
-          <ReachText says={words.reads} reach={rights.read} />
-          <ReachText says={words.writes} reach={rights.write} />
-        </>
       )}
     </li>
   )
 }
 
-function ReachText({ says, reach }: { readonly says: string; readonly reach: Reach }): VNode {
-  return (
-    <span class="reach">
-      <span class="aside">{says}</span>
-      <span>
-        {reach.length === 0 && words.nothing}
-        {reach.map((keys, i) => (
-          <KeysText key={i} keys={keys} />
-        ))}
-      </span>
-    </span>
-  )
-}
-
-function RoleView({ role: { name, permissions } }: { readonly role: Role }): VNode {
+function RoleView({ role }: { readonly role: Role }): VNode {
+  const { name } = role
   return (
     <li>
-      <strong>
-        <PlainText text={name} />
-      </strong>
-      {name === 'root' && <span>{words.mayAll}</span>}
-      {permissions.map(({ keys, access }, i) => (
-        <span key={i} class="reach">
-          <span class="aside">{words.accesses[access]}</span>
-          <KeysText keys={keys} />
-        </span>
-      ))}
+      <span class="person">
+        <a href={addressOf({ page: 'role', name })}>
+          <PlainText text={name} />
+        </a>
+      </span>
+      <Permissions role={role} />
     </li>
   )
 }

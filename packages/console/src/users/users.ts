@@ -1,5 +1,6 @@
-import type { Permission } from '@etcd-ts/client/web'
-import { type Rights, rightsOf } from '../rights/rights.ts'
+import type { Etcd, Permission } from '@etcd-ts/client/web'
+import { Polled } from '../parts/polled.ts'
+import { type Rights, rightsWith } from '../rights/rights.ts'
 import { ask } from '../session/session.ts'
 
 export interface User {
@@ -20,17 +21,33 @@ export interface Users {
   readonly roles: readonly Role[]
 }
 
-export function readUsers(): Promise<Users> {
+const PERIOD_MS = 5_000
+
+/** All users and roles, for those who have the role `root`. */
+export const users = new Polled(readUsers, PERIOD_MS)
+
+/** Changes users or roles, and reads them anew. @throws EtcdError */
+export async function change(call: (etcd: Etcd) => Promise<void>): Promise<void> {
+  await ask(call)
+  await users.refresh()
+}
+
+function readUsers(): Promise<Users> {
   return ask(async (etcd, { core }) => {
-    const [{ enabled }, userNames, roleNames] = await Promise.all([
-      core.auth.authStatus(),
+    const [{ enabled: isOn }, userNames, roleNames] = await Promise.all([
+      core.auth.authStatus({ timeoutMs: PERIOD_MS }),
       etcd.users.list(),
       etcd.roles.list(),
     ])
-    const users = userNames.map(async (name) => {
-      return { name, roles: await etcd.users.roles(name), rights: await rightsOf(etcd, name) }
-    })
-    const roles = roleNames.map(async (name) => ({ name, permissions: await etcd.roles.permissions(name) }))
-    return { isOn: enabled, users: await Promise.all(users), roles: await Promise.all(roles) }
+    const roles = await Promise.all(
+      roleNames.map(async (name) => ({ name, permissions: await etcd.roles.permissions(name) })),
+    )
+    const permissionsOf = new Map(roles.map(({ name, permissions }) => [name, permissions]))
+    const readUser = async (name: string): Promise<User> => {
+      const roles = await etcd.users.roles(name)
+      const permissions = roles.flatMap((role) => permissionsOf.get(role) ?? [])
+      return { name, roles, rights: rightsWith(roles, permissions) }
+    }
+    return { isOn, roles, users: await Promise.all(userNames.map(readUser)) }
   })
 }

@@ -76,11 +76,12 @@ export async function printFolderStatus(path: string, format: Format, io: Io): P
   const firstRevision = first!.revision
   const firstTime = new Date(first!.timeMs).toISOString()
   const snapshots = backups.snapshots.length
+  const count = snapshots === 1 ? '1 snapshot' : `${snapshots} snapshots`
   const facts = { secondsAtRisk, revision, time, firstRevision, firstTime, snapshots }
   display(io, format, {
     simple: () =>
       `${secondsAtRisk} seconds of changes would be lost now\n` +
-      `revision ${firstRevision} (${firstTime}) to ${revision} (${time}) in ${snapshots} snapshots and the changes since\n`,
+      `revision ${firstRevision} (${firstTime}) to ${revision} (${time}) in ${count} and the changes since\n`,
     table: () =>
       table(
         ['seconds at risk', 'revision', 'time', 'first revision', 'first time', 'snapshots'],

@@ -1,5 +1,6 @@
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
+import { ApiError } from '@etcd-ts/api'
 import { checkDigest, writeFileFrom } from '@etcd-ts/data-dir'
 import { systemClock, systemDisk } from '@etcd-ts/platform'
 import { callErrorText } from '../connection/call-error.ts'
@@ -7,12 +8,12 @@ import { logLine } from '../connection/environment.ts'
 import { fileErrorText } from '../process/file-error.ts'
 import type { Keeping } from './keep-backups.ts'
 
-/** The longest time from a failure to the next attempt. */
+/** The longest pause after all members have failed. */
 const RETRY_MS_MAX = 60_000
 /** The longest time that a timer accepts. */
 const TIMER_MS_MAX = 2 ** 31 - 1
 
-/** Saves a snapshot whenever one is due, and removes old ones. A failure is logged, and the next attempt asks another member. */
+/** Saves a snapshot whenever one is due, and removes old ones. After a failure, another member is asked. */
 export async function saveSnapshots(keeping: Keeping): Promise<void> {
   const { client, backups, writer, everyMs, keepMs, io, signal } = keeping
   for (let attempt = 0; !signal.aborted;) {
@@ -31,15 +32,19 @@ export async function saveSnapshots(keeping: Keeping): Promise<void> {
       if (signal.aborted) return
       const text = error instanceof Error && 'syscall' in error ? fileErrorText(error) : callErrorText(error)
       logLine(io, 'error', 'the backup failed and does not count', { endpoint, error: text })
-      await systemClock.sleep(Math.min(everyMs, RETRY_MS_MAX), signal)
+      if (attempt % client.endpoints.length === 0)
+        await systemClock.sleep(Math.min(everyMs, RETRY_MS_MAX), signal)
     }
   }
 }
 
 /** @returns its path */
 async function saveSnapshot(keeping: Keeping, endpoint: string): Promise<string> {
-  const { client, backups, writer, signal } = keeping
+  const { client, backups, writer, timeoutMs, signal } = keeping
   const { store } = backups
+  // A stream would wait for a member that does not answer. A learner does not tell the hash that proves a snapshot.
+  const { isLearner } = await client.maintenance.status(endpoint, { timeoutMs, signal })
+  if (isLearner) throw new ApiError('notSupportedForLearner')
   try {
     systemDisk.makeDirectory(store.drafts)
     const draft = join(store.drafts, 'snapshot.db')

@@ -32,7 +32,8 @@ const root: Command = {
     entry(leaf('put')),
     entry(member),
     entry(leaf('migrate')),
-    { ...entry(leaf('purge')), isOurs: true },
+    entry(leaf('help')),
+    { ...entry(leaf('purge')), isNewer: true },
   ],
 }
 
@@ -63,6 +64,9 @@ for (const { args, path, rest } of [
 for (const { args, error } of [
   { args: ['gte'], error: 'unknown command "gte" for "ctl"\n\nDid you mean this?\n\tget\n' },
   { args: ['m'], error: 'unknown command "m" for "ctl"\n\nDid you mean this?\n\tmember\n\tmigrate\n' },
+  { args: ['pt'], error: 'unknown command "pt" for "ctl"\n\nDid you mean this?\n\tget\n\tput\n' },
+  { args: ['purgee'], error: 'unknown command "purgee" for "ctl"\n\nDid you mean this?\n\tpurge\n' },
+  { args: ['halp'], error: 'unknown command "halp" for "ctl"' },
   { args: ['nothing'], error: 'unknown command "nothing" for "ctl"' },
   // An unknown flag is taken to have a value.
   { args: ['--nope', 'get', 'foobar'], error: 'unknown command "foobar" for "ctl"' },

@@ -3,7 +3,8 @@
  * error texts that etcdctl's users know. Its file is loaded when the command runs or its help is printed.
  */
 import { editDistance, quote } from '@etcd-ts/api'
-import { ExitCode, ExitError, errorText } from '../process/exit.ts'
+import { messageOf } from '@etcd-ts/platform/error-texts'
+import { ExitCode, ExitError } from '../process/exit.ts'
 import type { Io } from '../process/io.ts'
 import { FlagSet, type FlagSpec } from './flags.ts'
 
@@ -35,8 +36,8 @@ export interface CommandEntry {
   readonly load: () => Promise<Command>
   /** Lists and completions leave it out. */
   readonly isHidden?: true
-  /** Etcd does not have it. What has always been short for one of etcd's commands goes on to mean that one. */
-  readonly isOurs?: true
+  /** Etcd 3.4 does not have it. What is short for one of its commands, or close to it, goes on to mean that one. */
+  readonly isNewer?: true
 }
 
 /** The parameters of a command's `run`. */
@@ -65,8 +66,8 @@ const HELP: FlagSpec = { name: 'help', short: 'h', type: 'bool', usage: '' }
  */
 export async function execute(root: Command, args: readonly string[], io: Io): Promise<void> {
   const found = await find(root, args).catch((error: unknown) => {
-    io.err(`Error: ${errorText(error)}\nRun '${root.name} --help' for usage.\n`)
-    throw new ExitError(ExitCode.Error, errorText(error), { cause: error })
+    io.err(`Error: ${messageOf(error)}\nRun '${root.name} --help' for usage.\n`)
+    throw new ExitError(ExitCode.Error, messageOf(error), { cause: error })
   })
   const command = found.path.at(-1)!
   const flags = flagsOf(found.path)
@@ -77,7 +78,7 @@ export async function execute(root: Command, args: readonly string[], io: Io): P
       throw new Error(`unknown command ${quote(rest[0]!)} for "${pathOf(found.path)}"`)
     }
   } catch (error) {
-    return refuse(found.path, errorText(error), io)
+    return refuse(found.path, messageOf(error), io)
   }
   if (flags.bool('help') || !command.run) {
     io.out(await helpOf(found.path))
@@ -103,13 +104,9 @@ export async function helpOf(path: readonly Command[]): Promise<string> {
 
 /** Says what is wrong with the flags of a command, and how it is used. */
 async function refuse(path: readonly Command[], text: string, io: Io): Promise<never> {
-  if (path[0]?.hasPlainHelp === true) {
-    const { plainUsageOf } = await import('./plain-help.ts')
-    io.err(`Error: ${text}\n${await plainUsageOf(path)}\n`)
-    throw new ExitError(ExitCode.Error, '')
-  }
   io.err(`Error: ${text}\n`)
-  io.out(await helpOf(path))
+  if (path[0]?.hasPlainHelp === true) io.err(await (await import('./plain-help.ts')).plainUsageOf(path))
+  else io.out(await helpOf(path))
   io.err('\n')
   throw new ExitError(ExitCode.Error, text)
 }
@@ -169,15 +166,23 @@ function firstWord(args: readonly string[], flags: FlagSet): number {
 function match(entries: readonly CommandEntry[], word: string): CommandEntry | undefined {
   const exact = entries.find((entry) => entry.name === word)
   if (exact) return exact
-  const begun = entries.filter((entry) => entry.name.startsWith(word))
-  const inEtcd = begun.filter((entry) => entry.isOurs !== true)
-  const meant = inEtcd.length > 0 ? inEtcd : begun
+  const meant = oldestOf(entries.filter((entry) => entry.name.startsWith(word)))
   return meant.length === 1 ? meant[0] : undefined
+}
+
+/** Those of `entries` that etcd 3.4 has, or all if it has none. */
+function oldestOf(entries: readonly CommandEntry[]): readonly CommandEntry[] {
+  const old = entries.filter((entry) => entry.isNewer !== true)
+  return old.length > 0 ? old : entries
 }
 
 function suggestions(entries: readonly CommandEntry[], word: string): string {
   const typed = word.toLowerCase()
-  const near = entries.filter(({ name }) => name.startsWith(typed) || editDistance(typed, name) <= 2)
+  const near = oldestOf(
+    entries.filter(
+      ({ name }) => name !== 'help' && (name.startsWith(typed) || editDistance(typed, name) <= 2),
+    ),
+  )
   if (near.length === 0) return ''
   return `\n\nDid you mean this?\n${near.map(({ name }) => `\t${name}\n`).join('')}`
 }

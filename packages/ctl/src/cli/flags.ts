@@ -187,7 +187,7 @@ function parseValue(spec: FlagSpec, text: string): Value {
 }
 
 /** A flag's value as Go prints it. */
-export function shownValue(spec: FlagSpec, value: Value): string {
+function shownValue(spec: FlagSpec, value: Value): string {
   if (Array.isArray(value)) return `[${(value as readonly string[]).join(',')}]`
   if (spec.type === 'duration') return formatDuration(value as bigint)
   return String(value)

@@ -43,7 +43,7 @@ function notesOf(command: Command): string {
   )
   const notes = command.notes === undefined ? '' : `\n${command.notes.replace(/^(?=.)/gm, NOTE_INDENT)}\n`
   if (newer.length === 0) return notes
-  return `${notes}\n${NOTE_INDENT}Newer flags:\n${columns(flagRows(newer), NOTE_INDENT)}`
+  return `${notes}\n${NOTE_INDENT}Flags that etcdctl 3.4 does not have:\n${columns(flagRows(newer), NOTE_INDENT)}`
 }
 
 /** The flags listed as a command's own: with those it shares with its commands, and `--help`. */

@@ -1,7 +1,8 @@
 import { etcdserverpb, parseInteger } from '@etcd-ts/api'
+import { messageOf } from '@etcd-ts/platform/error-texts'
 import { callErrorText } from '../connection/call-error.ts'
 import type { Command, Invocation } from '../cli/command.ts'
-import { ExitCode, ExitError, badArguments, errorText } from '../process/exit.ts'
+import { ExitCode, ExitError, badArguments } from '../process/exit.ts'
 import { display, messageViews } from '../output/display.ts'
 import { openSession } from '../connection/session.ts'
 
@@ -42,7 +43,7 @@ function memberIdOf(text: string): bigint {
   try {
     return parseInteger(text, { base: 16, signed: false })
   } catch (error) {
-    throw badArguments(errorText(error))
+    throw badArguments(messageOf(error))
   }
 }
 

@@ -1,7 +1,8 @@
 import { bytesOf, etcdserverpb, parseInteger } from '@etcd-ts/api'
+import { messageOf } from '@etcd-ts/platform/error-texts'
 import type { Command, Invocation } from '../cli/command.ts'
 import type { FlagSet } from '../cli/flags.ts'
-import { badArguments, errorText } from '../process/exit.ts'
+import { badArguments } from '../process/exit.ts'
 import { display, messageViews } from '../output/display.ts'
 import { headerFields, keyValueFields } from '../output/fields.ts'
 import { pairLines } from '../output/pairs.ts'
@@ -80,7 +81,7 @@ function leaseId(text: string): bigint {
   try {
     return parseInteger(text, { base: 16, signed: true })
   } catch (error) {
-    throw badArguments(`bad lease ID (${errorText(error)}), expecting ID in Hex`)
+    throw badArguments(`bad lease ID (${messageOf(error)}), expecting ID in Hex`)
   }
 }
 

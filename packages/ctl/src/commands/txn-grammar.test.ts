@@ -42,6 +42,13 @@ for (const { line, target, result, key, union } of [
     key: 'k',
     union: { case: 'version', value: 0n },
   },
+  {
+    line: 'lease("k") = "2e4fa2306f42c044"',
+    target: CompareTarget.LEASE,
+    result: CompareResult.EQUAL,
+    key: 'k',
+    union: { case: 'lease', value: 0x2e4fa2306f42c044n },
+  },
 ]) {
   void test(`comparison ${line}`, () => {
     const compare = parseCompare(line)
@@ -62,7 +69,7 @@ for (const { line, error, code } of [
   { line: 'size("a") = "3"', error: 'malformed comparison: size("a") = "3" (unknown target size)', code: 3 },
   { line: 'version("a") = "x"', error: 'invalid txn compare request: version("a") = "x"', code: 3 },
   { line: 'value("a") >= "1"', error: 'unknown result op: >=', code: 2 },
-  { line: 'lease("a") = "1"', error: 'bad compare value', code: 2 },
+  { line: 'lease("a") = "x"', error: 'invalid txn compare request: lease("a") = "x"', code: 3 },
 ]) {
   void test(`no comparison: ${line}`, () => {
     assert.throws(

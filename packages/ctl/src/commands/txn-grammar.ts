@@ -32,9 +32,9 @@ function targetOf(
   value: string,
   line: string,
 ): Pick<etcdserverpb.CompareInit, 'target' | 'targetUnion'> {
-  const number = (): bigint => {
+  const number = (base: 10 | 16 = 10): bigint => {
     try {
-      return parseInteger(value, { base: 10, signed: true })
+      return parseInteger(value, { base, signed: true })
     } catch {
       throw invalid(`invalid txn compare request: ${line}`)
     }
@@ -53,8 +53,7 @@ function targetOf(
     case 'value':
       return { target: CompareTarget.VALUE, targetUnion: { case: 'value', value: bytesOf(value) } }
     case 'lease':
-      // etcdctl accepts this target and then crashes on every value.
-      throw new ExitError(ExitCode.BadConnection, 'bad compare value')
+      return { target: CompareTarget.LEASE, targetUnion: { case: 'lease', value: number(16) } }
     default:
       throw invalid(`malformed comparison: ${line} (unknown target ${target})`)
   }

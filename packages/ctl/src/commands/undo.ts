@@ -1,8 +1,8 @@
-import { type KeyChange, changesBetween, undoChanges } from '@etcd-ts/client'
+import { type KeyChange, type Undone, changesBetween, undoChanges } from '@etcd-ts/client'
 import type { Command, Invocation } from '../cli/command.ts'
 import { openSession } from '../connection/session.ts'
 import { allOf, changeViews } from '../output/changes.ts'
-import { display } from '../output/display.ts'
+import { type Views, checkFormat, display } from '../output/display.ts'
 import { ExitCode, ExitError, badArguments } from '../process/exit.ts'
 import { checkRangeFlags, keyRange } from './get.ts'
 
@@ -37,16 +37,29 @@ async function run(invocation: Invocation): Promise<void> {
   if (!flags.bool('apply')) {
     const planned = (await allOf(changes)).map(reversed)
     display(io, session.format, changeViews(planned, session))
-    if (planned.length > 0) io.err(`${planned.length} keys would change; add --apply to change them\n`)
+    if (planned.length > 0) {
+      io.err(`${countOf(planned.length)} would change; add --apply to do it\n`)
+    }
     return
   }
-  const { restored, refused, expired } = await undoChanges(client, changes)
-  io.out(`${restored} keys restored\n`)
-  if (expired > 0) io.err(`${expired} keys were left alone, because their leases have ended\n`)
+  let undone: Undone = { restored: 0, refused: 0, expired: 0 }
+  const views: Views = {
+    simple: () => `${countOf(undone.restored)} restored\n`,
+    json: () => `${JSON.stringify(undone)}\n`,
+  }
+  checkFormat(session.format, views) // before anything changes
+  undone = await undoChanges(client, changes)
+  const { refused, expired } = undone
+  display(io, session.format, views)
+  if (expired > 0) io.err(`left alone, because their leases have ended: ${countOf(expired)}\n`)
   if (refused > 0) {
-    const text = `${refused} keys were left alone, because another program has changed one of them: try again`
+    const text = `left alone, because another program has changed one of them: ${countOf(refused)}. Try again`
     throw new ExitError(ExitCode.Error, text)
   }
+}
+
+function countOf(keys: number): string {
+  return keys === 1 ? '1 key' : `${keys} keys`
 }
 
 function reversed({ key, before, after }: KeyChange): KeyChange {

@@ -1,9 +1,10 @@
 import { ApiError, etcdserverpb, quote } from '@etcd-ts/api'
 import { CompactedError, type Client, type Watcher } from '@etcd-ts/client'
+import { messageOf } from '@etcd-ts/platform/error-texts'
 import type { Command, Invocation } from '../cli/command.ts'
 import { CommandLines } from './command-lines.ts'
 import { FlagSet } from '../cli/flags.ts'
-import { ExitCode, ExitError, badArguments, errorText } from '../process/exit.ts'
+import { ExitCode, ExitError, badArguments } from '../process/exit.ts'
 import type { Io } from '../process/io.ts'
 import { display } from '../output/display.ts'
 import { eventFields, eventLines, eventsJson, typeName } from '../output/events.ts'
@@ -132,7 +133,7 @@ function readLine(line: string, inherited: readonly string[], io: Io): TypedWatc
   try {
     return { words, request: watchRequest(flags, words.range) }
   } catch (error) {
-    return refuse(`${line} (${errorText(error)})`)
+    return refuse(`${line} (${messageOf(error)})`)
   }
 }
 
@@ -140,7 +141,7 @@ function parseLine(flags: FlagSet, words: readonly string[]): string[] {
   try {
     return flags.parse(words)
   } catch (error) {
-    const text = errorText(error)
+    const text = messageOf(error)
     throw badArguments(ASKS_FOR_HELP.test(text) ? 'pflag: help requested' : text)
   }
 }
@@ -174,7 +175,7 @@ function show(response: etcdserverpb.WatchResponse, { format, hex }: Session, io
 
 /** The reason for a watcher's end in the words of its member, which can be a whole status. */
 function endText(error: unknown): string {
-  return errorText(error instanceof ApiError && error.cause !== undefined ? error.cause : error)
+  return messageOf(error instanceof ApiError && error.cause !== undefined ? error.cause : error)
 }
 
 /** Prints the end of a watcher as a response, like etcdctl. */

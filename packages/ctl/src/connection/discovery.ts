@@ -1,5 +1,6 @@
 import { Resolver } from 'node:dns/promises'
-import { ExitCode, ExitError, errorText } from '../process/exit.ts'
+import { messageOf } from '@etcd-ts/platform/error-texts'
+import { ExitCode, ExitError } from '../process/exit.ts'
 import { onNameServer } from './name-server.ts'
 
 export interface DiscoveryOptions {
@@ -37,12 +38,12 @@ export async function discover(
   if (insecure && plain.status === 'fulfilled') found.push(...plain.value)
   if (found.length > 0) return found
   const faults = [secure, plain].flatMap((look) =>
-    look.status === 'rejected' ? [errorText(look.reason)] : [],
+    look.status === 'rejected' ? [messageOf(look.reason)] : [],
   )
   throw new ExitError(ExitCode.Error, `dns lookup errors: ${faults.join(' and ')}`)
 }
 
 function lookUpFault(error: unknown): string {
   const { code } = error as NodeJS.ErrnoException
-  return code === 'ENOTFOUND' || code === 'ENODATA' ? 'no such host' : errorText(error)
+  return code === 'ENOTFOUND' || code === 'ENODATA' ? 'no such host' : messageOf(error)
 }

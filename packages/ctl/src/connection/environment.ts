@@ -60,6 +60,7 @@ export function logLine(
   text: string,
   fields: object = {},
 ): void {
-  const caller = 'etcdctl'
-  io.err(`${JSON.stringify({ level, ts: new Date().toISOString(), caller, msg: text, ...fields })}\n`)
+  io.err(
+    `${JSON.stringify({ level, ts: new Date().toISOString(), caller: io.program, msg: text, ...fields })}\n`,
+  )
 }

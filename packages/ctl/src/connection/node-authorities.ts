@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { rootCertificates } from 'node:tls'
-import { errorText } from '../process/exit.ts'
+import { messageOf } from '@etcd-ts/platform/error-texts'
 import type { Io } from '../process/io.ts'
 
 /**
@@ -15,7 +15,7 @@ export function nodeAuthorities(io: Io): Buffer | undefined {
   try {
     return Buffer.concat([Buffer.from(`${rootCertificates.join('\n')}\n`), readFileSync(path)])
   } catch (error) {
-    io.err(`ignoring the certificates in NODE_EXTRA_CA_CERTS: ${errorText(error)}\n`)
+    io.err(`ignoring the certificates in NODE_EXTRA_CA_CERTS: ${messageOf(error)}\n`)
     return undefined
   }
 }

@@ -1,10 +1,11 @@
 /** Turns the global flags into the output format and a connection to the endpoints. */
 import type { Client, ClientOptions, Credentials, TlsOptions } from '@etcd-ts/client'
 import { milliseconds } from '@etcd-ts/api'
+import { messageOf } from '@etcd-ts/platform/error-texts'
 import type { Invocation } from '../cli/command.ts'
 import type { FlagSet } from '../cli/flags.ts'
 import { applyEnvironment, logLine, variableOf, type EnvironmentOptions } from './environment.ts'
-import { ExitCode, ExitError, badArguments, errorText } from '../process/exit.ts'
+import { ExitCode, ExitError, badArguments } from '../process/exit.ts'
 import type { Io } from '../process/io.ts'
 import { type Format, formatOf } from '../output/display.ts'
 
@@ -24,6 +25,8 @@ export interface Session {
 export interface ConnectOptions {
   /** Default: that of the flags. */
   readonly access?: Access
+  /** Whether a warning is logged for each call that fails. Default: true */
+  readonly warns?: boolean
 }
 
 /** The credentials for a cluster. */
@@ -65,12 +68,13 @@ export async function openSession(invocation: Invocation, options?: EnvironmentO
     timeoutMs,
     endpoints,
     tls,
-    async connect(chosen = endpoints, { access = { tls, credentials } } = {}) {
+    async connect(chosen = endpoints, { access = { tls, credentials }, warns = true } = {}) {
       const { Client } = await import('@etcd-ts/client')
       const chosenTls = await withAuthorities(access.tls, chosen, io)
       try {
         return await Client.connect({
           ...base,
+          ...(!warns && { onRetry: undefined }),
           ...(chosenTls && { tls: chosenTls }),
           ...(access.credentials && { credentials: access.credentials }),
           endpoints: chosen,
@@ -159,7 +163,7 @@ async function readFiles(
       ...(cacert !== '' && { authorities: readAuthorities(cacert, { mayHoldKeys: true }) }),
     }
   } catch (error) {
-    throw badArguments(errorText(error))
+    throw badArguments(messageOf(error))
   }
 }
 

@@ -1,8 +1,7 @@
 /** Reads a client's certificates and keys in any encoding. The errors for invalid files are those of etcd. */
 import type { KeyObject, X509Certificate } from 'node:crypto'
 import { readFileSync } from 'node:fs'
-import { certificatesIn, chainOf, decodeText, encodingOf, privateKeyIn } from '@etcd-ts/platform'
-import { errorText } from '../process/exit.ts'
+import { certificatesIn, chainOf, decodeText, encodingOf, messageOf, privateKeyIn } from '@etcd-ts/platform'
 
 const READ_FAULTS: Readonly<Record<string, (path: string) => string>> = {
   ENOENT: (path) => `open ${path}: no such file or directory`,
@@ -79,7 +78,7 @@ function parseKey(file: Buffer): KeyObject {
     return privateKeyIn(file)
   } catch (error) {
     const labels = labelsIn(file)
-    throw new Error(`tls: ${labels.some(isKey) ? errorText(error) : keyFault(labels)}`, { cause: error })
+    throw new Error(`tls: ${labels.some(isKey) ? messageOf(error) : keyFault(labels)}`, { cause: error })
   }
 }
 

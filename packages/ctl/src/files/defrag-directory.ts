@@ -1,6 +1,8 @@
 import { access } from 'node:fs/promises'
 import { dataPaths, defragmentDatabase, lockMember } from '@etcd-ts/data-dir'
-import { ExitCode, ExitError, errorText } from '../process/exit.ts'
+import { messageOf } from '@etcd-ts/platform/error-texts'
+import { ExitCode, ExitError } from '../process/exit.ts'
+import { fileErrorText } from '../process/file-error.ts'
 
 /**
  * Defragments the database in the data directory of a stopped member.
@@ -10,14 +12,14 @@ import { ExitCode, ExitError, errorText } from '../process/exit.ts'
 export async function defragDirectory(directory: string): Promise<void> {
   const paths = dataPaths(directory)
   await access(paths.db).catch((error: unknown) => {
-    const text = `cannot open database at ${paths.db} (${errorText(error)})`
+    const text = `cannot open database at ${paths.db} (${fileErrorText(error)})`
     throw new ExitError(ExitCode.BadConnection, text, { cause: error })
   })
   const lock = lockMember(paths)
   try {
     await defragmentDatabase(paths.db)
   } catch (error) {
-    const text = `Failed to defragment etcd data[${directory}] (${errorText(error)})`
+    const text = `Failed to defragment etcd data[${directory}] (${messageOf(error)})`
     throw new ExitError(ExitCode.Error, text, { cause: error })
   } finally {
     lock.release()

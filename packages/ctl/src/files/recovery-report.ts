@@ -1,14 +1,16 @@
-import { type RecoveryPlan, SKIPPED_REVISIONS, type Survey, hexId } from '@etcd-ts/data-dir'
+import { type Member, type RecoveryPlan, SKIPPED_REVISIONS, type Survey, hexId } from '@etcd-ts/data-dir'
 import { type Format, display } from '../output/display.ts'
 import { fieldLine } from '../output/fields.ts'
 import { table } from '../output/table.ts'
 import type { Io } from '../process/io.ts'
 
-/** The cluster with one member that is created. */
+/** The cluster that is created: its first member, and those that join it without a vote. */
 export interface NewCluster {
   readonly dataDir: string
   readonly name: string
   readonly peerUrls: readonly string[]
+  readonly clientUrls: readonly string[]
+  readonly others: readonly Member[]
 }
 
 export interface Recovery {
@@ -38,28 +40,30 @@ export function displayRecovery(io: Io, format: Format, recovery: Recovery): voi
   })
 }
 
-/** What is not known is a dash. */
-function cellsOf({ paths, log, database }: Survey): string[] {
-  const cells = [
-    log && hexId(log.memberId),
-    log?.last.term,
-    log?.last.index,
-    database?.applied.index,
-    database?.revision,
-    database?.members
-      .map(({ id, name }) => name || hexId(id))
-      .sort()
-      .join(' '),
+/** What `HEADINGS` name. What is not known is a dash. */
+function factsOf({ paths, log, database }: Survey): (string | number | bigint)[] {
+  const names = database?.members.map(nameOf).sort()
+  return [
+    paths.dataDir,
+    log?.memberId ?? '-',
+    log?.last.term ?? '-',
+    log?.last.index ?? '-',
+    database?.applied.index ?? '-',
+    database?.revision ?? '-',
+    names?.join(' ') ?? '-',
   ]
-  return [paths.dataDir, ...cells.map((cell) => String(cell ?? '-'))]
+}
+
+function cellsOf(survey: Survey): string[] {
+  return factsOf(survey).map((fact) => (typeof fact === 'bigint' ? hexId(fact) : String(fact)))
 }
 
 function textOf(recovery: Recovery): string {
-  const { surveys, plan } = recovery
+  const { surveys, plan, cluster } = recovery
   return [
     ...surveys.flatMap(({ faults }) => faults.map((fault) => `damaged: ${fault}\n`)),
     `\n${sourceOf(plan)}\n${certaintyOf(plan)}\n\n`,
-    ...stepsOf(recovery).map((step, i) => `${i + 1}. ${step}\n`),
+    ...stepsOf(cluster).map((step, i) => `${i + 1}. ${step}\n`),
   ].join('')
 }
 
@@ -86,24 +90,32 @@ function certaintyOf(plan: RecoveryPlan): string {
 }
 
 /** What is to be done; the first step is the program's. */
-function stepsOf({ plan, cluster: { dataDir, name } }: Recovery): string[] {
-  const { survivor, members } = plan
-  const others = members.filter((member) => member !== survivor)
-  const [endpoint] = survivor?.clientUrls ?? []
-  const etcdctl = endpoint === undefined ? 'etcdctl' : `etcdctl --endpoints=${endpoint}`
+function stepsOf(cluster: NewCluster): string[] {
+  const { dataDir, name, clientUrls, others } = cluster
   const steps = [
-    `Create ${dataDir}, a new cluster with the member ${name} alone. Its revisions are ${SKIPPED_REVISIONS} higher, so that clients notice.`,
+    `Create ${dataDir}, a new cluster with the vote of ${name} alone. Its revisions are ${SKIPPED_REVISIONS} higher, so that clients notice.`,
     `Start ${name} with its usual flags, but with --data-dir=${dataDir}.`,
   ]
-  for (const other of others) {
-    const itsName = other.name || hexId(other.id)
-    steps.push(
-      `Bring back ${itsName}, with an empty data directory and the settings that the first command prints:\n` +
-        `     ${etcdctl} member add ${itsName} --learner --peer-urls=${other.peerUrls.join(',')}\n` +
-        `     ${etcdctl} member promote ID`,
-    )
-  }
-  return steps
+  if (others.length === 0) return steps
+  const names = new Intl.ListFormat('en').format(others.map(nameOf))
+  const [endpoint] = clientUrls
+  const etcdctl = endpoint === undefined ? 'etcdctl' : `etcdctl --endpoints=${endpoint}`
+  return [
+    ...steps,
+    `Start ${names} with their usual flags, but with empty data directories and with\n` +
+      `     --become-voter --initial-cluster-state=existing --initial-cluster=${initialCluster(cluster)}\n` +
+      `   They vote as soon as they have all data. Etcd's own server has no --become-voter; there, type\n` +
+      `     ${etcdctl} member promote --all`,
+  ]
+}
+
+function nameOf({ id, name }: Member): string {
+  return name || hexId(id)
+}
+
+function initialCluster({ name, peerUrls, others }: NewCluster): string {
+  const members = [{ name, peerUrls }, ...others.map((other) => ({ ...other, name: nameOf(other) }))]
+  return members.flatMap((member) => member.peerUrls.map((url) => `${member.name}=${url}`)).join(',')
 }
 
 function recordOf(recovery: Recovery): object {
@@ -130,8 +142,8 @@ function recordOf(recovery: Recovery): object {
     raftTerm: last.term,
     raftIndex: last.index,
     mayMissWrites: mayMissWrites(plan),
-    newCluster: cluster,
-    steps: stepsOf(recovery),
+    newCluster: { ...cluster, others: cluster.others.map(nameOf) },
+    steps: stepsOf(cluster),
   }
 }
 
@@ -139,14 +151,14 @@ function fieldsOf(recovery: Recovery): string {
   const { surveys, plan, cluster } = recovery
   const names = ['DataDir', 'MemberID', 'RaftTerm', 'RaftIndex', 'RaftAppliedIndex', 'Revision', 'Members']
   const directories = surveys.map((survey) => {
-    const cells = cellsOf(survey).map((cell, i) => fieldLine(names[i]!, cell))
-    return [...cells, ...survey.faults.map((fault) => fieldLine('Fault', fault)), '\n'].join('')
+    const facts = factsOf(survey).map((fact, i) => fieldLine(names[i]!, fact))
+    return [...facts, ...survey.faults.map((fault) => fieldLine('Fault', fault)), '\n'].join('')
   })
   return [
     ...directories,
     fieldLine('MostAdvanced', plan.from.paths.dataDir),
     fieldLine('MayMissWrites', mayMissWrites(plan)),
     fieldLine('NewDataDir', cluster.dataDir),
-    ...stepsOf(recovery).map((step) => fieldLine('Step', step)),
+    ...stepsOf(cluster).map((step) => fieldLine('Step', step)),
   ].join('')
 }

@@ -1,5 +1,6 @@
 import { stat } from 'node:fs/promises'
 import { type DatabaseFacts, inspectDatabase } from '@etcd-ts/data-dir'
+import { messageOf } from '@etcd-ts/platform/error-texts'
 import { printFolderStatus } from '../backups/backup-folder.ts'
 import type { Invocation } from '../cli/command.ts'
 import { logLine } from '../connection/environment.ts'
@@ -7,7 +8,7 @@ import { display, formatOf } from '../output/display.ts'
 import { fieldLine } from '../output/fields.ts'
 import { humanSize } from '../output/size.ts'
 import { table } from '../output/table.ts'
-import { ExitCode, ExitError, badArguments, errorText } from '../process/exit.ts'
+import { ExitCode, ExitError, badArguments } from '../process/exit.ts'
 import { fileErrorText } from '../process/file-error.ts'
 import type { Io } from '../process/io.ts'
 
@@ -53,6 +54,6 @@ async function factsOf(path: string, io: Io): Promise<DatabaseFacts> {
       logLine(io, 'info', 'reading', { path, rows })
     })
   } catch (error) {
-    throw new ExitError(ExitCode.Error, errorText(error), { cause: error })
+    throw new ExitError(ExitCode.Error, messageOf(error), { cause: error })
   }
 }

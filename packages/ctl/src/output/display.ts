@@ -17,11 +17,16 @@ export function formatOf(flags: FlagSet): Format {
 /** One response in each format. A missing format is an error. */
 export type Views = { readonly [format in Format]?: () => string | Uint8Array }
 
-/** Prints the view of `format`. @throws ExitError when there is none */
-export function display(io: Io, format: Format, views: Views): void {
+/** @throws ExitError when there is no view of `format` */
+export function checkFormat(format: Format, views: Views): NonNullable<Views[Format]> {
   const view = views[format]
   if (!view) throw new ExitError(ExitCode.BadFeature, `${format} not supported as output format`)
-  const text = view()
+  return view
+}
+
+/** Prints the view of `format`. @throws ExitError when there is none */
+export function display(io: Io, format: Format, views: Views): void {
+  const text = checkFormat(format, views)()
   if (text.length > 0) io.out(text)
 }
 

@@ -26,8 +26,3 @@ export class ExitError extends Error {
 export function badArguments(text: string): ExitError {
   return new ExitError(ExitCode.BadArguments, text)
 }
-
-/** The text of anything thrown. */
-export function errorText(error: unknown): string {
-  return error instanceof Error ? error.message : String(error)
-}

@@ -26,6 +26,7 @@ for (const { name, bytes } of [
     name: 'UTF-8 with a byte-order mark and CRLF',
     bytes: Buffer.from(`\ufeff${text.replaceAll('\n', '\r\n')}`),
   },
+  { name: 'UTF-8 with carriage returns alone', bytes: Buffer.from(text.replaceAll('\n', '\r')) },
   { name: 'UTF-16', bytes: littleEndian(text) },
   {
     name: 'UTF-16 with a byte-order mark and CRLF',

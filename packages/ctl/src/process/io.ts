@@ -1,5 +1,7 @@
 /** The input, output and environment of a command. Tests pass their own. */
 export interface Io {
+  /** The program's name, which its log tells. */
+  readonly program: string
   readonly env: Readonly<Record<string, string | undefined>>
   out(chunk: string | Uint8Array): void
   err(text: string): void

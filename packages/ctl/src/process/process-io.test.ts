@@ -4,7 +4,7 @@ import { test } from 'node:test'
 
 const READ_SECRET = `
   import { ProcessIo } from '${new URL('process-io.js', import.meta.url).href}'
-  const io = new ProcessIo()
+  const io = new ProcessIo('etcdctl')
   io.out(JSON.stringify(await io.readSecret('Password: ')))
 `
 

@@ -5,10 +5,15 @@ import type { Io } from './io.ts'
 
 /** The process's own environment and standard streams. */
 export class ProcessIo implements Io {
+  readonly program: string
   readonly env = process.env
   readonly #stdout = new Output(1, () => process.stdout)
   readonly #stderr = new Output(2, () => process.stderr)
   #input: Promise<Input> | undefined
+
+  constructor(program: string) {
+    this.program = program
+  }
 
   out(chunk: string | Uint8Array): void {
     this.#stdout.write(chunk)

@@ -5,11 +5,15 @@ import { rawArguments } from './raw-arguments.ts'
 /**
  * Runs the command line of this process and ends the process, which closes all connections.
  *
+ * @param program its name
  * @param run runs one command and returns the exit code
  */
-export async function runProcess(run: (args: readonly string[], io: Io) => Promise<number>): Promise<never> {
+export async function runProcess(
+  program: string,
+  run: (args: readonly string[], io: Io) => Promise<number>,
+): Promise<never> {
   const args = await rawArguments(process.argv.slice(2))
-  const io = new ProcessIo()
+  const io = new ProcessIo(program)
   const code = await run(args, io)
   await io.flush()
   process.exit(code)

@@ -2,6 +2,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { accessSync, constants } from 'node:fs'
 import { join } from 'node:path'
+import { systemTexts } from '@etcd-ts/platform/error-texts'
 import type { Io } from './io.ts'
 
 /** Go's names for the signals that end programs. */
@@ -21,13 +22,6 @@ const SIGNALS: Readonly<Record<string, string>> = {
   SIGPIPE: 'broken pipe',
   SIGALRM: 'alarm clock',
   SIGTERM: 'terminated',
-}
-
-/** Go's texts for the reasons why an existing program cannot be started. */
-const REASONS: Readonly<Record<string, string>> = {
-  E2BIG: 'argument list too long',
-  EACCES: 'permission denied',
-  ENOENT: 'no such file or directory',
 }
 
 /** The failure of a program. */
@@ -84,7 +78,7 @@ function spawnFailure(
 ): string {
   const path = program.includes('/') ? program : find(program, folders)
   if (path === undefined) return `exec: "${program}": executable file not found in $PATH`
-  return `fork/exec ${path}: ${REASONS[code] ?? message}`
+  return `fork/exec ${path}: ${systemTexts[code] ?? message}`
 }
 
 function find(program: string, folders = ''): string | undefined {

@@ -3,6 +3,7 @@ import type { Io } from '../process/io.ts'
 
 /** Input and output in memory, for tests. */
 export class MemoryIo implements Io {
+  readonly program = 'etcdctl'
   readonly env: Record<string, string>
   stdout = ''
   stderr = ''

@@ -19,5 +19,5 @@ export async function run(args: readonly string[], io: Io): Promise<number> {
 
 /** Runs the command line of this process, and ends it. */
 export function main(): Promise<never> {
-  return runProcess(run)
+  return runProcess('etcdutl', run)
 }

@@ -15,6 +15,12 @@ export const root: Command = {
       default: 'simple',
       usage: 'output format: fields, json, protobuf, simple or table',
     },
+    {
+      name: 'timeout',
+      type: 'duration',
+      usage:
+        'how long to wait for a member that is still running; 0: for ever (default: refuse its directory at once)',
+    },
   ],
   commands: [
     { name: 'backup', load: async () => (await import('./commands/backup.ts')).backup },

@@ -1,6 +1,6 @@
 /** Calls for members, users and roles. An unexpected response becomes an error with the server's message. */
 import { JsonReader } from '@etcd-ts/api'
-import { errorText } from '../process/exit.ts'
+import { messageOf } from '@etcd-ts/platform/error-texts'
 import type { Action, Client } from './client.ts'
 import type { Invocation } from './command.ts'
 import { totalTimeout } from './deadline.ts'
@@ -31,12 +31,12 @@ export async function openAuthClient(invocation: Invocation): Promise<Client> {
 /** Sends a request about users or roles, within `--total-timeout`. @throws Error with the server's message */
 export async function askAuth(client: Client, { globals }: Invocation, action: Action): Promise<HttpAnswer> {
   const answer = await client.do(action, totalTimeout(globals))
-  if (answer.status !== 200 && answer.status !== 201) throw new Error(messageOf(answer))
+  if (answer.status !== 200 && answer.status !== 201) throw new Error(refusalOf(answer))
   return answer
 }
 
 /** The server's error message. If the response is not JSON, because the server lacks this API, it is Go's error. */
-export function messageOf(answer: HttpAnswer): string {
+function refusalOf(answer: HttpAnswer): string {
   const reader = new JsonReader(answer.body.toString(), 'unexpected end of JSON input')
   try {
     const value = reader.next()
@@ -44,7 +44,7 @@ export function messageOf(answer: HttpAnswer): string {
     const message = isObject(value) ? value['message'] : undefined
     return typeof message === 'string' && message !== '' ? message : unexpectedStatus(answer)
   } catch (error) {
-    return errorText(error)
+    return messageOf(error)
   }
 }
 
@@ -54,7 +54,7 @@ function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
 
 /** The error for a refused change of the membership, whose response has a message only for some statuses. */
 export function memberRefusal(answer: HttpAnswer, statuses: readonly number[]): string {
-  return statuses.includes(answer.status) ? messageOf(answer) : unexpectedStatus(answer)
+  return statuses.includes(answer.status) ? refusalOf(answer) : unexpectedStatus(answer)
 }
 
 export function unexpectedStatus({ status }: HttpAnswer): string {

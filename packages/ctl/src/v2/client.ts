@@ -1,5 +1,5 @@
 /** A client of the v2 API, which tries the endpoints of a cluster in turn until one responds. */
-import { errorText } from '../process/exit.ts'
+import { messageOf } from '@etcd-ts/platform/error-texts'
 import { DeadlineError } from './deadline.ts'
 import { roundTrip, type HttpAnswer, type HttpRequest, type TransportOptions } from './transport.ts'
 import { TransportError } from './transport-error.ts'
@@ -116,7 +116,7 @@ export class Client {
       return await roundTrip(request, { ...transport, headTimeoutMs: undefined, signal })
     } catch (error) {
       signal.throwIfAborted()
-      throw new Error(`Get "${url}": ${errorText(error)}`, { cause: error })
+      throw new Error(`Get "${url}": ${messageOf(error)}`, { cause: error })
     }
   }
 

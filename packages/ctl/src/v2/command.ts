@@ -3,7 +3,7 @@
  * command, a command's own among its arguments. A command's file is loaded when it is run or its help is shown.
  */
 import { COMPAT_VERSION } from '@etcd-ts/api'
-import { errorText } from '../process/exit.ts'
+import { messageOf } from '@etcd-ts/platform/error-texts'
 import type { Io } from '../process/io.ts'
 import { ExitCode, Failure } from './failure.ts'
 import { Flags, type FlagSpec } from './flags.ts'
@@ -76,8 +76,8 @@ async function runGroup(path: GroupPath, flags: Flags, { args, globals, io }: Ca
     suffix = isProgram ? '\n' : '\n\n'
     flags.refuseTwoForms()
   } catch (error) {
-    io.out(prefix + errorText(error) + suffix + (await help()))
-    throw new Failure(ExitCode.BadArguments, errorText(error), { cause: error })
+    io.out(prefix + messageOf(error) + suffix + (await help()))
+    throw new Failure(ExitCode.BadArguments, messageOf(error), { cause: error })
   }
   const showsVersion = isProgram && !flags.bool('help') && flags.bool('version')
   if (showsVersion) io.out(`etcdctl version: ${COMPAT_VERSION}\nAPI version: 2\n`)
@@ -105,8 +105,8 @@ async function runCommand(path: GroupPath, command: Command, { args, globals, io
     rest = flags.parse(flags.toFront(args))
     flags.refuseTwoForms()
   } catch (error) {
-    io.out(`Incorrect Usage: ${errorText(error)}\n\n${await help()}`)
-    throw new Failure(ExitCode.BadArguments, errorText(error), { cause: error })
+    io.out(`Incorrect Usage: ${messageOf(error)}\n\n${await help()}`)
+    throw new Failure(ExitCode.BadArguments, messageOf(error), { cause: error })
   }
   if (flags.bool('help')) io.out(await help())
   else await command.run({ args: rest, flags, globals, io })

@@ -11,7 +11,7 @@ export class DeadlineError extends Error {
 }
 
 /** The longest delay of a timer. */
-export const DELAY_MS_MAX = 2 ** 31 - 1
+const DELAY_MS_MAX = 2 ** 31 - 1
 
 /** Returns a signal that aborts with a `DeadlineError` after `--total-timeout`. */
 export function totalTimeout(globals: Flags): AbortSignal {

@@ -3,7 +3,7 @@
  * to the first argument that is no flag. Error texts are those of Go's `flag`, which users' scripts match.
  */
 import { formatDuration, parseBool, parseDuration, parseInteger, quote } from '@etcd-ts/api'
-import { errorText } from '../process/exit.ts'
+import { messageOf } from '@etcd-ts/platform/error-texts'
 
 /** What the program, or a command, declares about one flag. */
 export interface FlagSpec {
@@ -120,7 +120,7 @@ export class Flags {
     } catch (error) {
       const what = spec.type === 'bool' ? 'boolean value' : 'value'
       const where = spec.type === 'bool' ? `-${name}` : `flag -${name}`
-      const isRange = spec.type === 'int' && errorText(error).endsWith('value out of range')
+      const isRange = spec.type === 'int' && messageOf(error).endsWith('value out of range')
       const why = isRange ? 'value out of range' : 'parse error'
       throw new Error(`invalid ${what} ${quote(text)} for ${where}: ${why}`, { cause: error })
     }

@@ -1,11 +1,11 @@
 /** The parts that the key commands share. */
+import { messageOf } from '@etcd-ts/platform/error-texts'
 import type { Invocation } from './command.ts'
 import { totalTimeout } from './deadline.ts'
 import { ExitCode, failed } from './failure.ts'
 import type { FlagSpec } from './flags.ts'
 import type { KeysAnswer } from './keys.ts'
 import { textOf } from '@etcd-ts/api'
-import { errorText } from '../process/exit.ts'
 
 export const ttlFlag: FlagSpec = { names: ['ttl'], type: 'int', usage: 'time to live in seconds' }
 export const sortFlag: FlagSpec = { names: ['sort'], type: 'bool', usage: 'sort by name' }
@@ -53,5 +53,5 @@ export async function ask(
 
 /** @throws Failure, always */
 export function serverError(error: unknown): never {
-  throw failed(ExitCode.ServerError, error instanceof Error ? error : errorText(error))
+  throw failed(ExitCode.ServerError, error instanceof Error ? error : messageOf(error))
 }

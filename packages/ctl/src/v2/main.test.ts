@@ -111,6 +111,19 @@ for (const { words, sent, input } of [
   })
 }
 
+for (const { roles, line } of [
+  { roles: [], line: 'Roles: ' },
+  { roles: ['a'], line: 'Roles:  a' },
+  { roles: ['a', 'b', 'c'], line: 'Roles:    a b c' },
+]) {
+  void test(`user get prints ${roles.length} roles with the blanks of etcdctl`, async (t) => {
+    const user = { user: 'u', roles: roles.map((role) => ({ role })) }
+    const { url } = await startStubMember(t, () => ({ body: user }))
+    const answer = await call(['--no-sync', '--endpoints', url, 'user', 'get', 'u'])
+    assert.deepEqual(answer, printed(`User: u\n${line}\n`))
+  })
+}
+
 void test('ls shows what is in a directory, parents first', async (t) => {
   const nodes = [
     { key: '/d/b', dir: true, nodes: [{ key: '/d/b/c', value: '1' }] },

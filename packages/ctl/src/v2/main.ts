@@ -1,4 +1,4 @@
-import { errorText } from '../process/exit.ts'
+import { messageOf } from '@etcd-ts/platform/error-texts'
 import type { Io } from '../process/io.ts'
 import { execute } from './command.ts'
 import { ExitCode, Failure } from './failure.ts'
@@ -10,7 +10,7 @@ export async function runV2(args: readonly string[], io: Io): Promise<number> {
     await execute(root, args, io)
     return 0
   } catch (error) {
-    const text = errorText(error)
+    const text = messageOf(error)
     if (text !== '') io.err(`${text}\n`)
     return error instanceof Failure ? error.code : ExitCode.BadArguments
   }

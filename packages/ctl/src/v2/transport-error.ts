@@ -1,4 +1,6 @@
 import { isIP } from 'node:net'
+import { alertText } from '@etcd-ts/grpc'
+import { certificateTexts, systemTexts } from '@etcd-ts/platform/error-texts'
 import { onNameServer } from '../connection/name-server.ts'
 
 export interface TransportErrorOptions extends ErrorOptions {
@@ -17,46 +19,7 @@ export class TransportError extends Error {
   }
 }
 
-const SYSTEM_TEXTS: Readonly<Record<string, string>> = {
-  ECONNREFUSED: 'connection refused',
-  ECONNRESET: 'connection reset by peer',
-  EHOSTUNREACH: 'no route to host',
-  ENETUNREACH: 'network is unreachable',
-  ETIMEDOUT: 'connection timed out',
-  EPIPE: 'broken pipe',
-  ENOENT: 'no such file or directory',
-  EACCES: 'permission denied',
-}
-
-const UNKNOWN_AUTHORITY = 'x509: certificate signed by unknown authority'
-const OUT_OF_DATE = 'x509: certificate has expired or is not yet valid'
-
-const TLS_TEXTS: Readonly<Record<string, string>> = {
-  UNABLE_TO_VERIFY_LEAF_SIGNATURE: UNKNOWN_AUTHORITY,
-  UNABLE_TO_GET_ISSUER_CERT: UNKNOWN_AUTHORITY,
-  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: UNKNOWN_AUTHORITY,
-  SELF_SIGNED_CERT_IN_CHAIN: UNKNOWN_AUTHORITY,
-  DEPTH_ZERO_SELF_SIGNED_CERT: UNKNOWN_AUTHORITY,
-  CERT_HAS_EXPIRED: OUT_OF_DATE,
-  CERT_NOT_YET_VALID: OUT_OF_DATE,
-  ERR_SSL_WRONG_VERSION_NUMBER: 'http: server gave HTTP response to HTTPS client',
-}
-
-/** Go's names for the TLS alerts by which a member refuses a connection, by number. */
-const ALERTS: Readonly<Record<string, string>> = {
-  40: 'handshake failure',
-  42: 'bad certificate',
-  43: 'unsupported certificate',
-  44: 'revoked certificate',
-  45: 'expired certificate',
-  46: 'unknown certificate',
-  48: 'unknown certificate authority',
-  49: 'access denied',
-  70: 'protocol version not supported',
-  80: 'internal error',
-  112: 'unrecognized name',
-  116: 'certificate required',
-}
+const WITHOUT_TLS = 'http: server gave HTTP response to HTTPS client'
 
 interface SocketError extends Error {
   readonly code?: string
@@ -72,7 +35,7 @@ export function transportError(error: Error, ends: string | undefined): Transpor
   // A host with several addresses has one error each.
   const first = error instanceof AggregateError ? (error.errors[0] as SocketError) : (error as SocketError)
   const { code = '', syscall, address = '', port, hostname = '' } = first
-  const text = SYSTEM_TEXTS[code] ?? first.message
+  const text = systemTexts[code] ?? first.message
   const connection = { cause: error, isConnection: true }
   if (syscall === 'getaddrinfo') {
     return new TransportError(`dial tcp: lookup ${hostname}${onNameServer()}: no such host`, connection)
@@ -87,12 +50,14 @@ export function transportError(error: Error, ends: string | undefined): Transpor
   }
   // Node's own error for a connection that was closed in place of an answer.
   if (code === 'ECONNRESET') return new TransportError('EOF', { cause: error })
-  const alert = ALERTS[/SSL alert number (\d+)/.exec(first.message)?.[1] ?? '']
-  if (alert !== undefined) return new TransportError(`remote error: tls: ${alert}`, { cause: error })
+  const alert = alertText(first)
+  if (alert !== undefined) return new TransportError(alert, { cause: error })
   if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') {
     return new TransportError(`x509: ${nameFault(first as AltNameError)}`, { cause: error })
   }
-  return new TransportError(TLS_TEXTS[code] ?? text, { cause: error })
+  // Its code is EPROTO if the answer comes while the greeting is being written.
+  if (first.message.includes('wrong version number')) return new TransportError(WITHOUT_TLS, { cause: error })
+  return new TransportError(certificateTexts[code] ?? text, { cause: error })
 }
 
 /** Node's error for a certificate of another host. */

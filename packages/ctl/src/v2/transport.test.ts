@@ -54,6 +54,16 @@ void test('a certificate of an authority that is not known', async (t) => {
   })
 })
 
+void test('a variable of Node does not make every certificate good', async (t) => {
+  const port = await startMember(t)
+  const name = 'NODE_TLS_REJECT_UNAUTHORIZED'
+  process.env[name] = '0'
+  t.after(() => delete process.env[name])
+  await assert.rejects(ask(`https://127.0.0.1:${port}`, { authorities: testdata('stranger.crt') }), {
+    message: 'x509: certificate signed by unknown authority',
+  })
+})
+
 void test('a certificate of another name', async (t) => {
   const port = await startMember(t)
   const options = { authorities: CERTIFICATE, serverName: 'etcd.example' }
@@ -88,6 +98,15 @@ for (const { name, error, text, isConnection = true } of [
     text: 'dial unix /run/etcd: connect: no such file or directory',
   },
   { name: 'closed in place of an answer', error: { code: 'ECONNRESET' }, text: 'EOF', isConnection: false },
+  {
+    name: 'a server without TLS',
+    error: {
+      code: 'EPROTO',
+      message: 'write EPROTO 80:error:0A00010B:SSL routines:x:wrong version number:x.c:350:',
+    },
+    text: 'http: server gave HTTP response to HTTPS client',
+    isConnection: false,
+  },
   {
     name: 'no address of the kind that was asked',
     error: {

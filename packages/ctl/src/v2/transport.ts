@@ -92,6 +92,8 @@ function send({ method, url, headers, body }: HttpRequest, options: TransportOpt
     ? requestTls({
         ...target,
         minVersion: 'TLSv1.2',
+        // The default depends on a variable of Node.
+        rejectUnauthorized: true,
         ...(serverName !== undefined && { servername: serverName }),
         ...(authorities && { ca: authorities }),
         ...(certificate && { cert: certificate }),
@@ -128,7 +130,7 @@ function headOf(
     let ends: string | undefined
     sent.on('socket', (socket) => {
       socket.on('connect', () => {
-        // A socket that was lost knows them no more.
+        // A lost socket no longer has them.
         ends = endsOf(socket)
         clearTimeout(timers[0])
       })

@@ -1,8 +1,8 @@
 import type { Disk } from '@etcd-ts/platform'
 
 const PERMISSIONS = 0o600
-/** Bytes between two syncs: with several of them, the last one is short. */
-const SYNC_EVERY_BYTES = 64 * 1024 * 1024
+/** Bytes between two syncs. Whoever else uses the disk waits for one of them, and the last one is short. */
+const SYNC_EVERY_BYTES = 4 * 1024 * 1024
 
 /** Writes a file as its content arrives, and makes that durable. @returns its size */
 export async function writeFileFrom(

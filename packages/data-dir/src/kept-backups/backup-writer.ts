@@ -6,8 +6,6 @@ import { hashKvOf } from '../database/hash-history.ts'
 import { type BackupFile, type Backups, type RestorePoint, backupName } from './backups.ts'
 import { type ChangeRow, ChangeWriter } from './change-file.ts'
 
-const SECOND_MS = 1000
-
 /** What a member has answered to HashKV. */
 export interface MemberHash {
   readonly hash: number
@@ -143,8 +141,8 @@ export class BackupWriter {
    * @throws Error if it differs from the member
    */
   async add(snapshot: string, member: MemberHash): Promise<BackupFile> {
-    // Its state is older than the second that begins next.
-    const timeMs = Math.ceil(Date.now() / SECOND_MS) * SECOND_MS
+    // Its state is older.
+    const timeMs = Date.now()
     await this.reached(member.revision)
     const { store, snapshots } = this.#backups
     const restored = join(store.drafts, 'restored')

@@ -2,8 +2,8 @@
  * Reads a folder of backups. Its files are named after the time and the newest revision at which they were complete (`.db`, a
  * snapshot) or began (`.changes`):
  *
- *     20261220T041500Z-1200.db
- *     20261220T041500Z-1200.changes     what has changed since revision 1200
+ *     20261220T041500.250Z-1200.db
+ *     20261220T041500.250Z-1200.changes     what has changed since revision 1200
  */
 import { mvccpb } from '@etcd-ts/api'
 import { isDeletion, revisionOf } from '@etcd-ts/mvcc'
@@ -11,14 +11,15 @@ import { systemDisk } from '@etcd-ts/platform'
 import type { BackupStore } from './backup-store.ts'
 import { type ChangeRecord, type ChangeRow, clusterOf, recordsOf } from './change-file.ts'
 
-const NAME = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z-(\d+)\.(db|changes)$/
+/** Older names have whole seconds. */
+const NAME = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d(?:\.\d{3})?)Z-(\d+)\.(db|changes)$/
 
 /** The longest time from the end of one file to the beginning of the next one while changes are followed. */
 const PAUSE_MS_MAX = 5000
 
 export interface BackupFile {
   readonly name: string
-  /** The second in which it was complete or began. */
+  /** When it was complete or began. */
   readonly timeMs: number
   readonly revision: number
 }
@@ -52,7 +53,7 @@ export interface LastChange {
 
 /** The name of a file that is complete, or begins, at a time and a revision. */
 export function backupName(kind: 'db' | 'changes', timeMs: number, revision: number): string {
-  return `${new Date(timeMs).toISOString().replace(/[-:]|\.\d+/g, '')}-${revision}.${kind}`
+  return `${new Date(timeMs).toISOString().replace(/[-:]/g, '')}-${revision}.${kind}`
 }
 
 /** The backups of a cluster. */

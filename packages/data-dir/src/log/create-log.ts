@@ -4,6 +4,8 @@ import type { Disk } from '@etcd-ts/platform'
 import { type SnapshotRecord, Wal, type WalOptions } from '@etcd-ts/wal'
 import { type Member, memberJson } from '../members/member.ts'
 
+const { ConfChangeAddLearnerNode, ConfChangeAddNode } = raftpb.ConfChangeType
+
 /** Whose log it is, and how it begins. */
 export interface NewLog {
   readonly memberId: bigint
@@ -30,7 +32,7 @@ export async function createLog(
   const metadata = etcdserverpb.Metadata.encode({ NodeID: memberId, ClusterID: clusterId })
   const wal = Wal.create(disk, draft, { ...options, metadata })
   const entries = members.map((member, i) => {
-    const type = raftpb.ConfChangeType.ConfChangeAddNode
+    const type = member.isLearner ? ConfChangeAddLearnerNode : ConfChangeAddNode
     const context = Buffer.from(memberJson(member))
     const data = raftpb.ConfChange.encode({ id: 0n, type, nodeId: member.id, context })
     return { type: raftpb.EntryType.EntryConfChange, term: 1, index: i + 1, data }

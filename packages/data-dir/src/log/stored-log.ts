@@ -62,7 +62,8 @@ export function salvageLog(
   const onBroken = (path: string, reason: string): void => onFault(`snap: ${path}: ${reason}`)
   let isConfirmed: (point: LogPlace) => boolean = () => true
   try {
-    isConfirmed = confirmedBy(disk, paths)
+    const known = Wal.snapshotsIn(disk, paths.wal)
+    isConfirmed = (point) => isAmong(known, point)
   } catch {
     // What is wrong is told below, unless it does not matter.
   }
@@ -101,10 +102,13 @@ export interface LogPlace {
   readonly term: number
 }
 
-/** A `.snap` file counts only if the log says that its point was committed. */
+/** A `.snap` file counts only if the log says that its point was committed. What is before that point need not be read. */
 function confirmedBy(disk: Disk, paths: DataPaths): (point: LogPlace) => boolean {
-  const known = Wal.snapshotsIn(disk, paths.wal)
-  return ({ index, term }) => known.some((point) => point.index === index && point.term === term)
+  return (point) => isAmong(Wal.snapshotsIn(disk, paths.wal, point.index), point)
+}
+
+function isAmong(points: readonly LogPlace[], { index, term }: LogPlace): boolean {
+  return points.some((point) => point.index === index && point.term === term)
 }
 
 /** The last entry that a snapshot contains; index and term are 0 without one. */

@@ -40,3 +40,9 @@ export function clusterIdOf(memberIds: readonly bigint[]): bigint {
 export function hexId(id: bigint): string {
   return id.toString(16)
 }
+
+/** Reads an id as others write it, with upper-case digits or padding, too; undefined for anything but a number of 64 bits. */
+export function parseHexId(text: string): bigint | undefined {
+  const digits = text.replace(/^0+(?=.)/, '')
+  return /^[0-9a-f]{1,16}$/i.test(digits) ? BigInt(`0x${digits}`) : undefined
+}

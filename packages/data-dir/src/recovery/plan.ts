@@ -38,7 +38,10 @@ export function planRecovery(surveys: readonly Survey[]): RecoveryPlan {
   const best = surveys
     .flatMap((survey) => statesOf(survey, surveys))
     .reduce<State | undefined>(newer, undefined)
-  if (best === undefined) throw new Error('none of the directories has a log or a database that can be used')
+  if (best === undefined) {
+    const faults = surveys.flatMap((survey) => survey.faults.map((fault) => `\ndamaged: ${fault}`))
+    throw new Error(`none of the directories has a log or a database that can be used${faults.join('')}`)
+  }
   const members = newestMembers(surveys)
   const { log } = best.from
   return {

@@ -1,16 +1,17 @@
 import { randomUUID } from 'node:crypto'
 import { rm } from 'node:fs/promises'
 import { resolve } from 'node:path'
-import { etcdserverpb, quote } from '@etcd-ts/api'
+import { etcdserverpb } from '@etcd-ts/api'
 import { makeDurableDirectory, systemDisk } from '@etcd-ts/platform'
 import { SnapshotStore, Wal } from '@etcd-ts/wal'
 import { copyDatabase, formatOf } from '../database/copy-database.ts'
 import { checkStopped } from '../lock-member.ts'
 import { lastEntryOf, salvageLog } from '../log/stored-log.ts'
 import { bootstrapMemberId } from '../members/ids.ts'
+import type { Member } from '../members/member.ts'
 import { type DataPaths, dataPaths } from '../paths.ts'
 import type { Reporter } from '../reporter.ts'
-import { restoreSnapshot } from '../snapshot/restore-snapshot.ts'
+import { refuseUsed, restoreSnapshot } from '../snapshot/restore-snapshot.ts'
 import type { RecoveryPlan } from './plan.ts'
 
 /** More than any cluster has written since a client last heard of it. */
@@ -20,9 +21,11 @@ export interface RecoveryOptions {
   readonly plan: RecoveryPlan
   /** Must be missing or empty. */
   readonly dataDir: string
-  /** The only member of the new cluster. */
+  /** The member that has the state, and the only one with a vote. */
   readonly name: string
   readonly peerUrls: readonly string[]
+  /** Those that get the state from it, once they start with empty data directories. They are learners. */
+  readonly others: readonly Member[]
   /**
    * Applies the whole log of a member that has lost its cluster to its database, as the member itself would do.
    *
@@ -33,18 +36,27 @@ export interface RecoveryOptions {
 }
 
 /**
- * Creates the data directory of a new cluster with one member and the state that `plan` has found. Clients learn that their
+ * Creates the data directory for the first member of a new cluster, with the state that `plan` has found. Clients learn that their
  * history is gone, and never see a revision twice. The directories of the old cluster stay as they are.
  *
  * After a failure, nothing is left.
  */
 export async function recoverCluster(options: RecoveryOptions): Promise<void> {
-  const { plan, dataDir, name, peerUrls, applyLog, logger } = options
-  if (systemDisk.exists(dataDir) && systemDisk.list(dataDir).length > 0) {
-    throw new Error(`data-dir ${quote(dataDir)} not empty or could not be read`)
-  }
-  // Another token than before gives the member another id, so that the old members cannot take it for one of them.
-  const id = bootstrapMemberId(peerUrls, randomUUID())
+  const { plan, dataDir, name, peerUrls, others, applyLog, logger } = options
+  refuseUsed(dataDir)
+  // Another token than before gives the members other ids, so that the old ones cannot take them for their own.
+  const token = randomUUID()
+  const id = bootstrapMemberId(peerUrls, token)
+  const learners = others.map((other): Member => {
+    // A member with a name counts as started, and could not join with an empty directory.
+    return {
+      ...other,
+      id: bootstrapMemberId(other.peerUrls, token),
+      isLearner: true,
+      name: '',
+      clientUrls: [],
+    }
+  })
   const draft = dataPaths(`${resolve(dataDir)}.unfinished`)
   const { log, database } = plan
   try {
@@ -62,7 +74,7 @@ export async function recoverCluster(options: RecoveryOptions): Promise<void> {
       dataDir,
       walDir: '',
       memberId: id,
-      members: [{ id, name, peerUrls, isLearner: false, clientUrls: [] }],
+      members: [{ id, name, peerUrls, isLearner: false, clientUrls: [] }, ...learners],
       skipHashCheck: true,
       bumpRevision: SKIPPED_REVISIONS,
       logger,

@@ -9,10 +9,11 @@ import {
 } from '@etcd-ts/backend'
 import { DamagedRowsError, hashStoredHistory } from '@etcd-ts/mvcc'
 import { messageOf, systemClock, systemDisk, systemRandom } from '@etcd-ts/platform'
+import { SnapshotStore, Wal } from '@etcd-ts/wal'
 import { formatOf } from '../database/copy-database.ts'
 import { inspectDatabase } from '../database/inspect-database.ts'
 import { checkStopped } from '../lock-member.ts'
-import { type LogPlace, lastEntryOf, pointOf, salvageLog } from '../log/stored-log.ts'
+import { type LogPlace, type SalvagedLog, lastEntryOf, pointOf, salvageLog } from '../log/stored-log.ts'
 import { type Member, isPromotion, parseMember } from '../members/member.ts'
 import type { DataPaths } from '../paths.ts'
 
@@ -84,13 +85,26 @@ function surveyLog(
       const { memberId, clusterId, snapshot, entries, isWhole } = log
       const terms: LogPlace[] = []
       for (const { index, term } of entries) if (terms.at(-1)?.term !== term) terms.push({ index, term })
-      const places = { snapshot: pointOf(snapshot), last: lastEntryOf(log), terms }
+      const restored = snapshot === undefined ? restoredAt(paths, log) : undefined
+      const places = { snapshot: restored ?? pointOf(snapshot), last: lastEntryOf(log), terms }
       return { memberId, clusterId, ...places, members: membersIn(entries), isWhole }
     } catch (error) {
       if (limit === Infinity) onFault(messageOf(error))
     }
   }
   return undefined
+}
+
+/**
+ * The snapshot from which the cluster was restored, if it was. It covers the entries for the first members alone, and has keys
+ * that no entry has.
+ */
+function restoredAt(paths: DataPaths, { entries, isWhole }: SalvagedLog): LogPlace | undefined {
+  const end = entries.find(({ type }) => type !== raftpb.EntryType.EntryConfChange)?.index ?? Infinity
+  const isFirst = ({ index }: LogPlace): boolean => index > 0 && index < end
+  if (isWhole) return Wal.snapshotsIn(systemDisk, paths.wal).find(isFirst)
+  // A damaged log does not tell its snapshots, but their files may still be there.
+  return pointOf(new SnapshotStore(systemDisk, paths.snap).readNewest(isFirst))
 }
 
 function membersIn(entries: readonly raftpb.Entry[]): Member[] {

@@ -1,4 +1,4 @@
-import { rename, rm } from 'node:fs/promises'
+import { rename, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { quote } from '@etcd-ts/api'
 import { type RowEditor, writeConsistentIndex } from '@etcd-ts/backend'
@@ -8,6 +8,7 @@ import { SnapshotStore } from '@etcd-ts/wal'
 import { removeMembership } from '../backup/back-up-member.ts'
 import { type CopyOptions, type DatabaseFormat, copyDatabase } from '../database/copy-database.ts'
 import { createLog } from '../log/create-log.ts'
+import { confStateJson, confStateOf } from '../members/conf-state.ts'
 import { clusterIdOf, hexId } from '../members/ids.ts'
 import { type Member, memberJson, raftAttributesJson } from '../members/member.ts'
 import { type DataPaths, dataPaths } from '../paths.ts'
@@ -57,13 +58,12 @@ export async function restoreSnapshot(options: RestoreOptions): Promise<void> {
   const { snapshot, dataDir, walDir, skipHashCheck, logger } = options
   const target = dataPaths(dataDir, walDir)
   const isNew = !systemDisk.exists(dataDir)
-  if (!isNew && systemDisk.list(dataDir).some((name) => name !== DRAFT)) {
-    throw new Error(`data-dir ${quote(dataDir)} not empty or could not be read`)
-  }
+  refuseUsed(dataDir)
   if (walDir !== '' && systemDisk.exists(walDir)) throw new Error(`wal-dir ${quote(walDir)} exists`)
   const places = { path: snapshot, 'data-dir': dataDir, 'wal-dir': target.wal, 'snap-dir': target.snap }
   logger.info('restoring snapshot', places)
   if (!skipHashCheck) checkDigest(snapshot)
+  else if ((await stat(snapshot)).size === 0) throw new Error(`${snapshot} is empty`)
   const member = join(dataDir, DRAFT)
   const snap = join(member, 'snap')
   const draft = { ...target, member, snap, db: join(snap, 'db') }
@@ -87,6 +87,14 @@ export async function restoreSnapshot(options: RestoreOptions): Promise<void> {
     throw error
   }
   logger.info('restored snapshot', places)
+}
+
+/** @throws Error with etcd's text, unless `dataDir` is missing or empty */
+export function refuseUsed(dataDir: string): void {
+  const found = systemDisk.stat(dataDir)
+  if (found === undefined) return
+  if (found.kind === 'directory' && systemDisk.list(dataDir).every((name) => name === DRAFT)) return
+  throw new Error(`data-dir ${quote(dataDir)} not empty or could not be read`)
 }
 
 /** Copies the keys, and replaces the members of the old cluster by those of the new one. */
@@ -117,17 +125,14 @@ function replaceMembers(rows: RowEditor, members: readonly Member[]): void {
   for (const member of members) {
     rows.put('members', Buffer.from(hexId(member.id)), Buffer.from(memberJson(member)))
   }
-  const voters = members.map(({ id }) => id).join(',')
-  rows.put('meta', Buffer.from('confState'), Buffer.from(`{"voters":[${voters}],"auto_leave":false}`))
+  rows.put('meta', Buffer.from('confState'), Buffer.from(confStateJson(confStateOf(members))))
   writeConsistentIndex(rows, { index: members.length, term: TERM })
 }
 
 /** Creates a log with an entry for each member, and the snapshot that covers them. */
 async function createMemberLog(wal: string, { snap }: DataPaths, options: RestoreOptions): Promise<void> {
   const { memberId, members, v2Store } = options
-  const ids = members.map(({ id }) => id)
-  const confState = { voters: ids, learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false }
-  const point = { index: members.length, term: TERM, confState }
+  const point = { index: members.length, term: TERM, confState: confStateOf(members) }
   const store = new V2Store({ nowNs: () => 0n })
   if (v2Store !== undefined) {
     store.restore(v2Store)
@@ -139,5 +144,6 @@ async function createMemberLog(wal: string, { snap }: DataPaths, options: Restor
   }
   const data = Buffer.from([...store.image().chunks()].join(''))
   await new SnapshotStore(systemDisk, snap).save({ data, metadata: point })
-  await createLog(systemDisk, wal, { memberId, clusterId: clusterIdOf(ids), members, snapshot: point })
+  const clusterId = clusterIdOf(members.map(({ id }) => id))
+  await createLog(systemDisk, wal, { memberId, clusterId, members, snapshot: point })
 }

@@ -1,7 +1,4 @@
-/**
- * Encodes the text of a status for the `grpc-message` header: UTF-8, with `%` and all but printable ASCII
- * percent-encoded.
- */
+/** Encodes the text of a status for the `grpc-message` header: UTF-8, with `%` and all but printable ASCII percent-encoded. */
 export function encodeGrpcMessage(message: string): string {
   if (!needsEncoding(message)) return message
   let encoded = ''

@@ -18,10 +18,7 @@ export interface Metadata {
 /** Why a call ended before its service ended it. */
 export type CancelReason = 'cancelled' | 'deadline' | 'disconnected'
 
-/**
- * The part that all calls have in common, whether they came over gRPC, through the JSON gateway, or from inside the
- * process.
- */
+/** The part that all calls have in common, whether they came over gRPC, through the JSON gateway, or from inside the process. */
 export interface CallContext {
   /** `/package.Service/Method`. */
   readonly path: string
@@ -45,12 +42,12 @@ export interface UnaryCall extends CallContext {
   /** Ends the call with `bytes[start, end)` as its answer. The bytes are copied or sent before this returns. */
   respond(bytes: Uint8Array, start?: number, end?: number): void
   /**
-   * Does the same with a large answer that is in several pieces. They belong to the call from now on, and are not copied.
+   * Does the same with a large answer that is in several pieces, cut between fields of the message or of those in it. They are
+   * not copied, so nobody may change them any more; several calls may have the same ones.
    *
-   * @param isCutInFields otherwise it is cut between fields only, so that each piece is a message with some of them
    * @returns a promise that resolves when what was reserved for them (`AnswerBudget.reserve`) can be released
    */
-  respondInPieces(pieces: readonly Uint8Array[], isCutInFields?: boolean): Promise<void>
+  respondInPieces(pieces: readonly Uint8Array[]): Promise<void>
   /** Ends the call with an error. */
   fail(status: Status): void
   /** Who reads the answer. */
@@ -78,14 +75,19 @@ export interface StreamCall extends CallContext {
   end(status?: Status): void
 }
 
+export interface UnaryMethod {
+  readonly kind: 'unary'
+  /** `request` is a view that is valid until the function returns; the answer may come later. */
+  handle(call: UnaryCall, request: Uint8Array): void
+}
+
+export interface StreamMethod {
+  readonly kind: 'stream'
+  handle(call: StreamCall): void
+}
+
 /** One method and its handler. An error that the handler throws becomes status Unknown. */
-export type Method =
-  | {
-      readonly kind: 'unary'
-      /** `request` is a view that is valid until the function returns; the answer may come later. */
-      handle(call: UnaryCall, request: Uint8Array): void
-    }
-  | { readonly kind: 'stream'; handle(call: StreamCall): void }
+export type Method = UnaryMethod | StreamMethod
 
 /** Methods by path (`/package.Service/Method`). */
 export type ServiceTable = ReadonlyMap<string, Method>

@@ -24,6 +24,24 @@ for (const { name, error, text } of [
     text: 'connection error: desc = "transport: authentication handshake failed: tls: failed to verify certificate: x509: certificate signed by unknown authority"',
   },
   {
+    name: 'a certificate that the server refuses',
+    error: {
+      code: 'ERR_SSL_SSLV3_ALERT_BAD_CERTIFICATE',
+      message:
+        '80:error:0A000412:SSL routines:ssl3_read_bytes:sslv3 alert bad certificate:x.c:1601:SSL alert number 42\n',
+    },
+    text: 'connection error: desc = "transport: authentication handshake failed: remote error: tls: bad certificate"',
+  },
+  {
+    name: 'a server without TLS',
+    error: {
+      code: 'EPROTO',
+      syscall: 'write',
+      message: 'write EPROTO 80:error:0A00010B:SSL routines:ssl3_get_record:wrong version number:x.c:350:\n',
+    },
+    text: 'connection error: desc = "transport: authentication handshake failed: tls: first record does not look like a TLS handshake"',
+  },
+  {
     name: 'a connection cut before the greeting',
     error: { code: 'ECONNRESET', syscall: 'read' },
     text: 'connection error: desc = "error reading server preface: connection reset by peer"',

@@ -1,25 +1,6 @@
 /** Errors of sockets in the words of grpc-go, which etcd's users and their logs know. */
-
-const systemTexts: Readonly<Record<string, string>> = {
-  ECONNREFUSED: 'connection refused',
-  ECONNRESET: 'connection reset by peer',
-  EHOSTUNREACH: 'no route to host',
-  ENETUNREACH: 'network is unreachable',
-  ETIMEDOUT: 'connection timed out',
-  EPIPE: 'broken pipe',
-  ENOENT: 'no such file or directory',
-  EACCES: 'permission denied',
-}
-
-const certificateTexts: Readonly<Record<string, string>> = {
-  UNABLE_TO_VERIFY_LEAF_SIGNATURE: 'certificate signed by unknown authority',
-  UNABLE_TO_GET_ISSUER_CERT: 'certificate signed by unknown authority',
-  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: 'certificate signed by unknown authority',
-  SELF_SIGNED_CERT_IN_CHAIN: 'certificate signed by unknown authority',
-  DEPTH_ZERO_SELF_SIGNED_CERT: 'certificate signed by unknown authority',
-  CERT_HAS_EXPIRED: 'certificate has expired or is not yet valid',
-  CERT_NOT_YET_VALID: 'certificate has expired or is not yet valid',
-}
+import { certificateTexts, systemTexts } from '@etcd-ts/platform/error-texts'
+import { handshakeErrorText } from './handshake-error.ts'
 
 interface SocketError extends Error {
   readonly code?: string
@@ -33,8 +14,10 @@ interface SocketError extends Error {
 export function dialErrorMessage(error: SocketError): string {
   const { code = '', syscall, address, port, hostname } = error
   if (certificateTexts[code] !== undefined)
-    return handshakeFailed(`tls: failed to verify certificate: x509: ${certificateTexts[code]}`)
-  if (code.startsWith('ERR_TLS') || code.startsWith('ERR_SSL')) return handshakeFailed(error.message)
+    return handshakeFailed(`tls: failed to verify certificate: ${certificateTexts[code]}`)
+  // A handshake that fails while the greeting is being written has the code EPROTO.
+  if (code.startsWith('ERR_TLS') || code.startsWith('ERR_SSL') || code === 'EPROTO')
+    return handshakeFailed(handshakeErrorText(error) ?? error.message)
   if (syscall === 'getaddrinfo') return dialing(`dial tcp: lookup ${hostname ?? ''}: no such host`)
   const text = systemTexts[code] ?? error.message
   if (syscall === 'connect' && address !== undefined) {

@@ -38,6 +38,7 @@ export class AnswerBudget {
   readonly #reservedBytes = new Map<object, number>()
   #applicants: Applicant[] = []
   #looksAgain = false
+  #decidesSoon = false
 
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax
@@ -80,7 +81,13 @@ export class AnswerBudget {
   /** Gives back what was reserved, when the answer waits for its reader or will not be made. */
   release(reader: AnswerReader, bytes: number): void {
     this.#reserve(reader, -bytes)
-    this.#decide()
+    // When many callers leave at once, a look at all others for each of them would take long.
+    if (this.#applicants.length === 0 || this.#decidesSoon) return
+    this.#decidesSoon = true
+    setImmediate(() => {
+      this.#decidesSoon = false
+      this.#decide()
+    })
   }
 
   #reserve({ connection }: AnswerReader, bytes: number): void {
@@ -106,7 +113,9 @@ export class AnswerBudget {
     const nowMs = performance.now()
     const waiting = this.#applicants
     this.#applicants = []
-    if (waiting.length > 1) waiting.sort((a, b) => this.#heldFor(a.reader) - this.#heldFor(b.reader))
+    // Hundreds may wait for a minute, and their order matters only to those who can have what there is.
+    if (waiting.some((applicant) => this.#hasRoom(applicant)))
+      waiting.sort((a, b) => this.#heldFor(a.reader) - this.#heldFor(b.reader))
     for (const applicant of waiting) {
       const { reader, bytes, isWanted, sinceMs, decide } = applicant
       if (!isWanted() || this.#hasRoom(applicant)) {

@@ -11,6 +11,7 @@
  *   until the peer has received our last bytes.
  */
 import type { Socket } from 'node:net'
+import { AscendingMap } from '@etcd-ts/platform/ascending-map'
 import type { AnswerBudget } from './answer-budget.ts'
 import { AssemblyBudget } from './assembly-budget.ts'
 import { writeGoAway, writePing, writeRstStream, writeWindowUpdate } from './control-frames.ts'
@@ -42,7 +43,7 @@ export abstract class Connection<S extends Stream = Stream> implements Swept {
   readonly sender: Sender
   readonly guard: FloodGuard
   readonly assembly: AssemblyBudget
-  readonly streams = new Map<number, S>()
+  readonly streams = new AscendingMap<S>()
   closed = false
   /** The peer's SETTINGS have arrived. */
   handshaken = false
@@ -128,7 +129,7 @@ export abstract class Connection<S extends Stream = Stream> implements Swept {
   // ---- streams
 
   protected addStream(stream: S): void {
-    this.streams.set(stream.id, stream)
+    this.streams.add(stream.id, stream)
     this.#lastStream = stream
   }
 
@@ -142,7 +143,7 @@ export abstract class Connection<S extends Stream = Stream> implements Swept {
 
   #drop(stream: Stream): boolean {
     if (this.#lastStream === stream) this.#lastStream = undefined
-    return this.streams.delete(stream.id)
+    return this.streams.take(stream.id) !== undefined
   }
 
   /** Forgets a stream whose halves are both closed. */
@@ -168,7 +169,7 @@ export abstract class Connection<S extends Stream = Stream> implements Swept {
 
   /** Ends a stream that we no longer need. */
   cancelStream(stream: Stream, code: number): void {
-    if (!this.streams.has(stream.id)) return
+    if (this.streams.get(stream.id) === undefined) return
     this.writeReset(stream.id, code)
     this.closeStream(stream)
   }
@@ -205,7 +206,7 @@ export abstract class Connection<S extends Stream = Stream> implements Swept {
   lost(reason: string, _cause?: Error): void {
     if (this.closed) return
     this.closed = true
-    const streams = [...this.streams.values()]
+    const streams = this.streams.values()
     this.streams.clear()
     this.#lastStream = undefined
     for (const stream of streams) {

@@ -25,10 +25,7 @@ export class FloodGuard {
     if (this.#credit < this.#creditMax) this.#credit += FLOOD_CREDIT_PER_ANSWER
   }
 
-  /**
-   * Called when a stream ends before the peer has finished its half. The peer pays nothing for what it sends until it
-   * knows.
-   */
+  /** Called when a stream ends before the peer has finished its half. The peer pays nothing for what it sends until it knows. */
   forgive(): void {
     if (this.#credit < this.#creditMax) this.#credit += FLOOD_CREDIT_PER_EARLY_END
   }

@@ -142,8 +142,10 @@ export abstract class FramedConnection<S extends Stream = Stream> extends Connec
     }
     if (!this.handshaken && (type !== FrameType.Settings || (flags & Flag.Ack) !== 0)) {
       const isRefusal = type === FrameType.GoAway && end - start >= 8
-      const code = isRefusal ? errorCodeName(readUint32(buffer, start + 4)) : undefined
-      this.fail(ErrorCode.ProtocolError, code ? `refused with ${code}` : 'the first frame is not SETTINGS')
+      this.fail(
+        ErrorCode.ProtocolError,
+        isRefusal ? refusalText(buffer, start, end) : 'the first frame is not SETTINGS',
+      )
       return
     }
     switch (type) {
@@ -373,8 +375,8 @@ export abstract class FramedConnection<S extends Stream = Stream> extends Connec
     const change = value - this.sender.initialWindow
     this.sender.initialWindow = value
     if (change === 0) return true
-    // A copy: a call that ends here may let another one begin, which has the new window already.
-    for (const stream of Array.from(this.streams.values()))
+    // A call that ends here may let another one begin, which has the new window already: it is not in this list.
+    for (const stream of this.streams.values())
       if (!this.sender.addStreamWindow(stream, change)) {
         this.fail(ErrorCode.FlowControlError, 'INITIAL_WINDOW_SIZE overflows a window')
         return false
@@ -400,4 +402,11 @@ export abstract class FramedConnection<S extends Stream = Stream> extends Connec
     const lastStreamId = readUint32(buffer, start) & STREAM_ID_BITS
     this.onGoAway(lastStreamId, readUint32(buffer, start + 4), buffer.toString('latin1', start + 8, end))
   }
+}
+
+/** What a GOAWAY in place of SETTINGS says: its code, and the text behind it if there is one. */
+function refusalText(buffer: Buffer, start: number, end: number): string {
+  const code = errorCodeName(readUint32(buffer, start + 4))
+  const reason = buffer.toString('latin1', start + 8, end)
+  return `refused with ${code}${reason && `: ${reason}`}`
 }

@@ -8,14 +8,25 @@ const BUFFER_BYTES = 64 * 1024
  */
 const UNFLUSHED_MAX = 64
 
-/**
- * A socket that holds this many bytes counts as blocked. It is at least Node's own mark, so that `drain` is sure to
- * come.
- */
+/** A socket that holds this many bytes counts as blocked. It is at least Node's own mark, so that `drain` is sure to come. */
 const BLOCKED_BYTES = 64 * 1024
+
+/**
+ * The same for a TLS socket, which says only in the next turn that the kernel has taken its bytes. Answers that wait meanwhile grow old, and
+ * to collect their memory then costs more than to encrypt them.
+ */
+const TLS_BLOCKED_BYTES = 1024 * 1024
+
+/** While all TLS sockets together hold more buffers than this, clients that do not read may be the reason, and 64 KiB count again. */
+const HELD_MAX = 128
+
+/** What a TLS socket gets as a copy. From here on, the copy costs more than to wait for the buffer. */
+const COPIED_BYTES_MAX = 16 * 1024
 
 const NONE = Buffer.alloc(0)
 const pool: Buffer[] = []
+/** Buffers that TLS sockets hold. */
+let held = 0
 
 /**
  * The bytes that one connection writes in one turn of the event loop. Frames are written in place with `reserve` and
@@ -94,17 +105,26 @@ export class Output {
       return
     }
     if (this.#keepsBytes) {
-      socket.write(Buffer.from(buffer.subarray(0, at)))
-      release(buffer)
+      if (at < COPIED_BYTES_MAX) {
+        socket.write(Buffer.from(buffer.subarray(0, at)))
+        release(buffer)
+      } else {
+        held++
+        socket.write(buffer.subarray(0, at), () => {
+          held--
+          release(buffer)
+        })
+      }
     } else {
       socket.write(at === buffer.length ? buffer : buffer.subarray(0, at))
       // With nothing left in the socket the kernel has the bytes; otherwise the buffer is the socket's for good.
       if (socket.writableLength === 0) release(buffer)
     }
-    this.blocked = socket.writableLength >= BLOCKED_BYTES
+    const mayHoldMore = this.#keepsBytes && held <= HELD_MAX
+    this.blocked = socket.writableLength >= (mayHoldMore ? TLS_BLOCKED_BYTES : BLOCKED_BYTES)
   }
 }
 
 function release(buffer: Buffer): void {
-  if (pool.length < UNFLUSHED_MAX) pool.push(buffer)
+  if (pool.length < HELD_MAX) pool.push(buffer)
 }

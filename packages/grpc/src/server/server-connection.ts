@@ -260,10 +260,7 @@ export class ServerConnection extends FramedConnection<ServerStream | HttpStream
 
   // ---- pings
 
-  /**
-   * grpc-go's policy: a ping that comes too early is a strike, and every answer frame that we send clears the
-   * strikes.
-   */
+  /** grpc-go's policy: a ping that comes too early is a strike, and every answer frame that we send clears the strikes. */
   protected onPing(): void {
     const nowMs = performance.now()
     const { pingPolicy } = this.host

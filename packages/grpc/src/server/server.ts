@@ -33,10 +33,7 @@ export interface GrpcServerOptions {
   readonly maxRecvMessageBytes?: number
   /** Largest message to send. Default: 2 GiB. */
   readonly maxSendMessageBytes?: number
-  /**
-   * Calls that one connection may have open, which clients are told. Default: `limits.streamsMax`, which they are not
-   * told.
-   */
+  /** Calls that one connection may have open, which clients are told. Default: `limits.streamsMax`, which they are not told. */
   readonly maxConcurrentStreams?: number
   readonly keepalive?: ServerKeepalive
   /** Takes the requests that are not gRPC's. Default: they are answered with status 415. */

@@ -68,6 +68,11 @@ export class TestStore {
   /** Opens the directory again, as after the end of the process just when everything written so far was durable. */
   async crash(): Promise<void> {
     await this.backend.commit()
+    await this.kill()
+  }
+
+  /** Opens the directory again, as after the end of the process. What was not durable is gone. */
+  async kill(): Promise<void> {
     await this.store.close()
     await this.backend.abandon()
     this.backend = openBackend(this.path)

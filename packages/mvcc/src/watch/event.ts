@@ -4,7 +4,7 @@
  *     5a len Event        events*
  *     Event: [08 01] 12 len kv [1a len prev_kv]        08 01: type DELETE; a PUT has none
  */
-import { sizeOfVarint, writeVarint } from '@etcd-ts/api'
+import { sizeOfPayload, writeVarint } from '@etcd-ts/api'
 import { type Steps, allAtOnce } from '@etcd-ts/platform'
 import { KeyValueReader } from '../key-value.ts'
 import { latin1 } from '../latin1.ts'
@@ -75,7 +75,7 @@ const BATCH_BYTES = 256 * 1024
 const MESSAGE_BYTES_MAX = 2 ** 31 - 1
 
 /** Events that are encoded in one step. */
-export const EVENTS_PER_STEP = 1000
+export const EVENTS_PER_STEP = 250
 
 /** Does the same as `encodeBatchInSteps`. */
 export function encodeBatch(...parameters: Parameters<typeof encodeBatchInSteps>): WatchBatch | undefined {
@@ -108,7 +108,7 @@ export function* encodeBatchInSteps(
     if ((to - from + 1) % EVENTS_PER_STEP === 0) yield
     if (!isWanted(event)) continue
     count++
-    size += fieldSize(eventSize(event, prevKvOf(event)))
+    size += 1 + sizeOfPayload(eventSize(event, prevKvOf(event)))
   }
   if (size > MESSAGE_BYTES_MAX) return undefined
   const bytes = Buffer.allocUnsafe(size)
@@ -121,14 +121,9 @@ export function* encodeBatchInSteps(
   return { revision: revision ?? events[to - 1]!.revision, count, bytes, to }
 }
 
-/** Of a length-prefixed field. */
-function fieldSize(length: number): number {
-  return 1 + sizeOfVarint(length) + length
-}
-
 function eventSize({ deleted, kv }: WatchEvent, prevKv: Uint8Array | undefined): number {
-  const prevKvSize = prevKv === undefined ? 0 : fieldSize(prevKv.length)
-  return (deleted ? 2 : 0) + fieldSize(kv.length) + prevKvSize
+  const prevKvSize = prevKv === undefined ? 0 : 1 + sizeOfPayload(prevKv.length)
+  return (deleted ? 2 : 0) + 1 + sizeOfPayload(kv.length) + prevKvSize
 }
 
 function writeEvent(out: Uint8Array, at: number, event: WatchEvent, prevKv: Uint8Array | undefined): number {

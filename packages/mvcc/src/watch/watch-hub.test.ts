@@ -169,11 +169,10 @@ void describe('synced watchers', () => {
   void test('may end while others are told', async (context) => {
     const { store, hub, clock, receiver, watch } = await open(context)
     const closing = new Receiver()
-    const ended = [1, 2].map(() => {
-      const watcher = watch('a', { to: closing })
-      watch('a')
-      return watcher
-    })
+    const ended = [watch('a', { to: closing })]
+    watch('a')
+    ended.push(watch('a', { to: closing }), watch('a', { to: closing }))
+    watch('a')
     let sent = 0
     closing.send = () => {
       sent++

@@ -1,24 +1,25 @@
-import type { Clock, Steps } from '@etcd-ts/platform'
+import { type Clock, LongWork, type Steps } from '@etcd-ts/platform'
 import type { Change } from '../results.ts'
 import type { MvccStore } from '../store.ts'
 import { EVENTS_PER_STEP, type WatchBatch, WatchEvent, encodeBatch } from './event.ts'
 import { type Round, encodeRound } from './round.ts'
+import { TurnTime } from './turn-time.ts'
 import { type WatchGroup, WatchIndex } from './watch-index.ts'
 import type { WatchReceiver, Watcher, WatcherState } from './watcher.ts'
 
 export interface WatchHubOptions {
   readonly store: MvccStore
   readonly clock: Clock
+  /** Reads history for watchers that are behind. Default: one of their own */
+  readonly longWork?: LongWork
   /** Is called when the history cannot be read. The member must stop. */
   onFailed(error: unknown): void
 }
 
 /** A step through history ends with the revision that reaches one of these. */
 const STEP_LIMITS = { rowsMax: 3000, changesMax: 1000, bytesMax: 256 * 1024 }
-/** So long may watchers be served before the event loop gets its turn. */
-const WORK_MS = 2
-/** The time is looked at once for so many batches. */
-const BATCHES_PER_LOOK = 16
+/** Watchers that get a piece of history in one step. */
+const WATCHERS_PER_STEP = 16
 
 /**
  * Sends the changes of a store to watchers. Each watcher gets every event of its keys from its first revision on, once and in
@@ -31,12 +32,16 @@ const BATCHES_PER_LOOK = 16
 export class WatchHub {
   readonly #store: MvccStore
   readonly #clock: Clock
+  readonly #longWork: LongWork
+  readonly #turnTime: TurnTime
   readonly #onFailed: (error: unknown) => void
   readonly #index = new WatchIndex()
   /** What was looked for last in the index. */
   readonly #found: WatchGroup[] = []
   /** Changes that synced watchers have not been told of. */
   #changes: WatchEvent[] = []
+  /** The synced watcher that is told of them next. It may leave while others are told. */
+  #toTell: Watcher | undefined
   /** The newest revision that is in `#changes` or was. */
   #seen = 0
   /** The history that is being read for them. */
@@ -46,9 +51,6 @@ export class WatchHub {
   #resumed: WatchReceiver[] = []
   #scheduled = false
   #stopped = false
-  #deadlineMs = 0
-  #looks = 0
-  #timeIsUp = false
   /** Watchers, and those of them that are not synced. */
   watchers = 0
   behind = 0
@@ -60,6 +62,8 @@ export class WatchHub {
   constructor(options: WatchHubOptions) {
     this.#store = options.store
     this.#clock = options.clock
+    this.#longWork = options.longWork ?? new LongWork(options.clock)
+    this.#turnTime = new TurnTime(options.clock)
     this.#onFailed = (error) => options.onFailed(error)
   }
 
@@ -72,7 +76,10 @@ export class WatchHub {
     const { revision } = this.#store
     if (this.watchers++ === 0) {
       this.#seen = revision
-      this.#store.setChangeListener(this.#changed, this.#readChangesAgain)
+      this.#store.setChangeListener(this.#changed, {
+        made: this.#readChangesAgain,
+        readable: () => this.#schedule(),
+      })
     }
     const group = this.#index.join(key, rangeEnd)
     watcher.group = group
@@ -129,8 +136,7 @@ export class WatchHub {
     this.#guarded(() => {
       this.#tellChanges()
       for (const group of this.#index.groups()) {
-        while (group.synced.length > 0) {
-          const watcher = group.synced[group.synced.length - 1]!
+        for (let watcher = group.synced; watcher !== undefined; watcher = group.synced) {
           this.#unsync(watcher, Math.max(watcher.next, this.#seen + 1))
           this.#addWaiting(watcher)
         }
@@ -165,13 +171,17 @@ export class WatchHub {
 
   #guarded(work: () => void): void {
     if (this.#stopped) return
-    this.#startClock()
+    this.#turnTime.begin()
     try {
       work()
     } catch (error) {
-      this.stop()
-      this.#onFailed(error)
+      this.#fail(error)
     }
+  }
+
+  #fail(error: unknown): void {
+    this.stop()
+    this.#onFailed(error)
   }
 
   // ---- synced watchers
@@ -183,13 +193,13 @@ export class WatchHub {
     const last = changes[changes.length - 1]!.revision
     const touched = this.#match(changes)
     for (const group of touched) {
-      const { synced } = group
       const first = group.events[0]!.revision
-      // Downwards: a watcher that leaves is replaced by the last one, which has had its turn and is told nothing twice.
-      for (let i = synced.length - 1; i >= 0; i--) {
-        const watcher = synced[i]
-        if (watcher === undefined || watcher.next > last) continue
-        if (this.#isOutOfTime()) {
+      this.#toTell = group.synced
+      while (this.#toTell !== undefined) {
+        const watcher = this.#toTell
+        this.#toTell = watcher.older
+        if (watcher.next > last) continue
+        if (this.#turnTime.isOver()) {
           this.#unsync(watcher, Math.max(watcher.next, first))
           this.#addWaiting(watcher)
           continue
@@ -220,15 +230,24 @@ export class WatchHub {
     }
   }
 
+  /** Reads history for all that wait: one step now, and others when it is the turn of long work. */
   #catchUp(): void {
-    while (this.#waiting.size > 0) {
-      this.#history ??= this.#readHistory()
-      if (this.#history.next().done === true) this.#history = undefined
-      if (this.#clock.monotonicMs() < this.#deadlineMs) continue
-      this.#schedule()
-      return
+    if (this.#history !== undefined || this.#waiting.size === 0) return
+    const steps = this.#readHistory()
+    this.#history = steps
+    if (steps.next().done === true) return
+    const isWanted = (): boolean => this.#history === steps && !this.#stopped
+    this.#longWork.run(steps, isWanted).catch((error: unknown) => this.#fail(error))
+  }
+
+  *#readHistory(): Steps<void> {
+    let from = this.#firstWanted()
+    while (from !== undefined) {
+      yield* this.#readPiece(from)
+      // A compaction may come in between, so it is looked at afterwards where to go on.
+      if (this.#waiting.size > 0) yield
+      from = this.#firstWanted()
     }
-    this.#history?.return()
     this.#history = undefined
   }
 
@@ -236,9 +255,7 @@ export class WatchHub {
    * Reads on from where the watcher stands whose turn it is, for all that stand in what is read. A revision with very many
    * changes takes several turns.
    */
-  *#readHistory(): Steps<void> {
-    const from = this.#firstWanted()
-    if (from === undefined) return
+  *#readPiece(from: number): Steps<void> {
     const { revision } = this.#store
     const readers: Watcher[] = []
     for (const watcher of this.#waiting) if (watcher.next >= from) readers.push(watcher)
@@ -248,10 +265,11 @@ export class WatchHub {
     )
     const rounds = new Map<WatchGroup, Round>()
     for (const { at, made } of found) yield* this.#matchHistory(at, made, rounds)
+    let served = 0
     for (const watcher of readers) {
       const { group, next } = watcher
       if (watcher.state !== 'waiting' || group === undefined || next >= to) continue
-      if (this.#isOutOfTime()) yield
+      if (++served % WATCHERS_PER_STEP === 0) yield
       const round = rounds.get(group)
       const batches =
         round === undefined ? undefined : yield* encodeRound(round, watcher, revision, this.#readPrevKv)
@@ -292,11 +310,11 @@ export class WatchHub {
   }
 
   /**
-   * Where the first waiting watcher wants to read on. Those that cannot because of a compaction end here; those that have
+   * Where the first waiting watcher wants to read on, and can. Those that cannot because of a compaction end here; those that have
    * nothing to read are synced.
    */
   #firstWanted(): number | undefined {
-    const { revision, compactedRevision } = this.#store
+    const { revision, readableRevision, compactedRevision } = this.#store
     let first: number | undefined
     for (const watcher of this.#waiting) {
       if (watcher.next < compactedRevision) {
@@ -305,7 +323,7 @@ export class WatchHub {
       } else if (watcher.next > revision) {
         this.#removeWaiting(watcher, watcher.group!)
         this.#sync(watcher)
-      } else {
+      } else if (watcher.next <= readableRevision) {
         first ??= watcher.next
       }
     }
@@ -325,7 +343,7 @@ export class WatchHub {
       for (let k = 0; k < found.length; k++) {
         const group = found[k]!
         if (!group.isTouched) {
-          if (group.synced.length === 0) continue
+          if (group.synced === undefined) continue
           group.touch()
           touched.push(group)
         }
@@ -373,32 +391,16 @@ export class WatchHub {
   readonly #readPrevKv = (change: Change, revision: number): Uint8Array | undefined =>
     this.#store.pairBefore(change, revision)
 
-  #startClock(): void {
-    this.#deadlineMs = this.#clock.monotonicMs() + WORK_MS
-    this.#looks = 0
-    this.#timeIsUp = false
-  }
-
-  #isOutOfTime(): boolean {
-    if (!this.#timeIsUp && ++this.#looks % BATCHES_PER_LOOK === 0)
-      this.#timeIsUp = this.#clock.monotonicMs() >= this.#deadlineMs
-    return this.#timeIsUp
-  }
-
   // ---- states
 
   #addSynced(watcher: Watcher): void {
-    const { synced } = watcher.group!
     watcher.state = 'synced'
-    watcher.place = synced.length
-    synced.push(watcher)
+    watcher.group!.addSynced(watcher)
   }
 
-  #removeSynced(watcher: Watcher, { synced }: WatchGroup): void {
-    const last = synced.pop()!
-    if (last === watcher) return
-    synced[watcher.place] = last
-    last.place = watcher.place
+  #removeSynced(watcher: Watcher, group: WatchGroup): void {
+    if (this.#toTell === watcher) this.#toTell = watcher.older
+    group.removeSynced(watcher)
   }
 
   #addBehind(watcher: Watcher): void {

@@ -1,3 +1,4 @@
+import { isOpenEnd } from '@etcd-ts/api'
 import { latin1 } from '../latin1.ts'
 import type { WatchBatch, WatchEvent } from './event.ts'
 import { IntervalIndex } from './interval-index.ts'
@@ -14,7 +15,8 @@ export class WatchGroup implements Round {
   readonly key: string
   /** Empty for a single key. */
   readonly end: string
-  readonly synced: Watcher[] = []
+  /** The newest of its synced watchers, which are linked: most groups have a single one, and an array for it would take memory. */
+  synced: Watcher | undefined = undefined
   waiting = 0
   members = 0
   events: WatchEvent[] = NO_EVENTS
@@ -32,6 +34,22 @@ export class WatchGroup implements Round {
   touch(): void {
     this.events = []
     this.batches = []
+  }
+
+  addSynced(watcher: Watcher): void {
+    const older = this.synced
+    watcher.older = older
+    if (older !== undefined) older.newer = watcher
+    this.synced = watcher
+  }
+
+  removeSynced(watcher: Watcher): void {
+    const { older, newer } = watcher
+    if (newer === undefined) this.synced = older
+    else newer.older = older
+    if (older !== undefined) older.newer = newer
+    watcher.older = undefined
+    watcher.newer = undefined
   }
 
   endRound(): void {
@@ -52,7 +70,7 @@ export class WatchIndex {
    */
   join(key: Uint8Array, rangeEnd: Uint8Array): WatchGroup {
     const start = latin1(key)
-    const end = rangeEnd.length === 1 && rangeEnd[0] === 0 ? NO_END : latin1(rangeEnd)
+    const end = isOpenEnd(rangeEnd) ? NO_END : latin1(rangeEnd)
     let group = end === '' ? this.#keys.get(start) : this.#ranges.get(start, end)
     if (group === undefined) {
       group = new WatchGroup(start, end)

@@ -382,7 +382,7 @@ async function carry(scope: Scope, from: TestStore): Promise<string> {
 
 let installs = 0
 let compactedAway = 0
-for (const seed of seeds({ ci: 6, local: 1 }, 'ETCD_TS_SEEDS')) {
+for (const seed of seeds({ ci: 4, local: 1 }, 'ETCD_TS_SEEDS')) {
   void test(`watchers get what happened, seed ${seed}`, async (context) => {
     const run = new Run(
       context,

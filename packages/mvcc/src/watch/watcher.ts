@@ -46,8 +46,9 @@ export class Watcher {
   isQuiet = true
   /** Set while it is at the hub. */
   group: WatchGroup | undefined = undefined
-  /** Place among the group's synced ones. */
-  place = 0
+  /** Its neighbours among the group's synced ones. */
+  older: Watcher | undefined = undefined
+  newer: Watcher | undefined = undefined
 
   constructor(receiver: WatchReceiver, start: number, wants: number) {
     this.receiver = receiver

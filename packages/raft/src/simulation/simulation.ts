@@ -198,6 +198,15 @@ export class Simulation {
     }
     some(transfer / 2, (member) => member.node.campaign())
     some(0.5, (member) => member.node.forgetLeader())
+    for (const member of up) this.#missLeader(member)
+  }
+
+  /** A member finds that its leader's process has ended, sooner or later; now and then it is wrong. */
+  #missLeader(member: SimMember): void {
+    if (!member.isUp || this.#group.isPaused(member.id)) return
+    const { lead } = member.raft
+    const hasEnded = this.#group.members.get(lead)?.isUp === false
+    if (this.#random.chance(hasEnded ? 30 : 0.3)) this.#group.act(member, () => member.node.reportGone(lead))
   }
 
   #propose(member: SimMember): void {
@@ -297,7 +306,9 @@ export class Simulation {
         if (leader.node.propose(Uint8Array.of(1)) === undefined) goal = leader.raft.log.lastIndex
         continue
       }
-      if (hasConverged(alone ?? this.#latestMembers(), goal)) return
+      // A joint configuration may have been left meanwhile, and some of them with it.
+      const members = this.#latestMembers().filter((member) => alone?.includes(member) ?? true)
+      if (hasConverged(members, goal)) return
       // A leader that was elected in between may have lost the entry.
       if (rounds % 50 === 49) goal = 0
     }

@@ -1,4 +1,4 @@
-import { etcdserverpb } from '@etcd-ts/api'
+import { ApiError, etcdserverpb } from '@etcd-ts/api'
 import type { Backend } from '@etcd-ts/backend'
 
 const BUCKET = 'alarm'
@@ -54,6 +54,12 @@ export class Alarms {
     this.#backend.delete(BUCKET, etcdserverpb.AlarmMember.encode(alarm))
     this.#refresh()
     return alarm
+  }
+
+  /** Refuses a write while an alarm forbids it. @throws ApiError `corrupt`; `noSpace` if it costs space */
+  checkWrite(cost: number): void {
+    if (this.corrupt) throw new ApiError('corrupt')
+    if (this.noSpace && cost > 0) throw new ApiError('noSpace')
   }
 
   #refresh(): void {

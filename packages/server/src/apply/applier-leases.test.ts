@@ -57,20 +57,22 @@ void test('what a grant may not be is refused', async (context) => {
   assert.equal(world.lessor.size, 1)
 })
 
-void test('a revocation deletes its keys in the order of their bytes, in one revision, and then the row', async (context) => {
-  const world = await open(context)
-  await grant(world, 2n)
-  for (const key of ['b', 'a', 'c', 'ab']) await put(world, key, 1n)
-  await put(world, 'other')
-  await put(world, 'a', 2n)
-  await world.attempt({ deleteRange: { key: bytes('c') } })
-  const { revision } = world.store
-  assert.equal(await revoke(world, 1n), undefined)
-  assert.equal(world.store.revision, revision + 1)
-  assert.deepEqual(deletions(world), [`${revision} c`, `${revision + 1} ab`, `${revision + 1} b`])
-  assert.deepEqual(rows(world), ['0802100a'])
-  assert.equal(world.metrics.lease.revoked, 1)
-})
+for (const others of [0, 100])
+  void test(`a revocation deletes its keys in their order, in one revision, and then the row, beside ${others} keys`, async (context) => {
+    const world = await open(context)
+    for (let i = 0; i < others; i++) await put(world, `aa${i}`)
+    await grant(world, 2n)
+    for (const key of ['b', 'a', 'c', 'ab']) await put(world, key, 1n)
+    await put(world, 'other')
+    await put(world, 'a', 2n)
+    await world.attempt({ deleteRange: { key: bytes('c') } })
+    const { revision } = world.store
+    assert.equal(await revoke(world, 1n), undefined)
+    assert.equal(world.store.revision, revision + 1)
+    assert.deepEqual(deletions(world), [`${revision} c`, `${revision + 1} ab`, `${revision + 1} b`])
+    assert.deepEqual(rows(world), ['0802100a'])
+    assert.equal(world.metrics.lease.revoked, 1)
+  })
 
 void test('a revocation of a lease without keys makes no revision', async (context) => {
   const world = await open(context)

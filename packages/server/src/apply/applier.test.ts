@@ -262,3 +262,31 @@ void test('a CORRUPT alarm refuses what writes, and a disarmed one does not', as
   alarm(etcdserverpb.AlarmAction.DEACTIVATE)
   for (const write of writes) assert.notEqual(await world.attempt(write), 'corrupt')
 })
+
+void test('the time that each operation takes to apply is counted by its name and outcome, like in etcd', async (context) => {
+  const world = await World.open(context)
+  const put = { key: Buffer.from('k'), value: Buffer.from('v') }
+  await world.attempt({ put })
+  await world.attempt({ put })
+  await world.attempt({ put: { ...put, lease: 5n } })
+  await world.attempt({ txn: { success: [{ request: { case: 'requestPut', value: put } }] } })
+  await world.attempt({ leaseGrant: { ID: 5n, TTL: 100n } })
+  await world.attempt({ compaction: { revision: 2n } })
+  await world.attempt({ compaction: { revision: 2n } })
+  world.put('/1/k', 'v')
+  world.put('/1/missing', 'v', { PrevExist: true })
+  world.confChange(ConfChangeAddNode, 1n, added(1n))
+  const counts = world.metrics.server.applies().map(({ labels: { version, op, success }, seconds }) => {
+    assert.ok(seconds.sum > 0)
+    return `${version} ${op} ${success}: ${seconds.counts.reduce((sum, count) => sum + count)}`
+  })
+  assert.deepEqual(counts.toSorted(), [
+    'v2 PUT false: 1',
+    'v2 PUT true: 1',
+    'v3 Compaction true: 2',
+    'v3 LeaseGrant true: 1',
+    'v3 Put false: 1',
+    'v3 Put true: 2',
+    'v3 Txn true: 1',
+  ])
+})

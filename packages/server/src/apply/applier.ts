@@ -1,9 +1,8 @@
-import { ApiError, decodeProposal, etcdserverpb, raftpb } from '@etcd-ts/api'
+import { ApiError, type Codec, decodeProposal, etcdserverpb, raftpb } from '@etcd-ts/api'
 import type { Requester } from '@etcd-ts/auth'
 import type { Backend, ConsistentIndex } from '@etcd-ts/backend'
 import { hexId } from '@etcd-ts/data-dir'
-import type { Lease, Lessor } from '@etcd-ts/lease'
-import type { DeleteRangeResult, MvccStore, TxnResult } from '@etcd-ts/mvcc'
+import type { DeleteRangeResult, TxnResult } from '@etcd-ts/mvcc'
 import type { Steps } from '@etcd-ts/platform'
 import type { ConfState, Entry, RawNode, SnapshotMetadata } from '@etcd-ts/raft'
 import type { Access } from '../auth/access.ts'
@@ -12,27 +11,25 @@ import type { LeaseExpiry } from '../lease/lease-expiry.ts'
 import type { Logger } from '../log/index.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import type { ClusterVersionMonitor } from '../membership/cluster-version.ts'
-import type { Counters } from '../metrics/index.ts'
+import type { AppliedOperation } from '../metrics/index.ts'
 import type { EntryApplier } from '../raft/driven-parts.ts'
-import { type PutEntry, decodePutEntry, requesterOf } from '../raft/entry-codec.ts'
+import { type EntryParts, changesOnlyBackend, isPut, partsOf, requesterOf } from '../raft/entry-codec.ts'
 import type { Proposals } from '../raft/proposals.ts'
 import type { RequestIds } from '../raft/request-id.ts'
-import { type Alarms, alarmName } from './alarms.ts'
+import { alarmName } from './alarms.ts'
 import { AuthApplier, type AuthApplierParts, isAuthRead } from './auth-applier.ts'
+import { LeaseApplier, type LeaseApplierParts } from './lease-applier.ts'
 import { MembershipApplier, type MembershipApplierParts } from './membership-applier.ts'
-import { LEASE_GRANT_COST, type Quota, putCost, txnCost } from '../quota/quota.ts'
+import { putCost, txnCost } from '../quota/quota.ts'
 import type { SpaceAlarm } from '../quota/space-alarm.ts'
+import type { SlowApplies } from './slow-applies.ts'
 import { V2Applier } from './v2-applier.ts'
 
 /** The state that entries change, the callers that wait for them, and the parts that react to some entries. */
-export interface ApplierParts extends MembershipApplierParts, AuthApplierParts {
+export interface ApplierParts extends MembershipApplierParts, AuthApplierParts, LeaseApplierParts {
   readonly cluster: Cluster
   readonly access: Access
-  readonly store: MvccStore
-  readonly lessor: Lessor
   readonly backend: Backend
-  readonly alarms: Alarms
-  readonly quota: Quota
   readonly requestIds: RequestIds
   readonly proposals: Proposals
   /** The last entry whose effects the backend held when the member started. */
@@ -43,9 +40,12 @@ export interface ApplierParts extends MembershipApplierParts, AuthApplierParts {
   readonly spaceAlarm: Pick<SpaceAlarm, 'raise'>
   readonly leaseExpiry: Pick<LeaseExpiry, 'termStarted'>
   readonly versionMonitor: Pick<ClusterVersionMonitor, 'termStarted'>
+  readonly slowApplies: Pick<SlowApplies, 'begin' | 'applied'>
   readonly logger: Logger
-  readonly metrics: Counters
 }
+
+const PUT: AppliedOperation = { version: 'v3', name: 'Put' }
+const TXN: AppliedOperation = { version: 'v3', name: 'Txn' }
 
 /** The result of applying a compaction. `done` resolves when the revisions are gone from the disk, too. */
 export interface CompactionResult {
@@ -64,6 +64,10 @@ export class Applier implements EntryApplier {
   readonly #membership: MembershipApplier
   readonly #v2: V2Applier
   readonly #auth: AuthApplier
+  readonly #leases: LeaseApplier
+  /** The kind of the last request, and what it has led to: its result, or the error that refused it. */
+  #operation: AppliedOperation | undefined
+  #outcome: unknown
   /** Index and term of the last entry whose effects the backend holds, or will hold after its next commit. */
   consistentIndex: number
   consistentTerm: number
@@ -74,6 +78,7 @@ export class Applier implements EntryApplier {
     this.#membership = new MembershipApplier(parts)
     this.#v2 = new V2Applier({ ...parts, store: parts.cluster.v2, membership: this.#membership })
     this.#auth = new AuthApplier(parts)
+    this.#leases = new LeaseApplier(parts)
     this.consistentIndex = parts.consistent.index
     this.consistentTerm = parts.consistent.term
     this.confState = parts.confState
@@ -99,20 +104,33 @@ export class Applier implements EntryApplier {
    * @throws when the log contradicts the state: the member must stop
    */
   *apply(entries: readonly Entry[]): Steps<void> {
-    for (let i = 0; i < entries.length; i++) {
-      const entry = entries[i] as Entry
+    const { slowApplies } = this.#parts
+    let beganMs = slowApplies.begin()
+    for (const entry of entries) {
       const isNew = entry.index > this.consistentIndex
+      this.#operation = undefined
       if (entry.type === raftpb.EntryType.EntryNormal) {
         const steps = this.#applyNormal(entry, isNew)
         if (steps !== undefined) yield* steps
       } else if (entry.type === raftpb.EntryType.EntryConfChange) this.#applyConfChange(entry, isNew)
       else
         throw new Error(`log entry ${entry.index} has the type ${entry.type}, which no member of etcd writes`)
+      const endedMs = slowApplies.applied(beganMs, entry, this.#outcome)
+      if (this.#operation !== undefined) this.#count(this.#operation, endedMs - beganMs)
+      this.#outcome = undefined
+      beganMs = endedMs
       if (!isNew) continue
       // Not before: a batch of the backend may close within a large entry.
       this.consistentIndex = entry.index
       this.consistentTerm = entry.term
     }
+  }
+
+  #count(operation: AppliedOperation, tookMs: number): void {
+    const isRefused = this.#outcome instanceof Error
+    // etcd counts this one as a success.
+    const isCompacted = this.#outcome instanceof ApiError && this.#outcome.reason === 'compacted'
+    this.#parts.metrics.server.applySeconds(operation, !isRefused || isCompacted).observe(tookMs / 1000)
   }
 
   /** @returns what is left to do */
@@ -123,34 +141,60 @@ export class Applier implements EntryApplier {
       this.#parts.versionMonitor.termStarted()
       return undefined
     }
-    const fast = decodePutEntry(data, this.#parts.requestIds)
-    if (fast !== undefined) {
-      if (isNew) this.#applyPut(fast)
+    // Most of what a member does again at its start.
+    if (!isNew && changesOnlyBackend(data)) return undefined
+    const parts = partsOf(data, this.#parts.requestIds)
+    if (parts !== undefined) {
+      this.#operation = isPut(data) ? PUT : TXN
+      if (this.#operation === TXN) return this.#applyTxn(data, parts)
+      this.#applyPut(data, parts)
       return undefined
     }
     const proposal = decodeProposal(data)
     if (proposal.kind === 'v2') {
-      this.#v2.apply(proposal.request, isNew)
+      this.#operation = { version: 'v2', name: proposal.request.Method }
+      this.#outcome = this.#v2.apply(proposal.request, isNew)
       return undefined
     }
     const { request } = proposal
+    this.#operation = { version: 'v3', name: operationName(request) }
     return isNew || isOfMembership(request) ? this.#applyRequest(request, entry.index, isNew) : undefined
   }
 
-  *#applyRequest(request: etcdserverpb.InternalRaftRequest, index: number, isNew: boolean): Steps<void> {
-    const requestId = this.#parts.requestIds.suffixOf(request.header?.ID ?? request.ID) ?? -1
+  #applyRequest(request: etcdserverpb.InternalRaftRequest, index: number, isNew: boolean): Steps<void> {
+    const requestId = this.#parts.requestIds.suffixOf(request.header?.ID ?? request.ID)
+    return this.#answer(requestId, this.#execute(request, index, isNew))
+  }
+
+  *#answer(requestId: number, steps: Steps<unknown>): Steps<void> {
     try {
-      const result = yield* this.#execute(request, index, isNew)
-      if (requestId >= 0) this.#parts.proposals.resolve(requestId, result)
+      const result = yield* steps
+      this.#outcome = result
+      this.#parts.proposals.resolve(requestId, result)
     } catch (error) {
       this.#refused(requestId, error)
     }
   }
 
-  #applyPut({ requestId, put, requester }: PutEntry): void {
+  /** The request of an entry: the member that has proposed it need not decode it again. */
+  #requestOf<Message, Init>(data: Uint8Array, parts: EntryParts, codec: Codec<Message, Init>): Message {
+    const { requestId, messageAt, messageEnd } = parts
+    const kept = this.#parts.proposals.requestOf(requestId)
+    return (kept as Message | undefined) ?? codec.decode(data, messageAt, messageEnd)
+  }
+
+  #applyTxn(data: Uint8Array, parts: EntryParts): Steps<void> {
+    const txn = this.#requestOf(data, parts, etcdserverpb.TxnRequest)
+    return this.#answer(parts.requestId, this.#txn(txn, parts.requester))
+  }
+
+  #applyPut(data: Uint8Array, parts: EntryParts): void {
+    const { requestId, requester } = parts
+    const put = this.#requestOf(data, parts, etcdserverpb.PutRequest)
     try {
       const result = this.#put(put, requester)
-      if (requestId >= 0) this.#parts.proposals.resolve(requestId, result)
+      this.#outcome = result
+      this.#parts.proposals.resolve(requestId, result)
     } catch (error) {
       this.#refused(requestId, error)
     }
@@ -159,9 +203,10 @@ export class Applier implements EntryApplier {
   /** Refuses an entry that may not take effect, on all members alike. Any other error means that the state is broken. */
   #refused(requestId: number, error: unknown): void {
     if (!(error instanceof ApiError)) throw error
+    this.#outcome = error
     // A refusal that the alarm itself has caused must not raise it again, just after somebody disarms it.
     if (error.reason === 'noSpace' && !this.#parts.alarms.noSpace) this.#parts.spaceAlarm.raise()
-    if (requestId >= 0) this.#parts.proposals.reject(requestId, error)
+    this.#parts.proposals.reject(requestId, error)
   }
 
   *#execute(request: etcdserverpb.InternalRaftRequest, index: number, isNew: boolean): Steps<unknown> {
@@ -170,9 +215,10 @@ export class Applier implements EntryApplier {
     if (request.deleteRange !== undefined) return yield* this.#deleteRange(request.deleteRange, requester)
     if (request.txn !== undefined) return yield* this.#txn(request.txn, requester)
     if (request.compaction !== undefined) return this.#compact(request.compaction)
-    if (request.leaseGrant !== undefined) return this.#leaseGrant(request.leaseGrant)
-    if (request.leaseRevoke !== undefined) return yield* this.#leaseRevoke(request.leaseRevoke.ID, requester)
-    if (request.leaseCheckpoint !== undefined) return this.#leaseCheckpoint(request.leaseCheckpoint)
+    if (request.leaseGrant !== undefined) return this.#leases.grant(request.leaseGrant)
+    if (request.leaseRevoke !== undefined)
+      return yield* this.#leases.revoke(request.leaseRevoke.ID, requester)
+    if (request.leaseCheckpoint !== undefined) return this.#leases.checkpoint(request.leaseCheckpoint)
     if (request.alarm !== undefined) return this.#alarm(request.alarm)
     if (request.authenticate !== undefined) return this.#auth.signIn(request.authenticate, index)
     if (this.#auth.change(request, requester)) return undefined
@@ -197,12 +243,12 @@ export class Applier implements EntryApplier {
    * differs from member to member, but the state must not. So do transactions and leases. The alarm stops the next ones.
    */
   #put(put: etcdserverpb.PutRequest, requester: Requester | undefined): unknown {
-    const { access, store, quota, metrics } = this.#parts
+    const { access, store, alarms, quota, metrics } = this.#parts
     access.put(requester, put)
     metrics.mvcc.puts++
     metrics.mvcc.putBytes += put.key.length + put.value.length
     const cost = putCost(put)
-    this.#refuseIfAlarmed(cost)
+    alarms.checkWrite(cost)
     const fits = quota.allows(cost)
     const result = store.put(put)
     if (!fits) throw new ApiError('noSpace')
@@ -214,17 +260,17 @@ export class Applier implements EntryApplier {
     requester: Requester | undefined,
   ): Steps<DeleteRangeResult> {
     this.#parts.access.deleteRange(requester, request)
-    this.#refuseIfAlarmed(0)
+    this.#parts.alarms.checkWrite(0)
     this.#parts.metrics.mvcc.deletes++
     return this.#parts.store.deleteRangeInSteps(request)
   }
 
   *#txn(request: etcdserverpb.TxnRequest, requester: Requester | undefined): Steps<TxnResult> {
-    const { access, store, quota, metrics } = this.#parts
+    const { access, store, alarms, quota, metrics } = this.#parts
     access.appliedTxn(requester, request)
     metrics.mvcc.txns++
     const cost = txnCost(request)
-    this.#refuseIfAlarmed(cost)
+    alarms.checkWrite(cost)
     const fits = quota.allows(cost)
     const result = yield* store.txnInSteps(request)
     if (!fits) throw new ApiError('noSpace')
@@ -232,35 +278,10 @@ export class Applier implements EntryApplier {
   }
 
   #compact(request: etcdserverpb.CompactionRequest): CompactionResult {
-    this.#refuseIfAlarmed(0)
+    this.#parts.alarms.checkWrite(0)
     const { store } = this.#parts
     const done = store.compact(request.revision)
     return { revision: store.revision, done }
-  }
-
-  #leaseGrant({ ID, TTL }: etcdserverpb.LeaseGrantRequest): Lease {
-    const { lessor, quota, metrics } = this.#parts
-    this.#refuseIfAlarmed(LEASE_GRANT_COST)
-    const fits = quota.allows(LEASE_GRANT_COST)
-    const lease = lessor.grant(ID, TTL)
-    metrics.lease.granted++
-    metrics.lease.ttlSeconds.observe(lease.ttl)
-    if (!fits) throw new ApiError('noSpace')
-    return lease
-  }
-
-  *#leaseRevoke(leaseId: bigint, requester: Requester | undefined): Steps<void> {
-    const { access, lessor, store, metrics } = this.#parts
-    access.writeLease(requester, leaseId)
-    this.#refuseIfAlarmed(0)
-    yield* store.deleteKeysInSteps(yield* lessor.keysInSteps(leaseId))
-    lessor.revoke(leaseId)
-    metrics.lease.revoked++
-  }
-
-  #leaseCheckpoint({ checkpoints }: etcdserverpb.LeaseCheckpointRequest): void {
-    for (const { ID, remainingTTL } of checkpoints)
-      this.#parts.lessor.checkpoint({ id: ID, remainingSeconds: Number(remainingTTL) })
   }
 
   #alarm(request: etcdserverpb.AlarmRequest): etcdserverpb.AlarmMember[] {
@@ -293,27 +314,29 @@ export class Applier implements EntryApplier {
     }
   }
 
-  #refuseIfAlarmed(cost: number): void {
-    const { alarms } = this.#parts
-    if (alarms.corrupt) throw new ApiError('corrupt')
-    if (alarms.noSpace && cost > 0) throw new ApiError('noSpace')
-  }
-
   #applyConfChange(entry: Entry, isNew: boolean): void {
     const { cluster, node, requestIds, proposals } = this.#parts
     const confChange = raftpb.ConfChange.decode(entry.data ?? new Uint8Array())
-    const requestId = requestIds.suffixOf(confChange.id) ?? -1
+    const requestId = requestIds.suffixOf(confChange.id)
     const rejected = this.#membership.refusal(confChange)
     if (rejected !== undefined) {
       this.confState = node.applyConfChange({ ...confChange, nodeId: 0n })
-      if (requestId >= 0) proposals.reject(requestId, rejected)
+      proposals.reject(requestId, rejected)
       return
     }
     this.confState = node.applyConfChange(confChange)
     this.#membership.change(confChange, isNew)
     if (isNew) this.#membership.storeConfState(this.confState)
-    if (requestId >= 0) proposals.resolve(requestId, cluster.members())
+    proposals.resolve(requestId, cluster.members())
   }
+}
+
+/** The request's own field, as etcd's metrics write it: `LeaseGrant` for `leaseGrant`. */
+function operationName(request: etcdserverpb.InternalRaftRequest): string {
+  const isOperation = ([name, value]: [string, unknown]): boolean =>
+    name !== 'header' && typeof value === 'object'
+  const [name = 'unknown'] = Object.entries(request).find(isOperation) ?? []
+  return name.charAt(0).toUpperCase() + name.slice(1)
 }
 
 /** Whether a request has effects in memory, too, which a restart repeats. */

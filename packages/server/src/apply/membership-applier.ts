@@ -3,6 +3,7 @@ import type { Backend } from '@etcd-ts/backend'
 import {
   type Member,
   type MemberAttributes,
+  confStateJson,
   hexId,
   isPromotion,
   jsonFields,
@@ -266,15 +267,4 @@ function parseDowngrade(text: string): DowngradeInfo {
     enabled: enabled === true,
     targetVersion: typeof targetVersion === 'string' ? targetVersion : '',
   }
-}
-
-/** The row `confState` of the bucket `meta`, with the member ids as decimal numbers. */
-function confStateJson(state: ConfState): string {
-  const ids = (list: readonly bigint[]): string => `[${list.join(',')}]`
-  const parts = [`"voters":${ids(state.voters)}`]
-  if (state.learners.length > 0) parts.push(`"learners":${ids(state.learners)}`)
-  if (state.votersOutgoing.length > 0) parts.push(`"voters_outgoing":${ids(state.votersOutgoing)}`)
-  if (state.learnersNext.length > 0) parts.push(`"learners_next":${ids(state.learnersNext)}`)
-  parts.push(`"auto_leave":${state.autoLeave}`)
-  return `{${parts.join(',')}}`
 }

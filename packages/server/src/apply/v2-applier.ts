@@ -27,16 +27,21 @@ export class V2Applier {
     this.#options = options
   }
 
-  /** @throws Error when the log contradicts the state: the member must stop */
-  apply(request: etcdserverpb.Request, isNew: boolean): void {
+  /**
+   * @returns the error that refused the request; undefined if it has taken effect
+   * @throws Error when the log contradicts the state: the member must stop
+   */
+  apply(request: etcdserverpb.Request, isNew: boolean): V2Error | ApiError | undefined {
     const { requestIds, proposals } = this.#options
-    const requestId = requestIds.suffixOf(request.ID) ?? -1
+    const requestId = requestIds.suffixOf(request.ID)
     try {
       const event = this.#execute(request, isNew)
-      if (requestId >= 0) proposals.resolve(requestId, event)
+      proposals.resolve(requestId, event)
+      return undefined
     } catch (error) {
       if (!(error instanceof V2Error || error instanceof ApiError)) throw error
-      if (requestId >= 0) proposals.reject(requestId, error)
+      proposals.reject(requestId, error)
+      return error
     }
   }
 

@@ -22,6 +22,8 @@ export interface AuditedEnd {
   readonly succeeded?: boolean | undefined
   /** The revision of the store after a change. */
   readonly revision?: number | undefined
+  /** False if there was nothing to change, so that an earlier call made the revision. */
+  readonly changed?: false
   /** The same for API 2. */
   readonly index?: number | undefined
   /** `ok`, or the error that the client gets. */

@@ -4,7 +4,7 @@ import type { AuditedEnd } from './audit.ts'
 import { AuditedContext } from './audited-context.ts'
 
 /** What an answer says of a change. */
-type Outcome = Pick<AuditedEnd, 'revision' | 'succeeded'>
+type Outcome = Pick<AuditedEnd, 'revision' | 'succeeded' | 'changed'>
 
 /** A call whose end is told before its client learns of it. */
 export class AuditedCall extends AuditedContext<UnaryCall> implements UnaryCall {
@@ -21,18 +21,14 @@ export class AuditedCall extends AuditedContext<UnaryCall> implements UnaryCall 
 
   respond(bytes: Uint8Array, start = 0, end = bytes.length): void {
     const answer = bytes.subarray(start, end)
-    this.#succeeded(() =>
-      this.path === etcdserverpb.KVService.Txn.path
-        ? { succeeded: etcdserverpb.TxnResponse.decode(answer).succeeded, revision: revisionOf(answer) }
-        : { revision: revisionOf(answer) },
-    )
+    this.#succeeded(() => outcomeOf(this.path, answer))
     this.call.respond(bytes, start, end)
   }
 
   /** The first piece is the header. */
-  respondInPieces(pieces: readonly Uint8Array[], isCutInFields?: boolean): Promise<void> {
+  respondInPieces(pieces: readonly Uint8Array[]): Promise<void> {
     this.#succeeded(() => ({ revision: pieces[0] && revisionOf(pieces[0]) }))
-    return this.call.respondInPieces(pieces, isCutInFields)
+    return this.call.respondInPieces(pieces)
   }
 
   #succeeded(outcomeOf: () => Outcome): void {
@@ -58,6 +54,39 @@ export class AuditedCall extends AuditedContext<UnaryCall> implements UnaryCall 
   get reader(): UnaryCall['reader'] {
     return this.call.reader
   }
+}
+
+function outcomeOf(path: string, answer: Uint8Array): Outcome {
+  const { DeleteRange, Txn } = etcdserverpb.KVService
+  const revision = revisionOf(answer)
+  if (path === DeleteRange.path)
+    return { revision, ...changedBy(hasDeleted(DeleteRange.response.decode(answer))) }
+  if (path !== Txn.path) return { revision }
+  const response = Txn.response.decode(answer)
+  return { succeeded: response.succeeded, revision, ...changedBy(hasChanged(response)) }
+}
+
+function changedBy(isChange: boolean): Outcome {
+  return isChange ? {} : { changed: false }
+}
+
+function hasDeleted({ deleted }: etcdserverpb.DeleteRangeResponse): boolean {
+  return deleted > 0
+}
+
+function hasChanged({ responses }: etcdserverpb.TxnResponse): boolean {
+  return responses.some(({ response }) => {
+    switch (response?.case) {
+      case 'responsePut':
+        return true
+      case 'responseDeleteRange':
+        return hasDeleted(response.value)
+      case 'responseTxn':
+        return hasChanged(response.value)
+      default:
+        return false
+    }
+  })
 }
 
 /** Every response begins like this one: with a header. */

@@ -1,5 +1,5 @@
 import { type ErrorReason, type ServiceMethod, errorReason, etcdserverpb, services } from '@etcd-ts/api'
-import type { Method } from '@etcd-ts/grpc'
+import type { Method, StreamMethod, UnaryMethod } from '@etcd-ts/grpc'
 import { isReadOnlyTxn } from '@etcd-ts/mvcc'
 import { type Audit, originOfCall } from './audit.ts'
 import { AuditedCall } from './audited-call.ts'
@@ -68,11 +68,7 @@ export function audited(
   })
 }
 
-function auditedStream(
-  { name, request: codec }: NamedMethod,
-  method: Extract<Method, { readonly kind: 'stream' }>,
-  audit: Audit,
-): Method {
+function auditedStream({ name, request: codec }: NamedMethod, method: StreamMethod, audit: Audit): Method {
   return {
     kind: 'stream',
     handle(call) {
@@ -89,7 +85,7 @@ function auditedStream(
 
 function auditedMethod(
   { name, path, request: codec }: NamedMethod,
-  method: Extract<Method, { readonly kind: 'unary' }>,
+  method: UnaryMethod,
   audit: Audit,
 ): Method {
   return {

@@ -29,13 +29,14 @@ interface Verified extends Requester {
 export class JwtTokens extends Tokens {
   readonly #parts: JwtTokensParts
   readonly #known = new Map<string, Verified>()
-  /** The revisions at which users got another password, and at which all tokens became invalid. */
+  /** The revisions at which users got another password, and at which all older tokens became invalid. */
   readonly #changedAt = new Map<string, number>()
   #clearedAt = 0
 
   constructor(parts: JwtTokensParts) {
     super()
     this.#parts = parts
+    this.usersReplaced()
   }
 
   override issue({ user, authRevision }: SignIn): Promise<string> {
@@ -78,6 +79,11 @@ export class JwtTokens extends Tokens {
 
   override userChanged(user: string): void {
     this.#changedAt.set(user, this.#parts.authStore.revision)
+  }
+
+  /** Nobody remembers whose password was changed last. Tokens that are older than the last change open no key anyway. */
+  override usersReplaced(): void {
+    this.clear()
   }
 
   override clear(): void {

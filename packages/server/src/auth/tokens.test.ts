@@ -13,7 +13,7 @@ import { openTokens } from './open-tokens.ts'
 import type { Tokens } from './tokens.ts'
 
 const clock = new SimClock()
-const ALICE = { user: 'alice', letters: 'letters', index: 9, authRevision: 1 }
+const ALICE = { user: 'alice', letters: 'letters', index: 9, authRevision: 3 }
 
 function newStore(): AuthStore {
   const backend = new SimBackendFile().open({ clock, onWriteFailed: () => undefined })
@@ -56,7 +56,12 @@ void test('who was signed in is known again after a restart, unless the password
 })
 
 /** Tokens signed with keys in files. */
-function signed(t: TestContext, signMethod: string, keys: Readonly<Record<string, string | Buffer>>): Tokens {
+function signed(
+  t: TestContext,
+  signMethod: string,
+  keys: Readonly<Record<string, string | Buffer>>,
+  authStore = newStore(),
+): Tokens {
   const folder = makeTempDir(t, 'jwt')
   const options = Object.entries(keys).map(([name, content]) => {
     const path = join(folder, name)
@@ -64,7 +69,7 @@ function signed(t: TestContext, signMethod: string, keys: Readonly<Record<string
     return `${name}=${path}`
   })
   return openTokens({
-    authStore: newStore(),
+    authStore,
     clock: systemClock,
     random: systemRandom,
     logger: silentLogger,
@@ -100,7 +105,7 @@ for (const method of ['RS', 'PS', 'HS', 'ES'].flatMap((kind) =>
     const tokens = signed(t, method, { 'priv-key': key })
     const token = await tokens.issue(ALICE)
     assert.equal(await holder(tokens, token), 'alice')
-    assert.deepEqual({ ...tokens.holderOf(token) }.authRevision, 1)
+    assert.deepEqual({ ...tokens.holderOf(token) }.authRevision, 3)
     if (method.startsWith('HS')) return
     // A member with the public key alone checks tokens, and makes none.
     const other = signed(t, method, { 'pub-key': pair.publicKey.export({ type: 'spki', format: 'pem' }) })
@@ -111,7 +116,7 @@ for (const method of ['RS', 'PS', 'HS', 'ES'].flatMap((kind) =>
 void test('a token that is forged, expired or without a claim is good for nobody', async (t) => {
   const publicKey = rsa.publicKey.export({ type: 'spki', format: 'pem' })
   const tokens = signed(t, 'RS256', { 'priv-key': rsa.privateKey.export(pem) })
-  const claims = { username: 'alice', revision: 1, exp: Math.floor(Date.now() / 1000) + 60 }
+  const claims = { username: 'alice', revision: 3, exp: Math.floor(Date.now() / 1000) + 60 }
   const sign = (payload: object, alg = 'RS256', key = rsa.privateKey): Promise<string> =>
     new SignJWT({ ...payload }).setProtectedHeader({ alg }).sign(key)
   assert.equal(await holder(tokens, await sign(claims)), 'alice')
@@ -129,8 +134,8 @@ void test('a token that is forged, expired or without a claim is good for nobody
     'no user': await sign({ revision, exp }),
     'a number as user': await sign({ ...claims, username: 7 }),
     'no revision': await sign({ username, exp }),
-    'a fraction': await sign({ ...claims, revision: 1.5 }),
-    'a text as revision': await sign({ ...claims, revision: '1' }),
+    'a fraction': await sign({ ...claims, revision: 3.5 }),
+    'a text as revision': await sign({ ...claims, revision: '3' }),
     'a revision that no number can tell apart': await sign({ ...claims, revision: 2 ** 53 }),
     long: 'x'.repeat(1024 * 1024),
     empty: '',
@@ -138,12 +143,18 @@ void test('a token that is forged, expired or without a claim is good for nobody
   for (const [what, token] of Object.entries(bad)) assert.equal(await holder(tokens, token), undefined, what)
 })
 
-void test('a signed token ends with the password, too', async (t) => {
-  const tokens = signed(t, 'ES256', { 'priv-key': curves.ES256.privateKey.export(pem) })
+void test('a signed token ends with the password, too, also at a member that starts later', async (t) => {
+  const authStore = newStore()
+  const start = (): Tokens =>
+    signed(t, 'ES256', { 'priv-key': curves.ES256.privateKey.export(pem) }, authStore)
+  const tokens = start()
   const token = await tokens.issue(ALICE)
   assert.equal(await holder(tokens, token), 'alice')
+  assert.equal(await holder(start(), token), 'alice')
+  authStore.changePassword('alice', Buffer.from('new'))
   tokens.userChanged('alice')
   assert.equal(await holder(tokens, token), undefined)
+  assert.equal(await holder(start(), token), undefined)
 })
 
 void test('a key that the method cannot use is named at the start', (t) => {

@@ -34,6 +34,9 @@ export abstract class Tokens {
   /** A user has got another password, or is gone. */
   userChanged(_user: string): void {}
 
+  /** Anything may have happened to the users: a snapshot has replaced them. */
+  usersReplaced(): void {}
+
   /** Takes all tokens away. */
   clear(): void {}
 

@@ -1,6 +1,7 @@
 import { COMPAT_CLUSTER_VERSION } from '@etcd-ts/api'
 import { type Member, hexId } from '@etcd-ts/data-dir'
-import { MIN_CLUSTER_VERSION, textOf } from '../config/index.ts'
+import { messageOf } from '@etcd-ts/platform'
+import { MIN_CLUSTER_VERSION } from '../config/index.ts'
 import { type VersionQuestion, versionOf } from '../membership/peer-versions.ts'
 import {
   type Version,
@@ -102,7 +103,7 @@ async function askWhetherDowngrading(
       logger.warn('failed to get downgrade enabled status', {
         address: url,
         'remote-member-id': hexId(id),
-        error: textOf(error),
+        error: messageOf(error),
       })
     }
   }

@@ -12,10 +12,10 @@ import { configOf } from './testing/config.ts'
 import { answering, serve } from './testing/http-servers.ts'
 import { LogLines } from './testing/log-lines.ts'
 
-/** Time runs a hundred times faster, so that limits are reached. */
+/** Time runs ten times faster, so that limits are reached, but not by a busy machine. */
 const hurriedClock: Clock = {
   ...systemClock,
-  setTimer: (delayMs, run) => systemClock.setTimer(delayMs / 100, run),
+  setTimer: (delayMs, run) => systemClock.setTimer(delayMs / 10, run),
 }
 
 const silentPeers: PeerHttp = { request: () => Promise.reject(new Error('connection refused')) }
@@ -220,6 +220,14 @@ void test('a cluster without members is none', async (context) => {
     message:
       'cannot fetch cluster info from peer urls: failed to get raft cluster member(s) from the given URLs',
   })
+})
+
+void test('members that join at the same time do not stop each other', async (context) => {
+  const joining = await memberOf(context, () => '[]')
+  const third = `{"id":3,"peerURLs":["${joining}"]}`
+  const url = await memberOf(context, (ownUrl) => twoMembers(ownUrl).replace(self, `${self},${third}`))
+  const { kind } = await start('existing', [joining, url])
+  assert.equal(kind, 'join')
 })
 
 const shown = (url: string): string =>

@@ -12,7 +12,7 @@ import {
   verifyExisting,
   verifyNew,
 } from '@etcd-ts/data-dir'
-import type { Clock, Disk } from '@etcd-ts/platform'
+import { type Clock, type Disk, messageOf } from '@etcd-ts/platform'
 import {
   ConfigError,
   type EndpointUrl,
@@ -21,7 +21,6 @@ import {
   formatInitialCluster,
   parseInitialCluster,
   parseUrl,
-  textOf,
 } from '../config/index.ts'
 import type { Logger } from '../log/index.ts'
 import type { PeerHttp } from '../membership/peer-http.ts'
@@ -106,7 +105,7 @@ async function discoverCluster(
         : await joinByV2Token({ url, httpProxy, memberId, self, clock, logger })
   } catch (error) {
     explainDiscovery(error, config, logger)
-    throw new ConfigError(`failed to join discovery cluster (${textOf(error)})`, { cause: error })
+    throw new ConfigError(`failed to join discovery cluster (${messageOf(error)})`, { cause: error })
   }
   const found = parseInitialCluster(text)
   checkDuplicates('discovery cluster', found)
@@ -116,7 +115,7 @@ async function discoverCluster(
 /** Logs etcd's advice for a failed discovery. */
 function explainDiscovery(error: unknown, config: ServerConfig, logger: Logger): void {
   const { url, v3 } = config.discovery
-  const fields = { 'discovery-token': url === '' ? v3.token : url, error: textOf(error) }
+  const fields = { 'discovery-token': url === '' ? v3.token : url, error: messageOf(error) }
   const reason = error instanceof DiscoveryError ? error.reason : undefined
   if (reason === 'duplicateId') {
     logger.warn('member has been registered with discovery service', { name: config.name, ...fields })
@@ -184,7 +183,7 @@ async function joinExisting(
   }
   const urls = otherUrls(cluster, config.name)
   const running = await askForMembers(peerHttp, urls, EXISTING_CLUSTER_MS, logger).catch((error: unknown) => {
-    throw new ConfigError(`cannot fetch cluster info from peer urls: ${textOf(error)}`, { cause: error })
+    throw new ConfigError(`cannot fetch cluster info from peer urls: ${messageOf(error)}`, { cause: error })
   })
   const self = await findSelf(config.name, cluster, running, resolvePorts(ports))
   refuseBootstrapped(self.id, running)
@@ -255,7 +254,7 @@ async function differenceTo(
   try {
     itsUrls = member.peerUrls.map((url) => parseUrl(url))
   } catch (error) {
-    return textOf(error)
+    return messageOf(error)
   }
   return comparer.difference(itsUrls, urls)
 }

@@ -27,7 +27,7 @@ import {
 import { type ConfState, MemoryStorage } from '@etcd-ts/raft'
 import { SnapshotStore, Wal, type WalOptions } from '@etcd-ts/wal'
 import { BACKEND_PENDING_BYTES_MAX } from '../quota/space-alarm.ts'
-import type { ServerConfig } from '../config/index.ts'
+import { ConfigError, type ServerConfig, systemFault } from '../config/index.ts'
 import type { Logger } from '../log/index.ts'
 import type { Counters } from '../metrics/index.ts'
 import { Cluster, type ClusterOptions } from '../membership/cluster.ts'
@@ -91,7 +91,12 @@ const LOCK_RETRY_MS = 100
 export async function openStorage(config: ServerConfig, ports: StoragePorts): Promise<OpenStorage> {
   const { disk } = ports
   const paths = dataPaths(config.dataDir, config.walDir)
-  makeDurableDirectory(disk, paths.snap)
+  try {
+    makeDurableDirectory(disk, paths.snap)
+  } catch (error) {
+    const reason = `mkdir ${config.dataDir}: ${systemFault(error)}`
+    throw new ConfigError(`cannot access data directory: ${reason}`, { cause: error })
+  }
   const lock = await takeFolder(paths.member, ports)
   try {
     return await openLocked(config, ports, lock)
@@ -136,19 +141,10 @@ async function openLocked(
   const hasLog = Wal.exists(disk, paths.wal)
   // All checks of a new member come before the first file is created.
   const start = hasLog ? undefined : await decideStart(config, ports)
-  const snapshots = new SnapshotStore(disk, paths.snap)
+  const snapshots = new SnapshotStore(disk, paths.snap, clock)
   snapshots.removeTemporaries()
   if (hasLog) await adoptDatabase(paths.db, ports)
-  const backend = ports.openBackend({
-    path: paths.db,
-    isSynced: !config.unsafeNoFsync,
-    clock,
-    batchIntervalMs: config.backendBatchIntervalMs,
-    batchLimit: config.backendBatchLimit,
-    pendingBytesMax: BACKEND_PENDING_BYTES_MAX,
-    onCommitted: (durationMs) => ports.metrics.disk.backendCommitSeconds.observe(durationMs / 1000),
-    onWriteFailed: (error) => ports.writeFailed(error),
-  })
+  const backend = openDatabase(config, ports, paths.db)
   const log = new MemoryStorage()
   try {
     const { walFsyncSeconds } = ports.metrics.disk
@@ -172,21 +168,11 @@ async function openLocked(
     })
     await useReceivedState(backend, opened.snapshotIndex, paths, disk, logger)
     const consistent = readConsistentIndex(backend)
-    if (consistent.index < opened.snapshotIndex) {
-      throw new Error(
-        `the backend (${paths.db}) ends at entry ${consistent.index}, before the snapshot at ${opened.snapshotIndex}: it does not belong to this log`,
-      )
-    }
+    checkMatch(backend, consistent, opened, log, paths)
     if (isRestored(opened, consistent)) removeAdopted(paths.db, disk)
-    else checkSameMember(backend, opened.memberId, paths)
-    // Entries are applied after they are durable in the log, so a log that ends earlier is incomplete.
-    if (consistent.index > log.lastIndex()) {
-      throw new Error(
-        `the log in ${paths.wal} ends at entry ${log.lastIndex()}, but the backend (${paths.db}) contains entry ${consistent.index}: the log has lost entries`,
-      )
-    }
     knowCommitted(log, consistent.index)
     if (config.forceNewCluster && hasLog) await makeNewCluster(opened, log, logger)
+    await defragmentIfWorthwhile(config, backend, logger)
     logger.info(hasLog ? 'restarting local member' : 'starting local member', {
       'cluster-id': hexId(opened.cluster.id),
       'local-member-id': hexId(opened.memberId),
@@ -215,6 +201,19 @@ async function openLocked(
     await backend.close()
     throw error
   }
+}
+
+function openDatabase(config: ServerConfig, ports: StoragePorts, path: string): Backend {
+  return ports.openBackend({
+    path,
+    isSynced: !config.unsafeNoFsync,
+    clock: ports.clock,
+    batchIntervalMs: config.backendBatchIntervalMs,
+    batchLimit: config.backendBatchLimit,
+    pendingBytesMax: BACKEND_PENDING_BYTES_MAX,
+    onCommitted: (durationMs) => ports.metrics.disk.backendCommitSeconds.observe(durationMs / 1000),
+    onWriteFailed: (error) => ports.writeFailed(error),
+  })
 }
 
 interface OpenedLog {
@@ -268,6 +267,28 @@ async function useReceivedState(
   await backend.install(received)
 }
 
+/** Defragments the database if that frees as much as `--bootstrap-defrag-threshold-megabytes` says. */
+async function defragmentIfWorthwhile(
+  { bootstrapDefragThresholdMegabytes }: ServerConfig,
+  backend: Backend,
+  logger: Logger,
+): Promise<void> {
+  if (bootstrapDefragThresholdMegabytes === 0) return
+  const thresholdBytes = bootstrapDefragThresholdMegabytes * 1024 * 1024
+  const size = backend.size()
+  const sizes = { 'current-db-size-bytes': size, 'current-db-size-in-use-bytes': backend.sizeInUse() }
+  if (size - backend.sizeInUse() < thresholdBytes) {
+    logger.info('Skipping defragmentation', {
+      ...sizes,
+      'bootstrap-defrag-threshold-bytes': thresholdBytes,
+    })
+    return
+  }
+  logger.info('starting defragment', sizes)
+  await backend.defragment()
+  logger.info('finished defragment', { 'current-db-size-bytes': backend.size() })
+}
+
 /** Makes this member the only one in its cluster (`--force-new-cluster`) by entries at the end of the log. */
 async function makeNewCluster(opened: OpenedLog, log: MemoryStorage, logger: Logger): Promise<void> {
   const { hardState, confState } = log.initialState()
@@ -300,6 +321,29 @@ function knowCommitted(log: MemoryStorage, index: number): void {
  */
 function isRestored({ cluster, snapshotIndex }: OpenedLog, { index }: ConsistentIndex): boolean {
   return index === snapshotIndex && cluster.members().length === snapshotIndex
+}
+
+/** Refuses a log and a database that do not belong together, or of which one has lost entries. */
+function checkMatch(
+  backend: Backend,
+  consistent: ConsistentIndex,
+  opened: OpenedLog,
+  log: MemoryStorage,
+  paths: DataPaths,
+): void {
+  const { index } = consistent
+  if (index < opened.snapshotIndex) {
+    throw new Error(
+      `the backend (${paths.db}) ends at entry ${index}, before the snapshot at ${opened.snapshotIndex}: it does not belong to this log`,
+    )
+  }
+  if (!isRestored(opened, consistent)) checkSameMember(backend, opened.memberId, paths)
+  // Entries are applied after they are durable in the log, so a log that ends earlier is incomplete.
+  if (index > log.lastIndex()) {
+    throw new Error(
+      `the log in ${paths.wal} ends at entry ${log.lastIndex()}, but the backend (${paths.db}) contains entry ${index}: the log has lost entries`,
+    )
+  }
 }
 
 /** Refuses a log of another member or cluster. The backend knows the members since the first entries. */

@@ -1,6 +1,6 @@
 import { JsonNumber, type JsonValue, parseJson } from '@etcd-ts/api'
-import { type Member, hexId } from '@etcd-ts/data-dir'
-import { textOf } from '../config/index.ts'
+import { type Member, hexId, parseHexId } from '@etcd-ts/data-dir'
+import { messageOf } from '@etcd-ts/platform'
 import type { Logger } from '../log/index.ts'
 import type { PeerHttp, PeerResponse } from '../membership/peer-http.ts'
 
@@ -26,10 +26,12 @@ export async function askForMembers(
   timeoutMs: number,
   logger?: Logger,
 ): Promise<RemoteCluster> {
+  // A member that is only just joining has none to tell, but another one may.
+  let hasJoining = false
   for (const url of urls) {
     const address = `${url}/members`
     const refuse = (message: string, error: unknown): void =>
-      logger?.warn(message, { address, error: textOf(error) })
+      logger?.warn(message, { address, error: messageOf(error) })
     let response: PeerResponse
     try {
       response = await peerHttp.request({ url: address, timeoutMs })
@@ -51,16 +53,13 @@ export async function askForMembers(
       continue
     }
     if (members.length > 0) return { clusterId, members }
-    throw new Error('failed to get raft cluster member(s) from the given URLs')
+    hasJoining = true
   }
-  throw new Error('could not retrieve cluster information from the given URLs')
-}
-
-/** @returns undefined for anything but a hexadecimal number of 64 bits */
-export function parseHexId(text: string): bigint | undefined {
-  if (!/^[0-9a-f]+$/i.test(text) || text.length > 1_000) return undefined
-  const id = BigInt(`0x${text}`)
-  return id > ID_MAX ? undefined : id
+  throw new Error(
+    hasJoining
+      ? 'failed to get raft cluster member(s) from the given URLs'
+      : 'could not retrieve cluster information from the given URLs',
+  )
 }
 
 function membersIn({ status, body }: PeerResponse): readonly Member[] {

@@ -1,5 +1,6 @@
 import { parseDuration } from '@etcd-ts/api'
-import { ConfigError, textOf } from './errors.ts'
+import { messageOf } from '@etcd-ts/platform'
+import { ConfigError } from './errors.ts'
 
 export type AutoCompaction =
   | { readonly mode: 'off' }
@@ -30,6 +31,6 @@ function readRetention(text: string): number {
   try {
     return Number(parseDuration(text))
   } catch (error) {
-    throw new ConfigError(`error parsing CompactionRetention: ${textOf(error)}`, { cause: error })
+    throw new ConfigError(`error parsing CompactionRetention: ${messageOf(error)}`, { cause: error })
   }
 }

@@ -48,6 +48,7 @@ export function buildConfig(values: FlagValues, addresses: Addresses): ServerCon
     preVote: values.get('pre-vote'),
     strictReconfigCheck: values.get('strict-reconfig-check'),
     maxLearners: values.get('max-learners'),
+    becomeVoter: values.get('become-voter'),
     clusterVersionMax: values.get('cluster-version-max') && `${values.get('cluster-version-max')}.0`,
     listenPeerUrls: values.get('listen-peer-urls'),
     listenClientUrls: values.get('listen-client-urls'),
@@ -86,6 +87,7 @@ export function buildConfig(values: FlagValues, addresses: Addresses): ServerCon
     clientTls: clientTlsOf(values),
     peerTls: peerTlsOf(values),
     selfSignedCertValidityYears: values.get('self-signed-cert-validity'),
+    tlsProcesses: values.get('tls-processes'),
     tlsCiphers: opensslCiphers(values.get('cipher-suites')),
     tlsMinVersion: version(values.get('tls-min-version')),
     tlsMaxVersion: tlsMax === '' ? null : version(tlsMax),
@@ -157,7 +159,7 @@ function discoveryOf(values: FlagValues): DiscoveryConfig {
   }
 }
 
-export function clientTlsOf(values: FlagValues): TlsConfig {
+function clientTlsOf(values: FlagValues): TlsConfig {
   return {
     certFile: values.get('cert-file'),
     keyFile: values.get('key-file'),

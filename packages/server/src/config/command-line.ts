@@ -1,5 +1,6 @@
 import { quote } from '@etcd-ts/api'
-import { ConfigError, textOf } from './errors.ts'
+import { messageOf } from '@etcd-ts/platform'
+import { ConfigError } from './errors.ts'
 import { ignoredFlags } from './flag-table.ts'
 import { flagRow, FlagValues } from './flag-values.ts'
 import { note, REDACTED, type Note } from './notes.ts'
@@ -48,7 +49,7 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
       } catch (error) {
         return {
           kind: 'refused',
-          error: `invalid boolean value ${quote(value ?? '')} for -${name}: ${textOf(error)}`,
+          error: `invalid boolean value ${quote(value ?? '')} for -${name}: ${messageOf(error)}`,
         }
       }
     } else {

@@ -4,7 +4,8 @@
  * duration with a unit or in nanoseconds. Errors name the file, the line and the expected value.
  */
 import { quote } from '@etcd-ts/api'
-import { ConfigError, textOf } from './errors.ts'
+import { messageOf } from '@etcd-ts/platform'
+import { ConfigError } from './errors.ts'
 import { flagTable } from './flag-table.ts'
 import { integerType, readFlagValue, type FlagKind, type FlagRow, type FlagValue } from './flag-types.ts'
 import { flagRow, FlagValues } from './flag-values.ts'
@@ -92,7 +93,7 @@ class Reader implements ConfigFile {
     try {
       return read()
     } catch (error) {
-      throw new ConfigError(`${this.#path}:${line}: ${key} ${textOf(error)}`, { cause: error })
+      throw new ConfigError(`${this.#path}:${line}: ${key} ${messageOf(error)}`, { cause: error })
     }
   }
 }
@@ -116,7 +117,7 @@ function readValue(row: FlagRow, value: Exclude<YamlValue, null>): FlagValue | u
   try {
     return readFlagValue(row, spelledForFlag(row.kind, text))
   } catch (error) {
-    const reason = textOf(error)
+    const reason = messageOf(error)
     if (listKinds.has(row.kind) || row.kind === 'gates')
       throw new ConfigError(`cannot be read: ${reason}`, { cause: error })
     if (reason.endsWith('value out of range'))

@@ -1,5 +1,6 @@
 import { parseBool } from '@etcd-ts/api'
-import { ConfigError, textOf } from './errors.ts'
+import { messageOf } from '@etcd-ts/platform'
+import { ConfigError } from './errors.ts'
 
 /** The features that `--feature-gates` controls, with their defaults. */
 const defaults = {
@@ -65,6 +66,6 @@ function readEntry(entry: string): readonly [string, boolean] {
   try {
     return [name, parseBool(text)]
   } catch (error) {
-    throw new ConfigError(`invalid value of ${name}=${text}, err: ${textOf(error)}`, { cause: error })
+    throw new ConfigError(`invalid value of ${name}=${text}, err: ${messageOf(error)}`, { cause: error })
   }
 }

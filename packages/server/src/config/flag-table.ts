@@ -159,8 +159,8 @@ const member = [
     'socket-reuse-address',
     'false',
     'Member',
-    'Allow binding to an address that is in TIME_WAIT state (SO_REUSEADDR).',
-    { yaml: ['socket-options', 'reuse-address'], hasNoEffect: true },
+    'Allow binding to an address that is in TIME_WAIT state (SO_REUSEADDR); this is always allowed.',
+    { yaml: ['socket-options', 'reuse-address'] },
   ),
   flag(
     'duration',
@@ -276,6 +276,13 @@ const clustering = [
     '1',
     'Clustering',
     'Largest number of learners in the cluster; must be equal on all members.',
+  ),
+  flag(
+    'bool',
+    'become-voter',
+    'false',
+    'Clustering',
+    'Have a learner ask for its vote as soon as it has all data.',
   ),
   flag(
     'string',
@@ -668,6 +675,13 @@ const logging = [
 ] as const
 
 const tuning = [
+  flag(
+    'uint',
+    'tls-processes',
+    '0',
+    'Tuning',
+    'Number of processes that do the TLS of clients; 0: the member itself does.',
+  ),
   flag('gates', 'feature-gates', '', 'Tuning', 'Features to turn on or off: NAME=true,NAME=false.'),
   flag('bool', 'enable-grpc-gateway', 'true', 'Tuning', 'Serve the v3 API as JSON over HTTP.'),
   flag(
@@ -712,7 +726,6 @@ const tuning = [
     '100ms',
     'Tuning',
     'Log a warning if applying a request takes longer.',
-    { hasNoEffect: true },
   ),
   flag(
     'duration',
@@ -728,7 +741,6 @@ const tuning = [
     '0',
     'Tuning',
     'Defragment at the start if this frees at least so many megabytes; 0 turns it off.',
-    { hasNoEffect: true },
   ),
   flag('bool', 'memory-mlock', 'false', 'Tuning', 'Lock the store in main memory.', { hasNoEffect: true }),
   flag(
@@ -940,9 +952,11 @@ export type FlagName = KnownFlag['name']
 /** Flags that etcd does not have. */
 export const ownFlags: readonly FlagName[] = [
   'audit-file',
+  'become-voter',
   'cluster-version-max',
   'enable-console',
   'max-unread-answer-bytes',
+  'tls-processes',
 ]
 
 /** Flags of etcd 0.4, which are accepted with any value and ignored. */

@@ -1,5 +1,6 @@
 import { milliseconds, NumberError, parseBool, parseDuration, parseInteger, quote } from '@etcd-ts/api'
-import { ConfigError, textOf } from './errors.ts'
+import { messageOf } from '@etcd-ts/platform'
+import { ConfigError } from './errors.ts'
 import { parseFeatureGates, type FeatureGates } from './feature-gates.ts'
 import { parseUrlList, type EndpointUrl } from '@etcd-ts/data-dir'
 
@@ -146,7 +147,7 @@ function readInteger(kind: IntegerKind, text: string): number {
     return read()
   } catch (error) {
     // etcd implements this kind itself and reports the full error.
-    throw new ConfigError(textOf(error), { cause: error })
+    throw new ConfigError(messageOf(error), { cause: error })
   }
 }
 

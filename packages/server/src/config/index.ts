@@ -2,7 +2,7 @@ export type { AuthToken } from './auth-token.ts'
 export type { AutoCompaction } from './auto-compaction.ts'
 export { opensslCiphers } from './cipher-suites.ts'
 export { detectDefaultHost, type ReadFile } from './default-host.ts'
-export { ConfigError, systemFault, textOf } from './errors.ts'
+export { ConfigError, systemFault } from './errors.ts'
 export type { Features, FeatureName } from './feature-gates.ts'
 export {
   defaultLogSettings,
@@ -34,4 +34,6 @@ export {
   type InitialCluster,
   type UrlScheme,
 } from '@etcd-ts/data-dir'
+export { type ProxyArguments, type ProxyValues, parseProxyArguments } from './subcommands.ts'
+export { clientsUseTls } from './tls-files.ts'
 export { BUILD_ID, MIN_CLUSTER_VERSION, platformName, RUNTIME_VERSION, versionText } from './version.ts'

@@ -1,5 +1,6 @@
 import { quote } from '@etcd-ts/api'
-import { ConfigError, textOf } from './errors.ts'
+import { messageOf } from '@etcd-ts/platform'
+import { ConfigError } from './errors.ts'
 import type { FlagValues } from './flag-values.ts'
 
 export const logLevels = ['debug', 'info', 'warn', 'error', 'panic', 'fatal'] as const
@@ -98,7 +99,7 @@ function parseSettings(json: string): ReadonlyMap<string, unknown> {
   try {
     value = JSON.parse(json)
   } catch (error) {
-    throw new ConfigError(`improperly formatted log rotation config: ${syntaxFault(textOf(error))}`, {
+    throw new ConfigError(`improperly formatted log rotation config: ${syntaxFault(messageOf(error))}`, {
       cause: error,
     })
   }

@@ -3,8 +3,9 @@
  * same errors. Environment variables and configuration files play no part.
  */
 import { quote } from '@etcd-ts/api'
+import { messageOf } from '@etcd-ts/platform'
 import { type Addresses, buildConfig } from './build-config.ts'
-import { ConfigError, textOf } from './errors.ts'
+import { ConfigError } from './errors.ts'
 import type { FeatureGates } from './feature-gates.ts'
 import { type FlagName, optionTable } from './flag-table.ts'
 import { type FlagKind, type FlagRow, integerType } from './flag-types.ts'
@@ -103,7 +104,7 @@ function setOption(values: FlagValues, name: string, value: unknown): void {
     else values.setText(row, text)
   } catch (error) {
     const shown = row.secret === true ? '' : ` ${quote(text)}`
-    throw new ConfigError(`invalid value${shown} for option ${name}: ${textOf(error)}`, { cause: error })
+    throw new ConfigError(`invalid value${shown} for option ${name}: ${messageOf(error)}`, { cause: error })
   }
 }
 

@@ -610,6 +610,7 @@ void test('clients to listen to need addresses to advertise', () => {
 void test('a flag without effect is warned about, unless it asks for the default', () => {
   const args = [
     '--socket-reuse-port',
+    '--socket-reuse-address',
     '--experimental-memory-mlock',
     '--enable-pprof=false',
     '--bcrypt-cost=10',
@@ -772,6 +773,11 @@ void test('TLS for plain addresses is warned about', () => {
       'scheme is HTTP while --client-cert-auth is enabled; ignoring client cert auth for this URL',
     ],
   )
+})
+
+void test('half of a certificate does not matter if no client uses TLS', () => {
+  for (const flag of ['--cert-file', '--key-file'])
+    assert.equal(run({ args: [flag, 'a'] }).clientTls.auto, false)
 })
 
 void test('certificates made by the member need no files', () => {

@@ -1,17 +1,18 @@
-import { TextError } from '@etcd-ts/platform'
+import { TextError, messageOf } from '@etcd-ts/platform'
 import { buildConfig, WATCH_PROGRESS_MS_MIN, type Addresses } from './build-config.ts'
 import { parseCommandLine, withoutSecrets } from './command-line.ts'
 import { readConfigFile } from './config-file.ts'
 import { detectDefaultHost, type ReadFile } from './default-host.ts'
 import { applyEnvironment, CONFIG_FILE_VARIABLE, type Environment } from './environment.ts'
-import { ConfigError, systemFault, textOf } from './errors.ts'
+import { ConfigError, systemFault } from './errors.ts'
 import { flagTable } from './flag-table.ts'
 import { flagRow, type FlagValues } from './flag-values.ts'
 import { flagListText, usageText } from './help.ts'
 import { UnknownLogLevel } from './log-settings.ts'
 import { note, type Note } from './notes.ts'
+import { isProxyCommand } from './proxy-flags.ts'
 import type { ServerConfig } from './server-config.ts'
-import { runSubcommand } from './subcommands.ts'
+import { parseSubcommand } from './subcommands.ts'
 import { checkTlsFiles } from './tls-files.ts'
 import { withHost, type EndpointUrl } from '@etcd-ts/data-dir'
 import { ADVERTISE_CLIENT_URLS_REQUIRED, validate } from './validate.ts'
@@ -51,7 +52,11 @@ export function parseServerArguments(
 ): ServerArguments {
   const running = note('info', 'Running: ', { args: ['etcd', ...withoutSecrets(argv)] })
   const [command] = argv
-  if (command === 'gateway' || command === 'grpc-proxy') return exit(...runSubcommand(command, argv.slice(1)))
+  if (isProxyCommand(command)) {
+    const parsed = parseSubcommand(command, argv.slice(1))
+    if (parsed.kind === 'exit') return exit(parsed.code, parsed)
+    return exit(1, { stderr: `etcd ${command} start runs a proxy, not a member\n` })
+  }
   const line = parseCommandLine(argv)
   if (line.kind === 'help') return exit(0, { stdout: flagListText(), stderr: usageText })
   if (line.kind === 'refused') return exit(2, { stderr: `${line.error}\n${usageText}` })
@@ -177,7 +182,7 @@ function settleAddresses(
       host = defaultHost()
       notes.push(note('info', 'detected default host for advertise', { host }))
     } catch (error) {
-      notes.push(note('info', 'failed to detect default host', { error: textOf(error) }))
+      notes.push(note('info', 'failed to detect default host', { error: messageOf(error) }))
     }
     return host
   }

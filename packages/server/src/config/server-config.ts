@@ -86,6 +86,8 @@ export interface ServerConfig {
   readonly preVote: boolean
   readonly strictReconfigCheck: boolean
   readonly maxLearners: number
+  /** A learner asks for its vote by itself. */
+  readonly becomeVoter: boolean
   /** `X.Y.0`; empty: the version of this program. */
   readonly clusterVersionMax: string
 
@@ -138,6 +140,8 @@ export interface ServerConfig {
   readonly selfSignedCertValidityYears: number
   /** OpenSSL's names; empty: the runtime's default. */
   readonly tlsCiphers: readonly string[]
+  /** Number of processes that do the TLS of clients; 0: the member itself does. */
+  readonly tlsProcesses: number
   readonly tlsMinVersion: TlsVersion
   /** null: no limit. */
   readonly tlsMaxVersion: TlsVersion | null

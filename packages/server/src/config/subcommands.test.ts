@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { runSubcommand } from './subcommands.ts'
+import { parseSubcommand } from './subcommands.ts'
 
 for (const { args, code, stdout = '', stderr = '' } of [
   { args: ['gateway'], code: 0, stdout: 'gateway related command' },
@@ -43,22 +43,32 @@ for (const { args, code, stdout = '', stderr = '' } of [
     code: 1,
     stdout: 'failed to validate listen address: 0.0.0.0',
   },
-  {
-    args: ['gateway', 'start', '--endpoints', 'http://127.0.0.1:1'],
-    code: 1,
-    stderr: 'etcd gateway start is not supported by this release',
-  },
-  {
-    args: ['grpc-proxy', 'start', '--debug'],
-    code: 1,
-    stderr: 'etcd grpc-proxy start is not supported by this release',
-  },
 ] as const satisfies readonly { args: readonly string[]; code: number; stdout?: string; stderr?: string }[]) {
   void test(`etcd ${args.join(' ')}`, () => {
     const [command, ...rest] = args
-    const [ended, written] = runSubcommand(command, rest)
-    assert.equal(ended, code)
-    assert.equal(written.stdout?.split('\n')[0] ?? '', stdout)
-    assert.equal(written.stderr?.split('\n')[0] ?? '', stderr)
+    const ending = parseSubcommand(command, rest)
+    assert.ok(ending.kind === 'exit')
+    assert.equal(ending.code, code)
+    assert.equal(ending.stdout?.split('\n')[0] ?? '', stdout)
+    assert.equal(ending.stderr?.split('\n')[0] ?? '', stderr)
   })
 }
+
+void test('the flags of a proxy, given or not', () => {
+  const args = [
+    'start',
+    '--endpoints=http://a:1',
+    '--endpoints',
+    'b:2,c:3',
+    '--retry-delay=90s',
+    '--insecure-discovery',
+  ]
+  const parsed = parseSubcommand('gateway', args)
+  assert.ok(parsed.kind === 'proxy')
+  const { flags } = parsed
+  assert.deepEqual(flags.list('endpoints'), ['http://a:1', 'b:2', 'c:3'])
+  assert.equal(flags.milliseconds('retry-delay'), 90_000)
+  assert.equal(flags.isOn('insecure-discovery'), true)
+  assert.equal(flags.text('listen-addr'), '127.0.0.1:23790')
+  assert.equal(flags.isGiven('listen-addr'), false)
+})

@@ -1,106 +1,98 @@
 import { parseBool, parseDuration, parseInteger, quote } from '@etcd-ts/api'
-import { textOf } from './errors.ts'
 import { splitHostPort } from '@etcd-ts/data-dir'
+import { messageOf } from '@etcd-ts/platform'
+import {
+  type ProxyCommand,
+  type ProxyFlag,
+  type ProxyFlagType,
+  groupUsage,
+  isProxyCommand,
+  proxyCommands,
+  startUsage,
+} from './proxy-flags.ts'
 
-type FlagType = 'string' | 'strings' | 'bool' | 'int' | 'uint' | 'uint32' | 'duration'
-
-/** Type, default in the form of the help (empty: none), help text. */
-type Row = readonly [type: FlagType, byDefault: string, help: string]
-
-type Command = 'gateway' | 'grpc-proxy'
-
-/** The exit code and the output. */
-type Outcome = readonly [code: number, written: { stdout?: string; stderr?: string }]
-
-const gatewayFlags: Readonly<Record<string, Row>> = {
-  'discovery-srv': ['string', '', 'domain whose SRV records list the members'],
-  'discovery-srv-name': ['string', '', 'service name in these records'],
-  endpoints: ['strings', '[127.0.0.1:2379]', 'members, separated by commas'],
-  'insecure-discovery': ['bool', '', 'accept SRV records for connections without TLS'],
-  'listen-addr': ['string', '"127.0.0.1:23790"', 'address to listen on'],
-  'retry-delay': ['duration', '1m0s', 'time before a failed endpoint is tried again'],
-  'trusted-ca-file': ['string', '', 'CA file that verifies the certificates of discovered members'],
+/** Ends the program at once, like etcd: with help or an error. */
+interface Ending {
+  readonly kind: 'exit'
+  readonly code: number
+  readonly stdout?: string
+  readonly stderr?: string
 }
 
-const grpcProxyFlags: Readonly<Record<string, Row>> = {
-  'advertise-client-url': ['string', '"127.0.0.1:23790"', 'address at which clients reach this proxy'],
-  'auto-tls': ['bool', '', 'generate the certificate for clients'],
-  cacert: ['string', '', 'CA file that verifies the certificates of members'],
-  cert: ['string', '', 'certificate file for connections to members'],
-  'cert-file': ['string', '', 'certificate file of the server for clients'],
-  'client-crl-file': ['string', '', 'file with revoked client certificates'],
-  'data-dir': ['string', '"default.proxy"', 'directory for the data of the proxy'],
-  debug: ['bool', '', 'log at debug level'],
-  'discovery-srv': ['string', '', 'domain whose SRV records list the members'],
-  'discovery-srv-name': ['string', '', 'service name in these records'],
-  'enable-pprof': ['bool', '', 'serve runtime profiles at /debug/pprof/'],
-  endpoints: ['strings', '[127.0.0.1:2379]', 'members, separated by commas'],
-  'endpoints-auto-sync-interval': [
-    'duration',
-    '',
-    'time between updates of the list of members; 0 turns them off',
-  ],
-  'experimental-leasing-prefix': [
-    'string',
-    '',
-    'prefix of the leasing keys, with which the proxy answers linearizable reads from its cache',
-  ],
-  'experimental-serializable-ordering': ['bool', '', 'never return an older revision than before'],
-  'grpc-keepalive-interval': ['duration', '2h0m0s', 'idle time after which the proxy pings a client'],
-  'grpc-keepalive-min-time': ['duration', '5s', 'shortest time that a client must wait between two pings'],
-  'grpc-keepalive-timeout': ['duration', '20s', 'time that a client has to answer a ping'],
-  'insecure-discovery': ['bool', '', 'accept SRV records for connections without TLS'],
-  'insecure-skip-tls-verify': ['bool', '', 'do not verify the certificates of members (for tests only)'],
-  key: ['string', '', 'key file of cert'],
-  'key-file': ['string', '', 'key file of cert-file'],
-  'listen-addr': ['string', '"127.0.0.1:23790"', 'address to listen on'],
-  'listen-cipher-suites': ['strings', '', 'allowed cipher suites for TLS 1.2'],
-  'max-concurrent-streams': [
-    'uint32',
-    '4294967295',
-    'largest number of concurrent calls on one client connection',
-  ],
-  'max-recv-bytes': [
-    'int',
-    '2147483647',
-    'largest size of a received message (default value is math.MaxInt32)',
-  ],
-  'max-send-bytes': ['int', '1572864', 'largest size of a sent message (default value is 1.5 MiB)'],
-  'metrics-addr': ['string', '', 'additional address for /metrics'],
-  namespace: ['string', '', 'prefix for all keys'],
-  'resolver-prefix': ['string', '', 'prefix of the key with which the proxy registers itself'],
-  'resolver-ttl': ['int', '', 'lifetime of the registration, in seconds'],
-  'self-signed-cert-validity': ['uint', '1', 'validity of generated certificates, in years'],
-  'trusted-ca-file': ['string', '', 'CA file that verifies client certificates'],
+/** A proxy that is to start. */
+export interface ProxyArguments {
+  readonly kind: 'proxy'
+  readonly command: ProxyCommand
+  readonly flags: ProxyValues
 }
 
-const commands = {
-  gateway: { about: 'start a TCP proxy', group: 'gateway related command', flags: gatewayFlags },
-  'grpc-proxy': { about: 'start a gRPC proxy', group: 'grpc-proxy related command', flags: grpcProxyFlags },
-} as const
+/** The proxy that the arguments of `etcd` start; undefined if they start none. */
+export function parseProxyArguments([command, ...args]: readonly string[]): ProxyArguments | undefined {
+  const parsed = isProxyCommand(command) ? parseSubcommand(command, args) : undefined
+  return parsed?.kind === 'proxy' ? parsed : undefined
+}
 
-/**
- * Runs `etcd gateway` and `etcd grpc-proxy` up to the start of the proxy: help and checks are like etcd's. This release then
- * reports that it has no proxies.
- */
-export function runSubcommand(command: Command, args: readonly string[]): Outcome {
+/** Reads the arguments behind `etcd gateway` or `etcd grpc-proxy`, and checks them like etcd. */
+export function parseSubcommand(command: ProxyCommand, args: readonly string[]): Ending | ProxyArguments {
   const start = args[0] === 'start'
-  const { group, about, flags } = commands[command]
+  const { group, about, flags } = proxyCommands[command]
   const usage = start ? startUsage(command) : groupUsage(command)
   const parsed = parse(start ? args.slice(1) : args, start ? flags : {})
-  if (parsed.kind === 'refused') return [1, { stderr: `Error: ${parsed.error}\n${usage}\n` }]
-  if (parsed.kind === 'help' || !start) return [0, { stdout: `${start ? about : group}\n\n${usage}` }]
+  if (parsed.kind === 'refused') {
+    return { kind: 'exit', code: 1, stderr: `Error: ${parsed.error}\n${usage}\n` }
+  }
+  if (parsed.kind === 'help' || !start) {
+    return { kind: 'exit', code: 0, stdout: `${start ? about : group}\n\n${usage}` }
+  }
+  const values = new ProxyValues(flags, parsed.given)
   if (command === 'gateway') {
-    const bad = (parsed.given.get('endpoints') ?? '')
-      .split(',')
-      .find((endpoint) => endpoint !== '' && !isAddress(endpoint))
-    if (bad !== undefined) return [1, { stdout: `error parsing endpoint ${quote(bad)}` }]
-    const listen = parsed.given.get('listen-addr')
-    if (listen !== undefined && !isAddress(listen)) {
-      return [1, { stdout: `failed to validate listen address: ${listen}\n` }]
+    const bad = values.list('endpoints').find((endpoint) => !isAddress(endpoint))
+    if (bad !== undefined) return { kind: 'exit', code: 1, stdout: `error parsing endpoint ${quote(bad)}` }
+    const listen = values.text('listen-addr')
+    if (!isAddress(listen)) {
+      return { kind: 'exit', code: 1, stdout: `failed to validate listen address: ${listen}\n` }
     }
   }
-  return [1, { stderr: `etcd ${command} start is not supported by this release\n` }]
+  return { kind: 'proxy', command, flags: values }
+}
+
+/** The flags as they were given, or by default. */
+export class ProxyValues {
+  readonly #flags: Readonly<Record<string, ProxyFlag>>
+  readonly #given: ReadonlyMap<string, string>
+
+  constructor(flags: Readonly<Record<string, ProxyFlag>>, given: ReadonlyMap<string, string>) {
+    this.#flags = flags
+    this.#given = given
+  }
+
+  isGiven(name: string): boolean {
+    return this.#given.has(name)
+  }
+
+  text(name: string): string {
+    return this.#given.get(name) ?? (this.#flags[name]?.[1] ?? '').replace(/^["[]|["\]]$/g, '')
+  }
+
+  list(name: string): string[] {
+    return this.text(name)
+      .split(',')
+      .filter((part) => part !== '')
+  }
+
+  isOn(name: string): boolean {
+    const text = this.text(name)
+    return text !== '' && parseBool(text)
+  }
+
+  number(name: string): number {
+    return Number(this.text(name))
+  }
+
+  milliseconds(name: string): number {
+    const text = this.text(name)
+    return text === '' ? 0 : Number(parseDuration(text) / 1_000_000n)
+  }
 }
 
 function isAddress(text: string): boolean {
@@ -114,7 +106,7 @@ type Parsed =
   | { readonly kind: 'refused'; readonly error: string }
 
 /** Flags have two dashes, and a value after `=` or in the next argument. Other arguments may be anywhere. */
-function parse(args: readonly string[], flags: Readonly<Record<string, Row>>): Parsed {
+function parse(args: readonly string[], flags: Readonly<Record<string, ProxyFlag>>): Parsed {
   const given = new Map<string, string>()
   for (let at = 0; at < args.length; at++) {
     const argument = args[at] ?? ''
@@ -139,12 +131,13 @@ function parse(args: readonly string[], flags: Readonly<Record<string, Row>>): P
     if (fault !== undefined) {
       return { kind: 'refused', error: `invalid argument ${quote(value)} for "--${name}" flag: ${fault}` }
     }
-    given.set(name, value)
+    const before = type === 'strings' ? given.get(name) : undefined
+    given.set(name, before === undefined ? value : `${before},${value}`)
   }
   return { kind: 'parsed', given }
 }
 
-function faultOf(type: FlagType, text: string): string | undefined {
+function faultOf(type: ProxyFlagType, text: string): string | undefined {
   switch (type) {
     case 'string':
     case 'strings':
@@ -167,41 +160,6 @@ function errorOf(read: () => unknown): string | undefined {
     read()
     return undefined
   } catch (error) {
-    return textOf(error)
-  }
-}
-
-function groupUsage(command: Command): string {
-  return [
-    'Usage:',
-    `  etcd ${command} [command]`,
-    '',
-    'Available Commands:',
-    `  start       ${commands[command].about}`,
-    '',
-    'Flags:',
-    `  -h, --help   help for ${command}`,
-    '',
-    `Use "etcd ${command} [command] --help" for more information about a command.`,
-    '',
-  ].join('\n')
-}
-
-function startUsage(command: Command): string {
-  const rows = Object.entries(commands[command].flags).map(([name, row]) => ({
-    name,
-    ...describe(name, row),
-  }))
-  rows.push({ name: 'help', flag: '  -h, --help', help: 'help for start' })
-  rows.sort((a, b) => (a.name < b.name ? -1 : 1))
-  const width = Math.max(...rows.map(({ flag }) => flag.length)) + 3
-  const lines = rows.map(({ flag, help }) => flag.padEnd(width) + help)
-  return ['Usage:', `  etcd ${command} start [flags]`, '', 'Flags:', ...lines, ''].join('\n')
-}
-
-function describe(name: string, [type, byDefault, help]: Row): { flag: string; help: string } {
-  return {
-    flag: `      --${name}${type === 'bool' ? '' : ` ${type}`}`,
-    help: byDefault === '' ? help : `${help} (default ${byDefault})`,
+    return messageOf(error)
   }
 }

@@ -26,11 +26,17 @@ export function checkTlsFiles(config: ServerConfig): readonly Note[] {
       )
     }
   }
-  checkPair(config.clientTls)
+  if (clientsUseTls(config)) checkPair(config.clientTls)
   return [
     ...warnings('peer-url', config.listenPeerUrls, config.peerTls),
     ...warnings('client-url', [...config.listenClientUrls, ...config.listenClientHttpUrls], config.clientTls),
   ]
+}
+
+/** Is there a URL for clients that needs a certificate? Unlike those for peers, the files do not matter to etcd if not. */
+export function clientsUseTls(config: ServerConfig): boolean {
+  const { listenClientUrls, listenClientHttpUrls, listenMetricsUrls } = config
+  return [...listenClientUrls, ...listenClientHttpUrls, ...listenMetricsUrls].some(isSecure)
 }
 
 function hasCertificate(tls: TlsConfig): boolean {

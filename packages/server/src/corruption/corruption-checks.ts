@@ -1,14 +1,13 @@
 import { etcdserverpb } from '@etcd-ts/api'
 import type { Backend } from '@etcd-ts/backend'
-import { type Member, hexId, parseMember } from '@etcd-ts/data-dir'
+import { Camps, type Member, hexId, parseMember } from '@etcd-ts/data-dir'
 import type { HashKvResult, MvccStore } from '@etcd-ts/mvcc'
-import type { Clock } from '@etcd-ts/platform'
-import { type ServerConfig, textOf } from '../config/index.ts'
+import { type Clock, messageOf } from '@etcd-ts/platform'
+import type { ServerConfig } from '../config/index.ts'
 import type { LogFields } from '../log/index.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import type { Proposer } from '../raft/proposer.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
-import { Camps } from './camps.ts'
 import {
   type NoHash,
   type PeerAnswer,
@@ -92,38 +91,37 @@ export class CorruptionChecks {
     ])
   }
 
-  /** On the leader, compares the newest state of all members every `intervalMs`. Runs until `signal` aborts. */
-  async runPeriodic(intervalMs: number, signal: AbortSignal): Promise<void> {
-    if (intervalMs <= 0) return
-    const { clock, logger, memberId } = this.#parts
-    logger.info('enabled corruption checking', {
-      'local-member-id': hexId(memberId),
-      interval: `${intervalMs / 1000}s`,
-    })
-    while (await clock.sleep(intervalMs, signal)) {
-      if (!this.#parts.loop.isLeader) continue
-      try {
-        await this.periodicCheck()
-      } catch (error) {
-        logger.warn('failed to check hash KV', { error: textOf(error) })
-      }
-    }
+  /** Compares the newest state of all members every `intervalMs`, until `signal` aborts. */
+  runPeriodic(intervalMs: number, signal: AbortSignal): Promise<void> {
+    const texts = { enabled: 'enabled corruption checking', failed: 'failed to check hash KV' }
+    return this.#repeat(intervalMs, signal, texts, () => this.periodicCheck())
   }
 
-  /** On the leader, compares the hashes taken at compactions every `intervalMs`. Runs until `signal` aborts. */
-  async runAtCompactions(intervalMs: number, signal: AbortSignal): Promise<void> {
+  /** Compares the hashes taken at compactions every `intervalMs`, until `signal` aborts. */
+  runAtCompactions(intervalMs: number, signal: AbortSignal): Promise<void> {
+    const texts = {
+      enabled: 'enabled compaction hash checking',
+      failed: 'failed to check hashes of compactions',
+    }
+    return this.#repeat(intervalMs, signal, texts, () => this.compactionCheck())
+  }
+
+  /** @param intervalMs 0 for never */
+  async #repeat(
+    intervalMs: number,
+    signal: AbortSignal,
+    texts: { readonly enabled: string; readonly failed: string },
+    check: () => Promise<void>,
+  ): Promise<void> {
     if (intervalMs <= 0) return
-    const { clock, logger, memberId } = this.#parts
-    logger.info('enabled compaction hash checking', {
-      'local-member-id': hexId(memberId),
-      interval: `${intervalMs / 1000}s`,
-    })
+    const { clock, logger, loop, memberId } = this.#parts
+    logger.info(texts.enabled, { 'local-member-id': hexId(memberId), interval: `${intervalMs / 1000}s` })
     while (await clock.sleep(intervalMs, signal)) {
-      if (!this.#parts.loop.isLeader) continue
+      if (!loop.isLeader) continue
       try {
-        await this.compactionCheck()
+        await check()
       } catch (error) {
-        logger.warn('failed to check hashes of compactions', { error: textOf(error) })
+        logger.warn(texts.failed, { error: messageOf(error) })
       }
     }
   }
@@ -307,7 +305,7 @@ export class CorruptionChecks {
         etcdserverpb.AlarmRequest.create({ action: ACTIVATE, memberID, alarm: CORRUPT }),
       )
     } catch (error) {
-      logger.warn('failed to raise alarm', { alarm: 'CORRUPT', error: textOf(error) })
+      logger.warn('failed to raise alarm', { alarm: 'CORRUPT', error: messageOf(error) })
     }
   }
 }

@@ -1,6 +1,6 @@
 import { JsonNumber, type JsonValue, parseJson } from '@etcd-ts/api'
 import { type Member, hexId, jsonFields } from '@etcd-ts/data-dir'
-import { textOf } from '../config/index.ts'
+import { messageOf } from '@etcd-ts/platform'
 import type { Logger } from '../log/index.ts'
 import type { PeerHttp, PeerResponse } from '../membership/peer-http.ts'
 
@@ -68,7 +68,7 @@ async function askMember(member: Member, revision: number, parts: PeerHashesPart
       'local-member-id': hexId(memberId),
       'requested-revision': revision,
       'remote-peer-endpoint': peerUrl,
-      error: textOf(failure),
+      error: messageOf(failure),
     })
   }
   return { member, endpoint, result: last }

@@ -1,15 +1,14 @@
 /** What befalls the store of a cluster in operation, and what programs must be ready for. */
 import { ApiError, etcdserverpb } from '@etcd-ts/api'
 import type { MemberParts } from '../member/parts.ts'
-import { ProposalField } from '../raft/entry-codec.ts'
 
-const { AlarmAction, AlarmType, LeaseRevokeRequest } = etcdserverpb
+const { AlarmAction, AlarmType } = etcdserverpb
 
 /** Ends all leases, as the leader does with those that nobody has renewed. */
 export async function expireLeases({ lessor, proposer }: MemberParts): Promise<void> {
   const expire = async (id: bigint): Promise<void> => {
     try {
-      await proposer.proposed(ProposalField.leaseRevoke, LeaseRevokeRequest, { ID: id })
+      await proposer.proposed({ leaseRevoke: { ID: id } })
     } catch (error) {
       if (!(error instanceof ApiError && error.reason === 'leaseNotFound')) throw error
     }

@@ -4,6 +4,7 @@ import { test } from 'node:test'
 import { EtcdError } from '@etcd-ts/client'
 import { freeAfter } from '@etcd-ts/testkit'
 import { startCluster } from '../index.ts'
+import type { EmbeddedClusterMember } from './cluster-member.ts'
 
 void test('a cluster goes on without a killed member, which catches up when it is back', async (t) => {
   const cluster = await startCluster()
@@ -19,6 +20,21 @@ void test('a cluster goes on without a killed member, which catches up when it i
   await killed!.start()
   assert.deepEqual(killed!.endpoints, endpoints)
   assert.equal((await killed!.client().get('color')).value, 'green')
+})
+
+void test('members keep the end of the log in memory, and one that lacks more gets the state', async (t) => {
+  const cluster = await startCluster({ snapshotCatchupEntries: 5 })
+  freeAfter(t, () => cluster.close())
+  const killed = cluster.members.find((member) => member !== cluster.leader)!
+  await killed.kill()
+  const etcd = cluster.client()
+  const value = 'blue'.repeat(256 * 1024)
+  for (let i = 0; i < 24; i++) await etcd.put(`color/${i}`, value)
+  for (const member of cluster.members as readonly EmbeddedClusterMember[]) {
+    if (member !== killed) assert.ok(member.acting!.log.firstIndex() > 5, `${member.name} keeps all of it`)
+  }
+  await killed.start()
+  for (const i of [0, 23]) assert.equal((await killed.client().get(`color/${i}`)).value, value)
 })
 
 void test('a member that is cut off answers again once the network is whole', async (t) => {

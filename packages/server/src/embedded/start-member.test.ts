@@ -138,6 +138,12 @@ void test('a member that waits for its cluster can be given up, and frees its po
   await start(t, { listenPeerUrls })
 })
 
+void test('a data folder that cannot be made is named', async () => {
+  const dataDir = join(process.execPath, 'data')
+  const message = `cannot access data directory: mkdir ${dataDir}: not a directory`
+  await assert.rejects(startMember({ dataDir }), { name: 'ConfigError', message })
+})
+
 for (const { name, options, error } of [
   {
     name: 'an address without a scheme',

@@ -1,14 +1,7 @@
-import { type Server as HttpServer, type RequestListener, createServer } from 'node:http'
+import type { Server as HttpServer } from 'node:http'
 import type { Socket } from 'node:net'
-import { TLSSocket } from 'node:tls'
-import {
-  type AnswerBudget,
-  GrpcServer,
-  type GrpcServerOptions,
-  type ServiceTable,
-  sniff,
-} from '@etcd-ts/grpc'
-import { type EndpointUrl, type ServerConfig, isSecure, isUnix } from '../config/index.ts'
+import { type AnswerBudget, GrpcServer, type GrpcServerOptions, type ServiceTable } from '@etcd-ts/grpc'
+import { type EndpointUrl, type ServerConfig, clientsUseTls, isSecure, isUnix } from '../config/index.ts'
 import { answerNotFound } from '../http/answer.ts'
 import {
   type ClientHttpParts,
@@ -25,7 +18,8 @@ import { JsonGateway } from '../http/json-gateway.ts'
 import type { HttpHandler, HttpRequest, HttpResponse } from '../http/messages.ts'
 import { PlainServer } from '../http/plain-server.ts'
 import { expiryMs } from '../listen/certificate-expiry.ts'
-import { Listener } from '../listen/listener.ts'
+import { Listener, type ListenerOptions } from '../listen/listener.ts'
+import type { Address, TlsHelpers } from '../listen/tls-gate.ts'
 import { clientListenerTls, peerListenerTls } from '../listen/tls.ts'
 import type { TlsSource } from '../listen/tls-source.ts'
 import type { Member } from '../member/member.ts'
@@ -33,13 +27,8 @@ import { fillFromGrpc } from '../member/fill-metrics.ts'
 import type { ServerMetrics } from '../metrics/index.ts'
 import { messageBytesMax } from '../rpc/message-size.ts'
 import { V2Http, V2_KEYS } from '../v2/v2-http.ts'
+import { IDLE_TIMEOUT_MS, createHttpServer, serveByNode, split } from './protocols.ts'
 
-/** How long a new connection may take to show its protocol. */
-const SNIFF_TIMEOUT_MS = 10_000
-/** How long an HTTP connection may be idle between two requests. */
-const IDLE_TIMEOUT_MS = 5 * 60_000
-/** Large, because a request's target may hold the value of a v2 key. */
-const HEADERS_BYTES_MAX = 1024 * 1024
 /** How long calls in progress may take when the member stops. */
 const DRAIN_MS = 1000
 
@@ -57,18 +46,31 @@ export interface Listeners {
   readonly metrics: readonly Listener[]
 }
 
-/** Binds every address of the configuration. @throws Error with etcd's text when one cannot be bound */
-export async function openListeners(config: ServerConfig, source: TlsSource): Promise<Listeners> {
+/**
+ * Binds every address of the configuration.
+ *
+ * @param helpers do the TLS of clients, unless this process does
+ * @throws Error with etcd's text when one cannot be bound
+ */
+export async function openListeners(
+  config: ServerConfig,
+  source: TlsSource,
+  helpers: TlsHelpers | undefined,
+): Promise<Listeners> {
   const opened: Listener[] = []
-  const clientTls = clientListenerTls(config, source)
+  const clientTls = clientsUseTls(config) ? clientListenerTls(config, source) : undefined
   const peerTls = peerListenerTls(config, source)
-  const openAll = async (urls: readonly EndpointUrl[], tls: typeof clientTls): Promise<Listener[]> => {
+  const openAll = async (
+    urls: readonly EndpointUrl[],
+    tls: typeof clientTls,
+    options?: ListenerOptions,
+  ): Promise<Listener[]> => {
     const listeners: Listener[] = []
     for (const url of urls) {
       // One address may be listed as http and as https: the plain listener then serves both.
       const twin = urls.find((other) => other.host === url.host && isSecure(other) !== isSecure(url))
       if (twin !== undefined && isSecure(url)) continue
-      const listener = await Listener.open(url, tls, twin !== undefined)
+      const listener = await Listener.open(url, tls, { ...options, alsoTls: twin !== undefined })
       opened.push(listener)
       listeners.push(listener)
     }
@@ -77,9 +79,9 @@ export async function openListeners(config: ServerConfig, source: TlsSource): Pr
   try {
     return {
       peer: await openAll(config.listenPeerUrls, peerTls),
-      client: await openAll(config.listenClientUrls, clientTls),
-      clientHttp: await openAll(config.listenClientHttpUrls, clientTls),
-      metrics: await openAll(config.listenMetricsUrls, clientTls),
+      client: await openAll(config.listenClientUrls, clientTls, { helpers }),
+      clientHttp: await openAll(config.listenClientHttpUrls, clientTls, { helpers }),
+      metrics: await openAll(config.listenMetricsUrls, clientTls, { helpers }),
     }
   } catch (error) {
     for (const listener of opened) listener.close()
@@ -92,13 +94,8 @@ export function closeListeners(listeners: Listeners): void {
   for (const listener of Object.values(listeners).flat() as Listener[]) listener.close()
 }
 
-function addressOf(socket: Socket): string {
-  const { remoteAddress = '', remotePort = 0 } = socket
+function textOfAddress({ remoteAddress = '', remotePort = 0 }: Address): string {
   return remoteAddress.includes(':') ? `[${remoteAddress}]:${remotePort}` : `${remoteAddress}:${remotePort}`
-}
-
-function isHttp2(socket: Socket): boolean {
-  return socket instanceof TLSSocket && socket.alpnProtocol === 'h2'
 }
 
 /**
@@ -123,8 +120,12 @@ export class Frontend {
     this.#metrics = metrics
     this.#peerGrpc = grpcServer(member.services, config, answerBudget)
     for (const listener of Object.values(listeners).flat() as Listener[]) {
-      listener.onRejected = (error, socket) =>
-        logger.warn('rejected connection', { 'remote-addr': addressOf(socket), error })
+      listener.onRejected = (error, client) =>
+        logger.warn('rejected connection', {
+          'remote-addr': textOfAddress(client),
+          subject: client.subject,
+          error,
+        })
     }
     metrics.beforeRender = () => {
       member.fillMetrics()
@@ -282,23 +283,6 @@ export class Frontend {
   }
 }
 
-/** An HTTP server for connections that a listener accepts. Bodies have no time limit, since streams are endless. */
-function createHttpServer(handle: RequestListener): HttpServer {
-  const server = createServer(
-    {
-      headersTimeout: SNIFF_TIMEOUT_MS,
-      maxHeaderSize: HEADERS_BYTES_MAX,
-      connectionsCheckingInterval: SNIFF_TIMEOUT_MS / 4,
-      requestTimeout: 0,
-      keepAliveTimeout: IDLE_TIMEOUT_MS,
-    },
-    handle,
-  )
-  // From this event on it enforces the timeouts of its connections.
-  server.emit('listening')
-  return server
-}
-
 function grpcServer(
   services: ServiceTable,
   config: ServerConfig,
@@ -317,31 +301,6 @@ function grpcServer(
       intervalMs: config.grpcKeepAliveIntervalMs,
       timeoutMs: config.grpcKeepAliveTimeoutMs,
     },
-  })
-}
-
-function serveByNode(server: HttpServer, socket: Socket): void {
-  server.emit('connection', socket)
-  socket.resume()
-}
-
-/** Hands a connection to the server that speaks its version of HTTP. */
-function split(
-  listener: Listener,
-  socket: Socket,
-  grpc: GrpcServer,
-  serveHttp: (socket: Socket) => void,
-): void {
-  if (socket instanceof TLSSocket) {
-    if (isHttp2(socket)) grpc.handle(socket)
-    else serveHttp(socket)
-    return
-  }
-  sniff(socket, {
-    timeoutMs: SNIFF_TIMEOUT_MS,
-    onHttp2: (connection) => grpc.handle(connection),
-    ...(listener.alsoTls ? { onTls: (connection: Socket) => listener.startTls(connection) } : {}),
-    onHttp1: serveHttp,
   })
 }
 

@@ -9,7 +9,13 @@ import {
   systemClock,
   systemRandom,
 } from '@etcd-ts/platform'
-import { MIN_CLUSTER_VERSION, RUNTIME_VERSION, type ServerConfig, platformName } from '../config/index.ts'
+import {
+  MIN_CLUSTER_VERSION,
+  RUNTIME_VERSION,
+  type ServerConfig,
+  isSecure,
+  platformName,
+} from '../config/index.ts'
 import { AuditFile } from '../audit/audit-file.ts'
 import { withBoundPorts } from './bound-ports.ts'
 import { Frontend, closeListeners, openListeners } from './frontend.ts'
@@ -23,6 +29,7 @@ import { Member } from '../member/member.ts'
 import { createMetrics } from '../metrics/index.ts'
 import { HttpPeerTransport } from '../peer/http-peer-transport.ts'
 import { systemPeerHttp } from '../peer/system-peer-http.ts'
+import { TlsProcesses } from '../relay/tls-processes.ts'
 
 /** What knows all members of a cluster that starts in one process. */
 export interface MemberNetwork {
@@ -103,9 +110,16 @@ export async function serveMember(config: ServerConfig, host: MemberHost): Promi
   const secured = withSelfSignedCertificates(config, system)
   const source = new TlsSource(disk, logger)
   const tls = peerTlsOf(secured, source, config.discovery.srvDomain || undefined)
-  const listeners = await openListeners(secured, source)
-  if (connected !== undefined)
-    for (const listener of Object.values(listeners).flat() as Listener[]) listener.onAccepted = connected
+  const processes = startTlsProcesses(secured, logger)
+  const listeners = await openListeners(secured, source, processes).catch(async (error: unknown) => {
+    await processes?.close()
+    throw error
+  })
+  const longWork = new LongWork(clock, host.longWork)
+  for (const listener of Object.values(listeners).flat() as Listener[]) {
+    listener.onArrived = () => longWork.expectMore()
+    if (connected !== undefined) listener.onAccepted = connected
+  }
   const dialled = (socket: Socket, url: string): void => {
     connected?.(socket)
     network?.dialled(socket, url)
@@ -118,7 +132,7 @@ export async function serveMember(config: ServerConfig, host: MemberHost): Promi
     const complete = (await network?.complete(bound)) ?? bound
     member = await Member.open(complete, {
       ...system,
-      longWork: new LongWork(clock, host.longWork),
+      longWork,
       metrics,
       auditFile,
       openBackend: openLmdbBackend,
@@ -142,15 +156,31 @@ export async function serveMember(config: ServerConfig, host: MemberHost): Promi
     })
   } catch (error) {
     closeListeners(listeners)
+    await processes?.close()
     auditFile?.close()
     await disk.close()
     throw error
   }
   network?.opened(member)
-  return serve(member, new Frontend(listeners, member, metrics, source), disk, source)
+  return serve(member, new Frontend(listeners, member, metrics, source), { disk, source, processes })
 }
 
-function serve(member: Member, frontend: Frontend, disk: SystemDisk, source: TlsSource): ServedMember {
+/** Starts the processes that do the TLS of clients, if there is any for them to do. */
+function startTlsProcesses(config: ServerConfig, logger: Logger): TlsProcesses | undefined {
+  const urls = [...config.listenClientUrls, ...config.listenClientHttpUrls, ...config.listenMetricsUrls]
+  return config.tlsProcesses > 0 && urls.some(isSecure)
+    ? new TlsProcesses(config.tlsProcesses, logger)
+    : undefined
+}
+
+/** What a member holds besides its parts. */
+interface Holdings {
+  readonly disk: SystemDisk
+  readonly source: TlsSource
+  readonly processes: TlsProcesses | undefined
+}
+
+function serve(member: Member, frontend: Frontend, { disk, source, processes }: Holdings): ServedMember {
   const { config, logger, clock } = member.parts
   const watching = new AbortController()
   void watchCertificates(source, clock, logger, watching.signal)
@@ -167,7 +197,11 @@ function serve(member: Member, frontend: Frontend, disk: SystemDisk, source: Tls
     try {
       if (isSudden) member.parts.streams.end()
       else await member.endStreams()
+      const drained = new AbortController()
+      void member.failWithoutQuorum(drained.signal)
       await frontend.closeClients()
+      await processes?.close()
+      drained.abort()
       await member.stop()
     } finally {
       await frontend.closePeers()

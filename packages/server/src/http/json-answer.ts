@@ -4,7 +4,7 @@ import { LocalCall, type LocalCallOptions, type LocalCaller } from '../rpc/local
 import type { Clock } from '@etcd-ts/platform'
 import type { Exchange } from './exchange.ts'
 import { errorEnding, httpStatusOf, streamErrorBody } from './json-status.ts'
-import { type JsonFields, PiecewiseJson } from './piecewise-json.ts'
+import { PiecewiseJson } from './piecewise-json.ts'
 
 /** The client's side of one call: turns what the service answers into JSON. */
 export class GatewayAnswer implements LocalCaller {
@@ -67,7 +67,6 @@ export class GatewayAnswer implements LocalCaller {
 
   /** Turns one piece after the other into JSON, as fast as the client takes them, and lets other work in between. */
   async #sendPieces(pieces: readonly Uint8Array[]): Promise<void> {
-    const { response } = this.#method
     const { headers, trailers } = this.call
     const exchange = this.#exchange
     let isGone = false
@@ -77,10 +76,9 @@ export class GatewayAnswer implements LocalCaller {
       isGone = true
       goOn()
     }
-    const json = new PiecewiseJson()
+    const json = new PiecewiseJson(this.#method.response)
     for (const piece of pieces) {
-      const fields = response.toJson(response.decode(piece)) as JsonFields
-      const isTaken = exchange.writePart(json.add(fields), headers)
+      const isTaken = exchange.writePart(json.add(piece), headers)
       await new Promise<void>((resolve) => {
         goOn = resolve
         if (isTaken) this.#clock.soon(resolve)

@@ -256,8 +256,15 @@ void describe('errors', () => {
     }
   })
 
+  void test('/v3 is sent on to /v3/', async () => {
+    const answer = await ask('', { path: '/v3?a=b', method: 'GET' })
+    assert.equal(answer.status, 301)
+    assert.equal(answer.headers.location, '/v3/?a=b')
+    assert.equal(answer.body, '<a href="/v3/?a=b">Moved Permanently</a>.\n\n')
+  })
+
   void test('paths of others are left alone', async () => {
-    for (const path of ['/v3', '/v3alpha/kv/put', '//v3/kv/put', '/version']) {
+    for (const path of ['/v3alpha/kv/put', '//v3/kv/put', '/version']) {
       assert.equal((await ask('', { path, method: 'GET' })).body, 'not the gateway')
     }
   })
@@ -389,14 +396,14 @@ void describe('the end of a call', () => {
   void test('comes at its deadline', async () => {
     let reason: CancelReason | undefined
     put = (call) => {
-      assert.ok((call.remainingMs() ?? Infinity) <= 20)
+      assert.ok((call.remainingMs() ?? Infinity) <= 200)
       call.onCancel = (why) => {
         assert.ok(call.ended)
         reason = why
         answerPut(call) // too late, and harmless
       }
     }
-    const answer = await ask('{}', { headers: { 'Grpc-Timeout': '20m', TE: 'trailers' } })
+    const answer = await ask('{}', { headers: { 'Grpc-Timeout': '200m', TE: 'trailers' } })
     assert.equal(answer.status, 504)
     const message = 'context deadline exceeded'
     assert.deepEqual(JSON.parse(answer.body), { error: message, code: 4, message })

@@ -23,6 +23,7 @@ import { errorEnding } from './json-status.ts'
 import { GatewayWebSockets } from './json-websockets.ts'
 import { HttpExchange } from './http-exchange.ts'
 import type { HttpRequest, StreamedRequest, StreamedResponse } from './messages.ts'
+import { parseTarget, redirect } from './target.ts'
 import { asksForWebSocket } from './upgrade.ts'
 
 export interface GatewayOptions {
@@ -76,7 +77,7 @@ export class JsonGateway {
   /** @returns false, with the request untouched, when its path is not the gateway's */
   handle(request: StreamedRequest, response: StreamedResponse): boolean {
     const path = gatewayPathOf(request)
-    if (path === undefined) return false
+    if (path === undefined) return redirectsToPrefix(request, response)
     const method = gatewayMethods.get(path)
     if (method === undefined) answerError(response, 404, 'Not Found')
     else if (httpMethodOf(request) !== 'POST') answerError(response, 405, 'Method Not Allowed')
@@ -238,6 +239,14 @@ function gatewayPathOf(request: HttpRequest): string | undefined {
   const path = pathOf(request)
   if (path.startsWith(OLD_PREFIX)) return PREFIX + path.slice(OLD_PREFIX.length)
   return path.startsWith(PREFIX) ? path : undefined
+}
+
+/** Sends a request for `/v3` on to `/v3/`, like etcd. @returns whether it did */
+function redirectsToPrefix(request: HttpRequest, response: StreamedResponse): boolean {
+  const target = parseTarget(request.url ?? '/')
+  if (target === undefined || `${target.path}/` !== PREFIX) return false
+  redirect(request, response, { path: PREFIX, query: target.query })
+  return true
 }
 
 /** The decoded path of the request target, which is not cleaned: `//v3/kv/put` is another path. */

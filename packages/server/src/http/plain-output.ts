@@ -40,6 +40,7 @@ export class ConnectionOutput {
   readonly socket: Socket
   readonly #all: PlainOutput
   #text = ''
+  #bytes = 0
 
   constructor(socket: Socket, all: PlainOutput) {
     this.socket = socket
@@ -50,11 +51,15 @@ export class ConnectionOutput {
     return this.#all.dateField()
   }
 
-  /** @returns false to ask for a pause until the socket has drained */
-  write(text: string): boolean {
+  /**
+   * @param bytes how long the text is in UTF-8; whoever writes it has counted already
+   * @returns false to ask for a pause until the socket has drained
+   */
+  write(text: string, bytes: number): boolean {
     if (text === '') return true
     if (this.#text === '') this.#all.schedule(this)
     this.#text += text
+    this.#bytes += bytes
     return this.#text.length < KEPT_CHARS_MAX ? !this.socket.writableNeedDrain : this.flush()
   }
 
@@ -62,8 +67,10 @@ export class ConnectionOutput {
   flush(): boolean {
     const text = this.#text
     if (text === '') return true
+    const isAscii = this.#bytes === text.length
     this.#text = ''
+    this.#bytes = 0
     // Most of it is ASCII, whose writing as Latin-1 is the cheaper one.
-    return this.socket.write(text, Buffer.byteLength(text) === text.length ? 'latin1' : 'utf8')
+    return this.socket.write(text, isAscii ? 'latin1' : 'utf8')
   }
 }

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { parsePlainHead } from './plain-request.ts'
+import { PlainHeads } from './plain-request.ts'
 
 const HOST = 'Host: a\r\n'
 
-function parse(text: string): ReturnType<typeof parsePlainHead> {
-  return parsePlainHead(Buffer.from(text, 'latin1'))
+function parse(text: string, heads = new PlainHeads()): ReturnType<PlainHeads['read']> {
+  return heads.read(Buffer.from(text, 'latin1'))
 }
 
 void test('a plain request is read up to its body', () => {
@@ -22,6 +22,23 @@ void test('a plain request is read up to its body', () => {
 
 void test('of a field that may stand once more the first counts', () => {
   assert.equal(parse(`GET / HTTP/1.1\r\n${HOST}A: 1\r\nA: 2\r\n\r\n`)?.headers['a'], '1')
+})
+
+void test('requests of one connection have the fields that each of them was sent with', () => {
+  const heads = new PlainHeads()
+  const fields = [HOST, HOST, `${HOST}A: 1\r\n`, `${HOST}Content-Length: 5\r\n`, HOST]
+  const read = fields.map((text, i) => parse(`GET /${i} HTTP/1.1\r\n${text}\r\n`, heads))
+  const host = { host: 'a' }
+  assert.deepEqual(
+    read.map((head) => [head?.url, head?.headers, head?.bodyBytes]),
+    [
+      ['/0', host, 0],
+      ['/1', host, 0],
+      ['/2', { ...host, a: '1' }, 0],
+      ['/3', { ...host, 'content-length': '5' }, 5],
+      ['/4', host, 0],
+    ],
+  )
 })
 
 void test('bytes that are not ASCII are kept in the target', () => {

@@ -9,12 +9,17 @@ import type { Socket } from 'node:net'
 import type { HttpRequest } from './messages.ts'
 
 /** What is known of a request before its body. */
-export interface PlainHead {
+export interface PlainHead extends Pick<PlainFields, 'headers' | 'bodyBytes'> {
   readonly method: string
   readonly url: string
-  readonly headers: IncomingHttpHeaders
   /** Of the head itself, with the empty line. */
   readonly headBytes: number
+}
+
+interface PlainFields {
+  /** As they came. */
+  readonly text: string
+  readonly headers: IncomingHttpHeaders
   readonly bodyBytes: number
 }
 
@@ -37,27 +42,38 @@ const SINGLE: ReadonlySet<string> = new Set([
   'origin',
 ])
 
-/** Reads the head that `bytes` begin with; undefined when it is not whole, or not plain. */
-export function parsePlainHead(bytes: Buffer): PlainHead | undefined {
-  const end = bytes.indexOf(END_OF_HEAD)
-  if (end < 0) return undefined
-  const text = bytes.toString('latin1', 0, end)
-  let lineEnd = text.indexOf('\r\n')
-  const [, method, url] = REQUEST_LINE.exec(lineEnd < 0 ? text : text.slice(0, lineEnd)) ?? []
-  if (method === undefined || url === undefined || BAD_ESCAPE.test(url)) return undefined
-  const headers: IncomingHttpHeaders = {}
-  while (lineEnd >= 0) {
-    const from = lineEnd + 2
-    lineEnd = text.indexOf('\r\n', from)
-    if (!addField(headers, lineEnd < 0 ? text.slice(from) : text.slice(from, lineEnd))) return undefined
+/** Reads the heads of one connection. Clients send the same fields again and again, so those of the last request are kept. */
+export class PlainHeads {
+  #last: PlainFields | undefined
+
+  /** Reads the head that `bytes` begin with; undefined when it is not whole, or not plain. */
+  read(bytes: Buffer): PlainHead | undefined {
+    const end = bytes.indexOf(END_OF_HEAD)
+    if (end < 0) return undefined
+    const head = bytes.toString('latin1', 0, end)
+    const lineEnd = head.indexOf('\r\n')
+    if (lineEnd < 0) return undefined
+    const [, method, url] = REQUEST_LINE.exec(head.slice(0, lineEnd)) ?? []
+    if (method === undefined || url === undefined || BAD_ESCAPE.test(url)) return undefined
+    const text = head.slice(lineEnd + 2)
+    const fields = text === this.#last?.text ? this.#last : parseFields(text)
+    if (fields === undefined) return undefined
+    this.#last = fields
+    const { headers, bodyBytes } = fields
+    return { method, url, headers, headBytes: end + END_OF_HEAD.length, bodyBytes }
   }
+}
+
+/** @returns undefined when they make the request another kind */
+function parseFields(text: string): PlainFields | undefined {
+  const headers: IncomingHttpHeaders = {}
+  for (const line of text.split('\r\n')) if (!addField(headers, line)) return undefined
   if (headers.host === undefined) return undefined
   if (headers.connection !== undefined && headers.connection.toLowerCase() !== 'keep-alive') return undefined
   const length = headers['content-length'] ?? '0'
   if (!/^\d{1,6}$/.test(length)) return undefined
   const bodyBytes = Number(length)
-  if (bodyBytes > PLAIN_BODY_BYTES_MAX) return undefined
-  return { method, url, headers, headBytes: end + END_OF_HEAD.length, bodyBytes }
+  return bodyBytes > PLAIN_BODY_BYTES_MAX ? undefined : { text, headers, bodyBytes }
 }
 
 /** @returns false when the line is not a field, or one that makes the request another kind */

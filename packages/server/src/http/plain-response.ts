@@ -37,25 +37,32 @@ export class PlainResponse extends EventEmitter implements HttpResponse {
   }
 
   flushHeaders(): void {
-    if (!this.headersSent) this.#output.write(this.#head())
+    if (this.headersSent) return
+    const head = this.#head()
+    this.#output.write(head, head.length)
   }
 
   write(chunk: string): boolean {
     const head = this.headersSent ? '' : this.#head()
-    if (!this.#hasBody) return head === '' || this.#output.write(head)
-    const size = Buffer.byteLength(chunk)
-    return this.#output.write(`${head}${size.toString(16)}\r\n${chunk}\r\n`)
+    if (!this.#hasBody) return head === '' || this.#output.write(head, head.length)
+    const bytes = Buffer.byteLength(chunk)
+    const size = bytes.toString(16)
+    return this.#output.write(`${head}${size}\r\n${chunk}\r\n`, head.length + size.length + bytes + 4)
   }
 
   end(body = ''): void {
     if (!this.headersSent) {
-      if (!this.#fields.has('Content-Length') && this.statusCode !== 204)
-        this.#fields.set('Content-Length', Buffer.byteLength(body))
+      let bytes = this.#fields.get('Content-Length')
+      if (typeof bytes !== 'number') {
+        bytes = Buffer.byteLength(body)
+        if (this.statusCode !== 204) this.#fields.set('Content-Length', bytes)
+      }
       const head = this.#head()
-      this.#output.write(this.#hasBody ? head + body : head)
+      if (this.#hasBody) this.#output.write(head + body, head.length + bytes)
+      else this.#output.write(head, head.length)
     } else {
       if (body !== '') this.write(body)
-      if (this.#isChunked && this.#hasBody) this.#output.write('0\r\n\r\n')
+      if (this.#isChunked && this.#hasBody) this.#output.write('0\r\n\r\n', 5)
     }
     this.#onEnd()
   }

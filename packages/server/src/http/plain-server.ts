@@ -3,7 +3,7 @@ import type { Socket } from 'node:net'
 import type { Clock } from '@etcd-ts/platform'
 import type { HttpRequest, HttpResponse } from './messages.ts'
 import { ConnectionOutput, PlainOutput } from './plain-output.ts'
-import { PLAIN_BODY_BYTES_MAX, PlainRequest, parsePlainHead } from './plain-request.ts'
+import { PLAIN_BODY_BYTES_MAX, PlainHeads, PlainRequest } from './plain-request.ts'
 import { PlainResponse } from './plain-response.ts'
 
 const NOTHING: Buffer = Buffer.alloc(0)
@@ -58,6 +58,7 @@ class PlainConnection {
   readonly #output: ConnectionOutput
   readonly #options: PlainServerOptions
   readonly #onLeft: () => void
+  readonly #heads = new PlainHeads()
   /** What has been read and not been answered. */
   #held = NOTHING
   #response: PlainResponse | undefined
@@ -126,7 +127,7 @@ class PlainConnection {
   #take(): void {
     this.#isTaking = true
     while (this.#held.length > 0 && this.#response === undefined && !this.#isLast) {
-      const head = parsePlainHead(this.#held)
+      const head = this.#heads.read(this.#held)
       if (head === undefined || !head.url.startsWith(this.#options.prefix)) {
         this.#giveAway()
         break

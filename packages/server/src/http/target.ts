@@ -80,12 +80,17 @@ export function redirectsToClean(
   if (!/\/[./]/.test(path)) return false
   const cleaned = clean(path)
   if (cleaned === path) return false
-  const location = `${escapePath(cleaned)}${query === '' ? '' : `?${query}`}`
+  redirect(request, response, { path: cleaned, query })
+  return true
+}
+
+/** Answers 301, as Go's server does. */
+export function redirect(request: HttpRequest, response: HttpResponse, { path, query }: RequestTarget): void {
+  const location = `${escapePath(path)}${query === '' ? '' : `?${query}`}`
   response.statusCode = 301
   response.setHeader('Location', location)
   const hasBody = request.method === 'GET' || request.method === 'HEAD'
   if (hasBody) response.setHeader('Content-Type', 'text/html; charset=utf-8')
   const href = location.replace(/[&<>"']/g, (character) => HTML_ESCAPES[character] ?? character)
   response.end(hasBody ? `<a href="${href}">Moved Permanently</a>.\n\n` : undefined)
-  return true
 }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ApiError, etcdserverpb } from '@etcd-ts/api'
 import { type Entry, EntryType } from '@etcd-ts/raft'
-import { LeaderLeases } from './leader-leases.ts'
+import { LeaderLeases, UNDECIDED } from './leader-leases.ts'
 import { LeaseWorld, TestWaiter, settled } from './testing/lease-world.ts'
 
 const NOT_PRIMARY = 'not a primary lessor'
@@ -62,6 +62,40 @@ void test('a large entry holds up only the renewals of leases that an entry behi
   world.appliedIndex = 8
   world.ahead.splice(0)
   assert.ok(passes(2n, 8))
+})
+
+void test('many leases are renewed at once, except those that something has to be done for', async () => {
+  const { world, leases } = open()
+  for (const leaseId of [2n, 3n, 4n]) world.lessor.grant(leaseId, 20n)
+  await world.clock.advance(10_000)
+  world.lessor.checkpoint({ id: 3n, remainingSeconds: 5 })
+  const renewed = leases.renewMany([1n, 2n, 3n, 9n, 4n], 0)
+  world.confirm()
+  assert.deepEqual(await renewed, [UNDECIDED, 20, UNDECIDED, 0, 20])
+  assert.equal(world.metrics.lease.renewed, 2)
+})
+
+void test('many renewals wait for no large entry', async () => {
+  const { world, leases } = open()
+  world.lessor.grant(2n, 20n)
+  const request = { header: { ID: 1n }, leaseRevoke: { ID: 2n } }
+  const data = etcdserverpb.InternalRaftRequest.encode(request)
+  world.ahead.push({ type: EntryType.EntryNormal, term: 1, index: 6, data })
+  const renewed = leases.renewMany([1n, 2n, 9n], 0)
+  assert.ok(world.reads[0]!.readyBefore!(6))
+  assert.deepEqual(await renewed, [10, UNDECIDED, UNDECIDED])
+})
+
+void test('only a confirmed leader renews many leases', async () => {
+  const { world, leases } = open()
+  const unconfirmed = leases.renewMany([1n], 0)
+  world.reads.pop()!.failed(new ApiError('timeout'))
+  await assert.rejects(unconfirmed, new ApiError('timeout'))
+  const late = leases.renewMany([1n], 0)
+  world.depose()
+  world.confirm()
+  assert.deepEqual(await late, [UNDECIDED])
+  await assert.rejects(leases.renewMany([1n], 0), new ApiError('notPrimaryLessor'))
 })
 
 void test('an unknown lease gets no time', () => {
@@ -149,7 +183,7 @@ void test('the leader says how long a lease lives, in whole seconds, and which k
   const unknown = leases.timeToLive({ ID: 9n, keys: true }, Infinity)
   world.confirm()
   const life = { ID: 1n, TTL: 8n, grantedTTL: 10n }
-  assert.deepEqual(await withKeys, { ...life, keys: [Buffer.from('a'), Buffer.from('b')] })
+  assert.deepEqual(await withKeys, { ...life, keys: ['a', 'b'] })
   assert.deepEqual(await without, { ...life, keys: [] })
   assert.equal(await unknown, undefined)
 })

@@ -10,6 +10,13 @@ import type { LeaseExpiry } from './lease-expiry.ts'
 /** The paths at which members ask the leader to renew a lease, and for its remaining life. */
 export const RENEW_PATH = '/leases'
 export const TIME_TO_LIVE_PATH = '/leases/internal'
+/**
+ * The path for many renewals at once, which members of etcd do not have. The request and its answer list the same leases in the
+ * same order, as a `LeaseCheckpointRequest`; the answer has the seconds of `LeaderLeases.renewMany`.
+ */
+export const RENEW_MANY_PATH = '/leases/renewals'
+/** In place of the seconds: the renewal has to be asked for by itself. */
+export const UNDECIDED = -1
 
 export interface LeaderLeasesParts {
   readonly lessor: Lessor
@@ -33,8 +40,10 @@ export interface RenewalWaiter {
   failed(error: unknown): void
 }
 
-/** The leader's answer about the life of a lease. */
-export type LeaseLife = Omit<etcdserverpb.LeaseTimeToLiveResponse, 'header'>
+/** The leader's answer about the life of a lease. Its keys have one character per byte: there may be very many. */
+export type LeaseLife = Omit<etcdserverpb.LeaseTimeToLiveResponse, 'header' | 'keys'> & {
+  readonly keys: readonly string[]
+}
 
 /**
  * Renews leases and reports their remaining life. Only the leader can do so, because it has the clocks.
@@ -58,6 +67,42 @@ export class LeaderLeases {
     if (loop.isLeader)
       loop.read(new ConfirmedRenewal(this.#parts, this.#entriesAhead, loop.term, leaseId, waiter))
     else waiter.failed(new ApiError('notPrimaryLessor'))
+  }
+
+  /**
+   * Renews many leases with one round of heartbeats, and waits for nothing else.
+   *
+   * @returns for each the seconds from now on, 0 when there is no such lease (any more), or `UNDECIDED` when it is about to end or
+   * has a checkpoint
+   * @throws ApiError like `timeToLive`
+   */
+  renewMany(leaseIds: readonly bigint[], deadlineMs: number): Promise<number[]> {
+    const { lessor, loop, metrics } = this.#parts
+    const { term } = loop
+    const renew = (leaseId: bigint): number => {
+      const renewal = loop.leadsIn(term) ? lessor.renew(leaseId) : 'demoted'
+      if (renewal === 'unknown') return 0
+      if (typeof renewal === 'string') return UNDECIDED
+      metrics.lease.renewed++
+      return renewal.ttl
+    }
+    return new Promise((resolve, reject) => {
+      if (loop.isLeader)
+        loop.read({
+          deadlineMs,
+          ready: () => resolve(leaseIds.map(renew)),
+          readyBefore: (index) => {
+            resolve(leaseIds.map((leaseId) => (this.#isSettled(leaseId, index) ? renew(leaseId) : UNDECIDED)))
+            return true
+          },
+          failed: reject,
+        })
+      else reject(new ApiError('notPrimaryLessor'))
+    })
+  }
+
+  #isSettled(leaseId: bigint, index: number): boolean {
+    return this.#parts.lessor.has(leaseId) && !this.#entriesAhead.change(leaseId, index)
   }
 
   /**
@@ -89,7 +134,7 @@ export class LeaderLeases {
         }
         const TTL = BigInt(Math.floor(lessor.remainingMs(lease) / 1000))
         const life = { ID, TTL, grantedTTL: BigInt(lease.ttl), keys: [] }
-        const steps = lessor.keysInSteps(ID)
+        const steps = lessor.keyNamesInSteps(ID)
         const attached = keys ? longWork.atOnce(steps) : undefined
         if (!keys || attached !== undefined) resolve({ ...life, keys: attached?.value ?? [] })
         else longWork.run(steps).then((names) => resolve({ ...life, keys: names ?? [] }), reject)

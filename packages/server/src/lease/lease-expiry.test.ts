@@ -1,20 +1,17 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { ApiError, type Codec, type ErrorReason } from '@etcd-ts/api'
+import { ApiError, type ErrorReason } from '@etcd-ts/api'
 import { authParts } from '../auth/testing/auth-parts.ts'
 import { silentLogger } from '../log/index.ts'
-import { ProposalField } from '../raft/entry-codec.ts'
-import type { Proposer } from '../raft/proposer.ts'
+import type { ProposedRequest, Proposer } from '../raft/proposer.ts'
 import { Tasks } from '../raft/tasks.ts'
 import { LeaseExpiry } from './lease-expiry.ts'
 import { LeaseWorld, REQUEST_TIMEOUT_MS } from './testing/lease-world.ts'
 
 interface Proposed {
   readonly term: number
-  readonly field: number
-  readonly ID?: bigint
-  readonly checkpoints?: readonly { readonly ID: bigint; readonly remainingTTL: bigint }[]
-  applied(): void
+  readonly request: ProposedRequest
+  readonly applied: () => void
   refused(reason: ErrorReason): void
 }
 
@@ -27,17 +24,11 @@ class Leader extends LeaseWorld {
   constructor(leases: Readonly<Record<number, number>>, checkpointIntervalMs = 0) {
     super({ checkpointIntervalMs })
     for (const [id, ttl] of Object.entries(leases)) this.lessor.grant(BigInt(id), BigInt(ttl))
-    const decided = (
-      term: number,
-      field: number,
-      _: Codec<unknown, unknown>,
-      request: object,
-    ): Promise<void> =>
+    const decided = (term: number, request: ProposedRequest): Promise<void> =>
       new Promise((resolve, reject) => {
         this.proposed.push({
-          ...request,
           term,
-          field,
+          request,
           applied: resolve,
           refused: (reason) => reject(new ApiError(reason)),
         })
@@ -55,14 +46,14 @@ class Leader extends LeaseWorld {
   }
 
   get ids(): (bigint | undefined)[] {
-    return this.proposed.map(({ ID }) => ID)
+    return this.proposed.map(({ request }) => request.leaseRevoke?.ID)
   }
 
   /** Answers the proposals that wait. */
   async apply(): Promise<void> {
-    for (const proposed of this.proposed.splice(0)) {
-      if (proposed.ID !== undefined) this.lessor.revoke(proposed.ID)
-      proposed.applied()
+    for (const { request, applied } of this.proposed.splice(0)) {
+      if (request.leaseRevoke?.ID !== undefined) this.lessor.revoke(request.leaseRevoke.ID)
+      applied()
     }
     await this.clock.advance(0)
   }
@@ -78,8 +69,8 @@ void test('the leader revokes leases whose time is over, at the next of its roun
   await world.clock.advance(501)
   assert.deepEqual(world.ids, [1n])
   assert.deepEqual(
-    world.proposed.map(({ term, field }) => [term, field]),
-    [[1, ProposalField.leaseRevoke]],
+    world.proposed.map(({ term }) => term),
+    [1],
   )
   await world.apply()
   assert.equal(world.metrics.server.leasesExpired, 1)
@@ -137,10 +128,9 @@ void test('the leader tells the others what is left of long lives, a thousand in
   await world.clock.advance(300_000)
   const sizes: (number | undefined)[] = []
   while (world.proposed.length > 0) {
-    assert.equal(world.proposed[0]?.field, ProposalField.leaseCheckpoint)
-    sizes.push(world.proposed[0]?.checkpoints?.length)
-    if (sizes.length === 1)
-      assert.deepEqual(world.proposed[0]?.checkpoints?.[0], { ID: 1n, remainingTTL: 2700n })
+    const checkpoints = world.proposed[0]?.request.leaseCheckpoint?.checkpoints
+    sizes.push(checkpoints?.length)
+    if (sizes.length === 1) assert.deepEqual(checkpoints?.[0], { ID: 1n, remainingTTL: 2700n })
     await world.apply()
   }
   assert.deepEqual(sizes, [1000, 500])

@@ -1,11 +1,10 @@
-import { ApiError, etcdserverpb } from '@etcd-ts/api'
+import { ApiError, type etcdserverpb } from '@etcd-ts/api'
 import { type AuthStore, ROOT } from '@etcd-ts/auth'
 import { hexId } from '@etcd-ts/data-dir'
 import type { Lease, Lessor } from '@etcd-ts/lease'
 import type { LongWork } from '@etcd-ts/platform'
 import type { Logger } from '../log/index.ts'
 import type { Counters } from '../metrics/index.ts'
-import { ProposalField } from '../raft/entry-codec.ts'
 import type { LeaderDuty } from '../raft/driven-parts.ts'
 import type { Proposer } from '../raft/proposer.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
@@ -83,11 +82,10 @@ export class LeaseExpiry implements LeaderDuty {
 
   async #revoke({ id }: Lease, term: number): Promise<void> {
     const { proposer, authStore, metrics, logger } = this.#parts
-    const { LeaseRevokeRequest } = etcdserverpb
     // Members of etcd refuse it in anybody else's name.
     const requester = authStore.isEnabled ? { user: ROOT, authRevision: authStore.revision } : undefined
     try {
-      await proposer.decided(term, ProposalField.leaseRevoke, LeaseRevokeRequest, { ID: id }, requester)
+      await proposer.decided(term, { leaseRevoke: { ID: id } }, requester)
       metrics.server.leasesExpired++
     } catch (error) {
       if (isQuiet(error)) return
@@ -113,10 +111,7 @@ export class LeaseExpiry implements LeaderDuty {
   }
 
   #proposeCheckpoints(term: number, checkpoints: etcdserverpb.LeaseCheckpoint[]): Promise<void> {
-    const { leaseCheckpoint } = ProposalField
-    return this.#parts.proposer.decided(term, leaseCheckpoint, etcdserverpb.LeaseCheckpointRequest, {
-      checkpoints,
-    })
+    return this.#parts.proposer.decided(term, { leaseCheckpoint: { checkpoints } })
   }
 }
 

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ApiError, etcdserverpb, leasepb } from '@etcd-ts/api'
+import { LongWork, systemClock } from '@etcd-ts/platform'
 import { sampleCluster, sampleMember } from '../membership/testing/sample-cluster.ts'
 import type { PeerRequest, PeerResponse } from '../membership/peer-http.ts'
 import { LeaderLeases } from './leader-leases.ts'
@@ -16,10 +17,16 @@ const renewed = (ttl: bigint): PeerResponse => ({
 })
 const refused = (status: number): PeerResponse => ({ status, headers: {}, body: Buffer.from('no\n') })
 
+type Answer = (request: PeerRequest) => PeerResponse | Promise<PeerResponse>
+
 /** Member 1 of three, which follows member 2. */
 class Follower extends LeaseWorld {
+  /** Requests about one lease, as etcd has them. */
   readonly requests: PeerRequest[] = []
-  answer: (request: PeerRequest) => PeerResponse | Promise<PeerResponse> = () => renewed(10n)
+  answer: Answer = () => renewed(10n)
+  /** Requests for many renewals, which members of etcd do not know. */
+  readonly batches: PeerRequest[] = []
+  answerBatch: Answer = () => refused(404)
   readonly leases: LeaseRouter
 
   constructor() {
@@ -36,17 +43,19 @@ class Follower extends LeaseWorld {
       ),
       peerHttp: {
         request: async (request) => {
-          this.requests.push(request)
-          return this.answer(request)
+          const isBatch = request.url.endsWith('/leases/renewals')
+          ;(isBatch ? this.batches : this.requests).push(request)
+          return isBatch ? this.answerBatch(request) : this.answer(request)
         },
       },
+      longWork: new LongWork(systemClock),
       electionTimeoutMs: 1000,
     })
   }
 
-  renew(): TestWaiter {
+  renew(leaseId = LEASE): TestWaiter {
     const waiter = new TestWaiter(this.deadlineMs())
-    this.leases.renew(LEASE, waiter)
+    this.leases.renew(leaseId, waiter)
     return waiter
   }
 
@@ -174,6 +183,79 @@ void test('nobody is asked on behalf of somebody who is gone', async () => {
   assert.equal(world.requests.length, 2)
 })
 
+const { LeaseCheckpointRequest } = etcdserverpb
+
+const leasesOf = ({ body }: PeerRequest): bigint[] =>
+  LeaseCheckpointRequest.decode(body ?? new Uint8Array()).checkpoints.map(({ ID }) => ID)
+
+/** A leader's answer, with the seconds of each lease that was asked for. */
+const decided = (request: PeerRequest, secondsOf: (leaseId: bigint) => bigint): PeerResponse => {
+  const checkpoints = leasesOf(request).map((ID) => ({ ID, remainingTTL: secondsOf(ID) }))
+  return { status: 200, headers: {}, body: Buffer.from(LeaseCheckpointRequest.encode({ checkpoints })) }
+}
+
+void test('one request takes all renewals that have come during the last one', async () => {
+  const world = new Follower()
+  world.answerBatch = (request) => decided(request, (leaseId) => leaseId * 10n)
+  const waiters = [1n, 2n, 0n, 3n].map((leaseId) => world.renew(leaseId))
+  await settled()
+  assert.deepEqual(world.batches.map(leasesOf), [[1n], [2n, 0n, 3n]])
+  assert.deepEqual(
+    waiters.map(({ outcome }) => outcome),
+    [10, 20, 0, 30],
+  )
+  assert.equal(world.requests.length, 0)
+})
+
+void test('what a batch leaves open is asked for by itself', async () => {
+  const world = new Follower()
+  world.answerBatch = (request) => decided(request, (leaseId) => (leaseId === LEASE ? -1n : 20n))
+  const waiters = [world.renew(), world.renew(1n)]
+  await settled()
+  assert.deepEqual(
+    waiters.map(({ outcome }) => outcome),
+    [10, 20],
+  )
+  for (const answer of [refused(408), { ...refused(200), body: Buffer.from([0xff]) }]) {
+    world.answerBatch = () => answer
+    const waiter = world.renew()
+    await settled()
+    assert.equal(waiter.outcome, 10)
+  }
+  assert.deepEqual(
+    world.requests.map(({ url }) => url),
+    Array(3).fill('http://m2:1/leases'),
+  )
+})
+
+void test('a leader that knows no batches is asked for none in its term', async () => {
+  const world = new Follower()
+  for (const batches of [1, 1, 2]) {
+    if (batches === 2) world.term++
+    const waiter = world.renew()
+    await settled()
+    assert.equal(waiter.outcome, 10)
+    assert.equal(world.batches.length, batches)
+  }
+})
+
+void test('renewals do not wait for a leader that has been replaced', async () => {
+  const world = new Follower()
+  world.answerBatch = () => new Promise(() => undefined)
+  world.renew(1n)
+  const waiter = world.renew(2n)
+  world.answerBatch = (request) => decided(request, () => 20n)
+  world.leader = 3n
+  world.term++
+  const next = world.renew(3n)
+  await settled()
+  assert.deepEqual([waiter.outcome, next.outcome], [20, 20])
+  assert.deepEqual(
+    world.batches.map(({ url }) => new URL(url).hostname),
+    ['m2', 'm3'],
+  )
+})
+
 void test('how long a lease lives is asked of the leader, too', async () => {
   const world = new Follower()
   const life = { ID: LEASE, TTL: 5n, grantedTTL: 10n, keys: [Buffer.from('a')] }
@@ -186,7 +268,7 @@ void test('how long a lease lives is asked of the leader, too', async () => {
   })
   const answer = await world.leases.timeToLive({ ID: LEASE, keys: true }, { ended: false })
   assert.deepEqual([answer?.ID, answer?.TTL, answer?.grantedTTL], [LEASE, 5n, 10n])
-  assert.deepEqual(answer?.keys.map(String), ['97'])
+  assert.deepEqual(answer?.keys, ['a'])
   const [{ url, body }] = world.requests as [PeerRequest]
   assert.equal(url, 'http://m2:1/leases/internal')
   assert.equal(Buffer.from(body ?? []).toString('hex'), '0a0c0888b080aee5c0a8b1231001')

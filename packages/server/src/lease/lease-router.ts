@@ -1,5 +1,5 @@
 import { ApiError, etcdserverpb, leasepb } from '@etcd-ts/api'
-import type { Clock } from '@etcd-ts/platform'
+import type { Clock, LongWork } from '@etcd-ts/platform'
 import type { Cluster } from '../membership/cluster.ts'
 import type { PeerHttp } from '../membership/peer-http.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
@@ -10,13 +10,16 @@ import {
   type RenewalWaiter,
   TIME_TO_LIVE_PATH,
 } from './leader-leases.ts'
+import { decodeLife } from './life-message.ts'
+import { type LeaderAnswer, RenewalBatches } from './renewal-batches.ts'
 
 export interface LeaseRouterParts {
   readonly leaderLeases: LeaderLeases
-  readonly loop: Pick<RaftLoop, 'leader' | 'isLeader' | 'deadlineMs'>
+  readonly loop: Pick<RaftLoop, 'leader' | 'isLeader' | 'term' | 'deadlineMs'>
   readonly cluster: Cluster
   readonly peerHttp: PeerHttp
   readonly clock: Clock
+  readonly longWork: LongWork
   readonly electionTimeoutMs: number
 }
 
@@ -29,14 +32,22 @@ interface Caller {
 const RETRY_PAUSE_MS = 50
 /** The leader answers within this time; afterwards there may be another one. */
 const ANSWER_MS = 1000
+/** A lease may have very many keys, and the leader names all of them. No message between members is larger. */
+const ANSWER_BYTES_MAX = 512 * 1024 * 1024
 const headers = { 'Content-Type': 'application/protobuf' }
 
 /** Renews leases and reports their remaining life: asks the leader, whichever member that is. */
 export class LeaseRouter {
   readonly #parts: LeaseRouterParts
+  readonly #batches: RenewalBatches
 
   constructor(parts: LeaseRouterParts) {
     this.#parts = parts
+    this.#batches = new RenewalBatches({
+      loop: parts.loop,
+      askLeader: (path, body, deadlineMs) => this.#askLeader(path, body, deadlineMs),
+      renewSingly: (leaseId, waiter) => this.#forward(leaseId, waiter),
+    })
   }
 
   /** Renews a lease. The waiter fails with `noLeader`, `timeout`, `notPrimaryLessor`. */
@@ -44,19 +55,19 @@ export class LeaseRouter {
     const { loop, leaderLeases } = this.#parts
     if (loop.isLeader)
       leaderLeases.renew(leaseId, new HereFirst(waiter, () => this.#forward(leaseId, waiter)))
-    else this.#forward(leaseId, waiter)
+    else this.#batches.add(leaseId, waiter)
   }
 
   /** How long a lease has to live, or undefined when there is no such lease. @throws ApiError as `renew` does */
   timeToLive(request: etcdserverpb.LeaseTimeToLiveRequest, caller: Caller): Promise<LeaseLife | undefined> {
-    const { loop, leaderLeases } = this.#parts
+    const { loop, leaderLeases, longWork } = this.#parts
     const deadlineMs = loop.deadlineMs()
     const body = leasepb.LeaseInternalRequest.encode({ LeaseTimeToLiveRequest: request })
     return this.#ask(caller, deadlineMs, {
       here: () => leaderLeases.timeToLive(request, deadlineMs),
       path: TIME_TO_LIVE_PATH,
       body,
-      decode: (answer) => leasepb.LeaseInternalResponse.decode(answer).LeaseTimeToLiveResponse,
+      decode: (answer) => longWork.run(decodeLife(answer)),
     })
   }
 
@@ -79,15 +90,13 @@ export class LeaseRouter {
     deadlineMs: number,
     question: Question<Answer>,
   ): Promise<Answer | undefined> {
-    const { clock, cluster, loop } = this.#parts
+    const { clock, loop } = this.#parts
     while (!caller.ended && clock.monotonicMs() < deadlineMs) {
       try {
         if (loop.isLeader) return await question.here()
-        for (const peerUrl of cluster.member(loop.leader)?.peerUrls ?? []) {
-          const answer = await this.#post(`${peerUrl}${question.path}`, question.body, deadlineMs)
-          if (answer === 'unknown') return undefined
-          if (answer !== undefined) return question.decode(answer)
-        }
+        const answer = await this.#askLeader(question.path, question.body, deadlineMs)
+        if (answer === 'unknown') return undefined
+        if (answer !== undefined) return await question.decode(answer)
       } catch (error) {
         if (isStopped(error)) throw error
       }
@@ -97,12 +106,17 @@ export class LeaseRouter {
     throw new ApiError(loop.leader === 0n ? 'noLeader' : 'timeout')
   }
 
-  /** @returns the answer's body; 'unknown' when the leader has no such lease; undefined for any other answer, or none */
-  async #post(
-    url: string,
-    body: Uint8Array,
-    deadlineMs: number,
-  ): Promise<Uint8Array | 'unknown' | undefined> {
+  /** Asks the leader at one of its URLs after the other, until it answers. */
+  async #askLeader(path: string, body: Uint8Array, deadlineMs: number): Promise<LeaderAnswer> {
+    const { cluster, loop } = this.#parts
+    for (const peerUrl of cluster.member(loop.leader)?.peerUrls ?? []) {
+      const answer = await this.#post(`${peerUrl}${path}`, body, deadlineMs)
+      if (answer !== undefined) return answer
+    }
+    return undefined
+  }
+
+  async #post(url: string, body: Uint8Array, deadlineMs: number): Promise<LeaderAnswer> {
     const { clock, peerHttp, electionTimeoutMs } = this.#parts
     const leftMs = deadlineMs - clock.monotonicMs()
     if (leftMs <= 0) return undefined
@@ -114,6 +128,7 @@ export class LeaseRouter {
         headers,
         body,
         timeoutMs,
+        answerBytesMax: ANSWER_BYTES_MAX,
         keepsConnection: true,
       })
       if (response.status === 404) return 'unknown'
@@ -129,7 +144,7 @@ interface Question<Answer> {
   here(): Promise<Answer | undefined>
   readonly path: string
   readonly body: Uint8Array
-  decode(answer: Uint8Array): Answer | undefined
+  decode(answer: Uint8Array): Answer | undefined | Promise<Answer | undefined>
 }
 
 function renewedHere(leaderLeases: LeaderLeases, leaseId: bigint, waiter: RenewalWaiter): Promise<number> {

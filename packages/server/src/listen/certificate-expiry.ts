@@ -1,4 +1,4 @@
-import { type Clock, validToMs } from '@etcd-ts/platform'
+import { type Clock, validFromMs, validToMs } from '@etcd-ts/platform'
 import type { Logger } from '../log/index.ts'
 import type { CertificateFile } from './tls-files.ts'
 import type { TlsSource } from './tls-source.ts'
@@ -13,25 +13,36 @@ export function expiryMs({ certificates }: CertificateFile): number {
   return Math.min(...certificates.map(validToMs))
 }
 
-/** Keeps up with the files of TLS, and warns once a day of certificates that expire soon. Ends when `signal` aborts. */
+/**
+ * Keeps up with the files of TLS, and warns of certificates that are out of date or expire soon: when a file is new, and then once a
+ * day. Ends when `signal` aborts.
+ */
 export async function watchCertificates(
   source: TlsSource,
   clock: Clock,
   logger: Logger,
   signal: AbortSignal,
 ): Promise<void> {
-  let warningDueMs = clock.monotonicMs()
+  const warnedMs = new WeakMap<CertificateFile, number>()
   do {
     source.refresh()
-    if (clock.monotonicMs() < warningDueMs) continue
-    warningDueMs += DAY_MS
-    for (const file of source.certificateFiles()) warnOfExpiry(file, clock, logger)
+    const nowMs = clock.monotonicMs()
+    for (const file of source.certificateFiles()) {
+      if (nowMs - (warnedMs.get(file) ?? -Infinity) < DAY_MS) continue
+      warnedMs.set(file, nowMs)
+      warnOfDates(file, clock, logger)
+    }
   } while (await clock.sleep(CHECK_INTERVAL_MS, signal))
 }
 
-function warnOfExpiry(file: CertificateFile, clock: Clock, logger: Logger): void {
-  const leftMs = expiryMs(file) - clock.wallMs()
+function warnOfDates(file: CertificateFile, clock: Clock, logger: Logger): void {
+  const nowMs = clock.wallMs()
+  const { flag, path, certificates } = file
+  const early = certificates.find((certificate) => validFromMs(certificate) > nowMs)
+  if (early !== undefined)
+    logger.warn('a TLS certificate is not valid yet', { flag, file: path, 'valid-from': early.validFrom })
+  const leftMs = expiryMs(file) - nowMs
   if (leftMs > WARNING_TIME_MS) return
   const text = leftMs > 0 ? 'a TLS certificate expires soon' : 'a TLS certificate has expired'
-  logger.warn(text, { flag: file.flag, file: file.path, 'days-left': Math.floor(leftMs / DAY_MS) })
+  logger.warn(text, { flag, file: path, 'days-left': Math.floor(leftMs / DAY_MS) })
 }

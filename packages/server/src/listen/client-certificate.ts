@@ -5,6 +5,7 @@ import {
   type TLSSocket,
   checkServerIdentity,
 } from 'node:tls'
+import { certificateTexts } from '@etcd-ts/platform'
 import { type PeerIdentity, identityFault } from '../peer/peer-tls.ts'
 import { serialText } from './revoked-serials.ts'
 
@@ -43,7 +44,8 @@ export async function connectionFault(
   if (rules.isRequired) {
     if (certificate === undefined) return new Error("tls: client didn't provide a certificate")
     if (!socket.authorized) {
-      return new Error(`tls: failed to verify client certificate: ${String(socket.authorizationError)}`)
+      const code = String(socket.authorizationError)
+      return new Error(`tls: failed to verify client certificate: ${certificateTexts[code] ?? code}`)
     }
     const fault = identityFault(rules.identity, certificate)
     if (fault !== undefined) return fault
@@ -56,6 +58,15 @@ export async function connectionFault(
   return rules.checksAddress
     ? addressFault(certificate, plainAddress(socket.remoteAddress ?? ''), resolver)
     : undefined
+}
+
+/** The subject of the certificate that a client has shown, like `O=etcd,CN=web`; undefined without one. */
+export function subjectOf(socket: TLSSocket): string | undefined {
+  const certificate = presented(socket)
+  if (certificate === undefined) return undefined
+  return Object.entries(certificate.subject)
+    .map(([name, value]) => `${name}=${String(value)}`)
+    .join()
 }
 
 function presented(socket: TLSSocket): DetailedPeerCertificate | undefined {

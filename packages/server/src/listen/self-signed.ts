@@ -32,10 +32,11 @@ export function withSelfSignedCertificates(config: ServerConfig, ports: SelfSign
   }
 }
 
-function selfSigned(
-  config: ServerConfig,
+/** The same for one side, which gives its folder the name. */
+export function selfSigned(
+  config: Pick<ServerConfig, 'dataDir' | 'selfSignedCertValidityYears'>,
   tls: TlsConfig,
-  side: 'client' | 'peer',
+  side: 'client' | 'peer' | 'proxy',
   urls: readonly EndpointUrl[],
   { disk, clock, random, logger }: SelfSignedPorts,
 ): TlsConfig {

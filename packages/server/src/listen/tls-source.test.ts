@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { appendFileSync, copyFileSync, readFileSync, writeFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { connect } from 'node:tls'
-import { systemClock } from '@etcd-ts/platform'
+import { SimClock, systemClock } from '@etcd-ts/platform'
 import { type LogFields, type Logger, silentLogger } from '../log/index.ts'
 import { systemPeerHttp } from '../peer/system-peer-http.ts'
 import { watchCertificates } from './certificate-expiry.ts'
@@ -31,25 +31,29 @@ function servedName(url: string): Promise<unknown> {
   })
 }
 
-void test('a new connection gets the certificate that the files hold by then', async (context) => {
-  const authority = new Authority(context, 'ca')
-  const files = authority.issue('old', ['127.0.0.1'])
-  const { logger, warnings } = warningsOf()
-  const { url } = await serve(context, configWith(files), undefined, sourceOf(logger))
-  assert.equal(await servedName(url), 'old')
+for (const { where, processes } of [
+  { where: 'this process', processes: 0 },
+  { where: 'another process', processes: 1 },
+])
+  void test(`a new connection gets the certificate that the files hold by then: TLS in ${where}`, async (context) => {
+    const authority = new Authority(context, 'ca')
+    const files = authority.issue('old', ['127.0.0.1'])
+    const { logger, warnings } = warningsOf()
+    const { url } = await serve(context, configWith(files), undefined, sourceOf(logger), processes)
+    assert.equal(await servedName(url), 'old')
 
-  const next = authority.issue('new', ['127.0.0.1'])
-  copyFileSync(next.certFile, files.certFile)
-  assert.equal(await servedName(url), 'old')
-  assert.equal(await servedName(url), 'old')
-  const error = `--peer-key-file ${files.keyFile} is not the key of a certificate in --peer-cert-file ${files.certFile}`
-  assert.deepEqual(warnings, [
-    { text: 'cannot use the new TLS files; the old ones stay in use', fields: { error } },
-  ])
+    const next = authority.issue('new', ['127.0.0.1'])
+    copyFileSync(next.certFile, files.certFile)
+    assert.equal(await servedName(url), 'old')
+    assert.equal(await servedName(url), 'old')
+    const error = `--peer-key-file ${files.keyFile} is not the key of a certificate in --peer-cert-file ${files.certFile}`
+    assert.deepEqual(warnings, [
+      { text: 'cannot use the new TLS files; the old ones stay in use', fields: { error } },
+    ])
 
-  copyFileSync(next.keyFile, files.keyFile)
-  assert.equal(await servedName(url), 'new')
-})
+    copyFileSync(next.keyFile, files.keyFile)
+    assert.equal(await servedName(url), 'new')
+  })
 
 void test('authorities come and go with their file, and so do revoked certificates', async (context) => {
   const [old, young] = [new Authority(context, 'old'), new Authority(context, 'young')]
@@ -82,12 +86,37 @@ void test('a member connects to others with the certificate that its files hold 
   const files = authority.issue('old', [])
   const http = systemPeerHttp(peerTlsOf(configWith({ ...files, trustedCaFile }), sourceOf()))
   const statusNow = async (): Promise<number> =>
-    (await http.request({ url: `${url}/`, timeoutMs: 5000 })).status
+    (await http.request({ url: `${url}/`, timeoutMs: 60_000 })).status
   assert.equal(await statusNow(), 401)
   const next = authority.issue('new', [])
   copyFileSync(next.certFile, files.certFile)
   copyFileSync(next.keyFile, files.keyFile)
   assert.equal(await statusNow(), 200)
+})
+
+void test('the log tells at once of new files with a certificate that is out of date', async (context) => {
+  const authority = new Authority(context, 'ca')
+  const files = authority.issue('a', [])
+  const source = sourceOf()
+  peerTlsOf(configWith(files), source)
+  const { logger, warnings } = warningsOf()
+  const clock = new SimClock(systemClock.wallMs())
+  const stop = new AbortController()
+  const watching = watchCertificates(source, clock, logger, stop.signal)
+  await clock.advance(60_000)
+  assert.deepEqual(warnings, [])
+  const next = authority.issue('a', [], 60 * DAY_MS, systemClock.wallMs() + 5 * DAY_MS)
+  copyFileSync(next.certFile, files.certFile)
+  copyFileSync(next.keyFile, files.keyFile)
+  await clock.advance(60_000)
+  assert.deepEqual(
+    warnings.map(({ text }) => text),
+    ['a TLS certificate is not valid yet'],
+  )
+  await clock.advance(DAY_MS)
+  assert.equal(warnings.length, 2)
+  stop.abort()
+  await watching
 })
 
 for (const { name, days, warning } of [

@@ -1,6 +1,5 @@
 /** TLS settings that follow their files, so that certificates change without a restart. */
-import type { Disk } from '@etcd-ts/platform'
-import { textOf } from '../config/index.ts'
+import { type Disk, messageOf } from '@etcd-ts/platform'
 import type { Logger } from '../log/index.ts'
 import { type CertificateFile, TlsFiles } from './tls-files.ts'
 
@@ -40,7 +39,7 @@ export class LiveSettings<Settings> {
     try {
       this.#current = this.#load(this.#seen)
     } catch (error) {
-      this.#logger.warn('cannot use the new TLS files; the old ones stay in use', { error: textOf(error) })
+      this.#logger.warn('cannot use the new TLS files; the old ones stay in use', { error: messageOf(error) })
       return
     }
     this.#used = this.#seen

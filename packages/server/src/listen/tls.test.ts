@@ -1,14 +1,25 @@
 import { bootstrapMemberId, clusterIdOf } from '@etcd-ts/data-dir'
 import assert from 'node:assert/strict'
 import { X509Certificate, createPrivateKey } from 'node:crypto'
+import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
+import { connect as connectPlain } from 'node:net'
 import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
 import test from 'node:test'
 import { type ConnectionOptions, type PeerCertificate, type TLSSocket, connect } from 'node:tls'
 import { GrpcClient } from '@etcd-ts/grpc'
 import { systemClock, systemDisk, systemRandom } from '@etcd-ts/platform'
 import { MessageType } from '@etcd-ts/raft'
-import { ServerProcess, freeAfter, makeTempDir, realServer, reservePort, skipWithout } from '@etcd-ts/testkit'
+import {
+  ServerProcess,
+  eventually,
+  freeAfter,
+  makeTempDir,
+  realServer,
+  reservePort,
+  skipWithout,
+} from '@etcd-ts/testkit'
 import { type TlsConfig, parseUrl } from '../config/index.ts'
 import { silentLogger } from '../log/index.ts'
 import { peerErrorText } from '../peer/dial-error.ts'
@@ -16,6 +27,7 @@ import { hostFault, identityFault } from '../peer/peer-tls.ts'
 import { systemPeerHttp } from '../peer/system-peer-http.ts'
 import { TestMember, messageFrom } from '../peer/testing/test-member.ts'
 import { addressFault } from './client-certificate.ts'
+import { Listener } from './listener.ts'
 import { revokedSerials } from './revoked-serials.ts'
 import { withSelfSignedCertificates } from './self-signed.ts'
 import { Authority } from './testing/authority.ts'
@@ -24,26 +36,36 @@ import { peerListenerTls, peerTlsOf } from './tls.ts'
 
 const YEAR_MS = 365 * 24 * 3600 * 1000
 
-void test('members with certificates of one authority serve each other, and nobody else', async (context) => {
-  const ours = new Authority(context, 'ours')
-  const theirs = new Authority(context, 'theirs')
-  const member = configWith({ ...ours.issue('a', ['127.0.0.1']), trustedCaFile: ours.caFile })
-  const { url, rejected } = await serve(context, member)
-  assert.equal(await ask(url, member), '200 served')
-  assert.equal(await ask(url, configWith({ trustedCaFile: ours.caFile })), '401 bad certificate')
-  assert.equal(rejected.at(-1), "tls: client didn't provide a certificate")
-  const stranger = theirs.issue('a', ['127.0.0.1'])
-  assert.equal(await ask(url, configWith({ ...stranger, trustedCaFile: ours.caFile })), '401 bad certificate')
-  assert.match(rejected.at(-1) ?? '', /failed to verify client certificate/)
-  assert.match(
-    await ask(url, configWith({ ...stranger, trustedCaFile: theirs.caFile })),
-    /self-signed certificate|unable to (verify|get)/,
-  )
-  assert.match(await ask(url, undefined), /self-signed certificate|unable to (verify|get)/)
-  const separate = ours.issue('b', [])
-  const split = { ...stranger, clientCertFile: separate.certFile, clientKeyFile: separate.keyFile }
-  assert.equal(await ask(url, configWith({ ...split, trustedCaFile: ours.caFile })), '200 served')
-})
+for (const { where, processes } of [
+  { where: 'this process', processes: 0 },
+  { where: 'another process', processes: 1 },
+])
+  void test(`members with certificates of one authority serve each other, and nobody else: TLS in ${where}`, async (context) => {
+    const ours = new Authority(context, 'ours')
+    const theirs = new Authority(context, 'theirs')
+    const member = configWith({ ...ours.issue('a', ['127.0.0.1']), trustedCaFile: ours.caFile })
+    const { url, rejected } = await serve(context, member, undefined, undefined, processes)
+    // Another process tells the reason while the client reads its answer.
+    const toldOf = (reason: string): Promise<string> =>
+      eventually(reason, 10_000, () => Promise.resolve(rejected.find((text) => text.startsWith(reason))))
+    assert.equal(await ask(url, member), '200 served')
+    assert.equal(await ask(url, configWith({ trustedCaFile: ours.caFile })), '401 bad certificate')
+    await toldOf("tls: client didn't provide a certificate")
+    const stranger = theirs.issue('a', ['127.0.0.1'])
+    assert.equal(
+      await ask(url, configWith({ ...stranger, trustedCaFile: ours.caFile })),
+      '401 bad certificate',
+    )
+    await toldOf('tls: failed to verify client certificate')
+    assert.match(
+      await ask(url, configWith({ ...stranger, trustedCaFile: theirs.caFile })),
+      /self-signed certificate|unable to (verify|get)/,
+    )
+    assert.match(await ask(url, undefined), /self-signed certificate|unable to (verify|get)/)
+    const separate = ours.issue('b', [])
+    const split = { ...stranger, clientCertFile: separate.certFile, clientKeyFile: separate.keyFile }
+    assert.equal(await ask(url, configWith({ ...split, trustedCaFile: ours.caFile })), '200 served')
+  })
 
 void test('a server certificate has to be made out to the host that was dialled, or to the given name', async (context) => {
   const authority = new Authority(context, 'ca')
@@ -57,7 +79,7 @@ void test('a server certificate has to be made out to the host that was dialled,
   const tls = peerTlsOf(configWith(client), sourceOf())
   assert.ok(tls !== undefined)
   const named = systemPeerHttp({ ...tls, serverName: 'other.example' })
-  assert.equal((await named.request({ url: `${url}/`, timeoutMs: 5000 })).status, 200)
+  assert.equal((await named.request({ url: `${url}/`, timeoutMs: 60_000 })).status, 200)
   const bare = configWith(authority.issue('127.0.0.1', []))
   assert.match(await ask((await serve(context, bare)).url, configWith(client)), /not valid for any names/)
 })
@@ -96,7 +118,25 @@ void test('a gRPC client without a certificate is refused before it takes the co
     connect: () => connect({ host, port: Number(port), ca, ALPNProtocols: ['h2'] }),
   })
   freeAfter(context, () => client.close())
-  await assert.rejects(client.unary('/a.B/C', new Uint8Array()), /refused with INADEQUATE_SECURITY/)
+  await assert.rejects(
+    client.unary('/a.B/C', new Uint8Array()),
+    /refused with INADEQUATE_SECURITY: bad certificate/,
+  )
+})
+
+void test('a refused certificate is told with its subject, and in the words of Go', async (context) => {
+  const authority = new Authority(context, 'ca')
+  const trustedCaFile = authority.caFile
+  const { url, listener } = await serve(
+    context,
+    configWith({ ...authority.issue('a', ['127.0.0.1']), trustedCaFile }),
+  )
+  const told: unknown[] = []
+  listener.onRejected = (error, { subject }) => told.push([error, subject])
+  const old = authority.issue('old', [], -1000)
+  assert.equal(await ask(url, configWith({ ...old, trustedCaFile })), '401 bad certificate')
+  const reason = 'x509: certificate has expired or is not yet valid'
+  assert.deepEqual(told, [[`tls: failed to verify client certificate: ${reason}`, 'CN=old']])
 })
 
 void test('revoked certificates are refused', async (context) => {
@@ -122,6 +162,27 @@ void test('revoked certificates are refused', async (context) => {
     [readFileSync(trustedCaFile), 'found a certificate, expected a revocation list'],
   ] as const) {
     assert.throws(() => revokedSerials(Buffer.from(wrong)), { message })
+  }
+})
+
+void test('clients of a revoked authority are refused, also when they resume a session', async (context) => {
+  const root = new Authority(context, 'root')
+  const revoked = new Authority(context, 'revoked', root)
+  const server = { ...root.issue('server', ['127.0.0.1']), trustedCaFile: root.caFile }
+  const { listener } = await serve(
+    context,
+    configWith({ ...server, crlFile: root.revoke([revoked.serial]), skipClientSanVerification: true }),
+  )
+  const [host = '', port] = listener.address.split(':')
+  const { certFile, keyFile } = revoked.issue('client', [])
+  const chain = Buffer.concat([readFileSync(certFile), readFileSync(revoked.caFile)])
+  const options = { host, port: Number(port), cert: chain, key: readFileSync(keyFile) }
+  let session: Buffer | undefined
+  for (const time of ['first', 'second']) {
+    const socket = connect({ ...options, rejectUnauthorized: false, ...(session && { session }) })
+    socket.on('session', (given: Buffer) => (session = given))
+    socket.write('GET / HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n')
+    assert.match(await text(socket), /^HTTP\/1.1 401 /, time)
   }
 })
 
@@ -239,7 +300,29 @@ void test('a client certificate of another address than the one it comes from is
   assert.equal(await ask(lenient.url, client), '200 served')
 })
 
-void test('half a handshake does not last, and alerts are told in the words of Go', async (context) => {
+for (const { name, sent } of [
+  { name: 'a client that says nothing', sent: Buffer.alloc(0) },
+  { name: 'a client that stops within its first message', sent: Buffer.from('16030102000100', 'hex') },
+])
+  void test(`${name} is disconnected when the time for the handshake is over`, async (context) => {
+    const config = configWith(new Authority(context, 'ca').issue('server', ['127.0.0.1']))
+    const { current } = peerListenerTls(config, sourceOf())!
+    const options = { ...current.options, handshakeTimeout: 100 }
+    const listener = await Listener.open(parseUrl('https://127.0.0.1:0'), {
+      current: { ...current, options },
+    })
+    const rejected: string[] = []
+    listener.onRejected = (error) => rejected.push(error)
+    freeAfter(context, () => listener.close())
+    const [host, port] = listener.address.split(':')
+    const client = connectPlain({ host: host!, port: Number(port) })
+    freeAfter(context, () => void client.destroy())
+    client.write(sent)
+    await once(client.resume(), 'end')
+    assert.deepEqual(rejected, ['TLS handshake timeout'])
+  })
+
+void test('alerts are told in the words of Go', async (context) => {
   const authority = new Authority(context, 'ca')
   const { url, rejected } = await serve(context, configWith(authority.issue('server', ['127.0.0.1'])))
   const [host = '', port = ''] = url.slice('https://'.length).split(':')
@@ -253,6 +336,34 @@ void test('half a handshake does not last, and alerts are told in the words of G
   )
   assert.ok(old instanceof Error)
   assert.ok(rejected.length >= 1)
+})
+
+void test('a client that leaves before the handshake is over is not waited for', async (context) => {
+  const authority = new Authority(context, 'ca')
+  const { listener } = await serve(context, configWith(authority.issue('server', ['127.0.0.1'])))
+  const told: unknown[] = []
+  listener.onRejected = (error, { remotePort }) => told.push([error, remotePort])
+  const [host, port] = listener.address.split(':')
+  const client = connectPlain({ host: host!, port: Number(port) })
+  await once(client, 'connect')
+  const { localPort } = client
+  client.end()
+  await once(client.resume(), 'close')
+  assert.deepEqual(told, [['EOF', localPort]])
+})
+
+void test('the log tells of a client that does not speak TLS', async (context) => {
+  const authority = new Authority(context, 'ca')
+  const { listener, rejected } = await serve(context, configWith(authority.issue('server', ['127.0.0.1'])))
+  const [host, port] = listener.address.split(':')
+  for (const sent of ['GET /health HTTP/1.1\r\n\r\n', 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n']) {
+    const client = connectPlain({ host: host!, port: Number(port) })
+    freeAfter(context, () => void client.destroy())
+    client.write(sent)
+    await once(client.resume(), 'close')
+  }
+  const reason = 'tls: first record does not look like a TLS handshake'
+  assert.deepEqual(rejected, [reason, reason])
 })
 
 void test('self-signed certificates are made once, are right, and are enough for members that have them', async (context) => {

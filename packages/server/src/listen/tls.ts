@@ -1,5 +1,6 @@
+import { constants } from 'node:crypto'
 import { type TlsOptions, createSecureContext } from 'node:tls'
-import type { ServerConfig } from '../config/index.ts'
+import type { ServerConfig, TlsConfig } from '../config/index.ts'
 import type { PeerTls } from '../peer/peer-tls.ts'
 import type { ClientCertificateRules } from './client-certificate.ts'
 import type { TlsFiles } from './tls-files.ts'
@@ -10,6 +11,9 @@ export interface ListenerTls {
   readonly options: TlsOptions
   readonly rules: ClientCertificateRules
 }
+
+/** The versions and ciphers that are allowed. */
+type TlsVersions = Pick<ServerConfig, 'tlsMinVersion' | 'tlsMaxVersion' | 'tlsCiphers'>
 
 /** Protocols in order of preference (ALPN). gRPC clients need HTTP/2; browsers open more requests at once over it. */
 const CLIENT_PROTOCOLS = ['h2', 'http/1.1']
@@ -22,10 +26,10 @@ const PEER_PROTOCOLS = ['http/1.1', 'h2']
  * @throws Error that names the flag and the file, if a file cannot be used
  */
 export function clientListenerTls(
-  config: ServerConfig,
+  config: TlsVersions & Pick<ServerConfig, 'clientTls'>,
   source: TlsSource,
 ): LiveSettings<ListenerTls> | undefined {
-  return listenerTls(config, 'client', source, { checksAddress: false })
+  return listenerTls(config, config.clientTls, 'client', source, { checksAddress: false })
 }
 
 /** The same for other members. */
@@ -33,7 +37,8 @@ export function peerListenerTls(
   config: ServerConfig,
   source: TlsSource,
 ): LiveSettings<ListenerTls> | undefined {
-  return listenerTls(config, 'peer', source, { checksAddress: !config.peerTls.skipClientSanVerification })
+  const tls = config.peerTls
+  return listenerTls(config, tls, 'peer', source, { checksAddress: !tls.skipClientSanVerification })
 }
 
 /**
@@ -71,12 +76,12 @@ export function peerTlsOf(config: ServerConfig, source: TlsSource, serverName?: 
 }
 
 function listenerTls(
-  config: ServerConfig,
+  config: TlsVersions,
+  tls: TlsConfig,
   side: 'client' | 'peer',
   source: TlsSource,
   { checksAddress }: Pick<ClientCertificateRules, 'checksAddress'>,
 ): LiveSettings<ListenerTls> | undefined {
-  const tls = side === 'peer' ? config.peerTls : config.clientTls
   const prefix = side === 'peer' ? 'peer-' : ''
   if (tls.certFile === '' || tls.keyFile === '') return undefined
   const isRequired = tls.clientCertAuth || tls.trustedCaFile !== ''
@@ -93,6 +98,8 @@ function listenerTls(
       requestCert: isRequired,
       // The listener applies its own rules, to report the reason.
       rejectUnauthorized: false,
+      // A client that resumes a session does not show again who has signed its certificate, and that may be revoked.
+      ...(tls.crlFile !== '' && { secureOptions: constants.SSL_OP_NO_TICKET }),
     }
     // Throws for a certificate or key that the runtime does not accept, such as a weak one.
     createSecureContext(options)
@@ -111,7 +118,7 @@ function listenerTls(
   })
 }
 
-function protocolOptions(config: ServerConfig): Pick<TlsOptions, 'minVersion' | 'maxVersion' | 'ciphers'> {
+function protocolOptions(config: TlsVersions): Pick<TlsOptions, 'minVersion' | 'maxVersion' | 'ciphers'> {
   return {
     minVersion: config.tlsMinVersion,
     ...(config.tlsMaxVersion === null ? {} : { maxVersion: config.tlsMaxVersion }),

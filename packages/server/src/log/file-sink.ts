@@ -1,6 +1,7 @@
 // oxlint-disable-next-line no-restricted-imports -- the log is not part of the member's state
 import { closeSync, openSync, writeSync } from 'node:fs'
-import { ConfigError, textOf } from '../config/errors.ts'
+import { messageOf } from '@etcd-ts/platform'
+import { ConfigError } from '../config/errors.ts'
 import type { Sink } from './sink.ts'
 
 /** Appends to a file, which other programs may move or truncate. A line is lost if the disk refuses it. */
@@ -28,6 +29,6 @@ export function openFileSink(path: string): Sink {
 }
 
 export function cannotOpen(path: string, error: unknown): ConfigError {
-  const reason = /^E[A-Z]+: ([^,]*)/.exec(textOf(error))?.[1] ?? textOf(error)
+  const reason = /^E[A-Z]+: ([^,]*)/.exec(messageOf(error))?.[1] ?? messageOf(error)
   return new ConfigError(`couldn't open sink "${path}": open ${path}: ${reason}`, { cause: error })
 }

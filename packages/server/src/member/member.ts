@@ -7,6 +7,7 @@ import { openStorage } from '../bootstrap/open-storage.ts'
 import { runAutoCompaction } from '../compactor/auto-compaction.ts'
 import type { ServerConfig } from '../config/index.ts'
 import { openLessor } from '../lease/open-lessor.ts'
+import { becomeVoter } from '../membership/become-voter.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import { peerEndpoints } from '../peer/endpoints.ts'
 import { advanceFirstElection } from '../raft/first-election.ts'
@@ -22,6 +23,9 @@ import { publish } from './publication.ts'
 
 /** What is signed in for longer outlives a crash, too. */
 const SAVE_TOKENS_MS = 10_000
+
+/** While the member stops, it looks so often whether the others are still there. */
+const QUORUM_CHECK_MS = 20
 
 /**
  * One member of a cluster: its storage, its Raft node, its state and the services over them; no sockets.
@@ -104,6 +108,7 @@ export class Member {
     tasks.track(parts.corruptionChecks.run(signal))
     tasks.track(parts.stateRenewal.run(signal))
     await publish(parts, signal)
+    if (config.becomeVoter) tasks.track(becomeVoter(parts, signal))
     await versionGate.opened(signal)
     if (tasks.isStopped) return
     // Before the first client, the backend must name its cluster, so that a later start detects a log of another one.
@@ -123,6 +128,20 @@ export class Member {
   async endStreams(): Promise<void> {
     if (!this.parts.tasks.isStopped) await this.parts.leaderTransfer.onStop()
     this.parts.streams.end()
+  }
+
+  /**
+   * Until `signal` aborts, fails the calls that wait for a quorum whenever there is none. When a whole cluster stops, its last
+   * members would otherwise wait for answers that can no longer come.
+   */
+  async failWithoutQuorum(signal: AbortSignal): Promise<void> {
+    const { memberId, cluster, transport, loop, clock } = this.parts
+    const isThere = ({ id }: { readonly id: bigint }): boolean =>
+      id === memberId || transport.activeSinceMs(id) !== undefined
+    do {
+      const voters = cluster.voters()
+      if (voters.filter(isThere).length <= voters.length / 2) loop.rejectAll(new ApiError('stopped'))
+    } while (await clock.sleep(QUORUM_CHECK_MS, signal))
   }
 
   /** Stops answering, writes what is buffered and closes the files. */

@@ -5,6 +5,7 @@ import type { Lessor } from '@etcd-ts/lease'
 import { type MvccStore, WatchHub } from '@etcd-ts/mvcc'
 import { Alarms } from '../apply/alarms.ts'
 import { Applier } from '../apply/applier.ts'
+import { SlowApplies } from '../apply/slow-applies.ts'
 import { Audit } from '../audit/audit.ts'
 import { Access } from '../auth/access.ts'
 import { openTokens } from '../auth/open-tokens.ts'
@@ -31,6 +32,7 @@ import { RequestIds } from '../raft/request-id.ts'
 import type { Tasks } from '../raft/tasks.ts'
 import { timingOf } from '../raft/timing.ts'
 import { OpenStreams } from '../rpc/open-streams.ts'
+import { answerSize } from '../rpc/response-writer.ts'
 import { ReceivedSnapshots } from '../snapshots/received-snapshots.ts'
 import { Snapshots } from '../snapshots/snapshots.ts'
 import { StateRenewal } from '../snapshots/state-renewal.ts'
@@ -53,7 +55,7 @@ export type MemberParts = ReturnType<typeof assembleParts>
  * uses. Nothing runs yet.
  */
 export function assembleParts(world: MemberPorts, restored: RestoredState) {
-  const { config, storage, store, tasks } = restored
+  const { config, storage, tasks } = restored
   const { clock, logger } = world
   const ground = { ...world, ...restored, ...storage, ...timingOf(config), serverVersion: COMPAT_VERSION }
 
@@ -107,8 +109,9 @@ export function assembleParts(world: MemberPorts, restored: RestoredState) {
   const quota = new Quota(config.quotaBackendBytes, storage.backend)
   const spaceAlarm = new SpaceAlarm({ ...member, quota })
   const duties = { leaseExpiry, versionMonitor, versionGate, spaceAlarm }
-  const applier = new Applier({ ...member, ...duties, alarms, quota })
-  const watches = new WatchHub({ store, clock, onFailed: (error) => tasks.fail(error) })
+  const slowApplies = new SlowApplies({ ...member, sizeOf: answerSize })
+  const applier = new Applier({ ...member, ...duties, alarms, quota, slowApplies })
+  const watches = new WatchHub({ ...member, onFailed: (error) => tasks.fail(error) })
   const state = { ...member, versionGate, alarms, applier, watches }
   const snapshots = new Snapshots(state)
   const stateRenewal = new StateRenewal({ ...state, corruptionChecks, leaderTransfer })
@@ -127,6 +130,7 @@ export function assembleParts(world: MemberPorts, restored: RestoredState) {
     v2Expiry,
     alarms,
     quota,
+    slowApplies,
     applier,
     watches,
     snapshots,

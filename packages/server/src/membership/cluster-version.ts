@@ -1,7 +1,7 @@
 import { ApiError } from '@etcd-ts/api'
 import { hexId } from '@etcd-ts/data-dir'
-import type { Clock } from '@etcd-ts/platform'
-import { MIN_CLUSTER_VERSION, type ServerConfig, textOf } from '../config/index.ts'
+import { type Clock, messageOf } from '@etcd-ts/platform'
+import { MIN_CLUSTER_VERSION, type ServerConfig } from '../config/index.ts'
 import type { Proposer } from '../raft/proposer.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import { type PeerVersion, type PeerVersionsParts, peerVersions } from './peer-versions.ts'
@@ -102,7 +102,7 @@ export class ClusterVersionMonitor {
       logger.info('cluster version is updated', { 'cluster-version': version })
     } catch (error) {
       if (error instanceof ApiError && error.reason === 'stopped') return
-      logger.warn('failed to update cluster version', { error: textOf(error) })
+      logger.warn('failed to update cluster version', { error: messageOf(error) })
     }
   }
 

@@ -30,7 +30,7 @@ function downgradesOf(
       },
     },
     proposer: {
-      rare: ({ downgradeInfoSet }) => {
+      proposed: ({ downgradeInfoSet }) => {
         const { enabled = false, ver = '' } = downgradeInfoSet ?? {}
         cluster.downgrade = { enabled, targetVersion: ver }
         return Promise.resolve()

@@ -1,7 +1,7 @@
 import { ApiError } from '@etcd-ts/api'
-import type { Clock } from '@etcd-ts/platform'
-import { type ServerConfig, textOf } from '../config/index.ts'
-import type { Proposer } from '../raft/proposer.ts'
+import { type Clock, messageOf } from '@etcd-ts/platform'
+import type { ServerConfig } from '../config/index.ts'
+import type { ProposedRequest } from '../raft/proposer.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import { type PeerVersionsParts, peerVersions } from './peer-versions.ts'
 import {
@@ -15,7 +15,7 @@ import {
 
 export interface DowngradeParts extends PeerVersionsParts {
   readonly loop: Pick<RaftLoop, 'isLeader' | 'catchUp'>
-  readonly proposer: { rare(request: Parameters<Proposer['rare']>[0]): Promise<void> }
+  readonly proposer: { proposed(request: ProposedRequest): Promise<void> }
   readonly config: Pick<ServerConfig, 'downgradeCheckIntervalMs'>
   readonly clock: Clock
 }
@@ -55,9 +55,9 @@ export class Downgrades {
     try {
       await this.validate(target)
       const ver = clusterVersionText(parseTarget(target))
-      await proposer.rare({ downgradeInfoSet: { enabled: true, ver } })
+      await proposer.proposed({ downgradeInfoSet: { enabled: true, ver } })
     } catch (error) {
-      logger.warn('reject downgrade request', { error: textOf(error) })
+      logger.warn('reject downgrade request', { error: messageOf(error) })
       throw error
     }
     return this.#parts.cluster.version ?? ''
@@ -68,7 +68,7 @@ export class Downgrades {
     const { cluster, loop, proposer } = this.#parts
     await loop.catchUp()
     if (!cluster.downgrade.enabled) throw new ApiError('noInflightDowngrade')
-    await proposer.rare({ downgradeInfoSet: { enabled: false } })
+    await proposer.proposed({ downgradeInfoSet: { enabled: false } })
     return cluster.version ?? ''
   }
 
@@ -86,7 +86,7 @@ export class Downgrades {
       try {
         await this.cancel()
       } catch (error) {
-        logger.warn('failed to cancel downgrade', { error: textOf(error) })
+        logger.warn('failed to cancel downgrade', { error: messageOf(error) })
       }
     }
   }

@@ -13,6 +13,8 @@ interface World {
   leader: bigint
   /** Whether who is asked leads, some heartbeats later. */
   isWilling: boolean
+  /** Whether who is asked has gone two heartbeats later. */
+  isLeaving: boolean
 }
 
 /** Member 1 of five, of which 4 is a learner and 5 is down. */
@@ -36,6 +38,7 @@ function world(): World {
     asked,
     leader: 1n,
     isWilling: true,
+    isLeaving: false,
     transfer: new LeaderTransfer({
       memberId: 1n,
       cluster,
@@ -51,7 +54,9 @@ function world(): World {
           asked.push(id)
           let beats = 0
           clock.onSleep = () => {
-            if (self.isWilling && ++beats === 3) self.leader = id
+            beats++
+            if (self.isLeaving && beats === 2) activeSince.delete(id)
+            if (self.isWilling && beats === 3) self.leader = id
           }
         },
       },
@@ -126,4 +131,13 @@ void test('a stop goes on when nobody takes over', async () => {
   self.isWilling = false
   await self.transfer.onStop()
   assert.deepEqual(self.asked, [3n])
+})
+
+void test('when all members stop, the last leader waits for none that is gone', async () => {
+  const self = world()
+  self.isLeaving = true
+  self.isWilling = false
+  await self.transfer.onStop()
+  assert.deepEqual(self.asked, [3n, 2n])
+  assert.equal(self.clock.nowMs - 1_000_000, 400)
 })

@@ -1,7 +1,6 @@
 import { ApiError } from '@etcd-ts/api'
 import { hexId } from '@etcd-ts/data-dir'
-import type { Clock } from '@etcd-ts/platform'
-import { textOf } from '../config/index.ts'
+import { type Clock, messageOf } from '@etcd-ts/platform'
 import type { Logger } from '../log/index.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import type { PeerTransport } from '../raft/transport.ts'
@@ -48,10 +47,11 @@ export class LeaderTransfer {
 
   /**
    * Called before the member stops: a leader hands over to the voter that has been reachable for longest, so that the
-   * cluster need not wait for an election timeout. Never throws: if it fails, the member stops all the same.
+   * cluster need not wait for an election. If that voter is gone before it leads, as when all members stop at once, the next
+   * one is asked. Never throws: if nobody takes over, the member stops all the same.
    */
   async onStop(): Promise<void> {
-    const { memberId, cluster, loop, logger, requestTimeoutMs } = this.#parts
+    const { memberId, cluster, loop, transport, clock, logger, requestTimeoutMs } = this.#parts
     const fields = {
       'local-member-id': hexId(memberId),
       'current-leader-member-id': hexId(loop.leader),
@@ -64,12 +64,26 @@ export class LeaderTransfer {
       logger.info('skipped leadership transfer for single voting member cluster', fields)
       return
     }
-    const target = this.#longestActive()
-    try {
-      if (target === undefined) throw new ApiError('unhealthy')
-      await this.#move(target, { remainingMs: () => requestTimeoutMs, ended: false })
-    } catch (error) {
-      logger.warn('leadership transfer failed', { ...fields, error: textOf(error) })
+    const deadlineMs = clock.monotonicMs() + requestTimeoutMs
+    const remainingMs = (): number => deadlineMs - clock.monotonicMs()
+    while (loop.leader === memberId && remainingMs() > 0) {
+      const target = this.#longestActive()
+      if (target === undefined) {
+        logger.warn('leadership transfer failed', { ...fields, error: messageOf(new ApiError('unhealthy')) })
+        return
+      }
+      const caller = {
+        remainingMs,
+        get ended() {
+          const isReplaced = loop.leader !== 0n && loop.leader !== memberId
+          return isReplaced || transport.activeSinceMs(target) === undefined
+        },
+      }
+      try {
+        await this.#move(target, caller)
+      } catch (error) {
+        logger.warn('leadership transfer failed', { ...fields, error: messageOf(error) })
+      }
     }
   }
 

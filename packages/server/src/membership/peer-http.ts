@@ -10,6 +10,8 @@ export interface PeerRequest {
   readonly keepsConnection?: boolean
   /** How long the whole exchange may take. */
   readonly timeoutMs: number
+  /** The largest answer that is read. Default: 16 MiB. */
+  readonly answerBytesMax?: number
 }
 
 export interface PeerResponse {
@@ -21,6 +23,6 @@ export interface PeerResponse {
 
 /** Sends HTTP requests to other members, with the TLS settings for peers. Redirects are not followed. */
 export interface PeerHttp {
-  /** @throws Error when there is no answer in time, or it is larger than 16 MiB */
+  /** @throws Error when there is no answer in time, or it is too large */
   request(request: PeerRequest): Promise<PeerResponse>
 }

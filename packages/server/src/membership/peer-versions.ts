@@ -1,6 +1,6 @@
 import { parseJson } from '@etcd-ts/api'
 import { type Member, hexId, jsonFields } from '@etcd-ts/data-dir'
-import { textOf } from '../config/index.ts'
+import { messageOf } from '@etcd-ts/platform'
 import type { Logger } from '../log/index.ts'
 import type { PeerHttp } from './peer-http.ts'
 import type { Cluster } from './cluster.ts'
@@ -55,7 +55,7 @@ export async function versionOf(
       logger.warn('failed to reach the peer URL', {
         address: `${peerUrl}/version`,
         'remote-member-id': hexId(id),
-        error: textOf(error),
+        error: messageOf(error),
       })
     }
   }

@@ -71,23 +71,31 @@ class MemberMetrics {
   readonly healthcheck = new LabelledValues(['type', 'name'])
   /** By kind, name and outcome (`success`, `error`). */
   readonly healthchecks = new LabelledValues(['type', 'name', 'status'])
-  readonly #applies = new Map<string, ApplyMetrics>()
+  /** By name: no operation of one API is called like one of the other. */
+  readonly #applied = new Map<string, ApplyMetrics>()
+  readonly #refused = new Map<string, ApplyMetrics>()
 
-  /** Seconds that operations of this kind (`Put`, `Txn`, ...) took to apply: keep it where they are applied. */
-  applySeconds(operation: string, success: boolean): Histogram {
-    const key = `${operation} ${success}`
-    let apply = this.#applies.get(key)
+  /** Seconds that operations of this kind took to apply. */
+  applySeconds({ version, name }: AppliedOperation, success: boolean): Histogram {
+    const applies = success ? this.#applied : this.#refused
+    let apply = applies.get(name)
     if (apply === undefined) {
-      const labels = { version: 'v3', op: operation, success: String(success) }
+      const labels = { version, op: name, success: String(success) }
       apply = { labels, seconds: new Histogram(exponentialBounds(0.0001, 2, 20)) }
-      this.#applies.set(key, apply)
+      applies.set(name, apply)
     }
     return apply.seconds
   }
 
   applies(): readonly ApplyMetrics[] {
-    return [...this.#applies.values()]
+    return [...this.#applied.values(), ...this.#refused.values()]
   }
+}
+
+/** What an entry of the log asks for: `Put` or `LeaseGrant` of API 3, `PUT` or `QGET` of API 2. */
+export interface AppliedOperation {
+  readonly version: 'v2' | 'v3'
+  readonly name: string
 }
 
 interface ApplyMetrics {

@@ -1,3 +1,4 @@
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import { type Metric, Registry } from 'prom-client'
 import { familiesOf } from './families.ts'
 import type { Family, Sample } from './family.ts'
@@ -28,7 +29,7 @@ async function render(metrics: Counters, registry: Registry): Promise<{ contentT
   metrics.beforeRender()
   metrics.scrapes.inFlight++
   try {
-    const body = await registry.metrics()
+    const body = await textOf(registry)
     metrics.scrapes.total.add(1, '200')
     return { contentType: registry.contentType, body }
   } catch (error) {
@@ -37,6 +38,16 @@ async function render(metrics: Counters, registry: Registry): Promise<{ contentT
   } finally {
     metrics.scrapes.inFlight--
   }
+}
+
+/** The page has more than a thousand lines, and takes 10 ms, so other work has a turn after each family. */
+async function textOf(registry: Registry): Promise<string> {
+  const families: string[] = []
+  for (const { name } of registry.getMetricsAsArray()) {
+    families.push(await registry.getSingleMetricAsString(name))
+    await nextTurn()
+  }
+  return `${families.join('\n\n')}\n`
 }
 
 interface Collected {

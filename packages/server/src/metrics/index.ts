@@ -1,7 +1,6 @@
 export type { RequestRate } from './append-traffic.ts'
-export { Counters, type PeerMetrics } from './counters.ts'
+export { type AppliedOperation, Counters, type PeerMetrics } from './counters.ts'
 export { createMetrics, type ServerMetrics } from './create-metrics.ts'
 export { codeNames, GrpcMetrics, GrpcMethodMetrics } from './grpc-metrics.ts'
 export { exponentialBounds, Histogram } from './histogram.ts'
 export { LabelledValues } from './labelled-values.ts'
-export { processMetrics } from './process-metrics.ts'

@@ -235,7 +235,7 @@ for (const [name, [first, last, count]] of Object.entries(bounds)) {
   void test(`${name} has etcd's buckets`, async () => {
     const metrics = createMetrics({ extensive: true })
     metrics.network.peer('b')
-    metrics.server.applySeconds('Put', true)
+    metrics.server.applySeconds({ version: 'v3', name: 'Put' }, true)
     const body = await bodyOf(metrics)
     const found = new Set(
       [...body.matchAll(new RegExp(`^${name}_bucket{.*le="([^"]*)"`, 'gm'))].map(([, le = '']) => le),

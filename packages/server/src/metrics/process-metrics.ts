@@ -9,7 +9,8 @@ let ofProcess: readonly Metric[] | undefined
 
 /**
  * What is known of the process and its runtime, event loop delay included. All members in a process show the same, because
- * counting cannot be stopped again: it begins with the first call.
+ * counting cannot be stopped again. It begins with the first call, when somebody asks for metrics: it wakes the process a hundred
+ * times a second, which takes as long as all else that an idle member does.
  */
 export function processMetrics(): readonly Metric[] {
   ofProcess ??= startProcessMetrics().getMetricsAsArray() as unknown as readonly Metric[] // says less than it returns

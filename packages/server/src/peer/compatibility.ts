@@ -85,8 +85,3 @@ export function supportsStreams(headers: IncomingHttpHeaders): boolean {
 export function isFromCluster(headers: IncomingHttpHeaders, local: LocalIdentity): boolean {
   return headerOf(headers, 'x-etcd-cluster-id') === hexId(local.clusterId)
 }
-
-/** Reads an id from a header or path; undefined when it is invalid. */
-export function parseHexId(text: string): bigint | undefined {
-  return /^[0-9a-fA-F]{1,64}$/.test(text) && BigInt(`0x${text}`) < 1n << 64n ? BigInt(`0x${text}`) : undefined
-}

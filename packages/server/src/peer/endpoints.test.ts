@@ -72,7 +72,7 @@ async function serve(
   return async (path, { method = 'GET', headers = {}, body } = {}) => {
     const url = `http://127.0.0.1:${port}${path}`
     const sent = body === undefined ? {} : { body: Buffer.from(body) }
-    const response = await http.request({ url, method, headers, timeoutMs: 5000, ...sent })
+    const response = await http.request({ url, method, headers, timeoutMs: 60_000, ...sent })
     return {
       status: response.status,
       type: response.headers['content-type'],

@@ -3,7 +3,7 @@ import { request as httpRequest } from 'node:http'
 import type { Socket } from 'node:net'
 import test, { type TestContext } from 'node:test'
 import { raftpb } from '@etcd-ts/api'
-import { systemClock } from '@etcd-ts/platform'
+import { type Clock, systemClock } from '@etcd-ts/platform'
 import { type Message, MessageType } from '@etcd-ts/raft'
 import { systemPeerHttp } from './system-peer-http.ts'
 import { TestMember, messageFrom, serveRaw, startPair } from './testing/test-member.ts'
@@ -39,6 +39,47 @@ void test('appends go by one stream and everything else by the other, each in or
   assert.equal(a.transport.activeSinceMs(3n), undefined)
 })
 
+void test('an acknowledgement that says nothing new leaves with the next message, or a moment later', async (context) => {
+  /** What the transport wants to do within the next milliseconds. */
+  const soon: (() => void)[] = []
+  const clock: Clock = {
+    ...systemClock,
+    setTimer(delayMs, run) {
+      if (delayMs === 0 || delayMs > 50) return systemClock.setTimer(delayMs, run)
+      soon.push(run)
+      return { cancel: () => soon.splice(soon.indexOf(run), 1) }
+    },
+  }
+  const [a, b] = await startPair(context, { clock })
+  const acknowledge = (index: number): void =>
+    a.transport.send([{ ...messageFrom(1n, 2n, MessageType.MsgAppResp, 1), index }])
+  const received = (): number[] => b.received.map(({ index }) => index)
+  const passOn = async (message: Message): Promise<void> => {
+    const count = b.received.length
+    a.transport.send([message])
+    await b.changed.until(() => b.received.length > count)
+  }
+
+  acknowledge(7)
+  await b.changed.until(() => b.received.length === 1)
+  acknowledge(7)
+  // Appends have a connection of their own, which takes nothing else along.
+  await passOn(append(1n, 2n, 1, Buffer.alloc(1)))
+  assert.equal(b.received.filter(({ type }) => type === MessageType.MsgAppResp).length, 1)
+  acknowledge(8)
+  await b.changed.until(() => b.received.length === 4)
+  assert.deepEqual(
+    received().filter((index) => index > 6),
+    [7, 7, 8],
+  )
+  assert.equal(soon.length, 0)
+
+  acknowledge(8)
+  assert.equal(soon.length, 1)
+  soon[0]!()
+  await b.changed.until(() => b.received.length === 5)
+})
+
 void test('what is addressed to nobody, or to somebody unknown, goes nowhere', async (context) => {
   const [a, b] = await startPair(context)
   a.transport.send([
@@ -68,6 +109,15 @@ void test('a member that is not known yet is answered by the pipeline', async (c
   // Once it is known, it gets everything.
   a.transport.addPeer(2n, [b.url])
   await b.untilLogged('established TCP streaming connection', 4)
+})
+
+void test('very many heartbeats leave room for a proposal', async (context) => {
+  const a = await TestMember.start(context, 1n)
+  const b = await TestMember.start(context, 2n)
+  a.transport.addRemote(2n, [b.url])
+  const heartbeats = Array.from({ length: 200 }, () => messageFrom(1n, 2n, MessageType.MsgHeartbeatResp))
+  a.transport.send([...heartbeats, messageFrom(1n, 2n, MessageType.MsgProp)])
+  await b.changed.until(() => b.received.some(({ type }) => type === MessageType.MsgProp))
 })
 
 void test('a removed peer is gone with its connections, and comes back when it is added', async (context) => {
@@ -126,6 +176,16 @@ void test('connections that break are made again', async (context) => {
   await b.changed.until(() => b.received.length > 0)
   assert.equal(b.received[0]?.entries[0]?.index, 8)
   assert.ok(a.metrics.network.peer('2').disconnects > 0)
+})
+
+void test('a member is gone when nobody listens at its address, not when its connections break', async (context) => {
+  const [a, b] = await startPair(context)
+  for (const socket of [...a.sockets, ...b.sockets]) socket.destroy()
+  await a.untilLogged('established TCP streaming connection', 8)
+  assert.deepEqual(a.gone, [])
+  await b.stop()
+  await a.changed.until(() => a.gone.length > 0)
+  assert.equal(a.gone[0], 2n)
 })
 
 void test('messages of strangers, to strangers and of the member itself end the stream and change nothing', async (context) => {
@@ -367,7 +427,7 @@ void test('requests are checked in the order and with the words of etcd', async 
       method,
       headers,
       ...(body === undefined ? {} : { body }),
-      timeoutMs: 5000,
+      timeoutMs: 60_000,
     })
     const { 'x-etcd-cluster-id': cluster = '-', 'x-server-version': version = '-' } = answer.headers
     return `${answer.status} ${cluster} ${version} ${answer.body.toString()}`

@@ -67,6 +67,7 @@ export class HttpPeerTransport implements PeerTransport {
       metricsOf: (id) => options.metrics.network.peer(hexId(id)),
       receive: (message, remoteId) => this.#receive(message, remoteId),
       reportUnreachable: (id) => this.#reportUnreachable(id),
+      reportGone: (id) => options.loop.reportGone(id),
       removedFromCluster: (byId) => this.#removedFromCluster(byId),
     }
     const known: KnownMembers = {
@@ -169,7 +170,8 @@ export class HttpPeerTransport implements PeerTransport {
   }
 
   #sendToRemote(message: Message): void {
-    if (this.#remotes.get(message.to)?.send(message) === false) this.#reportUnreachable(message.to)
+    if (this.#remotes.get(message.to)?.send(message, messageSizeBound(message)) === false)
+      this.#reportUnreachable(message.to)
   }
 
   #dropRemote(id: bigint): void {

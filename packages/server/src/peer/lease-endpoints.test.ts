@@ -2,9 +2,11 @@ import assert from 'node:assert/strict'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { type TestContext, test } from 'node:test'
-import { ApiError, type etcdserverpb } from '@etcd-ts/api'
-import { systemClock } from '@etcd-ts/platform'
+import { ApiError, type etcdserverpb, leasepb } from '@etcd-ts/api'
+import { allAtOnce, systemClock } from '@etcd-ts/platform'
 import { freeAfter } from '@etcd-ts/testkit'
+import type { LeaseLife } from '../lease/leader-leases.ts'
+import { decodeLife } from '../lease/life-message.ts'
 import { type LeaseEndpointsParts, answerLease } from './lease-endpoints.ts'
 import { systemPeerHttp } from './system-peer-http.ts'
 
@@ -21,7 +23,12 @@ async function serve(
   leases: Partial<LeaseEndpointsParts['leaderLeases']>,
 ): Promise<(path: string, body: Uint8Array, method?: string) => Promise<Answer>> {
   const parts = {
-    leaderLeases: { renew: () => assert.fail(), timeToLive: () => assert.fail(), ...leases },
+    leaderLeases: {
+      renew: () => assert.fail(),
+      renewMany: () => assert.fail(),
+      timeToLive: () => assert.fail(),
+      ...leases,
+    },
     clock: systemClock,
   }
   const server = createServer((request, response) => {
@@ -41,7 +48,7 @@ async function serve(
       url: `http://127.0.0.1:${port}${path}`,
       method,
       body,
-      timeoutMs: 5000,
+      timeoutMs: 60_000,
     })
     const type = response.headers['content-type']
     const isText = type?.startsWith('text') === true
@@ -64,6 +71,17 @@ void test('a renewal is answered with the time that the lease has', async (conte
   assert.deepEqual(renewed, [LEASE])
 })
 
+void test('many renewals are answered in their order', async (context) => {
+  const ask = await serve(context, {
+    renewMany: (leaseIds) => Promise.resolve(leaseIds.map((leaseId) => Number(leaseId) - 2)),
+  })
+  const leases = Buffer.from('0a0208010a0208020a020805', 'hex')
+  const answer = `0a0d080110${'ff'.repeat(9)}010a0208020a0408051003`
+  assert.deepEqual(await ask('/leases/renewals', leases), [200, PROTOBUF, answer])
+  const wrong: Answer = [400, TEXT, 'error unmarshalling request\n']
+  assert.deepEqual(await ask('/leases/renewals', Buffer.from([0x0a, 0xff])), wrong)
+})
+
 void test('an unknown lease is not found', async (context) => {
   const ask = await serve(context, {
     renew: (_, waiter) => waiter.renewed(0),
@@ -80,13 +98,29 @@ void test('the life of a lease comes with an empty header', async (context) => {
   const ask = await serve(context, {
     timeToLive: (request) => {
       asked.push(request)
-      const keys = [Buffer.from('zz'), Buffer.from('aa')]
+      const keys = ['zz', 'aa']
       return Promise.resolve({ ID: LEASE, TTL: 59n, grantedTTL: 60n, keys })
     },
   })
   const expected = '0a180a00108598fd8bf3c5e88639183b203c2a027a7a2a026161'
   assert.deepEqual(await ask('/leases/internal', question), [200, PROTOBUF, expected])
   assert.deepEqual(asked, [{ ID: LEASE, keys: true }])
+})
+
+void test('a lease may have more keys than fit into one turn', async (context) => {
+  const keys = Array.from({ length: 12_000 }, (_, i) => `key ${i}`)
+  const life = { ID: LEASE, TTL: 59n, grantedTTL: 60n, keys }
+  const ask = await serve(context, { timeToLive: () => Promise.resolve(life) })
+  const [, , hex] = await ask('/leases/internal', question)
+  const message = Buffer.from(hex, 'hex')
+  const { header, ...decoded } = allAtOnce(decodeLife(message)) as LeaseLife & { header: unknown }
+  assert.deepEqual(decoded, life)
+  // Members of etcd decode all of it at once.
+  const whole = leasepb.LeaseInternalResponse.decode(message).LeaseTimeToLiveResponse
+  assert.deepEqual(
+    { ...whole, keys: whole?.keys.map((key) => Buffer.from(key).toString()) },
+    { header, ...life },
+  )
 })
 
 void test('what is no request is refused', async (context) => {

@@ -3,10 +3,11 @@ import { ApiError, DecodeError, etcdserverpb, leasepb } from '@etcd-ts/api'
 import type { Clock } from '@etcd-ts/platform'
 import { answerError } from '../http/answer.ts'
 import { BodyTooLargeError, readBody } from '../http/whole-body.ts'
-import { type LeaderLeases, RENEW_PATH, TIME_TO_LIVE_PATH } from '../lease/leader-leases.ts'
+import { type LeaderLeases, RENEW_MANY_PATH, RENEW_PATH, TIME_TO_LIVE_PATH } from '../lease/leader-leases.ts'
+import { encodeLife } from '../lease/life-message.ts'
 
 export interface LeaseEndpointsParts {
-  readonly leaderLeases: Pick<LeaderLeases, 'renew' | 'timeToLive'>
+  readonly leaderLeases: Pick<LeaderLeases, 'renew' | 'renewMany' | 'timeToLive'>
   readonly clock: Clock
 }
 
@@ -14,8 +15,21 @@ export interface LeaseEndpointsParts {
 const CONFIRM_MS = 1000
 const BODY_BYTES_MAX = 64 * 1024
 
+/** Answers a question about leases; undefined when there is no such lease. */
+type Answerer = (
+  parts: LeaseEndpointsParts,
+  body: Uint8Array,
+  response: ServerResponse,
+) => Promise<Uint8Array | Iterable<Uint8Array> | undefined>
+
+const answerers: ReadonlyMap<string, Answerer> = new Map<string, Answerer>([
+  [RENEW_PATH, renew],
+  [RENEW_MANY_PATH, renewMany],
+  [TIME_TO_LIVE_PATH, timeToLive],
+])
+
 export function isLeasePath(pathname: string): boolean {
-  return pathname === RENEW_PATH || pathname === TIME_TO_LIVE_PATH
+  return answerers.has(pathname)
 }
 
 /** Answers the members that ask this one, as the leader, about leases for their clients: protobuf in, protobuf out. */
@@ -38,13 +52,21 @@ export async function answerLease(
     return
   }
   try {
-    const answer = await (pathname === RENEW_PATH ? renew : timeToLive)(parts, body, response)
+    const answer = await answerers.get(pathname)?.(parts, body, response)
     if (answer === undefined) {
       answerError(response, 404, 'lease not found')
       return
     }
     response.setHeader('Content-Type', 'application/protobuf')
-    response.end(answer)
+    if (answer instanceof Uint8Array) response.end(answer)
+    else {
+      for (const piece of answer) {
+        if (response.destroyed) return
+        response.write(piece)
+        await new Promise<void>((resolve) => parts.clock.soon(resolve))
+      }
+      response.end()
+    }
   } catch (error) {
     refuse(response, error, pathname)
   }
@@ -69,12 +91,20 @@ async function renew(
   return ttl === 0 ? undefined : etcdserverpb.LeaseKeepAliveResponse.encode({ ID, TTL: BigInt(ttl) })
 }
 
+async function renewMany({ leaderLeases, clock }: LeaseEndpointsParts, body: Uint8Array) {
+  const { LeaseCheckpointRequest } = etcdserverpb
+  const leaseIds = LeaseCheckpointRequest.decode(body).checkpoints.map(({ ID }) => ID)
+  const seconds = await leaderLeases.renewMany(leaseIds, clock.monotonicMs() + CONFIRM_MS)
+  const checkpoints = leaseIds.map((ID, i) => ({ ID, remainingTTL: BigInt(seconds[i]!) }))
+  return LeaseCheckpointRequest.encode({ checkpoints })
+}
+
 async function timeToLive({ leaderLeases, clock }: LeaseEndpointsParts, body: Uint8Array) {
   const { LeaseTimeToLiveRequest: asked } = leasepb.LeaseInternalRequest.decode(body)
   const request = asked ?? etcdserverpb.LeaseTimeToLiveRequest.create()
   const life = await leaderLeases.timeToLive(request, clock.monotonicMs() + CONFIRM_MS)
   if (life === undefined) return undefined
-  return leasepb.LeaseInternalResponse.encode({ LeaseTimeToLiveResponse: { header: {}, ...life } })
+  return encodeLife(life)
 }
 
 function refuse(response: ServerResponse, error: unknown, pathname: string): void {

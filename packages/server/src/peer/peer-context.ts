@@ -26,6 +26,8 @@ export interface PeerContext {
   receive(message: Message, remoteId: bigint): void
   /** Tells Raft, in a later turn: callers may be within one. */
   reportUnreachable(id: bigint): void
+  /** Tells Raft that the process of another member has ended. */
+  reportGone(id: bigint): void
   /** @param byId the member that says so */
   removedFromCluster(byId: bigint): void
 }

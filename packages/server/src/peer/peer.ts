@@ -35,6 +35,8 @@ export class Peer {
   #messages: StreamWriter | undefined
   readonly #givenUp = new AbortController()
   #dropReportedMs = -Infinity
+  /** What the last acknowledgement of entries said. */
+  #acknowledged = { term: 0, index: 0 }
 
   constructor(id: bigint, urls: readonly string[], context: PeerContext) {
     this.id = id
@@ -54,6 +56,7 @@ export class Peer {
       logger: context.logger,
       metrics: this.metrics,
       onRemoved,
+      onRefused: () => this.#lookForEnd(),
     }
     const receive = (message: Message): void => context.receive(message, id)
     const newDecoders = {
@@ -91,15 +94,30 @@ export class Peer {
   #trySend(message: Message): boolean {
     const isAppend = message.type === MessageType.MsgApp
     const stream = (isAppend ? this.#appends : undefined) ?? this.#messages
-    if (!isAppend) return stream?.send(message, messageSizeBound(message)) ?? this.#pipeline.send(message)
     const sizeBound = messageSizeBound(message)
+    if (!isAppend) {
+      const canWait = this.#isRepeated(message)
+      return stream?.send(message, sizeBound, canWait) ?? this.#pipeline.send(message, sizeBound)
+    }
     const startMs = this.#context.clock.monotonicMs()
     this.#context.appendsSent.record(sizeBound, startMs)
-    if (stream === undefined) return this.#pipeline.send(message)
+    if (stream === undefined) return this.#pipeline.send(message, sizeBound)
     const isSent = stream.send(message, sizeBound)
     if (isSent) this.metrics.appends.succeeded(this.#context.clock.monotonicMs() - startMs)
     else this.metrics.appends.failures++
     return isSent
+  }
+
+  /**
+   * Whether the message acknowledges no more entries than the last one did, as the answer to a new commit index does. A leader learns
+   * nothing new from it, unless the last one was lost.
+   */
+  #isRepeated({ type, reject, term, index }: Message): boolean {
+    if (type !== MessageType.MsgAppResp || reject) return false
+    const last = this.#acknowledged
+    if (term === last.term && index <= last.index) return true
+    this.#acknowledged = { term, index }
+    return false
   }
 
   /** Answers the other member's request for a stream, which carries the messages to it from now on. */
@@ -122,6 +140,7 @@ export class Peer {
           else this.#messages = undefined
           logger.warn('lost TCP streaming connection with remote peer', { ...fields, error })
           this.status.deactivate(`write ${streamTitles[type]}`, error)
+          this.#lookForEnd()
         }
         if (!lostMessages || this.#givenUp.signal.aborted) return
         this.metrics.sentFailures++
@@ -180,6 +199,16 @@ export class Peer {
     } finally {
       counters.inFlight--
     }
+  }
+
+  /**
+   * Reports that the member's process has ended, once that is certain: nobody listens at its address, and the system has closed
+   * its connections. A network that fails does not refuse connections, and one that recovers opens them again.
+   */
+  #lookForEnd(): void {
+    const hasStream = this.#appends !== undefined || this.#messages !== undefined
+    if (hasStream || this.#givenUp.signal.aborted) return
+    if (this.#readers.every(({ isRefused }) => isRefused)) this.#context.reportGone(this.id)
   }
 
   stop(): void {

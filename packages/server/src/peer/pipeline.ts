@@ -16,6 +16,8 @@ import type { UrlPicker } from './url-picker.ts'
 
 const POSTERS = 4
 const QUEUED_MESSAGES_MAX = 64
+/** Others come soon, so they leave room for what does not come again: a proposal that is lost costs its caller many seconds. */
+const QUEUED_HEARTBEATS_MAX = 16
 const QUEUED_BYTES_MAX = 64 * 1024 * 1024
 /** Less than `IDLE_TIMEOUT_MS`, after which members close an idle connection: a post must not run into that. */
 export const KEPT_IDLE_MS = IDLE_TIMEOUT_MS - 1000
@@ -35,8 +37,8 @@ export interface PipelineOptions {
 
 /** A message that is being posted, or will be. */
 interface Post {
-  readonly body: Uint8Array
-  readonly isAppend: boolean
+  readonly message: Message
+  readonly sizeBound: number
 }
 
 /** Posts messages one by one, a few at a time, to a member without a stream. */
@@ -53,13 +55,12 @@ export class Pipeline {
   }
 
   /** @returns false when the message was dropped because too much waits already */
-  send(message: Message): boolean {
-    const size = raftpb.Message.encodedSize(message)
-    if (this.#isStopped || this.#queue.length >= QUEUED_MESSAGES_MAX) return false
-    if (this.#queuedBytes > 0 && this.#queuedBytes + size > QUEUED_BYTES_MAX) return false
-    const isAppend = message.type === MessageType.MsgApp
-    this.#queue.push({ body: raftpb.Message.encode(message), isAppend })
-    this.#queuedBytes += size
+  send(message: Message, sizeBound: number): boolean {
+    const queuedMax = isHeartbeat(message) ? QUEUED_HEARTBEATS_MAX : QUEUED_MESSAGES_MAX
+    if (this.#isStopped || this.#queue.length >= queuedMax) return false
+    if (this.#queuedBytes > 0 && this.#queuedBytes + sizeBound > QUEUED_BYTES_MAX) return false
+    this.#queue.push({ message, sizeBound })
+    this.#queuedBytes += sizeBound
     this.#postNext()
     return true
   }
@@ -76,13 +77,15 @@ export class Pipeline {
       const address = this.#options.picker.pick()
       const post = this.#queue.shift()
       if (post === undefined) return
-      this.#queuedBytes -= post.body.length
+      this.#queuedBytes -= post.sizeBound
       if (address === undefined) this.#options.onUnreachable()
-      else this.#post(post, address)
+      else this.#post(post.message, address)
     }
   }
 
-  #post({ body, isAppend }: Post, address: PeerAddress): void {
+  #post(message: Message, address: PeerAddress): void {
+    const body = raftpb.Message.encode(message)
+    const isAppend = message.type === MessageType.MsgApp
     const { local, clock, metrics, status } = this.#options
     const startMs = clock.monotonicMs()
     const request = httpRequest({
@@ -138,6 +141,10 @@ export class Pipeline {
     }
     return agent
   }
+}
+
+function isHeartbeat({ type }: Message): boolean {
+  return type === MessageType.MsgHeartbeat || type === MessageType.MsgHeartbeatResp
 }
 
 /**

@@ -4,6 +4,7 @@ import type { Logger } from '../log/index.ts'
 import type { PeerMetrics } from '../metrics/index.ts'
 import { answer } from '../http/answer.ts'
 import type { PeerHttp } from '../membership/peer-http.ts'
+import { peerErrorText } from './dial-error.ts'
 import type { UrlPicker } from './url-picker.ts'
 
 export const PROBING_PATH = '/raft/probing'
@@ -73,7 +74,8 @@ export class Prober {
         })
       }
     } catch (error) {
-      if (!this.#isStopped) this.#report('prober detected unhealthy status', { url, error })
+      if (!this.#isStopped)
+        this.#report('prober detected unhealthy status', { url, error: peerErrorText(error) })
     }
   }
 

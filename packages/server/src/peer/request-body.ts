@@ -5,10 +5,7 @@ import { Deadline } from './deadline.ts'
 import { MESSAGE_BYTES_MAX } from './message-check.ts'
 import { IDLE_TIMEOUT_MS } from './stream-writer.ts'
 
-/**
- * Yields the body of a request as it arrives. Throws when the connection breaks before the end, or nothing arrives for a
- * while.
- */
+/** Yields the body of a request as it arrives. Throws when the connection breaks before the end, or nothing arrives for a while. */
 export async function* requestChunks(request: IncomingMessage, clock: Clock): AsyncGenerator<Buffer> {
   const chunks = (request as AsyncIterable<Buffer>)[Symbol.asyncIterator]()
   for (;;) {

@@ -209,7 +209,7 @@ async function post(url: string, body: Uint8Array): Promise<string> {
     method: 'POST',
     headers,
     body,
-    timeoutMs: 5000,
+    timeoutMs: 60_000,
   })
   return `${answer.status} ${answer.body.toString()}`
 }

@@ -6,7 +6,7 @@ import type { Logger } from '../log/index.ts'
 import type { PeerMetrics } from '../metrics/index.ts'
 import { isFromCluster, type LocalIdentity, requestHeaders, supportsStreams } from './compatibility.ts'
 import { Deadline } from './deadline.ts'
-import { BAD_CERTIFICATE, peerErrorText, saysBadCertificate } from './dial-error.ts'
+import { BAD_CERTIFICATE, isRefusal, peerErrorText, saysBadCertificate } from './dial-error.ts'
 import { IDLE_TIMEOUT_MS } from './stream-writer.ts'
 import { type DialLimits, type PeerAddress, dialPeer } from './peer-address.ts'
 import type { PeerStatus } from './peer-status.ts'
@@ -54,6 +54,8 @@ export interface StreamReaderOptions {
   readonly metrics: PeerMetrics
   readonly newDecoder: () => FrameDecoder
   readonly onRemoved: () => void
+  /** Called when nobody listens at the other member's address. */
+  readonly onRefused: () => void
 }
 
 /**
@@ -61,6 +63,8 @@ export interface StreamReaderOptions {
  * connection lasts.
  */
 export class StreamReader {
+  /** Whether nobody listened at the other member's address when it was last dialled. */
+  isRefused = false
   readonly #options: StreamReaderOptions
   #socket: Socket | undefined
   #timer: Timer | undefined
@@ -122,6 +126,8 @@ export class StreamReader {
       }
       picker.failed(address)
       this.#reportDial(peerErrorText(error))
+      this.isRefused = isRefusal(error)
+      if (this.isRefused) this.#options.onRefused()
     }
     const alive = (): void => {
       if (deadline !== undefined) deadline.renew()
@@ -164,6 +170,7 @@ export class StreamReader {
     const { status, metrics, logger, newDecoder } = this.#options
     const decoder = newDecoder()
     attempt.established = true
+    this.isRefused = false
     this.#lastFault = ''
     status.activate()
     logger.info('established TCP streaming connection with remote peer', this.#fields())

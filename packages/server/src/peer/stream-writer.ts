@@ -13,6 +13,11 @@ const QUEUED_MESSAGES_MAX = 4096
 const QUEUED_BYTES_MAX = 32 * 1024 * 1024
 /** The largest write: the connection has to take it within `IDLE_TIMEOUT_MS`. */
 const WRITE_BYTES_MAX = 256 * 1024
+/** With so many bytes a chunk is complete. A member that has missed thousands of entries gets them in several turns. */
+const CHUNK_BYTES = 128 * 1024
+
+/** How long a message that can wait waits for another one to leave with. */
+const HOLD_MS = 5
 
 const LAST_CHUNK = '0\r\n\r\n'
 
@@ -33,21 +38,28 @@ export interface StreamWriterOptions {
 /**
  * The sending end of a stream: the endless answer to another member's request.
  *
- * The messages of one turn leave in one write. While the connection has not taken it, later messages gather for the next
- * one, up to a bound. This class makes the HTTP chunks itself, and writes them past the response object.
+ * The messages of one turn leave in one write, unless they are very many. While the connection has not taken it, later messages
+ * gather for the next one, up to a bound. Messages that can wait do so for a moment, to leave with another one. This class makes
+ * the HTTP chunks itself, and writes them past the response object.
  */
 export class StreamWriter {
   readonly #options: StreamWriterOptions
   readonly #socket: Socket
   readonly #buffer = new FrameBuffer()
-  #queuedMessages = 0
+  /** Messages that are not encoded yet, and the bytes that they will take at most. */
+  #queue: Message[] = []
+  #queuedBytes = 0
   /** The part of the chunk that has not been written yet. */
   #pieces: Uint8Array[] = []
+  /** The last chunk has left messages in the queue, for another turn of the event loop. */
+  #isCut = false
   #isWriting = false
   #writeStartMs = 0
   #isScheduled = false
   #isClosed = false
   #timer: Timer
+  /** Set while there are only messages that can wait. */
+  #holdTimer: Timer | undefined
 
   /** @param response still untouched; its header is sent at once */
   constructor(response: ServerResponse, socket: Socket, options: StreamWriterOptions) {
@@ -60,19 +72,26 @@ export class StreamWriter {
     this.#timer = this.#armHeartbeat()
   }
 
-  /** @returns false when too many messages wait already, and this one is dropped */
-  send(message: Message, sizeBound: number): boolean {
+  /**
+   * @param canWait whether the message may leave a few milliseconds later, so that the other member need not wake up for it alone
+   * @returns false when too many messages wait already, and this one is dropped
+   */
+  send(message: Message, sizeBound: number, canWait = false): boolean {
     if (this.#isClosed) return false
-    const queuedBytes = this.#buffer.sizeBytes
+    const queuedBytes = this.#queuedBytes
     if (
-      this.#queuedMessages >= QUEUED_MESSAGES_MAX ||
+      this.#queue.length >= QUEUED_MESSAGES_MAX ||
       (queuedBytes > 0 && queuedBytes + sizeBound > QUEUED_BYTES_MAX)
     ) {
       return false
     }
-    this.#options.encoder.encode(message, this.#buffer)
-    this.#queuedMessages++
-    this.#schedule()
+    this.#queue.push(message)
+    this.#queuedBytes += sizeBound
+    if (canWait) {
+      this.#holdTimer ??= this.#options.clock.setTimer(HOLD_MS, () => this.#schedule(queueMicrotask))
+    } else {
+      this.#schedule(queueMicrotask)
+    }
     return true
   }
 
@@ -101,24 +120,37 @@ export class StreamWriter {
       // Behind an unfinished write, a heartbeat would only lengthen the queue.
       if (this.#isWriting) return
       encoder.linkHeartbeat(this.#buffer)
-      this.#schedule()
+      this.#schedule(queueMicrotask)
     })
   }
 
-  #schedule(): void {
+  #schedule(when: (run: () => void) => void): void {
     if (this.#isScheduled || this.#isWriting) return
     this.#isScheduled = true
-    queueMicrotask(() => {
+    when(() => {
       this.#isScheduled = false
-      if (!this.#isClosed && !this.#isWriting) this.#flush()
+      if (!this.#isClosed) this.#flush()
     })
   }
 
   #flush(): void {
+    this.#holdTimer?.cancel()
+    this.#holdTimer = undefined
+    this.#encodeSome()
     this.#options.metrics.sentBytes += this.#buffer.sizeBytes
-    this.#queuedMessages = 0
     this.#pieces = this.#buffer.takeChunk()
     this.#writeSome()
+  }
+
+  #encodeSome(): void {
+    const queue = this.#queue
+    const buffer = this.#buffer
+    let count = 0
+    while (count < queue.length && buffer.sizeBytes < CHUNK_BYTES)
+      this.#options.encoder.encode(queue[count++]!, buffer)
+    this.#isCut = count < queue.length
+    this.#queue = this.#isCut ? queue.slice(count) : []
+    this.#queuedBytes = this.#isCut ? this.#queuedBytes - buffer.sizeBytes : 0
   }
 
   #writeSome(): void {
@@ -159,14 +191,16 @@ export class StreamWriter {
       return
     }
     this.#buffer.recycle()
-    if (this.#buffer.sizeBytes > 0) this.#flush()
+    if (this.#isCut) this.#schedule((run) => this.#options.clock.soon(run))
+    else if (this.#queue.length > 0) this.#flush()
   }
 
   #closed(error: string): void {
     if (this.#isClosed) return
     this.#isClosed = true
     this.#timer.cancel()
-    const lostMessages = this.#queuedMessages > 0 || this.#isWriting
+    this.#holdTimer?.cancel()
+    const lostMessages = this.#queue.length > 0 || this.#isWriting
     this.#pieces = []
     this.#options.onClosed(lostMessages, error)
   }

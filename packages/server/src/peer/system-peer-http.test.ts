@@ -39,13 +39,13 @@ void test('a request carries method, headers and body, and its answer comes back
     url: `${url}/members/hashkv?x=1`,
     headers: { 'X-Asked': 'yes' },
     body: Buffer.from('{}'),
-    timeoutMs: 5000,
+    timeoutMs: 60_000,
   })
   assert.equal(answer.status, 418)
   assert.equal(answer.headers['x-etcd-cluster-id'], 'abc')
   assert.equal(answer.body.toString(), 'GET /members/hashkv?x=1 yes 2 {}')
 
-  const post = await http.request({ url: `${url}/members/promote/1`, method: 'POST', timeoutMs: 5000 })
+  const post = await http.request({ url: `${url}/members/promote/1`, method: 'POST', timeoutMs: 60_000 })
   assert.equal(post.body.toString(), 'POST /members/promote/1 undefined 0 ')
 })
 
@@ -62,7 +62,7 @@ void test('a connection is kept for requests that ask for it, and made anew when
       url: `${url}/leases`,
       method: 'POST',
       body: Buffer.from('a'),
-      timeoutMs: 5000,
+      timeoutMs: 60_000,
       keepsConnection: true,
     })
     assert.equal(answer.body.toString(), 'yes')
@@ -79,7 +79,7 @@ void test('a redirect is not followed', async (context) => {
     response.writeHead(302, { Location: 'http://127.0.0.1:1/' })
     response.end()
   })
-  assert.equal((await http.request({ url: `${url}/members`, timeoutMs: 5000 })).status, 302)
+  assert.equal((await http.request({ url: `${url}/members`, timeoutMs: 60_000 })).status, 302)
 })
 
 void test('an answer without end fails', async (context) => {
@@ -98,7 +98,7 @@ void test('an answer that breaks off fails', async (context) => {
     response.writeHead(200, { 'Content-Length': 10 })
     response.write('12345', () => response.destroy())
   })
-  await assert.rejects(http.request({ url: `${url}/`, timeoutMs: 5000 }), /aborted|hang up/)
+  await assert.rejects(http.request({ url: `${url}/`, timeoutMs: 60_000 }), /aborted|hang up/)
 })
 
 void test('a server that says nothing, nonsense, or is not there fails', async (context) => {
@@ -112,9 +112,12 @@ void test('a server that says nothing, nonsense, or is not there fails', async (
   freeAfter(context, () => void server.close())
   const url = urlOf(server)
   await assert.rejects(http.request({ url: `${url}/silence`, timeoutMs: 50 }), /no answer within 50 ms/)
-  await assert.rejects(http.request({ url: `${url}/nonsense`, timeoutMs: 5000 }), /Parse Error/)
-  await assert.rejects(http.request({ url: 'http://127.0.0.1:1/', timeoutMs: 5000 }), /ECONNREFUSED/)
-  await assert.rejects(http.request({ url: 'ftp://127.0.0.1:1/', timeoutMs: 5000 }), /not a URL of a member/)
+  await assert.rejects(http.request({ url: `${url}/nonsense`, timeoutMs: 60_000 }), /Parse Error/)
+  await assert.rejects(http.request({ url: 'http://127.0.0.1:1/', timeoutMs: 60_000 }), /ECONNREFUSED/)
+  await assert.rejects(
+    http.request({ url: 'ftp://127.0.0.1:1/', timeoutMs: 60_000 }),
+    /not a URL of a member/,
+  )
 })
 
 void test('a unix URL is the socket file of that name', async (context) => {
@@ -123,7 +126,7 @@ void test('a unix URL is the socket file of that name', async (context) => {
   const before = process.cwd()
   process.chdir(join(file, '..'))
   try {
-    const answer = await http.request({ url: 'unix://a:1/version', timeoutMs: 5000 })
+    const answer = await http.request({ url: 'unix://a:1/version', timeoutMs: 60_000 })
     assert.equal(answer.body.toString(), 'a:1')
   } finally {
     process.chdir(before)

@@ -13,8 +13,7 @@ import type { PeerHttp, PeerRequest, PeerResponse } from '../membership/peer-htt
 import type { PeerTls } from './peer-tls.ts'
 import { KEPT_IDLE_MS } from './pipeline.ts'
 
-/** The largest answer that is read. */
-const RESPONSE_BYTES_MAX = 16 * 1024 * 1024
+const ANSWER_BYTES_MAX = 16 * 1024 * 1024
 /** Kept connections for one URL. With more requests at a time, some wait: an answer may be slow. */
 const KEPT_CONNECTIONS_MAX = 512
 const KEPT_URLS_MAX = 64
@@ -84,6 +83,7 @@ function exchange(
   clock: Clock,
 ): Promise<PeerResponse> {
   const { url, method = 'GET', headers = {}, body, timeoutMs, keepsConnection = false } = request
+  const { answerBytesMax = ANSWER_BYTES_MAX } = request
   const target: Target | undefined = keepsConnection ? kept.targetOf(url) : splitPeerUrl(url)
   if (target === undefined) return Promise.reject(new Error(`not a URL of a member: ${url}`))
   const { address, path, agent } = target
@@ -104,7 +104,7 @@ function exchange(
     }
     outgoing.once('error', fail)
     outgoing.once('response', (response) => {
-      readBody(response, RESPONSE_BYTES_MAX).then((answer) => {
+      readBody(response, answerBytesMax).then((answer) => {
         timer.cancel()
         if (!keepsConnection) outgoing.destroy()
         resolve({

@@ -7,7 +7,7 @@ import type { RaftLoop } from '../raft/raft-loop.ts'
 export interface TransportOptions {
   readonly memberId: bigint
   readonly cluster: Pick<Cluster, 'id' | 'isRemoved'>
-  readonly loop: Pick<RaftLoop, 'receive' | 'reportUnreachable'>
+  readonly loop: Pick<RaftLoop, 'receive' | 'reportUnreachable' | 'reportGone'>
   readonly snapshotInbox: SnapshotInbox
   readonly removal: Pick<Removal, 'told'>
 }

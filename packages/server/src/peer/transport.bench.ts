@@ -38,7 +38,7 @@ async function open(
     clock: systemClock,
     logger: silentLogger,
     metrics: createMetrics(),
-    loop: { receive, reportUnreachable: () => undefined },
+    loop: { receive, reportUnreachable: () => undefined, reportGone: () => undefined },
     snapshotInbox: { receive: () => Promise.reject(new Error('none')) },
     removal: { told: () => undefined },
   })

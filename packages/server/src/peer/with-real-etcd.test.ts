@@ -98,7 +98,7 @@ void test(
     await ours.changed.until(() => ours.received.some((message) => message.type === MessageType.MsgHeartbeat))
     assert.ok(ours.transport.activeSinceMs(realId) !== undefined)
     assert.equal(ours.removed, 0)
-    assert.ok(real.log.lines.some((line) => line.includes('established TCP streaming connection')))
+    await real.log.waitFor(/established TCP streaming connection/)
 
     // A proposal that is forwarded goes the other way.
     const before = ours.received.length
@@ -207,7 +207,7 @@ void test(
     for (const { path, method = 'GET', headers: sent = headers, body } of cases) {
       const [expected, got] = await Promise.all(
         [real.peerUrl, ours.url].map(async (url) => {
-          const request = { url: url + path, method, headers: sent, timeoutMs: 5000 }
+          const request = { url: url + path, method, headers: sent, timeoutMs: 60_000 }
           const answer = await http.request(body === undefined ? request : { ...request, body })
           const shown = Object.entries(answer.headers).filter(
             ([name]) => !['date', 'connection', 'keep-alive'].includes(name),

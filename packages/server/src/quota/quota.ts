@@ -43,6 +43,7 @@ export class Quota {
 
   /** Whether a write of `cost` fits; one that costs nothing always does. */
   allows(cost: number): boolean {
-    return cost <= 0 || this.#backend.sizeProjected() + cost < this.limitBytes
+    const roomBytes = this.limitBytes - cost
+    return cost <= 0 || this.#backend.sizeProjected(roomBytes) < roomBytes
   }
 }

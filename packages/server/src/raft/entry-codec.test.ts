@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
-import { ProposalField, decodePutEntry, encodeProposal } from './entry-codec.ts'
+import { ProposalField, decodeSent, encodeProposal, partsOf } from './entry-codec.ts'
 import { RequestIds } from './request-id.ts'
 
 const put = etcdserverpb.PutRequest.create({
@@ -9,6 +9,14 @@ const put = etcdserverpb.PutRequest.create({
   value: Uint8Array.from([118, 49]),
   lease: 7n,
 })
+
+/** What the applier makes of a put entry. */
+function decodePutEntry(bytes: Uint8Array, ids: RequestIds): unknown {
+  const parts = partsOf(bytes, ids)
+  if (parts === undefined) return undefined
+  const { messageAt, messageEnd, requestId, requester } = parts
+  return { put: etcdserverpb.PutRequest.decode(bytes, messageAt, messageEnd), requestId, requester }
+}
 
 for (const memberId of [0x8e9e05c52164694dn, 0x1n, 0x10000n, 0xffffn]) {
   void test(`a put entry of member ${memberId.toString(16)} is what the codec reads and writes`, () => {
@@ -46,10 +54,10 @@ for (const user of [
 void test("another member's id is not taken for one of ours", () => {
   const theirs = new RequestIds(0x1234n, 5)
   const bytes = encodeProposal(theirs, theirs.next(), ProposalField.put, etcdserverpb.PutRequest, put)
-  assert.equal(decodePutEntry(bytes, new RequestIds(0x4321n, 5))?.requestId, -1)
+  assert.equal(partsOf(bytes, new RequestIds(0x4321n, 5))?.requestId, -1)
 })
 
-void test('anything but a put with a plain header is left to the codec', () => {
+void test('anything but a put or a txn with a plain header is left to the codec', () => {
   const ids = new RequestIds(0x1234n, 5)
   const compaction = encodeProposal(
     ids,
@@ -64,3 +72,46 @@ void test('anything but a put with a plain header is left to the codec', () => {
   for (let cut = 0; cut < compaction.length; cut++)
     assert.equal(decodePutEntry(compaction.subarray(0, cut), ids), undefined)
 })
+
+const txn = etcdserverpb.TxnRequest.create({
+  success: [
+    { request: { case: 'requestPut', value: put } },
+    { request: { case: 'requestRange', value: { key: put.key } } },
+  ],
+})
+
+for (const { name, bytes, isPlain } of [
+  { name: 'as our codec does', bytes: etcdserverpb.TxnRequest.encode(txn), isPlain: true },
+  {
+    name: 'with a field that nobody knows',
+    bytes: Buffer.concat([etcdserverpb.TxnRequest.encode(txn), Buffer.of(0x78, 1)]),
+    isPlain: false,
+  },
+  {
+    name: 'with a default that is written out',
+    bytes: Buffer.concat([
+      etcdserverpb.TxnRequest.encode(txn),
+      // success: request_put: prev_kv = false
+      Buffer.of(0x12, 4, 0x12, 2, 0x20, 0),
+    ]),
+    isPlain: false,
+  },
+]) {
+  void test(`a request that its client has encoded ${name} ${isPlain ? 'enters the log as it is' : 'has to be encoded again'}`, () => {
+    const ids = new RequestIds(0x8e9e05c52164694dn, 1_795_500_000_123)
+    const received = Uint8Array.from(bytes)
+    const sent = decodeSent(ids, ProposalField.txn, etcdserverpb.TxnRequest, received)
+    // The connection uses this memory again.
+    received.fill(0)
+    assert.deepEqual(sent.request, etcdserverpb.TxnRequest.decode(bytes))
+    assert.equal(sent.kept !== undefined, isPlain)
+    const again = encodeProposal(
+      ids,
+      sent.requestId,
+      ProposalField.txn,
+      etcdserverpb.TxnRequest,
+      sent.request,
+    )
+    assert.equal(Buffer.compare(again, sent.entry) === 0, isPlain)
+  })
+}

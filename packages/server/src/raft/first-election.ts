@@ -1,5 +1,5 @@
 import type { Clock } from '@etcd-ts/platform'
-import type { RawNode } from '@etcd-ts/raft'
+import { NONE, type RawNode } from '@etcd-ts/raft'
 import type { RaftLoop } from './raft-loop.ts'
 import type { PeerTransport } from './transport.ts'
 
@@ -17,13 +17,14 @@ const GIVE_UP_MS = 5000
 
 /**
  * Shortens the first election of a member (`--initial-election-tick-advance`): once it has reached several others, they would
- * have told it of a leader, so it need not wait a whole election timeout for one. Ends early when `signal` aborts.
+ * have told it of a leader, so it need not wait a whole election timeout for one. Ends early when there is a leader, which would send a
+ * heartbeat for each tick, or when `signal` aborts.
  */
 export async function advanceFirstElection(parts: FirstElectionParts, signal: AbortSignal): Promise<void> {
   const { memberId, node, loop, transport, clock, electionTicks } = parts
   const isReached = (id: bigint): boolean => id !== memberId && transport.activeSinceMs(id) !== undefined
   const giveUpMs = clock.monotonicMs() + GIVE_UP_MS
-  while (clock.monotonicMs() < giveUpMs && !signal.aborted) {
+  while (loop.leader === NONE && clock.monotonicMs() < giveUpMs && !signal.aborted) {
     if (node.raft.tracker.ids.filter(isReached).length > 1) {
       loop.advanceTicks(Math.max(0, electionTicks - 2))
       return

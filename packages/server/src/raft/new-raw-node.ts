@@ -3,7 +3,8 @@ import { type MemoryStorage, RawNode } from '@etcd-ts/raft'
 import type { ServerConfig } from '../config/index.ts'
 import type { Logger } from '../log/index.ts'
 
-const MESSAGE_BYTES_MAX = 1024 * 1024
+/** An eighth of etcd's: a message of more small entries would take a turn of the event loop too long. */
+const MESSAGE_BYTES_MAX = 128 * 1024
 const INFLIGHT_MESSAGES_MAX = 512
 
 export interface RawNodeOptions {
@@ -18,7 +19,7 @@ export interface RawNodeOptions {
   readonly logger: Logger
 }
 
-/** Creates the state machine of Raft, with the settings of etcd. */
+/** Creates the state machine of Raft, with the settings of etcd, but for the size of messages. */
 export function newRawNode(options: RawNodeOptions): RawNode {
   const { memberId, log, snapshotIndex, electionTicks, config, random, logger } = options
   return new RawNode({

@@ -1,6 +1,7 @@
 import type { Clock } from '@etcd-ts/platform'
 import { type Entry, type Message, NONE, type RawNode } from '@etcd-ts/raft'
 import { ForwardedProposals } from './forwarded-proposals.ts'
+import { LostProposals } from './lost-proposals.ts'
 import type { Proposals } from './proposals.ts'
 import type { PeerTransport } from './transport.ts'
 
@@ -8,13 +9,14 @@ import type { PeerTransport } from './transport.ts'
  * Entries on their way into the log. Those of one turn are proposed as one batch, which waits while no leader takes it.
  *
  * When Raft refuses entries, nothing has happened, and they are proposed again. Entries that were sent to a leader and may be
- * lost are never sent twice, because this member cannot know whether they took effect. In either case the caller's deadline
- * ends the wait.
+ * lost are never sent twice, because this member cannot know whether they took effect. The caller's deadline ends the wait, or
+ * the death of that leader.
  */
 export class ProposalQueue {
   readonly #node: RawNode
   readonly #proposals: Proposals
   readonly #forwarded: ForwardedProposals
+  readonly #lost: LostProposals
   #entries: Entry[] = []
   /** The request id of each entry. */
   #requestIds: number[] = []
@@ -25,6 +27,7 @@ export class ProposalQueue {
     this.#node = node
     this.#proposals = proposals
     this.#forwarded = new ForwardedProposals(clock, electionTimeoutMs)
+    this.#lost = new LostProposals(proposals)
   }
 
   add(requestId: number, entry: Entry): void {
@@ -35,6 +38,20 @@ export class ProposalQueue {
   /** Keeps the proposals of another member that Raft has refused. */
   hold(message: Message): void {
     this.#forwarded.hold(message)
+  }
+
+  /** The leader of `term` has ended, with the proposals that were sent to it. */
+  leaderGone(term: number): void {
+    const unsent = new Set(this.#requestIds)
+    this.#lost.replace(
+      this.#proposals.requestIds().filter((id) => !unsent.has(id)),
+      term,
+    )
+  }
+
+  /** An entry of `term` has been applied. */
+  applied(term: number): void {
+    this.#lost.applied(term)
   }
 
   /** Proposes all entries, if there is a leader that takes them. */

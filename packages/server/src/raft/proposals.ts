@@ -1,4 +1,5 @@
 import { ApiError } from '@etcd-ts/api'
+import { AscendingMap } from '@etcd-ts/platform/ascending-map'
 
 /** A caller that waits until its entry is applied here. Exactly one of `applied` and `failed` is called, once. */
 export interface Waiter<Result = unknown> {
@@ -6,6 +7,8 @@ export interface Waiter<Result = unknown> {
   readonly deadlineMs: number
   /** Size of the entry, set when it is registered. */
   entryBytes: number
+  /** The request in the entry, if whoever applies it need not decode it again. */
+  readonly request?: unknown
   /** Whether the caller has gone away, so that an entry that still waits need not be proposed. */
   readonly ended: boolean
   applied(result: Result): void
@@ -17,16 +20,21 @@ const WAITING_MAX = 50_000
 const WAITING_BYTES_MAX = 256 * 1024 * 1024
 
 /**
- * The calls that wait for their proposal to be applied, by request id.
+ * The calls that wait for their proposal to be applied, by request id. Nobody waits for the id -1, that of other members' proposals.
  *
  * Proposals are registered in the order of their deadlines, so expiry looks at the oldest only.
  */
 export class Proposals {
-  readonly #waiting = new Map<number, Waiter>()
+  readonly #waiting = new AscendingMap<Waiter>()
   #bytes = 0
 
   get size(): number {
     return this.#waiting.size
+  }
+
+  /** The ids of all proposals whose callers wait. */
+  requestIds(): number[] {
+    return this.#waiting.ids()
   }
 
   /** Registers a waiter for an entry of `entryBytes`. @throws ApiError `tooManyRequests` at either limit */
@@ -36,7 +44,7 @@ export class Proposals {
     }
     waiter.entryBytes = entryBytes
     this.#bytes += entryBytes
-    this.#waiting.set(requestId, waiter)
+    this.#waiting.add(requestId, waiter)
   }
 
   /** Gives a caller the result of applying its entry. Ids without a caller are ignored. */
@@ -48,6 +56,11 @@ export class Proposals {
     this.#take(requestId)?.failed(error)
   }
 
+  /** The request of a proposal if its caller has kept it. */
+  requestOf(requestId: number): unknown {
+    return requestId < 0 ? undefined : this.#waiting.get(requestId)?.request
+  }
+
   /** Whether a caller still waits for the proposal. */
   isAwaited(requestId: number): boolean {
     return this.#waiting.get(requestId)?.ended === false
@@ -55,20 +68,20 @@ export class Proposals {
 
   /** Gives up on every proposal whose deadline has passed; it may still be applied. */
   expire(nowMs: number, error: (deadlineMs: number) => ApiError): void {
-    for (const [requestId, waiter] of this.#waiting) {
-      if (waiter.deadlineMs > nowMs) return
-      this.reject(requestId, error(waiter.deadlineMs))
+    for (let id = this.#waiting.firstId; id !== undefined; id = this.#waiting.firstId) {
+      const { deadlineMs } = this.#waiting.get(id)!
+      if (deadlineMs > nowMs) return
+      this.reject(id, error(deadlineMs))
     }
   }
 
   rejectAll(error: unknown): void {
-    for (const requestId of this.#waiting.keys()) this.reject(requestId, error)
+    for (const requestId of this.#waiting.ids()) this.reject(requestId, error)
   }
 
   #take(requestId: number): Waiter | undefined {
-    const waiter = this.#waiting.get(requestId)
+    const waiter = requestId < 0 ? undefined : this.#waiting.take(requestId)
     if (waiter === undefined) return undefined
-    this.#waiting.delete(requestId)
     this.#bytes -= waiter.entryBytes
     return waiter
   }

@@ -2,7 +2,7 @@ import { ApiError, type Codec, etcdserverpb, type raftpb } from '@etcd-ts/api'
 import type { Requester } from '@etcd-ts/auth'
 import { type ConfChange, EntryType, encodeConfChange } from '@etcd-ts/raft'
 import type { ServerConfig } from '../config/index.ts'
-import { ProposalField, encodeProposal } from './entry-codec.ts'
+import { type SentRequest, decodeSent, encodeProposal } from './entry-codec.ts'
 import type { Proposals, Waiter } from './proposals.ts'
 import type { RaftLoop } from './raft-loop.ts'
 import type { RequestIds } from './request-id.ts'
@@ -13,6 +13,9 @@ const APPLY_BACKLOG_MAX = 5000
 
 /** How many membership changes may wait for each other. */
 const CONF_CHANGES_MAX = 64
+
+/** A request in the field of its kind: `{ leaseRevoke: { ID } }`. */
+export type ProposedRequest = Omit<etcdserverpb.InternalRaftRequestInit, 'header'>
 
 export interface ProposerParts {
   readonly loop: RaftLoop
@@ -32,102 +35,91 @@ export class Proposer {
     this.#parts = parts
   }
 
+  /** Decodes a request that `propose` may propose. Its bytes stay valid. @throws DecodeError */
+  decode<Message extends Init, Init>(
+    field: number,
+    codec: Codec<Message, Init>,
+    bytes: Uint8Array,
+  ): SentRequest<Message, Init> {
+    return decodeSent(this.#parts.requestIds, field, codec, bytes)
+  }
+
   /**
-   * Proposes a v3 request.
-   * @param field its number in `InternalRaftRequest`
+   * Proposes a request that a client has sent, without encoding it again where that would change nothing.
+   *
+   * @param waiter has `kept`, so that the request need not be decoded again either
    * @param requester who asks, once authentication is on; the right to it is checked when the entry is applied
    * @throws ApiError `requestTooLarge`, `tooManyRequests`, `stopped`: the request was not proposed
    */
-  propose<Message, Init>(
-    field: number,
-    codec: Codec<Message, Init>,
-    request: Init,
+  propose<Message extends Init, Init>(
+    { field, codec, requestId, entry, request, kept }: SentRequest<Message, Init>,
     waiter: Waiter,
     requester?: Requester,
   ): void {
     const { requestIds, config } = this.#parts
-    const requestId = requestIds.next()
-    const data = encodeProposal(requestIds, requestId, field, codec, request, requester)
+    const isReady = kept !== undefined && requester === undefined
+    const data = isReady ? entry : encodeProposal(requestIds, requestId, field, codec, request, requester)
     if (data.length > config.maxRequestBytes) throw new ApiError('requestTooLarge')
     this.#submit(requestId, data, waiter)
   }
 
-  /** Like `propose`, but returns a promise. For rare requests. */
-  proposed<Message, Init, Result>(
-    field: number,
-    codec: Codec<Message, Init>,
-    request: Init,
-    requester?: Requester,
-  ): Promise<Result> {
-    return this.#promise((waiter: Waiter<Result>) =>
-      this.propose(field, codec, request, waiter as Waiter, requester),
-    )
-  }
-
-  /**
-   * Like `proposed`, for decisions of the leader of `term`, which no other leader may replicate.
-   * @throws ApiError `leaderChanged` (as a rejection), too
-   */
-  decided<Message, Init, Result>(
-    term: number,
-    field: number,
-    codec: Codec<Message, Init>,
-    request: Init,
-    requester?: Requester,
-  ): Promise<Result> {
-    return this.#promise((waiter: Waiter<Result>) => {
-      const { loop, requestIds } = this.#parts
-      const requestId = requestIds.next()
-      const data = encodeProposal(requestIds, requestId, field, codec, request, requester)
-      this.#register(requestId, data, waiter)
-      loop.proposeInTerm(requestId, { type: EntryType.EntryNormal, term: 0, index: 0, data }, term)
-    })
-  }
-
-  /** Proposes to raise, disarm or list alarms. */
-  alarm(request: etcdserverpb.AlarmRequest, requester?: Requester): Promise<etcdserverpb.AlarmMember[]> {
-    return this.proposed(ProposalField.alarm, etcdserverpb.AlarmRequest, request, requester)
-  }
-
-  /** Proposes a compaction. @returns whether the store is compacted to `revision`, by this or before */
-  async compaction(revision: number): Promise<boolean> {
-    const request = etcdserverpb.CompactionRequest.create({ revision: BigInt(revision) })
-    try {
-      await this.proposed(ProposalField.compaction, etcdserverpb.CompactionRequest, request)
-      return true
-    } catch (error) {
-      return error instanceof ApiError && error.reason === 'compacted'
-    }
-  }
-
-  /** Proposes a rare request, of any kind. @throws ApiError (as a rejection) as `propose` does */
-  rare<Result>(
-    request: Omit<etcdserverpb.InternalRaftRequestInit, 'header'>,
-    requester?: Requester,
-  ): Promise<Result> {
+  /** Proposes a request of any kind. The codec of all kinds is slower than `propose`. @throws ApiError (as a rejection), too */
+  proposed<Result>(request: ProposedRequest, requester?: Requester): Promise<Result> {
     return this.#promise((waiter: Waiter<Result>) => {
       const { requestIds, config } = this.#parts
       const requestId = requestIds.next()
-      const header = {
-        ID: requestIds.full(requestId),
-        ...(requester && { username: requester.user, authRevision: requester.authRevision }),
-      }
-      const data = etcdserverpb.InternalRaftRequest.encode({ ...request, header })
+      const data = this.#encode(requestId, request, requester)
       if (data.length > config.maxRequestBytes) throw new ApiError('requestTooLarge')
       this.#submit(requestId, data, waiter)
     })
   }
 
   /**
-   * Proposes a request of the v2 API, and adds its `ID`.
+   * Like `proposed`, for decisions of the leader of `term`, which no other leader may replicate.
+   * @throws ApiError `leaderChanged` (as a rejection), too
+   */
+  decided<Result>(term: number, request: ProposedRequest, requester?: Requester): Promise<Result> {
+    return this.#promise((waiter: Waiter<Result>) => {
+      const { loop, requestIds } = this.#parts
+      const requestId = requestIds.next()
+      const data = this.#encode(requestId, request, requester)
+      this.#register(requestId, data, waiter)
+      loop.proposeInTerm(requestId, { type: EntryType.EntryNormal, term: 0, index: 0, data }, term)
+    })
+  }
+
+  #encode(requestId: number, request: ProposedRequest, requester: Requester | undefined): Uint8Array {
+    const ID = this.#parts.requestIds.full(requestId)
+    const asking = requester && { username: requester.user, authRevision: requester.authRevision }
+    return etcdserverpb.InternalRaftRequest.encode({ ...request, header: { ID, ...asking } })
+  }
+
+  /** Proposes to raise, disarm or list alarms. */
+  alarm(request: etcdserverpb.AlarmRequest, requester?: Requester): Promise<etcdserverpb.AlarmMember[]> {
+    return this.proposed({ alarm: request }, requester)
+  }
+
+  /** Proposes a compaction. @returns whether the store is compacted to `revision`, by this or before */
+  async compaction(revision: number): Promise<boolean> {
+    try {
+      await this.proposed({ compaction: { revision: BigInt(revision) } })
+      return true
+    } catch (error) {
+      return error instanceof ApiError && error.reason === 'compacted'
+    }
+  }
+
+  /**
+   * Proposes a request of the v2 API, and sets its `ID`. That is faster than a copy of so many fields.
    * @returns the result of applying it: an event, or nothing when a member publishes itself
    * @throws V2Error (as a rejection) when the v2 store refuses it
    */
-  v2<Result>(request: Omit<etcdserverpb.RequestInit, 'ID'>): Promise<Result> {
+  v2<Result>(request: etcdserverpb.RequestInit): Promise<Result> {
     return this.#promise((waiter: Waiter<Result>) => {
       const { requestIds } = this.#parts
       const requestId = requestIds.next()
-      const data = etcdserverpb.Request.encode({ ...request, ID: requestIds.full(requestId) })
+      request.ID = requestIds.full(requestId)
+      const data = etcdserverpb.Request.encode(request)
       this.#submit(requestId, data, waiter)
     })
   }

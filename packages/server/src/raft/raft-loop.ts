@@ -252,6 +252,14 @@ export class RaftLoop {
     this.#input(() => this.#node.reportUnreachable(id))
   }
 
+  /** Reports that the process of another member has ended: if it led, the others need not wait for an election timeout. */
+  reportGone(id: bigint): void {
+    this.#input(() => {
+      if (id === this.#node.raft.lead) this.#queue.leaderGone(this.term)
+      this.#node.reportGone(id)
+    })
+  }
+
   /** Reports whether another member has taken its snapshot. */
   reportSnapshot(id: bigint, isDelivered: boolean): void {
     this.#input(() => this.#node.reportSnapshot(id, isDelivered))
@@ -435,6 +443,7 @@ export class RaftLoop {
     const last = entries[entries.length - 1]
     if (last !== undefined) {
       this.#appliedIndex = last.index
+      this.#queue.applied(last.term)
       this.#driven.snapshots.applied(last)
     }
     for (const response of responses) this.#node.step(response)

@@ -76,8 +76,8 @@ export class ReadIndex {
     else this.#confirmed.push({ index, reads })
   }
 
-  #requestIdOf(context: Uint8Array): number | undefined {
-    if (context.length !== 8) return undefined
+  #requestIdOf(context: Uint8Array): number {
+    if (context.length !== 8) return -1
     const id = Buffer.from(context.buffer, context.byteOffset, context.byteLength).readBigUInt64BE()
     return this.#requestIds.suffixOf(id)
   }

@@ -27,8 +27,8 @@ export class RequestIds {
     return (BigInt(this.prefix) << 48n) | BigInt(suffix)
   }
 
-  /** The counter of `id`, or undefined when another member has made it. */
-  suffixOf(id: bigint): number | undefined {
-    return Number(id >> 48n) === this.prefix ? Number(id & 0xffffffffffffn) : undefined
+  /** The counter of `id`, or -1 when another member has made it. */
+  suffixOf(id: bigint): number {
+    return Number(id >> 48n) === this.prefix ? Number(id & 0xffffffffffffn) : -1
   }
 }

@@ -6,7 +6,7 @@ import type { Requesters } from '../auth/requesters.ts'
 import type { SignIn, Tokens } from '../auth/tokens.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import { isBefore35 } from '../membership/version.ts'
-import type { Proposer } from '../raft/proposer.ts'
+import type { ProposedRequest, Proposer } from '../raft/proposer.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import { type HeaderSource, fullHeader } from './header.ts'
 import { unaryAsync } from './respond.ts'
@@ -19,13 +19,12 @@ export interface AuthParts extends HeaderSource {
   readonly requesters: Requesters
   readonly cluster: Pick<Cluster, 'id' | 'version'>
   readonly loop: Pick<RaftLoop, 'term' | 'catchUp'>
-  readonly proposer: Pick<Proposer, 'rare'>
+  readonly proposer: Pick<Proposer, 'proposed'>
 }
 
 /** Bcrypt looks at no more bytes of a password. */
 const PASSWORD_BYTES_MAX = 72
 
-type Change = Omit<etcdserverpb.InternalRaftRequestInit, 'header'>
 interface Answer {
   readonly header: etcdserverpb.ResponseHeader
 }
@@ -36,8 +35,8 @@ export function authService(parts: AuthParts): [path: string, method: Method][] 
   const service = etcdserverpb.AuthService
 
   /** Proposes a change. Whether the caller may make it is decided where it is applied. */
-  const change = async (call: CallContext, request: Change): Promise<Answer> => {
-    await proposer.rare(request, requesters.of(call))
+  const change = async (call: CallContext, request: ProposedRequest): Promise<Answer> => {
+    await proposer.proposed(request, requesters.of(call))
     return { header: fullHeader(parts) }
   }
   /**
@@ -124,7 +123,7 @@ async function signIn(parts: AuthParts, name: string, password: string, call: Un
     const isRight = (await passwords.check(password, hash, client)) && password !== ''
     if (!isRight) throw new ApiError('authFailed')
     const authenticate = { name, simpleToken: tokens.newLetters() }
-    const signedIn = await proposer.rare<SignIn>({ authenticate })
+    const signedIn = await proposer.proposed<SignIn>({ authenticate })
     // Otherwise the password was changed while it was checked, and nobody gets this token.
     if (hashOf(authStore, name) === hash) return tokens.issue(signedIn)
   }

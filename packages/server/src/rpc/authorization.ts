@@ -1,6 +1,6 @@
 import { ApiError, type ErrorReason, etcdserverpb } from '@etcd-ts/api'
 import type { AuthStore } from '@etcd-ts/auth'
-import type { CallContext, Method, StreamCall, UnaryCall } from '@etcd-ts/grpc'
+import type { CallContext, Method, StreamCall, StreamMethod, UnaryCall, UnaryMethod } from '@etcd-ts/grpc'
 import type { Audit } from '../audit/audit.ts'
 import type { Requesters } from '../auth/requesters.ts'
 import { statusOf } from './respond.ts'
@@ -69,9 +69,6 @@ export function authorized(
     method.kind === 'stream' ? authorizeStream(path, method, parts) : authorize(path, method, parts),
   ])
 }
-
-type UnaryMethod = Extract<Method, { readonly kind: 'unary' }>
-type StreamMethod = Extract<Method, { readonly kind: 'stream' }>
 
 function authorize(path: string, method: UnaryMethod, parts: AuthorizationParts): UnaryMethod {
   const { requesters, audit } = parts

@@ -16,7 +16,7 @@ import { Reconfiguration } from '../membership/reconfiguration.ts'
 import { sampleCluster, sampleMember } from '../membership/testing/sample-cluster.ts'
 import { SteppingClock } from '../membership/testing/stepping-clock.ts'
 import { createMetrics } from '../metrics/index.ts'
-import type { Proposer } from '../raft/proposer.ts'
+import type { ProposedRequest, Proposer } from '../raft/proposer.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import { clusterService } from './cluster.ts'
 import { maintenanceService } from './maintenance.ts'
@@ -47,7 +47,7 @@ function services(cluster: Cluster): Map<string, Method> {
       } else cluster.apply({ kind: 'promote', id: nodeId })
       return Promise.resolve(cluster.members())
     },
-    rare: ({ downgradeInfoSet }: Parameters<Proposer['rare']>[0]) => {
+    proposed: ({ downgradeInfoSet }: ProposedRequest) => {
       const { enabled = false, ver = '' } = downgradeInfoSet ?? {}
       cluster.downgrade = { enabled, targetVersion: ver }
       return Promise.resolve()

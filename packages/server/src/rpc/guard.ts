@@ -1,13 +1,10 @@
 import { ApiError, etcdserverpb } from '@etcd-ts/api'
-import type { CallContext, Method, StreamCall, UnaryCall } from '@etcd-ts/grpc'
+import type { CallContext, Method, StreamCall, StreamMethod, UnaryCall, UnaryMethod } from '@etcd-ts/grpc'
 import type { Cluster } from '../membership/cluster.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import type { Tasks } from '../raft/tasks.ts'
 import type { OpenStreams } from './open-streams.ts'
 import { statusOf } from './respond.ts'
-
-type UnaryMethod = Extract<Method, { readonly kind: 'unary' }>
-type StreamMethod = Extract<Method, { readonly kind: 'stream' }>
 
 export interface GuardParts {
   readonly memberId: bigint

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ApiError, etcdserverpb } from '@etcd-ts/api'
-import { Code, type Method, type Status } from '@etcd-ts/grpc'
+import { Code, type Status, type StreamMethod } from '@etcd-ts/grpc'
 import { SimClock } from '@etcd-ts/testkit'
 import { authParts } from '../auth/testing/auth-parts.ts'
 import { LocalCall } from './local-call.ts'
@@ -37,7 +37,7 @@ class World {
       },
       { path: '', metadata, timeoutMs: undefined, clock: new SimClock() },
     )
-    const method: Extract<Method, { kind: 'stream' }> = {
+    const method: StreamMethod = {
       kind: 'stream',
       handle: (call) =>
         void new KeepAliveStream(call, {

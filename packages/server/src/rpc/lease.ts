@@ -8,7 +8,6 @@ import type { LeaseLife } from '../lease/leader-leases.ts'
 import type { LeaseRouter } from '../lease/lease-router.ts'
 import { LEASE_GRANT_COST } from '../quota/quota.ts'
 import type { SpaceAlarm } from '../quota/space-alarm.ts'
-import { ProposalField } from '../raft/entry-codec.ts'
 import type { Proposer } from '../raft/proposer.ts'
 import type { RequestIds } from '../raft/request-id.ts'
 import { fullHeader } from './header.ts'
@@ -65,7 +64,8 @@ function* timeToLive(call: UnaryCall, life: LeaseLife, parts: LeaseParts): Steps
   const { authStore, requesters } = parts
   const requester = requesters.of(call)
   const head = LeaseTimeToLiveResponse.encode({ ...life, keys: [], header: fullHeader(parts) })
-  return yield* withList(head, life.keys, (keys) => {
+  return yield* withList(head, life.keys, (names) => {
+    const keys = names.map((name) => Buffer.from(name, 'latin1'))
     for (const key of keys) authStore.checkRead(requester, key)
     return LeaseTimeToLiveResponse.encode({ keys })
   })
@@ -75,7 +75,6 @@ function* timeToLive(call: UnaryCall, life: LeaseLife, parts: LeaseParts): Steps
 export function leaseService(parts: LeaseParts): [path: string, method: Method][] {
   const { leaseRouter, proposer, requestIds, spaceAlarm, requesters, longWork } = parts
   const service = etcdserverpb.LeaseService
-  const { LeaseGrantRequest, LeaseRevokeRequest } = etcdserverpb
   const freeId = (): bigint => {
     for (;;) {
       const leaseId = requestIds.full(requestIds.next()) & INT64_MAX
@@ -90,17 +89,12 @@ export function leaseService(parts: LeaseParts): [path: string, method: Method][
   return [
     unaryAsync(service.LeaseGrant, async ({ ID, TTL }, call) => {
       spaceAlarm.checkRoom(LEASE_GRANT_COST)
-      const request = { ID: ID === 0n ? freeId() : ID, TTL }
-      const { id, ttl } = await proposer.proposed<unknown, typeof request, Lease>(
-        ProposalField.leaseGrant,
-        LeaseGrantRequest,
-        request,
-        requesters.of(call),
-      )
+      const leaseGrant = { ID: ID === 0n ? freeId() : ID, TTL }
+      const { id, ttl } = await proposer.proposed<Lease>({ leaseGrant }, requesters.of(call))
       return { header: fullHeader(parts), ID: id, TTL: BigInt(ttl) }
     }),
-    unaryAsync(service.LeaseRevoke, async (request, call) => {
-      await proposer.proposed(ProposalField.leaseRevoke, LeaseRevokeRequest, request, requesters.of(call))
+    unaryAsync(service.LeaseRevoke, async (leaseRevoke, call) => {
+      await proposer.proposed({ leaseRevoke }, requesters.of(call))
       return { header: fullHeader(parts) }
     }),
     [

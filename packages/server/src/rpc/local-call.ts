@@ -4,10 +4,11 @@ import {
   Code,
   type CancelReason,
   type Metadata,
-  type Method,
   type Status,
   type StreamCall,
+  type StreamMethod,
   type UnaryCall,
+  type UnaryMethod,
 } from '@etcd-ts/grpc'
 import type { Clock, Timer } from '@etcd-ts/platform'
 
@@ -26,7 +27,7 @@ export interface LocalCaller {
    * The whole answer of a unary call, in place of `onMessage` and `onEnd`, if it is large. Without this function it comes as one
    * message.
    *
-   * @param pieces each is a message with some of the answer's fields
+   * @param pieces are cut between fields of the answer, or of messages in it
    * @returns a promise that resolves when the caller has taken them, or has gone
    */
   onPieces?(pieces: readonly Uint8Array[]): Promise<void>
@@ -133,8 +134,8 @@ export class LocalCall implements UnaryCall, StreamCall, AnswerReader {
     this.#end({ code: Code.Ok, message: '' }, true)
   }
 
-  async respondInPieces(pieces: readonly Uint8Array[], isCutInFields = false): Promise<void> {
-    if (this.#caller.onPieces === undefined || isCutInFields) this.respond(Buffer.concat(pieces))
+  async respondInPieces(pieces: readonly Uint8Array[]): Promise<void> {
+    if (this.#caller.onPieces === undefined) this.respond(Buffer.concat(pieces))
     else if (!this.#ended) {
       this.#close()
       await this.#caller.onPieces(pieces)
@@ -170,13 +171,13 @@ export class LocalCall implements UnaryCall, StreamCall, AnswerReader {
   }
 
   /** Hands a unary call and its request to the method. */
-  startUnary(method: Method & { kind: 'unary' }, request: Uint8Array): void {
+  startUnary(method: UnaryMethod, request: Uint8Array): void {
     if (this.#ended) return
     this.#guard(() => method.handle(this, request))
   }
 
   /** Hands a streaming call to the method; its messages follow. */
-  startStream(method: Method & { kind: 'stream' }): void {
+  startStream(method: StreamMethod): void {
     if (this.#ended) return
     this.#started = true
     this.#guard(() => method.handle(this))

@@ -9,6 +9,7 @@ import {
   type ServiceTable,
   type Status,
   type StreamListener,
+  type StreamMethod,
   type Transport,
   type TransportStream,
 } from '@etcd-ts/grpc'
@@ -150,7 +151,7 @@ class LocalStream implements TransportStream, Sink {
     this.#call = new CancellableCall(path, options, this)
   }
 
-  start(method: Method & { kind: 'stream' }): void {
+  start(method: StreamMethod): void {
     this.#call.call.startStream(method)
   }
 

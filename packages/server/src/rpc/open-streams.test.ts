@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ApiError } from '@etcd-ts/api'
-import { MetadataList, type Method, type Status } from '@etcd-ts/grpc'
+import { MetadataList, type Status, type StreamMethod } from '@etcd-ts/grpc'
 import { SimClock } from '@etcd-ts/testkit'
 import { LocalCall } from './local-call.ts'
 import { type GuardParts, guarded } from './guard.ts'
@@ -26,7 +26,7 @@ class Fixture {
 
   /** Opens a stream. @returns how it ends */
   open(name: string, hasleader?: string): { call: LocalCall; status: Status | undefined } {
-    const stream: Method & { kind: 'stream' } = {
+    const stream: StreamMethod = {
       kind: 'stream',
       handle: (call) => {
         this.given.push(name)

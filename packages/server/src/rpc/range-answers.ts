@@ -1,12 +1,14 @@
-import type { etcdserverpb } from '@etcd-ts/api'
+import { etcdserverpb } from '@etcd-ts/api'
 import type { AuthStore } from '@etcd-ts/auth'
 import { type AnswerBudget, type CallContext, Code, type Status, type UnaryCall } from '@etcd-ts/grpc'
 import type { MvccStore } from '@etcd-ts/mvcc'
 import type { LongWork, Steps } from '@etcd-ts/platform'
+import type { SlowApplies } from '../apply/slow-applies.ts'
 import type { Requesters } from '../auth/requesters.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import { statusOf } from './respond.ts'
 import type { ResponseWriter } from './response-writer.ts'
+import { SharedWork } from './shared-work.ts'
 
 const NOT_READING: Status = {
   code: Code.ResourceExhausted,
@@ -20,6 +22,7 @@ export interface RangeParts {
   readonly loop: Pick<RaftLoop, 'term'>
   readonly longWork: LongWork
   readonly answerBudget: AnswerBudget
+  readonly slowApplies: Pick<SlowApplies, 'begin' | 'read'>
 }
 
 /** @throws ApiError when the caller may not read the range */
@@ -35,9 +38,13 @@ export function checkRights(
 export class RangeAnswers {
   readonly #parts: RangeParts
   readonly #writer: ResponseWriter
+  readonly #sizes: SharedWork
+  readonly #readings: SharedWork
 
   constructor(parts: RangeParts, writer: ResponseWriter) {
     this.#parts = parts
+    this.#sizes = new SharedWork(parts.longWork)
+    this.#readings = new SharedWork(parts.longWork)
     this.#writer = writer
   }
 
@@ -63,9 +70,11 @@ export class RangeAnswers {
   }
 
   async #answerInSteps(call: UnaryCall, request: etcdserverpb.RangeRequest): Promise<void> {
-    const { store, loop, longWork, answerBudget } = this.#parts
+    const { store, loop, answerBudget, slowApplies } = this.#parts
+    const beganMs = slowApplies.begin()
     const isWanted = (): boolean => !call.ended
-    const bytes = await longWork.run(this.#sizeOf(request), isWanted)
+    const name = Buffer.from(etcdserverpb.RangeRequest.encode(request)).toString('latin1')
+    const bytes = await this.#sizes.run(name, () => this.#sizeOf(request), isWanted)
     if (bytes === undefined) return
     if (!(await answerBudget.reserve(call.reader, bytes, isWanted))) {
       call.fail(NOT_READING)
@@ -73,8 +82,9 @@ export class RangeAnswers {
     }
     try {
       checkRights(call, request, this.#parts)
-      const result = await longWork.run(store.rangeInSteps(request), isWanted)
-      if (result === undefined) return
+      const result = await this.#readings.run(name, () => store.rangeInSteps(request), isWanted)
+      if (result === undefined || call.ended) return
+      slowApplies.read(beganMs, request, result)
       this.#writer.range(result, loop.term)
       await this.#writer.respondTo(call)
     } finally {

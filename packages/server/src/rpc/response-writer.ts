@@ -8,7 +8,7 @@
  *     DeleteRangeResponse  1 header, 2 deleted, 3 prev_kvs*
  *     TxnResponse          1 header, 2 succeeded, 3 responses*: 1 range, 2 put, 3 delete_range, 4 txn
  */
-import { sizeOfVarint, writeVarint } from '@etcd-ts/api'
+import { sizeOfPayload, sizeOfVarint, writeVarint } from '@etcd-ts/api'
 import type { UnaryCall } from '@etcd-ts/grpc'
 import {
   type DeleteRangeResult,
@@ -33,7 +33,7 @@ const SCRATCH_BYTES = 64 * 1024
 const SCRATCH_KEPT_BYTES = 4 * 1024 * 1024
 
 function fieldSize(length: number): number {
-  return 1 + sizeOfVarint(length) + length
+  return 1 + sizeOfPayload(length)
 }
 
 function numberFieldSize(value: number): number {
@@ -58,7 +58,6 @@ export class ResponseWriter {
   #at = 0
   /** What comes before `bytes` in an answer with packed pairs. The first one is the header. */
   #pieces: Uint8Array[] = []
-  #isCutInFields = false
 
   constructor(clusterId: bigint, memberId: bigint) {
     this.#header = new HeaderWriter(clusterId, memberId)
@@ -95,12 +94,11 @@ export class ResponseWriter {
     this.#beginResult(result, txnBodySize(result), term)
     this.#writeTxnBody(result)
     this.length = this.#at
-    this.#isCutInFields = true
   }
 
   /** Ends a call with the answer. @returns a promise as `UnaryCall.respondInPieces` does */
   respondTo(call: UnaryCall): Promise<void> {
-    if (this.#pieces.length > 0) return call.respondInPieces(this.takePieces(), this.#isCutInFields)
+    if (this.#pieces.length > 0) return call.respondInPieces(this.takePieces())
     call.respond(this.bytes, 0, this.length)
     return Promise.resolve()
   }
@@ -133,7 +131,6 @@ export class ResponseWriter {
     }
     this.#at = 0
     if (this.#pieces.length > 0) this.#pieces = []
-    this.#isCutInFields = false
   }
 
   #writeHeader(revision: number, term: number): void {
@@ -231,6 +228,11 @@ function rangeBodySize(result: RangeResult<Pairs>): number {
 
 function deleteBodySize(result: DeleteRangeResult): number {
   return numberFieldSize(result.deleted) + pairsSize(result.prevKvs)
+}
+
+/** Bytes of an answer with nothing but a revision in its header, which is how etcd counts them in its log. */
+export function answerSize(result: OperationResult): number {
+  return operationContentSize(result) + (result.kind === 'txn' ? numberFieldSize(result.revision) : 0)
 }
 
 function operationContentSize(operation: OperationResult): number {

@@ -36,12 +36,18 @@ async function send(call: StreamCall, { backend, clock }: SnapshotParts): Promis
   let wake = (): void => undefined
   call.onDrain = () => wake()
   call.onCancel = () => wake()
-  const database = await backend.exportBbolt({ givesWay: true })
+  const database = await backend.exportBbolt({ givesWay: true, lendsPieces: true })
   try {
     const digest = createHash('sha256')
     let remainingBytes = database.sizeBytes
+    // A new message for each piece would be garbage, as large as the file.
+    let message = new Uint8Array(0)
     const write = async (blob: Uint8Array): Promise<void> => {
-      const hasRoom = call.write(etcdserverpb.SnapshotResponse.encode({ remainingBytes, blob }))
+      const answer = { remainingBytes, blob }
+      const size = etcdserverpb.SnapshotResponse.encodedSize(answer)
+      if (size > message.length) message = new Uint8Array(size)
+      etcdserverpb.SnapshotResponse.write(answer, message, 0)
+      const hasRoom = call.write(message, 0, size)
       if (!hasRoom && !call.ended) await new Promise<void>((resolve) => (wake = resolve))
     }
     for await (const piece of database.chunks()) {

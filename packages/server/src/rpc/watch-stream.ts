@@ -1,4 +1,4 @@
-import { ApiError, etcdserverpb } from '@etcd-ts/api'
+import { ApiError, etcdserverpb, isOpenEnd } from '@etcd-ts/api'
 import type { AuthStore } from '@etcd-ts/auth'
 import { statusText } from '@etcd-ts/client'
 import { Code, type Status, type StreamCall } from '@etcd-ts/grpc'
@@ -9,7 +9,7 @@ import { auditedRequest } from '../audit/audited-request.ts'
 import type { Requesters } from '../auth/requesters.ts'
 import type { Counters } from '../metrics/index.ts'
 import { statusOf } from './respond.ts'
-import type { WatchWriter } from './watch-writer.ts'
+import { type WatchId, type WatchWriter, watchIdOf } from './watch-writer.ts'
 
 /** What watch streams share. */
 export interface WatchStreamParts {
@@ -38,11 +38,11 @@ const { FilterType } = etcdserverpb
 
 /** A watcher, with the options that its stream applies. */
 class StreamWatcher extends Watcher {
-  readonly id: bigint
+  readonly id: WatchId
   readonly fragment: boolean
   readonly progressNotify: boolean
 
-  constructor(stream: WatchStream, id: bigint, request: etcdserverpb.WatchCreateRequest) {
+  constructor(stream: WatchStream, id: WatchId, request: etcdserverpb.WatchCreateRequest) {
     super(stream, toStart(request.startRevision), wantsOf(request))
     this.id = id
     this.fragment = request.fragment
@@ -66,10 +66,10 @@ function wantsOf({ prevKv, filters }: etcdserverpb.WatchCreateRequest): number {
 export class WatchStream extends WatchReceiver {
   readonly #call: StreamCall
   readonly #parts: WatchStreamParts
-  readonly #watchers = new Map<bigint, StreamWatcher>()
-  #nextId = 0n
+  readonly #watchers = new Map<WatchId, StreamWatcher>()
+  #nextId = 0
   /** Watchers that a compaction has ended, until the client cancels them. */
-  readonly #compacted = new Set<bigint>()
+  readonly #compacted = new Set<WatchId>()
   #progressTimer: Timer | undefined
 
   constructor(call: StreamCall, parts: WatchStreamParts) {
@@ -123,7 +123,7 @@ export class WatchStream extends WatchReceiver {
     }
     const watcher = new StreamWatcher(this, this.#takeId(request.watchId), request)
     this.#watchers.set(watcher.id, watcher)
-    this.#write({ watchId: watcher.id, created: true })
+    this.#written(this.#parts.writer.created(this.#call, watcher.id))
     const key = request.key.length === 0 ? FROM_ZERO : request.key
     this.#parts.watches.add(watcher, key, request.rangeEnd)
     if (watcher.progressNotify) this.#startProgress()
@@ -135,10 +135,9 @@ export class WatchStream extends WatchReceiver {
     const denial = this.#denial(first, rangeEnd)
     if (denial !== undefined) return denial
     if (startRevision < 0n) return new ApiError('compacted').message
-    const isOpenEnded = rangeEnd.length === 1 && rangeEnd[0] === 0
-    if (rangeEnd.length > 0 && !isOpenEnded && Buffer.compare(first, rangeEnd) >= 0)
+    if (rangeEnd.length > 0 && !isOpenEnd(rangeEnd) && Buffer.compare(first, rangeEnd) >= 0)
       return 'mvcc: watcher range is empty'
-    if (watchId !== 0n && this.#isTaken(watchId))
+    if (watchId !== 0n && this.#isTaken(watchIdOf(watchId)))
       return 'mvcc: duplicate watch ID provided on the WatchStream'
     if (this.#watchers.size + this.#compacted.size >= WATCHERS_PER_STREAM_MAX)
       return exhausted(`this stream has ${WATCHERS_PER_STREAM_MAX} watchers`)
@@ -163,18 +162,19 @@ export class WatchStream extends WatchReceiver {
     }
   }
 
-  #isTaken(id: bigint): boolean {
+  #isTaken(id: WatchId): boolean {
     return this.#watchers.has(id) || this.#compacted.has(id)
   }
 
   /** The requested id, or the next that is free on this stream. */
-  #takeId(asked: bigint): bigint {
-    if (asked !== 0n) return asked
+  #takeId(asked: bigint): WatchId {
+    if (asked !== 0n) return watchIdOf(asked)
     while (this.#isTaken(this.#nextId)) this.#nextId++
     return this.#nextId++
   }
 
-  #cancel(id: bigint): void {
+  #cancel(watchId: bigint): void {
+    const id = watchIdOf(watchId)
     const watcher = this.#watchers.get(id)
     if (watcher !== undefined) {
       this.#parts.watches.remove(watcher)
@@ -182,7 +182,7 @@ export class WatchStream extends WatchReceiver {
     } else if (!this.#compacted.delete(id)) {
       return
     }
-    this.#write({ watchId: id, canceled: true })
+    this.#write({ watchId, canceled: true })
   }
 
   #answerProgress(): void {
@@ -214,7 +214,7 @@ export class WatchStream extends WatchReceiver {
     for (const watcher of this.#watchers.values()) {
       const { id, progressNotify, isQuiet, state, start } = watcher
       if (!progressNotify) continue
-      if (isQuiet && state === 'synced' && start <= watches.revision + 1) this.#write({ watchId: id })
+      if (isQuiet && state === 'synced' && start <= watches.revision + 1) this.#write({ watchId: BigInt(id) })
       watcher.isQuiet = true
     }
   }
@@ -235,7 +235,7 @@ export class WatchStream extends WatchReceiver {
     const { id } = watcher
     this.#watchers.delete(id)
     this.#compacted.add(id)
-    this.#write({ watchId: id, canceled: true, compactRevision: revision }, 0)
+    this.#write({ watchId: BigInt(id), canceled: true, compactRevision: revision }, 0)
   }
 
   override overflowed(): void {
@@ -247,10 +247,13 @@ export class WatchStream extends WatchReceiver {
   }
 
   #write(response: etcdserverpb.WatchResponseInit, headerRevision?: number): void {
-    if (!this.#parts.writer.control(this.#call, response, headerRevision)) {
-      this.isFull = true
-      this.#pause()
-    }
+    this.#written(this.#parts.writer.control(this.#call, response, headerRevision))
+  }
+
+  #written(acceptsMore: boolean): void {
+    if (acceptsMore) return
+    this.isFull = true
+    this.#pause()
   }
 
   /** Stops reading from a client that does not read itself. */

@@ -1,4 +1,4 @@
-import { etcdserverpb, sizeOfVarint64, writeVarint64 } from '@etcd-ts/api'
+import { etcdserverpb, sizeOfVarint, sizeOfVarint64, writeVarint, writeVarint64 } from '@etcd-ts/api'
 import type { StreamCall } from '@etcd-ts/grpc'
 import { BATCH_HEAD_BYTES, type WatchBatch } from '@etcd-ts/mvcc'
 import { HeaderWriter } from './header-writer.ts'
@@ -6,9 +6,21 @@ import { type HeaderSource, memberHeader } from './header.ts'
 
 const { WatchResponse } = etcdserverpb
 
+/**
+ * The id of a watcher on its stream: a number, which a `Map` finds sooner and which takes no memory, unless the client has chosen
+ * one that a number cannot hold.
+ */
+export type WatchId = number | bigint
+
+export function watchIdOf(id: bigint): WatchId {
+  return id >= 0n && id <= Number.MAX_SAFE_INTEGER ? Number(id) : id
+}
+
 const WATCH_ID_TAG = 0x10
 const FRAGMENT_TAG = 0x38
 const EVENT_LENGTH_AT = 1
+/** `created`, which is true. */
+const CREATED = [0x18, 1] as const
 
 /**
  * Writes the responses of watch streams (`proto/etcdserverpb/rpc.proto`):
@@ -20,10 +32,19 @@ const EVENT_LENGTH_AT = 1
 export class WatchWriter {
   readonly #source: HeaderSource
   readonly #header: HeaderWriter
+  /** Where the answers to new watchers are written: header and id before `CREATED`. */
+  readonly #created = Buffer.from([...new Uint8Array(BATCH_HEAD_BYTES), ...CREATED])
 
   constructor(source: HeaderSource) {
     this.#source = source
     this.#header = new HeaderWriter(source.cluster.id, source.memberId)
+  }
+
+  /** Confirms a new watcher. A client that comes back has tens of thousands of them. */
+  created(call: StreamCall, watchId: WatchId): boolean {
+    const out = this.#created
+    const start = this.#writeHead(out, BATCH_HEAD_BYTES, watchId, this.#source.store.revision)
+    return call.write(out, start, out.length)
   }
 
   /** Sends a response without events. @param revision for the header */
@@ -38,13 +59,13 @@ export class WatchWriter {
   }
 
   /** Sends a batch in one response. @returns what `StreamCall.write` does */
-  batch(call: StreamCall, watchId: bigint, { bytes, revision }: WatchBatch): boolean {
+  batch(call: StreamCall, watchId: WatchId, { bytes, revision }: WatchBatch): boolean {
     const start = this.#writeHead(bytes, BATCH_HEAD_BYTES, watchId, revision)
     return call.write(bytes, start, bytes.length)
   }
 
   /** Sends a batch in responses below `bytesMax`, unless a single event is larger. */
-  fragments(call: StreamCall, watchId: bigint, { bytes, revision }: WatchBatch, bytesMax: number): boolean {
+  fragments(call: StreamCall, watchId: WatchId, { bytes, revision }: WatchBatch, bytesMax: number): boolean {
     let accepts = true
     for (let from = BATCH_HEAD_BYTES; from < bytes.length;) {
       let to = eventEnd(bytes, from)
@@ -64,16 +85,21 @@ export class WatchWriter {
   }
 
   /** Writes header and id so that they end at `end`. @returns where they begin */
-  #writeHead(out: Uint8Array, end: number, watchId: bigint, revision: number): number {
+  #writeHead(out: Uint8Array, end: number, watchId: WatchId, revision: number): number {
     const { term } = this.#source.loop
-    const idSize = watchId === 0n ? 0 : 1 + sizeOfVarint64(watchId)
+    const idSize = watchId === 0 ? 0 : 1 + sizeOfId(watchId)
     const start = end - idSize - this.#header.size(revision, term)
     const at = this.#header.write(out, start, revision, term)
-    if (watchId === 0n) return start
+    if (watchId === 0) return start
     out[at] = WATCH_ID_TAG
-    writeVarint64(out, at + 1, watchId)
+    if (typeof watchId === 'number') writeVarint(out, at + 1, watchId)
+    else writeVarint64(out, at + 1, watchId)
     return start
   }
+}
+
+function sizeOfId(watchId: WatchId): number {
+  return typeof watchId === 'number' ? sizeOfVarint(watchId) : sizeOfVarint64(watchId)
 }
 
 /** Where the event ends that begins at `at`. */

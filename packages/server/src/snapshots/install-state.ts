@@ -4,6 +4,7 @@ import type { MvccStore, WatchHub } from '@etcd-ts/mvcc'
 import type { Snapshot } from '@etcd-ts/raft'
 import type { Alarms } from '../apply/alarms.ts'
 import type { Applier } from '../apply/applier.ts'
+import type { Tokens } from '../auth/tokens.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import { restoreV2Snapshot } from '../membership/v2-snapshot.ts'
 import type { VersionGate } from '../membership/version-gate.ts'
@@ -16,6 +17,7 @@ export interface StateParts {
   readonly store: MvccStore
   readonly lessor: Lessor
   readonly authStore: AuthStore
+  readonly tokens: Tokens
   readonly alarms: Alarms
   readonly applier: Applier
   readonly watches: WatchHub
@@ -52,7 +54,7 @@ export function installDatabase(
 
 /** @param swapped is called in the turn in which the rows are replaced */
 async function replaceRows(
-  { store, lessor, authStore, alarms, watches }: StateParts,
+  { store, lessor, authStore, tokens, alarms, watches }: StateParts,
   path: string,
   swapped: () => void,
 ): Promise<void> {
@@ -61,6 +63,7 @@ async function replaceRows(
     alarms.reload()
     lessor.replace(leases)
     authStore.reload()
+    tokens.usersReplaced()
     swapped()
     watches.storeReplaced()
   }

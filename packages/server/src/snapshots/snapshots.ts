@@ -11,6 +11,7 @@ import { encodeV2Snapshot } from '../membership/v2-snapshot.ts'
 import type { SnapshotKeeper } from '../raft/driven-parts.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import type { Tasks } from '../raft/tasks.ts'
+import { RecentLog } from './recent-log.ts'
 import { type StateParts, installState } from './install-state.ts'
 import { receivedDatabaseName, removeReceivedDatabases } from './received-database.ts'
 
@@ -18,6 +19,8 @@ import { receivedDatabaseName, removeReceivedDatabases } from './received-databa
 const SENDING_MAX = 16
 /** After sending a snapshot, the log is not cut for this long, so that it reaches back to the snapshot. */
 const KEEP_LOG_AFTER_SENDING_MS = 30_000
+/** Snapshots are larger than this only if they hold many keys of API 2. */
+const SMALL_BYTES = 1024 * 1024
 
 export interface SnapshotsParts extends StateParts {
   /** The folder of the `.snap` files and the states. */
@@ -46,13 +49,17 @@ export class Snapshots implements SnapshotKeeper {
   readonly #parts: SnapshotsParts
   /** Index of the newest snapshot, own or received. */
   #index: number
+  /** Whether the last snapshot that was taken was small. */
+  #isSmall = true
   #taking: Promise<void> | undefined
+  readonly #recentLog: RecentLog
   readonly #sendingTo = new Set<bigint>()
   #keepLogUntilMs = 0
 
   constructor(parts: SnapshotsParts) {
     this.#parts = parts
     this.#index = parts.snapshotIndex
+    this.#recentLog = new RecentLog(parts)
   }
 
   /** Resolves when no snapshot is being taken. */
@@ -60,14 +67,29 @@ export class Snapshots implements SnapshotKeeper {
     await this.#taking
   }
 
-  /** Takes a snapshot if the log behind the last one has grown enough. */
+  /** Takes a snapshot if it is time for one. */
   applied(last: Entry): void {
-    if (this.#taking !== undefined || last.index - this.#index <= this.#parts.config.snapshotCount) return
+    if (this.#mayCutLog()) this.#recentLog.applied(last)
+    if (this.#taking !== undefined || !this.#isDue(last)) return
     this.#taking = this.#take(last)
       .catch((error: unknown) => this.#parts.tasks.fail(error))
       .finally(() => {
         this.#taking = undefined
       })
+  }
+
+  /**
+   * The log behind the last snapshot has grown enough, or reached another segment: a start reads all segments from the snapshot on,
+   * and entries may be large.
+   *
+   * The entries of the first term are those for the first members. A snapshot of them alone is the mark of a restored cluster, whose
+   * log lacks the keys from before.
+   */
+  #isDue({ index, term }: Entry): boolean {
+    const { config, wal } = this.#parts
+    if (term === 1) return false
+    if (index - this.#index > config.snapshotCount) return true
+    return this.#isSmall && this.#index < wal.segmentIndex && wal.segmentIndex <= index
   }
 
   /** Writes a snapshot of everything up to an entry, so that the log before it can be cut. */
@@ -82,12 +104,18 @@ export class Snapshots implements SnapshotKeeper {
     wal.append(log.initialState().hardState, [], { index, term, confState })
     await wal.sync()
     wal.releaseTo(index)
-    log.createSnapshot(index, confState, data)
+    if (index > log.snapshot().metadata.index) log.createSnapshot(index, confState, undefined)
     this.#index = index
+    this.#isSmall = data.length <= SMALL_BYTES
     logger.info('saved snapshot', { 'snapshot-index': index })
-    if (this.#sendingTo.size > 0 || clock.monotonicMs() < this.#keepLogUntilMs) return
+    if (!this.#mayCutLog()) return
     const compactIndex = index - this.#parts.config.snapshotCatchupEntries
     if (compactIndex >= log.firstIndex()) log.compact(compactIndex)
+  }
+
+  /** Whether no follower continues behind a state that it has just been sent. */
+  #mayCutLog(): boolean {
+    return this.#sendingTo.size === 0 && this.#parts.clock.monotonicMs() >= this.#keepLogUntilMs
   }
 
   /** Sends a follower the state as it is now, which is newer than what `message` asks for. */
@@ -122,7 +150,7 @@ export class Snapshots implements SnapshotKeeper {
       // Both show the state of this moment, although writing them takes a while.
       const [data, database] = await Promise.all([
         encodeV2Snapshot(cluster.v2.image(), clock),
-        backend.exportBbolt(),
+        backend.exportBbolt({ lendsPieces: true }),
       ])
       const snapshot: Snapshot = { data, metadata: { confState, index, term } }
       return await transport.sendSnapshot({ ...message, snapshot }, database)

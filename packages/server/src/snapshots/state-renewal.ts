@@ -1,10 +1,9 @@
 import { etcdserverpb } from '@etcd-ts/api'
 import type { Backend } from '@etcd-ts/backend'
 import { type Member, hexId } from '@etcd-ts/data-dir'
-import type { Clock } from '@etcd-ts/platform'
+import { type Clock, messageOf } from '@etcd-ts/platform'
 import type { MemoryStorage } from '@etcd-ts/raft'
 import type { Wal } from '@etcd-ts/wal'
-import { textOf } from '../config/index.ts'
 import type { CorruptionChecks } from '../corruption/corruption-checks.ts'
 import { doubtState, isStateInDoubt, trustState } from '../corruption/doubt.ts'
 import { type StateRequestParts, requestState } from '../corruption/state-request.ts'
@@ -55,7 +54,7 @@ export class StateRenewal {
       try {
         await this.#renew(signal)
       } catch (error) {
-        if (!signal.aborted) logger.warn('failed to fetch the state anew', { error: textOf(error) })
+        if (!signal.aborted) logger.warn('failed to fetch the state anew', { error: messageOf(error) })
       }
     }
   }

@@ -2,6 +2,7 @@ import { formatJson } from '@etcd-ts/api'
 import { V2Code, V2Error } from '@etcd-ts/v2store'
 import type { HttpRequest, HttpResponse } from '../http/messages.ts'
 import { collectBody } from '../http/whole-body.ts'
+import type { RaftLoop } from '../raft/raft-loop.ts'
 import { KEYS_ROOT } from './keys-request.ts'
 
 /** Answers with JSON. */
@@ -10,6 +11,18 @@ export function answerJson(response: HttpResponse, status: number, body: string)
   response.setHeader('Content-Type', 'application/json')
   response.setHeader('Content-Length', Buffer.byteLength(body))
   response.end(body)
+}
+
+/** Sets the headers of an answer from the store. @param index of the store */
+export function setStoreHeaders(
+  response: HttpResponse,
+  index: number,
+  { committedIndex, term }: Pick<RaftLoop, 'committedIndex' | 'term'>,
+): void {
+  response.setHeader('Content-Type', 'application/json')
+  response.setHeader('X-Etcd-Index', index)
+  response.setHeader('X-Raft-Index', committedIndex)
+  response.setHeader('X-Raft-Term', term)
 }
 
 /** Answers with an error: `{"message":...}`, without a newline. Errors of keys have another form. */

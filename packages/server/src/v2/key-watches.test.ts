@@ -111,7 +111,8 @@ void test('who does not read is dropped after a hundred unread events, and delay
   const chunks: Buffer[] = []
   slow.on('data', (chunk: Buffer) => chunks.push(chunk))
   slow.resume()
-  while (chunks.at(-1)?.toString('latin1').endsWith('0\r\n\r\n') !== true) await once(slow, 'data')
+  // The end may come in two pieces.
+  while (!Buffer.concat(chunks.slice(-2)).toString('latin1').endsWith('0\r\n\r\n')) await once(slow, 'data')
   const events =
     Buffer.concat(chunks)
       .toString('latin1')

@@ -1,5 +1,6 @@
-import { type V2Event, type V2Watcher, eventChunks } from '@etcd-ts/v2store'
+import { type V2Event, type V2Watcher, eventText } from '@etcd-ts/v2store'
 import type { HttpResponse } from '../http/messages.ts'
+import { setStoreHeaders } from './answers.ts'
 import { KEYS_ROOT, type KeysRequest } from './keys-request.ts'
 import type { V2Parts } from './v2-parts.ts'
 
@@ -36,10 +37,7 @@ export class KeyWatches {
       this.#ready.delete(watch)
       watcher.close()
     })
-    response.setHeader('Content-Type', 'application/json')
-    response.setHeader('X-Etcd-Index', watcher.startIndex)
-    response.setHeader('X-Raft-Index', loop.committedIndex)
-    response.setHeader('X-Raft-Term', loop.term)
+    setStoreHeaders(response, watcher.startIndex, loop)
     response.flushHeaders()
     watcher.onReady = () => this.#schedule(watch)
     this.#schedule(watch)
@@ -84,7 +82,7 @@ export class KeyWatches {
 function lineOf(event: V2Event, lines: Map<V2Event, string>): string {
   let line = lines.get(event)
   if (line === undefined) {
-    line = `${[...eventChunks(event, KEYS_ROOT)].join('')}\n`
+    line = `${eventText(event, KEYS_ROOT)}\n`
     lines.set(event, line)
   }
   return line

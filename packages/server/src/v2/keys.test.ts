@@ -130,17 +130,23 @@ void test('every code that requests of keys can get', async (t) => {
 void test('what is asked goes into the log', async (t) => {
   const world = await V2World.open(t)
   await world.ask('PUT', '/v2/keys/a?prevIndex=7', { form: 'value=v&dir=false&prevValue=p&prevExist=true' })
-  await world.ask('GET', '/v2/keys/a?quorum=true&sorted=true&recursive=true')
   await world.ask('POST', '/v2/keys/q', { form: 'value=job&noValueOnSuccess=true' })
   await world.ask('DELETE', '/v2/keys/q?recursive=true', { form: 'dir=true' })
-  const [put, read, post, removal] = world.proposed
+  const [put, post, removal] = world.proposed
   assert.deepEqual(
     [put?.Method, put?.Path, put?.Val, put?.PrevValue, put?.PrevIndex, put?.PrevExist],
     ['PUT', '/1/a', 'v', 'p', 7n, true],
   )
-  assert.deepEqual([read?.Method, read?.Sorted, read?.Recursive, read?.Quorum], ['QGET', true, true, true])
   assert.deepEqual([post?.Method, post?.Path, post?.Val, post?.Expiration], ['POST', '/1/q', 'job', 0n])
   assert.deepEqual([removal?.Method, removal?.Recursive, removal?.Dir], ['DELETE', true, false])
+})
+
+void test('a read with a quorum shows what others have committed, and adds nothing to the log', async (t) => {
+  const world = await V2World.open(t)
+  world.unapplied = () => void world.store.set('/1/a', { value: 'of others' })
+  assert.match((await world.ask('GET', '/v2/keys/a?quorum=true')).body, /"value":"of others"/)
+  assert.equal((await world.ask('GET', '/v2/keys/b?quorum=true')).status, 404)
+  assert.deepEqual(world.proposed, [])
 })
 
 void test('lives end when they should, also those that no clock can tell', async (t) => {
@@ -210,4 +216,32 @@ void test('a large directory is answered in parts, whole', async (t) => {
   const { node } = JSON.parse(body) as { node: { nodes: { nodes: { key: string }[] }[] } }
   const keys = node.nodes[0]?.nodes.map(({ key }) => key)
   assert.deepEqual(keys, Array.from({ length: 5000 }, (_, i) => `/dir/${i}`).sort())
+})
+
+void test('other work comes in between the parts, however fast the client reads', async (t) => {
+  const world = await V2World.open(t)
+  for (let i = 0; i < 5000; i++) world.store.set(`/1/dir/${i}`, { value: 'x'.repeat(50) })
+  let turn = 0
+  let isAnswered = false
+  const count = (): void => {
+    turn++
+    if (!isAnswered) setImmediate(count)
+  }
+  const turnsOfParts: number[] = []
+  const observed = (parts: Iterator<string>): Iterator<string> => ({
+    next: () => {
+      turnsOfParts.push(turn)
+      return parts.next()
+    },
+  })
+  const read = world.store.read.bind(world.store)
+  world.store.read = (...asked) => {
+    const reading = read(...asked)
+    return { ...reading, rest: reading.rest && observed(reading.rest) }
+  }
+  count()
+  await world.ask('GET', '/v2/keys/dir')
+  isAnswered = true
+  assert.ok(turnsOfParts.length > 3)
+  assert.equal(new Set(turnsOfParts).size, turnsOfParts.length)
 })

@@ -1,10 +1,11 @@
 import type { etcdserverpb } from '@etcd-ts/api'
 import { hexId } from '@etcd-ts/data-dir'
-import { V2Code, type V2Event, eventChunks } from '@etcd-ts/v2store'
+import type { Steps } from '@etcd-ts/platform'
+import { V2Code, type V2Event, eventText } from '@etcd-ts/v2store'
 import type { HttpRequest, HttpResponse } from '../http/messages.ts'
 import { refusesMethod } from '../http/answer.ts'
 import { collectBody } from '../http/whole-body.ts'
-import { answerKeyError, whenKnown } from './answers.ts'
+import { answerKeyError, setStoreHeaders, whenKnown } from './answers.ts'
 import { FORM_BYTES_MAX, type Form, FormError, isForm, parseForm } from './form.ts'
 import type { V2Guard } from './guard.ts'
 import { KeyWatches } from './key-watches.ts'
@@ -17,6 +18,8 @@ const METHODS = ['HEAD', 'GET', 'PUT', 'POST', 'DELETE']
 const SHORTENED = ['set', 'create', 'update', 'compareAndSwap']
 
 const NS_PER_SECOND = 1_000_000_000n
+/** An answer that is longer leaves in several parts. */
+const WRITTEN_AT_ONCE_CHARS = 64 * 1024
 
 /** `/v2/keys` and everything below it. */
 export class Keys {
@@ -59,19 +62,31 @@ export class Keys {
   }
 
   #answer(request: HttpRequest, response: HttpResponse, asked: KeysRequest): void {
-    const { cluster, proposer } = this.#parts
-    const isQuorumRead = request.method === 'GET' && asked.quorum
-    if (isWrite(request) || isQuorumRead) {
-      const method = isQuorumRead ? 'QGET' : (request.method ?? '')
-      proposer.v2<V2Event>(this.#proposal(method, asked)).then(
-        (event) => this.#answerEvent(response, event, asked.noValueOnSuccess),
-        (error: unknown) => answerKeyError(response, error),
-      )
+    const { loop, proposer } = this.#parts
+    const fail = (error: unknown): void => answerKeyError(response, error)
+    if (isWrite(request)) {
+      proposer
+        .v2<V2Event>(this.#proposal(request.method ?? '', asked))
+        .then((event) => this.#answerEvent(response, event, asked.noValueOnSuccess), fail)
+    } else if (request.method === 'GET' && asked.quorum) {
+      // Etcd sends such a read through the log; a ReadIndex round promises the same without a sync.
+      loop
+        .catchUp()
+        .then(() => this.#answerNode(response, asked))
+        .catch(fail)
     } else if (asked.wait) {
       this.#watches.serve(response, asked)
     } else {
-      this.#answerEvent(response, cluster.v2.get(asked.path, asked), asked.noValueOnSuccess)
+      this.#answerNode(response, asked)
     }
+  }
+
+  /** Answers with what this member has now. @throws V2Error */
+  #answerNode(response: HttpResponse, { path, recursive, sorted }: KeysRequest): void {
+    const { index, text, rest } = this.#parts.cluster.v2.read(path, { recursive, sorted }, KEYS_ROOT)
+    setStoreHeaders(response, index, this.#parts.loop)
+    if (rest === undefined) endWith(response, `${text}\n`)
+    else this.#writeListing(response, text, rest)
   }
 
   /** The request in the form of the log. */
@@ -99,40 +114,36 @@ export class Keys {
     return BigInt.asIntN(64, this.#times.nextNs() + ttl * NS_PER_SECOND)
   }
 
+  /** Answers with what a write has done. */
   #answerEvent(response: HttpResponse, event: V2Event, noValue: boolean): void {
     const { action } = event
     const isCreated = action === 'create' || (action === 'set' && event.prevNode === undefined)
     response.statusCode = isCreated ? 201 : 200
-    response.setHeader('Content-Type', 'application/json')
-    response.setHeader('X-Etcd-Index', event.index)
-    response.setHeader('X-Raft-Index', this.#parts.loop.committedIndex)
-    response.setHeader('X-Raft-Term', this.#parts.loop.term)
-    if (noValue && SHORTENED.includes(action)) {
-      endWith(response, `{"action":"${action}"}\n`)
-      return
-    }
-    const chunks = eventChunks(event, KEYS_ROOT)
-    const first = chunks.next().value as string
-    const second = chunks.next()
-    if (second.done === true) {
-      endWith(response, `${first}\n`)
-      return
-    }
-    response.write(first)
-    this.#writeChunks(response, second.value, chunks)
+    setStoreHeaders(response, event.index, this.#parts.loop)
+    const isShort = noValue && SHORTENED.includes(action)
+    endWith(response, isShort ? `{"action":"${action}"}\n` : `${eventText(event, KEYS_ROOT)}\n`)
   }
 
-  /** Writes a large directory, one chunk per turn, and pauses while the client does not read. */
-  #writeChunks(response: HttpResponse, chunk: string, rest: Iterator<string>): void {
-    if (response.destroyed) return
-    const next = rest.next()
-    if (next.done === true) {
-      response.end(`${chunk}\n`)
-      return
+  /** Writes a large directory beside everything else, and pauses while the client does not read. */
+  #writeListing(response: HttpResponse, text: string, rest: Iterator<string>): void {
+    void this.#parts.longWork.run(this.#write(response, text, rest), () => !response.destroyed)
+  }
+
+  *#write(response: HttpResponse, text: string, rest: Iterator<string>): Steps<void> {
+    for (let next = rest.next(); next.done !== true; next = rest.next()) {
+      text += next.value
+      if (text.length >= WRITTEN_AT_ONCE_CHARS) {
+        if (!response.write(text)) {
+          // A fast client's system takes the text at once, and `drain` comes within the same turn.
+          response.once('drain', () => this.#writeListing(response, '', rest))
+          return
+        }
+        text = ''
+      }
+      yield
     }
-    const goOn = (): void => this.#writeChunks(response, next.value, rest)
-    if (response.write(chunk)) this.#parts.clock.soon(goOn)
-    else response.once('drain', goOn)
+    if (response.headersSent) response.end(`${text}\n`)
+    else endWith(response, `${text}\n`)
   }
 }
 

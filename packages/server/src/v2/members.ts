@@ -1,5 +1,5 @@
 import { ApiError, JsonError, JsonNumber, type JsonValue, formatJson, parseJson } from '@etcd-ts/api'
-import { type Member, hexId } from '@etcd-ts/data-dir'
+import { type Member, hexId, parseHexId } from '@etcd-ts/data-dir'
 import type { HttpRequest, HttpResponse } from '../http/messages.ts'
 import { ConfigError, parseUrl } from '../config/index.ts'
 import { answerError, refusesMethod } from '../http/answer.ts'
@@ -18,7 +18,6 @@ export interface MembersParts {
 }
 
 const METHODS = ['GET', 'POST', 'DELETE', 'PUT']
-const UINT64_HEX_DIGITS = 16
 
 /** `/v2/members`: the members of the cluster. */
 export class Members {
@@ -87,7 +86,7 @@ export class Members {
       answerError(response, 405, 'Method Not Allowed')
       return
     }
-    const id = parseId(name)
+    const id = parseHexId(name)
     if (id === undefined) {
       answerMessage(response, 404, `No such member: ${name}`)
       return
@@ -129,14 +128,6 @@ function answerFailure(response: HttpResponse, error: unknown): void {
 function memberJson({ id, name, peerUrls, clientUrls }: Member): string {
   const urls = `"peerURLs":${formatJson([...peerUrls])},"clientURLs":${formatJson([...clientUrls])}`
   return `{"id":"${hexId(id)}","name":${formatJson(name)},${urls}}`
-}
-
-/** Reads a hexadecimal id; undefined when it is invalid. */
-function parseId(text: string): bigint | undefined {
-  const digits = text.replace(/^0+(?=.)/, '')
-  return /^[0-9a-fA-F]+$/.test(digits) && digits.length <= UINT64_HEX_DIGITS
-    ? BigInt(`0x${digits}`)
-    : undefined
 }
 
 /** Gives `onUrls` the peer URLs in a request's body. Answers an invalid body itself (400, 415). */

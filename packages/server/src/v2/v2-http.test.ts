@@ -188,7 +188,10 @@ void test('statistics of the member, the leader and the store', async (t) => {
     'sendBandwidthRate',
   ])
   assert.deepEqual([self['id'], self['state'], self['sendAppendRequestCnt']], ['3e', 'StateLeader', 2])
-  assert.match(JSON.stringify(self['leaderInfo']), /^\{"leader":"3e","uptime":"1\.5\d*s","startTime":"2/)
+  const leaderInfo = /^\{"leader":"3e","uptime":"([\d.]+)s","startTime":"2/.exec(
+    JSON.stringify(self['leaderInfo']),
+  )
+  assert.ok(Number(leaderInfo?.[1]) >= 1.5)
   assert.equal(
     (await world.ask('GET', '/v2/stats/leader')).body,
     '{"leader":"3e","followers":{"ab":{"latency":{"current":0.25,"average":0.25,"standardDeviation":0,' +

@@ -1,4 +1,4 @@
-import type { Clock } from '@etcd-ts/platform'
+import type { Clock, LongWork } from '@etcd-ts/platform'
 import type { Cluster } from '../membership/cluster.ts'
 import type { Proposer } from '../raft/proposer.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
@@ -7,7 +7,8 @@ import type { RaftLoop } from '../raft/raft-loop.ts'
 export interface V2Parts {
   /** The API reads and watches its v2 store, but writes through the log. */
   readonly cluster: Pick<Cluster, 'id' | 'v2'>
-  readonly loop: Pick<RaftLoop, 'committedIndex' | 'term'>
+  readonly loop: Pick<RaftLoop, 'committedIndex' | 'term' | 'catchUp'>
   readonly proposer: Pick<Proposer, 'v2'>
   readonly clock: Clock
+  readonly longWork: LongWork
 }

@@ -3,6 +3,7 @@
  * tests/README.md lists the variables.
  */
 import { relative } from 'node:path'
+import { fileURLToPath } from 'node:url'
 
 /** Whether every case runs at full length, and a missing program is a failure instead of a reason to skip. */
 export const inCi = process.env['CI'] === 'true'
@@ -71,13 +72,16 @@ export async function underSeed<T>(
   run: () => T | Promise<T>,
   variables: Readonly<Record<string, number>> = {},
 ): Promise<T> {
+  // The program that runs may import several files.
+  const place = new Error().stack?.match(/file:.*\.test\.js/)?.[0]
   try {
     return await run()
   } catch (cause) {
     const settings = Object.entries({ ETCD_TS_SEED: seed, ...variables }).map(
       ([name, value]) => `${name}=${value}`,
     )
-    const file = relative('', process.argv[1] ?? '').replace(/\bdist\b(.*)\.js$/, 'src$1.ts')
+    const path = place === undefined ? (process.argv[1] ?? '') : fileURLToPath(place)
+    const file = relative('', path).replace(/\bdist\b(.*)\.js$/, 'src$1.ts')
     throw new Error(`seed ${seed} fails; to repeat it: ${settings.join(' ')} npm test -- ${file}`, { cause })
   }
 }

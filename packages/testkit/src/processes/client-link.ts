@@ -1,5 +1,6 @@
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { type Scope, freeAfter } from '../base/scope.ts'
+import { resetConnection } from './reset-connection.ts'
 
 const EVERYTHING = { requests: Infinity, answers: Infinity }
 
@@ -46,7 +47,7 @@ export class ClientLink {
 
   /** Resets all connections that stand. */
   cut(): void {
-    for (const socket of this.#sockets) socket.resetAndDestroy()
+    for (const socket of this.#sockets) resetConnection(socket)
   }
 
   /** Holds up all bytes, also of new connections, as a network does that is gone without a word. */
@@ -66,8 +67,8 @@ export class ClientLink {
     const reset = (): void => {
       if (client.destroyed) return
       this.cuts++
-      client.resetAndDestroy()
-      server.resetAndDestroy()
+      resetConnection(client)
+      resetConnection(server)
     }
     const { requests, answers } = this.#passes
     this.#passes = EVERYTHING

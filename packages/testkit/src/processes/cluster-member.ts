@@ -1,12 +1,13 @@
 import { rmSync } from 'node:fs'
 import { etcdserverpb } from '@etcd-ts/api'
-import { GrpcClient } from '../clients/grpc-client.ts'
+import { type CallOptions, GrpcClient } from '../clients/grpc-client.ts'
 import { hexOfId } from './member-id.ts'
 import { type ServerProgram } from './programs.ts'
 import { type Scope, freeAfter } from '../base/scope.ts'
 import { type Exit, type ServerProcess } from './server-process.ts'
 
-const STATUS_TIMEOUT_MS = 1_000
+/** A member that does not answer for so long counts as one that is down, and others are looked at. */
+const NO_ANSWER_MS = 1_000
 
 /** One member of a `ClusterProcess`. */
 export class ClusterMember {
@@ -85,15 +86,15 @@ export class ClusterMember {
   }
 
   /** @throws GrpcError */
-  status(timeoutMs = STATUS_TIMEOUT_MS): Promise<etcdserverpb.StatusResponse> {
-    return this.grpc.call(etcdserverpb.MaintenanceService.Status, {}, { timeoutMs })
+  status(options: CallOptions = {}): Promise<etcdserverpb.StatusResponse> {
+    return this.grpc.call(etcdserverpb.MaintenanceService.Status, {}, options)
   }
 
   /** The member's status, or undefined when it is down, paused or does not answer. */
   async statusIfUp(): Promise<etcdserverpb.StatusResponse | undefined> {
     if (!this.isUp) return undefined
     try {
-      return await this.status()
+      return await this.status({ timeoutMs: NO_ANSWER_MS })
     } catch {
       return undefined // whoever asks looks at those who answer
     }

@@ -45,7 +45,7 @@ export interface MemberHash {
   readonly hash: number
 }
 
-const WAIT_MS = 30_000
+const WAIT_MS = 120_000
 const CHANGE_TIMEOUT_MS = 5_000
 
 /**

@@ -8,6 +8,7 @@ import { pathToFileURL } from 'node:url'
 import { type Fault, FaultInjector } from './fault-injector.ts'
 import type { Scope } from '../base/scope.ts'
 import { makeTempDir } from '../base/temp-dir.ts'
+import { eventually } from '../clients/eventually.ts'
 
 /** Runs a small program with faults and returns what it printed. */
 async function run(
@@ -75,6 +76,27 @@ void test('a delay holds the call up and lets it succeed', async (t) => {
   const { output, journal } = await run(t, [{ calls: ['fdatasync'], delayMs: 20, times: 1 }], SYNC)
   assert.equal(output, 'ok ok ok ok')
   assert.deepEqual(journal, ['fdatasync log.wal passed'])
+})
+
+void test('a call that stalls goes on once the fault is switched off', async (t) => {
+  const faults = new FaultInjector(t)
+  const goOn = faults.inject({ calls: ['fdatasync', 'write'], stalls: true })
+  const program = `
+import fs, { fdatasyncSync, openSync } from 'node:fs'
+const file = openSync('file', 'w')
+fs.write(file, 'a', () => fdatasyncSync(file))`
+  const folder = makeTempDir(t, 'program')
+  const env = { ...process.env, ...faults.environment() }
+  const child = spawn(process.execPath, ['--input-type=module', '--eval', program], { cwd: folder, env })
+  const ended = once(child, 'close')
+  await eventually('the call to stall', 120_000, () =>
+    Promise.resolve(faults.journal().length > 0 || undefined),
+  )
+  assert.equal(child.exitCode, null)
+  assert.equal(readFileSync(join(folder, 'file'), 'utf8'), '')
+  goOn()
+  assert.deepEqual(await ended, [0, null])
+  assert.equal(readFileSync(join(folder, 'file'), 'utf8'), 'a')
 })
 
 void test('a fault without an error lets calls pass before the next one', async (t) => {

@@ -3,10 +3,19 @@
 import fs from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import type { Fault, FaultCall } from './fault-injector.ts'
 
 const folder = process.env['TESTKIT_FAULTS']
 if (folder !== undefined) await install(folder)
+
+/** How often a call that stalls looks whether its fault is still there. */
+const LOOK_MS = 10
+
+/** A fault that a call has met, and the file that is there until it is switched off. */
+interface MetFault extends Fault {
+  readonly file: string
+}
 
 type Callback = (error: Error) => void
 type AnyFunction = (...args: unknown[]) => unknown
@@ -44,10 +53,10 @@ async function install(root: string): Promise<void> {
   }
 
   /** The fault that applies to this call, claimed if it is one of a limited number. */
-  const faultOf = (call: FaultCall, target: unknown): Fault | undefined =>
+  const faultOf = (call: FaultCall, target: unknown): MetFault | undefined =>
     inside ? undefined : asInside(() => claim(call, target))
 
-  const claim = (call: FaultCall, target: unknown): Fault | undefined => {
+  const claim = (call: FaultCall, target: unknown): MetFault | undefined => {
     for (const name of original.readdirSync(active).sort()) {
       const file = join(active, name)
       let fault: Fault
@@ -66,9 +75,21 @@ async function install(root: string): Promise<void> {
         }
       }
       original.appendFileSync(journal, `${call} ${path} ${fault.crash ?? fault.error ?? 'passed'}\n`)
-      return fault
+      return { ...fault, file }
     }
     return undefined
+  }
+
+  const isStalled = ({ stalls, file }: MetFault): boolean => stalls === true && original.existsSync(file)
+
+  const holdUpSync = (fault: MetFault): void => {
+    if (fault.delayMs !== undefined) Atomics.wait(waitCell, 0, 0, fault.delayMs)
+    while (isStalled(fault)) Atomics.wait(waitCell, 0, 0, LOOK_MS)
+  }
+
+  const holdUp = async (fault: MetFault): Promise<void> => {
+    if (fault.delayMs !== undefined) await sleep(fault.delayMs)
+    while (isStalled(fault)) await sleep(LOOK_MS)
   }
 
   const die = (): never => {
@@ -109,7 +130,7 @@ async function install(root: string): Promise<void> {
     const wrapped = (...args: unknown[]): unknown => {
       const fault = faultOf(call, args[0])
       crashBefore(fault, args)
-      if (fault?.delayMs !== undefined) Atomics.wait(waitCell, 0, 0, fault.delayMs)
+      if (fault !== undefined) holdUpSync(fault)
       const error = fault === undefined ? undefined : errorOf(fault, call)
       if (error !== undefined) throw error
       const result = asInside(() => run(...args))
@@ -134,9 +155,11 @@ async function install(root: string): Promise<void> {
           opened(error, fd)
         }
       }
-      if (fault?.error === undefined && fault?.delayMs === undefined) return run(...args)
+      if (fault === undefined) return run(...args)
       const error = errorOf(fault, call)
-      setTimeout(() => (error === undefined ? run(...args) : callback(error)), fault.delayMs ?? 0)
+      void holdUp(fault).then(() =>
+        setImmediate(() => (error === undefined ? run(...args) : callback(error))),
+      )
       return undefined
     }
     Object.assign(fs, { [name]: wrapped })
@@ -152,7 +175,7 @@ async function install(root: string): Promise<void> {
     const wrapped = async function (this: unknown, ...args: unknown[]): Promise<unknown> {
       const fault = faultOf(call, target(this, args))
       crashBefore(fault, [target(this, args), ...(call === 'write' ? args : [])])
-      if (fault?.delayMs !== undefined) await new Promise((resolve) => setTimeout(resolve, fault.delayMs))
+      if (fault !== undefined) await holdUp(fault)
       const error = fault === undefined ? undefined : errorOf(fault, call)
       if (error !== undefined) throw error
       const result = await run.apply(this, args)

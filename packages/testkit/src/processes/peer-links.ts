@@ -1,6 +1,7 @@
 import { type Server, type Socket, connect, createServer } from 'node:net'
 import { PeerRequestScanner } from './peer-request-scanner.ts'
 import { type Scope, freeAfter } from '../base/scope.ts'
+import { resetConnection } from './reset-connection.ts'
 
 /** How a pair of members is cut off: connections stall, or they are reset, and so is every new one. */
 export type Cut = 'stall' | 'reset'
@@ -147,8 +148,8 @@ class Connection {
   apply(): void {
     const { name } = this.to
     if (this.#links.cutOf(this.#from, name) === 'reset' || this.#links.cutOf(name, this.#from) === 'reset') {
-      this.#dialer.resetAndDestroy()
-      this.#target?.resetAndDestroy()
+      resetConnection(this.#dialer)
+      if (this.#target !== undefined) resetConnection(this.#target)
       return
     }
     this.#connect()

@@ -28,7 +28,6 @@ export async function reservePorts(scope: Scope, count: number): Promise<number[
 
 /** Reserves one port, as `reservePorts` does. */
 export async function reservePort(scope: Scope): Promise<number> {
-  mkdirSync(LOCKS, { recursive: true })
   for (let tried = 0; tried <= LAST_PORT - FIRST_PORT; tried++) {
     const port = next
     next = next === LAST_PORT ? FIRST_PORT : next + 1
@@ -57,6 +56,7 @@ function lockPath(port: number): string {
 }
 
 function lock(port: number): boolean {
+  mkdirSync(LOCKS, { recursive: true })
   const path = lockPath(port)
   for (let attempt = 0; attempt < 2; attempt++) {
     try {

@@ -13,7 +13,7 @@ import { findAnomalies } from '../checkers/transaction-cycles.ts'
 import type { Workload } from './workload.ts'
 
 /** How long members have to accept writes and to catch up once nothing disturbs them any more. */
-const RECOVERY_MS = 30_000
+const RECOVERY_MS = 120_000
 
 const CATASTROPHES = /panic:|"level":"(panic|fatal)"|unhandled|uncaught/i
 

@@ -4,8 +4,6 @@ import { type Scope, freeAfter } from '../base/scope.ts'
 export interface LeaseKeeperOptions {
   /** Asked in turn; one that gives no answer is left for the next at once. */
   readonly clients: readonly LeaseClient[]
-  /** How long an answer is waited for. Default: 1,000. */
-  readonly timeoutMs?: number
 }
 
 const PAUSE_AFTER_FAILURE_MS = 30
@@ -31,7 +29,10 @@ export class LeaseKeeper {
     return keeper
   }
 
-  /** Renews the lease whenever a third of its seconds has passed, the first time within that. */
+  /**
+   * Renews the lease whenever a third of its seconds has passed, the first time within that. An answer is waited for as long,
+   * which leaves time to ask another member.
+   */
   keep(lease: { readonly leaseId: bigint; readonly ttl: number }): void {
     this.#running.push(this.#keep(lease.leaseId, (lease.ttl * 1000) / 3, this.#running.length))
   }
@@ -44,10 +45,10 @@ export class LeaseKeeper {
   }
 
   async #keep(leaseId: bigint, everyMs: number, first: number): Promise<void> {
-    const { clients, timeoutMs = 1_000 } = this.#options
+    const { clients } = this.#options
     await this.#rest((everyMs * (first % 100)) / 100)
     for (let turn = first; !this.#stopped; turn++) {
-      const ttl = await clients[turn % clients.length]?.renew(leaseId, timeoutMs)
+      const ttl = await clients[turn % clients.length]?.renew(leaseId, everyMs)
       if (ttl === 0) {
         this.lost.push(leaseId)
         return

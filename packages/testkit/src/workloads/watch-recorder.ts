@@ -18,7 +18,7 @@ import {
 } from '../checkers/watch-history.ts'
 
 const { WatchService } = etcdserverpb
-const WAIT_MS = 30_000
+const WAIT_MS = 120_000
 
 export interface WatchRecorderOptions {
   /** `host:port` of the members that may be asked at the moment; asked for every new stream, which goes to the first. */

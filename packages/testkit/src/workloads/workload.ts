@@ -24,7 +24,7 @@ export interface WorkloadOptions {
   /** Whether client `i` asks the member `i` modulo their number only. Default: each asks any member. */
   readonly pinned?: boolean
   readonly seed?: number
-  /** The longest that a client rests between two steps. Default: 10 in CI, else 60, which leaves the processors to other tests. */
+  /** The longest that a client rests between two steps. Default: 40 in CI, else 60, which leaves the processors to other tests. */
   readonly pauseMsMax?: number
   /** Default: 2,000. */
   readonly timeoutMs?: number
@@ -137,7 +137,7 @@ export class Workload {
       const step = this.#options.step(client)
       while (!this.#stopped) {
         const isAnswered = await step(client)
-        const pauseMsMax = this.#options.pauseMsMax ?? (inCi ? 10 : 60)
+        const pauseMsMax = this.#options.pauseMsMax ?? (inCi ? 40 : 60)
         await pause(isAnswered ? client.random.below(pauseMsMax + 1) : PAUSE_AFTER_FAILURE_MS)
       }
     } catch (error) {

@@ -12,7 +12,7 @@ export interface WriteLoadOptions {
   /** Clients that write one thing after the other. Default: 8. */
   readonly writers?: number
   readonly seed?: number
-  /** How long a client rests between two writes. Default: 2 in CI, else 20, which leaves the processors to other tests. */
+  /** How long a client rests between two writes. Default: 10 in CI, else 20, which leaves the processors to other tests. */
   readonly pauseMs?: number
 }
 
@@ -51,7 +51,7 @@ export class WriteLoad {
   }
 
   /** Waits until so many more writes have been acknowledged. */
-  async progress(writes: number, timeoutMs = 30_000): Promise<void> {
+  async progress(writes: number, timeoutMs = 120_000): Promise<void> {
     let timer: NodeJS.Timeout | undefined
     await new Promise<void>((resolve, reject) => {
       const before = this.#acknowledged
@@ -98,7 +98,7 @@ export class WriteLoad {
         this.ledger.acknowledged(write, revision)
         this.#count()
         if (random.chance(READ_BACK)) await clients.readBack(write, revision)
-        await pause(this.#options.pauseMs ?? (inCi ? 2 : 20))
+        await pause(this.#options.pauseMs ?? (inCi ? 10 : 20))
       }
     } catch (error) {
       this.#failed ??= error

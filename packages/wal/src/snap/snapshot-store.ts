@@ -11,7 +11,7 @@
  */
 import { join } from 'node:path'
 import { DecodeError, raftpb, snappb } from '@etcd-ts/api'
-import { type Disk, crc32c } from '@etcd-ts/platform'
+import { type Clock, type Disk, crc32c } from '@etcd-ts/platform'
 import type { SnapshotPoint } from '../replay.ts'
 import { diskFailure } from '../wal-error.ts'
 
@@ -21,6 +21,8 @@ const BROKEN_SUFFIX = '.broken'
 const TMP_PREFIX = 'tmp'
 /** Like in etcd, the umask decides who may read the files. */
 const PERMISSIONS = 0o666
+/** So much of a file is made in one turn of the event loop, and written before the next sync. */
+const PIECE_BYTES = 1024 * 1024
 
 /** The file is not a valid snapshot; the message says why. */
 class BadSnapshotError extends Error {
@@ -31,11 +33,16 @@ class BadSnapshotError extends Error {
 export class SnapshotStore {
   readonly #disk: Disk
   readonly #dir: string
+  readonly #clock: Clock | undefined
 
-  /** @param dir must exist */
-  constructor(disk: Disk, dir: string) {
+  /**
+   * @param dir must exist
+   * @param clock lets other work go on while a large file is written
+   */
+  constructor(disk: Disk, dir: string, clock?: Clock) {
     this.#disk = disk
     this.#dir = dir
+    this.#clock = clock
   }
 
   /**
@@ -47,13 +54,20 @@ export class SnapshotStore {
     const { index = 0, term = 0 } = snapshot.metadata ?? {}
     const name = snapshotName({ index, term })
     const data = raftpb.Snapshot.encode(snapshot)
-    const content = snappb.Snapshot.encode({ crc: crc32c(data), data })
+    let crc = 0
+    for await (const piece of this.#piecesOf(data)) crc = crc32c(piece, 0, piece.length, crc)
+    const content = snappb.Snapshot.encode({ crc, data })
     const tmpPath = join(this.#dir, `${TMP_PREFIX}.${name}`)
     try {
       const file = this.#disk.open(tmpPath, 'replace', PERMISSIONS)
       try {
-        file.writeAt(content, 0)
-        await file.datasync()
+        let at = 0
+        for await (const piece of this.#piecesOf(content)) {
+          file.writeAt(piece, at)
+          at += piece.length
+          // The log's next sync waits until the disk has all that is under way.
+          await file.datasync()
+        }
       } finally {
         file.close()
       }
@@ -61,6 +75,15 @@ export class SnapshotStore {
       await this.#disk.syncDirectory(this.#dir)
     } catch (error) {
       throw diskFailure(`snap: cannot write ${join(this.#dir, name)}`, error)
+    }
+  }
+
+  /** The pieces of `bytes`, each in a turn of its own. */
+  async *#piecesOf(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
+    for (let at = 0; at < bytes.length; at += PIECE_BYTES) {
+      const clock = this.#clock
+      if (at > 0 && clock !== undefined) await new Promise<void>((resolve) => clock.soon(resolve))
+      yield bytes.subarray(at, at + PIECE_BYTES)
     }
   }
 

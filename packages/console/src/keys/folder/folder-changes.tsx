@@ -1,27 +1,44 @@
-import { useState } from 'preact/hooks'
+import { useEffect, useRef, useState } from 'preact/hooks'
 import type { VNode } from 'preact'
 import { textOf } from '@etcd-ts/api'
 import type { KeyChange } from '@etcd-ts/client/web'
 import { tell, tellFailure } from '../../parts/notices.ts'
 import { PlainText } from '../../parts/plain-text.tsx'
+import { Progress } from '../../parts/progress.tsx'
 import { keysRouteTo } from '../../route/location.ts'
 import { addressOf } from '../../route/route.ts'
 import { words } from '../../words/words.ts'
-import { goBack, readChanges } from './folder-state.ts'
+import { findChanges, goBack } from './folder-state.ts'
 
 const SHOWN_MAX = 200
 
 interface Comparison {
   readonly from: number
   readonly changes: readonly KeyChange[]
+  /** False while it goes on: a large folder takes a while. */
+  readonly isDone: boolean
 }
 
 /** What has changed in a folder since a revision, and the way back to that. */
 export function FolderChanges({ path, newest }: { readonly path: string; readonly newest: number }): VNode {
   const [from, setFrom] = useState(Math.max(1, newest - 1))
   const [comparison, setComparison] = useState<Comparison | undefined>(undefined)
-  const compare = async (): Promise<void> =>
-    setComparison({ from, changes: await readChanges(path, from, SHOWN_MAX) })
+  const comparing = useRef(new AbortController())
+  useEffect(() => () => comparing.current.abort(), [])
+  const compare = async (): Promise<void> => {
+    comparing.current.abort()
+    const { signal } = (comparing.current = new AbortController())
+    const show = (changes: readonly KeyChange[], isDone = false): void => {
+      if (comparing.current.signal === signal) setComparison({ from, changes, isDone })
+    }
+    let found: readonly KeyChange[] = []
+    show(found)
+    try {
+      await findChanges(path, from, { limit: SHOWN_MAX, signal }, (changes) => show((found = changes)))
+    } finally {
+      show(found, true)
+    }
+  }
   const undo = async (revision: number): Promise<void> => {
     const { restored, refused, expired } = await goBack(path, revision)
     tell({ text: words.restoredKeys(restored, refused + expired) })
@@ -47,7 +64,12 @@ export function FolderChanges({ path, newest }: { readonly path: string; readonl
         />
         <button>{words.compare}</button>
       </form>
-      {comparison && comparison.changes.length === 0 && <p class="aside">{words.noChanges}</p>}
+      {comparison?.isDone === false && (
+        <Progress text={words.reading} done={0} total={undefined} onStop={() => comparing.current.abort()} />
+      )}
+      {comparison?.isDone === true && comparison.changes.length === 0 && (
+        <p class="aside">{words.noChanges}</p>
+      )}
       {comparison && comparison.changes.length > 0 && (
         <>
           <ol>

@@ -2,10 +2,11 @@ import { useEffect, useState } from 'preact/hooks'
 import type { VNode } from 'preact'
 import { prefix } from '@etcd-ts/client/web'
 import { listCommands } from '../../commands/key-commands.ts'
-import { live, mayWrite } from '../../feed/live.ts'
+import { live, mayWrite, mayWriteSome } from '../../feed/live.ts'
 import { NewestChanges } from '../../feed/newest-changes.tsx'
 import { Icon } from '../../parts/icon.tsx'
 import { tellFailure } from '../../parts/notices.ts'
+import { paced } from '../../parts/paced.ts'
 import { SameAs } from '../../parts/same-as.tsx'
 import { keysRouteTo } from '../../route/location.ts'
 import { addressOf } from '../../route/route.ts'
@@ -13,18 +14,19 @@ import { commandTarget } from '../../session/command-target.ts'
 import { count } from '../../words/amounts.ts'
 import { words } from '../../words/words.ts'
 import { PathTitle } from '../path-title.tsx'
+import { Transfer } from '../transfer/transfer.tsx'
 import { readFolder, type FolderState } from './folder-state.ts'
 import { DeleteFolder } from './delete-folder.tsx'
 import { FolderChanges } from './folder-changes.tsx'
 
-/** What can be said of all keys of a folder, and done with them. */
+/** What can be said of all keys of a folder, and done with them. @param path nothing for all keys of the store */
 export function FolderPage({ path }: { readonly path: string }): VNode {
   const [state, setState] = useState<FolderState | undefined>(undefined)
   const [isDeleting, setDeleting] = useState(false)
   const feed = live.value?.feed
   const isWritable = mayWrite(prefix(path))
   useEffect(() => {
-    const read = (): void => void readFolder(path).then(setState, tellFailure)
+    const read = paced(() => readFolder(path).then(setState, tellFailure))
     read()
     return feed?.listen((changes) => changes.some(({ key }) => key.startsWith(path)) && read())
   }, [path, feed])
@@ -33,11 +35,13 @@ export function FolderPage({ path }: { readonly path: string }): VNode {
       <PathTitle path={path} />
       <p class="facts">{state && words.keysInFolder(state.keys, count(state.keys))}</p>
       <div class="toolbar">
-        <a class="button primary" href={addressOf(keysRouteTo({ folder: path, key: '' }))}>
-          <Icon name="add" />
-          {words.newKeyHere}
-        </a>
-        {isWritable && state !== undefined && state.keys > 0 && (
+        {mayWriteSome(prefix(path)) && (
+          <a class="button primary" href={addressOf(keysRouteTo({ folder: path, key: '' }))}>
+            <Icon name="add" />
+            {words.newKeyHere}
+          </a>
+        )}
+        {isWritable && path !== '' && state !== undefined && state.keys > 0 && (
           <button type="button" onClick={() => setDeleting(true)}>
             <Icon name="delete" />
             {words.deleteAll}
@@ -49,6 +53,7 @@ export function FolderPage({ path }: { readonly path: string }): VNode {
         <h2 id="newest">{words.newestChanges}</h2>
         <NewestChanges start={path} />
       </section>
+      <Transfer path={path} />
       {state && <FolderChanges path={path} newest={state.revision} />}
       {isDeleting && state && <DeleteFolder path={path} state={state} onEnd={() => setDeleting(false)} />}
     </article>

@@ -1,5 +1,6 @@
 import { changesBetween, type KeyChange, prefix, type Undone, undoChanges } from '@etcd-ts/client/web'
 import { ask } from '../../session/session.ts'
+import { wireRange } from '../steps/wire-range.ts'
 
 export interface FolderState {
   readonly keys: number
@@ -26,31 +27,35 @@ export async function deleteFolder(path: string, revision: number): Promise<numb
   return answer.succeeded ? answer.revision : undefined
 }
 
-/** What differs below `path` between two revisions, up to `limit` keys. @param to default: the newest */
-export function readChanges(
+/** Finds what differs below `path` from an earlier revision, until `limit` keys have been found or `signal` ends it. */
+export function findChanges(
   path: string,
   from: number,
-  limit: number,
-  to?: number,
-): Promise<readonly KeyChange[]> {
+  { limit, signal }: { readonly limit: number; readonly signal: AbortSignal },
+  onChanges: (changes: readonly KeyChange[]) => void,
+): Promise<void> {
   return ask(async (_, { core }) => {
-    const changes: KeyChange[] = []
-    for await (const change of changesBetween(core.kv, rangeOf(path), revisions(from, to))) {
-      changes.push(change)
-      if (changes.length === limit) break
+    const kv: Parameters<typeof changesBetween>[0] = {
+      range: (request) => core.kv.range(request, { signal }),
     }
-    return changes
+    const changes: KeyChange[] = []
+    try {
+      for await (const change of changesBetween(kv, wireRange(prefix(path)), revisions(from, undefined))) {
+        changes.push(change)
+        onChanges([...changes])
+        if (changes.length === limit) return
+      }
+    } catch (error) {
+      if (!signal.aborted) throw error
+    }
   })
 }
 
 /** Puts all keys below `path` back as they were at `from`, but none that has changed since `to`. @param to default: now */
 export function goBack(path: string, from: number, to?: number): Promise<Undone> {
-  return ask((_, { core }) => undoChanges(core, changesBetween(core.kv, rangeOf(path), revisions(from, to))))
-}
-
-function rangeOf(path: string): { readonly key: Uint8Array; readonly rangeEnd: Uint8Array } {
-  const { from, to } = prefix(path)
-  return { key: from, rangeEnd: to ?? Uint8Array.of(0) }
+  return ask((_, { core }) =>
+    undoChanges(core, changesBetween(core.kv, wireRange(prefix(path)), revisions(from, to))),
+  )
 }
 
 function revisions(from: number, to: number | undefined): { readonly from: bigint; readonly to?: bigint } {

@@ -1,4 +1,4 @@
-import { useEffect, useState } from 'preact/hooks'
+import { useEffect, useRef, useState } from 'preact/hooks'
 import type { VNode } from 'preact'
 import { live } from '../../feed/live.ts'
 import { tellFailure } from '../../parts/notices.ts'
@@ -28,12 +28,15 @@ export function KeyHistory({
   readonly shown: number | undefined
 }): VNode | null {
   const [history, setHistory] = useState<Versions | undefined>(undefined)
+  const newest = useRef(history)
+  newest.current = history
   const [shownFirst] = useState(shown)
   const from = now.revision || shownFirst
   useEffect(() => {
     let isOver = false
     const read = async (): Promise<void> => {
-      const versions = from === undefined ? NONE : await readVersions(name, from, PAGE_VERSIONS)
+      const versions =
+        from === undefined ? NONE : await readVersions(name, from, PAGE_VERSIONS, newest.current)
       if (!isOver) setHistory(versions)
     }
     read().catch(tellFailure)

@@ -13,7 +13,9 @@ import { failureText } from '../../words/failure.ts'
 import { words } from '../../words/words.ts'
 import { CodeEditor } from '../value/code-editor.tsx'
 import { type Found, readEntry, type Reading, useEntry } from '../value/entry.ts'
-import { formatOf, shownAs } from '../value/format.ts'
+import { type Format, formatOf, shownAs } from '../value/format.ts'
+import { indentJson } from '../value/indent-json.ts'
+import { useUnpacked } from '../value/unpacked.ts'
 
 /** What a past value is shown beside: nothing, what was there before it, or what is there now. */
 type Beside = 'nothing' | 'before' | 'now'
@@ -62,9 +64,11 @@ function PastEntry({
     // What has been compacted cannot be compared.
     if (version > 1) readEntry(key, revision - 1).then(setBefore, () => undefined)
   }, [key, revision, version])
-  const format = useMemo(() => formatOf(key, value), [key, value])
+  const shown = useUnpacked(value)?.content ?? value
+  const format = useMemo(() => formatOf(key, shown), [key, shown])
   const others = { nothing: undefined, before: before?.value, now: isNow ? undefined : now?.value }
   const other = others[beside]
+  const shownOther = useUnpacked(other)?.content ?? other
   const putBack = async (): Promise<void> => {
     if (now === undefined) return
     try {
@@ -95,13 +99,20 @@ function PastEntry({
         )}
       </div>
       <CodeEditor
-        text={shownAs(format, value)}
+        text={linesOf(format, shown)}
         format={format}
         isReadOnly
         label={words.value}
-        original={other && shownAs(format, other)}
+        original={shownOther && linesOf(format, shownOther)}
       />
       <SameAs commands={getCommands(commandTarget(), key, revision)} />
     </>
   )
+}
+
+/** JSON in one line gets a line for each entry: all of it would count as changed otherwise. */
+function linesOf(format: Format, value: Uint8Array): string {
+  const text = shownAs(format, value)
+  const isOneLine = format === 'json' && formatOf('', value) === 'json' && !text.trim().includes('\n')
+  return isOneLine ? indentJson(text) : text
 }

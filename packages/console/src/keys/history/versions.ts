@@ -22,13 +22,27 @@ export interface Versions {
   readonly before: 'more' | 'others' | 'compacted' | 'nothing'
 }
 
-/** Steps back from one version to the one before it. @param from revision of the store to begin at */
-export async function readVersions(key: string, from: number, countMax: number): Promise<Versions> {
+const NONE_KNOWN: Versions = { versions: [], before: 'more' }
+
+/**
+ * Steps back from one version to the one before it.
+ *
+ * @param from revision of the store to begin at
+ * @param known what has been read before, of which nothing is read again
+ */
+export async function readVersions(
+  key: string,
+  from: number,
+  countMax: number,
+  known: Versions = NONE_KNOWN,
+): Promise<Versions> {
   const versions: Version[] = []
   for (let revision = from; versions.length < countMax;) {
     const version = await versionAt(key, revision)
     if (version === 'compacted') return { versions, before: 'compacted' }
     if (version === undefined) return { versions, before: 'others' }
+    const at = known.versions.findIndex((other) => other.revision === version.revision)
+    if (at >= 0) return { versions: [...versions, ...known.versions.slice(at)], before: known.before }
     versions.push(version)
     if (version.version === 1) return { versions, before: 'others' }
     revision = version.revision - 1

@@ -15,6 +15,13 @@ export interface Children {
   readonly next: Uint8Array | undefined
 }
 
+/** Which children of a folder somebody wants to see. */
+export interface FolderPart {
+  /** Default: the beginning. */
+  readonly from?: Uint8Array | undefined
+  readonly limit: number
+}
+
 /** The first keys of a range, in order. */
 export type KeyReader = (keys: Keys, limit: number) => Promise<readonly string[]>
 
@@ -22,19 +29,18 @@ export type KeyReader = (keys: Keys, limit: number) => Promise<readonly string[]
 const KEYS_MIN = 8
 const KEYS_MAX = 256
 /** A folder of many large folders takes a call for each. So many are shown before the next ones are read. */
-const READS_MAX = 24
+const READS_MAX = 8
 
 /**
  * Reads the children of a folder. Of a folder within it, it reads a few keys and jumps over the rest, so that the time depends on
  * what is shown and not on what is there.
  *
  * @param folder what the keys begin with: a path that ends with a slash, a search, or nothing for all keys
- * @param from where to go on. Default: the beginning
  */
 export async function readChildren(
   read: KeyReader,
   folder: string,
-  { from, limit }: { readonly from?: Uint8Array | undefined; readonly limit: number },
+  { from, limit }: FolderPart,
 ): Promise<Children> {
   const { from: start, to } = prefix(folder)
   const children: Child[] = []

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { textOf } from '@etcd-ts/api'
 import { type Keys, prefix } from '@etcd-ts/client/web'
 import { compareKeys } from '../../rights/key-order.ts'
-import { readChildren } from './children.ts'
+import { type Children, type FolderPart, readChildren } from './children.ts'
 import { KeyTree } from './key-tree.ts'
 
 /** Keys in order, and how often they were asked for. */
@@ -19,6 +19,9 @@ class Keyspace {
     this.reads++
     return Promise.resolve(this.#within(range).slice(0, limit))
   }
+
+  readonly children = (folder: string, part: FolderPart): Promise<Children> =>
+    readChildren(this.read, folder, part)
 
   readonly count = (paths: readonly string[]): Promise<number[]> =>
     Promise.resolve(paths.map((path) => this.#within(prefix(path)).length))
@@ -70,7 +73,7 @@ test('of many large folders, some are shown before the others are read', async (
   const tree = new KeyTree(new Keyspace(keys), '')
   await tree.start()
   const before = tree.rows.value.length
-  assert(before >= 20 && before < 100, `${before} rows`)
+  assert(before >= 8 && before < 100, `${before} rows`)
   while (tree.rows.value.some(({ kind }) => kind === 'more')) await tree.readMore('')
   assert.equal(tree.rows.value.length, 100)
 })
@@ -108,4 +111,20 @@ test('what happens to keys happens in the tree', async () => {
   assert.deepEqual(shown(tree).slice(0, 3), ['/a/ 1', '  0', '  1'])
   await counted
   assert.deepEqual(shown(tree), ['/a/ 2', '  0', '  1', '/d/ 1'])
+})
+
+test('an open folder keeps a part of what is created in it, and reads the rest when somebody gets there', async () => {
+  const keyspace = new Keyspace(['/jobs/first'])
+  const tree = new KeyTree(keyspace, '/jobs/')
+  await tree.start()
+  const created = Array.from({ length: 1200 }, (_, i) => `/jobs/${10_000 + i}`)
+  keyspace.keys.unshift(...created)
+  tree.apply(created.map((key) => ({ key, isGone: false })))
+  const before = tree.rows.value.length
+  assert(before < 1100, `${before} rows`)
+  while (tree.rows.value.some(({ kind }) => kind === 'more')) await tree.readMore('/jobs/')
+  assert.deepEqual(
+    tree.rows.value.map(({ path }) => path),
+    keyspace.keys,
+  )
 })

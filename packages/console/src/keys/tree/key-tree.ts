@@ -1,13 +1,14 @@
 import { signal } from '@preact/signals'
 import { prefix } from '@etcd-ts/client/web'
-import { childOf, type KeyReader, readChildren } from './children.ts'
+import { type Children, childOf, type FolderPart } from './children.ts'
 import { Folder } from './folder.ts'
 
 /** What the tree asks the cluster. */
 export interface TreeSource {
-  readonly read: KeyReader
-  /** How many keys begin with each of the paths. */
-  readonly count: (paths: readonly string[]) => Promise<readonly number[]>
+  /** Reads children of a folder: up to `limit` from `from` on. */
+  readonly children: (folder: string, part: FolderPart) => Promise<Children>
+  /** How many keys begin with each of the paths. Where that is not known, folders stay when their keys go. */
+  readonly count?: (paths: readonly string[]) => Promise<readonly number[]>
 }
 
 /** A key that was put, or is gone. */
@@ -95,9 +96,19 @@ export class KeyTree {
     return read
   }
 
+  /** Reads a folder from its beginning again, unless nobody has opened it: for sources that do not tell which keys come and go. */
+  async readAgain(path: string): Promise<void> {
+    if (!this.#folders.has(path)) return
+    const { from } = prefix(path)
+    const folder = new Folder(from)
+    folder.append(await this.#source.children(path, { from, limit: PAGE_CHILDREN }))
+    this.#folders.set(path, folder)
+    this.#show()
+  }
+
   async #readPage(path: string): Promise<void> {
     const from = this.#folders.get(path)?.next ?? prefix(path).from
-    const page = await readChildren(this.#source.read, path, { from, limit: PAGE_CHILDREN })
+    const page = await this.#source.children(path, { from, limit: PAGE_CHILDREN })
     let folder = this.#folders.get(path)
     if (folder === undefined) this.#folders.set(path, (folder = new Folder(from)))
     folder.append(page)
@@ -110,21 +121,25 @@ export class KeyTree {
 
   /** Takes over what has happened to keys. */
   apply(changes: readonly KeyChange[]): void {
-    for (const change of changes) this.#change(change)
+    let isOther = false
+    for (const change of changes) if (this.#change(change)) isOther = true
     if (this.#reads.size > 0) this.#duringReads.push(...changes)
-    this.#show()
+    if (isOther) this.#show()
     if (this.#uncounted.size > 0 && !this.#isCounting) void this.#countAgain()
   }
 
-  #change({ key, isGone }: KeyChange): void {
-    if (!key.startsWith(this.#root)) return
+  /** @returns whether a folder has other children now */
+  #change({ key, isGone }: KeyChange): boolean {
+    if (!key.startsWith(this.#root)) return false
+    let isOther = false
     for (let path = this.#root; ;) {
       const folder = this.#folders.get(path)
-      if (folder === undefined) return
+      if (folder === undefined) return isOther
       const child = childOf(path, key)
-      if (!isGone) folder.add(child)
-      else if (!child.isFolder) folder.remove(child.path)
-      if (!child.isFolder) return
+      // Whether a folder is empty, its count will tell.
+      const isChanged = isGone ? !child.isFolder && folder.remove(child.path) : folder.add(child)
+      isOther ||= isChanged
+      if (!child.isFolder) return isOther
       this.#uncounted.add(child.path)
       path = child.path
     }
@@ -147,7 +162,7 @@ export class KeyTree {
   }
 
   async #count(paths: readonly string[]): Promise<void> {
-    if (paths.length === 0) return
+    if (paths.length === 0 || this.#source.count === undefined) return
     const counts = await this.#source.count(paths)
     for (const [i, path] of paths.entries()) {
       this.#counts.set(path, counts[i]!)

@@ -1,38 +1,50 @@
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
-import type { VNode } from 'preact'
-import { prefix } from '@etcd-ts/client/web'
+import type { ComponentChildren, VNode } from 'preact'
+import { everything, prefix } from '@etcd-ts/client/web'
 import { listCommands } from '../../commands/key-commands.ts'
-import { type Live, live } from '../../feed/live.ts'
+import { type Live, live, mayWriteSome } from '../../feed/live.ts'
 import { Icon } from '../../parts/icon.tsx'
 import { tellFailure } from '../../parts/notices.ts'
 import { SameAs } from '../../parts/same-as.tsx'
 import { useShortcut } from '../../parts/shortcuts.ts'
+import { covers } from '../../rights/rights.ts'
 import { go, keysRoute, keysRouteTo } from '../../route/location.ts'
 import { addressOf } from '../../route/route.ts'
 import { commandTarget } from '../../session/command-target.ts'
 import { words } from '../../words/words.ts'
+import { NewKeyLink } from '../new-key-link.tsx'
+import { SearchPane } from '../search/search-pane.tsx'
+import { loadEditor } from '../value/code-editor.tsx'
+import { drafts } from '../value/key-drafts.ts'
 import { KeyTree } from './key-tree.ts'
 import { sourceWithin } from './tree-source.ts'
 import { TreeView } from './tree-view.tsx'
 
-/** All keys, or those that begin with what somebody looks for. */
-export function TreePane(): VNode {
+/** All keys, or those that begin with what somebody looks for. @param children links to other keys */
+export function TreePane({ children }: { readonly children: ComponentChildren }): VNode {
   const { find = '', key, folder } = keysRoute()
   const shown = key || folder
+  const isAlone = key === undefined && folder === undefined
   // A new key begins in the folder that one looks at.
   const newKey = keysRouteTo({ key: '', folder: folder ?? key?.slice(0, key.lastIndexOf('/') + 1) })
   const search = useRef<HTMLInputElement>(null)
+  const [isSearching, setSearching] = useState(false)
   const tree = useTree(live.value, useSettled(find))
+  const isReady = tree?.isReady.value === true
+  useEffect(() => {
+    if (isReady) loadEditor()
+  }, [isReady])
   useShortcut('/', words.search, () => search.current?.select())
-  useShortcut('n', words.newKey, () => go(newKey))
+  useShortcut('f', words.searchMore, () => setSearching(!isSearching))
   useEffect(() => {
     if (shown !== undefined) tree?.reveal(shown).catch(tellFailure)
   }, [tree, shown])
   const onInput = ({ currentTarget: { value } }: { readonly currentTarget: HTMLInputElement }): void =>
     go({ ...keysRoute(), find: value === '' ? undefined : value }, { replace: true })
-  const isEmpty = tree !== undefined && tree.isReady.value && tree.rows.value.length === 0
+  const isEmpty = isReady && tree.rows.value.length === 0
   return (
     <nav class="tree-pane" aria-label={words.keys}>
+      {isAlone && <h1 class="unseen">{words.keys}</h1>}
       <div class="search">
         <Icon name="search" />
         <input
@@ -45,13 +57,30 @@ export function TreePane(): VNode {
           spellcheck={false}
           onInput={onInput}
         />
-        <a class="button icon-only" href={addressOf(newKey)} title={words.newKey} aria-label={words.newKey}>
-          <Icon name="add" />
-        </a>
+        <button
+          type="button"
+          class="icon-only"
+          aria-pressed={isSearching}
+          title={words.searchMore}
+          aria-label={words.searchMore}
+          onClick={() => setSearching(!isSearching)}
+        >
+          <Icon name="filter" />
+        </button>
+        {mayWriteSome(everything) && <NewKeyLink to={newKey} />}
       </div>
-      {tree && !isEmpty && <TreeView tree={tree} selected={shown} />}
-      {isEmpty && <Nothing find={find} />}
-      <SameAs commands={listCommands(commandTarget(), find, prefix(find).to)} />
+      {isSearching && <SearchPane start={find} selected={shown} />}
+      {!isSearching && tree && !isEmpty && (
+        <TreeView tree={tree} selected={shown} unsaved={drafts.all.value} />
+      )}
+      {!isSearching && isEmpty && <Nothing find={find} />}
+      {!isSearching && <SameAs commands={listCommands(commandTarget(), find, prefix(find).to)} />}
+      <p class="more-keys">
+        {covers(live.value?.rights.read ?? [], everything) && (
+          <a href={addressOf(keysRouteTo({ folder: '' }))}>{words.everyKey}</a>
+        )}
+        {isReady && children}
+      </p>
     </nav>
   )
 }
@@ -96,13 +125,15 @@ function useTree(store: Live | undefined, find: string): KeyTree | undefined {
 }
 
 function Nothing({ find }: { readonly find: string }): VNode {
-  if (live.value?.rights.read.length === 0) return <p class="aside">{words.mayReadNothing}</p>
+  const isHidden = live.value?.rights.read.length === 0
   return (
     <div class="empty">
-      <p>{find === '' ? words.emptyStore : words.noneBeginsSo}</p>
-      <a class="button" href={addressOf(keysRouteTo({ key: find }))}>
-        {find === '' ? words.firstKey : words.createIt}
-      </a>
+      <p>{isHidden ? words.mayReadNothing : find === '' ? words.emptyStore : words.noneBeginsSo}</p>
+      {!isHidden && mayWriteSome(prefix(find)) && (
+        <a class="button" href={addressOf(keysRouteTo({ key: find }))}>
+          {find === '' ? words.firstKey : words.createIt}
+        </a>
+      )}
     </div>
   )
 }

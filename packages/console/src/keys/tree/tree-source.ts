@@ -1,24 +1,26 @@
 import { type Keys, prefix } from '@etcd-ts/client/web'
 import { type Reach, within } from '../../rights/rights.ts'
 import { ask } from '../../session/session.ts'
+import { readChildren } from './children.ts'
 import type { TreeSource } from './key-tree.ts'
 
 /** Default of `--max-txn-ops`: 128. */
 const COUNTS_MAX = 100
 
 /** What the user of the page may see of the cluster's keys. */
-export function sourceWithin(reach: Reach): TreeSource {
+export function sourceWithin(reach: Reach): Required<TreeSource> {
+  const read = async (keys: Keys, limit: number): Promise<string[]> => {
+    const found: string[] = []
+    for (const part of within(reach, keys)) {
+      const options = { keysOnly: true, limit: limit - found.length } as const
+      const entries = await ask((etcd) => etcd.list(part, options).all())
+      found.push(...entries.map(({ key }) => key))
+      if (found.length === limit) break
+    }
+    return found
+  }
   return {
-    read: async (keys, limit) => {
-      const found: string[] = []
-      for (const part of within(reach, keys)) {
-        const options = { keysOnly: true, limit: limit - found.length } as const
-        const entries = await ask((etcd) => etcd.list(part, options).all())
-        found.push(...entries.map(({ key }) => key))
-        if (found.length === limit) break
-      }
-      return found
-    },
+    children: (folder, part) => readChildren(read, folder, part),
     count: async (paths) => {
       const parts = paths.flatMap((path, i) => within(reach, prefix(path)).map((keys) => ({ i, keys })))
       const counts = paths.map(() => 0)

@@ -4,10 +4,9 @@ import { Icon } from '../../parts/icon.tsx'
 import { tellFailure } from '../../parts/notices.ts'
 import { PlainText } from '../../parts/plain-text.tsx'
 import { go, keysRouteTo } from '../../route/location.ts'
-import { addressOf, type Route } from '../../route/route.ts'
+import { addressOf, type KeysRoute, type Route } from '../../route/route.ts'
 import { count } from '../../words/amounts.ts'
 import { words } from '../../words/words.ts'
-import { drafts } from '../value/drafts.ts'
 import type { KeyTree, Row } from './key-tree.ts'
 import { rowAfter } from './tree-moves.ts'
 
@@ -16,14 +15,20 @@ const ROW_PX = 32
 /** Rows above and below those that are seen. */
 const SPARE_ROWS = 10
 
-/** A tree of any length: only the lines that are seen are in the page. */
-export function TreeView({
-  tree,
-  selected,
-}: {
-  readonly tree: KeyTree
+export interface TreeViewProps {
+  /** A tree, or lines without folders. */
+  readonly tree: Pick<KeyTree, 'rows' | 'readMore'> & Partial<Pick<KeyTree, 'open' | 'close'>>
   readonly selected: string | undefined
-}): VNode {
+  /** Keys with a text that has not been saved. */
+  readonly unsaved: ReadonlyMap<string, unknown>
+  /** Whose keys these are: default: API 3. */
+  readonly api?: KeysRoute['api']
+}
+
+/** A tree of any length: only the lines that are seen are in the page. */
+export function TreeView({ tree, selected, unsaved, api }: TreeViewProps): VNode {
+  const routeTo = ({ kind, path }: Row): Route =>
+    keysRouteTo({ api, ...(kind === 'folder' ? { folder: path } : { key: path }) })
   const rows = tree.rows.value
   const box = useRef<HTMLDivElement>(null)
   const [{ top, height }, setView] = useState({ top: 0, height: 800 })
@@ -50,13 +55,13 @@ export function TreeView({
     // Not when rows come and go above it.
   }, [active, isThere])
 
-  const open = ({ kind, path, isOpen }: Row): void => {
-    if (kind === 'folder') {
-      if (isOpen) tree.close(path)
-      else tree.open(path).catch(tellFailure)
+  const open = (row: Row): void => {
+    if (row.kind === 'folder') {
+      if (row.isOpen) tree.close?.(row.path)
+      else tree.open?.(row.path).catch(tellFailure)
     }
     // Where the tree is alone, one goes on through its folders.
-    if (kind === 'key' || isBesidePage(box.current!)) go(routeTo({ kind, path }))
+    if (row.kind === 'key' || isBesidePage(box.current!)) go(routeTo(row))
   }
   const onKeyDown = (event: KeyboardEvent): void => {
     const row = rows[at]
@@ -92,6 +97,8 @@ export function TreeView({
             top={(first + i) * ROW_PX}
             isActive={first + i === at}
             isSelected={row.path === selected}
+            isUnsaved={unsaved.has(row.path)}
+            address={addressOf(routeTo(row))}
             onOpen={() => {
               setActive(row.path)
               open(row)
@@ -101,10 +108,6 @@ export function TreeView({
       </div>
     </div>
   )
-}
-
-function routeTo({ kind, path }: Pick<Row, 'kind' | 'path'>): Route {
-  return keysRouteTo(kind === 'folder' ? { folder: path } : { key: path })
 }
 
 /** Whether the screen is wide enough for the tree and a page. */
@@ -128,10 +131,13 @@ interface TreeRowProps {
   readonly top: number
   readonly isActive: boolean
   readonly isSelected: boolean
+  readonly isUnsaved: boolean
+  readonly address: string
   readonly onOpen: () => void
 }
 
-function TreeRow({ row, id, top, isActive, isSelected, onOpen }: TreeRowProps): VNode {
+function TreeRow(props: TreeRowProps): VNode {
+  const { row, id, top, isActive, isSelected, isUnsaved, address, onOpen } = props
   const { kind, path, said, level, isOpen } = row
   const isFolder = kind === 'folder'
   const style = { transform: `translateY(${top}px)`, paddingInlineStart: `${level * 16 - 8}px` }
@@ -154,7 +160,7 @@ function TreeRow({ row, id, top, isActive, isSelected, onOpen }: TreeRowProps): 
       class={`row ${kind}${isActive ? ' active' : ''}`}
       role="treeitem"
       tabIndex={-1}
-      href={addressOf(routeTo(row))}
+      href={address}
       aria-level={level}
       aria-expanded={isFolder ? isOpen : undefined}
       aria-selected={isSelected}
@@ -165,7 +171,7 @@ function TreeRow({ row, id, top, isActive, isSelected, onOpen }: TreeRowProps): 
       <span class="row-name">
         <PlainText text={path.slice(said) || path} />
       </span>
-      {drafts.value.has(path) && <span class="dot warn" title={words.unsaved} />}
+      {isUnsaved && <span class="dot warn" title={words.unsaved} />}
       {row.count !== undefined && <span class="aside">{count(row.count)}</span>}
     </a>
   )

@@ -11,16 +11,18 @@ export function CodeEditor(options: EditorOptions & { readonly hasFocus?: boolea
   const [isLoaded, setLoaded] = useState(false)
   const newest = useRef(options)
   newest.current = options
+  const show = useRef<((text: string) => void) | undefined>(undefined)
   useEffect(() => {
     let isOver = false
     let end = (): void => undefined
     const load = async (): Promise<void> => {
-      const { createEditor } = await import('./code/code-mirror.ts')
+      const { createEditor, showText } = await import('./code/code-mirror.ts')
       if (isOver || host.current === null) return
       const view = createEditor(host.current, {
         ...newest.current,
         onChange: (...change) => newest.current.onChange?.(...change),
       })
+      show.current = (text) => showText(view, text)
       end = () => view.destroy()
       setLoaded(true)
       if (hasFocus) view.focus()
@@ -28,10 +30,14 @@ export function CodeEditor(options: EditorOptions & { readonly hasFocus?: boolea
     load().catch(() => tell({ text: words.noEditor, isFailure: true }))
     return () => {
       isOver = true
+      show.current = undefined
       end()
     }
+  }, [format, isReadOnly, original])
+  useEffect(() => {
     // A text that is edited here is not given anew.
-  }, [isReadOnly && text, format, isReadOnly, original])
+    if (isReadOnly) show.current?.(text)
+  }, [isReadOnly, text])
   return (
     <div class="code">
       {!isLoaded && <pre>{text.slice(0, SHOWN_AT_FIRST)}</pre>}

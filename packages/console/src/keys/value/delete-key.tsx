@@ -1,14 +1,12 @@
 import type { VNode } from 'preact'
 import { ConflictError, type Entry } from '@etcd-ts/client/web'
 import { deleteCommands } from '../../commands/key-commands.ts'
-import { tell, tellFailure } from '../../parts/notices.ts'
-import { PlainText } from '../../parts/plain-text.tsx'
-import { Question } from '../../parts/question.tsx'
 import { commandTarget } from '../../session/command-target.ts'
 import { ask } from '../../session/session.ts'
 import { words } from '../../words/words.ts'
+import { DeleteQuestion } from './delete-question.tsx'
 
-/** Deletes a key as it is shown, and offers the way back afterwards. */
+/** Deletes a key as it is shown. */
 export function DeleteKey({
   entry,
   onEnd,
@@ -17,32 +15,22 @@ export function DeleteKey({
   readonly onEnd: () => void
 }): VNode {
   const { key, value, revision } = entry
-  const putBack = (): void => {
-    ask((etcd) => etcd.put(key, value, { ifRevision: 0 })).then(
-      () => tell({ text: words.restored }),
-      tellFailure,
-    )
-  }
-  const run = async (): Promise<void> => {
+  const remove = async (): Promise<void> => {
     try {
       await ask((etcd) => etcd.delete(key, { ifRevision: revision }))
     } catch (error) {
       throw error instanceof ConflictError ? new Error(words.changedMeanwhile) : error
     }
-    tell({ text: words.deleted, action: { text: words.undo, run: putBack } })
   }
-  const commands = deleteCommands(commandTarget(), key, revision)
   return (
-    <Question
-      title={words.deleteKey}
-      action={words.delete}
-      isLoss
-      commands={commands}
-      run={run}
+    <DeleteQuestion
+      path={key}
+      commands={deleteCommands(commandTarget(), key, revision)}
+      remove={remove}
+      putBack={() => ask((etcd) => etcd.put(key, value, { ifRevision: 0 }))}
       onEnd={onEnd}
     >
-      <PlainText text={key} />
-      <p>{words.deletionIsUndone}</p>
-    </Question>
+      {words.deletionIsUndone}
+    </DeleteQuestion>
   )
 }

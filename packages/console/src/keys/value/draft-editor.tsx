@@ -1,29 +1,28 @@
 import { useState } from 'preact/hooks'
 import type { VNode } from 'preact'
-import { changeCommands } from '../../commands/key-commands.ts'
 import { notice, tell } from '../../parts/notices.ts'
 import { SameAs } from '../../parts/same-as.tsx'
-import { commandTarget } from '../../session/command-target.ts'
 import { failureText } from '../../words/failure.ts'
 import { words } from '../../words/words.ts'
 import { CodeEditor } from './code-editor.tsx'
-import { type Draft, isChanged, meet, reformat, saveDraft, setDraft } from './drafts.ts'
-import type { Reading } from './entry.ts'
-import { type Format, HexError, shownAs, writtenAs } from './format.ts'
+import { type Draft, type Drafts, isChanged, originalOf, reformat, type Version } from './drafts.ts'
+import { type Format, HexError, writtenAs } from './format.ts'
 import { FormatChoice } from './format-choice.tsx'
 import { indentJson } from './indent-json.ts'
 
-/** Changes a value, or writes the first one of a new key. @param now the key as it is in the store */
-export function DraftEditor({
+/** Changes a value, or writes the first one of a new key. @param now the key as it is in the store, once that is known */
+export function DraftEditor<Base extends Version>({
   name,
+  drafts,
   draft,
   now,
 }: {
   readonly name: string
-  readonly draft: Draft
-  readonly now: Reading
+  readonly drafts: Drafts<Base>
+  readonly draft: Draft<Base>
+  readonly now: Base | undefined
 }): VNode {
-  const { base, format, text, isMerge, round } = draft
+  const { base, format, text, packed, isMerge, round } = draft
   const [wrongLine, setWrongLine] = useState<number | undefined>(undefined)
   const [failure, setFailure] = useState('')
   const [isSaving, setSaving] = useState(false)
@@ -39,36 +38,36 @@ export function DraftEditor({
     if (isSaving) return
     setSaving(true)
     await attempt(async () => {
-      const revision = await saveDraft(name, draft)
+      const revision = await drafts.save(name, draft)
       if (revision !== undefined) tell({ text: words.saved(revision) })
     })
     setSaving(false)
   }
   const discard = (): void => {
-    setDraft(name, undefined)
-    const undo = { text: words.undo, run: () => setDraft(name, draft) }
+    drafts.set(name, undefined)
+    const undo = { text: words.undo, run: () => drafts.set(name, draft) }
     if (isChanged(draft)) tell({ text: words.discarded, action: undo })
     else notice.value = undefined
   }
-  const choose = (format: Format): Promise<void> => attempt(() => setDraft(name, reformat(draft, format)))
-  const indent = (): void => setDraft(name, { ...draft, text: indentJson(text), round: round + 1 })
+  const choose = (format: Format): Promise<void> => attempt(() => drafts.set(name, reformat(draft, format)))
+  const indent = (): void => drafts.set(name, { ...draft, text: indentJson(text), round: round + 1 })
   const onKeyDown = (event: KeyboardEvent): void => {
     if (event.key !== 's' || !(event.ctrlKey || event.metaKey)) return
     event.preventDefault()
     void save()
   }
-  const isOutdated = now.is === 'read' && now.entry.revision !== base.revision
   return (
     <section aria-label={words.value} onKeyDown={onKeyDown}>
-      {isOutdated && (
+      {now !== undefined && now.revision !== base.revision && (
         <p class="note warn" role="alert">
-          {now.entry.value === undefined ? words.deletedMeanwhile : words.changedMeanwhile}{' '}
-          <button type="button" onClick={() => meet(name, draft, now.entry)}>
-            {now.entry.value === undefined ? words.createAnew : words.showBoth}
+          {now.value === undefined ? words.deletedMeanwhile : words.changedMeanwhile}{' '}
+          <button type="button" onClick={() => void drafts.meet(name, draft, now)}>
+            {now.value === undefined ? words.createAnew : words.showBoth}
           </button>
         </p>
       )}
       {isMerge && <p class="note">{words.merging(base.revision)}</p>}
+      {packed && <p class="note">{words.isPackedAgain}</p>}
       <div class="toolbar">
         <FormatChoice format={format} onChoose={(format) => void choose(format)} />
         {format === 'json' && wrongLine === undefined && (
@@ -96,9 +95,9 @@ export function DraftEditor({
         isReadOnly={false}
         hasFocus
         label={words.value}
-        original={isMerge && base.value !== undefined ? shownAs(format, base.value) : undefined}
+        original={isMerge ? originalOf(draft) : undefined}
         onChange={(text, wrongLine) => {
-          setDraft(name, { ...draft, text })
+          drafts.set(name, { ...draft, text })
           setWrongLine(wrongLine)
         }}
       />
@@ -110,13 +109,13 @@ export function DraftEditor({
           {failure}
         </p>
       )}
-      <SameAs commands={changeCommands(commandTarget(), name, valueOf(draft), base.revision)} />
+      {!packed && <SameAs commands={drafts.store.commandsFor(name, valueOf(draft), base)} />}
     </section>
   )
 }
 
 /** What the draft would save; as text while it is not valid. */
-function valueOf({ format, text }: Draft): Uint8Array | string {
+function valueOf({ format, text }: Draft<Version>): Uint8Array | string {
   try {
     return writtenAs(format, text)
   } catch {

@@ -36,15 +36,30 @@ export function writtenAs(format: Format, text: string): Uint8Array {
 
 const BYTES_A_LINE = 16
 
+function linesOf(value: Uint8Array): Uint8Array[] {
+  const lines: Uint8Array[] = []
+  for (let at = 0; at < value.length; at += BYTES_A_LINE) lines.push(value.subarray(at, at + BYTES_A_LINE))
+  return lines
+}
+
 function hexOf(value: Uint8Array): string {
-  const lines: string[] = []
-  for (let at = 0; at < value.length; at += BYTES_A_LINE) {
-    const line = Array.from(value.subarray(at, at + BYTES_A_LINE), (byte) =>
-      byte.toString(16).padStart(2, '0'),
-    )
-    lines.push(line.join(' '))
-  }
-  return lines.join('\n')
+  const pairs = (line: Uint8Array): string[] => Array.from(line, (byte) => byte.toString(16).padStart(2, '0'))
+  return linesOf(value)
+    .map((line) => pairs(line).join(' '))
+    .join('\n')
+}
+
+/** Bytes to look at: in hexadecimal, and beside them the letters that are among them, such as the names in a protobuf message. */
+export function dumpOf(value: Uint8Array): string {
+  const letters = (line: Uint8Array): string => String.fromCharCode(...line).replaceAll(/[^ -~]/g, '.')
+  return linesOf(value)
+    .map((line) => `${hexOf(line).padEnd(BYTES_A_LINE * 3)} ${letters(line)}`)
+    .join('\n')
+}
+
+/** Where a line of bytes begins. @param line the first one is 1 */
+export function offsetOf(line: number): string {
+  return ((line - 1) * BYTES_A_LINE).toString(16).padStart(4, '0')
 }
 
 /** A text that should be bytes in hexadecimal. */

@@ -4,8 +4,8 @@ import { KeyHistory } from '../history/key-history.tsx'
 import { PastValue } from '../history/past-value.tsx'
 import { PathTitle } from '../path-title.tsx'
 import { DraftEditor } from './draft-editor.tsx'
-import { drafts } from './drafts.ts'
 import { useEntry } from './entry.ts'
+import { drafts } from './key-drafts.ts'
 import { MissingKey } from './missing-key.tsx'
 import { ValueView } from './value-view.tsx'
 
@@ -18,13 +18,20 @@ export function KeyPage({
   readonly revision: number | undefined
 }): VNode {
   const now = useEntry(name, undefined)
-  const draft = drafts.value.get(name)
+  const draft = drafts.all.value.get(name)
   return (
     <article class="key-page" aria-labelledby="path">
       <PathTitle path={name} />
       {now.is === 'failed' && <p class="failure">{failureText(now.error)}</p>}
       {revision !== undefined && <PastValue name={name} revision={revision} now={now} />}
-      {revision === undefined && draft !== undefined && <DraftEditor name={name} draft={draft} now={now} />}
+      {revision === undefined && draft !== undefined && (
+        <DraftEditor
+          name={name}
+          drafts={drafts}
+          draft={draft}
+          now={now.is === 'read' ? now.entry : undefined}
+        />
+      )}
       {revision === undefined && draft === undefined && now.is === 'read' && (
         <>
           {now.entry.value === undefined ? <MissingKey entry={now.entry} /> : <ValueView entry={now.entry} />}

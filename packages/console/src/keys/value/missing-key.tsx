@@ -5,7 +5,7 @@ import { mayWrite } from '../../feed/live.ts'
 import { SameAs } from '../../parts/same-as.tsx'
 import { commandTarget } from '../../session/command-target.ts'
 import { words } from '../../words/words.ts'
-import { startDraft } from './drafts.ts'
+import { drafts } from './key-drafts.ts'
 
 /** What there is to say of a key that does not exist. */
 export function MissingKey({ entry }: { readonly entry: Missing }): VNode {
@@ -14,7 +14,7 @@ export function MissingKey({ entry }: { readonly entry: Missing }): VNode {
       <p>{words.noSuchKey}</p>
       {mayWrite(entry.key) && (
         <>
-          <button type="button" class="primary" onClick={() => startDraft(entry.key, entry)}>
+          <button type="button" class="primary" onClick={() => drafts.start(entry.key, entry)}>
             {words.create}
           </button>
           <SameAs commands={putCommands(commandTarget(), entry.key, 'hello')} />

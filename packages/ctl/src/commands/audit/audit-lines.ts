@@ -16,6 +16,8 @@ export interface AuditLine {
   /** Which operations of a transaction ran. */
   readonly succeeded?: boolean
   readonly revision?: number
+  /** False if there was nothing to change. */
+  readonly changed?: boolean
   /** The same for API 2. */
   readonly index?: number
   readonly result: string

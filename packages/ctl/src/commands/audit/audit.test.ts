@@ -22,6 +22,8 @@ const lines = [
   { method: 'PUT', request: { path: '/v2/keys/dir/x' }, index: 9 },
   { method: 'DELETE', request: { path: '/v2/keys/dir' }, index: 10 },
   { user: 'bob', method: 'Range', request: { key: 'b' }, result: 'etcdserver: permission denied' },
+  { user: 'root', method: 'UserAdd', request: { name: 'carol' }, revision: 5 },
+  { user: 'bob', method: 'DeleteRange', request: { key: 'x' }, revision: 5, changed: false },
 ].map((line, i) => ({
   time: `2026-01-31T10:00:0${i}.000Z`,
   address: '10.0.0.7',
@@ -47,16 +49,17 @@ void describe('etcdctl audit', () => {
 
   /** @param found the indexes of the lines that are shown */
   for (const { args, found } of [
-    { args: [], found: [0, 1, 2, 3, 4, 5, 6] },
+    { args: [], found: [0, 1, 2, 3, 4, 5, 6, 7, 8] },
     { args: ['a'], found: [0, 1] },
     { args: ['b'], found: [1, 3, 6] },
     { args: ['b', 'd'], found: [1, 2, 3, 6] },
-    { args: ['c', '--from-key'], found: [2] },
+    { args: ['c', '--from-key'], found: [2, 8] },
     { args: ['/dir/', '--prefix'], found: [4, 5] },
-    { args: ['--prefix'], found: [0, 1, 2, 3, 4, 5, 6] },
+    { args: ['--prefix'], found: [0, 1, 2, 3, 4, 5, 6, 8] },
     { args: ['--by', 'alice'], found: [0, 3] },
     { args: ['--by', 'web-1'], found: [2] },
     { args: ['b', '--by=bob', '--rev=3'], found: [1] },
+    { args: ['--rev=5'], found: [3] },
   ])
     void test(args.join(' ') || 'all lines', async () => {
       const io = new MemoryIo()
@@ -77,6 +80,13 @@ void describe('etcdctl audit', () => {
         '',
       ].join('\n'),
     )
+  })
+
+  void test('a deletion that found nothing', async () => {
+    const io = new MemoryIo()
+    assert.equal(await run(['audit', path, 'x'], io), 0)
+    const call = 'bob 10.0.0.7: DeleteRange {"key":"x"}'
+    assert.equal(io.stdout, `2026-01-31T10:00:08.000Z ${call}: nothing to change\n`)
   })
 
   void test('a line that was cut off, and one with another end', async () => {

@@ -7,6 +7,9 @@ import { checkRangeFlags, keyRange } from '../get.ts'
 import { type AuditLine, auditLines } from './audit-lines.ts'
 import { isAbout } from './line-keys.ts'
 
+/** The calls that can make a revision. All others tell the revision that they found. */
+const MAKERS: ReadonlySet<string> = new Set(['Put', 'DeleteRange', 'Txn', 'LeaseRevoke'])
+
 export const audit: Command = {
   name: 'audit',
   use: 'audit [options] <filename> [key] [range_end]',
@@ -41,8 +44,10 @@ async function run({ args, flags, globals, io }: Invocation): Promise<void> {
   if (format !== 'simple' && format !== 'json')
     throw new ExitError(ExitCode.BadFeature, `${format} not supported as output format`)
 
+  const hasMade = (line: AuditLine): boolean =>
+    line.revision === revision && line.changed !== false && MAKERS.has(line.method)
   const isWanted = (line: AuditLine): boolean =>
-    (revision === 0 || line.revision === revision) &&
+    (revision === 0 || hasMade(line)) &&
     (by === '' || line.user === by || line.certificate === by) &&
     (range === undefined || isAbout(line, range))
   try {
@@ -59,8 +64,8 @@ async function run({ args, flags, globals, io }: Invocation): Promise<void> {
 /** `TIME USER ADDRESS: CALL REQUEST: RESULT`. */
 function sentenceOf({ time, user, certificate, address, method, request, ...end }: AuditLine): string {
   const who = [user ?? certificate ?? 'somebody', ...(address === undefined ? [] : [address])].join(' ')
-  const { result, revision, index } = end
+  const { result, revision, index, changed } = end
   const change = revision === undefined ? index && `index ${index}` : `revision ${revision}`
-  const outcome = result === 'ok' ? (change ?? result) : result
+  const outcome = changed === false ? 'nothing to change' : result === 'ok' ? (change ?? result) : result
   return `${time} ${who}: ${method} ${JSON.stringify(request)}: ${outcome}\n`
 }

@@ -1,4 +1,4 @@
-import { bytesOf } from '@etcd-ts/api'
+import { bytesOf, isOpenEnd } from '@etcd-ts/api'
 import { prefixEnd } from '@etcd-ts/client'
 import type { AuditLine } from './audit-lines.ts'
 
@@ -50,6 +50,5 @@ function overlap(a: Range, b: Range): boolean {
 /** Whether a key comes before the end of a range. */
 function isBelowEnd(key: Uint8Array, { key: from, rangeEnd }: Range): boolean {
   if (rangeEnd === undefined || rangeEnd.length === 0) return Buffer.compare(key, from) <= 0
-  const hasNoEnd = rangeEnd.length === 1 && rangeEnd[0] === 0
-  return hasNoEnd || Buffer.compare(key, rangeEnd) < 0
+  return isOpenEnd(rangeEnd) || Buffer.compare(key, rangeEnd) < 0
 }

@@ -28,7 +28,7 @@ export class Progress {
   #draw(done: number, time: string): void {
     const share = done / this.#total
     const percent = `${(share * 100).toFixed(2)}%`.padStart(7)
-    this.#io.out(`\r ${done} / ${this.#total} ${this.#bar(share)} ${percent} ${time}`)
+    this.#io.out(`\r ${done} / ${this.#total} ${this.#bar(share)} ${percent}${time && ` ${time}`}`)
   }
 
   #bar(share: number): string {
@@ -40,7 +40,8 @@ export class Progress {
   #left(done: number): string {
     if (done === 0) return ''
     const elapsed = (performance.now() - this.#started) / 1000
-    const left = Math.max(0, Math.round((elapsed / done) * (this.#total - done)))
+    const left = Math.floor((elapsed / done) * Math.max(0, this.#total - done))
+    if (left === 0) return ''
     const two = (value: number): string => String(value).padStart(2, '0')
     return `${two(Math.floor(left / 60))}m${two(left % 60)}s`
   }

@@ -1,7 +1,8 @@
 /** The parts that the lease commands share: their arguments and the formats of their responses. */
 import { etcdserverpb, parseInteger } from '@etcd-ts/api'
+import { messageOf } from '@etcd-ts/platform/error-texts'
 import { callErrorText } from '../../connection/call-error.ts'
-import { ExitCode, ExitError, badArguments, errorText } from '../../process/exit.ts'
+import { ExitCode, ExitError, badArguments } from '../../process/exit.ts'
 import type { Views } from '../../output/display.ts'
 import { headerFields } from '../../output/fields.ts'
 import { messageJson } from '../../output/json.ts'
@@ -15,7 +16,7 @@ export function leaseIdOf(args: readonly string[], missing: string): bigint {
   try {
     return parseInteger(text, { base: 16, signed: true })
   } catch (error) {
-    throw badArguments(`bad lease ID arg (${errorText(error)}), expecting ID in Hex`)
+    throw badArguments(`bad lease ID arg (${messageOf(error)}), expecting ID in Hex`)
   }
 }
 

@@ -1,7 +1,8 @@
 import { parseInteger } from '@etcd-ts/api'
+import { messageOf } from '@etcd-ts/platform/error-texts'
 import { callErrorText } from '../../connection/call-error.ts'
 import type { Command, Invocation } from '../../cli/command.ts'
-import { ExitCode, ExitError, badArguments, errorText } from '../../process/exit.ts'
+import { ExitCode, ExitError, badArguments } from '../../process/exit.ts'
 import { display } from '../../output/display.ts'
 import { fieldLine } from '../../output/fields.ts'
 import { textJson } from '../../output/json.ts'
@@ -39,6 +40,6 @@ function secondsOf(text: string): bigint {
   try {
     return parseInteger(text, { base: 10, signed: true })
   } catch (error) {
-    throw badArguments(`bad TTL (${errorText(error)})`)
+    throw badArguments(`bad TTL (${messageOf(error)})`)
   }
 }

@@ -1,7 +1,8 @@
 /** The parts that the member commands share: their arguments and the formats of their responses. */
 import { type AnyCodec, type etcdserverpb, type Field, parseInteger } from '@etcd-ts/api'
+import { messageOf } from '@etcd-ts/platform/error-texts'
 import type { FlagSet, FlagSpec } from '../../cli/flags.ts'
-import { badArguments, errorText } from '../../process/exit.ts'
+import { badArguments } from '../../process/exit.ts'
 import type { Io } from '../../process/io.ts'
 import { display, messageViews } from '../../output/display.ts'
 import { messageJson } from '../../output/json.ts'
@@ -14,7 +15,7 @@ export function memberIdOf(args: readonly string[]): bigint {
   try {
     return parseInteger(text, { base: 16, signed: false })
   } catch (error) {
-    throw badArguments(`bad member ID arg (${errorText(error)}), expecting ID in Hex`)
+    throw badArguments(`bad member ID arg (${messageOf(error)}), expecting ID in Hex`)
   }
 }
 

@@ -1,5 +1,5 @@
 /** The keys of a permission: as flags and arguments name them, and as they are printed. */
-import { bytesOf, textOf } from '@etcd-ts/api'
+import { bytesOf, isOpenEnd, textOf } from '@etcd-ts/api'
 import { prefixEnd } from '@etcd-ts/client'
 import type { FlagSet, FlagSpec } from '../../cli/flags.ts'
 import { badArguments } from '../../process/exit.ts'
@@ -35,7 +35,7 @@ export function permissionRange(flags: FlagSet, key: string, end: string | undef
 
 /** A range like `[a, c)` or `[q, <open ended>`. */
 export function rangeText(key: string, rangeEnd: Uint8Array): string {
-  return isZero(rangeEnd) ? `[${key}, <open ended>` : `[${key}, ${textOf(rangeEnd)})`
+  return isOpenEnd(rangeEnd) ? `[${key}, <open ended>` : `[${key}, ${textOf(rangeEnd)})`
 }
 
 /** The keys of a permission like `k`, `[a, c)` or `[p, q) (prefix p)`. */
@@ -44,8 +44,4 @@ export function permissionKeys({ key, rangeEnd }: PermissionRange): string {
   if (rangeEnd.length === 0) return text
   const isPrefix = key.length > 0 && Buffer.compare(prefixEnd(key), rangeEnd) === 0
   return rangeText(text, rangeEnd) + (isPrefix ? ` (prefix ${text})` : '')
-}
-
-function isZero(bytes: Uint8Array): boolean {
-  return bytes.length === 1 && bytes[0] === 0
 }

@@ -1,5 +1,6 @@
 import { dirname } from 'node:path'
 import { ApiError, milliseconds } from '@etcd-ts/api'
+import type { Client } from '@etcd-ts/client'
 import { checkDigest, writeFileFrom } from '@etcd-ts/data-dir'
 import { giveWay, systemDisk } from '@etcd-ts/platform'
 import type { Command, Invocation } from '../../cli/command.ts'
@@ -50,12 +51,16 @@ export const save: Command = {
 async function run(invocation: Invocation): Promise<void> {
   const { args, flags, io } = invocation
   const [path] = args
-  if (path === undefined || args.length > 1) throw badArguments('snapshot save expects one argument')
+  if (!path || args.length > 1) throw badArguments('snapshot save expects one argument')
   // The member may be on this machine.
   giveWay()
   if (flags.changed('every')) return keep(invocation, path)
   for (const name of ['keep', 'metrics-file']) {
     if (flags.changed(name)) throw badArguments(`--${name} needs --every`)
+  }
+  if (systemDisk.stat(path)?.kind === 'directory') {
+    const text = `${path} is a folder: name a file in it, or add --every=1h to keep backups there`
+    throw new ExitError(ExitCode.Interrupted, text)
   }
   const session = await openSession(invocation)
   const part = `${path}.part`
@@ -81,6 +86,9 @@ async function keep(invocation: Invocation, folder: string): Promise<void> {
   const keepMs = milliseconds(flags.integer('keep'))
   if (everyMs < EVERY_MS_MIN) throw badArguments('--every must be 1s or more')
   if (keepMs < 0) throw badArguments('--keep must not be negative')
+  if (systemDisk.stat(folder)?.kind === 'file') {
+    throw new ExitError(ExitCode.Interrupted, `${folder} is a file: --every needs a folder`)
+  }
   const { keepBackups } = await import('../../backups/keep-backups.ts')
   const session = await openSession(invocation)
   const client = await session.connect()
@@ -107,16 +115,26 @@ function failureText(error: unknown, part: string, limit: AbortSignal | undefine
   return text.startsWith('open ') ? `could not open ${part} (${text})` : text
 }
 
+/** Also notices a member that does not answer, because a stream would wait for it. */
+async function databaseSize(client: Client, endpoint: string, session: Session): Promise<number> {
+  try {
+    return (await client.maintenance.status(endpoint, session)).dbSize
+  } catch (error) {
+    // Who does not say who he is gets no snapshot either, and etcdctl tells that refusal.
+    if (error instanceof ApiError && error.reason === 'userEmpty') return 0
+    throw error
+  }
+}
+
 /** The database of the one endpoint, followed by its checksum. Progress is logged. */
 async function* databaseOf(session: Session, io: Io, signal: AbortSignal): AsyncGenerator<Uint8Array> {
-  const [endpoint = '', ...others] = session.endpoints
-  if (others.length > 0) {
+  const [endpoint = ''] = session.endpoints
+  if (session.endpoints.length !== 1) {
     const all = session.endpoints.join(' ')
     throw new Error(`snapshot must be requested to one selected node, not multiple [${all}]`)
   }
   const client = await session.connect()
-  // A member that does not answer is noticed here, because a stream would wait for it.
-  const { dbSize } = await client.maintenance.status(endpoint, session)
+  const dbSize = await databaseSize(client, endpoint, session)
   let sizeBytes = 0
   let reportedMs = performance.now()
   const report = (message: string): void => {

@@ -1,6 +1,7 @@
 import { backUpMember, dataPaths } from '@etcd-ts/data-dir'
 import type { Command } from '../../cli/command.ts'
 import { loggerOf } from '../../files/logger.ts'
+import { waitUntilStopped } from '../../files/wait-until-stopped.ts'
 
 export const backup: Command = {
   name: 'backup',
@@ -20,11 +21,15 @@ export const backup: Command = {
       usage: 'also copy the keys of API 3; the member must be stopped',
     },
   ],
-  run: ({ flags, io }) =>
-    backUpMember({
-      from: dataPaths(flags.text('data-dir'), flags.text('wal-dir')),
+  run: async ({ flags, io }) => {
+    const from = dataPaths(flags.text('data-dir'), flags.text('wal-dir'))
+    const withV3 = flags.bool('with-v3')
+    if (withV3) await waitUntilStopped(flags, from.dataDir)
+    await backUpMember({
+      from,
       to: dataPaths(flags.text('backup-dir'), flags.text('backup-wal-dir')),
-      withV3: flags.bool('with-v3'),
+      withV3,
       logger: loggerOf(io),
-    }),
+    })
+  },
 }

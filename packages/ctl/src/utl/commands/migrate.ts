@@ -2,6 +2,7 @@ import { quote } from '@etcd-ts/api'
 import { dataPaths, migrateDatabase } from '@etcd-ts/data-dir'
 import type { Command, Invocation } from '../../cli/command.ts'
 import { loggerOf } from '../../files/logger.ts'
+import { waitUntilStopped } from '../../files/wait-until-stopped.ts'
 import { badArguments } from '../../process/exit.ts'
 
 const MINOR_MIN = 5
@@ -31,6 +32,7 @@ export const migrate: Command = {
 async function run({ flags, io }: Invocation): Promise<void> {
   const minor = minorOf(flags.text('target-version'))
   const paths = dataPaths(flags.text('data-dir'))
+  await waitUntilStopped(flags, paths.dataDir)
   await migrateDatabase(paths, { minor, force: flags.bool('force'), logger: loggerOf(io) })
 }
 

@@ -11,6 +11,7 @@ import {
 import type { Command, Invocation } from '../../cli/command.ts'
 import { loggerOf } from '../../files/logger.ts'
 import { type NewCluster, displayRecovery } from '../../files/recovery-report.ts'
+import { waitUntilStopped } from '../../files/wait-until-stopped.ts'
 import { formatOf } from '../../output/display.ts'
 import { badArguments } from '../../process/exit.ts'
 
@@ -45,6 +46,7 @@ async function run({ args, flags, io }: Invocation): Promise<void> {
   if (walDirs.length > 0 && walDirs.length !== args.length) {
     throw badArguments(`--wal-dir names ${walDirs.length} directories for ${args.length} members`)
   }
+  await waitUntilStopped(flags, ...args)
   const found: Survey[] = []
   for (const [i, dataDir] of args.entries()) found.push(await surveyDirectory(dataPaths(dataDir, walDirs[i])))
   const surveys = await compareData(found)
@@ -62,11 +64,15 @@ async function run({ args, flags, io }: Invocation): Promise<void> {
   if (isForPeople) io.out('\nThe first step is done.\n')
 }
 
-function clusterOf({ survivor }: RecoveryPlan, dataDir: string, peerUrls: string): NewCluster {
-  const old = survivor?.peerUrls ?? ['http://localhost:2380']
+function clusterOf({ survivor, members }: RecoveryPlan, dataDir: string, urls: string): NewCluster {
+  const given = urls === '' ? [] : parseUrlList(urls).map(({ text }) => text)
+  // The state may go to the host of another member.
+  const place = members.find((member) => member.peerUrls.some((url) => given.includes(url))) ?? survivor
   return {
     dataDir,
-    name: survivor?.name || 'default',
-    peerUrls: peerUrls === '' ? old : parseUrlList(peerUrls).map(({ text }) => text),
+    name: place?.name || 'default',
+    peerUrls: given.length > 0 ? given : (place?.peerUrls ?? ['http://localhost:2380']),
+    clientUrls: place?.clientUrls ?? [],
+    others: members.filter((member) => member !== place),
   }
 }

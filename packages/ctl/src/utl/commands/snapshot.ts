@@ -27,7 +27,10 @@ const save: Command = {
   name: 'save',
   use: 'save <filename>',
   short: 'Refers to etcdctl, which can reach a running member',
-  run: () => Promise.reject(badArguments('In order to download snapshot use: `etcdctl snapshot save ...`')),
+  run: ({ io }) => {
+    io.err('Command "save" is deprecated, Use `etcdctl snapshot save` to download snapshot\n')
+    return Promise.reject(badArguments('In order to download snapshot use: `etcdctl snapshot save ...`'))
+  },
 }
 
 const status: Command = {

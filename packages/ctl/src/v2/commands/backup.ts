@@ -1,5 +1,5 @@
 import { backUpMember, dataPaths } from '@etcd-ts/data-dir'
-import { errorText } from '../../process/exit.ts'
+import { messageOf } from '@etcd-ts/platform/error-texts'
 import type { Io } from '../../process/io.ts'
 import type { Command } from '../command.ts'
 import { ExitCode, Failure } from '../failure.ts'
@@ -25,7 +25,7 @@ export const backup: Command = {
         logger: { info: note, warn: note },
       })
     } catch (error) {
-      note(errorText(error))
+      note(messageOf(error))
       throw new Failure(ExitCode.BadArguments, '', { cause: error })
     }
   },

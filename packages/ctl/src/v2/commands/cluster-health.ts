@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { errorText } from '../../process/exit.ts'
+import { messageOf } from '@etcd-ts/platform/error-texts'
 import { interruption } from '../../process/interruption.ts'
 import type { Client } from '../client.ts'
 import type { Command } from '../command.ts'
@@ -65,7 +65,7 @@ async function check(client: Client, { id, clientURLs }: Member, signal: AbortSi
       lines.push(`member ${id} is ${result}: got ${result} result from ${url}`)
       return { isHealthy, lines }
     } catch (error) {
-      lines.push(`failed to check the health of member ${id} on ${url}: ${errorText(error)}`)
+      lines.push(`failed to check the health of member ${id} on ${url}: ${messageOf(error)}`)
     }
   }
   lines.push(`member ${id} is unreachable: [${urls.join(' ')}] are all unreachable`)

@@ -1,5 +1,5 @@
+import { messageOf } from '@etcd-ts/platform/error-texts'
 import { runProgram } from '../../process/run-program.ts'
-import { errorText } from '../../process/exit.ts'
 import { interruption } from '../../process/interruption.ts'
 import type { Command } from '../command.ts'
 import { ExitCode, Failure, failed } from '../failure.ts'
@@ -33,7 +33,7 @@ export const execWatch: Command = {
         // The next change does not wait for the program's end, and how it ends is its own business.
         runProgram(program, variablesOf(change), io).then(
           (failure) => failure?.started === false && giveUp(failure.text),
-          (error: unknown) => giveUp(errorText(error)),
+          (error: unknown) => giveUp(messageOf(error)),
         )
       }
     } catch (error) {

@@ -79,7 +79,7 @@ export function writeIndexedField(out: Uint8Array, at: number, name: string, val
 }
 
 /** Writes a dynamic table size update (RFC 7541, 6.3). */
-export function writeSizeUpdate(out: Uint8Array, at: number, size: number): number {
+function writeSizeUpdate(out: Uint8Array, at: number, size: number): number {
   return writeInteger(out, at, 0x20, 5, size)
 }
 

@@ -8,14 +8,16 @@ import { allAtOnce, systemClock, systemRandom } from '@etcd-ts/platform'
 import { type ConfChange, type ConfState, type Entry, EntryType, emptyConfState } from '@etcd-ts/raft'
 import { freeAfter, makeTempDir } from '@etcd-ts/testkit'
 import { authParts } from '../../auth/testing/auth-parts.ts'
-import { silentLogger } from '../../log/index.ts'
+import { type Logger, silentLogger } from '../../log/index.ts'
 import { Cluster } from '../../membership/cluster.ts'
 import { createMetrics } from '../../metrics/index.ts'
 import { Proposals } from '../../raft/proposals.ts'
 import { RequestIds } from '../../raft/request-id.ts'
 import { Alarms } from '../alarms.ts'
 import { Applier } from '../applier.ts'
+import { SlowApplies } from '../slow-applies.ts'
 import { Quota } from '../../quota/quota.ts'
+import { answerSize } from '../../rpc/response-writer.ts'
 
 const rethrow = (error: unknown): never => {
   throw error
@@ -54,6 +56,9 @@ export class World {
     this.cluster = cluster
     this.alarms = new Alarms(backend)
     this.auth = authParts({ backend, lessor, cluster })
+    const logger: Logger = { ...silentLogger, warn: (text) => this.warnings.push(text) }
+    const { metrics } = this
+    const config = { warningApplyDurationMs: Infinity }
     this.applier = new Applier({
       ...this.auth,
       memberId: 1n,
@@ -66,8 +71,15 @@ export class World {
       quota: new Quota(1_000_000, { sizeProjected: () => this.sizeBytes }),
       requestIds: this.requestIds,
       proposals: this.proposals,
-      logger: { ...silentLogger, warn: (text) => this.warnings.push(text) },
-      metrics: this.metrics,
+      logger,
+      metrics,
+      slowApplies: new SlowApplies({
+        clock: systemClock,
+        config,
+        logger,
+        metrics,
+        sizeOf: answerSize,
+      }),
       consistent: { index: 0, term: 0 },
       confState: emptyConfState(),
       node: { applyConfChange: (change) => this.#applyToRaft(change as ConfChange) },

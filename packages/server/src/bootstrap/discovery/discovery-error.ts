@@ -1,5 +1,5 @@
 /** Reasons for a failed discovery, with etcd's texts. */
-export const discoveryReasons = {
+const discoveryReasons = {
   badEndpoint: 'discovery: bad discovery endpoint',
   badSizeKey: 'discovery: size key is bad',
   sizeNotFound: 'discovery: size key not found',

@@ -31,6 +31,8 @@ export class ExchangeTimeoutError extends Error {
 
 const BODY_BYTES_MAX = 4 * 1024 * 1024
 const REDIRECTS_MAX = 10
+/** The default depends on a variable of Node. */
+const VERIFIED = { rejectUnauthorized: true }
 
 /**
  * Sends a request and follows redirects.
@@ -77,7 +79,7 @@ function exchangeOnce({ url, method, form, timeoutMs, proxy, clock }: Exchange):
     }
     const isSecure = url.protocol === 'https:'
     if (proxy === undefined) {
-      send((isSecure ? requestHttps : requestHttp)(url, { method, agent: false }))
+      send((isSecure ? requestHttps : requestHttp)(url, { ...VERIFIED, method, agent: false }))
     } else if (isSecure) {
       const tunnel = openTunnel(proxy, url)
       open.add(tunnel)
@@ -88,7 +90,7 @@ function exchangeOnce({ url, method, form, timeoutMs, proxy, clock }: Exchange):
           settle(new Error(`the proxy ${proxy.host} answers CONNECT with status ${statusCode}`))
           return
         }
-        const secured = connectTls({ socket, servername: url.hostname })
+        const secured = connectTls({ ...VERIFIED, socket, servername: url.hostname })
         secured.on('error', settle)
         send(requestHttps(url, { method, agent: false, createConnection: () => secured }))
       })
@@ -111,6 +113,7 @@ function openTunnel(proxy: URL, url: URL): ClientRequest {
   const target = `${url.hostname}:${url.port === '' ? '443' : url.port}`
   const request = proxy.protocol === 'https:' ? requestHttps : requestHttp
   return request({
+    ...VERIFIED,
     ...hostOf(proxy),
     method: 'CONNECT',
     path: target,

@@ -1,7 +1,8 @@
 import { isIP } from 'node:net'
 import { quote } from '@etcd-ts/api'
 import type { Resolver } from '@etcd-ts/data-dir'
-import { ConfigError, type ServerConfig, textOf } from '../../config/index.ts'
+import { messageOf } from '@etcd-ts/platform'
+import { ConfigError, type ServerConfig } from '../../config/index.ts'
 import type { Logger } from '../../log/index.ts'
 
 type Self = Pick<ServerConfig, 'name' | 'advertisePeerUrls' | 'discovery'>
@@ -37,7 +38,7 @@ export async function clusterFromRecords(self: Self, resolver: Resolver, logger:
       found.push(...members)
       logger.info(message, { ...fields, 'found-cluster': members })
     } catch (error) {
-      const fault = `error querying DNS SRV records for _${service} ${textOf(error)}`
+      const fault = `error querying DNS SRV records for _${service} ${messageOf(error)}`
       faults.push(fault)
       logger.info(message, { ...fields, 'found-cluster': [], error: fault })
     }

@@ -1,8 +1,8 @@
 import { posix } from 'node:path'
 import { quote } from '@etcd-ts/api'
 import { hexId } from '@etcd-ts/data-dir'
-import type { Clock } from '@etcd-ts/platform'
-import { ConfigError, textOf } from '../../config/index.ts'
+import { type Clock, messageOf } from '@etcd-ts/platform'
+import { ConfigError } from '../../config/index.ts'
 import type { Logger } from '../../log/index.ts'
 import { Backoff } from './backoff.ts'
 import { clusterOf } from './discovered-cluster.ts'
@@ -150,7 +150,7 @@ class V2Discovery {
       this.#search.logger.warn('failed to get from discovery server', {
         ...this.#fields,
         path: this.#token,
-        error: textOf(error),
+        error: messageOf(error),
       })
     })
   }

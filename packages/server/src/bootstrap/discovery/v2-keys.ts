@@ -1,6 +1,5 @@
 import { JsonNumber, type JsonValue, parseJson } from '@etcd-ts/api'
-import type { Clock } from '@etcd-ts/platform'
-import { textOf } from '../../config/index.ts'
+import { type Clock, messageOf } from '@etcd-ts/platform'
 import { type ExchangeAnswer, ExchangeTimeoutError, exchange } from './http-request.ts'
 
 /** A key or a directory in a v2 store. */
@@ -113,7 +112,7 @@ export class V2Keys {
     try {
       answer = await exchange({ ...request, proxy: this.#proxy, clock: this.#clock })
     } catch (error) {
-      throw unavailable(textOf(error), { cause: error })
+      throw unavailable(messageOf(error), { cause: error })
     }
     if (answer.status >= 500) {
       throw unavailable(`client: etcd member ${this.endpoint} returns server error [${answer.status}]`)

@@ -1,7 +1,7 @@
 import { hexId } from '@etcd-ts/data-dir'
 import { posix } from 'node:path'
-import type { Clock, Disk } from '@etcd-ts/platform'
-import { ConfigError, textOf } from '../../config/index.ts'
+import { type Clock, type Disk, messageOf } from '@etcd-ts/platform'
+import { ConfigError } from '../../config/index.ts'
 import type { Logger } from '../../log/index.ts'
 import { Backoff } from './backoff.ts'
 import { clusterOf } from './discovered-cluster.ts'
@@ -42,7 +42,7 @@ export async function joinByV3Token(search: V3Search): Promise<string> {
     search.logger.info('discovery joined cluster successfully', { cluster: text })
     return text
   } catch (error) {
-    search.logger.error('discovery failed to join cluster', { error: textOf(error) })
+    search.logger.error('discovery failed to join cluster', { error: messageOf(error) })
     throw error
   } finally {
     registry.close()
@@ -152,7 +152,7 @@ class V3Discovery {
       this.#search.logger.warn('failed to reach the discovery service', {
         ...this.#fields,
         step,
-        error: textOf(error),
+        error: messageOf(error),
       })
     })
   }

@@ -1,8 +1,7 @@
 import { type createPrivateKey, generateKeyPairSync, sign } from 'node:crypto'
 import { join } from 'node:path'
-import type { TestContext } from 'node:test'
 import { systemClock, systemDisk } from '@etcd-ts/platform'
-import { makeTempDir } from '@etcd-ts/testkit'
+import { type Scope, makeTempDir } from '@etcd-ts/testkit'
 import { certificatePem, der, objectId, pem } from '../x509.ts'
 
 const YEAR_MS = 365 * 24 * 3600 * 1000
@@ -17,13 +16,18 @@ export class Authority {
   readonly #folder: string
   readonly #name: string
   readonly caFile: string
+  /** Of its own certificate. */
+  readonly serial: number
   #serial = 1
 
-  constructor(context: TestContext, name: string) {
-    this.#folder = makeTempDir(context, 'certs')
+  /** @param parent signs its certificate; default: itself */
+  constructor(scope: Scope, name: string, parent?: Authority) {
+    this.#folder = makeTempDir(scope, 'certs')
     this.#name = name
     this.caFile = join(this.#folder, 'ca.pem')
-    write(this.caFile, this.#certificate(name, this.#key, [], true))
+    const signer = parent ?? this
+    write(this.caFile, signer.#certificate(name, this.#key, [], true))
+    this.serial = signer.#serial
   }
 
   /** Files of a certificate for `hosts`. */
@@ -31,11 +35,12 @@ export class Authority {
     commonName: string,
     hosts: readonly string[],
     validForMs = YEAR_MS,
+    validFromMs?: number,
   ): { certFile: string; keyFile: string; serial: number } {
     const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
     const certFile = join(this.#folder, `cert-${this.#serial + 1}.pem`)
     const keyFile = join(this.#folder, `key-${this.#serial + 1}.pem`)
-    write(certFile, this.#certificate(commonName, privateKey, hosts, false, validForMs))
+    write(certFile, this.#certificate(commonName, privateKey, hosts, false, validForMs, validFromMs))
     write(keyFile, privateKey.export({ type: 'pkcs8', format: 'pem' }))
     return { certFile, keyFile, serial: this.#serial }
   }
@@ -60,6 +65,7 @@ export class Authority {
     hosts: readonly string[],
     isAuthority: boolean,
     validForMs = YEAR_MS,
+    validFromMs = systemClock.wallMs() - 60_000,
   ): string {
     return certificatePem({
       subject: { commonName },
@@ -67,7 +73,7 @@ export class Authority {
       issuerKey: this.#key,
       key,
       serial: Buffer.from([++this.#serial]),
-      validFromMs: systemClock.wallMs() - 60_000,
+      validFromMs,
       validToMs: systemClock.wallMs() + validForMs,
       hosts,
       isAuthority,

@@ -13,6 +13,7 @@ import {
 import { type Logger, silentLogger } from '../../log/index.ts'
 import { peerErrorText } from '../../peer/dial-error.ts'
 import { systemPeerHttp } from '../../peer/system-peer-http.ts'
+import { TlsProcesses } from '../../relay/tls-processes.ts'
 import { Listener } from '../listener.ts'
 import { peerListenerTls, peerTlsOf } from '../tls.ts'
 import { TlsSource } from '../tls-source.ts'
@@ -28,21 +29,26 @@ export function sourceOf(logger: Logger = silentLogger): TlsSource {
   return new TlsSource(systemDisk, logger)
 }
 
-/** A peer listener with HTTP behind it. */
+/** A peer listener with HTTP behind it. @param tlsProcesses the number of those that do its TLS; 0: this process does */
 export async function serve(
   context: TestContext,
   config: ServerConfig,
   handle: RequestListener = (_, response) => void response.end('served'),
   source = sourceOf(),
+  tlsProcesses = 0,
 ): Promise<{ url: string; rejected: string[]; listener: Listener }> {
-  const listener = await Listener.open(parseUrl('https://127.0.0.1:0'), peerListenerTls(config, source))
+  const processes = tlsProcesses === 0 ? undefined : new TlsProcesses(tlsProcesses, silentLogger)
+  const listener = await Listener.open(parseUrl('https://127.0.0.1:0'), peerListenerTls(config, source), {
+    helpers: processes,
+  })
   const server = createServer(handle)
   listener.serve((socket) => void server.emit('connection', socket))
   const rejected: string[] = []
   listener.onRejected = (error) => rejected.push(error)
-  freeAfter(context, () => {
+  freeAfter(context, async () => {
     listener.close()
     server.closeAllConnections()
+    await processes?.close()
   })
   return { url: `https://${listener.address}`, rejected, listener }
 }

@@ -33,6 +33,7 @@ export interface TestMemberOptions extends Partial<Omit<HttpPeerTransportOptions
 export class TestMember {
   readonly received: Message[] = []
   readonly unreachable: bigint[] = []
+  readonly gone: bigint[] = []
   readonly snapshotReports: [id: bigint, isDelivered: boolean][] = []
   readonly snapshots: { message: Message; bytes: Buffer }[] = []
   readonly removedIds = new Set<bigint>()
@@ -69,6 +70,10 @@ export class TestMember {
         },
         reportUnreachable: (id) => {
           this.unreachable.push(id)
+          told()
+        },
+        reportGone: (id) => {
+          this.gone.push(id)
           told()
         },
       },

@@ -6,6 +6,7 @@ import type { PeerEndpointsParts } from '../endpoints.ts'
 export const unaskedParts: Pick<PeerEndpointsParts, 'leaderLeases' | 'clock' | 'memberId' | 'snapshots'> = {
   leaderLeases: {
     renew: () => assert.fail('no lease is to be renewed'),
+    renewMany: () => assert.fail('no leases are to be renewed'),
     timeToLive: () => assert.fail('no lease is to be asked about'),
   },
   clock: systemClock,

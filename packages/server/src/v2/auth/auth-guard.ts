@@ -1,5 +1,6 @@
-import { type DetailedPeerCertificate, TLSSocket } from 'node:tls'
+import type { DetailedPeerCertificate } from 'node:tls'
 import { ROOT } from '@etcd-ts/auth'
+import { isTls } from '@etcd-ts/grpc'
 import type { HttpRequest } from '../../http/messages.ts'
 import type { V2Access, V2Guard } from '../guard.ts'
 import type { V2Audit } from '../v2-audit.ts'
@@ -72,7 +73,7 @@ export class V2AuthGuard implements V2Guard {
 
   /** The first user who is named by a certificate in the client's chain. */
   #certificateUser({ socket }: HttpRequest): User | undefined {
-    if (!this.#trustsCertificates || !(socket instanceof TLSSocket) || !socket.authorized) return undefined
+    if (!this.#trustsCertificates || !isTls(socket) || !socket.authorized) return undefined
     let certificate: DetailedPeerCertificate | undefined = socket.getPeerCertificate(true)
     const seen = new Set<DetailedPeerCertificate>()
     while (certificate?.subject !== undefined && !seen.has(certificate)) {

@@ -3,7 +3,7 @@ import { type IncomingMessage, type Server, createServer, request as httpRequest
 import type { AddressInfo } from 'node:net'
 import type { TestContext } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
-import { type Clock, systemClock } from '@etcd-ts/platform'
+import { type Clock, LongWork, systemClock } from '@etcd-ts/platform'
 import type { V2Store } from '@etcd-ts/v2store'
 import { V2Applier } from '../../apply/v2-applier.ts'
 import { clientHttpHandler } from '../../frontend/client-http.ts'
@@ -52,8 +52,10 @@ export class V2World {
   readonly metrics = createMetrics({ extensive: false })
   /** What was proposed. */
   readonly proposed: etcdserverpb.Request[] = []
-  /** Set: what proposals fail with. */
+  /** Set: what proposals and reads with a quorum fail with. */
   refusal: Error | undefined
+  /** What was committed elsewhere, and is applied once a read asks for it. */
+  unapplied: (() => void) | undefined
   leader = MEMBER_ID
   readonly #server: Server
   readonly #requestIds = new RequestIds(MEMBER_ID, 5)
@@ -76,6 +78,7 @@ export class V2World {
       proposer: { v2: (request) => this.#propose(request) },
       reconfiguration,
       clock,
+      longWork: new LongWork(clock, { sliceMs: 0 }),
       metrics,
     }
     const v2 = new V2Http(member, guard, { handle: () => false })
@@ -146,6 +149,10 @@ export class V2World {
       leaderSinceMs: sinceMs,
       committedIndex: 77,
       term: 5,
+      catchUp: async () => {
+        if (this.refusal !== undefined) throw this.refusal
+        this.unapplied?.()
+      },
     }
   }
 

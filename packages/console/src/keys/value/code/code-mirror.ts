@@ -5,10 +5,10 @@ import { yaml } from '@codemirror/lang-yaml'
 import { bracketMatching, foldGutter, foldKeymap, syntaxHighlighting, syntaxTree } from '@codemirror/language'
 import { unifiedMergeView } from '@codemirror/merge'
 import { highlightSelectionMatches, search, searchKeymap } from '@codemirror/search'
-import { EditorState, type Extension } from '@codemirror/state'
+import { Compartment, EditorState, type Extension, Text } from '@codemirror/state'
 import { drawSelection, EditorView, highlightSpecialChars, keymap, lineNumbers } from '@codemirror/view'
 import { words } from '../../../words/words.ts'
-import type { Format } from '../format.ts'
+import { type Format, offsetOf } from '../format.ts'
 import { highlighting, theme } from './theme.ts'
 
 export interface EditorOptions {
@@ -24,21 +24,23 @@ export interface EditorOptions {
 }
 
 const languages = { json, yaml } as const
+const lineEnds = new Compartment()
 
 /** Shows a text within `parent`. @returns the editor, to be destroyed by its owner */
 export function createEditor(parent: HTMLElement, options: EditorOptions): EditorView {
   const { text, format, isReadOnly, label, original, onChange } = options
+  // While somebody writes, a line may have any number of bytes.
+  const isDump = format === 'hex' && isReadOnly
   // In a tree of its own, the editor may add its styles: the page allows none but those of its files.
   const root = parent.shadowRoot ?? parent.attachShadow({ mode: 'open' })
-  const lineSeparator = separatorOf(text)
   const extensions: Extension[] = [
-    EditorState.lineSeparator.of(lineSeparator),
+    lineEnds.of(EditorState.lineSeparator.of(separatorOf(text))),
     EditorState.readOnly.of(isReadOnly),
     EditorView.editable.of(!isReadOnly),
     EditorView.contentAttributes.of({ 'aria-label': label, tabindex: '0' }),
-    EditorView.lineWrapping,
+    format === 'hex' ? [] : EditorView.lineWrapping,
     EditorState.phrases.of(words.editor),
-    lineNumbers(),
+    lineNumbers(isDump ? { formatNumber: offsetOf } : {}),
     foldGutter(),
     history(),
     drawSelection(),
@@ -56,6 +58,23 @@ export function createEditor(parent: HTMLElement, options: EditorOptions): Edito
     }),
   ]
   return new EditorView({ parent: root, root, state: EditorState.create({ doc: text, extensions }) })
+}
+
+/** Shows another text, as a change of the one before: what somebody looks at stays where it is. */
+export function showText(view: EditorView, text: string): void {
+  const separator = separatorOf(text)
+  const before = view.state.doc.toString()
+  const after = text.split(separator).join('\n')
+  const lengthMin = Math.min(before.length, after.length)
+  let from = 0
+  while (from < lengthMin && before[from] === after[from]) from++
+  let rest = 0
+  while (rest < lengthMin - from && before.at(-1 - rest) === after.at(-1 - rest)) rest++
+  const insert = Text.of(after.slice(from, after.length - rest).split('\n'))
+  view.dispatch({
+    changes: { from, to: before.length - rest, insert },
+    effects: lineEnds.reconfigure(EditorState.lineSeparator.of(separator)),
+  })
 }
 
 /** What ends the lines: only that, so that all other characters stay as they are. */

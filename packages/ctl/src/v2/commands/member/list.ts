@@ -1,4 +1,4 @@
-import { errorText } from '../../../process/exit.ts'
+import { messageOf } from '@etcd-ts/platform/error-texts'
 import { refuseArguments, unexpectedStatus } from '../../calls.ts'
 import type { Client } from '../../client.ts'
 import type { Command } from '../../command.ts'
@@ -28,7 +28,7 @@ async function leaderOf(client: Client, signal: AbortSignal): Promise<string> {
     if (answer.status !== 200) throw new Error(unexpectedStatus(answer))
     return (parseJson(answer) as Member).id
   } catch (error) {
-    throw new Failure(ExitCode.BadArguments, `Failed to get leader:  ${errorText(error)}`, { cause: error })
+    throw new Failure(ExitCode.BadArguments, `Failed to get leader:  ${messageOf(error)}`, { cause: error })
   }
 }
 

@@ -1,7 +1,7 @@
+import { messageOf } from '@etcd-ts/platform/error-texts'
 import { memberRefusal, onlyArgument } from '../../calls.ts'
 import type { Command } from '../../command.ts'
 import { totalTimeout } from '../../deadline.ts'
-import { errorText } from '../../../process/exit.ts'
 import { ExitCode, Failure } from '../../failure.ts'
 import { listMembers, type Member } from '../../members.ts'
 import { openClient } from '../../open-client.ts'
@@ -16,7 +16,7 @@ export const remove: Command = {
     const client = await openClient(invocation)
     const signal = totalTimeout(globals)
     const members = await listMembers(client, signal).catch((error: unknown): never => {
-      const text = `Error while verifying ID against known members: ${errorText(error)}`
+      const text = `Error while verifying ID against known members: ${messageOf(error)}`
       throw new Failure(ExitCode.BadArguments, text, { cause: error })
     })
     for (const member of members) if (member.name === id) io.err(idInstead(member))

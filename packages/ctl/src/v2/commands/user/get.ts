@@ -11,7 +11,8 @@ export const get: Command = {
     const { client, name } = await openForUser(invocation)
     const answer = await askAuth(client, invocation, { method: 'GET', path: userPath(name) })
     const { user = '', roles } = parseJson(answer) as { user?: string; roles?: { role: string }[] | null }
-    const names = (roles ?? []).map(({ role }) => ` ${role}`)
-    invocation.io.out(`User: ${user}\nRoles: ${names.join('')}\n`)
+    const names = (roles ?? []).map(({ role }) => role)
+    // etcdctl prints as many blanks first as there are roles.
+    invocation.io.out(`User: ${user}\nRoles: ${' '.repeat(names.length)}${names.join(' ')}\n`)
   },
 }

@@ -1,5 +1,5 @@
 import { textOf } from '@etcd-ts/api'
-import { type Key, type Keys, prefix } from '@etcd-ts/client/web'
+import { everything, type Key, type Keys, prefix, range } from '@etcd-ts/client/web'
 
 /** Keys in the way in which people name them. */
 export type NamedKeys =
@@ -17,4 +17,18 @@ export function namedKeys(keys: Key | Keys): NamedKeys {
   return to !== undefined && end !== undefined && textOf(end) === to
     ? { are: 'prefix', text: from }
     : { are: 'range', from, to }
+}
+
+/** The keys that somebody has named. */
+export function keysOf(named: NamedKeys): Key | Keys {
+  switch (named.are) {
+    case 'all':
+      return everything
+    case 'one':
+      return named.text
+    case 'prefix':
+      return prefix(named.text)
+    case 'range':
+      return range(named.from, named.to)
+  }
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { everything, type Key, type Keys, prefix, range } from '@etcd-ts/client/web'
-import { type NamedKeys, namedKeys } from './named-keys.ts'
+import { keysOf, type NamedKeys, namedKeys } from './named-keys.ts'
 
 const cases: readonly (readonly [string, Key | Keys, NamedKeys])[] = [
   ['all keys', everything, { are: 'all' }],
@@ -14,4 +14,7 @@ const cases: readonly (readonly [string, Key | Keys, NamedKeys])[] = [
 ]
 
 for (const [name, keys, named] of cases)
-  test(`${name} are named so`, () => assert.deepEqual(namedKeys(keys), named))
+  test(`${name} are named so`, () => {
+    assert.deepEqual(namedKeys(keys), named)
+    assert.deepEqual(namedKeys(keysOf(named)), named)
+  })

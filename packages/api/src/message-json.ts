@@ -1,0 +1,180 @@
+/**
+ * Messages as JSON values: the proto3 mapping (https://protobuf.dev/programming-guides/json/) with the declared field names, zero
+ * values left out, 64-bit numbers as strings.
+ */
+import { base64Text } from '@etcd-ts/platform/bytes'
+import { decodeBase64 } from './base64.ts'
+import type { AnyCodec, Codec, Field } from './codec.ts'
+import { JsonError, JsonNumber, type JsonValue, parseJson } from './json.ts'
+import { EMPTY } from './wire.ts'
+
+type Properties = Record<string, unknown>
+
+/** What `Codec.toJson` does. */
+export function toJson(codec: AnyCodec, message: unknown): JsonValue {
+  const json: Record<string, JsonValue> = {}
+  for (const field of codec.fields) {
+    let value: unknown
+    if (field.oneof === undefined) {
+      value = (message as Properties)[field.property]
+      if (isZero(value)) continue
+    } else {
+      const chosen = (message as Properties)[field.oneof.property] as
+        { case: string; value: unknown } | undefined
+      if (chosen?.case !== field.property) continue
+      value = chosen.value
+    }
+    if (field.label === 'repeated')
+      json[field.name] = (value as unknown[]).map((item) => scalarToJson(field, item))
+    else if (field.label === 'map') json[field.name] = mapToJson(field, value as ReadonlyMap<string, unknown>)
+    else json[field.name] = scalarToJson(field, value)
+  }
+  return json
+}
+
+function isZero(value: unknown): boolean {
+  switch (typeof value) {
+    case 'object':
+      return value instanceof Map ? value.size === 0 : (value as { length?: number }).length === 0
+    case 'bigint':
+      return value === 0n
+    default:
+      return value === undefined || value === 0 || value === '' || value === false
+  }
+}
+
+function mapToJson(field: Field, map: ReadonlyMap<string, unknown>): JsonValue {
+  return Object.fromEntries(Array.from(map, ([key, value]) => [key, scalarToJson(field, value)]))
+}
+
+function scalarToJson(field: Field, value: unknown): JsonValue {
+  switch (field.kind) {
+    case 'message':
+      return field.codec!().toJson(value)
+    case 'bytes':
+      return base64Text(value as Uint8Array)
+    case 'enum':
+      for (const name in field.values) if (field.values[name] === value) return name
+      return value as number
+    case 'uint64':
+    case 'int64':
+      return String(value)
+    default:
+      return value as boolean | number | string
+  }
+}
+
+/** What `Codec.fromJson` does. */
+export function fromJson<Message>(codec: Codec<Message, never>, value: JsonValue): Message {
+  const created = codec.create()
+  if (value === null) return created
+  const message = created as Properties
+  if (!isObject(value)) throw mismatch(value, 'map[string]json.RawMessage')
+  for (const field of codec.fields) {
+    // The declared name first, so that the other one wins when both are given.
+    let input: JsonValue = null
+    if (Object.hasOwn(value, field.name)) input = value[field.name]!
+    if (Object.hasOwn(value, field.property)) input = value[field.property]!
+    if (input === null) continue
+    if (field.label === 'repeated') {
+      if (!Array.isArray(input)) throw mismatch(input, '[]json.RawMessage')
+      message[field.property] = (input as readonly JsonValue[]).map((item) => scalarFromJson(field, item))
+    } else if (field.label === 'map') {
+      if (!isObject(input)) throw mismatch(input, 'map[string]json.RawMessage')
+      message[field.property] = new Map(
+        Object.entries(input).map(([key, item]) => [key, scalarFromJson(field, item)]),
+      )
+    } else if (field.oneof === undefined) {
+      message[field.property] = scalarFromJson(field, input)
+    } else {
+      message[field.oneof.property] = { case: field.property, value: scalarFromJson(field, input) }
+    }
+  }
+  return created
+}
+
+function isObject(value: JsonValue): value is { readonly [name: string]: JsonValue } {
+  return (
+    typeof value === 'object' && value !== null && !Array.isArray(value) && !(value instanceof JsonNumber)
+  )
+}
+
+/** The value has another type than the field; `type` is the name that etcd prints for the field's type. */
+function mismatch(value: JsonValue, type: string): JsonError {
+  const is = isObject(value)
+    ? 'object'
+    : Array.isArray(value)
+      ? 'array'
+      : typeof value === 'boolean'
+        ? 'bool'
+        : typeof value === 'string'
+          ? 'string'
+          : 'number'
+  return new JsonError(`json: cannot unmarshal ${is} into Go value of type ${type}`)
+}
+
+function scalarFromJson(field: Field, value: JsonValue): unknown {
+  switch (field.kind) {
+    case 'message':
+      return field.codec!().fromJson(value)
+    case 'string':
+      if (value === null) return ''
+      if (typeof value !== 'string') throw mismatch(value, 'string')
+      return value
+    case 'bool':
+      if (value === null) return false
+      if (typeof value !== 'boolean') throw mismatch(value, 'bool')
+      return value
+    case 'bytes':
+      if (value === null) return EMPTY
+      if (typeof value === 'string') return decodeBase64(value)
+      if (!Array.isArray(value)) throw mismatch(value, '[]uint8')
+      // No encoder writes bytes as numbers, but etcd reads them.
+      return Uint8Array.from(value as readonly JsonValue[], byteFromJson)
+    case 'enum': {
+      if (typeof value !== 'string') return Number(integer(value, 'protoreflect.EnumNumber', 32, true))
+      const values = field.values!
+      if (Object.hasOwn(values, value)) return values[value]
+      throw new JsonError(`unknown value ${JSON.stringify(JSON.stringify(value))} for enum ${field.type}`)
+    }
+    case 'uint32':
+      return Number(integer(value, 'uint32', 32, false))
+    case 'uint64':
+    case 'int64': {
+      const number = integer(value, field.kind, 64, field.kind === 'int64')
+      if (field.counter === undefined) return number
+      if (!Number.isSafeInteger(Number(number))) {
+        throw new JsonError(`${field.name} outside of ±(2^53 - 1): ${number}`)
+      }
+      return Number(number)
+    }
+  }
+}
+
+function byteFromJson(value: JsonValue): number {
+  if (typeof value === 'string') throw mismatch(value, 'uint8')
+  return Number(integer(value, 'uint8', 8, false))
+}
+
+/** An integer that came as a number or, for all widths, as a number in a string. */
+function integer(value: JsonValue, type: string, bits: number, signed: boolean): bigint {
+  const literal = typeof value === 'string' ? parseJson(value) : value
+  if (literal === null) return 0n
+  if (!(literal instanceof JsonNumber) && typeof literal !== 'number') throw mismatch(literal, type)
+  const text = typeof literal === 'number' ? exactText(literal) : literal.text
+  // A fraction or an exponent is refused even when the number is whole.
+  if (/^-?\d+$/.test(text)) {
+    const number = BigInt(text)
+    if ((signed ? BigInt.asIntN(bits, number) : BigInt.asUintN(bits, number)) === number) {
+      if (signed || !text.startsWith('-')) return number
+    }
+  }
+  throw new JsonError(`json: cannot unmarshal number ${text} into Go value of type ${type}`)
+}
+
+function exactText(value: number): string {
+  if (Number.isInteger(value) && !Number.isSafeInteger(value)) {
+    throw new JsonError(`${value} may have been rounded: pass it as a string`)
+  }
+  return String(value)
+}

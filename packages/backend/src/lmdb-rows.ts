@@ -1,0 +1,211 @@
+/**
+ * Reads all rows of a table of a data file from its pages, whose layout lmdb-pages.ts has. LMDB's own cursor takes a call of the
+ * library and several objects for each row, which is most of the time that reading a million rows takes.
+ */
+// oxlint-disable-next-line no-restricted-imports -- LMDB does its own I/O, past any Disk that could be given to it
+import { closeSync, openSync, readSync } from 'node:fs'
+import type { RowCursor } from './backend.ts'
+import type { Bucket } from './buckets.ts'
+import { BackendError } from './error.ts'
+import {
+  Flag,
+  HEADER_BYTES,
+  KINDS,
+  Kind,
+  MAIN_TABLE_AT,
+  NODE_HEADER_BYTES,
+  NO_PAGE,
+  ROOT_AT,
+  TABLE_BYTES,
+  newestHead,
+} from './lmdb-pages.ts'
+
+/** In the description of a table. */
+const DEPTH_AT = 6
+/** In the header of a page. */
+const KIND_AT = 18
+const PLACES_END_AT = 20
+/** Leaves that lie side by side are read at once, up to so many. */
+const LEAVES_AT_ONCE = 64
+
+/** Leaves that lie side by side. */
+interface Run {
+  readonly first: number
+  readonly count: number
+}
+
+/** The rows of a bucket. Nobody may reuse their pages until `close`: an LMDB transaction has to pin them. */
+export class PagedRows implements RowCursor {
+  readonly #pages: PageFile
+  readonly #runs: Iterator<Run, void>
+  readonly #release: () => void
+  /** The leaves that were read last, where the present one begins, and how many follow it. */
+  #leaves: Uint8Array = new Uint8Array(0)
+  #leafAt = 0
+  #leavesLeft = 0
+  /** Where the place of the next row is, and where the places end. */
+  #placeAt = 0
+  #placesEnd = 0
+  bytes = this.#leaves
+  keyAt = 0
+  valueAt = 0
+  end = 0
+
+  private constructor(pages: PageFile, table: Buffer, release: () => void) {
+    this.#pages = pages
+    this.#runs = pages.runsOf(table)
+    this.#release = release
+  }
+
+  /** @param release is called by `close`, when the pages are not needed any more */
+  static of(path: string, bucket: Bucket, release: () => void): PagedRows {
+    const pages = new PageFile(path)
+    // The library ends the names of tables with a zero.
+    const name = Buffer.from(`${bucket}\0`)
+    const tables = new PagedRows(pages, pages.mainTable, () => undefined)
+    while (tables.next()) {
+      if (Buffer.compare(tables.bytes.subarray(tables.keyAt, tables.valueAt), name) !== 0) continue
+      const table = Buffer.from(tables.bytes.subarray(tables.valueAt, tables.end))
+      return new PagedRows(pages, table, release)
+    }
+    pages.close()
+    throw new BackendError('damagedFile', `${path} is damaged: it has no table for the bucket ${bucket}`)
+  }
+
+  next(): boolean {
+    if (this.#placeAt === this.#placesEnd && !this.#nextLeaf()) return false
+    const leaves = this.#leaves
+    const node = this.#leafAt + HEADER_BYTES + uint16(leaves, this.#placeAt)
+    this.#placeAt += 2
+    const keyAt = node + NODE_HEADER_BYTES
+    const valueAt = keyAt + uint16(leaves, node + 6)
+    const length = uint16(leaves, node) + uint16(leaves, node + 2) * 0x1_0000
+    if ((leaves[node + 4]! & Flag.long) !== 0) {
+      this.#readLong(keyAt, valueAt, length)
+      return true
+    }
+    this.bytes = leaves
+    this.keyAt = keyAt
+    this.valueAt = valueAt
+    this.end = valueAt + length
+    if (this.end > this.#leafAt + this.#pages.pageSize) throw this.#pages.damaged('a row is cut off')
+    return true
+  }
+
+  /** Goes to the first row of the next leaf that has one. */
+  #nextLeaf(): boolean {
+    do {
+      if (this.#leavesLeft > 0) this.#leafAt += this.#pages.pageSize
+      else {
+        const { done, value: run } = this.#runs.next()
+        if (done === true) return false
+        this.#leaves = this.#pages.read(run.first, run.count)
+        this.#leafAt = 0
+        this.#leavesLeft = run.count
+      }
+      this.#leavesLeft--
+      if ((this.#leaves[this.#leafAt + KIND_AT]! & KINDS) !== Kind.leaf)
+        throw this.#pages.damaged('a page is not the leaf that it should be')
+      this.#placeAt = this.#leafAt + HEADER_BYTES
+      this.#placesEnd = this.#placeAt + uint16(this.#leaves, this.#leafAt + PLACES_END_AT)
+    } while (this.#placeAt === this.#placesEnd)
+    return true
+  }
+
+  /** Reads a row whose value has pages of its own. */
+  #readLong(keyAt: number, valueAt: number, length: number): void {
+    const first = Buffer.from(this.#leaves.buffer, this.#leaves.byteOffset + valueAt, 8).readBigUInt64LE()
+    const keyLength = valueAt - keyAt
+    const row = new Uint8Array(keyLength + length)
+    row.set(this.#leaves.subarray(keyAt, valueAt))
+    this.#pages.readAt(Number(first) * this.#pages.pageSize + HEADER_BYTES, row, keyLength)
+    this.bytes = row
+    this.keyAt = 0
+    this.valueAt = keyLength
+    this.end = row.length
+  }
+
+  close(): void {
+    this.#pages.close()
+    this.#release()
+  }
+}
+
+class PageFile {
+  readonly #path: string
+  readonly #file: number
+  readonly pageSize: number
+  /** The description of the table of tables. */
+  readonly mainTable: Buffer
+  /** Takes the pages that are read, always the same memory: new memory takes as long as reading. */
+  readonly #memory: Uint8Array
+
+  constructor(path: string) {
+    this.#path = path
+    this.#file = openSync(path, 'r')
+    const { head, pageSize } = newestHead(this.#file)
+    this.pageSize = pageSize
+    this.#memory = new Uint8Array(LEAVES_AT_ONCE * pageSize)
+    this.mainTable = head.subarray(MAIN_TABLE_AT, MAIN_TABLE_AT + TABLE_BYTES)
+  }
+
+  readAt(position: number, out: Uint8Array, from: number): void {
+    const length = out.length - from
+    if (readSync(this.#file, out, from, length, position) < length) throw this.damaged('it is cut off')
+  }
+
+  /** @returns so many pages, valid until the next call */
+  read(first: number, count: number): Uint8Array {
+    const pages = this.#memory.subarray(0, count * this.pageSize)
+    this.readAt(first * this.pageSize, pages, 0)
+    return pages
+  }
+
+  /** The leaves of a table, in the order of their keys. */
+  *runsOf(table: Buffer): Generator<Run, void> {
+    const root = table.readBigUInt64LE(ROOT_AT)
+    if (root !== NO_PAGE) yield* this.#runsBelow(Number(root), table.readUInt16LE(DEPTH_AT) - 1)
+  }
+
+  /** @param levels of pages between this one and the leaves, with the leaves; 0 for a leaf */
+  *#runsBelow(number: number, levels: number): Generator<Run, void> {
+    if (levels === 0) {
+      yield { first: number, count: 1 }
+      return
+    }
+    const children = this.#childrenOf(number)
+    if (levels > 1) {
+      for (const child of children) yield* this.#runsBelow(child, levels - 1)
+      return
+    }
+    for (let i = 0; i < children.length;) {
+      const first = children[i]!
+      let count = 1
+      while (count < LEAVES_AT_ONCE && children[i + count] === first + count) count++
+      yield { first, count }
+      i += count
+    }
+  }
+
+  #childrenOf(number: number): number[] {
+    const page = Buffer.from(this.read(number, 1).buffer, 0, this.pageSize)
+    if ((page[KIND_AT]! & KINDS) !== Kind.branch)
+      throw this.damaged(`page ${number} is not the branch that it should be`)
+    const places = page.readUInt16LE(PLACES_END_AT) / 2
+    return Array.from({ length: places }, (_, i) =>
+      page.readUIntLE(HEADER_BYTES + page.readUInt16LE(HEADER_BYTES + 2 * i), 6),
+    )
+  }
+
+  damaged(what: string): BackendError {
+    return new BackendError('damagedFile', `${this.#path} is damaged: ${what}`)
+  }
+
+  close(): void {
+    closeSync(this.#file)
+  }
+}
+
+function uint16(bytes: Uint8Array, at: number): number {
+  return bytes[at]! | (bytes[at + 1]! << 8)
+}

@@ -1,0 +1,39 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { Client } from './client.ts'
+import { Etcd, type EtcdOptions } from './etcd/etcd.ts'
+
+const endpoints = ['127.0.0.1:2379']
+
+interface Case {
+  /** As programs without types may pass them. */
+  readonly options: EtcdOptions & Readonly<Record<string, unknown>>
+  readonly error: string
+}
+
+const refused: readonly Case[] = [
+  { options: { endpoint: 'db1:2379' }, error: 'there is no option "endpoint"; did you mean "endpoints"?' },
+  { options: { endpoints, timeout: 5 }, error: 'there is no option "timeout"; did you mean "timeoutMs"?' },
+  {
+    options: { endpoints, keepAlive: {} },
+    error: 'there is no option "keepAlive"; did you mean "keepalive"?',
+  },
+]
+for (const { options, error } of refused)
+  void test(`refused: ${JSON.stringify(options)}`, () => {
+    assert.throws(() => new Etcd(options), { name: 'TypeError', message: error })
+  })
+
+const accepted: readonly Case['options'][] = [
+  { endpoints, endpoint: 'db1:2379' },
+  { endpoints, timeoutMs: 5, timeout: 5 },
+  { endpoint: undefined },
+  { endpoints, prefix: '/app/', retries: 3, ttl: 10, lock: true },
+]
+for (const options of accepted)
+  void test(`ignored, as ever: ${JSON.stringify(options)}`, () => new Etcd(options).close())
+
+void test('the client of the lower layer names the option, too', () => {
+  const options = { endpoint: 'db1:2379' } as unknown as { endpoints: string[] }
+  assert.throws(() => Client.create(options), /did you mean "endpoints"/)
+})

@@ -1,0 +1,40 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { everything, prefix, range } from '@etcd-ts/client/web'
+import { addUserCommands, allowCommands, giveRoleCommands, turnOnCommands } from './auth-commands.ts'
+
+const target = { member: 'http://localhost:2379', user: undefined }
+
+test('a password is asked for, and in no command', () => {
+  assert.deepEqual(addUserCommands(target, 'ada', true), {
+    etcdctl: 'etcdctl user add ada',
+    curl: `read -rs PASSWORD && curl -s http://localhost:2379/v3/auth/user/add -d '{"name":"ada","password":"'"$PASSWORD"'"}'`,
+  })
+})
+
+test('a name is no part of the shell', () => {
+  const { etcdctl, curl } = giveRoleCommands(target, "'$(id)'", 'app')
+  assert.equal(etcdctl, String.raw`etcdctl user grant-role ''\''$(id)'\''' app`)
+  assert.match(curl, /-d '\{"user":"'\\''\$\(id\)'\\''","role":"app"\}'$/)
+})
+
+for (const { name, keys, words } of [
+  { name: 'one key', keys: '/a b', words: "'/a b'" },
+  { name: 'a folder', keys: prefix('/app/'), words: '--prefix /app/' },
+  { name: 'a range', keys: range('a', 'c'), words: 'a c' },
+  { name: 'a range without an end', keys: range('a'), words: '--from-key a' },
+  { name: 'all keys', keys: everything, words: "--prefix ''" },
+]) {
+  test(`etcdctl is told of ${name}`, () => {
+    const { etcdctl } = allowCommands(target, 'app', { keys, access: 'read' })
+    assert.equal(etcdctl, `etcdctl role grant-permission app read ${words}`)
+  })
+}
+
+test('what authentication needs is made first', () => {
+  assert.equal(turnOnCommands(target, undefined).etcdctl, 'etcdctl auth enable')
+  assert.equal(
+    turnOnCommands(target, 'user').etcdctl,
+    'etcdctl user add root &&\netcdctl user grant-role root root &&\netcdctl auth enable',
+  )
+})

@@ -1,0 +1,64 @@
+/** Commands about the keys of API 2. */
+import { escaped } from '../route/route.ts'
+import { type Commands, DEFAULT_MEMBER, type Target } from './command-line.ts'
+import { shellWord } from './shell.ts'
+
+function etcdctl({ member, user }: Target, command: string): string {
+  const endpoints = member === DEFAULT_MEMBER ? '' : ` --endpoints=${shellWord(member)}`
+  const name = user === undefined ? '' : ` --username=${shellWord(user)}`
+  return `ETCDCTL_API=2 etcdctl${endpoints}${name} ${command}`
+}
+
+function curl({ member, user }: Target, path: string, options = '', query = ''): string {
+  const name = user === undefined ? '' : ` -u ${shellWord(user)}`
+  return `curl -s${name}${options} ${shellWord(`${member}/v2/keys${escaped(path)}${query}`)}`
+}
+
+export function getV2Commands(target: Target, path: string): Commands {
+  return { etcdctl: etcdctl(target, `get ${shellWord(path)}`), curl: curl(target, path) }
+}
+
+export function listV2Commands(target: Target, directory: string): Commands {
+  return { etcdctl: etcdctl(target, `ls -p ${shellWord(directory)}`), curl: curl(target, directory) }
+}
+
+/** Writes a key unless somebody has changed it after `index`. @param index 0: there is no such key yet */
+export function changeV2Commands(target: Target, path: string, value: string, index: number): Commands {
+  const [command, guard] =
+    index === 0 ? ['mk', 'prevExist=false'] : [`set --swap-with-index=${index}`, `prevIndex=${index}`]
+  return {
+    etcdctl: etcdctl(target, `${command} ${shellWord(path)} ${shellWord(value)}`),
+    curl: curl(target, path, ` -X PUT -d ${guard} --data-urlencode ${shellWord(`value=${value}`)}`),
+  }
+}
+
+/** Deletes a key unless somebody has changed it after `index`. */
+export function deleteV2Commands(target: Target, path: string, index: number): Commands {
+  return {
+    etcdctl: etcdctl(target, `rm --with-index=${index} ${shellWord(path)}`),
+    curl: curl(target, path, ' -X DELETE', `?prevIndex=${index}`),
+  }
+}
+
+/** Deletes a directory with all that is in it. */
+export function deleteV2DirectoryCommands(target: Target, path: string): Commands {
+  return {
+    etcdctl: etcdctl(target, `rm --recursive ${shellWord(path)}`),
+    curl: curl(target, path, ' -X DELETE', '?recursive=true'),
+  }
+}
+
+/** Writes the same value with another time limit. @param seconds undefined: the key stays */
+export function timeLimitCommands(
+  target: Target,
+  path: string,
+  value: string,
+  seconds: number | undefined,
+): Commands {
+  const [flag, field] = seconds === undefined ? ['', ''] : [` --ttl=${seconds}`, ` -d ttl=${seconds}`]
+  const form = ` -X PUT -d prevExist=true${field} --data-urlencode ${shellWord(`value=${value}`)}`
+  return {
+    etcdctl: etcdctl(target, `update${flag} ${shellWord(path)} ${shellWord(value)}`),
+    curl: curl(target, path, form),
+  }
+}

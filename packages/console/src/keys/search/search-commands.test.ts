@@ -1,0 +1,29 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { NOTHING_SOUGHT } from './criteria.ts'
+import { searchCommands } from './search-commands.ts'
+
+const target = { member: 'http://localhost:2379', user: undefined }
+
+test('a search is a command, too', () => {
+  const { etcdctl, curl } = searchCommands(target, '/a/', undefined, { ...NOTHING_SOUGHT, inKey: `It's "X"` })
+  const choose = String.raw`jq -r '.kvs[]? | select((.key | @base64d | ascii_downcase | contains("it'\''s \"x\""))) | .key | @base64d'`
+  assert.equal(etcdctl, `etcdctl get --prefix /a/ -w json | ${choose}`)
+  assert.equal(
+    curl,
+    `curl -s http://localhost:2379/v3/kv/range -d '{"key":"L2Ev","range_end":"AA=="}' | ${choose}`,
+  )
+})
+
+test('a command looks for all that somebody looks for', () => {
+  const { etcdctl } = searchCommands(target, '', undefined, {
+    inKey: '',
+    inValue: 'b',
+    bytesMin: 9,
+    lease: 'ff',
+  })
+  assert.match(
+    etcdctl,
+    /select\(.*contains\("b"\)\) and .*utf8bytelength >= 9\) and .*tonumber == 255\)\) \|/,
+  )
+})

@@ -1,0 +1,39 @@
+import { base64 } from '../../commands/base64.ts'
+import { type Commands, curl, etcdctl, type Target } from '../../commands/command-line.ts'
+import { shellWord } from '../../commands/shell.ts'
+import type { Criteria } from './criteria.ts'
+
+/**
+ * Looks for keys among those that begin with `start`: all are read, and `jq` chooses.
+ *
+ * @param end the smallest key above them all
+ */
+export function searchCommands(
+  target: Target,
+  start: string,
+  end: Uint8Array | undefined,
+  criteria: Criteria,
+): Commands {
+  const filter = `.kvs[]? | ${conditionOf(criteria)}.key | @base64d`
+  const choose = `jq -r ${shellWord(filter)}`
+  const range = { key: base64(start || '\0'), range_end: base64(end ?? '\0') }
+  const prefix = start === '' ? "''" : shellWord(start)
+  return {
+    etcdctl: `${etcdctl(target, `get --prefix ${prefix} -w json`)} | ${choose}`,
+    curl: `${curl(target, 'kv/range', range)} | ${choose}`,
+  }
+}
+
+/** The criteria in the language of jq, for the JSON of `etcdctl` and of the API alike: they write numbers in different ways. */
+function conditionOf({ inKey, inValue, bytesMin, lease }: Criteria): string {
+  const has = (field: string, text: string): string =>
+    `(${field} | @base64d | ascii_downcase | contains(${JSON.stringify(text.toLowerCase())}))`
+  const conditions = [
+    inKey !== '' && has('.key', inKey),
+    inValue !== '' && has('.value // ""', inValue),
+    bytesMin > 0 && `(.value // "" | @base64d | utf8bytelength >= ${bytesMin})`,
+    lease === '*' && '(.lease // 0 | tonumber != 0)',
+    /^[\da-f]+$/.test(lease) && `(.lease // 0 | tonumber == ${BigInt(`0x${lease}`)})`,
+  ].filter((condition) => condition !== false)
+  return conditions.length === 0 ? '' : `select(${conditions.join(' and ')}) | `
+}

@@ -1,0 +1,24 @@
+import { signal } from '@preact/signals'
+import { useEffect } from 'preact/hooks'
+import type { VNode } from 'preact'
+import { addressOf } from '../route/route.ts'
+import { words } from '../words/words.ts'
+import { send } from './calls.ts'
+import { v2RouteTo } from './node.ts'
+
+/** Undefined until the page has asked. */
+const isServed = signal<boolean | undefined>(undefined)
+
+/** Leads to the keys of API 2 where the member serves it. */
+export function V2Link(): VNode | null {
+  useEffect(() => {
+    if (isServed.peek() !== undefined) return
+    send('HEAD', '/').then(
+      ({ status }) => {
+        isServed.value = status !== 404
+      },
+      () => undefined, // no member answers, which the page says elsewhere
+    )
+  }, [])
+  return isServed.value === true ? <a href={addressOf(v2RouteTo({}))}>{words.v2.keys}</a> : null
+}

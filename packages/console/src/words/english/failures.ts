@@ -1,0 +1,25 @@
+/** Why calls have failed, and what to do, by the reason of an EtcdError. */
+
+export const failures = {
+  unavailable: 'No member answers. Try again in a moment.',
+  contextDeadlineExceeded: 'The cluster did not answer in time.',
+  noLeader: 'No member leads, so that nothing can be written now.',
+  permissionDenied: 'You may not do this.',
+  compacted: 'This part of the history has been compacted.',
+  futureRevision: 'There is no such revision yet.',
+  noSpace: 'The store is full. Delete what nobody needs, compact and defragment.',
+  requestTooLarge: 'This is larger than the cluster takes.',
+  learnerNotReady: 'It has not caught up yet. Try again in a moment.',
+  tooManyLearners: 'The cluster takes no more learners. Give the one that it has its vote, or remove it.',
+  peerUrlExist: 'A member with this address is there already.',
+  memberNotEnoughStarted: 'Too few members would answer after that. Start the others first.',
+  unhealthy: 'The members have not been together for long enough. Try again in a few seconds.',
+  memberNotFound: 'The cluster has no such member any more.',
+  userNotFound: 'There is no such user.',
+  userAlreadyExist: 'There is such a user already.',
+  roleNotFound: 'There is no such role.',
+  roleAlreadyExist: 'There is such a role already.',
+  roleNotGranted: 'The user does not have this role any more.',
+  permissionNotGranted: 'The role does not allow this any more.',
+  invalidAuthManagement: 'While authentication is on, the user root has to stay, and to keep the role root.',
+}

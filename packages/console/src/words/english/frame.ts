@@ -1,0 +1,33 @@
+/** Texts around every page. */
+
+export const frame = {
+  pages: 'Pages',
+  pageNames: {
+    cluster: 'Cluster',
+    member: 'Cluster',
+    keys: 'Keys',
+    leases: 'Leases',
+    users: 'Users',
+    user: 'Users',
+    role: 'Users',
+  },
+  keys: 'Keys',
+  signIn: 'Sign in',
+  whySignIn: 'This cluster wants to know who you are.',
+  whySignInAgain: 'Your session has ended. What you have typed is still there.',
+  userName: 'User',
+  password: 'Password',
+  wrongPassword: 'No user has this name and password.',
+  signOut: 'Sign out',
+  shortcuts: 'Shortcuts',
+  listShortcuts: 'List the shortcuts',
+  moveInTree: 'Move in the tree, open and close folders',
+  close: 'Close',
+  cancel: 'Cancel',
+  undo: 'Undo',
+  copied: 'Copied',
+  copyKey: 'Copy the key',
+  copyCommand: (program: string) => `Copy the command for ${program}`,
+  asCommand: 'The same as a command',
+  whyToken: 'For curl, sign in first: this waits for your password, and keeps a token in the shell.',
+}

@@ -1,0 +1,74 @@
+import type { Clock } from '@etcd-ts/platform'
+
+/** How often those who wait for rows look whether they are there. */
+const LOOK_AGAIN_MS = 10
+
+/** The deletion of all keys of a leaf of the key order at once. */
+export interface LeafDeletion {
+  readonly leaf: number
+  readonly main: number
+  /** The sub-revision of the first key; the others follow in their order. */
+  readonly sub: number
+  /** The keys, once the index has the deletion of each. */
+  ids: readonly number[] | undefined
+}
+
+/**
+ * The deletions of whole leaves that are not complete. Each counts from the moment in which it is noted here:
+ *
+ *     noted -> each key gets its deletion in the index, at the latest when somebody looks for one of them -> the rows are written
+ */
+export class LeafDeletions {
+  /** By leaf, those whose keys do not have it yet. */
+  readonly #noted = new Map<number, LeafDeletion>()
+  /** Those whose rows are not written, in their order. */
+  readonly #unwritten = new Set<LeafDeletion>()
+
+  add(leaf: number, main: number, sub: number): void {
+    const deletion = { leaf, main, sub, ids: undefined }
+    this.#noted.set(leaf, deletion)
+    this.#unwritten.add(deletion)
+  }
+
+  /** Whether the keys of any leaf still have to get their deletions. */
+  get hasNoted(): boolean {
+    return this.#noted.size > 0
+  }
+
+  /** Whether all keys of a leaf are deleted at `atMain`, and do not have the deletion yet. */
+  covers(leaf: number, atMain: number): boolean {
+    const deletion = this.#noted.get(leaf)
+    return deletion !== undefined && deletion.main <= atMain
+  }
+
+  /** The deletion that the keys of a leaf have to get now, if there is one. */
+  take(leaf: number): LeafDeletion | undefined {
+    const deletion = this.#noted.get(leaf)
+    if (deletion !== undefined) this.#noted.delete(leaf)
+    return deletion
+  }
+
+  /** The last revision before the first one of which rows are missing; `newest` if there is none. */
+  completeRevision(newest: number): number {
+    for (const { main } of this.#unwritten) return main - 1
+    return newest
+  }
+
+  /** The next leaf whose rows have to be written, if that is a deletion by revision `main`. */
+  firstUnwritten(main: number): LeafDeletion | undefined {
+    for (const deletion of this.#unwritten) return deletion.main === main ? deletion : undefined
+    return undefined
+  }
+
+  /** The rows of a deletion have been written. */
+  finish(deletion: LeafDeletion): void {
+    this.#unwritten.delete(deletion)
+  }
+
+  /** Resolves when all rows up to `revision` are there. @returns false if the signal aborts before that */
+  async written(revision: number, clock: Clock, signal: AbortSignal): Promise<boolean> {
+    while (this.completeRevision(revision) < revision)
+      if (!(await clock.sleep(LOOK_AGAIN_MS, signal))) return false
+    return true
+  }
+}

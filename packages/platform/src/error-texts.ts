@@ -1,0 +1,33 @@
+/** Texts of errors. This file can be imported alone, because `etcdctl` would start later with the whole package. */
+
+/** Returns the text of anything that was thrown. */
+export function messageOf(thrown: unknown): string {
+  return thrown instanceof Error ? thrown.message : String(thrown)
+}
+
+/** What Go says of an error of the system, by its code: etcd's users and their logs know these words. */
+export const systemTexts: Readonly<Record<string, string>> = {
+  E2BIG: 'argument list too long',
+  EACCES: 'permission denied',
+  ECONNREFUSED: 'connection refused',
+  ECONNRESET: 'connection reset by peer',
+  EHOSTUNREACH: 'no route to host',
+  ENETUNREACH: 'network is unreachable',
+  ENOENT: 'no such file or directory',
+  EPIPE: 'broken pipe',
+  ETIMEDOUT: 'connection timed out',
+}
+
+const UNKNOWN_AUTHORITY = 'x509: certificate signed by unknown authority'
+const OUT_OF_DATE = 'x509: certificate has expired or is not yet valid'
+
+/** The same for a certificate that is not accepted. */
+export const certificateTexts: Readonly<Record<string, string>> = {
+  UNABLE_TO_VERIFY_LEAF_SIGNATURE: UNKNOWN_AUTHORITY,
+  UNABLE_TO_GET_ISSUER_CERT: UNKNOWN_AUTHORITY,
+  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: UNKNOWN_AUTHORITY,
+  SELF_SIGNED_CERT_IN_CHAIN: UNKNOWN_AUTHORITY,
+  DEPTH_ZERO_SELF_SIGNED_CERT: UNKNOWN_AUTHORITY,
+  CERT_HAS_EXPIRED: OUT_OF_DATE,
+  CERT_NOT_YET_VALID: OUT_OF_DATE,
+}

@@ -1,0 +1,103 @@
+/**
+ * Requests as text for log lines, in etcd's form: `header:<ID:7 > put:<key:"a" value_size:1 >`. It has the size of a value in
+ * place of the value, and no passwords or tokens.
+ */
+import { type AnyCodec, bytesOf, etcdserverpb, type Field, type Proposal } from '@etcd-ts/api'
+
+const SECRETS: ReadonlySet<string> = new Set(['password', 'hashedPassword', 'simple_token'])
+const VALUES: ReadonlySet<string> = new Set(['value', 'Val'])
+const { InternalRaftRequest, PutRequest, RangeRequest, Request, RequestHeader } = etcdserverpb
+
+export function proposalText(proposal: Proposal): string {
+  if (proposal.kind === 'v2') return messageText(Request, proposal.request)
+  const { header, ...request } = proposal.request
+  const begin = header === undefined ? '' : `header:<${messageText(RequestHeader, header)}> `
+  return begin + contentText(request)
+}
+
+export function rangeText(request: etcdserverpb.RangeRequest): string {
+  return messageText(RangeRequest, request)
+}
+
+function txnText({ compare, success, failure }: etcdserverpb.TxnRequest): string {
+  const compares = compare.map((one) => messageText(etcdserverpb.Compare, one)).join(' ')
+  return `compare:<${compares}> success:<${operationsText(success)}> failure:<${operationsText(failure)}>`
+}
+
+function operationsText(operations: readonly etcdserverpb.RequestOp[]): string {
+  return operations.map(operationText).join(' ')
+}
+
+function operationText(operation: etcdserverpb.RequestOp): string {
+  const { request } = operation
+  if (request?.case === 'requestPut') return `request_put:<${messageText(PutRequest, request.value)}>`
+  if (request?.case === 'requestTxn') return `request_txn:<${txnText(request.value)}>`
+  return messageText(etcdserverpb.RequestOp, operation)
+}
+
+/** Some requests have a form of their own. */
+function contentText(request: Omit<etcdserverpb.InternalRaftRequest, 'header'>): string {
+  const { put, txn, leaseGrant, leaseRevoke, authenticate, authUserAdd, authUserChangePassword } = request
+  if (put !== undefined) return `put:<${messageText(PutRequest, put)}>`
+  if (txn !== undefined) return `txn:<${txnText(txn)}>`
+  if (leaseGrant !== undefined)
+    return `lease_grant:<ttl:${leaseGrant.TTL}-second id:${leaseIdText(leaseGrant.ID)}>`
+  if (leaseRevoke !== undefined) return `lease_revoke:<id:${leaseIdText(leaseRevoke.ID)}>`
+  if (authenticate !== undefined) return `authenticate:<name:${authenticate.name}>`
+  if (authUserAdd !== undefined) return `auth_user_add:<name:${authUserAdd.name}>`
+  if (authUserChangePassword !== undefined)
+    return `auth_user_change_password:<name:${authUserChangePassword.name}>`
+  return messageText(InternalRaftRequest, request)
+}
+
+function leaseIdText(id: bigint): string {
+  return BigInt.asUintN(64, id).toString(16).padStart(16, '0')
+}
+
+/** Every field that is set, with a blank after it. */
+function messageText(codec: AnyCodec, message: unknown): string {
+  let text = ''
+  for (const field of codec.fields) {
+    const value = valueOf(field, message as Readonly<Record<string, unknown>>)
+    for (const item of Array.isArray(value) ? (value as unknown[]) : [value]) text += fieldText(field, item)
+  }
+  return text
+}
+
+function valueOf(field: Field, message: Readonly<Record<string, unknown>>): unknown {
+  if (field.oneof === undefined) return message[field.property]
+  const chosen = message[field.oneof.property] as { case: string; value: unknown } | undefined
+  return chosen?.case === field.property ? chosen.value : undefined
+}
+
+function fieldText(field: Field, value: unknown): string {
+  const { name, kind, values = {} } = field
+  if (SECRETS.has(name)) return ''
+  if (typeof value === 'string' || value instanceof Uint8Array) {
+    const bytes = typeof value === 'string' ? bytesOf(value) : value
+    if (bytes.length === 0) return ''
+    return VALUES.has(name) ? `${name}_size:${bytes.length} ` : `${name}:${quoted(bytes)} `
+  }
+  if (typeof value === 'object') return `${name}:<${messageText(field.codec!(), value)}> `
+  if (typeof value !== 'number' && typeof value !== 'bigint' && value !== true) return ''
+  if (kind !== 'enum') return value ? `${name}:${value} ` : ''
+  return value === 0 ? '' : `${name}:${Object.keys(values).find((key) => values[key] === value) ?? value} `
+}
+
+const ESCAPED: Readonly<Record<string, string>> = {
+  '\n': '\\n',
+  '\r': '\\r',
+  '\t': '\\t',
+  '"': '\\"',
+  '\\': '\\\\',
+}
+
+/** Everything but printable ASCII is escaped, in octal digits. */
+function quoted(bytes: Uint8Array): string {
+  const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1')
+  const escaped = text.replace(
+    /[^ !#-[\]-~]/g,
+    (sign) => ESCAPED[sign] ?? `\\${sign.charCodeAt(0).toString(8).padStart(3, '0')}`,
+  )
+  return `"${escaped}"`
+}

@@ -1,0 +1,82 @@
+import { decodeProposal, type etcdserverpb, formatDuration, nanoseconds } from '@etcd-ts/api'
+import { type OperationResult, type Pairs, type RangeResult, hasFilter } from '@etcd-ts/mvcc'
+import type { Clock } from '@etcd-ts/platform'
+import { type Entry, EntryType } from '@etcd-ts/raft'
+import type { ServerConfig } from '../config/index.ts'
+import type { Logger } from '../log/index.ts'
+import type { Counters } from '../metrics/index.ts'
+import { proposalText, rangeText } from './request-text.ts'
+
+export interface SlowAppliesParts {
+  readonly clock: Clock
+  readonly config: Pick<ServerConfig, 'warningApplyDurationMs'>
+  readonly logger: Logger
+  readonly metrics: Counters
+  /** Bytes of the answer to be logged. */
+  sizeOf(result: OperationResult): number
+}
+
+/** Warns of requests that took longer than `--warning-apply-duration`, with etcd's line. */
+export class SlowApplies {
+  readonly #parts: SlowAppliesParts
+  readonly #limitMs: number
+
+  constructor(parts: SlowAppliesParts) {
+    this.#parts = parts
+    this.#limitMs = parts.config.warningApplyDurationMs
+  }
+
+  /** The monotonic time at which something begins. */
+  begin(): number {
+    return this.#parts.clock.monotonicMs()
+  }
+
+  /**
+   * An entry has been applied.
+   *
+   * @param outcome its result, or the error that refused it
+   * @returns the time, at which the next entry begins
+   */
+  applied(beganMs: number, entry: Entry, outcome: unknown): number {
+    const nowMs = this.#parts.clock.monotonicMs()
+    if (nowMs - beganMs > this.#limitMs) this.#warnOfEntry(nowMs - beganMs, entry, outcome)
+    return nowMs
+  }
+
+  /** A range has been read. */
+  read(beganMs: number, request: etcdserverpb.RangeRequest, result: RangeResult<Pairs>): void {
+    const tookMs = this.#parts.clock.monotonicMs() - beganMs
+    if (tookMs <= this.#limitMs) return
+    const size = `size:${this.#parts.sizeOf(result)}`
+    // Nobody counts the pairs that pass a filter.
+    const response = hasFilter(request) ? size : `range_response_count:${pairsIn(request, result)} ${size}`
+    this.#warn(tookMs, { prefix: 'read-only range ', request: rangeText(request), response })
+  }
+
+  #warnOfEntry(tookMs: number, { type, data }: Entry, outcome: unknown): void {
+    if (type !== EntryType.EntryNormal || data === undefined || data.length === 0) return
+    const request = proposalText(decodeProposal(data))
+    const response = isOperationResult(outcome) ? `size:${this.#parts.sizeOf(outcome)}` : ''
+    const error = outcome instanceof Error ? { error: outcome } : {}
+    this.#warn(tookMs, { prefix: '', request, response, ...error })
+  }
+
+  #warn(tookMs: number, fields: { prefix: string; request: string; response: string; error?: Error }): void {
+    const { logger, metrics } = this.#parts
+    metrics.server.appliesSlow++
+    logger.warn('apply request took too long', {
+      took: formatDuration(nanoseconds(tookMs)),
+      'expected-duration': formatDuration(nanoseconds(this.#limitMs)),
+      ...fields,
+    })
+  }
+}
+
+function pairsIn({ limit, countOnly }: etcdserverpb.RangeRequest, { count }: RangeResult<Pairs>): number {
+  if (countOnly) return 0
+  return limit > 0n ? Math.min(Number(limit), count) : count
+}
+
+function isOperationResult(outcome: unknown): outcome is OperationResult {
+  return typeof outcome === 'object' && outcome !== null && 'kind' in outcome
+}

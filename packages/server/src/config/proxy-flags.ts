@@ -1,0 +1,115 @@
+/** The flags of `etcd gateway start` and `etcd grpc-proxy start`. */
+
+export type ProxyCommand = 'gateway' | 'grpc-proxy'
+
+/** Whether the first argument asks for a proxy instead of a member. */
+export function isProxyCommand(argument: string | undefined): argument is ProxyCommand {
+  return argument === 'gateway' || argument === 'grpc-proxy'
+}
+
+export type ProxyFlagType = 'string' | 'strings' | 'bool' | 'int' | 'uint' | 'uint32' | 'duration'
+
+/** Type, default in the form of the help (empty: none), help text. */
+export type ProxyFlag = readonly [type: ProxyFlagType, byDefault: string, help: string]
+
+const gatewayFlags: Readonly<Record<string, ProxyFlag>> = {
+  'discovery-srv': ['string', '', 'domain whose SRV records list the members'],
+  'discovery-srv-name': ['string', '', 'service name in these records'],
+  endpoints: ['strings', '[127.0.0.1:2379]', 'members, separated by commas'],
+  'insecure-discovery': ['bool', '', 'accept SRV records for connections without TLS'],
+  'listen-addr': ['string', '"127.0.0.1:23790"', 'address to listen on'],
+  'retry-delay': ['duration', '1m0s', 'time before a failed endpoint is tried again'],
+  'trusted-ca-file': ['string', '', 'CA file that verifies the certificates of discovered members'],
+}
+
+const grpcProxyFlags: Readonly<Record<string, ProxyFlag>> = {
+  'advertise-client-url': ['string', '"127.0.0.1:23790"', 'address at which clients reach this proxy'],
+  'auto-tls': ['bool', '', 'generate the certificate for clients'],
+  cacert: ['string', '', 'CA file that verifies the certificates of members'],
+  cert: ['string', '', 'certificate file for connections to members'],
+  'cert-file': ['string', '', 'certificate file of the server for clients'],
+  'client-crl-file': ['string', '', 'file with revoked client certificates'],
+  'data-dir': ['string', '"default.proxy"', 'directory for the data of the proxy'],
+  debug: ['bool', '', 'log at debug level'],
+  'discovery-srv': ['string', '', 'domain whose SRV records list the members'],
+  'discovery-srv-name': ['string', '', 'service name in these records'],
+  'enable-pprof': ['bool', '', 'serve runtime profiles at /debug/pprof/'],
+  endpoints: ['strings', '[127.0.0.1:2379]', 'members, separated by commas'],
+  'endpoints-auto-sync-interval': [
+    'duration',
+    '',
+    'time between updates of the list of members; 0 turns them off',
+  ],
+  'experimental-leasing-prefix': [
+    'string',
+    '',
+    'prefix of the leasing keys, with which the proxy answers linearizable reads from its cache',
+  ],
+  'experimental-serializable-ordering': ['bool', '', 'never return an older revision than before'],
+  'grpc-keepalive-interval': ['duration', '2h0m0s', 'idle time after which the proxy pings a client'],
+  'grpc-keepalive-min-time': ['duration', '5s', 'shortest time that a client must wait between two pings'],
+  'grpc-keepalive-timeout': ['duration', '20s', 'time that a client has to answer a ping'],
+  'insecure-discovery': ['bool', '', 'accept SRV records for connections without TLS'],
+  'insecure-skip-tls-verify': ['bool', '', 'do not verify the certificates of members (for tests only)'],
+  key: ['string', '', 'key file of cert'],
+  'key-file': ['string', '', 'key file of cert-file'],
+  'listen-addr': ['string', '"127.0.0.1:23790"', 'address to listen on'],
+  'listen-cipher-suites': ['strings', '', 'allowed cipher suites for TLS 1.2'],
+  'max-concurrent-streams': [
+    'uint32',
+    '4294967295',
+    'largest number of concurrent calls on one client connection',
+  ],
+  'max-recv-bytes': [
+    'int',
+    '2147483647',
+    'largest size of a received message (default value is math.MaxInt32)',
+  ],
+  'max-send-bytes': ['int', '1572864', 'largest size of a sent message (default value is 1.5 MiB)'],
+  'metrics-addr': ['string', '', 'additional address for /metrics'],
+  namespace: ['string', '', 'prefix for all keys'],
+  'resolver-prefix': ['string', '', 'prefix of the key with which the proxy registers itself'],
+  'resolver-ttl': ['int', '', 'lifetime of the registration, in seconds'],
+  'self-signed-cert-validity': ['uint', '1', 'validity of generated certificates, in years'],
+  'trusted-ca-file': ['string', '', 'CA file that verifies client certificates'],
+}
+
+export const proxyCommands = {
+  gateway: { about: 'start a TCP proxy', group: 'gateway related command', flags: gatewayFlags },
+  'grpc-proxy': { about: 'start a gRPC proxy', group: 'grpc-proxy related command', flags: grpcProxyFlags },
+} as const
+
+export function groupUsage(command: ProxyCommand): string {
+  return [
+    'Usage:',
+    `  etcd ${command} [command]`,
+    '',
+    'Available Commands:',
+    `  start       ${proxyCommands[command].about}`,
+    '',
+    'Flags:',
+    `  -h, --help   help for ${command}`,
+    '',
+    `Use "etcd ${command} [command] --help" for more information about a command.`,
+    '',
+  ].join('\n')
+}
+
+export function startUsage(command: ProxyCommand): string {
+  const rows = Object.entries(proxyCommands[command].flags).map(([name, row]) => ({
+    name,
+    ...describe(name, row),
+  }))
+  rows.push({ name: 'help', flag: '  -h, --help', help: 'help for start' })
+  rows.sort((a, b) => (a.name < b.name ? -1 : 1))
+  const width = Math.max(...rows.map(({ flag }) => flag.length)) + 3
+  const lines = rows.map(({ flag, help }) => flag.padEnd(width) + help)
+  return ['Usage:', `  etcd ${command} start [flags]`, '', 'Flags:', ...lines, ''].join('\n')
+}
+
+function describe(name: string, [type, byDefault, help]: ProxyFlag): { flag: string; help: string } {
+  return {
+    flag: `      --${name}${type === 'bool' ? '' : ` ${type}`}`,
+    help: byDefault === '' ? help : `${help} (default ${byDefault})`,
+  }
+}

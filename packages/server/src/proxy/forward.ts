@@ -1,0 +1,125 @@
+/** The methods of a proxy: each hands its calls on to a member. */
+import { type ServiceMethod, services } from '@etcd-ts/api'
+import {
+  type CallContext,
+  GrpcError,
+  MetadataList,
+  type Method,
+  type ServiceTable,
+  type Status,
+  type StreamCall,
+  type Transport,
+  type TransportStream,
+  type UnaryCall,
+} from '@etcd-ts/grpc'
+import { statusOf } from '../rpc/respond.ts'
+import { type Rewriting, unchanged } from './namespace.ts'
+
+/** What members want to know of a caller. All other metadata concern one connection. */
+const FORWARDED = ['token', 'hasleader', 'client-api-version']
+
+/**
+ * @param transport leads to the members
+ * @param rewritings by the path of their methods
+ */
+export function forwardingServices(
+  transport: Transport,
+  rewritings: ReadonlyMap<string, Rewriting>,
+): ServiceTable {
+  return new Map(
+    Object.values(services)
+      .flatMap((service) => Object.values(service))
+      .map((method) => [
+        method.path,
+        forwarding(method, transport, rewritings.get(method.path) ?? unchanged),
+      ]),
+  )
+}
+
+function forwarding(method: ServiceMethod, transport: Transport, rewriting: Rewriting): Method {
+  const { clientStreaming, serverStreaming } = method
+  return clientStreaming || serverStreaming
+    ? { kind: 'stream', handle: (call) => void forwardStream(call, transport, rewriting) }
+    : { kind: 'unary', handle: (call, request) => void forwardUnary(call, request, transport, rewriting) }
+}
+
+function metadataOf({ metadata }: CallContext): MetadataList {
+  const forwarded = new MetadataList()
+  for (const name of FORWARDED) {
+    const value = metadata.get(name)
+    if (value !== undefined) forwarded.add(name, value)
+  }
+  return forwarded
+}
+
+/** A member's refusal as it is, or that of a message which is none. */
+function refusalOf(error: unknown): Status {
+  return error instanceof GrpcError ? error : statusOf(error)
+}
+
+async function forwardUnary(
+  call: UnaryCall,
+  request: Uint8Array,
+  transport: Transport,
+  rewriting: Rewriting,
+): Promise<void> {
+  const gone = new AbortController()
+  call.onCancel = () => gone.abort()
+  const deadlineMs = call.remainingMs()
+  const options = {
+    metadata: metadataOf(call),
+    signal: gone.signal,
+    ...(deadlineMs !== undefined && { deadlineMs }),
+  }
+  try {
+    // The request is valid until this function waits, and the transport may have to wait for a connection.
+    const answer = await transport.unary(call.path, rewriting.request(Uint8Array.from(request)), options)
+    call.respond(rewriting.response(answer))
+  } catch (error) {
+    call.fail(refusalOf(error))
+  }
+}
+
+async function forwardStream(call: StreamCall, transport: Transport, rewriting: Rewriting): Promise<void> {
+  const gone = new AbortController()
+  call.onCancel = () => gone.abort()
+  call.pause(true)
+  let member: TransportStream | undefined
+  // Either side stops the other while its own reader is slow.
+  let isFull = false
+  call.onDrain = () => {
+    isFull = false
+    member?.pause(false)
+  }
+  try {
+    member = await transport.stream(
+      call.path,
+      {
+        onMessage: (message) => {
+          if (call.write(rewriting.response(message))) return
+          isFull = true
+          member?.pause(true)
+        },
+        onDrain: () => call.pause(false),
+        onEnd: (error) => call.end(error),
+      },
+      { metadata: metadataOf(call), signal: gone.signal },
+    )
+  } catch (error) {
+    call.end(refusalOf(error))
+    return
+  }
+  const open = member
+  if (isFull) open.pause(true)
+  call.onMessage = (message) => {
+    try {
+      if (!open.write(rewriting.request(message))) call.pause(true)
+    } catch (error) {
+      // Not a message of this method.
+      open.cancel()
+      call.end(refusalOf(error))
+    }
+  }
+  call.onHalfClose = () => open.halfClose()
+  call.pause(false)
+}

@@ -1,0 +1,123 @@
+import { type Socket, connect, createServer } from 'node:net'
+import { type Clock, systemRandom } from '@etcd-ts/platform'
+import type { Logger } from '../log/index.ts'
+import type { ProxyEndpoint } from './endpoints.ts'
+
+/** A member that the gateway forwards to. */
+interface Target extends ProxyEndpoint {
+  /** False after a connection to it has failed, until a later attempt succeeds. */
+  isActive: boolean
+}
+
+export interface GatewayOptions {
+  readonly endpoints: readonly ProxyEndpoint[]
+  /** How long a member that could not be reached is left alone. */
+  readonly retryDelayMs: number
+  readonly clock: Clock
+  readonly logger: Logger
+}
+
+/**
+ * Forwards TCP connections to members, in turn, like `etcd gateway`. It reads nothing of what they carry, so TLS goes through
+ * from end to end.
+ */
+export class Gateway {
+  readonly #targets: readonly Target[]
+  readonly #options: GatewayOptions
+  #connections = 0
+
+  constructor(options: GatewayOptions) {
+    this.#options = options
+    this.#targets = options.endpoints.map((endpoint) => ({ ...endpoint, isActive: true }))
+  }
+
+  /** Listens on an address, until the process ends. @throws Error if it cannot be bound */
+  async listen({ hostname, port }: { readonly hostname: string; readonly port: number }): Promise<void> {
+    // Half-open, because a client may end its side before it has the answer.
+    const server = createServer({ allowHalfOpen: true }, (client) => void this.#serve(client))
+    await new Promise<void>((resolve, reject) => {
+      server.once('error', reject)
+      server.listen({ host: hostname, port }, resolve)
+    })
+    this.#options.logger.info('ready to proxy client requests', {
+      endpoints: this.#targets.map(({ address }) => address),
+    })
+    this.#retryLater()
+  }
+
+  async #serve(client: Socket): Promise<void> {
+    client.on('error', () => client.destroy())
+    for (;;) {
+      const target = this.#pick()
+      if (target === undefined) break
+      try {
+        const member = await dial(target)
+        join(client, member)
+        return
+      } catch (error) {
+        target.isActive = false
+        const { logger, retryDelayMs } = this.#options
+        const interval = `${retryDelayMs / 1000}s`
+        logger.warn('deactivated endpoint', { address: target.address, interval, error })
+      }
+    }
+    client.destroy()
+  }
+
+  /** One of the active members of the best priority: by chance if they have weights, else in turn. */
+  #pick(): Target | undefined {
+    const active = this.#targets.filter(({ isActive }) => isActive)
+    const best = Math.min(...active.map(({ priority }) => priority))
+    const candidates = active.filter(({ priority }) => priority === best)
+    const total = candidates.reduce((sum, { weight }) => sum + weight, 0)
+    if (total === 0) return candidates[this.#connections++ % candidates.length]
+    let left = systemRandom.below(total)
+    return candidates.find(({ weight }) => (left -= weight) < 0)
+  }
+
+  /** Tries the inactive members again, now and then. */
+  #retryLater(): void {
+    const { clock, retryDelayMs, logger } = this.#options
+    clock.setTimer(retryDelayMs, () => {
+      for (const target of this.#targets.filter(({ isActive }) => !isActive)) {
+        dial(target).then(
+          (socket) => {
+            socket.destroy()
+            target.isActive = true
+            logger.info('activated', { address: target.address })
+          },
+          (error: unknown) =>
+            logger.warn('failed to activate endpoint (stay inactive for another interval)', {
+              address: target.address,
+              error,
+            }),
+        )
+      }
+      this.#retryLater()
+    })
+  }
+}
+
+function dial({ hostname, port }: ProxyEndpoint): Promise<Socket> {
+  return new Promise((resolve, reject) => {
+    const socket = connect({ host: hostname, port, allowHalfOpen: true })
+    socket.once('error', reject)
+    socket.once('connect', () => {
+      socket.removeListener('error', reject)
+      resolve(socket)
+    })
+  })
+}
+
+/** Carries bytes both ways, until both sides have ended or one fails. */
+function join(client: Socket, member: Socket): void {
+  for (const [from, to] of [
+    [client, member],
+    [member, client],
+  ] as const) {
+    from.setNoDelay(true)
+    from.on('error', () => to.destroy())
+    from.on('close', () => to.destroySoon())
+    from.pipe(to)
+  }
+}

@@ -1,0 +1,148 @@
+import { hostname } from 'node:os'
+import { etcdserverpb } from '@etcd-ts/api'
+import { TransportClient, type TlsOptions } from '@etcd-ts/client'
+import { SocketTransport } from '@etcd-ts/client/sockets'
+import { GrpcServer, type Method, type ServiceTable, type Transport, type UnaryCall } from '@etcd-ts/grpc'
+import { messageOf, systemClock } from '@etcd-ts/platform'
+import { type ProxyValues, parseUrl } from '../config/index.ts'
+import { createHttpServer, serveByNode, split } from '../frontend/protocols.ts'
+import { answer, answerError, answerNotFound, targetOf } from '../http/answer.ts'
+import { HttpDate } from '../http/http-date.ts'
+import { http2Handler } from '../http/http2-messages.ts'
+import type { HttpHandler, HttpResponse } from '../http/messages.ts'
+import { Listener } from '../listen/listener.ts'
+import type { Logger } from '../log/index.ts'
+import { createMetrics } from '../metrics/index.ts'
+import { LocalTransport } from '../rpc/local-transport.ts'
+import { statusOf } from '../rpc/respond.ts'
+import type { ProxyEndpoint } from './endpoints.ts'
+import { forwardingServices } from './forward.ts'
+import { pageOfMember } from './member-pages.ts'
+import { type Rewriting, namespaced, unchanged } from './namespace.ts'
+import { memberTls, proxyListenerTls } from './proxy-tls.ts'
+import { registeredProxies, stayRegistered } from './registration.ts'
+
+const WITHOUT_EFFECT = ['enable-pprof', 'endpoints-auto-sync-interval', 'experimental-leasing-prefix']
+const DIAL_TIMEOUT_MS = 5000
+const HEALTH_TIMEOUT_MS = 1000
+const { RangeRequest, MemberListResponse, ClusterService, KVService } = etcdserverpb
+
+/**
+ * Serves gRPC clients, and sends their calls on to members, like `etcd grpc-proxy`: over few connections, within a
+ * namespace, or from where the members cannot be reached.
+ *
+ * @throws Error that names the flag at fault, or the address that cannot be bound
+ */
+export async function startGrpcProxy(
+  flags: ProxyValues,
+  endpoints: readonly ProxyEndpoint[],
+  logger: Logger,
+): Promise<void> {
+  for (const flag of WITHOUT_EFFECT.filter((name) => flags.isGiven(name))) {
+    logger.warn('flag has no effect in this proxy', { flag })
+  }
+  const tls = memberTls(flags)
+  const members = new SocketTransport(
+    endpoints.map(({ url }) => url),
+    {
+      tls,
+      clock: systemClock,
+      timeoutMs: DIAL_TIMEOUT_MS,
+      grpc: {
+        maxSendMessageBytes: flags.number('max-send-bytes'),
+        maxRecvMessageBytes: flags.number('max-recv-bytes'),
+      },
+    },
+  )
+  const services = servicesOf(flags, members, logger)
+
+  const address = flags.text('listen-addr')
+  const plainUrl = parseUrl(`http://${address}`)
+  const listenerTls = proxyListenerTls(flags, plainUrl, logger)
+  const listener = await Listener.open(
+    parseUrl(`${listenerTls ? 'https' : 'http'}://${address}`),
+    listenerTls,
+  )
+  const handle = pagesOf(endpoints, tls, members)
+  const grpc = new GrpcServer({
+    services,
+    maxRecvMessageBytes: flags.number('max-recv-bytes'),
+    maxConcurrentStreams: flags.number('max-concurrent-streams'),
+    keepalive: {
+      minTimeMs: flags.milliseconds('grpc-keepalive-min-time'),
+      intervalMs: flags.milliseconds('grpc-keepalive-interval'),
+      timeoutMs: flags.milliseconds('grpc-keepalive-timeout'),
+    },
+    onRequest: http2Handler(handle, new HttpDate(systemClock)),
+  })
+  const http = createHttpServer(handle)
+  listener.serve((socket) => split(listener, socket, grpc, (plain) => serveByNode(http, plain)))
+
+  const metricsUrl = flags.text('metrics-addr')
+  if (metricsUrl !== '') {
+    const pages = await Listener.open(parseUrl(metricsUrl), listenerTls)
+    pages.serve((socket) => serveByNode(http, socket))
+  }
+  logger.info('started gRPC proxy', { address })
+}
+
+/** Every method of a member. A list of members has the proxies instead, so that clients stay with them. */
+function servicesOf(flags: ProxyValues, members: Transport, logger: Logger): ServiceTable {
+  const namespace = flags.text('namespace')
+  const rewritings = namespace === '' ? new Map<string, Rewriting>() : namespaced(Buffer.from(namespace))
+  if (flags.isOn('experimental-serializable-ordering')) readInOrder(rewritings)
+  const forwarding = forwardingServices(members, rewritings)
+  const client = new TransportClient({ transport: new LocalTransport(() => forwarding, systemClock) })
+  const address = flags.text('advertise-client-url')
+  const prefix = flags.text('resolver-prefix')
+  const ttlSeconds = flags.number('resolver-ttl')
+  if (prefix !== '' && ttlSeconds > 0) void stayRegistered({ client, prefix, address, ttlSeconds, logger })
+
+  const listProxies = async (call: UnaryCall): Promise<void> => {
+    try {
+      const registered = prefix === '' ? [] : await registeredProxies(client, prefix)
+      const members = registered.length > 0 ? registered : [{ name: hostname(), clientURLs: [address] }]
+      call.respond(MemberListResponse.encode({ members }))
+    } catch (error) {
+      call.fail(statusOf(error))
+    }
+  }
+  const memberList: Method = { kind: 'unary', handle: (call) => void listProxies(call) }
+  return new Map([...forwarding, [ClusterService.MemberList.path, memberList]])
+}
+
+/** Members may be behind each other. A linearizable range never shows an older state than the one before. */
+function readInOrder(rewritings: Map<string, Rewriting>): void {
+  const { path } = KVService.Range
+  const { request, response } = rewritings.get(path) ?? unchanged
+  rewritings.set(path, {
+    request: (bytes) => RangeRequest.encode({ ...RangeRequest.decode(request(bytes)), serializable: false }),
+    response,
+  })
+}
+
+/** The pages of the proxy itself are below `/proxy`; the others are a member's. */
+function pagesOf(endpoints: readonly ProxyEndpoint[], tls: TlsOptions, members: Transport): HttpHandler {
+  const metrics = createMetrics()
+  const answerHealth = async (response: HttpResponse): Promise<void> => {
+    try {
+      const request = RangeRequest.encode({ key: Buffer.from('health'), countOnly: true })
+      await members.unary(KVService.Range.path, request, { deadlineMs: HEALTH_TIMEOUT_MS })
+      answer(response, 'text/plain; charset=utf-8', '{"health":"true"}')
+    } catch (error) {
+      answerError(response, 503, JSON.stringify({ health: 'false', reason: messageOf(error) }))
+    }
+  }
+  return (request, response) => {
+    const { pathname } = targetOf(request)
+    const answerPage = async (): Promise<void> => {
+      if (pathname === '/health' || pathname === '/proxy/health') return answerHealth(response)
+      if (pathname !== '/metrics' && pathname !== '/proxy/metrics') return answerNotFound(response)
+      const { contentType, body } = await (pathname === '/metrics'
+        ? pageOfMember(pathname, endpoints, tls)
+        : metrics.render())
+      answer(response, contentType, body)
+    }
+    answerPage().catch((error: unknown) => answerError(response, 500, messageOf(error)))
+  }
+}

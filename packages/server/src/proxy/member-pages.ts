@@ -1,0 +1,48 @@
+import { type IncomingMessage, get as getPlain } from 'node:http'
+import { get as getSecure } from 'node:https'
+import { text } from 'node:stream/consumers'
+import { type TlsOptions, isSecure, parseEndpoint } from '@etcd-ts/client'
+import type { ProxyEndpoint } from './endpoints.ts'
+
+const TIMEOUT_MS = 5000
+
+/**
+ * Fetches a page from the first member that has it.
+ *
+ * @throws Error if none has
+ */
+export async function pageOfMember(
+  path: string,
+  endpoints: readonly ProxyEndpoint[],
+  tls: TlsOptions,
+): Promise<{ readonly contentType: string; readonly body: string }> {
+  const { authorities, certificate, key, skipVerify } = tls
+  let fault: unknown
+  for (const { address, url } of endpoints) {
+    try {
+      const response = await new Promise<IncomingMessage>((resolve, reject) => {
+        const signal = AbortSignal.timeout(TIMEOUT_MS)
+        const request = isSecure(parseEndpoint(url), tls)
+          ? getSecure(
+              `https://${address}${path}`,
+              {
+                signal,
+                ...(authorities && { ca: Buffer.from(authorities) }),
+                ...(certificate && { cert: Buffer.from(certificate) }),
+                ...(key && { key: Buffer.from(key) }),
+                rejectUnauthorized: skipVerify !== true,
+              },
+              resolve,
+            )
+          : getPlain(`http://${address}${path}`, { signal }, resolve)
+        request.on('error', reject)
+      })
+      const body = await text(response)
+      if (response.statusCode === 200) return { contentType: response.headers['content-type'] ?? '', body }
+      fault = new Error(`${address} answers ${response.statusCode}`)
+    } catch (error) {
+      fault = error
+    }
+  }
+  throw fault
+}

@@ -1,0 +1,159 @@
+import {
+  type Codec,
+  compareBytes,
+  etcdserverpb as pb,
+  isOpenEnd,
+  joinBytes,
+  type mvccpb,
+  v3electionpb,
+  v3lockpb,
+} from '@etcd-ts/api'
+import { prefixEnd } from '@etcd-ts/client'
+
+/** A change to the messages of one method, on their way to the members and back. */
+export interface Rewriting {
+  readonly request: (bytes: Uint8Array) => Uint8Array
+  readonly response: (bytes: Uint8Array) => Uint8Array
+}
+
+/** For methods whose messages stay as they are. */
+export const unchanged: Rewriting = { request: (bytes) => bytes, response: (bytes) => bytes }
+
+const { KVService, LeaseService, WatchService } = pb
+
+/**
+ * Puts a prefix before all keys that clients name, and takes it off all keys that they get, so that they see nothing else.
+ *
+ * @returns the rewritings by the path of their methods; all other methods name no keys
+ */
+export function namespaced(prefix: Uint8Array): Map<string, Rewriting> {
+  const isInside = (key: Uint8Array): boolean => compareBytes(key.subarray(0, prefix.length), prefix) === 0
+  const add = (key: Uint8Array): Uint8Array => joinBytes([prefix, key])
+  const strip = (key: Uint8Array): Uint8Array => (isInside(key) ? key.subarray(prefix.length) : key)
+  const behind = prefixEnd(prefix)
+
+  /** A request without a key stays one, and a member refuses it. */
+  const addToNamed = (key: Uint8Array): Uint8Array => (key.length === 0 ? key : add(key))
+  const addToRange = (range: { key: Uint8Array; rangeEnd: Uint8Array }): void => {
+    range.key = addToNamed(range.key)
+    if (isOpenEnd(range.rangeEnd)) range.rangeEnd = behind
+    else if (range.rangeEnd.length > 0) range.rangeEnd = add(range.rangeEnd)
+  }
+  const addToKey = (message: { key: Uint8Array }): void => {
+    message.key = addToNamed(message.key)
+  }
+  const stripAll = (pairs: readonly (mvccpb.KeyValue | undefined)[]): void => {
+    for (const pair of pairs) if (pair !== undefined) pair.key = strip(pair.key)
+  }
+  const addToTxn = (txn: pb.TxnRequest): void => {
+    txn.compare.forEach(addToRange)
+    for (const { request } of [...txn.success, ...txn.failure]) {
+      if (request?.case === 'requestPut') addToKey(request.value)
+      else if (request?.case === 'requestTxn') addToTxn(request.value)
+      else if (request !== undefined) addToRange(request.value)
+    }
+  }
+  const stripFromTxn = ({ responses }: pb.TxnResponse): void => {
+    for (const { response } of responses) {
+      if (response?.case === 'responseRange') stripAll(response.value.kvs)
+      else if (response?.case === 'responsePut') stripAll([response.value.prevKv])
+      else if (response?.case === 'responseDeleteRange') stripAll(response.value.prevKvs)
+      else if (response?.case === 'responseTxn') stripFromTxn(response.value)
+    }
+  }
+  const addToLeader = ({ leader }: { leader: v3electionpb.LeaderKey | undefined }): void => {
+    if (leader === undefined) return
+    leader.name = add(leader.name)
+    leader.key = add(leader.key)
+  }
+  const addToName = (message: { name: Uint8Array }): void => {
+    message.name = add(message.name)
+  }
+  const { ElectionService } = v3electionpb
+  const { LockService } = v3lockpb
+
+  return new Map<string, Rewriting>([
+    [
+      KVService.Range.path,
+      rewriting(pb.RangeRequest, addToRange, pb.RangeResponse, ({ kvs }) => stripAll(kvs)),
+    ],
+    [
+      KVService.RangeStream.path,
+      rewriting(pb.RangeRequest, addToRange, pb.RangeStreamResponse, ({ rangeResponse }) =>
+        stripAll(rangeResponse?.kvs ?? []),
+      ),
+    ],
+    [
+      KVService.Put.path,
+      rewriting(pb.PutRequest, addToKey, pb.PutResponse, ({ prevKv }) => stripAll([prevKv])),
+    ],
+    [
+      KVService.DeleteRange.path,
+      rewriting(pb.DeleteRangeRequest, addToRange, pb.DeleteRangeResponse, ({ prevKvs }) =>
+        stripAll(prevKvs),
+      ),
+    ],
+    [KVService.Txn.path, rewriting(pb.TxnRequest, addToTxn, pb.TxnResponse, stripFromTxn)],
+    [
+      WatchService.Watch.path,
+      rewriting(
+        pb.WatchRequest,
+        ({ requestUnion }) => {
+          if (requestUnion?.case === 'createRequest') addToRange(requestUnion.value)
+        },
+        pb.WatchResponse,
+        ({ events }) => stripAll(events.flatMap(({ kv, prevKv }) => [kv, prevKv])),
+      ),
+    ],
+    [
+      LeaseService.LeaseTimeToLive.path,
+      rewriting(pb.LeaseTimeToLiveRequest, undefined, pb.LeaseTimeToLiveResponse, (answer) => {
+        answer.keys = answer.keys.filter(isInside).map(strip)
+      }),
+    ],
+    [
+      LockService.Lock.path,
+      rewriting(v3lockpb.LockRequest, addToName, v3lockpb.LockResponse, (answer) => {
+        answer.key = strip(answer.key)
+      }),
+    ],
+    [LockService.Unlock.path, rewriting(v3lockpb.UnlockRequest, addToKey)],
+    [
+      ElectionService.Campaign.path,
+      rewriting(v3electionpb.CampaignRequest, addToName, v3electionpb.CampaignResponse, ({ leader }) => {
+        if (leader === undefined) return
+        leader.name = strip(leader.name)
+        leader.key = strip(leader.key)
+      }),
+    ],
+    [ElectionService.Proclaim.path, rewriting(v3electionpb.ProclaimRequest, addToLeader)],
+    [ElectionService.Resign.path, rewriting(v3electionpb.ResignRequest, addToLeader)],
+    ...[ElectionService.Leader, ElectionService.Observe].map(({ path }): [string, Rewriting] => [
+      path,
+      rewriting(v3electionpb.LeaderRequest, addToName, v3electionpb.LeaderResponse, ({ kv }) =>
+        stripAll([kv]),
+      ),
+    ]),
+  ])
+}
+
+function rewriting<Request, Response>(
+  request: Codec<Request, never>,
+  changeRequest: ((message: Request) => void) | undefined,
+  response?: Codec<Response, never>,
+  changeResponse?: (message: Response) => void,
+): Rewriting {
+  return { request: changing(request, changeRequest), response: changing(response, changeResponse) }
+}
+
+function changing<Message>(
+  codec: Codec<Message, never> | undefined,
+  change: ((message: Message) => void) | undefined,
+): (bytes: Uint8Array) => Uint8Array {
+  if (codec === undefined || change === undefined) return (bytes) => bytes
+  return (bytes) => {
+    const message = codec.decode(bytes)
+    change(message)
+    return codec.encode(message as never)
+  }
+}

@@ -1,0 +1,59 @@
+/** TLS on both sides of the gRPC proxy. */
+import type { TlsOptions } from '@etcd-ts/client'
+import { systemClock, systemDisk, systemRandom } from '@etcd-ts/platform'
+import { type EndpointUrl, type ProxyValues, type TlsConfig, noTls, opensslCiphers } from '../config/index.ts'
+import { selfSigned } from '../listen/self-signed.ts'
+import { type ListenerTls, clientListenerTls } from '../listen/tls.ts'
+import { TlsFiles } from '../listen/tls-files.ts'
+import { type LiveSettings, TlsSource } from '../listen/tls-source.ts'
+import type { Logger } from '../log/index.ts'
+
+/** For connections to members. @throws Error that names the flag and the file, if one cannot be used */
+export function memberTls(flags: ProxyValues): TlsOptions {
+  const files = new TlsFiles(systemDisk)
+  const file = (flag: string): { flag: string; path: string } => ({ flag, path: flags.text(flag) })
+  const [authorities, certificate, key] = [file('cacert'), file('cert'), file('key')] as const
+  const hasPair = certificate.path !== '' && key.path !== ''
+  const pair = hasPair ? files.keyPair(certificate, key) : undefined
+  return {
+    authorities: authorities.path === '' ? undefined : files.authorities(authorities).join(''),
+    certificate: pair?.cert,
+    key: pair?.key,
+    skipVerify: flags.isOn('insecure-skip-tls-verify'),
+    onlyOnRequest: !hasPair && authorities.path === '',
+  }
+}
+
+/**
+ * For connections of clients to `url`; undefined without a certificate.
+ *
+ * @throws Error that names the flag and the file, if one cannot be used
+ */
+export function proxyListenerTls(
+  flags: ProxyValues,
+  url: EndpointUrl,
+  logger: Logger,
+): LiveSettings<ListenerTls> | undefined {
+  const given: TlsConfig = {
+    ...noTls,
+    certFile: flags.text('cert-file'),
+    keyFile: flags.text('key-file'),
+    trustedCaFile: flags.text('trusted-ca-file'),
+    crlFile: flags.text('client-crl-file'),
+    auto: flags.isOn('auto-tls'),
+  }
+  const certificates = {
+    dataDir: flags.text('data-dir'),
+    selfSignedCertValidityYears: flags.number('self-signed-cert-validity'),
+  }
+  const ports = { disk: systemDisk, clock: systemClock, random: systemRandom, logger }
+  return clientListenerTls(
+    {
+      clientTls: selfSigned(certificates, given, 'proxy', [url], ports),
+      tlsMinVersion: 'TLSv1.2',
+      tlsMaxVersion: null,
+      tlsCiphers: opensslCiphers(flags.list('listen-cipher-suites')),
+    },
+    new TlsSource(systemDisk, logger),
+  )
+}

@@ -1,0 +1,64 @@
+import { hostname } from 'node:os'
+import type { etcdserverpb } from '@etcd-ts/api'
+import { Session, type TransportClient } from '@etcd-ts/client'
+import { systemClock } from '@etcd-ts/platform'
+import type { Logger } from '../log/index.ts'
+
+export interface RegistrationOptions {
+  readonly client: TransportClient
+  /** The keys of all proxies begin with it. */
+  readonly prefix: string
+  /** Where clients reach this proxy. */
+  readonly address: string
+  readonly ttlSeconds: number
+  readonly logger: Logger
+}
+
+const RETRY_MS = 1000
+
+/** Keeps a key with the address of this proxy, until the process ends. */
+export async function stayRegistered(options: RegistrationOptions): Promise<never> {
+  const { client, prefix, address, ttlSeconds, logger } = options
+  const value = JSON.stringify({ Op: 0, Addr: address, Metadata: JSON.stringify({ name: hostname() }) })
+  for (;;) {
+    try {
+      const session = await Session.open(client, { ttlSeconds: BigInt(ttlSeconds) })
+      const [key, bytes] = [`${prefix}/${address}`, value].map((text) => Buffer.from(text)) as [
+        Buffer,
+        Buffer,
+      ]
+      await client.kv.put({ key, value: bytes, lease: session.leaseId })
+      logger.info('registered the proxy', { address, 'lease-ttl': ttlSeconds })
+      const error = await session.done
+      logger.warn('the registration of the proxy has ended; registering again', { address, error })
+    } catch (error) {
+      logger.warn('failed to register the proxy', { address, error })
+      await systemClock.sleep(RETRY_MS)
+    }
+  }
+}
+
+/** The proxies that have registered themselves, as members, so that clients go on to another proxy and to no member. */
+export async function registeredProxies(
+  client: TransportClient,
+  prefix: string,
+): Promise<etcdserverpb.MemberInit[]> {
+  const key = Buffer.from(`${prefix}/`)
+  const rangeEnd = Buffer.from(`${prefix}0`) // 0 comes after /
+  const { kvs } = await client.kv.range({ key, rangeEnd, serializable: true })
+  return kvs.flatMap(({ value }) => {
+    const { Addr: address = '', Metadata: metadata = '' } = fieldsOf(Buffer.from(value).toString())
+    const { name = '' } = fieldsOf(metadata)
+    return address === '' ? [] : [{ name, clientURLs: [address] }]
+  })
+}
+
+/** The texts in a JSON object; none if it is something else. */
+function fieldsOf(json: string): Partial<Record<string, string>> {
+  try {
+    const value: unknown = JSON.parse(json)
+    return typeof value === 'object' && value !== null ? value : {}
+  } catch {
+    return {}
+  }
+}

@@ -1,0 +1,25 @@
+import { messageOf, systemClock } from '@etcd-ts/platform'
+import { type ProxyArguments, defaultLogSettings, parseUrl } from '../config/index.ts'
+import { createLogger } from '../log/index.ts'
+import { endpointsOf } from './endpoints.ts'
+import { Gateway } from './gateway.ts'
+import { startGrpcProxy } from './grpc-proxy.ts'
+
+/** Runs `etcd gateway start` or `etcd grpc-proxy start` until a signal ends the process. */
+export async function runProxy({ command, flags }: ProxyArguments): Promise<void> {
+  const level = command === 'grpc-proxy' && flags.isOn('debug') ? 'debug' : 'info'
+  const logger = createLogger({ ...defaultLogSettings, level }, systemClock, `etcdmain/${command}`)
+  try {
+    const endpoints = await endpointsOf(flags)
+    if (command === 'grpc-proxy') await startGrpcProxy(flags, endpoints, logger)
+    else {
+      const retryDelayMs = flags.milliseconds('retry-delay')
+      const gateway = new Gateway({ endpoints, retryDelayMs, clock: systemClock, logger })
+      await gateway.listen(parseUrl(`http://${flags.text('listen-addr')}`))
+    }
+  } catch (error) {
+    logger.close()
+    process.stderr.write(`${messageOf(error)}\n`)
+    process.exit(1)
+  }
+}

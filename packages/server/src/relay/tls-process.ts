@@ -1,0 +1,134 @@
+/**
+ * A process that does the TLS of a member's clients. `tls-processes.ts` starts it, and hands over each new connection. Decrypted bytes
+ * go to the member through a pipe, and its answers come back.
+ *
+ * The member loads this file by its address, so a bundle must keep it beside itself under this name.
+ */
+import { Socket } from 'node:net'
+import type { PeerCertificate, TLSSocket } from 'node:tls'
+import { systemClock } from '@etcd-ts/platform'
+import { type RejectedClient, TlsGate } from '../listen/tls-gate.ts'
+import type { ListenerTls } from '../listen/tls.ts'
+import { CREDIT_BYTES, CREDIT_STEP_BYTES, FrameKind, FramePipe } from './frame-pipe.ts'
+import type { Arrival, Subject } from './relayed-socket.ts'
+import type { HandOver, Refusal } from './tls-processes.ts'
+
+/** The descriptor of the pipe. */
+const PIPE = 3
+/** Time for clients to take the last answers when the member has ended. */
+const LINGER_MS = 1000
+
+const relays = new Map<number, Relay>()
+let lastId = 0
+const toMember = new Socket({ fd: PIPE })
+const pipe = new FramePipe(toMember, (id, kind, payload) => relays.get(id)?.onFrame(kind, payload))
+
+/** Carries the bytes of one connection. */
+class Relay {
+  readonly #id = ++lastId
+  readonly #socket: TLSSocket
+  #credit = CREDIT_BYTES
+  /** Bytes that the client has taken since the last report. */
+  #takenBytes = 0
+  #error = ''
+
+  constructor(gate: number, socket: TLSSocket) {
+    this.#socket = socket
+    const { remoteAddress, remotePort, alpnProtocol, authorized } = socket
+    const certificate = subjectsOf(socket.getPeerCertificate(true))
+    const arrival: Arrival = { gate, remoteAddress, remotePort, alpnProtocol, authorized, certificate }
+    pipe.sendText(this.#id, FrameKind.Accepted, JSON.stringify(arrival))
+    relays.set(this.#id, this)
+    socket.on('data', (chunk: Buffer) => this.#onData(chunk))
+    socket.on('end', () => pipe.send(this.#id, FrameKind.End))
+    socket.on('error', (error: NodeJS.ErrnoException) => (this.#error = error.code ?? error.message))
+    socket.on('close', () => {
+      relays.delete(this.#id)
+      pipe.sendText(this.#id, FrameKind.Close, this.#error)
+    })
+  }
+
+  #onData(chunk: Buffer): void {
+    pipe.send(this.#id, FrameKind.Data, chunk)
+    this.#credit -= chunk.length
+    if (this.#credit <= 0) this.#socket.pause()
+  }
+
+  onFrame(kind: FrameKind, payload: Buffer): void {
+    const socket = this.#socket
+    switch (kind) {
+      case FrameKind.Data:
+        socket.write(payload, () => this.#onTaken(payload.length))
+        return
+      case FrameKind.Credit:
+        this.#credit += payload.readUInt32BE()
+        if (this.#credit > 0) socket.resume()
+        return
+      case FrameKind.End:
+        socket.end(() => pipe.send(this.#id, FrameKind.Ended))
+        return
+      case FrameKind.Close:
+        socket.destroy()
+    }
+  }
+
+  #onTaken(bytes: number): void {
+    this.#takenBytes += bytes
+    if (this.#takenBytes < CREDIT_STEP_BYTES) return
+    pipe.sendCredit(this.#id, this.#takenBytes)
+    this.#takenBytes = 0
+  }
+
+  /** The member has ended. */
+  end(): void {
+    this.#socket.destroySoon()
+  }
+}
+
+/** The subjects of a certificate and of its issuers; the last one has issued itself. */
+function subjectsOf(certificate: Partial<PeerCertificate> | null): Subject | undefined {
+  if (certificate?.subject === undefined) return undefined
+  const { subject, issuerCertificate } = certificate as PeerCertificate & {
+    issuerCertificate?: PeerCertificate
+  }
+  return {
+    subject,
+    issuerCertificate: issuerCertificate === certificate ? undefined : subjectsOf(issuerCertificate ?? null),
+  }
+}
+
+/** By the number of the address. The member sends other settings when its files have changed. */
+const settings: ListenerTls[] = []
+const gates: TlsGate[] = []
+
+function gateOf({ gate, tls }: HandOver): TlsGate {
+  if (tls !== undefined) settings[gate] = tls
+  const live = {
+    get current(): ListenerTls {
+      return settings[gate]!
+    },
+  }
+  return (gates[gate] ??= new TlsGate(live, {
+    accepted: (socket) => void new Relay(gate, socket),
+    rejected: (error, { remoteAddress, remotePort, subject }: RejectedClient) => {
+      const refusal: Refusal = { gate, error, remoteAddress, remotePort, subject }
+      pipe.sendText(0, FrameKind.Rejected, JSON.stringify(refusal))
+    },
+  }))
+}
+
+process.on('message', (handOver: HandOver, socket: Socket | undefined) => {
+  const gate = gateOf(handOver)
+  // The client may have gone meanwhile.
+  if (socket === undefined) return
+  gate.take(socket)
+})
+
+toMember.on('end', () => {
+  for (const relay of relays.values()) relay.end()
+  if (process.connected) process.disconnect()
+  systemClock.setTimer(LINGER_MS, () => process.exit())
+})
+toMember.on('error', () => process.exit())
+// The signals of a terminal reach all processes of the member, which ends them itself.
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => undefined)

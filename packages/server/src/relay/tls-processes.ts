@@ -1,0 +1,131 @@
+import { type ChildProcess, fork } from 'node:child_process'
+import { once } from 'node:events'
+import type { Socket } from 'node:net'
+import type { CurrentTls, RejectedClient, TlsGate, TlsHelpers, TlsOutcome } from '../listen/tls-gate.ts'
+import type { ListenerTls } from '../listen/tls.ts'
+import type { Logger } from '../log/index.ts'
+import { FrameKind, FramePipe } from './frame-pipe.ts'
+import { type Arrival, RelayedSocket } from './relayed-socket.ts'
+
+/** The message that comes with each new connection. */
+export interface HandOver {
+  /** The number of the address to which the client has connected. */
+  readonly gate: number
+  /** The settings of that address, when the process does not have them yet. */
+  readonly tls?: ListenerTls
+}
+
+/** A client that was refused. */
+export interface Refusal extends RejectedClient {
+  readonly gate: number
+  readonly error: string
+}
+
+/** An address whose clients speak TLS. */
+interface Gate {
+  readonly tls: CurrentTls
+  readonly outcome: TlsOutcome
+}
+
+/**
+ * Processes that do the TLS of a member's clients, so that its own thread has time for their requests. The member accepts connections,
+ * and hands them over in turn. It gets back sockets that behave like those that `TlsGate` accepts.
+ */
+export class TlsProcesses implements TlsHelpers {
+  readonly #processes: (TlsProcess | undefined)[]
+  readonly #logger: Logger
+  readonly #gates: Gate[] = []
+  #next = 0
+
+  constructor(count: number, logger: Logger) {
+    this.#logger = logger
+    this.#processes = new Array<undefined>(count).fill(undefined)
+    for (let place = 0; place < count; place++) this.#start(place)
+  }
+
+  gate(tls: CurrentTls, outcome: TlsOutcome): Pick<TlsGate, 'take'> {
+    const number = this.#gates.push({ tls, outcome }) - 1
+    return {
+      take: (socket) => {
+        const place = this.#next++ % this.#processes.length
+        const process = this.#processes[place] ?? this.#start(place)
+        process.take(number, tls.current, socket)
+      },
+    }
+  }
+
+  /** Ends the processes. Clients get what was written before. */
+  async close(): Promise<void> {
+    await Promise.all(this.#processes.map(async (process) => process?.close()))
+  }
+
+  #start(place: number): TlsProcess {
+    const process = new TlsProcess(this.#gates, (reason) => {
+      this.#processes[place] = undefined
+      this.#logger.warn('a TLS process has ended; the next connection starts another', { reason })
+    })
+    this.#processes[place] = process
+    return process
+  }
+}
+
+class TlsProcess {
+  readonly #child: ChildProcess
+  readonly #pipe: FramePipe
+  readonly #gates: readonly Gate[]
+  readonly #sockets = new Map<number, RelayedSocket>()
+  /** The settings that the process has, by address. */
+  readonly #known: ListenerTls[] = []
+  /** Connections that are on their way to the process. */
+  readonly #leaving = new Set<Socket>()
+  #isClosing = false
+
+  constructor(gates: readonly Gate[], onLost: (reason: string) => void) {
+    this.#gates = gates
+    const child = fork(new URL('./tls-process.js', import.meta.url), {
+      execArgv: [],
+      serialization: 'advanced',
+      stdio: ['ignore', 'ignore', 'inherit', 'pipe', 'ipc'],
+    })
+    this.#child = child
+    const pipe = child.stdio[3] as Socket
+    this.#pipe = new FramePipe(pipe, (id, kind, payload) => this.#onFrame(id, kind, payload))
+    pipe.on('error', () => undefined) // the process has ended, which `exit` tells
+    child.on('error', () => undefined)
+    child.once('exit', (code, signal) => {
+      for (const socket of this.#leaving) socket.destroy()
+      for (const socket of this.#sockets.values()) socket.lost(this.#isClosing ? '' : 'ECONNRESET')
+      if (!this.#isClosing) onLost(signal ?? `exit code ${code}`)
+    })
+  }
+
+  take(gate: number, tls: ListenerTls, socket: Socket): void {
+    const handOver: HandOver = tls === this.#known[gate] ? { gate } : { gate, tls }
+    this.#known[gate] = tls
+    this.#leaving.add(socket)
+    this.#child.send(handOver, socket, (error) => {
+      this.#leaving.delete(socket)
+      if (error !== null) socket.destroy()
+    })
+  }
+
+  async close(): Promise<void> {
+    this.#isClosing = true
+    const ended = once(this.#child, 'exit')
+    this.#pipe.end()
+    await ended
+  }
+
+  #onFrame(id: number, kind: FrameKind, payload: Buffer): void {
+    if (kind === FrameKind.Accepted) {
+      const arrival = JSON.parse(payload.toString()) as Arrival
+      const socket = new RelayedSocket(this.#pipe, id, arrival)
+      this.#sockets.set(id, socket)
+      socket.once('close', () => this.#sockets.delete(id))
+      this.#gates[arrival.gate]!.outcome.accepted(socket as unknown as Socket)
+    } else if (kind === FrameKind.Rejected) {
+      const { gate, error, ...client } = JSON.parse(payload.toString()) as Refusal
+      this.#gates[gate]!.outcome.rejected(error, client)
+    } else this.#sockets.get(id)?.onFrame(kind, payload)
+  }
+}

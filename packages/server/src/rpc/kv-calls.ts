@@ -1,0 +1,136 @@
+/** Calls of the KV service that are answered later: when an entry has been applied, or a read index has come. */
+import { ApiError, type etcdserverpb } from '@etcd-ts/api'
+import type { UnaryCall } from '@etcd-ts/grpc'
+import type { DeleteRangeResult, MvccStore, PutResult, TxnResult } from '@etcd-ts/mvcc'
+import type { LongWork } from '@etcd-ts/platform'
+import type { CompactionResult } from '../apply/applier.ts'
+import type { Access } from '../auth/access.ts'
+import type { Requesters } from '../auth/requesters.ts'
+import type { Waiter } from '../raft/proposals.ts'
+import type { RaftLoop } from '../raft/raft-loop.ts'
+import type { PendingRead } from '../raft/read-index.ts'
+import type { RangeAnswers } from './range-answers.ts'
+import { finish, statusOf } from './respond.ts'
+import type { ResponseWriter } from './response-writer.ts'
+
+/** The parts that a call needs until it is answered. */
+export interface Answering {
+  readonly store: MvccStore
+  readonly access: Access
+  readonly requesters: Requesters
+  readonly loop: RaftLoop
+  readonly longWork: LongWork
+  readonly writer: ResponseWriter
+  readonly ranges: RangeAnswers
+}
+
+abstract class LateCall<Request> {
+  readonly deadlineMs: number
+  readonly request: Request
+  protected readonly call: UnaryCall
+  protected readonly parts: Answering
+
+  constructor(call: UnaryCall, parts: Answering, request: Request) {
+    this.call = call
+    this.parts = parts
+    this.request = request
+    this.deadlineMs = parts.loop.deadlineMs()
+  }
+
+  get ended(): boolean {
+    return this.call.ended
+  }
+
+  failed(error: unknown): void {
+    this.call.fail(statusOf(error))
+  }
+}
+
+/** A call that waits for its proposal to be applied. Its request is that of `Waiter`. */
+abstract class WriteCall<Result, Request = unknown> extends LateCall<Request> implements Waiter<Result> {
+  entryBytes = 0
+
+  abstract applied(result: Result): void
+}
+
+export class PutCall extends WriteCall<PutResult> {
+  override applied(result: PutResult): void {
+    const { writer, loop } = this.parts
+    writer.put(result, loop.term)
+    this.call.respond(writer.bytes, 0, writer.length)
+  }
+}
+
+export class DeleteRangeCall extends WriteCall<DeleteRangeResult> {
+  override applied(result: DeleteRangeResult): void {
+    const { unread } = result
+    if (unread === undefined) this.#respond(result)
+    else finish(this.call, this.parts.longWork, unread, (prevKvs) => this.#respond({ ...result, prevKvs }))
+  }
+
+  #respond(result: DeleteRangeResult): void {
+    const { writer, loop } = this.parts
+    writer.deleteRange(result, loop.term)
+    void writer.respondTo(this.call)
+  }
+}
+
+export class TxnCall extends WriteCall<TxnResult> {
+  override applied(result: TxnResult): void {
+    const { writer, loop } = this.parts
+    writer.txn(result, loop.term)
+    void writer.respondTo(this.call)
+  }
+}
+
+export class CompactionCall extends WriteCall<CompactionResult, etcdserverpb.CompactionRequest> {
+  override applied(result: CompactionResult): void {
+    if (!this.request.physical) {
+      this.#respond(result.revision)
+      return
+    }
+    result.done.then(
+      () => this.#respond(result.revision),
+      // Only a member that stops leaves the removal to its next run.
+      () => this.failed(new ApiError('stopped')),
+    )
+  }
+
+  #respond(revision: number): void {
+    const { writer, loop } = this.parts
+    writer.header(revision, loop.term)
+    this.call.respond(writer.bytes, 0, writer.length)
+  }
+}
+
+/** A range or read-only txn that waits for its read index. */
+abstract class ReadCall<Request> extends LateCall<Request> implements PendingRead {
+  protected abstract answer(): void
+
+  ready(): void {
+    if (this.ended) return
+    try {
+      this.answer()
+    } catch (error) {
+      this.failed(error)
+    }
+  }
+}
+
+export class RangeCall extends ReadCall<etcdserverpb.RangeRequest> {
+  protected override answer(): void {
+    const { ranges } = this.parts
+    if (!ranges.answerAtOnce(this.call, this.request)) ranges.answerInSteps(this.call, this.request)
+  }
+}
+
+export class ReadTxnCall extends ReadCall<etcdserverpb.TxnRequest> {
+  protected override answer(): void {
+    const { writer, store, access, requesters, loop, longWork } = this.parts
+    access.txn(requesters.of(this.call), this.request)
+    finish(this.call, longWork, store.txnInSteps(this.request), (result) => {
+      writer.txn(result, loop.term)
+      void writer.respondTo(this.call)
+    })
+  }
+}

@@ -1,0 +1,60 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { LongWork, type Steps, systemClock } from '@etcd-ts/platform'
+import { SharedWork } from './shared-work.ts'
+
+const wanted = (): boolean => true
+
+/** Work that says how often it has begun. */
+function counted(): { readonly begun: number; readonly steps: () => Steps<{ number: number }> } {
+  const work = {
+    begun: 0,
+    *steps(): Steps<{ number: number }> {
+      const number = ++work.begun
+      yield
+      yield
+      return { number }
+    },
+  }
+  return work
+}
+
+void test('all who ask before it begins get the same result; whoever comes later gets a new one', async () => {
+  const shared = new SharedWork(new LongWork(systemClock, { sliceMs: 0 }))
+  const { steps } = counted()
+  const ask = (): Promise<{ number: number } | undefined> => shared.run('a', steps, wanted)
+  const [first, second] = [ask(), ask()]
+  const late = new Promise((resolve) => setImmediate(() => resolve(ask())))
+  assert.deepEqual(await first, { number: 1 })
+  assert.equal(await first, await second)
+  assert.deepEqual(await late, { number: 2 })
+})
+
+void test('work of another name is done apart', async () => {
+  const shared = new SharedWork(new LongWork(systemClock))
+  const { steps } = counted()
+  const results = await Promise.all(['a', 'b', 'a'].map((name) => shared.run(name, steps, wanted)))
+  assert.deepEqual(results, [{ number: 1 }, { number: 2 }, { number: 1 }])
+})
+
+void test('it goes on as long as one of its callers is there', async () => {
+  const shared = new SharedWork(new LongWork(systemClock, { sliceMs: 0 }))
+  const work = counted()
+  const gone = (): boolean => false
+  const both = [shared.run('a', work.steps, gone), shared.run('a', work.steps, wanted)]
+  assert.deepEqual(await Promise.all(both), [{ number: 1 }, { number: 1 }])
+  assert.equal(await shared.run('a', work.steps, gone), undefined)
+  // What has ended before it began is not there for others.
+  assert.deepEqual(await shared.run('a', work.steps, wanted), { number: 2 })
+  assert.equal(work.begun, 2)
+})
+
+void test('an error reaches all of them', async () => {
+  const shared = new SharedWork(new LongWork(systemClock))
+  // eslint-disable-next-line require-yield
+  function* fails(): Steps<never> {
+    throw new Error('compacted')
+  }
+  const both = [shared.run('a', fails, wanted), shared.run('a', fails, wanted)]
+  for (const each of both) await assert.rejects(each, /compacted/)
+})

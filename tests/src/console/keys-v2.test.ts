@@ -1,0 +1,161 @@
+/** The keys of API 2 in the web console. */
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { type Scope, ServerProcess } from '@etcd-ts/testkit'
+import type { Page } from 'playwright-core'
+import { assertReadable } from './accessibility.ts'
+import { type ConsoleOptions, openConsole, withoutBrowser } from './in-browser.ts'
+
+const skip = withoutBrowser
+
+interface World {
+  readonly page: Page
+  readonly expect: (error: RegExp) => void
+  /** Calls API 2. @returns its answer */
+  readonly call: (method: string, path: string, form?: string) => Promise<Answer>
+}
+
+interface Answer {
+  readonly node?: { readonly value?: string; readonly dir?: boolean; readonly ttl?: number }
+  readonly errorCode?: number
+}
+
+async function open(scope: Scope, options: ConsoleOptions = {}): Promise<World> {
+  const { clientUrl: url } = await ServerProcess.start(scope)
+  const call: World['call'] = async (method, path, form) => {
+    const headers = { 'Content-Type': 'application/x-www-form-urlencoded' }
+    const response = await fetch(`${url}/v2/keys${path}`, { method, headers, body: form ?? null })
+    return (await response.json()) as Answer
+  }
+  await call('PUT', '/config/color', 'value=blue')
+  await call('PUT', '/config/size', 'value=7&ttl=600')
+  await call('PUT', '/empty', 'dir=true')
+  const { page, expect } = await openConsole(scope, { url, path: '#/keys', ...options })
+  return { page, expect, call }
+}
+
+test('directories and keys are a tree of their own, which follows what happens', { skip }, async (t) => {
+  const { page, expect, call } = await open(t)
+  expect(/404/) // of a key that is gone
+  await page.getByRole('link', { name: 'Keys of API 2' }).click()
+  const tree = page.getByRole('tree')
+  await tree.getByRole('treeitem', { name: '/empty/' }).waitFor()
+  await tree.press('ArrowDown')
+  await tree.press('ArrowRight')
+  await tree.getByRole('treeitem', { name: 'color' }).waitFor()
+  await tree.press('ArrowDown')
+  await page.getByRole('heading', { name: '/config/color' }).waitFor()
+  await page.getByRole('textbox', { name: 'Value' }).getByText('blue').waitFor()
+  await assertReadable(page)
+  await call('PUT', '/config/color', 'value=green')
+  await page.getByRole('textbox', { name: 'Value' }).getByText('green').waitFor()
+  await call('PUT', '/config/deep/er', 'value=x')
+  await tree.getByRole('treeitem', { name: 'deep/' }).waitFor()
+  await call('DELETE', '/config?recursive=true')
+  await tree.getByRole('treeitem', { name: '/config/' }).waitFor({ state: 'detached' })
+  await page.getByText('There is no such key.').waitFor()
+})
+
+test('keys are created, changed and deleted, but never over what is newer', { skip }, async (t) => {
+  const { page, expect, call } = await open(t, { path: '#/keys?api=2&key=/config/size' })
+  expect(/Failed to load resource/) // a comparison that fails, and a key that is gone
+  await page.getByText(/^ends in \d+ s$/).waitFor()
+  await page.getByRole('button', { name: 'Edit' }).click()
+  await page.getByRole('textbox', { name: 'Value' }).fill('8')
+  await call('PUT', '/config/size', 'value=9&ttl=600')
+  await page.getByRole('button', { name: 'Save' }).click()
+  await page.getByRole('button', { name: 'Keep mine' }).click()
+  await page.getByRole('button', { name: 'Save' }).click()
+  await page.getByText(/^Saved/).waitFor()
+  const { node } = await call('GET', '/config/size')
+  assert.equal(node?.value, '8')
+  assert((node.ttl ?? 0) > 0, 'it keeps its time limit')
+  await page.getByRole('button', { name: 'Time limit' }).click()
+  await page.getByRole('spinbutton').fill('')
+  await assertReadable(page)
+  await page.getByRole('dialog').getByRole('button', { name: 'Save' }).click()
+  await page.getByText(/^ends in/).waitFor({ state: 'detached' })
+  await page.getByRole('button', { name: 'Delete', exact: true }).click()
+  await page.getByRole('dialog').getByRole('button', { name: 'Delete', exact: true }).click()
+  await page.getByText('There is no such key.').waitFor()
+  await page.getByRole('button', { name: 'Undo' }).click()
+  await page.getByText('It is as it was.').waitFor()
+  assert.equal((await call('GET', '/config/size')).node?.value, '8')
+})
+
+test('a directory is made, filled and deleted', { skip }, async (t) => {
+  const { page, expect, call } = await open(t, {
+    path: '#/keys?api=2&folder=/&key=',
+    language: 'zh-CN',
+    dark: true,
+  })
+  expect(/Failed to load resource/)
+  await page.getByRole('textbox', { name: '名称' }).fill('/jobs')
+  await page.getByRole('checkbox').check()
+  await assertReadable(page)
+  await page.getByRole('button', { name: '创建' }).click()
+  await page.getByRole('heading', { name: '/jobs/' }).waitFor()
+  assert.equal((await call('GET', '/jobs')).node?.dir, true)
+  await page.getByRole('link', { name: '在此新建键' }).click()
+  await page.getByRole('textbox', { name: '名称' }).fill('/jobs/one')
+  await page.getByRole('button', { name: '继续' }).click()
+  await page.getByRole('textbox', { name: '值' }).fill('running')
+  await page.getByRole('button', { name: '创建' }).click()
+  await page.getByText(/^已保存/).waitFor()
+  assert.equal((await call('GET', '/jobs/one')).node?.value, 'running')
+  await page.getByRole('link', { name: '/jobs/' }).click()
+  await page.getByRole('button', { name: '删除' }).click()
+  await page
+    .getByRole('dialog', { name: '删除该目录及其中 1 个键？' })
+    .getByRole('button', { name: '删除' })
+    .click()
+  await page.getByRole('treeitem', { name: '/jobs/' }).waitFor({ state: 'detached' })
+  assert.equal((await call('GET', '/jobs')).errorCode, 100)
+})
+
+test('users of API 2 sign in where guests may see nothing', { skip }, async (t) => {
+  const { page, expect, call } = await open(t, { path: '#/keys?api=2' })
+  expect(/status of 401/)
+  const { origin } = new URL(page.url())
+  const change = async (path: string, body: object): Promise<void> => {
+    const headers = { Authorization: `Basic ${btoa('root:secret')}` }
+    const { ok } = await fetch(`${origin}/v2/auth${path}`, {
+      method: 'PUT',
+      headers,
+      body: JSON.stringify(body),
+    })
+    assert(ok, path)
+  }
+  await change('/users/root', { user: 'root', password: 'secret' })
+  await change('/enable', {})
+  const everything = { kv: { read: ['/*'], write: ['/*'] } }
+  await change('/roles/guest', { role: 'guest', revoke: everything })
+  await page.reload()
+  await page.getByText('API 2 has users of its own.').waitFor()
+  assert.equal(await page.getByText('There are no keys yet.').count(), 0)
+  await assertReadable(page)
+  await page.getByLabel('User').fill('root')
+  await page.getByLabel('Password').fill('wrong')
+  await page.getByRole('button', { name: 'Sign in' }).click()
+  await page.getByText('No user has this name and password.').waitFor()
+  await page.getByLabel('Password').fill('secret')
+  await page.getByRole('button', { name: 'Sign in' }).click()
+  await page.getByRole('treeitem', { name: '/config/' }).click()
+  await page.getByRole('treeitem', { name: 'color' }).click()
+  await page.getByRole('textbox', { name: 'Value' }).getByText('blue').waitFor()
+  await page.getByRole('button', { name: 'Edit' }).click()
+  await page.getByRole('textbox', { name: 'Value' }).fill('red')
+  await page.getByRole('button', { name: 'Save' }).click()
+  await page.getByText(/^Saved/).waitFor()
+  assert.equal((await call('GET', '/config/color')).errorCode, 110)
+})
+
+test('a member without API 2 has no such keys', { skip }, async (t) => {
+  const { page, expect } = await openConsole(t, { server: { flags: ['--enable-v2=false'] }, path: '#/keys' })
+  expect(/404/)
+  const asked = page.waitForResponse(/\/v2\/keys/)
+  await page.reload()
+  assert.equal((await asked).status(), 404)
+  await page.getByRole('link', { name: 'All keys' }).waitFor()
+  assert.equal(await page.getByRole('link', { name: 'Keys of API 2' }).count(), 0)
+})

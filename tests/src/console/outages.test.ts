@@ -1,0 +1,125 @@
+/** What somebody is typing in the web console outlives the member, its restart and the session. */
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { Etcd } from '@etcd-ts/client'
+import { ClusterProcess, freeAfter, ServerProcess, skipLong } from '@etcd-ts/testkit'
+import type { Locator, Page } from 'playwright-core'
+import { openConsole, withoutBrowser } from './in-browser.ts'
+
+const skip = withoutBrowser
+
+/** Places where one types, by the page and the button that lead there. */
+const places = [
+  { path: '', button: 'Add a member', field: 'Name' },
+  { path: '', button: 'Compact', field: 'Up to revision', text: '1' },
+  { path: '#/users', button: 'New user', field: 'Name' },
+  { path: '#/users', button: 'New role', field: 'Name' },
+  { path: '#/keys?key=', field: 'Name' },
+  { path: '#/keys?key=/new', button: 'Create', field: 'Value' },
+]
+
+async function typeAt(
+  page: Page,
+  { button, field, text = 'typed' }: (typeof places)[number],
+): Promise<Locator> {
+  if (button !== undefined) await page.getByRole('button', { name: button }).click()
+  // The editor's section has the same label, and is there first.
+  const editable = page.locator('input, [role=textbox]')
+  const input = page.getByLabel(field, { exact: true }).and(editable).last()
+  await input.fill(text)
+  return input
+}
+
+/** An input, or the editor. */
+interface Typed {
+  readonly value?: string
+  readonly textContent: string
+}
+
+function textIn(input: Locator): Promise<string> {
+  return input.evaluate(({ value, textContent }: Typed) => value ?? textContent)
+}
+
+/** Goes to the users by a page that knows all members: before that, the console cannot go on with another one. */
+async function meetMembers(page: Page): Promise<void> {
+  await page.getByRole('link', { name: 'Cluster' }).click()
+  await page.getByRole('heading', { name: 'All 3 members are healthy.' }).waitFor()
+  await page.getByRole('link', { name: 'Users' }).click()
+}
+
+test(
+  'while the only member restarts, the page says so, and keeps what was typed',
+  { skip: skip || skipLong },
+  async (t) => {
+    const server = await ServerProcess.start(t)
+    const opened = await Promise.all(
+      places.map(async (place) => {
+        const { page, expect } = await openConsole(t, { url: server.clientUrl, path: place.path })
+        expect(/ERR_|WebSocket|status of 50/)
+        return { page, place, input: await typeAt(page, place) }
+      }),
+    )
+    await server.kill()
+    for (const { page } of opened) await page.getByText('No member answers.').first().waitFor()
+    await server.start()
+    for (const { page, place, input } of opened) {
+      await page.getByText('No member answers.').first().waitFor({ state: 'detached' })
+      assert.equal(await textIn(input), place.text ?? 'typed', `${place.path} ${place.button}`)
+    }
+  },
+)
+
+test(
+  'the member of the page dies while one types: another one takes it',
+  { skip: skip || skipLong },
+  async (t) => {
+    const cluster = await ClusterProcess.start(t)
+    const others = cluster.members.map(({ server }) => server.clientUrl)
+    const { page, expect } = await openConsole(t, { url: others[0]!, others, path: '#/users' })
+    expect(/ERR_|WebSocket|status of 50/)
+    await meetMembers(page)
+    await page.getByRole('button', { name: 'New role' }).click()
+    await page.getByLabel('Name').fill('app')
+    await cluster.members[0]!.kill()
+    await page.getByText('m1 does not answer.').waitFor()
+    await page.getByRole('button', { name: 'Create' }).click()
+    await page.getByRole('heading', { name: 'app' }).waitFor()
+    const etcd = new Etcd(others.slice(1))
+    freeAfter(t, () => etcd.close())
+    assert.deepEqual(await etcd.roles.list(), ['app'])
+  },
+)
+
+test(
+  'the member of the page has died when a session ends: one signs in at another',
+  { skip: skip || skipLong },
+  async (t) => {
+    const cluster = await ClusterProcess.start(t, { flags: ['--bcrypt-cost=4'] })
+    const others = cluster.members.map(({ server }) => server.clientUrl)
+    const first = new Etcd(others)
+    await first.users.add('root', 'secret')
+    await first.users.grant('root', 'root')
+    await first.setAuthentication(true)
+    await first.close()
+    const { page, expect } = await openConsole(t, { url: others[0]!, others, path: '#/users' })
+    expect(/ERR_|WebSocket|status of [45]0/)
+    const signIn = async (password: string): Promise<void> => {
+      await page.getByLabel('User', { exact: true }).fill('root')
+      await page.getByLabel('Password', { exact: true }).last().fill(password)
+      await page.getByRole('button', { name: 'Sign in' }).click()
+    }
+    await signIn('secret')
+    await meetMembers(page)
+    await page.getByRole('button', { name: 'New role' }).click()
+    await page.getByLabel('Name').fill('app')
+    await cluster.members[0]!.kill()
+    await page.getByText('m1 does not answer.').waitFor()
+    const root = new Etcd({ endpoints: others.slice(1), credentials: { name: 'root', password: 'secret' } })
+    freeAfter(t, () => root.close())
+    await root.users.setPassword('root', 'other')
+    await page.getByText('What you have typed is still there.').waitFor()
+    await signIn('other')
+    await page.getByRole('button', { name: 'Create' }).click()
+    await page.getByRole('heading', { name: 'app' }).waitFor()
+  },
+)

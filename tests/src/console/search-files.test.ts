@@ -1,0 +1,118 @@
+/** Looking through keys in the web console, and keys in files. */
+import assert from 'node:assert/strict'
+import { readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { gunzipSync, gzipSync } from 'node:zlib'
+import { bytes, Etcd } from '@etcd-ts/client'
+import { eventually, makeTempDir, type Scope, ServerProcess } from '@etcd-ts/testkit'
+import type { Page } from 'playwright-core'
+import { assertReadable } from './accessibility.ts'
+import { type ConsoleOptions, openConsole, rewrite, withoutBrowser } from './in-browser.ts'
+
+const skip = withoutBrowser
+
+async function open(
+  scope: Scope,
+  keys: Readonly<Record<string, string | Uint8Array>>,
+  options: ConsoleOptions = {},
+): Promise<{ readonly etcd: Etcd; readonly page: Page }> {
+  const { clientUrl: url } = await ServerProcess.start(scope)
+  const etcd = new Etcd(url)
+  scope.after(() => etcd.close())
+  for (const [key, value] of Object.entries(keys)) await etcd.put(key, value)
+  const { page } = await openConsole(scope, { url, path: '#/keys', ...options })
+  return { etcd, page }
+}
+
+test('keys are found by what is in them, and by their lease', { skip }, async (t) => {
+  const many = Object.fromEntries(Array.from({ length: 300 }, (_, i) => [`/many/${i}`, `value ${i}`]))
+  const { page, etcd } = await open(t, { ...many, '/config/Color': 'blue', '/large': 'x'.repeat(5000) })
+  await etcd.put('/leased', 'x', { lease: await etcd.lease(600) })
+  const results = page.getByRole('tree')
+  await results.getByRole('treeitem').first().waitFor()
+  await page.keyboard.press('f')
+  for (const [field, text, found] of [
+    ['Part of the key', 'color', '/config/Color'],
+    ['Part of the value', 'VALUE 299', '/many/299'],
+    ['Bytes, at least', '5000', '/large'],
+    ['Lease', '*', '/leased'],
+  ] as const) {
+    await page.getByLabel(field, { exact: true }).fill(text)
+    await page.getByRole('button', { name: 'Search', exact: true }).click()
+    await page.getByText('One key found in 303 of 303.').waitFor()
+    await results.getByRole('treeitem', { name: found }).click()
+    await page.getByRole('heading', { name: found }).waitFor()
+    await page.getByLabel(field, { exact: true }).fill('')
+  }
+  await assertReadable(page)
+  // All of them: as many as somebody looks at.
+  await page.getByRole('button', { name: 'Search', exact: true }).click()
+  await results.getByRole('treeitem', { name: '/config/Color' }).waitFor()
+  // More of them come whenever one is at the end.
+  await eventually('the last one', 90_000, async () => {
+    await results.press('End')
+    return (await results.getByRole('treeitem', { name: '/many/99', exact: true }).isVisible()) || undefined
+  })
+})
+
+test('a folder is saved in a file, and read again', { skip }, async (t) => {
+  const folder = makeTempDir(t, 'files')
+  const { page, etcd } = await open(
+    t,
+    { '/config/color': 'blue', '/config/size': '7', '/config/bytes': Uint8Array.of(0xff, 0), '/other': 'x' },
+    { path: '#/keys?folder=/config/' },
+  )
+  const download = page.waitForEvent('download')
+  await page.getByRole('button', { name: 'Save as a file' }).click()
+  const saved = await download
+  assert.equal(saved.suggestedFilename(), 'config.json')
+  const path = join(folder, 'config.json')
+  await saved.saveAs(path)
+  const { kvs } = JSON.parse(readFileSync(path, 'utf8')) as {
+    readonly kvs: readonly { readonly key: string }[]
+  }
+  assert.deepEqual(
+    kvs.map(({ key }) => Buffer.from(key, 'base64').toString()),
+    ['/config/bytes', '/config/color', '/config/size'],
+  )
+  await etcd.delete('/config/bytes')
+  await etcd.put('/config/color', 'green')
+  await page.getByLabel('Read a file …').last().setInputFiles(path)
+  await page.getByText('New keys: 1. Other values: 0. The same as here: 1.').waitFor()
+  await assertReadable(page)
+  await page.getByRole('button', { name: 'Write one key' }).waitFor()
+  await page.getByRole('checkbox', { name: /changed here after the file was saved/ }).check()
+  await page.getByRole('button', { name: 'Write 2 keys' }).click()
+  await page.getByText('2 keys were written.').waitFor()
+  assert.equal((await etcd.get('/config/color')).value, 'blue')
+  assert.equal((await etcd.get('/config/bytes')).value, '\udcff\0')
+})
+
+test('a file that is none is refused, and changes nothing', { skip }, async (t) => {
+  const path = join(makeTempDir(t, 'files'), 'colors.json')
+  writeFileSync(path, '{"colors":{"sky":"blue"}}')
+  const { page, etcd } = await open(t, { '/a': 'x' }, { path: '#/keys?folder=', width: 360 })
+  await page.getByLabel('Read a file …').last().setInputFiles(path)
+  await page.getByText(/^The file has no keys/).waitFor()
+  await assertReadable(page)
+  assert.equal(await etcd.count(), 1)
+})
+
+test('what is packed with gzip is shown and changed unpacked', { skip }, async (t) => {
+  const { page, etcd } = await open(
+    t,
+    { '/release': gzipSync('{"name":"web"}') },
+    { path: '#/keys?key=/release' },
+  )
+  await page.getByRole('textbox', { name: 'Value' }).getByText('"web"').waitFor()
+  await assertReadable(page)
+  await page.getByRole('button', { name: 'Unpacked' }).click()
+  await page.getByRole('textbox', { name: 'Value' }).getByText('1f 8b').waitFor()
+  await page.getByRole('button', { name: 'Edit' }).click()
+  await rewrite(page.getByRole('textbox', { name: 'Value' }), '{"name":"api"}')
+  await page.getByRole('button', { name: 'Save' }).click()
+  await page.getByText(/^Saved/).waitFor()
+  const { value } = await etcd.at('', bytes).get('/release')
+  assert.equal(gunzipSync(value!).toString(), '{"name":"api"}')
+})
