@@ -11,12 +11,14 @@ import { clientTablesOf, headlinesOf, tableOf } from './table.mjs'
 
 const USAGE = `npm run bench [-- OPTIONS]
 
-  --rounds N      rounds per load (default 3; the median round counts)
-  --seconds S     about how long one round of one load takes (default 3)
+  --etcd ETCD     what to compare with: a command, the path of an etcd, or a version from 3.5.0 on, such as 3.7.4, which
+                  Go builds (default etcd)
+  --rounds N      rounds per load (default 7; the median round counts)
+  --seconds S     about how long one round of one load takes (default 1)
   --only TEXT     loads, or rows of --fair, whose name contains TEXT
   --cluster       also three members of each: Put, linearizable Range, time without a leader
   --cluster-only  these alone
-  --watch         also watches and leases, in rounds of a fifth of the time
+  --watch         also watches and leases, in rounds of half the time
   --watch-only    these alone
   --v2            also the v2 API: PUT, GET, waits
   --v2-only       this alone
@@ -38,8 +40,9 @@ Needs h2load (Debian: nghttp2-client).
 const { values: options } = parseOptions({
   options: {
     help: { type: 'boolean', short: 'h', default: false },
-    rounds: { type: 'string', default: '3' },
-    seconds: { type: 'string', default: '3' },
+    etcd: { type: 'string' },
+    rounds: { type: 'string', default: '7' },
+    seconds: { type: 'string', default: '1' },
     only: { type: 'string', default: '' },
     cluster: { type: 'boolean', default: false },
     'cluster-only': { type: 'boolean', default: false },
@@ -72,15 +75,17 @@ if (!(Number.isInteger(keys) && keys >= 100)) fail('--keys: a whole number from 
 await setup()
 // These use the built packages.
 const { etcdserverpb } = await import('@etcd-ts/api')
-const { ClusterServer, Server, isInstalled } = await import('./servers.mjs')
+const { findEtcd } = await import('./find-etcd.mjs')
+const { BareServer, ClusterServer, Server, isInstalled } = await import('./servers.mjs')
 const { measureFair } = await import('./fair/measure.mjs')
 const { SNAPSHOT_COUNT, valueOf } = await import('./fair/rows.mjs')
 const { fill } = await import('./fill.mjs')
 const { measureClients } = await import('./clients.mjs')
 const { signInTo } = await import('./signed-in.mjs')
+const { started } = await import('./started.mjs')
 const { endGenerators, streamLoadsOf } = await import('./streams.mjs')
 const { v2LoadsOf, v2WaitsOf } = await import('./v2-loads.mjs')
-const { clusterLoadsOf, loadsOf, measure, percentile, put, removeBodies, value } = await import('./loads.mjs')
+const { clusterLoadsOf, loadsOf, measure, medianOf, put, value } = await import('./loads.mjs')
 
 /** Kills of a leader that the median is taken of. */
 const LEADERS_LOST = 7
@@ -95,10 +100,7 @@ async function timedRange(server, request, repeats) {
     times.push(performance.now() - began)
   }
   client.close()
-  return percentile(
-    times.sort((a, b) => a - b),
-    0.5,
-  )
+  return medianOf(times)
 }
 
 async function measureBig(servers) {
@@ -149,8 +151,11 @@ async function measureLoads(servers) {
     client.close()
     await fill(server, 'bench/page/', 500)
   }
-  const rows = await measure(servers, loadsOf(options.only), { rounds, seconds })
-  for (const server of servers) await server.stop()
+  const bare = new BareServer()
+  started.push(bare)
+  await bare.start()
+  const rows = await measure([...servers, bare], loadsOf(options.only), { rounds, seconds })
+  for (const server of [...servers, bare]) await server.stop()
   return rows
 }
 
@@ -166,126 +171,102 @@ async function measureWithoutLeader(clusters) {
   return Object.fromEntries(
     Object.entries(times).map(([name, each]) => {
       const sorted = each.sort((a, b) => a - b)
-      return [name, { medianMs: percentile(sorted, 0.5), worstMs: sorted.at(-1), kills: sorted.length }]
+      return [name, { medianMs: medianOf(sorted), worstMs: sorted.at(-1), kills: sorted.length }]
     }),
   )
 }
 
 if (!isInstalled('h2load')) fail('npm run bench needs h2load (Debian: apt-get install nghttp2-client)')
 const ours = new Server('etcd-ts', [process.execPath, join(root, 'bin', 'etcd')])
-const theirs = isInstalled('etcd') ? new Server('etcd', ['etcd']) : undefined
-if (theirs === undefined) process.stderr.write('real etcd is not installed: measuring etcd-ts alone\n')
+const etcd = theirEtcd()
+const theirs = etcd === undefined ? undefined : new Server('etcd', [etcd])
 const servers = theirs === undefined ? [ours] : [theirs, ours]
 const report = {
   date: new Date().toISOString().slice(0, 10),
   machine: `${cpus()[0].model.trim()}, ${cpus().length} cores, ${Math.round(totalmem() / 2 ** 30)} GiB, Node ${process.versions.node}`,
-  etcd:
-    theirs === undefined
-      ? undefined
-      : execFileSync('etcd', ['--version'], { encoding: 'utf8' }).split('\n')[0],
+  etcd: etcd === undefined ? undefined : versionOf(etcd),
   loads: [],
 }
-/** Everything that was started, to be ended whatever happens. */
-const started = []
-const endAll = () => {
-  endGenerators()
-  for (const server of started) {
-    server.kill()
-    server.remove()
-  }
-  removeBodies()
+process.once('exit', endGenerators)
+
+const alone = ['cluster-only', 'watch-only', 'v2-only', 'clients-only', 'auth-only', 'tls-only', 'fair']
+if (!alone.some((only) => options[only])) report.loads.push(...(await measureLoads(servers)))
+if (options.tls || options['tls-only'])
+  report.tls = await measureLoads(servers.map(({ name, command }) => new Server(name, command, true)))
+if (options.watch || options['watch-only']) {
+  const watched = servers.map((server) => new Server(server.name, server.command))
+  started.push(...watched)
+  for (const server of watched) await server.start()
+  report.streams = await measure(watched, streamLoadsOf(options.only), { rounds, seconds: seconds / 2 })
+  for (const server of watched) await server.stop()
 }
-for (const [signal, number] of [
-  ['SIGINT', 2],
-  ['SIGTERM', 15],
-  ['SIGHUP', 1],
-]) {
-  process.once(signal, () => {
-    endAll()
-    process.exit(128 + number)
-  })
-}
-try {
-  const alone = ['cluster-only', 'watch-only', 'v2-only', 'clients-only', 'auth-only', 'tls-only', 'fair']
-  if (!alone.some((only) => options[only])) report.loads.push(...(await measureLoads(servers)))
-  if (options.tls || options['tls-only'])
-    report.tls = await measureLoads(servers.map(({ name, command }) => new Server(name, command, true)))
-  if (options.watch || options['watch-only']) {
-    const watched = servers.map((server) => new Server(server.name, server.command))
-    started.push(...watched)
-    for (const server of watched) await server.start()
-    report.streams = await measure(watched, streamLoadsOf(options.only), { rounds, seconds: seconds / 5 })
-    for (const server of watched) await server.stop()
-  }
-  if (options.v2 || options['v2-only']) {
-    const both = servers.map((server) => new Server(server.name, [...server.command, '--enable-v2']))
-    started.push(...both)
-    for (const server of both) {
-      await server.start()
-      await fetch(`http://127.0.0.1:${server.port}/v2/keys/bench/key?value=${value.toString()}`, {
-        method: 'PUT',
-      })
-    }
-    report.v2 = [
-      ...(await measure(both, v2LoadsOf(options.only), { rounds, seconds })),
-      ...(await measure(both, v2WaitsOf(options.only), { rounds, seconds: seconds / 5 })),
-    ]
-    for (const server of both) await server.stop()
-  }
-  if (options.clients || options['clients-only']) {
-    const server = new Server(ours.name, ours.command)
-    started.push(server)
+if (options.v2 || options['v2-only']) {
+  const v2Servers = [withV2(theirs), ours].filter((server) => server !== undefined)
+  const both = v2Servers.map(({ name, command }) => new Server(name, [...command, '--enable-v2']))
+  started.push(...both)
+  for (const server of both) {
     await server.start()
-    report.clients = measureClients(server, { rounds, seconds })
-    await server.stop()
+    await fetch(`http://127.0.0.1:${server.port}/v2/keys/bench/key?value=${value.toString()}`, {
+      method: 'PUT',
+    })
   }
-  if (options.auth || options['auth-only']) {
-    const open = new Server('open', ours.command)
-    const signedIn = new Server('signed in', ours.command)
-    started.push(open, signedIn)
-    for (const server of [open, signedIn]) {
-      await server.start()
-      const client = server.client()
-      await client.unary('/etcdserverpb.KV/Put', put)
-      client.close()
-    }
-    await signInTo(signedIn)
-    const loads = loadsOf(options.only).filter(({ name }) => /^(?:Put|Range, )/.test(name))
-    report.auth = await measure([open, signedIn], loads, { rounds, seconds })
-    for (const server of [open, signedIn]) await server.stop()
+  report.v2 = [
+    ...(await measure(both, v2LoadsOf(options.only), { rounds, seconds })),
+    ...(await measure(both, v2WaitsOf(options.only), { rounds, seconds: seconds / 2 })),
+  ]
+  for (const server of both) await server.stop()
+}
+if (options.clients || options['clients-only']) {
+  const server = new Server(ours.name, ours.command)
+  started.push(server)
+  await server.start()
+  report.clients = measureClients(server, { rounds, seconds })
+  await server.stop()
+}
+if (options.auth || options['auth-only']) {
+  const open = new Server('open', ours.command)
+  const signedIn = new Server('signed in', ours.command)
+  started.push(open, signedIn)
+  for (const server of [open, signedIn]) {
+    await server.start()
+    const client = server.client()
+    await client.unary('/etcdserverpb.KV/Put', put)
+    client.close()
   }
-  if (options.cluster || options['cluster-only']) {
-    const clusters = servers.map((server) => new ClusterServer(server.name, server.command))
-    started.push(...clusters)
-    for (const cluster of clusters) {
-      await cluster.start()
-      const client = cluster.client()
-      await client.unary('/etcdserverpb.KV/Put', put)
-      client.close()
-    }
-    report.loads.push(...(await measure(clusters, clusterLoadsOf(options.only), { rounds, seconds })))
-    report.withoutLeader = await measureWithoutLeader(clusters)
-    for (const cluster of clusters) await cluster.stop()
+  await signInTo(signedIn)
+  const loads = loadsOf(options.only).filter(({ name }) => /^(?:Put|Range, )/.test(name))
+  report.auth = await measure([open, signedIn], loads, { rounds, seconds })
+  for (const server of [open, signedIn]) await server.stop()
+}
+if (options.cluster || options['cluster-only']) {
+  const clusters = servers.map((server) => new ClusterServer(server.name, server.command))
+  started.push(...clusters)
+  for (const cluster of clusters) {
+    await cluster.start()
+    const client = cluster.client()
+    await client.unary('/etcdserverpb.KV/Put', put)
+    client.close()
   }
-  if (options.fair) {
-    const flags = ['--enable-v2', `--snapshot-count=${SNAPSHOT_COUNT}`]
-    const clusters = servers.map((server) => new ClusterServer(server.name, [...server.command, ...flags]))
-    started.push(...clusters)
-    for (const cluster of clusters) {
-      process.stderr.write(`${keys} keys: ${cluster.name} ...\n`)
-      await cluster.start()
-      await fill(cluster, 'fair/', keys, { makeValue: valueOf })
-    }
-    report.fair = { keys, rows: await measureFair(clusters, keys, options.only) }
-    for (const cluster of clusters) cluster.kill()
+  report.loads.push(...(await measure(clusters, clusterLoadsOf(options.only), { rounds, seconds })))
+  report.withoutLeader = await measureWithoutLeader(clusters)
+  for (const cluster of clusters) await cluster.stop()
+}
+if (options.fair) {
+  const flags = ['--enable-v2', `--snapshot-count=${SNAPSHOT_COUNT}`]
+  const clusters = servers.map((server) => new ClusterServer(server.name, [...server.command, ...flags]))
+  started.push(...clusters)
+  for (const cluster of clusters) {
+    process.stderr.write(`${keys} keys: ${cluster.name} ...\n`)
+    await cluster.start()
+    await fill(cluster, 'fair/', keys, { makeValue: valueOf })
   }
-  if (options.big) {
-    const big = servers.map((server) => new Server(server.name, server.command))
-    started.push(...big)
-    report.big = await measureBig(big)
-  }
-} finally {
-  endAll()
+  report.fair = { keys, rows: await measureFair(clusters, keys, options.only) }
+  for (const cluster of clusters) cluster.kill()
+}
+if (options.big) {
+  const big = servers.map((server) => new Server(server.name, server.command))
+  started.push(...big)
+  report.big = await measureBig(big)
 }
 
 if (report.clients !== undefined) {
@@ -311,6 +292,33 @@ function replaceTable(path, lines, name = 'bench') {
   const text = readFileSync(path, 'utf8')
   const marked = new RegExp(`(<!-- ${name} -->\\n)[\\s\\S]*(<!-- /${name} -->)`)
   writeFileSync(path, text.replace(marked, `$1${lines}\n$2`))
+}
+
+/** The etcd to compare API 2 with, which releases from 3.6 on do not have: then it is the installed one. */
+function withV2(server) {
+  if (server === undefined) return undefined
+  const [, minor] = /(\d+)\.\d+$/.exec(report.etcd)
+  if (Number(minor) < 6) return server
+  if (!isInstalled('etcd')) return undefined
+  report.v2Etcd = versionOf('etcd')
+  return new Server('etcd', ['etcd'])
+}
+
+function versionOf(command) {
+  return execFileSync(command, ['--version'], { encoding: 'utf8' }).split('\n')[0]
+}
+
+/** The command of the etcd to compare with; undefined if none was asked for and none is installed. */
+function theirEtcd() {
+  if (options.etcd === undefined && !isInstalled('etcd')) {
+    process.stderr.write('etcd is not installed: measuring etcd-ts alone\n')
+    return undefined
+  }
+  try {
+    return findEtcd(options.etcd ?? 'etcd')
+  } catch (error) {
+    return fail(`--etcd: ${error.message}`)
+  }
 }
 
 function parseOptions(config) {

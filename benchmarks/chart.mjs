@@ -9,7 +9,7 @@ const TOP = 54
 export function chartOf(report) {
   const rows = [...report.loads, ...(report.streams ?? []), ...(report.v2 ?? [])]
   const height = TOP + rows.length * ROW + 20
-  const most = Math.max(...rows.flatMap(({ results }) => Object.values(results).map(({ rate }) => rate)))
+  const most = Math.max(...rows.flatMap(({ results }) => [results.etcd?.rate ?? 0, results['etcd-ts'].rate]))
   const scale = (WIDTH - LEFT - 150) / most
   const bars = rows.flatMap((load, index) => {
     const { results } = load

@@ -68,6 +68,15 @@ export const calls = {
       ],
     }),
   ),
+  txnPuts: grpcCall(
+    '/etcdserverpb.KV/Txn',
+    'txnPuts',
+    etcdserverpb.TxnRequest.encode({
+      success: ['1', '2', '3', '4'].map((name) => ({
+        request: { case: 'requestPut', value: { key: Buffer.from(`bench/${name}`), value } },
+      })),
+    }),
+  ),
   leaseGrant: grpcCall(
     '/etcdserverpb.Lease/LeaseGrant',
     'leaseGrant',
@@ -75,8 +84,19 @@ export const calls = {
   ),
 }
 
-/** The last round of the warm-up lasts at least this part of a measured round. */
-const WARM_UP = 0.5
+/**
+ * As many bytes to read and to sync, for the bare server. They are in a header, because h2load sends a second request before
+ * the answer to the first one only if these have no bodies.
+ */
+const bare = {
+  write: { path: '/', options: ['--h1', '-H', ':method: PUT', '-H', `put: ${'v'.repeat(put.length)}`] },
+  read: h1Call({ path: '/' }),
+}
+
+/** The last round of the warm-up lasts at least so long, */
+const WARM_UP_SECONDS = 1
+/** and all of them together have at least so many calls, since compilers count these and not the time. */
+const WARM_UP_CALLS = 3000
 
 export const flights = [
   { inFlight: 1, connections: 1, streams: 1 },
@@ -87,12 +107,18 @@ export const flights = [
 /** @returns the loads of a single member whose names contain `only` */
 export const loadsOf = (only) =>
   [
-    ...flights.map((flight) => ({ name: 'Put', ...flight, parts: [calls.put] })),
-    ...flights.map((flight) => ({ name: 'Range, serializable', ...flight, parts: [calls.serializable] })),
+    ...flights.map((flight) => ({ name: 'Put', ...flight, parts: [calls.put], bare: bare.write })),
+    ...flights.map((flight) => ({
+      name: 'Range, serializable',
+      ...flight,
+      parts: [calls.serializable],
+      bare: bare.read,
+    })),
     ...flights.map((flight) => ({ name: 'Range, linearizable', ...flight, parts: [calls.linearizable] })),
     { name: 'Range of 500 keys', ...flights[0], parts: [calls.page] },
     { name: 'Range of 500 keys', ...flights[1], parts: [calls.page] },
     ...flights.map((flight) => ({ name: 'Txn (compare, put, get)', ...flight, parts: [calls.txn] })),
+    { name: 'Txn (four puts)', ...flights[1], parts: [calls.txnPuts] },
     { name: 'Mixed (Put and Range)', ...flights[1], parts: [calls.put, calls.linearizable] },
   ].filter((load) => load.name.includes(only))
 
@@ -109,6 +135,14 @@ export const clusterLoadsOf = (only) =>
 
 export function percentile(sorted, fraction) {
   return sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * fraction))]
+}
+
+/** The median of numbers in any order. */
+export function medianOf(numbers) {
+  return percentile(
+    numbers.toSorted((a, b) => a - b),
+    0.5,
+  )
 }
 
 /** Runs h2load once; resolves to counts and the duration of every call in microseconds. */
@@ -148,9 +182,8 @@ async function h2load(server, call, load, count) {
 /** One round of one load on one server. */
 export async function h2loadRound(server, load, counts) {
   const cpuBefore = server.cpuSeconds()
-  const results = await Promise.all(
-    load.parts.map((call, index) => h2load(server, call, load, counts[index])),
-  )
+  const parts = server.name === 'bare' ? [load.bare] : load.parts
+  const results = await Promise.all(parts.map((call, index) => h2load(server, call, load, counts[index])))
   const total = counts.reduce((sum, count) => sum + count, 0)
   const times = results.flatMap((result) => result.times).sort((a, b) => a - b)
   return {
@@ -175,7 +208,7 @@ async function calibrate(server, load, round, seconds) {
   const all = (count) => Array.from({ length: load.parts?.length ?? 1 }, () => count)
   let count = Math.max(200, load.inFlight * 5)
   let { rate } = await round(server, load, all(count))
-  while (count < rate * seconds * WARM_UP) {
+  for (let made = count; made < WARM_UP_CALLS || count < rate * WARM_UP_SECONDS; made += count) {
     count *= 2
     rate = (await round(server, load, all(count))).rate
   }
@@ -188,9 +221,10 @@ async function calibrate(server, load, round, seconds) {
  *
  * @returns one row a load
  */
-export async function measure(servers, loads, { rounds, seconds }) {
+export async function measure(all, loads, { rounds, seconds }) {
   const measured = []
   for (const load of loads) {
+    const servers = all.filter(({ name }) => name !== 'bare' || load.bare !== undefined)
     process.stderr.write(`${labelOf(load)} ...\n`)
     const round = load.round ?? h2loadRound
     const rows = Object.fromEntries(servers.map((server) => [server.name, []]))

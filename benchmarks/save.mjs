@@ -15,9 +15,10 @@ const VALUE = Buffer.alloc(256, 'x')
 const IN_FLIGHT = 100
 const REST_MS = 2000
 
-const server = new Server('etcd-ts', [join(root, 'bin', 'etcd')])
+// The load writes gigabytes meanwhile.
+const server = new Server('etcd-ts', [join(root, 'bin', 'etcd'), '--quota-backend-bytes=17179869184'])
 await server.start()
-await fill(server, 'save/', (megabytes * 1e6) / 310, () => VALUE)
+await fill(server, 'save/', (megabytes * 1e6) / 310)
 
 let puts = 0
 let isDone = false

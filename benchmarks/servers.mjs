@@ -1,5 +1,6 @@
 // The servers under measurement: real processes, each with its data in a folder of its own.
 import { execFileSync, spawn } from 'node:child_process'
+import { once } from 'node:events'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { get as getPlain } from 'node:http'
 import { get as getSecure } from 'node:https'
@@ -14,6 +15,10 @@ import { GrpcClient } from '@etcd-ts/grpc'
 
 const CLOCK_TICKS_PER_SECOND = 100
 const PAGE_BYTES = 4096
+/** A cluster is calm when it uses less than this part of a processor. */
+const CALM_LOAD = 0.2
+const CALM_LOOK_MS = 500
+const CALM_LOOKS_MAX = 60
 /** The certificate of servers with TLS, which is its own authority, and its key. */
 const testdata = (name) => fileURLToPath(new URL(`../packages/server/testdata/${name}`, import.meta.url))
 const tlsFiles = { cert: testdata('localhost.crt'), key: testdata('localhost.key') }
@@ -43,12 +48,18 @@ async function freePort() {
 
 /** A running server of one kind, with its data in a folder of its own. */
 export class Server {
+  #folder
+
   /** @param hasTls whether clients connect with TLS */
   constructor(name, command, hasTls = false) {
     this.name = name
     this.command = command
     this.ca = hasTls ? readFileSync(tlsFiles.cert) : undefined
-    this.folder = mkdtempSync(join(tmpdir(), `bench-${name}-`))
+  }
+
+  /** It is made when it is needed: not every server is started. */
+  get folder() {
+    return (this.#folder ??= mkdtempSync(join(tmpdir(), `bench-${this.name}-`)))
   }
 
   /** The members whose processes do the work. */
@@ -137,6 +148,13 @@ export class Server {
     return Number(readFileSync(`/proc/${this.child.pid}/statm`, 'utf8').split(' ')[1]) * PAGE_BYTES
   }
 
+  /** The longest pause of the event loop since the last call, which begins the next period; undefined for etcd. */
+  async longestPauseMs() {
+    const answer = await fetch(`http://127.0.0.1:${this.port}/metrics`)
+    const found = /^nodejs_eventloop_lag_max_seconds (\S+)$/m.exec(await answer.text())
+    return found === null ? undefined : Number(found[1]) * 1000
+  }
+
   async memberId() {
     return (await statusOf(this)).header.memberId
   }
@@ -154,7 +172,22 @@ export class Server {
   }
 
   remove() {
-    rmSync(this.folder, { recursive: true, force: true })
+    if (this.#folder !== undefined) rmSync(this.#folder, { recursive: true, force: true })
+  }
+}
+
+/** The program that does only what every server in Node must do for a call. */
+export class BareServer extends Server {
+  constructor() {
+    super('bare', [process.execPath, fileURLToPath(new URL('bare-server.mjs', import.meta.url))])
+  }
+
+  async start() {
+    await this.choosePorts()
+    const [program, script] = this.command
+    const args = [script, String(this.port), join(this.folder, 'log')]
+    this.child = spawn(program, args, { stdio: ['ignore', 'pipe', 'inherit'] })
+    await once(this.child.stdout, 'data')
   }
 }
 
@@ -207,6 +240,21 @@ export class ClusterServer {
     for (;;) {
       if ((await statusOf(member)).raftAppliedIndex >= raftAppliedIndex) return
       await new Promise((resolve) => setTimeout(resolve, 20))
+    }
+  }
+
+  /**
+   * Resolves when the members hardly use a processor, or after half a minute: they may still work for clients that have gone, and
+   * whoever is measured next would wait for them.
+   */
+  async calm() {
+    for (let looks = 0; looks < CALM_LOOKS_MAX; looks++) {
+      const before = this.isKilled ? 0 : this.cpuSeconds()
+      await new Promise((resolve) => setTimeout(resolve, CALM_LOOK_MS))
+      const isCalm = this.isKilled
+        ? this.members.every(({ child }) => child.signalCode !== null)
+        : (this.cpuSeconds() - before) * 1000 < CALM_LOAD * CALM_LOOK_MS
+      if (isCalm) return
     }
   }
 

@@ -7,7 +7,7 @@ import { etcdserverpb } from '@etcd-ts/api'
 import { framed, openConnections } from './h2-connection.mjs'
 import { Latencies } from './latencies.mjs'
 import { V2Waiters } from './v2-waiters.mjs'
-import { NUMBER_BYTES, Watchers } from './watchers.mjs'
+import { NUMBER_BYTES, Watchers, creation } from './watchers.mjs'
 
 const port = Number(process.argv[2])
 const WRITER_CONNECTIONS = 10
@@ -150,7 +150,9 @@ class Fanout {
     const { prefix, keys, watchers, streams, connections } = this.#options
     this.#writer = await Writer.open(prefix, keys)
     this.#watchers = new Watchers(watchers, (watcher, number) => this.#onEvent(watcher, number))
-    const requestOf = (watcher) => ({ key: keyOf(prefix, watcher % keys) })
+    // Made beforehand, because that takes as long as the server needs to create a watcher.
+    const requests = Array.from({ length: keys }, (_, index) => creation({ key: keyOf(prefix, index) }))
+    const requestOf = (watcher) => requests[watcher % keys]
     const time = await timed(() =>
       whileProgressing(
         this.#watchers.open(port, { streams, connections, requestOf }),
@@ -229,11 +231,12 @@ class CatchUp {
       tally.add(watcher, number)
       if (watchers.received === count * revisions) allArrived()
     })
-    const requestOf = () => ({
+    const request = creation({
       key: Buffer.from(`${prefix}/`),
       rangeEnd: Buffer.from(`${prefix}0`),
       startRevision: 1n,
     })
+    const requestOf = () => request
     const time = await timed(async () => {
       await watchers.open(port, { streams: connections, connections, requestOf })
       await whileProgressing(arrived, () => watchers.received)
@@ -264,7 +267,8 @@ class Listeners {
       if (this.#heard.size === watchers) this.#allHeard()
     })
     this.allHeard = new Promise((resolve) => (this.#allHeard = resolve))
-    await this.#watchers.open(port, { streams, connections, requestOf: () => ({ key: Buffer.from(key) }) })
+    const request = creation({ key: Buffer.from(key) })
+    await this.#watchers.open(port, { streams, connections, requestOf: () => request })
   }
 
   /** Waits until each watcher has had an event. */

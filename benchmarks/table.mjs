@@ -53,6 +53,11 @@ function loadRow(title, { inFlight, results }) {
   return `| ${cells.join(' | ')} |`
 }
 
+/** What the bare program does under the same load: nothing in Node can do more. */
+function limitOf({ bare }) {
+  return bare === undefined ? '' : `${whole.format(bare.rate)}, ${time(bare.cpuUsPerCall)}`
+}
+
 export function fairRow({ name, results: { etcd, 'etcd-ts': ours } }) {
   const ms = (value) => time(value * 1000)
   const took = ({ tookMs, isKilled, isGivenUp }) =>
@@ -60,6 +65,7 @@ export function fairRow({ name, results: { etcd, 'etcd-ts': ours } }) {
   const cells = [
     name,
     pair(etcd?.slowestMs, ours.slowestMs, ms),
+    pair(etcd?.syncMs, ours.syncMs, ms),
     ours.pauseMs === undefined ? '' : ms(ours.pauseMs),
     pair(etcd?.peakBytes, ours.peakBytes, mebibytes),
     pair(etcd?.elections, ours.elections, (count) => String(count ?? '')),
@@ -106,12 +112,18 @@ export function tableOf(report) {
   const addLoads = (loads) => {
     lines.push(
       '',
-      '| load | in flight | calls/s | ratio | mean | p99 | CPU per call | resident |',
-      '| --- | ---: | ---: | ---: | ---: | ---: | ---: | ---: |',
-      ...loads.map((load) => loadRow(load.name, load)),
+      '| load | in flight | calls/s | ratio | mean | p99 | CPU per call | resident | limit |',
+      '| --- | ---: | ---: | ---: | ---: | ---: | ---: | ---: | ---: |',
+      ...loads.map((load) => `${loadRow(load.name, load)} ${limitOf(load.results)} |`),
     )
   }
-  if (report.loads.length > 0) addLoads(report.loads)
+  if (report.loads.length > 0) {
+    addLoads(report.loads)
+    lines.push(
+      '',
+      'Limit: calls/s and CPU per call of a bare program in Node, which only reads the bytes of a call, syncs them once for all writes that wait, and answers.',
+    )
+  }
   if (report.tls !== undefined) {
     lines.push('', 'The same over TLS, with the same certificate (ECDSA, P-256).')
     addLoads(report.tls)
@@ -129,7 +141,7 @@ export function tableOf(report) {
   if (report.v2 !== undefined) {
     lines.push(
       '',
-      'The v2 API, HTTP/1.1, one request a connection at a time; etcd with `--enable-v2`.',
+      `The v2 API, HTTP/1.1, one request a connection at a time; ${nameOf(report.v2Etcd ?? report.etcd ?? 'etcd')} with \`--enable-v2\`.`,
       '',
       '| load | in flight | per second | ratio | mean | p99 | CPU each | resident |',
       '| --- | ---: | ---: | ---: | ---: | ---: | ---: | ---: |',
@@ -165,8 +177,8 @@ export function tableOf(report) {
       '',
       `Three members with ${whole.format(report.fair.keys)} small keys, and a small Put every 20 ms, while the leader answers large requests.`,
       '',
-      '| meanwhile | slowest Put | longest pause of the event loop | memory of the leader | elections | answered after |',
-      '| --- | ---: | ---: | ---: | ---: | ---: |',
+      '| meanwhile | slowest Put | slowest sync of a bare program | longest pause of the event loop | memory of the leader | elections | answered after |',
+      '| --- | ---: | ---: | ---: | ---: | ---: | ---: |',
       ...report.fair.rows.map(fairRow),
     )
   }

@@ -11,6 +11,11 @@ export const NUMBER_BYTES = 4
 
 const tag = { header: 0x0a, watchId: 0x10, created: 0x18, event: 0x5a }
 
+/** @returns the request to create a watcher, as it is sent */
+export function creation(request) {
+  return framed(etcdserverpb.WatchRequest.encode({ requestUnion: { case: 'createRequest', value: request } }))
+}
+
 export class Watchers {
   #count
   #onEvent
@@ -35,7 +40,7 @@ export class Watchers {
    * Creates the watchers, spread evenly over streams, and these over connections; resolves when the server has
    * confirmed them all.
    *
-   * @param requestOf the WatchCreateRequest of a watcher
+   * @param requestOf what `creation` made for a watcher
    */
   async open(port, { streams, connections, requestOf }) {
     const confirmed = new Promise((resolve) => (this.#allCreated = resolve))
@@ -45,10 +50,7 @@ export class Watchers {
       const first = i * perStream
       const stream = this.#connections[i % connections].call(WATCH)
       stream.onMessage = (buffer, from, to) => this.#receive(first, buffer, from, to)
-      for (let watcher = first; watcher < first + perStream; watcher++) {
-        const requestUnion = { case: 'createRequest', value: requestOf(watcher) }
-        stream.send(framed(etcdserverpb.WatchRequest.encode({ requestUnion })))
-      }
+      for (let watcher = first; watcher < first + perStream; watcher++) stream.send(requestOf(watcher))
     }
     await confirmed
   }

@@ -1,35 +1,11 @@
 // Clients with large requests. They run on a thread of their own, so that nothing here delays the small requests that are timed.
-import { connect as connectHttp2 } from 'node:http2'
 import { connect } from 'node:net'
 import { Worker, isMainThread, workerData } from 'node:worker_threads'
 import { etcdserverpb } from '@etcd-ts/api'
 import { GrpcClient } from '@etcd-ts/grpc'
 
-const GRPC_PREFIX_BYTES = 5
-
 /** How the clients behave; each gets the port of a member, and options. */
 const behaviours = {
-  /** Asks for a message so many times on each of many connections, and has no room for a byte of the answers. */
-  async unread({ port, path, message, connections, times, forMs }) {
-    const body = Buffer.concat([Buffer.alloc(GRPC_PREFIX_BYTES), message])
-    body.writeUInt32BE(message.length, 1)
-    const headers = {
-      ':method': 'POST',
-      ':path': path,
-      'content-type': 'application/grpc',
-      te: 'trailers',
-    }
-    const ignore = () => undefined
-    const sessions = Array.from({ length: connections }, () => {
-      const session = connectHttp2(`http://127.0.0.1:${port}`, { settings: { initialWindowSize: 0 } })
-      session.on('error', ignore)
-      for (let i = 0; i < times; i++) session.request(headers).on('error', ignore).end(body)
-      return session
-    })
-    await new Promise((resolve) => setTimeout(resolve, forMs))
-    for (const session of sessions) session.destroy()
-  },
-
   /** Reads a stream of the server to its end. */
   async download({ port, path, message }) {
     await readStream(port, path, message, () => false)

@@ -1,6 +1,7 @@
 // What one large request costs everybody else: a small Put every 20 ms while it is answered, and the slowest of them.
 import { etcdserverpb } from '@etcd-ts/api'
 import { fairRow } from '../table.mjs'
+import { watchDisk } from './disk.mjs'
 import { fairRowsOf } from './rows.mjs'
 
 const PUT_EVERY_MS = 20
@@ -15,24 +16,19 @@ const small = etcdserverpb.PutRequest.encode({ key: Buffer.from('small'), value:
 
 const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms))
 
-/** The longest pause of a member's event loop since the last call, which begins the next period. */
-async function longestPauseMs({ port }) {
-  const answer = await fetch(`http://127.0.0.1:${port}/metrics`)
-  const found = /^nodejs_eventloop_lag_max_seconds (\S+)$/m.exec(await answer.text())
-  return found === null ? undefined : Number(found[1]) * 1000
-}
-
-/** Makes one row's requests of a cluster's leader, with small Puts beside them. */
-async function measureRow(cluster, row) {
+/** Makes one row's requests of a cluster's leader, with small Puts beside them. @param slowestSyncMs of `watchDisk` */
+async function measureRow(cluster, row, slowestSyncMs) {
   const { leader, members } = cluster
   const client = cluster.client()
-  await Promise.all(members.map(longestPauseMs))
+  // One of them may be stopped.
+  await Promise.allSettled(members.map((member) => member.longestPauseMs()))
   const termBefore = await cluster.term()
   const givenUp = new AbortController()
   const timeout = setTimeout(() => givenUp.abort(), ROW_MS_MAX)
   let slowestMs = 0
   let peakBytes = 0
   const puts = []
+  slowestSyncMs()
   const putTimer = setInterval(() => {
     const began = performance.now()
     const answered = client.unary('/etcdserverpb.KV/Put', small).catch(() => undefined)
@@ -52,12 +48,14 @@ async function measureRow(cluster, row) {
   clearTimeout(timeout)
   clearInterval(putTimer)
   await Promise.all(puts)
+  const syncMs = slowestSyncMs()
   clearInterval(memoryTimer)
   client.close()
-  const result = { slowestMs, peakBytes, tookMs, isGivenUp: givenUp.signal.aborted }
+  const result = { slowestMs, syncMs, peakBytes, tookMs, isGivenUp: givenUp.signal.aborted }
   if (cluster.isKilled) return { ...result, isKilled: true }
   // While a member starts, nobody waits for it.
-  const pauses = await Promise.all(members.filter((member) => member !== restarted).map(longestPauseMs))
+  const others = members.filter((member) => member !== restarted)
+  const pauses = await Promise.all(others.map((member) => member.longestPauseMs()))
   const isKnown = pauses.every((pause) => pause !== undefined)
   const elections = (await cluster.term()) - termBefore
   await cluster.findLeader()
@@ -67,13 +65,15 @@ async function measureRow(cluster, row) {
 /** @returns a row for each large request whose name contains `only`, with the figures of each cluster */
 export async function measureFair(clusters, keys, only) {
   const results = []
+  const slowestSyncMs = watchDisk()
   for (const row of fairRowsOf(keys)) {
     if (!row.name.includes(only)) continue
     const result = { name: row.name, results: {} }
     for (const cluster of clusters) {
       if (cluster.isKilled) continue
       await row.prepare?.(cluster)
-      result.results[cluster.name] = await measureRow(cluster, row)
+      result.results[cluster.name] = await measureRow(cluster, row, slowestSyncMs)
+      await cluster.calm()
     }
     results.push(result)
     process.stderr.write(`${fairRow(result)}\n`)

@@ -4,6 +4,7 @@ import { etcdserverpb } from '@etcd-ts/api'
 import { fill, fillV2, grantLeases } from '../fill.mjs'
 import { grpcCall, h1Call } from '../loads.mjs'
 import { runClient } from './clients.mjs'
+import { recordRequests, runUnread } from './unread.mjs'
 
 const UNREAD_MS = 12_000
 /** With values of 256 bytes these come to 30 MB. */
@@ -44,11 +45,15 @@ function ranges(name, count, request) {
 function unread(connections, times) {
   const range = { key: Buffer.from('unread/'), rangeEnd: Buffer.from('unread0') }
   const message = etcdserverpb.RangeRequest.encode(range)
-  const asked = { path: '/etcdserverpb.KV/Range', message, connections, times, forMs: UNREAD_MS }
+  let bytes
+  const prepare = async (cluster) => {
+    bytes = await recordRequests('/etcdserverpb.KV/Range', message, times)
+    await fill(cluster, 'unread/', UNREAD_KEYS)
+  }
   return {
     name: `${connections} connections with a window of zero, ${times} ranges of 30 MB each`,
-    prepare: (cluster) => fill(cluster, 'unread/', UNREAD_KEYS),
-    run: ({ port }, signal) => runClient('unread', { port, ...asked }, signal),
+    prepare,
+    run: ({ port }, signal) => runUnread({ port, bytes, connections, forMs: UNREAD_MS }, signal),
   }
 }
 
@@ -93,15 +98,18 @@ async function move(_, cluster) {
 
 /** A follower that was stopped starts again. @param missed small writes that it has missed */
 function comeback(name, missed) {
-  const run = async (cluster) => {
-    const follower = followerOf(cluster)
+  let follower
+  const prepare = async (cluster) => {
+    follower = followerOf(cluster)
     await follower.stop()
     await fill(cluster, 'missed/', missed, { makeValue: valueOf, perTxn: 1, inFlight: 100 })
+  }
+  const run = async (cluster) => {
     await cluster.startMember(follower)
     await cluster.caughtUp(follower)
     return follower
   }
-  return { name, run }
+  return { name, prepare, run }
 }
 
 /** Rows that read what is in the store, and leave it as it is. */

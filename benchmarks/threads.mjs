@@ -1,0 +1,107 @@
+// `node benchmarks/threads.mjs [ETCD [ROUNDS]]`: how much processor time each thread of a member spends on a call, beside etcd's
+// in all; and from that, how many times as many calls etcd-ts could answer on machines with more cores. Linux only.
+import { readFileSync, readdirSync } from 'node:fs'
+import { join } from 'node:path'
+import { root, setup } from '../scripts/setup.mjs'
+
+await setup()
+const { findEtcd } = await import('./find-etcd.mjs')
+const { calls, flights, h2loadRound, medianOf, put } = await import('./loads.mjs')
+const { Server } = await import('./servers.mjs')
+const { started } = await import('./started.mjs')
+
+const [etcd = 'etcd', rounds = '5'] = process.argv.slice(2)
+const CORES = [2, 4, 8, 16]
+const CALLS = 20_000
+const THREADS = ['main', 'V8', 'disk-sync', 'pool', 'TLS processes']
+const VARIANTS = [
+  { title: '', hasTls: false, processes: 0 },
+  { title: ', TLS', hasTls: true, processes: 0 },
+  { title: ', TLS processes', hasTls: true, processes: 2 },
+]
+
+/** Microseconds of processor time of each thread of a process, by id. */
+function threadsOf(pid) {
+  const ids = readdirSync(`/proc/${pid}/task`)
+  return ids.map((id) => {
+    const [spentNs] = readFileSync(`/proc/${pid}/task/${id}/schedstat`, 'utf8').split(' ')
+    return { id, us: Number(spentNs) / 1000 }
+  })
+}
+
+/** A member whose threads have names. */
+class ThreadedServer extends Server {
+  start() {
+    process.env.BENCH_THREAD_NAMES = join(this.folder, 'threads.json')
+    return super.start()
+  }
+
+  /** Microseconds of processor time by thread. Whatever started after the last worker belongs to libuv's pool. */
+  threadUs() {
+    const names = JSON.parse(readFileSync(join(this.folder, 'threads.json'), 'utf8'))
+    const times = Object.fromEntries(THREADS.map((name) => [name, 0]))
+    const { pid } = this.child
+    for (const { id, us } of threadsOf(pid)) times[names[id] ?? 'pool'] += us
+    const children = readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').split(' ').filter(Boolean)
+    for (const { us } of children.flatMap(threadsOf)) times['TLS processes'] += us
+    return times
+  }
+}
+
+/** Microseconds a call: by thread, and etcd's in all. */
+async function measure(ours, theirs, load) {
+  const [each, all] = [[], []]
+  await h2loadRound(ours, load, [CALLS])
+  await h2loadRound(theirs, load, [CALLS])
+  for (let i = 0; i < Number(rounds); i++) {
+    const before = ours.threadUs()
+    await h2loadRound(ours, load, [CALLS])
+    const after = ours.threadUs()
+    each.push(THREADS.map((name) => (after[name] - before[name]) / CALLS))
+    all.push((await h2loadRound(theirs, load, [CALLS])).cpuUsPerCall)
+  }
+  return { times: THREADS.map((_, i) => medianOf(each.map((times) => times[i]))), etcdUs: medianOf(all) }
+}
+
+/**
+ * Calls per second beside etcd's, when all cores are busy with the server. No thread can use more than one core, but there may be
+ * more TLS processes; etcd is taken to use all cores equally well, which flatters it.
+ */
+function ratio(cores, times, etcdUs) {
+  const total = times.reduce((sum, time) => sum + time, 0)
+  return Math.min(cores / total, 1 / Math.max(...times.slice(0, -1))) / (cores / etcdUs)
+}
+
+console.log(`| load | in flight | ${[...THREADS, 'etcd'].join(' | ')} | ${CORES.join(' | ')} |`)
+for (const { title, hasTls, processes } of VARIANTS) {
+  const preload = ['-r', join(root, 'benchmarks', 'thread-names.cjs')]
+  const ours = new ThreadedServer(
+    'etcd-ts',
+    [process.execPath, ...preload, join(root, 'bin', 'etcd'), `--tls-processes=${processes}`],
+    hasTls,
+  )
+  const theirs = new Server('etcd', [findEtcd(etcd)], hasTls)
+  started.push(ours, theirs)
+  for (const server of [ours, theirs]) {
+    await server.start()
+    const client = server.client()
+    await client.unary('/etcdserverpb.KV/Put', put)
+    client.close()
+  }
+  for (const { name, call } of [
+    { name: 'Put', call: calls.put },
+    { name: 'Range', call: calls.linearizable },
+  ]) {
+    for (const flight of flights.slice(1)) {
+      const { times, etcdUs } = await measure(ours, theirs, { ...flight, parts: [call] })
+      const cells = [
+        `${name}${title}`,
+        flight.inFlight,
+        ...[...times, etcdUs].map((us) => `${us.toFixed(1)} µs`),
+        ...CORES.map((cores) => `${ratio(cores, times, etcdUs).toFixed(1)}x`),
+      ]
+      console.log(`| ${cells.join(' | ')} |`)
+    }
+  }
+  for (const server of [ours, theirs]) await server.stop()
+}
