@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { getPriority, tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { test, type TestContext } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
@@ -264,7 +264,9 @@ void test('snapshot save without a user tells why there is no snapshot', async (
   const io = new MemoryIo({ ETCDCTL_ENDPOINTS: endpoint })
   const path = join(mkdtempSync(join(tmpdir(), 'etcd-snapshot-')), 'db')
   t.after(() => rmSync(dirname(path), { recursive: true }))
+  const priority = getPriority()
   await run(['snapshot', 'save', path], io)
+  assert.equal(getPriority(), priority, 'with a lower priority, calls time out on a busy machine')
   // A log line comes before it.
   assert.match(io.stderr, /^Error: rpc error: code = Unknown desc = auth: user name is empty\n$/m)
 })

@@ -1,22 +1,14 @@
-import { readdirSync } from 'node:fs'
-import { constants, setPriority } from 'node:os'
+import { constants, getPriority, setPriority } from 'node:os'
 import { systemClock } from './clock.ts'
 
-/** Stands for the calling thread. */
-const THIS_THREAD = 0
-
-const { PRIORITY_LOW } = constants.priority
-
-/** Lets everybody else go first where this process competes for a processor. Without an effect on systems other than Linux. */
-export function giveWay(): void {
-  // On Linux, each thread has a priority of its own, and Node has several from the start.
-  lowerPriority(() => readdirSync('/proc/self/task').map(Number))
-}
-
-function lowerPriority(threads: () => readonly number[]): void {
+/**
+ * Lets other threads go first where this one competes with them for a processor: it gets about a tenth then. With the lowest priority
+ * it would hardly run on a busy machine. Only Linux has priorities for single threads, so nothing changes elsewhere.
+ */
+function giveWay(): void {
   if (process.platform !== 'linux') return
   try {
-    for (const thread of threads()) setPriority(thread, PRIORITY_LOW)
+    setPriority(Math.max(getPriority(), constants.priority.PRIORITY_BELOW_NORMAL))
   } catch {
     // Some sandboxes forbid it, and the work can be done all the same.
   }
@@ -41,7 +33,7 @@ export class ModestWork {
   #cpu = process.cpuUsage()
 
   constructor() {
-    lowerPriority(() => [THIS_THREAD])
+    giveWay()
   }
 
   /** Does a step, which should take a millisecond or less. */

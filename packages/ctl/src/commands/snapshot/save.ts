@@ -2,7 +2,7 @@ import { dirname } from 'node:path'
 import { ApiError, milliseconds } from '@etcd-ts/api'
 import type { Client } from '@etcd-ts/client'
 import { checkDigest, writeFileFrom } from '@etcd-ts/data-dir'
-import { giveWay, systemDisk } from '@etcd-ts/platform'
+import { systemDisk } from '@etcd-ts/platform'
 import type { Command, Invocation } from '../../cli/command.ts'
 import { callErrorText } from '../../connection/call-error.ts'
 import { logLine } from '../../connection/environment.ts'
@@ -52,8 +52,6 @@ async function run(invocation: Invocation): Promise<void> {
   const { args, flags, io } = invocation
   const [path] = args
   if (!path || args.length > 1) throw badArguments('snapshot save expects one argument')
-  // The member may be on this machine.
-  giveWay()
   if (flags.changed('every')) return keep(invocation, path)
   for (const name of ['keep', 'metrics-file']) {
     if (flags.changed(name)) throw badArguments(`--${name} needs --every`)
