@@ -1,6 +1,7 @@
 import { spawn, type ChildProcess } from 'node:child_process'
+import { once } from 'node:events'
 import type { TestContext } from 'node:test'
-import { eventually } from '@etcd-ts/testkit'
+import { eventually, freeAfter } from '@etcd-ts/testkit'
 
 const WAIT_MS = 120_000
 
@@ -19,7 +20,10 @@ export class RunningCtl {
     this.exit = new Promise((resolve) => {
       this.#child.on('close', resolve)
     })
-    t.after(() => this.#child.kill('SIGKILL'))
+    // It must be gone before its folders are removed. What it has started may keep the pipes open.
+    freeAfter(t, async () => {
+      if (this.#child.kill('SIGKILL')) await once(this.#child, 'exit')
+    })
   }
 
   get running(): boolean {

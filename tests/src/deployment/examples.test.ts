@@ -10,6 +10,7 @@ import {
   OutputLog,
   ServerProcess,
   findProgram,
+  freeAfter,
   repositoryRoot,
   skipWithout,
 } from '@etcd-ts/testkit'
@@ -48,7 +49,7 @@ void describe('examples', () => {
       .exec(readme)![1]!
       .replace('localhost:2379', environment['ENDPOINT']!)
     const child = spawn(process.execPath, ['--input-type=module'], { cwd: repositoryRoot })
-    scope.after(() => void child.kill())
+    freeAfter(scope, () => void child.kill())
     child.stdin.end(program)
     const output = new OutputLog()
     output.follow(child.stdout)

@@ -10,6 +10,7 @@ import {
   ClientLink,
   clockStepsEnvironment,
   eventually,
+  freeAfter,
   findProgram,
   ourCtlCommand,
   skipWithout,
@@ -106,7 +107,7 @@ onServers('locks and elections', ({ connect, storeFor, server }) => {
         stdio: ['ignore', 'pipe', 'inherit'],
         env: { ...process.env, ...clockStepsEnvironment(300) },
       })
-      t.after(() => child.kill('SIGKILL'))
+      freeAfter(t, () => void child.kill('SIGKILL'))
       const exited = once(child, 'exit')
       const lines = createInterface(child.stdout)[Symbol.asyncIterator]()
       assert.equal((await lines.next()).value, 'locked')
