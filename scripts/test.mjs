@@ -3,10 +3,9 @@
 import { existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { availableParallelism, tmpdir } from 'node:os'
 import { basename, join, relative } from 'node:path'
-import { run } from 'node:test'
-import { pathToFileURL } from 'node:url'
-import { inspect } from 'node:util'
+import { fileURLToPath, pathToFileURL } from 'node:url'
 import { root, setup, workspaceFolders } from './setup.mjs'
+import { runTestProcess } from './testing/test-process.mjs'
 
 function testFilesIn(folder) {
   const found = []
@@ -34,6 +33,7 @@ const sourceOf = (file) => relative(root, file).replace('/dist/', '/src/').repla
  *
  * @param hasOwnProcess says which files share with no other
  * @param first a module that each process loads before `node:test`
+ * @returns `{ path, group }` for each module: `group` has its files
  */
 function modulesOf(files, hasOwnProcess, first) {
   const groups = []
@@ -51,7 +51,7 @@ function modulesOf(files, hasOwnProcess, first) {
         ? urls.map((url) => `import ${url}\n`)
         : [`import ${JSON.stringify(first)}\n`, ...urls.map((url) => `await import(${url})\n`)]
     writeFileSync(path, imports.join(''))
-    return path
+    return { path, group }
   })
 }
 
@@ -60,47 +60,38 @@ const SLOWEST_SHOWN = 20
 const FILES_EACH = 5
 /** How long the tests of each file took, in milliseconds. */
 const durations = new Map()
-/** The file whose results are being printed. */
-let shown = ''
+const counts = { passed: 0, failed: 0, skipped: 0 }
+/** File and name of each test that failed. */
+const failures = []
 
-/** Runs `files`, printing what fails as it happens; resolves to the counts. */
-async function runFiles(files, concurrency) {
-  const counts = { passed: 0, failed: 0, skipped: 0 }
-  const stream = run({ files, concurrency })
-  const showFile = (file) => {
-    if (file === undefined || file === shown) return
-    shown = file
-    process.stdout.write(`${sourceOf(file)}\n`)
-  }
-  const addDuration = ({ file, nesting, details }) => {
-    if (nesting === 0) durations.set(file, (durations.get(file) ?? 0) + details.duration_ms)
-  }
-  stream.on('test:pass', (test) => {
-    addDuration(test)
-    if (test.details.type === 'suite') return
-    showFile(test.file)
-    if (test.skip === undefined) counts.passed++
-    else {
-      counts.skipped++
-      process.stdout.write(
-        `  skipped: ${test.name}${typeof test.skip === 'string' ? ` (${test.skip})` : ''}\n`,
-      )
+/** Prints and counts the results of the process that ran the files of `group`. */
+function record(group, results) {
+  let shown
+  for (const { name, file, ms, outcome } of results) {
+    // A test that a helper declares names the helper's file.
+    const path = file?.startsWith('file:') ? fileURLToPath(file) : file
+    const source = (path === undefined || group.length === 1 ? group : [path]).map(sourceOf).join(', ')
+    durations.set(source, (durations.get(source) ?? 0) + ms)
+    if (outcome === undefined) continue
+    if (source !== shown) process.stdout.write(`${source}\n`)
+    shown = source
+    const { kind, text } = outcome
+    counts[kind]++
+    if (kind === 'skipped') process.stdout.write(`  skipped: ${name}${text && ` (${text})`}\n`)
+    if (kind === 'failed') {
+      failures.push(`${source}: ${name}`)
+      process.stdout.write(`  FAILED: ${name}\n${text.replace(/^/gm, '    ')}\n`)
     }
-  })
-  stream.on('test:fail', (test) => {
-    addDuration(test)
-    const error = test.details.error
-    if (test.details.type === 'suite' || error?.failureType === 'subtestsFailed') return
-    counts.failed++
-    showFile(test.file)
-    const cause = error?.cause ?? error
-    const text = cause instanceof Error ? inspect(cause) : String(cause)
-    process.stdout.write(`  FAILED: ${test.name}\n${text.replace(/^/gm, '    ')}\n`)
-  })
-  stream.on('test:stdout', (output) => process.stdout.write(output.message))
-  stream.on('test:stderr', (output) => process.stderr.write(output.message))
-  for await (const event of stream) void event
-  return counts
+  }
+}
+
+/** Runs `modules` in their order, `concurrency` of them at a time. */
+async function runModules(modules, concurrency) {
+  const waiting = modules.values()
+  const work = async () => {
+    for (const { path, group } of waiting) record(group, await runTestProcess(path, fileSeconds * 1000))
+  }
+  await Promise.all(Array.from({ length: concurrency }, work))
 }
 
 await setup()
@@ -124,6 +115,11 @@ const isLong = (file) => /^(golden|mixed|ctl-members|cluster-simulation)/.test(b
 const inCi = process.env.CI === 'true'
 const processors = inCi ? 2 : Math.max(2, availableParallelism())
 const target = mkdtempSync(join(tmpdir(), 'etcd-ts-tests-'))
+process.on('exit', () => rmSync(target, { recursive: true, force: true }))
+// The processes of the tests do not get the signals of the terminal. They are killed when this one exits.
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => process.exit(1))
+// Who names files may be on a long search for faults.
+const fileSeconds = Number(process.env.ETCD_TS_FILE_SECONDS ?? (patterns.length === 0 ? 1800 : 0))
 
 /** Runs those of the files that `isPart` chooses; `first` is a module that each process loads before `node:test`. */
 function runPart(isPart, concurrency, first) {
@@ -131,26 +127,21 @@ function runPart(isPart, concurrency, first) {
   const inOrder = [...part.filter(isLong), ...part.filter((file) => !isLong(file))]
   // In CI, files with long cases do not share a process.
   const hasOwnProcess = (file) => inCi && (isSimulation(file) || isAcross(file))
-  return runFiles(modulesOf(inOrder, hasOwnProcess, first), concurrency)
+  return runModules(modulesOf(inOrder, hasOwnProcess, first), concurrency)
 }
 
 async function runInRealTime() {
   // One more than there are processors: files that start servers mostly wait for them.
-  const others = await runPart((file) => !isSimulation(file) && !isCluster(file), processors + 1)
-  return [others, await runPart(isCluster, inCi ? processors : processors + 1)]
+  await runPart((file) => !isSimulation(file) && !isCluster(file), processors + 1)
+  await runPart(isCluster, inCi ? processors : processors + 1)
 }
 
-const simulationProcess = new URL('simulation-process.mjs', import.meta.url).href
-const runs = (
-  await Promise.all([runInRealTime(), runPart(isSimulation, processors, simulationProcess)])
-).flat()
-rmSync(target, { recursive: true })
+const simulationProcess = new URL('testing/simulation-process.mjs', import.meta.url).href
+await Promise.all([runInRealTime(), runPart(isSimulation, processors, simulationProcess)])
 process.stdout.write(`${files.length} files in ${(performance.now() / 1000).toFixed(0)} s; the slowest:\n`)
-for (const [file, ms] of [...durations].sort((a, b) => b[1] - a[1]).slice(0, SLOWEST_SHOWN))
-  process.stdout.write(`${(ms / 1000).toFixed(1).padStart(7)} s  ${sourceOf(file)}\n`)
-const total = (field) => runs.reduce((sum, counts) => sum + counts[field], 0)
-const passed = total('passed')
-const failed = total('failed')
-const skipped = total('skipped')
+for (const [source, ms] of [...durations].sort((a, b) => b[1] - a[1]).slice(0, SLOWEST_SHOWN))
+  process.stdout.write(`${(ms / 1000).toFixed(1).padStart(7)} s  ${source}\n`)
+for (const failure of failures) process.stdout.write(`FAILED ${failure}\n`)
+const { passed, failed, skipped } = counts
 process.stdout.write(`${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ''}\n`)
-process.exit(failed > 0 || passed === 0 ? 1 : 0)
+process.exitCode = failed > 0 || passed === 0 ? 1 : 0

@@ -1,0 +1,31 @@
+// A reporter for `node:test`, which tells `test-process.mjs` what happens: a line of JSON for each test that begins or ends.
+import { appendFileSync } from 'node:fs'
+import { Transform } from 'node:stream'
+import { inspect } from 'node:util'
+
+/** @returns undefined for a suite or test that only sums up others */
+function outcomeOf({ skip, details: { type, error } }) {
+  if (error?.failureType === 'subtestsFailed') return undefined
+  if (error !== undefined) {
+    const cause = error.cause ?? error
+    return { kind: 'failed', text: cause instanceof Error ? inspect(cause) : String(cause) }
+  }
+  if (skip !== undefined) return { kind: 'skipped', text: typeof skip === 'string' ? skip : '' }
+  return type === 'suite' ? undefined : { kind: 'passed' }
+}
+
+// Synchronously, because the process may be killed at any moment.
+const report = (event) => appendFileSync(`${process.argv[1]}.events`, `${JSON.stringify(event)}\n`)
+
+export default new Transform({
+  writableObjectMode: true,
+  transform({ type, data }, _encoding, done) {
+    const { file, name, nesting, details, message } = data ?? {}
+    if (type === 'test:dequeue') report({ begins: name })
+    if (type === 'test:pass' || type === 'test:fail')
+      report({ ends: name, file, ms: nesting === 0 ? details.duration_ms : 0, outcome: outcomeOf(data) })
+    // That is how `node:test` tells of an error that came after its test had ended.
+    const isLateError = type === 'test:diagnostic' && /^(Error|Warning): /.test(message)
+    done(null, isLateError ? `${message}\n` : undefined)
+  },
+})
