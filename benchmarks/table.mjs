@@ -60,11 +60,13 @@ function limitOf({ bare }) {
 
 export function fairRow({ name, results: { etcd, 'etcd-ts': ours } }) {
   const ms = (value) => time(value * 1000)
+  const slowest = ({ slowestMs, failedPuts }) =>
+    failedPuts === 0 ? ms(slowestMs) : `${ms(slowestMs)} (${failedPuts} failed)`
   const took = ({ tookMs, isKilled, isGivenUp }) =>
     isKilled ? 'ended, as it took too much memory' : isGivenUp ? `not in ${ms(tookMs)}` : ms(tookMs)
   const cells = [
     name,
-    pair(etcd?.slowestMs, ours.slowestMs, ms),
+    pair(etcd, ours, slowest),
     pair(etcd?.syncMs, ours.syncMs, ms),
     ours.pauseMs === undefined ? '' : ms(ours.pauseMs),
     pair(etcd?.peakBytes, ours.peakBytes, mebibytes),

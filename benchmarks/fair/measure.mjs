@@ -26,12 +26,13 @@ async function measureRow(cluster, row, slowestSyncMs) {
   const givenUp = new AbortController()
   const timeout = setTimeout(() => givenUp.abort(), ROW_MS_MAX)
   let slowestMs = 0
+  let failedPuts = 0
   let peakBytes = 0
   const puts = []
   slowestSyncMs()
   const putTimer = setInterval(() => {
     const began = performance.now()
-    const answered = client.unary('/etcdserverpb.KV/Put', small).catch(() => undefined)
+    const answered = client.unary('/etcdserverpb.KV/Put', small).catch(() => failedPuts++)
     puts.push(answered.then(() => (slowestMs = Math.max(slowestMs, performance.now() - began))))
   }, PUT_EVERY_MS)
   const memoryTimer = setInterval(() => {
@@ -51,7 +52,7 @@ async function measureRow(cluster, row, slowestSyncMs) {
   const syncMs = slowestSyncMs()
   clearInterval(memoryTimer)
   client.close()
-  const result = { slowestMs, syncMs, peakBytes, tookMs, isGivenUp: givenUp.signal.aborted }
+  const result = { slowestMs, failedPuts, syncMs, peakBytes, tookMs, isGivenUp: givenUp.signal.aborted }
   if (cluster.isKilled) return { ...result, isKilled: true }
   // While a member starts, nobody waits for it.
   const others = members.filter((member) => member !== restarted)

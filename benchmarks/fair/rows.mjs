@@ -139,6 +139,7 @@ function reads(keys) {
       run: ({ port }, signal) => runClient('download', { port, path: SNAPSHOT, message: NOTHING }, signal),
     },
     oneCall('HashKV', '/etcdserverpb.Maintenance/HashKV', NOTHING),
+    oneCall('a defragmentation', '/etcdserverpb.Maintenance/Defragment', NOTHING),
   ]
 }
 
@@ -158,7 +159,6 @@ function changes(keys) {
       etcdserverpb.DeleteRangeRequest.encode(all),
     ),
     oneCall('a compaction that removes them', '/etcdserverpb.KV/Compact', compaction),
-    oneCall('a defragmentation', '/etcdserverpb.Maintenance/Defragment', NOTHING),
     oneCall('the end of a lease with all keys', '/etcdserverpb.Lease/LeaseRevoke', revoke, (cluster) =>
       fillLease(cluster, keys),
     ),
