@@ -23,14 +23,14 @@ import {
   ourCtlCommand,
   repositoryRoot,
   reservePort,
+  skipWithout,
 } from '@etcd-ts/testkit'
 
 const file = (name: string): string =>
   fileURLToPath(new URL(`../../../packages/server/testdata/${name}`, import.meta.url))
 const ca = readFileSync(file('localhost.crt'))
 const haproxy = findProgram('haproxy')
-/** Also in CI, which has it only where somebody has installed it. */
-const skipHaproxy = haproxy === undefined ? 'haproxy is not installed' : false
+const skipHaproxy = skipWithout(haproxy, 'haproxy') ?? false
 
 /** The tests of a member that serves http and https, with so many TLS processes. */
 const servesBoth = (processes: number) => (): void => {
