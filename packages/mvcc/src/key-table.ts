@@ -2,7 +2,7 @@
  * Keeps a record of 64 bytes for each key, and a hash table that finds it. A record fits into one line of the processor's
  * cache, and has everything that a request needs to know about the key.
  *
- *     word  0   hash of the key
+ *     word  0   hash of the key; in a record that is not in use, the next such record
  *           1   number of the key's bytes (key-bytes.ts); 0 in a record that is not in use
  *           2   sub of the newest revision, TOMBSTONE_BIT if it is a deletion
  *           3   history of older revisions (revision-history.ts)
@@ -59,7 +59,8 @@ export class KeyTable {
     slots: new Uint32Array(2 * PART_SLOTS_MIN),
     count: 0,
   }))
-  readonly #freeIds: number[] = []
+  /** The record that was given up last, or 0. An array of millions of them would take long to grow. */
+  #freeId = 0
   /** Records have numbers from 1 to below this. */
   idEnd = 1
 
@@ -138,7 +139,9 @@ export class KeyTable {
 
   /** Makes a record, all zeros, for a key that has none. @returns its number */
   add(bytes: Uint8Array, start: number, length: number, hash = this.hash(bytes, start, length)): number {
-    const id = this.#freeIds.pop() ?? this.idEnd++
+    let id = this.#freeId
+    if (id === 0) id = this.idEnd++
+    else this.#freeId = this.word(id, HASH)
     if (id >>> SEGMENT_BITS >= this.#words.length) this.#addSegment()
     const words = this.#words[id >>> SEGMENT_BITS]!
     const record = (id & RECORD_MASK) << 4
@@ -167,7 +170,8 @@ export class KeyTable {
     this.bytes.remove(this.word(id, KEY))
     const record = (id & RECORD_MASK) << 4
     this.#words[id >>> SEGMENT_BITS]!.fill(0, record, record + RECORD_BYTES / 4)
-    this.#freeIds.push(id)
+    this.setWord(id, HASH, this.#freeId)
+    this.#freeId = id
   }
 
   /** Takes `id` out and moves those behind it up, so that no search ends too early (Knuth 6.4, algorithm R). */
