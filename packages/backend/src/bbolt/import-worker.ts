@@ -11,9 +11,9 @@ import { BackendError } from '../error.ts'
 import { BboltRows } from './import.ts'
 import { type ImportMessage, type ImportTask, toSent } from './messages.ts'
 
-/** A transaction ends, and is written, when it has this many rows or bytes. */
+/** A transaction ends, and is synced, when it has this many rows or bytes: whoever else syncs on that disk waits for it. */
 const TRANSACTION_ROWS_MAX = 20_000
-const TRANSACTION_BYTES_MAX = 16 * 1024 * 1024
+const TRANSACTION_BYTES_MAX = 4 * 1024 * 1024
 
 const port = parentPort!
 const { source, target } = lmdbTask<ImportTask>()
@@ -23,6 +23,15 @@ port.once('message', () => (isStopped = true))
 function send(message: ImportMessage): void {
   // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a thread, not a window
   port.postMessage(message)
+}
+
+function syncTarget(): void {
+  const output = systemDisk.open(target, 'write')
+  try {
+    output.datasyncNow()
+  } finally {
+    output.close()
+  }
 }
 
 async function run(): Promise<void> {
@@ -47,6 +56,7 @@ async function run(): Promise<void> {
           file.tables[bucketIndex[bucket]]!.putSync(key, value, { append: true })
         }
       })
+      if (!isDone) syncTarget()
       const progress = { rows: rows.rows, bytes: rows.bytes, sourceBytes: input.size() }
       send({ kind: 'progress', progress })
     }
@@ -55,9 +65,7 @@ async function run(): Promise<void> {
     input.close()
     await file.root.close()
   }
-  const output = systemDisk.open(target, 'write')
-  output.datasyncNow()
-  output.close()
+  syncTarget()
   send({ kind: 'done', imported: rows.imported })
 }
 
