@@ -23,6 +23,7 @@ export { API_VERSION, COMPAT_CLUSTER_VERSION, COMPAT_VERSION, USER_AGENT } from 
 export {
   DecodeError,
   EMPTY,
+  fieldPieces,
   readLength,
   sizeOfPayload,
   sizeOfVarint,

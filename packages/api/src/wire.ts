@@ -407,3 +407,17 @@ export function allocate(size: number): Uint8Array {
   slabUsed += size
   return bytes
 }
+
+/**
+ * Encodes a field of bytes, or of a message, without copying its content.
+ *
+ * @param number of the field
+ * @returns the field's tag and length, followed by `content`
+ */
+export function fieldPieces(number: number, content: readonly Uint8Array[]): Uint8Array[] {
+  const tag = (number << 3) | 2
+  const length = content.reduce((sum, piece) => sum + piece.length, 0)
+  const head = new Uint8Array(sizeOfVarint(tag) + sizeOfVarint(length))
+  writeVarint(head, writeVarint(head, 0, tag), length)
+  return [head, ...content]
+}

@@ -100,7 +100,11 @@ for (const { host, guest, title } of [
     void test(`${title} has the v2 tree after it caught up by ${catchUp}`, SETTLED, async (t) => {
       const cluster = await ClusterProcess.start(t, { size: 2, program: host, flags })
       await write(clientsOf(t, cluster), 5, 300)
-      if (catchUp === 'snapshot') await fill(t, cluster, WRITES_BEFORE_SNAPSHOTS)
+      if (catchUp === 'snapshot') {
+        // More than a megabyte with its event: such a store travels apart from the rest of its message.
+        await clientsOf(t, cluster)[0]!.event('PUT', '/v2/keys/_large', `value=${'x'.repeat(600_000)}`)
+        await fill(t, cluster, WRITES_BEFORE_SNAPSHOTS)
+      }
       const member = await cluster.join({ program: guest })
       const clients = clientsOf(t, cluster)
       await assertEqualTrees(cluster, clients)

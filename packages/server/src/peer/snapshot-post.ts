@@ -6,7 +6,7 @@
  * Only the last chunk of the body says that the database is whole, so a body that is incomplete must never end regularly.
  */
 import { type ClientRequest, type IncomingMessage, request as httpRequest } from 'node:http'
-import { raftpb } from '@etcd-ts/api'
+import { fieldPieces, raftpb } from '@etcd-ts/api'
 import type { Clock } from '@etcd-ts/platform'
 import type { Message } from '@etcd-ts/raft'
 import { type LocalIdentity, requestHeaders } from './compatibility.ts'
@@ -20,6 +20,10 @@ import type { SnapshotBody } from '../raft/transport.ts'
 const STALL_TIMEOUT_MS = 60_000
 /** How long the receiver may take to store the database after its last byte. */
 const ANSWER_TIMEOUT_MS = 10 * 60_000
+/** A larger v2 store takes too long to copy. */
+const COPIED_BYTES_MAX = 1024 * 1024
+/** `snapshot` of raftpb.Message, and `data` of raftpb.Snapshot. */
+const [SNAPSHOT_FIELD, STORE_FIELD] = [9, 1]
 
 export interface SnapshotPostOptions {
   readonly local: LocalIdentity
@@ -108,13 +112,10 @@ async function sendBody(
   deadline: Deadline,
   onSent: (sizeBytes: number) => void,
 ): Promise<void> {
-  const size = raftpb.Message.encodedSize(message)
-  const head = Buffer.alloc(8 + size)
-  head.writeUInt32BE(Math.floor(size / 4_294_967_296), 0)
-  head.writeUInt32BE(size % 4_294_967_296, 4)
-  raftpb.Message.write(message, head, 8)
-  await write(request, head)
-  onSent(head.length)
+  for (const piece of headOf(message)) {
+    await write(request, piece)
+    onSent(piece.length)
+  }
   let sizeBytes = 0
   for await (const chunk of database.chunks()) {
     deadline.renew()
@@ -128,6 +129,21 @@ async function sendBody(
     throw new Error(`the database has ${sizeBytes} bytes or more instead of ${database.sizeBytes}`)
   }
   request.end()
+}
+
+/** The size of a message, and the message. A large v2 store follows in a second `snapshot`, which protobuf merges with the first. */
+function headOf(message: Message): Uint8Array[] {
+  const { data, metadata } = message.snapshot ?? {}
+  const pieces =
+    data === undefined || data.length <= COPIED_BYTES_MAX
+      ? [raftpb.Message.encode(message)]
+      : [
+          raftpb.Message.encode({ ...message, snapshot: { metadata } }),
+          ...fieldPieces(SNAPSHOT_FIELD, fieldPieces(STORE_FIELD, [data])),
+        ]
+  const size = Buffer.alloc(8)
+  size.writeBigUInt64BE(BigInt(pieces.reduce((sum, { length }) => sum + length, 0)))
+  return [size, ...pieces]
 }
 
 /** Resolves when the connection has taken the bytes, so that memory holds one piece at a time. */

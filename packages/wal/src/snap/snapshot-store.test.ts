@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { type raftpb, snappb } from '@etcd-ts/api'
-import { errorCode } from '@etcd-ts/platform'
+import { raftpb, snappb } from '@etcd-ts/api'
+import { crc32c, errorCode } from '@etcd-ts/platform'
 import { SeededRandom, SimDisk } from '@etcd-ts/testkit'
 import { snap34, snapMinimal } from '../testing/etcd-files.ts'
 import { WalError } from '../wal-error.ts'
@@ -62,6 +62,17 @@ for (const { name, file, content, index, term } of [
     await new SnapshotStore(other, DIR).save(snapshot)
     assert.deepEqual(other.list(DIR), [file])
     assert.ok(Buffer.from(content).equals(other.readFile(`${DIR}/${file}`)))
+  })
+}
+
+for (const sizeBytes of [0, 2 ** 20, 2 ** 21 + 1]) {
+  void test(`a file with a store of ${sizeBytes} bytes is what the codecs make at once`, async () => {
+    const snapshot = { ...snapshotOf(5, 2), data: Buffer.alloc(sizeBytes, 'not a divisor') }
+    const disk = diskWith()
+    await new SnapshotStore(disk, DIR).save(snapshot)
+    const data = raftpb.Snapshot.encode(snapshot)
+    const expected = Buffer.from(snappb.Snapshot.encode({ crc: crc32c(data), data }))
+    assert.ok(expected.equals(disk.readFile(`${DIR}/${disk.list(DIR)[0]}`)))
   })
 }
 

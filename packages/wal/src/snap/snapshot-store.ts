@@ -10,7 +10,7 @@
  * and term of the file's name. It counts only if the log says that its point was committed (`Wal.snapshotsIn`).
  */
 import { join } from 'node:path'
-import { DecodeError, raftpb, snappb } from '@etcd-ts/api'
+import { DecodeError, fieldPieces, raftpb, snappb } from '@etcd-ts/api'
 import { type Clock, type Disk, crc32c } from '@etcd-ts/platform'
 import type { SnapshotPoint } from '../replay.ts'
 import { diskFailure } from '../wal-error.ts'
@@ -23,6 +23,8 @@ const TMP_PREFIX = 'tmp'
 const PERMISSIONS = 0o666
 /** So much of a file is made in one turn of the event loop, and written before the next sync. */
 const PIECE_BYTES = 1024 * 1024
+/** `data` of raftpb.Snapshot and of snappb.snapshot, which may be too large to be copied in one turn. */
+const [STORE_FIELD, SNAPSHOT_FIELD] = [1, 2]
 
 /** The file is not a valid snapshot; the message says why. */
 class BadSnapshotError extends Error {
@@ -53,10 +55,13 @@ export class SnapshotStore {
   async save(snapshot: raftpb.SnapshotInit): Promise<void> {
     const { index = 0, term = 0 } = snapshot.metadata ?? {}
     const name = snapshotName({ index, term })
-    const data = raftpb.Snapshot.encode(snapshot)
+    const data = [
+      ...(snapshot.data === undefined ? [] : fieldPieces(STORE_FIELD, [snapshot.data])),
+      raftpb.Snapshot.encode({ metadata: snapshot.metadata }),
+    ]
     let crc = 0
     for await (const piece of this.#piecesOf(data)) crc = crc32c(piece, 0, piece.length, crc)
-    const content = snappb.Snapshot.encode({ crc, data })
+    const content = [snappb.Snapshot.encode({ crc }), ...fieldPieces(SNAPSHOT_FIELD, data)]
     const tmpPath = join(this.#dir, `${TMP_PREFIX}.${name}`)
     try {
       const file = this.#disk.open(tmpPath, 'replace', PERMISSIONS)
@@ -66,8 +71,9 @@ export class SnapshotStore {
           file.writeAt(piece, at)
           at += piece.length
           // The log's next sync waits until the disk has all that is under way.
-          await file.datasync()
+          if (piece.length === PIECE_BYTES) await file.datasync()
         }
+        await file.datasync()
       } finally {
         file.close()
       }
@@ -78,12 +84,14 @@ export class SnapshotStore {
     }
   }
 
-  /** The pieces of `bytes`, each in a turn of its own. */
-  async *#piecesOf(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
-    for (let at = 0; at < bytes.length; at += PIECE_BYTES) {
-      const clock = this.#clock
-      if (at > 0 && clock !== undefined) await new Promise<void>((resolve) => clock.soon(resolve))
-      yield bytes.subarray(at, at + PIECE_BYTES)
+  /** Cuts large `parts` into pieces, each in a turn of its own. */
+  async *#piecesOf(parts: readonly Uint8Array[]): AsyncGenerator<Uint8Array> {
+    for (const bytes of parts) {
+      for (let at = 0; at < bytes.length; at += PIECE_BYTES) {
+        const clock = this.#clock
+        if (at > 0 && clock !== undefined) await new Promise<void>((resolve) => clock.soon(resolve))
+        yield bytes.subarray(at, at + PIECE_BYTES)
+      }
     }
   }
 
