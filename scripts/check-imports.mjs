@@ -15,7 +15,7 @@ const allowed = {
   mvcc: ['api', 'backend', 'platform'],
   lease: ['api', 'backend', 'platform'],
   auth: ['api', 'backend'],
-  v2store: ['api'],
+  v2store: ['api', 'platform'],
   'data-dir': ['api', 'platform', 'raft', 'wal', 'backend', 'mvcc', 'v2store'],
   client: ['api', 'grpc'],
   console: ['api', 'client'],

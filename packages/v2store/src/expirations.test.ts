@@ -22,6 +22,6 @@ void test('what ends first is first, whatever was set, changed and taken back', 
     assert.deepEqual(found && [found.path, found.atNs], first)
     assert.equal(expirations.size, expected.size)
   }
-  expirations.clear()
+  for (const path of expected.keys()) expirations.remove(path)
   assert.equal(expirations.first(), undefined)
 })

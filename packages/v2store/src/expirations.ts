@@ -37,11 +37,6 @@ export class Expirations {
     for (const removed of [path, ...pathsBelow(this.#byPath, path)]) this.#remove(removed)
   }
 
-  clear(): void {
-    this.#heap.length = 0
-    this.#byPath.clear()
-  }
-
   #remove(path: string): void {
     const expiration = this.#byPath.get(path)
     if (expiration === undefined) return

@@ -3,6 +3,7 @@ export { eventChunks, eventText } from './event-json.ts'
 export { V2Code, V2Error } from './v2-error.ts'
 export type { V2Action, V2Event, V2Listing, V2Node, V2Reading } from './v2-event.ts'
 export type { V2Image } from './snapshot-format.ts'
+export { type ParsedSnapshot, parseSnapshot } from './snapshot-parse.ts'
 export type { V2Stats } from './v2-stats.ts'
 export {
   V2Store,

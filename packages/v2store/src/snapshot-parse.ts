@@ -1,6 +1,10 @@
+import type { Steps } from '@etcd-ts/platform'
 import { Children } from './children.ts'
 import { parseTime } from './rfc3339.ts'
 import { HISTORY_CAPACITY } from './event-history.ts'
+import { Expirations } from './expirations.ts'
+import { JsonCursor } from './json-cursor.ts'
+import { childPath } from './path.ts'
 import { PERMANENT } from './snapshot-format.ts'
 import type { TreeNode } from './tree.ts'
 import type { V2Action, V2Event, V2Node } from './v2-event.ts'
@@ -9,6 +13,7 @@ import { type V2Stats, newStats } from './v2-stats.ts'
 /** The content of a snapshot. Parts that it lacks have the values of a new store. */
 export interface ParsedSnapshot {
   readonly root: TreeNode
+  readonly expirations: Expirations
   readonly index: number
   readonly stats: V2Stats
   /** Oldest first. */
@@ -17,51 +22,112 @@ export interface ParsedSnapshot {
 
 type Fields = Readonly<Record<string, unknown>>
 
-/** Reads the JSON of a store. Its minimal form has only `Root` and `CurrentIndex`. @throws Error if the text is not a store */
-export function parseSnapshot(text: string): ParsedSnapshot {
+/** A node whose end has not been read yet. */
+interface OpenNode {
+  readonly name: string
+  readonly path: string
+  readonly fields: Record<string, unknown>
+  children: Children<TreeNode> | undefined
+  /** Whether the cursor is among its children, and not among its fields. */
+  isInChildren: boolean
+}
+
+/** About a hundred nodes: less than a millisecond. */
+const BYTES_PER_STEP = 16 * 1024
+/** Below the position of every node that is made later, by more than a directory can have children. */
+const FIRST_POSITION = -(2 ** 30)
+const NUMBER = /^(?:0|[1-9]\d{0,9})$/
+const FIRST_NUMBER_POSITION = FIRST_POSITION - 1e10
+
+/**
+ * Reads the JSON of a store, for `V2Store.restore`. Its minimal form has only `Root` and `CurrentIndex`.
+ *
+ * @param json in UTF-8; it must not change until the last step
+ * @throws SyntaxError if it is not JSON; Error if it is not a store
+ */
+export function* parseSnapshot(json: Uint8Array): Steps<ParsedSnapshot> {
+  const cursor = new JsonCursor(json)
+  const expirations = new Expirations()
   // Every number in it is an index or a count, which have no more digits than a double holds.
-  const { Root: root, CurrentIndex: index, Stats: stats, WatcherHub: hub } = fieldsOf(JSON.parse(text))
-  const parsed = parseTree(root)
-  if (parsed.children === undefined) throw new Error('the snapshot holds no tree')
+  const fields: Record<string, unknown> = {}
+  let root: TreeNode | undefined
+  if (cursor.enter()) {
+    for (let name = cursor.name(); name !== undefined; name = cursor.name()) {
+      if (name === 'Root' && cursor.enter()) root = yield* parseTree(cursor, expirations)
+      else fields[name] = cursor.value()
+    }
+  } else cursor.value()
+  cursor.end()
+  if (root?.children === undefined) throw new Error('the snapshot holds no tree')
+  const { CurrentIndex: index, Stats: stats, WatcherHub: hub } = fields
   const counts = fieldsOf(stats)
   const parsedStats = newStats()
   for (const name of Object.keys(parsedStats) as (keyof V2Stats)[]) parsedStats[name] = numberOf(counts[name])
   return {
-    root: parsed,
+    root,
+    expirations,
     index: numberOf(index),
     stats: { ...parsedStats, watchers: 0 },
     events: parseHistory(fieldsOf(fieldsOf(fieldsOf(hub)['EventHistory'])['Queue'])),
   }
 }
 
-/** Without recursion, since trees may be deep. */
-function parseTree(json: unknown): TreeNode {
-  const root = parseTreeNode(json, 0)
-  const open = [{ json, node: root }]
-  for (let top = open.pop(); top !== undefined; top = open.pop()) {
-    if (top.node.children === undefined) continue
-    const children = Object.entries(fieldsOf(fieldsOf(top.json)['Children']))
-    for (const [i, [name, child]] of children.entries()) {
-      const node = parseTreeNode(child, i - children.length - 1)
-      top.node.children.set(name, node)
-      if (node.children !== undefined) open.push({ json: child, node })
-    }
+/** Reads the root, which `cursor` has entered. Without recursion, since trees may be deep. */
+function* parseTree(cursor: JsonCursor, expirations: Expirations): Steps<TreeNode> {
+  const open = [openNode('', '/')]
+  const add = (parent: OpenNode, name: string, fields: Fields, children?: Children<TreeNode>): void => {
+    const siblings = parent.children!
+    const node = nodeOf(fields, children, positionOf(name, siblings.size))
+    siblings.set(name, node)
+    if (node.expirationNs !== undefined) expirations.set(childPath(parent.path, name), node.expirationNs)
   }
-  return root
+  for (let pausedAt = cursor.at; ;) {
+    if (cursor.at - pausedAt > BYTES_PER_STEP) {
+      pausedAt = cursor.at
+      yield
+    }
+    const top = open.at(-1)!
+    const name = cursor.name()
+    if (name === undefined) {
+      if (top.isInChildren) top.isInChildren = false
+      else if (open.length === 1) return nodeOf(top.fields, top.children, 0)
+      else {
+        open.pop()
+        add(open.at(-1)!, top.name, top.fields, top.children)
+      }
+    } else if (top.isInChildren) {
+      // A file has no object within it. Reading it whole takes half the time.
+      const file = cursor.value(1)
+      if (file !== undefined) add(top, name, fieldsOf(file))
+      else if (cursor.enter()) open.push(openNode(name, childPath(top.path, name)))
+      else throw new Error('the snapshot holds an array where a node belongs')
+    } else if (name === 'Children' && cursor.enter()) {
+      top.children = new Children()
+      top.isInChildren = true
+    } else top.fields[name] = cursor.value()
+  }
 }
 
-function parseTreeNode(json: unknown, position: number): TreeNode {
-  const { Value: value, Children: children, ExpireTime: expireTime, ...indexes } = fieldsOf(json)
-  const isFile = children === null || children === undefined
+function openNode(name: string, path: string): OpenNode {
+  return { name, path, fields: {}, children: undefined, isInChildren: false }
+}
+
+/** A snapshot does not tell the order of unsorted listings. Names that are numbers come first, by value, and then the others. */
+function positionOf(name: string, place: number): number {
+  return NUMBER.test(name) ? FIRST_NUMBER_POSITION + Number(name) : FIRST_POSITION + place
+}
+
+function nodeOf(fields: Fields, children: Children<TreeNode> | undefined, position: number): TreeNode {
+  const { Value: value, ExpireTime: expireTime } = fields
   const hasEnd = typeof expireTime === 'string' && expireTime !== PERMANENT
   return {
     generation: 0,
-    createdIndex: numberOf(indexes['CreatedIndex']),
-    modifiedIndex: numberOf(indexes['ModifiedIndex']),
+    createdIndex: numberOf(fields['CreatedIndex']),
+    modifiedIndex: numberOf(fields['ModifiedIndex']),
     position,
-    value: isFile && typeof value === 'string' ? value : '',
+    value: children === undefined && typeof value === 'string' ? value : '',
     expirationNs: hasEnd ? timeOf(expireTime) : undefined,
-    children: isFile ? undefined : new Children(),
+    children,
   }
 }
 

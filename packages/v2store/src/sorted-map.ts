@@ -73,11 +73,6 @@ export class SortedMap<Key, Value> {
     return values[at]
   }
 
-  clear(): void {
-    this.#leaves.length = 0
-    this.#size = 0
-  }
-
   /** All entries, or those from a key on. Nothing may be changed meanwhile, except in a copy. */
   *entries(from?: Key): Generator<readonly [key: Key, value: Value]> {
     const first = from === undefined ? 0 : this.#leafFor(from)

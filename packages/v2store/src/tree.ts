@@ -1,5 +1,4 @@
 import { Children } from './children.ts'
-import { childPath } from './path.ts'
 
 /** A file or directory. It never changes, except for the children of a directory; those of a frozen tree never do, see `Tree`. */
 export interface TreeNode {
@@ -103,15 +102,4 @@ export function newDirectory(index: number, generation: number): TreeNode {
     expirationNs: undefined,
     children: new Children(),
   }
-}
-
-/** A node and everything below it; without recursion, since trees may be deep. */
-export function below(path: string, node: TreeNode): { readonly path: string; readonly node: TreeNode }[] {
-  const found = [{ path, node }]
-  for (let i = 0; i < found.length; i++) {
-    const parent = found[i] as { path: string; node: TreeNode }
-    for (const [name, child] of parent.node.children?.byName() ?? [])
-      found.push({ path: childPath(parent.path, name), node: child })
-  }
-  return found
 }

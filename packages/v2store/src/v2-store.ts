@@ -1,11 +1,12 @@
+import { allAtOnce } from '@etcd-ts/platform'
 import { EventHistory } from './event-history.ts'
 import { eventChunks } from './event-json.ts'
 import { Expirations } from './expirations.ts'
 import { namesOf, pathOf } from './path.ts'
 import { listNode, showNode, showTree } from './show-node.ts'
 import { type V2Image, imageOf } from './snapshot-format.ts'
-import { parseSnapshot } from './snapshot-parse.ts'
-import { Tree, type TreeNode, below, newDirectory } from './tree.ts'
+import { type ParsedSnapshot, parseSnapshot } from './snapshot-parse.ts'
+import { Tree, type TreeNode, newDirectory } from './tree.ts'
 import { V2Code, V2Error } from './v2-error.ts'
 import type { V2Action, V2Event, V2Node, V2Reading } from './v2-event.ts'
 import { COUNTERS, type Operation, type V2Stats, newStats } from './v2-stats.ts'
@@ -56,7 +57,7 @@ const EXPIRATION_MIN_NS = 946_684_800_000_000_000n
 export class V2Store {
   readonly #nowNs: () => bigint
   readonly #hub = new WatcherHub()
-  readonly #expirations = new Expirations()
+  #expirations = new Expirations()
   #tree = new Tree()
   #history = new EventHistory()
   #stats = newStats()
@@ -264,18 +265,17 @@ export class V2Store {
   /**
    * Replaces the state with the output of `format` or of etcd, and ends all watchers.
    *
+   * @param snapshot that JSON, or what `parseSnapshot` has made of it in steps, which belongs to the store from now on
    * @throws Error if it is not a store; nothing changes then
    */
-  restore(text: string): void {
-    const { root, index, stats, events } = parseSnapshot(text)
+  restore(snapshot: string | ParsedSnapshot): void {
+    const { root, expirations, index, stats, events } =
+      typeof snapshot === 'string' ? allAtOnce(parseSnapshot(Buffer.from(snapshot))) : snapshot
     this.#tree = new Tree(root)
     this.#index = index
     this.#stats = stats
     this.#history = new EventHistory(events)
-    this.#expirations.clear()
-    for (const { path, node } of below('/', root)) {
-      if (node.expirationNs !== undefined) this.#expirations.set(path, node.expirationNs)
-    }
+    this.#expirations = expirations
     this.#addNamespaces()
     this.#hub.clear('recovered')
   }

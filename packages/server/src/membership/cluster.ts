@@ -7,7 +7,7 @@ import {
   parseRaftAttributes,
   raftAttributesJson,
 } from '@etcd-ts/data-dir'
-import { V2Code, V2Error, type V2Event, type V2Node, V2Store } from '@etcd-ts/v2store'
+import { type ParsedSnapshot, V2Code, V2Error, type V2Event, type V2Node, V2Store } from '@etcd-ts/v2store'
 
 /** Why a committed membership change does not take effect. */
 export type RejectedChange =
@@ -101,11 +101,11 @@ export class Cluster {
   }
 
   /**
-   * Replaces everything by the v2 store of a snapshot, in etcd's JSON, and ends the watchers of the v2 store.
+   * Replaces everything by the v2 store of a snapshot, in etcd's JSON or parsed, and ends the watchers of the v2 store.
    * @throws Error when the snapshot holds no membership
    */
-  restoreV2(json: string): void {
-    this.v2.restore(json)
+  restoreV2(snapshot: string | ParsedSnapshot): void {
+    this.v2.restore(snapshot)
     this.recover()
   }
 

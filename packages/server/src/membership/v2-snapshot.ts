@@ -8,21 +8,30 @@
  *   /0/version                           X.Y.0
  * The keys of the v2 API are beside it.
  */
-import type { Clock } from '@etcd-ts/platform'
-import type { V2Image } from '@etcd-ts/v2store'
+import { type Clock, allAtOnce } from '@etcd-ts/platform'
+import { type V2Image, parseSnapshot } from '@etcd-ts/v2store'
 import type { Cluster } from './cluster.ts'
 
 /** Writes the v2 store as it was when `image` was taken, in steps: other work goes on between them. */
 export async function encodeV2Snapshot(image: V2Image, clock: Clock): Promise<Uint8Array> {
+  const nextTurn = (): Promise<void> => new Promise((resolve) => clock.soon(resolve))
   const parts: Uint8Array[] = []
   for (const chunk of image.chunks()) {
-    if (parts.length > 0) await new Promise<void>((resolve) => clock.soon(resolve))
+    if (parts.length > 0) await nextTurn()
     parts.push(Buffer.from(chunk))
   }
-  return Buffer.concat(parts)
+  // Even a copy takes long: the system has to find a page for every 4 KiB.
+  const json = Buffer.allocUnsafe(parts.reduce((sum, { length }) => sum + length, 0))
+  let at = 0
+  for (const part of parts) {
+    if (at > 0) await nextTurn()
+    json.set(part, at)
+    at += part.length
+  }
+  return json
 }
 
 /** Restores `cluster` from the JSON of a Raft snapshot. @throws Error when it holds no membership */
 export function restoreV2Snapshot(cluster: Cluster, data: Uint8Array): void {
-  cluster.restoreV2(Buffer.from(data.buffer, data.byteOffset, data.length).toString('utf8'))
+  cluster.restoreV2(allAtOnce(parseSnapshot(data)))
 }

@@ -1,12 +1,13 @@
 import type { AuthStore } from '@etcd-ts/auth'
 import type { LeaseTable, Lessor } from '@etcd-ts/lease'
 import type { MvccStore, WatchHub } from '@etcd-ts/mvcc'
+import type { LongWork } from '@etcd-ts/platform'
 import type { Snapshot } from '@etcd-ts/raft'
+import { parseSnapshot } from '@etcd-ts/v2store'
 import type { Alarms } from '../apply/alarms.ts'
 import type { Applier } from '../apply/applier.ts'
 import type { Tokens } from '../auth/tokens.ts'
 import type { Cluster } from '../membership/cluster.ts'
-import { restoreV2Snapshot } from '../membership/v2-snapshot.ts'
 import type { VersionGate } from '../membership/version-gate.ts'
 import type { PeerTransport } from '../raft/transport.ts'
 
@@ -23,13 +24,15 @@ export interface StateParts {
   readonly watches: WatchHub
   readonly versionGate: VersionGate
   readonly transport: PeerTransport
+  readonly longWork: LongWork
 }
 
 /** Replaces this member's state by the data file at `path`, and the membership and configuration of `snapshot`. */
 export async function installState(parts: StateParts, path: string, snapshot: Snapshot): Promise<void> {
-  const { memberId, cluster, applier, versionGate, transport } = parts
+  const { memberId, cluster, applier, versionGate, transport, longWork } = parts
+  const v2 = await longWork.run(parseSnapshot(snapshot.data ?? new Uint8Array()))
   await replaceRows(parts, path, () => {
-    restoreV2Snapshot(cluster, snapshot.data ?? new Uint8Array())
+    cluster.restoreV2(v2!)
     applier.restored(snapshot.metadata)
   })
   if (cluster.version !== undefined) versionGate.set(cluster.version)
