@@ -13,7 +13,7 @@ const root = fileURLToPath(new URL('..', import.meta.url))
 const etcdctl = process.argv[4] ?? join(root, 'bin', 'etcdctl')
 const VALUE = Buffer.alloc(256, 'x')
 const IN_FLIGHT = 100
-const REST_MS = 2000
+const REST_MS = 5000
 
 // The load writes gigabytes meanwhile.
 const server = new Server('etcd-ts', [join(root, 'bin', 'etcd'), '--quota-backend-bytes=17179869184'])
@@ -54,8 +54,11 @@ const save = () =>
 
 await rest()
 for (let round = 0; round < rounds; round++) {
-  const alone = await during(rest)
+  // Before and after, because the store grows and the machine's speed drifts.
+  const before = await during(rest)
   const saving = await during(save)
+  const after = await during(rest)
+  const alone = { rate: (before.rate + after.rate) / 2, cpuUs: (before.cpuUs + after.cpuUs) / 2 }
   rmSync(file)
   const lost = Math.round((1 - saving.rate / alone.rate) * 100)
   console.log(
