@@ -82,3 +82,12 @@ void test('a text that is cut or changed anywhere is refused if it is not JSON, 
     }
   }
 })
+
+void test('of names that differ only in bytes that are not UTF-8, the last one counts, and the others leave no trace', () => {
+  const before = storeWith(['/1/a\udcff', '/1/b'])
+  before.set('/1/a\udcfe/below', { value: '', expirationNs: 1_700_000_000n * 10n ** 9n })
+  const store = restored(before.format())
+  const { nodes = [] } = store.get('/1', { recursive: false, sorted: false }).node
+  assert.equal(nodes.map(({ key }) => key).join(' '), '/1/a\ufffd /1/b')
+  assert.equal(store.hasTtlNodes, false)
+})

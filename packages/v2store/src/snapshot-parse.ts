@@ -77,7 +77,7 @@ function* parseTree(cursor: JsonCursor, expirations: Expirations): Steps<TreeNod
   const open = [openNode('', '/')]
   const add = (parent: OpenNode, name: string, fields: Fields, children?: Children<TreeNode>): void => {
     const siblings = parent.children!
-    const node = nodeOf(fields, children, positionOf(name, siblings.size))
+    const node = nodeOf(fields, children, siblings.get(name)?.position ?? positionOf(name, siblings.size))
     siblings.set(name, node)
     if (node.expirationNs !== undefined) expirations.set(childPath(parent.path, name), node.expirationNs)
   }
@@ -96,6 +96,8 @@ function* parseTree(cursor: JsonCursor, expirations: Expirations): Steps<TreeNod
         add(open.at(-1)!, top.name, top.fields, top.children)
       }
     } else if (top.isInChildren) {
+      // Names that are not UTF-8 may have become equal in JSON. The last one counts.
+      if (top.children!.get(name) !== undefined) expirations.remove(childPath(top.path, name))
       // A file has no object within it. Reading it whole takes half the time.
       const file = cursor.value(1)
       if (file !== undefined) add(top, name, fieldsOf(file))
