@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import test from 'node:test'
-import type { CancelReason, StreamCall, UnaryCall } from './call/service.ts'
+import { type CancelReason, type StreamCall, type UnaryCall, writePieces } from './call/service.ts'
 import { Code, type Status } from './call/status.ts'
 import { AnswerBudget } from './http2/answer-budget.ts'
 import { ErrorCode, FrameType, Setting } from './http2/frames.ts'
@@ -277,6 +277,27 @@ void test('a service that will not stop writing loses its stream', async () => {
   assert.equal(await peer.reset(1), ErrorCode.InternalError)
   assert.deepEqual(reasons, ['disconnected'])
   peer.destroy()
+  await server.stop()
+})
+
+void test('messages in pieces may wait in any amount, and arrive whole', async () => {
+  const pieces = [Buffer.alloc(60_000, 1), Buffer.alloc(40_000, 2)]
+  const accepted: boolean[] = []
+  const server = await startServer({
+    services: streaming((call) => {
+      for (let i = 0; i < 10; i++) accepted.push(writePieces(call, pieces))
+      call.end()
+    }),
+    limits: { streamBufferBytesMax: 500_000 },
+  })
+  const client = server.client()
+  const messages: Buffer[] = []
+  const stream = client.stream(DO)
+  stream.onMessage = (message) => messages.push(Buffer.from(message))
+  const { code } = await new Promise<Status>((resolve) => (stream.onEnd = resolve))
+  assert.deepEqual([code, accepted.at(-1), messages.length], [Code.Ok, false, 10])
+  assert.ok(messages.every((message) => message.equals(Buffer.concat(pieces))))
+  client.close()
   await server.stop()
 })
 

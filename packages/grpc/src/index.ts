@@ -10,6 +10,7 @@ export type {
   UnaryCall,
   UnaryMethod,
 } from './call/service.ts'
+export { writePieces } from './call/service.ts'
 export {
   GrpcServer,
   type GrpcServerOptions,

@@ -69,10 +69,17 @@ export interface StreamCall extends CallContext {
    * @returns false when more than the high-water mark now waits for the client: stop until `onDrain`.
    */
   write(bytes: Uint8Array, start?: number, end?: number): boolean
+  /** Does the same with a large message, whose pieces are like those of `UnaryCall.respondInPieces`. Call it by `writePieces`. */
+  writeInPieces?(pieces: readonly Uint8Array[]): boolean
   /** Bytes accepted by `write` that have not been handed to the socket yet. */
   readonly bufferedBytes: number
   /** Ends the call; without a status, with OK. */
   end(status?: Status): void
+}
+
+/** Sends a large message in pieces, or joined if the call cannot do that. @returns what `StreamCall.write` does */
+export function writePieces(call: StreamCall, pieces: readonly Uint8Array[]): boolean {
+  return call.writeInPieces?.(pieces) ?? call.write(Buffer.concat(pieces))
 }
 
 export interface UnaryMethod {

@@ -228,13 +228,18 @@ export class Sender {
     return false
   }
 
-  /** Sends one message that is in several pieces. They wait as they are, and are copied only when they leave. */
-  messageInPieces(stream: Stream, pieces: readonly Uint8Array[], messageBytes: number): void {
+  /**
+   * Sends one message that is in several pieces. They wait as they are, and are copied only when they leave.
+   *
+   * @returns false when the stream should stop until `onSendDrained`
+   */
+  messageInPieces(stream: Stream, pieces: readonly Uint8Array[], messageBytes: number): boolean {
     const prefix = new Uint8Array(MESSAGE_PREFIX_BYTES)
     writeUint32(prefix, 1, messageBytes)
     this.#append(stream, prefix, false)
     for (const piece of pieces) if (piece.length > 0) this.#append(stream, piece, false)
     this.pump()
+    return this.#acceptsMore(stream)
   }
 
   /**

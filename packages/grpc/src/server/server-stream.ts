@@ -176,7 +176,7 @@ export class ServerStream extends MessageStream implements UnaryCall, StreamCall
 
   /** The sender itself counts what waits. */
   respondInPieces(pieces: readonly Uint8Array[]): Promise<void> {
-    const messageBytes = pieces.reduce((sum, { length }) => sum + length, 0)
+    const messageBytes = lengthOf(pieces)
     if (!this.ended && this.#mayRespond(messageBytes)) {
       this.#sendHeaders()
       this.connection.sender.messageInPieces(this, pieces, messageBytes)
@@ -203,20 +203,33 @@ export class ServerStream extends MessageStream implements UnaryCall, StreamCall
 
   write(bytes: Uint8Array, start = 0, end = bytes.length): boolean {
     if (this.ended) return true
-    const { host, sender, limits } = this.connection
+    const { sender, limits } = this.connection
     if (this.bufferedBytes > limits.streamBufferBytesMax) {
       this.connection.cancelStream(this, ErrorCode.InternalError)
       this.#cancel('disconnected')
       return true
     }
-    if (end - start > host.sendBytesMax) {
-      this.#finish(tooLarge('', end - start, host.sendBytesMax))
-      return true
+    return !this.#beginMessage(end - start) || sender.message(this, bytes, start, end, false)
+  }
+
+  /** Any amount may wait already: pieces take no more memory here than their service has spent on them. */
+  writeInPieces(pieces: readonly Uint8Array[]): boolean {
+    const messageBytes = lengthOf(pieces)
+    if (this.ended || !this.#beginMessage(messageBytes)) return true
+    return this.connection.sender.messageInPieces(this, pieces, messageBytes)
+  }
+
+  /** Counts a message of a stream, and sends the headers before the first one. @returns false if it is too large: the call ends */
+  #beginMessage(messageBytes: number): boolean {
+    const { host } = this.connection
+    if (messageBytes > host.sendBytesMax) {
+      this.#finish(tooLarge('', messageBytes, host.sendBytesMax))
+      return false
     }
     this.#sendHeaders()
     this.#entry.messagesSent++
-    host.sentBytes += end - start
-    return sender.message(this, bytes, start, end, false)
+    host.sentBytes += messageBytes
+    return true
   }
 
   end(status: Status = OK): void {
@@ -298,6 +311,10 @@ export class ServerStream extends MessageStream implements UnaryCall, StreamCall
   onSendDrained(): void {
     if (!this.ended) this.onDrain?.()
   }
+}
+
+function lengthOf(pieces: readonly Uint8Array[]): number {
+  return pieces.reduce((sum, { length }) => sum + length, 0)
 }
 
 function tooLarge(prefix: string, length: number, max: number): Status {

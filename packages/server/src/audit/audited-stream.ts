@@ -1,4 +1,4 @@
-import type { Status, StreamCall } from '@etcd-ts/grpc'
+import { type Status, type StreamCall, writePieces } from '@etcd-ts/grpc'
 import { AuditedContext } from './audited-context.ts'
 
 /** A stream that tells how its service has ended it. */
@@ -48,5 +48,8 @@ export class AuditedStream extends AuditedContext<StreamCall> implements StreamC
   }
   write(bytes: Uint8Array, start?: number, end?: number): boolean {
     return this.call.write(bytes, start, end)
+  }
+  writeInPieces(pieces: readonly Uint8Array[]): boolean {
+    return writePieces(this.call, pieces)
   }
 }

@@ -171,13 +171,14 @@ export class Frontend {
   /** Answers clients from now on, and logs the addresses. */
   serveClients(): void {
     const member = this.#member
-    const { config, logger, answerBudget } = member.parts
+    const { config, logger, answerBudget, longWork } = member.parts
     const onError = (error: unknown): void =>
       logger.error('failed to answer an HTTP request', { error: String(error) })
     if (config.enableGrpcGateway) {
       this.#gateway = new JsonGateway(member.services, {
         maxConcurrentCalls: config.maxConcurrentStreams,
         maxRequestMessageBytes: messageBytesMax(config),
+        longWork,
       })
     }
     const render = (): ReturnType<ServerMetrics['render']> => this.#metrics.render()

@@ -55,7 +55,7 @@ export interface Exchange {
    */
   write(json: string, metadata: Pairs): boolean
   /**
-   * Sends the next part of a single long answer; `end` sends the last one.
+   * Sends the next part of a long answer. `write` sends the last part, or `end` if nothing follows.
    *
    * @returns false to ask for a pause until `onDrain`
    */

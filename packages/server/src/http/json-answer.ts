@@ -1,10 +1,16 @@
 import { type ServiceMethod, formatJson } from '@etcd-ts/api'
 import { Code, type Status } from '@etcd-ts/grpc'
 import { LocalCall, type LocalCallOptions, type LocalCaller } from '../rpc/local-call.ts'
-import type { Clock } from '@etcd-ts/platform'
+import type { LongWork, Steps } from '@etcd-ts/platform'
+import { statusOf } from '../rpc/respond.ts'
 import type { Exchange } from './exchange.ts'
 import { errorEnding, httpStatusOf, streamErrorBody } from './json-status.ts'
 import { PiecewiseJson } from './piecewise-json.ts'
+
+export interface GatewayAnswerOptions extends Omit<LocalCallOptions, 'path'> {
+  /** Turns large messages into JSON. */
+  readonly longWork: LongWork
+}
 
 /** The client's side of one call: turns what the service answers into JSON. */
 export class GatewayAnswer implements LocalCaller {
@@ -18,15 +24,25 @@ export class GatewayAnswer implements LocalCaller {
   #begun = false
   /** The answer of a unary call. */
   #body = '{}'
-  readonly #clock: Clock
+  readonly #longWork: LongWork
+  /** Set while a large message of a stream is sent. Later messages and the end wait behind it. */
+  #sending: Promise<unknown> | undefined
+  /** Lets a large message go on, which waits for its client. */
+  #goOn = (): void => undefined
+  #isGone = false
 
-  constructor(method: ServiceMethod, exchange: Exchange, options: Omit<LocalCallOptions, 'path'>) {
+  constructor(method: ServiceMethod, exchange: Exchange, options: GatewayAnswerOptions) {
     this.#method = method
     this.#exchange = exchange
-    this.#clock = options.clock
+    this.#longWork = options.longWork
     this.call = new LocalCall(this, { ...options, path: method.path })
-    exchange.onDrain = () => this.call.drained()
+    exchange.onDrain = () => {
+      this.#goOn()
+      if (this.#sending === undefined) this.call.drained()
+    }
     exchange.onGone = () => {
+      this.#isGone = true
+      this.#goOn()
       if (this.call.ended) return
       this.call.cancel('disconnected')
       this.onDone?.()
@@ -52,40 +68,61 @@ export class GatewayAnswer implements LocalCaller {
 
   onMessage(bytes: Uint8Array): boolean {
     const json = formatJson(this.#method.response.toJson(this.#method.response.decode(bytes)))
-    if (this.#method.serverStreaming) return this.#exchange.write(`{"result":${json}}`, this.call.headers)
-    this.#body = json
-    return true
+    if (!this.#method.serverStreaming) {
+      this.#body = json
+      return true
+    }
+    const write = (): boolean => this.#exchange.write(`{"result":${json}}`, this.call.headers)
+    if (this.#sending === undefined) return write()
+    this.#sendLater(write)
+    return false
   }
 
   async onPieces(pieces: readonly Uint8Array[]): Promise<void> {
     try {
-      await this.#sendPieces(pieces)
+      const body = await this.#sendPieces('', pieces)
+      if (body !== undefined) this.#exchange.end({ status: 200, body, trailers: this.call.trailers })
     } finally {
       this.onDone?.()
     }
   }
 
-  /** Turns one piece after the other into JSON, as fast as the client takes them, and lets other work in between. */
-  async #sendPieces(pieces: readonly Uint8Array[]): Promise<void> {
-    const { headers, trailers } = this.call
-    const exchange = this.#exchange
-    let isGone = false
-    let goOn = (): void => undefined
-    exchange.onDrain = () => goOn()
-    exchange.onGone = () => {
-      isGone = true
-      goOn()
-    }
+  onMessageInPieces(pieces: readonly Uint8Array[]): void {
+    this.#sendLater(async () => {
+      const rest = await this.#sendPieces('{"result":', pieces)
+      if (rest !== undefined) this.#exchange.write(`${rest}}`, this.call.headers)
+    })
+  }
+
+  /** Calls `send` when everything before it has been sent. The service may go on after the last one. */
+  #sendLater(send: () => unknown): void {
+    const sending: Promise<unknown> = (this.#sending ?? Promise.resolve())
+      .then(send)
+      .catch((error: unknown) => this.call.fail(statusOf(error)))
+      .finally(() => {
+        if (this.#sending !== sending) return
+        this.#sending = undefined
+        this.call.drained()
+      })
+    this.#sending = sending
+  }
+
+  /**
+   * Turns one piece after the other into JSON, as fast as the client takes them, and lets other work in between.
+   *
+   * @param opening text before the message
+   * @returns the end of the message, which is not sent yet; undefined if the client has gone
+   */
+  async #sendPieces(opening: string, pieces: readonly Uint8Array[]): Promise<string | undefined> {
     const json = new PiecewiseJson(this.#method.response)
     for (const piece of pieces) {
-      const isTaken = exchange.writePart(json.add(piece), headers)
-      await new Promise<void>((resolve) => {
-        goOn = resolve
-        if (isTaken) this.#clock.soon(resolve)
-      })
-      if (isGone) return
+      const text = await this.#longWork.run(textOf(piece, json), () => !this.#isGone)
+      if (this.#isGone) return undefined
+      const isTaken = this.#exchange.writePart(opening + text, this.call.headers)
+      if (!isTaken) await new Promise<void>((resolve) => (this.#goOn = resolve))
+      opening = ''
     }
-    exchange.end({ status: 200, body: json.end(), trailers })
+    return this.#isGone ? undefined : opening + json.end()
   }
 
   bufferedBytes(): number {
@@ -93,6 +130,11 @@ export class GatewayAnswer implements LocalCaller {
   }
 
   onEnd(status: Status, byService: boolean): void {
+    if (this.#sending === undefined) this.#end(status, byService)
+    else this.#sendLater(() => this.#end(status, byService))
+  }
+
+  #end(status: Status, byService: boolean): void {
     const { headers, trailers } = this.call
     const { code } = status
     if (this.#method.serverStreaming && this.#begun) {
@@ -109,4 +151,9 @@ export class GatewayAnswer implements LocalCaller {
   onResume(): void {
     this.#exchange.resume()
   }
+}
+
+// oxlint-disable-next-line require-yield -- a single step: the client may have to read before the next one
+function* textOf(piece: Uint8Array, json: PiecewiseJson): Steps<string> {
+  return json.add(piece)
 }

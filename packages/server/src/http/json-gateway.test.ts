@@ -11,6 +11,7 @@ import type { AddressInfo } from 'node:net'
 import { after, before, describe, test } from 'node:test'
 import { ApiError, etcdserverpb } from '@etcd-ts/api'
 import type { CancelReason, Metadata, Method, StreamCall, UnaryCall } from '@etcd-ts/grpc'
+import { LongWork, systemClock } from '@etcd-ts/platform'
 import { JsonGateway } from './json-gateway.ts'
 
 const { KVService, LeaseService, MaintenanceService, WatchService } = etcdserverpb
@@ -92,6 +93,32 @@ async function ask(
     body: text,
   }
 }
+
+void test('other work has a turn between the pieces of a large answer, however fast its client is', async (context) => {
+  // Node asks for a pause after each of them, although the system takes them at once.
+  const kvs = [{ key: Buffer.from('k'), value: Buffer.alloc(60_000) }]
+  const pieces = Array.from({ length: 10 }, () => etcdserverpb.RangeResponse.encode({ kvs }))
+  let turns = 0
+  const handle = (call: UnaryCall): void => {
+    let isSent = false
+    const count = (): void => {
+      turns++
+      if (!isSent) setImmediate(count)
+    }
+    count()
+    void call.respondInPieces(pieces).then(() => (isSent = true))
+  }
+  const ranges = new Map<string, Method>([[KVService.Range.path, { kind: 'unary', handle }]])
+  const longWork = new LongWork(systemClock, { sliceMs: 0 })
+  const other = await listen(new JsonGateway(ranges, { maxConcurrentCalls: 1, longWork }))
+  context.after(() => {
+    other.closeAllConnections()
+    other.close()
+  })
+  const { body } = await ask('{}', { path: '/v3/kv/range', to: urlOf(other) })
+  assert.equal((JSON.parse(body) as { kvs: unknown[] }).kvs.length, pieces.length)
+  assert.ok(turns >= pieces.length, `${turns} turns`)
+})
 
 void describe('one request, one answer', () => {
   void test('a put', async () => {

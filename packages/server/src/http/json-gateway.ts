@@ -12,7 +12,7 @@
 import type { IncomingMessage } from 'node:http'
 import { JsonError, type JsonValue, type ServiceMethod, errorTable, gatewayMethods } from '@etcd-ts/api'
 import { Code, type ServiceTable, type Status } from '@etcd-ts/grpc'
-import { type Clock, systemClock } from '@etcd-ts/platform'
+import { type Clock, LongWork, systemClock } from '@etcd-ts/platform'
 import { answerError, targetOf } from './answer.ts'
 import { CallSlots } from './call-slots.ts'
 import type { Exchange, ExchangeLimits } from './exchange.ts'
@@ -34,6 +34,8 @@ export interface GatewayOptions {
   /** Default: 60,000. */
   readonly stallTimeoutMs?: number
   readonly clock?: Clock
+  /** Turns large messages into JSON. Default: one of its own */
+  readonly longWork?: LongWork
 }
 
 const REQUEST_MESSAGE_BYTES_MAX_DEFAULT = 2 * 1024 * 1024
@@ -59,6 +61,7 @@ export class JsonGateway {
   readonly #limits: ExchangeLimits
   readonly #slots: CallSlots
   readonly #clock: Clock
+  readonly #longWork: LongWork
   readonly #webSockets: GatewayWebSockets
 
   constructor(services: ServiceTable, options: GatewayOptions) {
@@ -71,6 +74,7 @@ export class JsonGateway {
     }
     this.#slots = new CallSlots(options.maxConcurrentCalls, CALLS_WAITING_MAX)
     this.#clock = options.clock ?? systemClock
+    this.#longWork = options.longWork ?? new LongWork(this.#clock)
     this.#webSockets = new GatewayWebSockets(this.#limits)
   }
 
@@ -112,7 +116,8 @@ export class JsonGateway {
     try {
       const timeoutMs = timeoutOf(exchange.head)
       const metadata = metadataOf(exchange.head)
-      answer = new GatewayAnswer(method, exchange, { metadata, timeoutMs, clock: this.#clock })
+      const options = { metadata, timeoutMs, clock: this.#clock, longWork: this.#longWork }
+      answer = new GatewayAnswer(method, exchange, options)
     } catch (error) {
       if (!(error instanceof RefusedHeaderError)) throw error
       exchange.end(errorEnding(error))

@@ -4,7 +4,7 @@ import { type Server, createServer } from 'node:http'
 import { type AddressInfo, type Socket, connect } from 'node:net'
 import { after, before, describe, test } from 'node:test'
 import { ApiError, etcdserverpb } from '@etcd-ts/api'
-import type { CancelReason, Metadata, Method, StreamCall } from '@etcd-ts/grpc'
+import { type CancelReason, type Metadata, type Method, type StreamCall, writePieces } from '@etcd-ts/grpc'
 import { WebSocket } from 'ws'
 import { clientHttpHandler, clientHttpUpgrade } from '../frontend/client-http.ts'
 import { JsonGateway } from './json-gateway.ts'
@@ -105,6 +105,23 @@ class Client {
     while (this.told.length < count) await new Promise<void>((resolve) => (this.#onTold = resolve))
   }
 }
+
+void test('a large message of a stream is one message, and what follows it waits', async () => {
+  const { LeaseKeepAliveResponse } = etcdserverpb
+  keepAlive = (call) => {
+    const pieces = [{ ID: 1n }, { TTL: 5n }].map((part) => LeaseKeepAliveResponse.encode(part))
+    writePieces(call, pieces)
+    call.write(LeaseKeepAliveResponse.encode({ ID: 2n, TTL: 5n }))
+    call.onDrain = () => {
+      writePieces(call, pieces)
+      call.end()
+    }
+  }
+  const client = new Client('/v3/lease/keepalive')
+  await client.send('{}')
+  assert.equal(await client.closed, 1000)
+  assert.deepEqual(client.told, [1, 2, 1].map(renewed))
+})
 
 void describe('one request, one answer', () => {
   for (const [name, message] of [

@@ -31,6 +31,11 @@ export interface LocalCaller {
    * @returns a promise that resolves when the caller has taken them, or has gone
    */
   onPieces?(pieces: readonly Uint8Array[]): Promise<void>
+  /**
+   * One large message of a stream, in place of `onMessage`. The service stops until `LocalCall.drained`. Without this function the
+   * pieces are joined.
+   */
+  onMessageInPieces?(pieces: readonly Uint8Array[]): void
   /** Bytes of the answer that are still on their way. */
   bufferedBytes(): number
   /**
@@ -148,6 +153,13 @@ export class LocalCall implements UnaryCall, StreamCall, AnswerReader {
 
   write(bytes: Uint8Array, start = 0, end = bytes.length): boolean {
     return this.#ended || this.#caller.onMessage(bytes.subarray(start, end))
+  }
+
+  writeInPieces(pieces: readonly Uint8Array[]): boolean {
+    if (this.#ended) return true
+    if (this.#caller.onMessageInPieces === undefined) return this.write(Buffer.concat(pieces))
+    this.#caller.onMessageInPieces(pieces)
+    return false
   }
 
   end(status: Status = { code: Code.Ok, message: '' }): void {

@@ -1,5 +1,5 @@
 import { etcdserverpb, sizeOfVarint, writeVarint } from '@etcd-ts/api'
-import { Code, type Method, type Status, type StreamCall } from '@etcd-ts/grpc'
+import { Code, type Method, type Status, type StreamCall, writePieces } from '@etcd-ts/grpc'
 import { type PackedPairs, type RangeResult, checkRange, hasFilter, isInKeyOrder } from '@etcd-ts/mvcc'
 import type { ServerConfig } from '../config/index.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
@@ -11,7 +11,7 @@ import type { ResponseWriter } from './response-writer.ts'
 const RESPONSE_TAG = 0x0a
 /** Like in etcd, the first chunk has so many keys, and the next ones grow to about the size of the largest request. */
 const FIRST_CHUNK_KEYS = 10
-/** More in one message would take the JSON gateway too long. */
+/** Small keys would otherwise come in messages that take a client long to decode. */
 const CHUNK_KEYS_MAX = 5000
 /** The status of a call that ends without a request. */
 const NO_REQUEST: Status = { code: Code.Unknown, message: 'EOF' }
@@ -96,7 +96,7 @@ function write(call: StreamCall, pieces: readonly Uint8Array[]): boolean {
   const prefix = new Uint8Array(1 + sizeOfVarint(length))
   prefix[0] = RESPONSE_TAG
   writeVarint(prefix, 1, length)
-  return call.write(Buffer.concat([prefix, ...pieces]))
+  return writePieces(call, [prefix, ...pieces])
 }
 
 /** Resolves when the client has read, or has gone. */
