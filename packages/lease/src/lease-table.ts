@@ -1,4 +1,4 @@
-import { leasepb } from '@etcd-ts/api'
+import { isOpenEnd, leasepb } from '@etcd-ts/api'
 import type { RowReader } from '@etcd-ts/backend'
 import { ROWS_PER_STEP, type Steps } from '@etcd-ts/platform'
 import { Lease } from './lease.ts'
@@ -58,6 +58,11 @@ export class LeaseTable {
 
   detach(leaseId: bigint, key: Uint8Array): void {
     this.leases.get(leaseId)?.detach(latin1(key))
+  }
+
+  /** @param to one zero byte for no upper end */
+  detachRange(leaseId: bigint, from: Uint8Array, to: Uint8Array): void {
+    this.leases.get(leaseId)?.detachRange(latin1(from), isOpenEnd(to) ? undefined : latin1(to))
   }
 }
 

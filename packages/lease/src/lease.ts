@@ -1,11 +1,4 @@
-const NO_KEYS: readonly string[] = []
-
-/** Several keys, and two between which they lie. */
-interface Keys {
-  readonly names: Set<string>
-  first: string
-  last: string
-}
+import { SortedMap } from '@etcd-ts/platform'
 
 /** Stands for no lease in a put. In a grant it asks the member to choose an id. */
 export const LEASE_ID_NONE = 0n
@@ -26,8 +19,8 @@ export class Lease {
   /** Monotonic time at which it is looked at, its expiry or earlier, and its place among those that are; see `DueHeap`. */
   dueMs = 0
   place = 0
-  /** One character per byte. Most leases have one key at most, which needs no set. */
-  #keys: Keys | string | undefined
+  /** One character per byte. Most leases have one key at most, which needs no map. */
+  #keys: SortedMap<string, undefined> | string | undefined
 
   constructor(id: bigint, ttl: number) {
     this.id = id
@@ -40,37 +33,54 @@ export class Lease {
   }
 
   attach(key: string): void {
-    if (this.#keys === undefined || this.#keys === key) this.#keys = key
-    else {
-      if (typeof this.#keys === 'string') {
-        const only = this.#keys
-        this.#keys = { names: new Set([only]), first: only, last: only }
-      }
-      this.#keys.names.add(key)
-      if (key < this.#keys.first) this.#keys.first = key
-      else if (key > this.#keys.last) this.#keys.last = key
+    if (this.#keys === undefined || this.#keys === key) {
+      this.#keys = key
+      return
     }
+    if (typeof this.#keys === 'string') {
+      const only = this.#keys
+      this.#keys = new SortedMap(compare)
+      this.#keys.set(only, undefined)
+    }
+    this.#keys.set(key, undefined)
   }
 
   detach(key: string): void {
     if (this.#keys === key) this.#keys = undefined
-    else if (typeof this.#keys === 'object') this.#keys.names.delete(key)
+    else if (typeof this.#keys === 'object') this.#keys.delete(key)
+  }
+
+  /** Detaches the keys of `[from, to)`. @param to undefined for no upper end */
+  detachRange(from: string, to: string | undefined): void {
+    const keys = this.#keys
+    if (typeof keys === 'object') keys.deleteRange(from, to)
+    else if (keys !== undefined && keys >= from && (to === undefined || keys < to)) this.#keys = undefined
   }
 
   get keyCount(): number {
     if (this.#keys === undefined) return 0
-    return typeof this.#keys === 'string' ? 1 : this.#keys.names.size
+    return typeof this.#keys === 'string' ? 1 : this.#keys.size
   }
 
-  /** In no particular order, one character per byte. */
-  keys(): Iterable<string> {
-    if (this.#keys === undefined) return NO_KEYS
-    return typeof this.#keys === 'string' ? [this.#keys] : this.#keys.names
+  /** The keys in order, one character per byte. Those that are attached or detached after the first one make no difference. */
+  *keys(): Iterable<string> {
+    for (const run of this.keyRuns()) yield* run
   }
 
-  /** Two keys between which all keys lie, or which they are; undefined without keys. */
+  /** The same as `keys`, in runs of up to 128. */
+  keyRuns(): Iterable<readonly string[]> {
+    if (typeof this.#keys === 'object') return this.#keys.copy().keyRuns()
+    return this.#keys === undefined ? [] : [[this.#keys]]
+  }
+
+  /** The first key and the last one; undefined without keys. */
   span(): { readonly first: string; readonly last: string } | undefined {
-    if (typeof this.#keys === 'string') return { first: this.#keys, last: this.#keys }
-    return this.#keys === undefined || this.#keys.names.size === 0 ? undefined : this.#keys
+    const keys = this.#keys
+    if (typeof keys === 'string') return { first: keys, last: keys }
+    return keys === undefined || keys.size === 0 ? undefined : { first: keys.firstKey!, last: keys.lastKey! }
   }
+}
+
+function compare(a: string, b: string): number {
+  return a > b ? 1 : a === b ? 0 : -1
 }

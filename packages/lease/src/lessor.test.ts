@@ -124,6 +124,30 @@ void test('keys hang on leases, each once, and come in the order of their bytes'
   lessor.detach(7n, bytes('a'))
 })
 
+void test('a range of keys is detached at once', () => {
+  const world = new World()
+  const { lessor } = world
+  for (const id of [1n, 2n]) lessor.grant(id, 10n)
+  for (const key of ['a', 'b', 'b\xff', 'c', '\xff']) lessor.attach(1n, bytes(key))
+  lessor.attach(2n, bytes('c'))
+  for (const id of [1n, 2n, 7n]) lessor.detachRange(id, bytes('b'), bytes('c'))
+  assert.deepEqual([world.keys(1n), world.keys(2n)], [['a', 'c', '\xff'], ['c']])
+  for (const id of [1n, 2n]) lessor.detachRange(id, bytes('c'), bytes('\0'))
+  assert.deepEqual([world.keys(1n), world.keys(2n)], [['a'], []])
+})
+
+void test('a list of very many keys has those of its first step', () => {
+  const { lessor } = new World()
+  lessor.grant(1n, 10n)
+  const names = Array.from({ length: 1000 }, (_, i) => String(1000 + i))
+  for (const name of names.toReversed()) lessor.attach(1n, bytes(name))
+  const steps = lessor.keyNamesInSteps(1n)
+  assert.equal(steps.next().done, false)
+  lessor.attach(1n, bytes('1500a'))
+  lessor.detachRange(1n, bytes('1700'), bytes('1900'))
+  assert.deepEqual(allAtOnce(steps), names)
+})
+
 void test('one key comes and goes', () => {
   const world = new World()
   const { lessor } = world

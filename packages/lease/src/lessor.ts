@@ -113,6 +113,11 @@ export class Lessor {
     this.#table.detach(leaseId, key)
   }
 
+  /** Detaches all keys of `[from, to)`. @param to one zero byte for no upper end */
+  detachRange(leaseId: bigint, from: Uint8Array, to: Uint8Array): void {
+    this.#table.detachRange(leaseId, from, to)
+  }
+
   /**
    * Makes a lease.
    *
@@ -132,28 +137,17 @@ export class Lessor {
 
   /** Returns the keys of a lease, in ascending order of their bytes. @throws ApiError `leaseNotFound` */
   keysOf(leaseId: bigint): Uint8Array[] {
-    return allAtOnce(this.keysInSteps(leaseId))
+    return Array.from(this.#known(leaseId).keys(), (name) => Buffer.from(name, 'latin1'))
   }
 
-  /** Does the same as `keysOf`, for any number of keys. It returns those that were attached at the first step. */
-  *keysInSteps(leaseId: bigint): Steps<Uint8Array[]> {
-    const keys: Uint8Array[] = []
-    for (const name of yield* this.keyNamesInSteps(leaseId)) {
-      keys.push(Buffer.from(name, 'latin1'))
-      if (keys.length % this.#perStep === 0) yield
-    }
-    return keys
-  }
-
-  /** Does the same as `keysInSteps`, with one character per byte, which takes less memory. */
+  /**
+   * Does the same as `keysOf`, for any number of keys, with one character per byte, which takes less memory. It returns those that
+   * were attached at the first step.
+   */
   *keyNamesInSteps(leaseId: bigint): Steps<readonly string[]> {
-    const keys = [...this.#known(leaseId).keys()]
-    const runs = new SortedRuns<string>((a, b) => (a < b ? -1 : 1), Infinity)
-    for (let i = 0; i < keys.length; i += this.#perStep) {
-      if (i > 0) yield
-      yield* runs.add(keys.slice(i, i + this.#perStep))
-    }
-    return yield* runs.all()
+    const names: string[] = []
+    for (const name of this.#known(leaseId).keys()) if (names.push(name) % this.#perStep === 0) yield
+    return names
   }
 
   /** Ends a lease. The caller deletes its keys before that. @throws ApiError `leaseNotFound` */

@@ -25,6 +25,14 @@ export interface ManyChangesListener {
   readable(): void
 }
 
+/** Takes a revision with very many wanted changes in parts, so that nobody has an object for each of them at once. */
+export interface PartsListener {
+  /** A revision is large if it has more wanted changes than this. It is the only one that its call reads. */
+  readonly changesMax: number
+  /** Receives the next changes of the revision. */
+  take(revision: number, changes: readonly Change[]): Steps<void>
+}
+
 const reader = new KeyValueReader()
 
 /** Changes of a revision that somebody wants. */
@@ -38,19 +46,23 @@ export class ChangeReading {
   readonly #rows: Rows
   readonly #limits: ChangeLimits
   readonly #isWanted: (key: string) => boolean
+  readonly #parts: PartsListener | undefined
   readonly #copies = new RowCopies()
   readonly found: Found[] = []
   /** The revision that is being read, and whether the piece ends with it. */
   #main = 0
   #isFull = false
+  /** Whether that revision is handed over in parts. */
+  #isLarge = false
   #seen = 0
   #count = 0
   #bytes = 0
 
-  constructor(rows: Rows, limits: ChangeLimits, isWanted: (key: string) => boolean) {
+  constructor(rows: Rows, limits: ChangeLimits, isWanted: (key: string) => boolean, parts?: PartsListener) {
     this.#rows = rows
     this.#limits = limits
     this.#isWanted = isWanted
+    this.#parts = parts
   }
 
   /**
@@ -68,6 +80,16 @@ export class ChangeReading {
         if (rows++ >= rowsPerStep) start = new Uint8Array(key)
         return start === undefined && this.#add(key, value)
       })
+      const last = this.found.at(-1)
+      const parts = this.#parts
+      if (last !== undefined && parts !== undefined) {
+        this.#isLarge ||= last.revision === this.#main && last.changes.length > parts.changesMax
+        if (this.#isLarge) {
+          this.found.pop()
+          if (this.found.length > 0) return last.revision
+          yield* parts.take(last.revision, last.changes)
+        }
+      }
       if (this.#isFull) return this.#main
       if (start !== undefined) yield
     }
@@ -81,7 +103,8 @@ export class ChangeReading {
     if (revision !== this.#main) {
       const { rowsMax, changesMax, bytesMax } = this.#limits
       this.#main = revision
-      this.#isFull = this.#seen >= rowsMax || this.#count >= changesMax || this.#bytes >= bytesMax
+      this.#isFull =
+        this.#isLarge || this.#seen >= rowsMax || this.#count >= changesMax || this.#bytes >= bytesMax
       if (this.#isFull) return false
     }
     this.#seen++

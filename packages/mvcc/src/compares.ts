@@ -6,7 +6,7 @@ import type { NumberField } from './leaf-numbers.ts'
 import { checkNumbers } from './leaf-ranges.ts'
 import { toBound } from './range-steps.ts'
 import type { Rows } from './rows.ts'
-import type { TxnView } from './txn.ts'
+import type { TxnView } from './txn-run.ts'
 
 const { CompareResult, CompareTarget } = etcdserverpb
 /** To check a number that the index has takes so much less time than other work on a row. */

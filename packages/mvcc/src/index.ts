@@ -6,6 +6,7 @@ export type {
   Change,
   DeleteRangeResult,
   HashKvResult,
+  LateRead,
   OperationResult,
   Pairs,
   PutResult,

@@ -232,6 +232,17 @@ void test('enough keys for several pages of leaves, added up, down and at random
   }
 })
 
+void test('tidying joins small leaves up to the last page', () => {
+  const index = new KeyIndex(new SeededRandom(1).bytes(8))
+  const keys = Array.from({ length: 70_000 }, (_, i) => bytes(String(100_000 + i)))
+  for (const key of keys) index.put(index.add(key), 1, 0, 1, 1)
+  for (const [i, key] of keys.entries()) if (i % 1000 > 0) index.tombstone(index.find(key), 2, i)
+  for (let id = 1; id !== 0;) id = index.compact(id, 1000, 3)
+  for (let place = index.tidy(0, 1); place !== 0;) place = index.tidy(place, 1)
+  index.order.seek(keys[0]!, 0, keys[0]!.length)
+  assert.equal(index.order.count(index.order.leaf), 70)
+})
+
 void test('memory of removed keys is given back or used again', () => {
   const index = new KeyIndex(new SeededRandom(1).bytes(8))
   let main = 1

@@ -78,6 +78,11 @@ export class KeyOrder {
     return this.#leased[leaf]!
   }
 
+  /** The lease of those keys of a leaf that have one, if any do; 0n if they may have several. */
+  soleLease(leaf: number): bigint {
+    return this.#lease[leaf]!
+  }
+
   /** Whether all keys of a leaf that can be read now have this lease. It may miss that, but not claim it wrongly. */
   isLeasedBy(leaf: number, lease: bigint): boolean {
     return this.#leased[leaf] === this.#live[leaf] && this.#lease[leaf] === lease
@@ -428,7 +433,7 @@ export class KeyOrder {
     ) {
       this.#movePageTail(next, 0, page)
       this.#removeFromRoot(place + 1)
-      return place
+      return place === 0 ? this.tidy(place) : place // 0 would say that all are done
     }
     return place + 1 < this.#rootCount ? place + 1 : 0
   }

@@ -3,16 +3,33 @@
  * thousandth of the time that reading the range takes, so those who wait for it hardly notice.
  */
 import type { KeyIndex } from './key-index.ts'
+import type { KeyRange } from './late-reads.ts'
 import type { NumberField } from './leaf-numbers.ts'
 
+/** So many steps fit into one turn. */
+export const STEPS_AT_ONCE = 16
+/** What is read at once has about as many bytes as this for each row that it may have. */
+export const BYTES_A_ROW = 1024
 /** To estimate the size of a range, every eighth key is looked at, in the first leaves and then in every sixteenth. */
 const SLOTS_PER_KEY_SEEN = 8
 const LEAVES_SEEN = 16
+/** To look at the lease of each key of a leaf takes as long as to delete so many leaves. */
+const LEAVES_FOR_SEVERAL_LEASES = 32
 
 /** Whether more than about `keysMax` keys lie in `[from, to)`, be they deleted. */
 export function hasMore({ order }: KeyIndex, from: Uint8Array, to: Uint8Array, keysMax: number): boolean {
   order.seekRange(from, to)
   return order.isFar(keysMax)
+}
+
+/** Whether a range has too many keys, or bytes, to be read in one turn of the event loop. */
+export function isLarge(index: KeyIndex, { key, rangeEnd }: KeyRange, rowsPerStep: number): boolean {
+  if (rangeEnd.length === 0) return false
+  const rowsMax = STEPS_AT_ONCE * rowsPerStep
+  return (
+    hasMore(index, key, rangeEnd, rowsMax) ||
+    estimateBytes(index, key, rangeEnd, Infinity, false) > rowsMax * BYTES_A_ROW
+  )
 }
 
 /** Estimates the size of the newest rows of the first `limit` keys of `[from, to)`, in bytes, from a few of them. */
@@ -52,11 +69,18 @@ export interface DeletedLeaves {
   readonly next: Uint8Array | undefined
 }
 
+/** What `deleteLeaves` does about leases. */
+export interface LeafLeases {
+  /** The lease whose keys are deleted, and no others; it has to end afterwards. 0n for all keys. */
+  readonly only: bigint
+  /** Is told each lease that loses keys, once or more. Without it, the keys that have a lease are left to the caller. */
+  readonly losing?: ((lease: bigint) => void) | undefined
+}
+
 /**
- * Deletes the leaves at the beginning of `[from, to)` whose keys need not be looked at. It ends before a leaf that is not wholly in
- * the range, or whose keys have to be taken from their leases.
+ * Deletes the leaves at the beginning of `[from, to)` whose keys need not be deleted one by one. It ends before a leaf that is not
+ * wholly in the range, or whose keys are left to the caller.
  *
- * @param lease 0n, or the lease whose keys are deleted, and no others; it has to end afterwards
  * @param sub of the first key; the others follow
  * @param leavesMax leaves to look at
  */
@@ -64,7 +88,7 @@ export function deleteLeaves(
   index: KeyIndex,
   from: Uint8Array,
   to: Uint8Array,
-  lease: bigint,
+  { only, losing }: LeafLeases,
   main: number,
   sub: number,
   leavesMax: number,
@@ -77,15 +101,30 @@ export function deleteLeaves(
   for (; seen < leavesMax && order.leaf !== order.endLeaf; seen++) {
     const { leaf } = order
     const hasLeases = order.leased(leaf) > 0
-    if (hasLeases && (lease === 0n || !order.isLeasedBy(leaf, lease))) break
+    if (hasLeases && losing !== undefined) seen += tellLeases(index, leaf, losing)
+    else if (hasLeases && (only === 0n || !order.isLeasedBy(leaf, only))) break
     const live = order.live(leaf)
-    if (live > 0 && (hasLeases || lease === 0n)) {
+    if (live > 0 && (hasLeases || only === 0n)) {
       index.deleteLeaf(leaf, main, sub + deleted)
       deleted += live
     }
     order.next()
   }
   return { deleted, next: seen === 0 && order.leaf >= 0 ? from : nextKey(index) }
+}
+
+/** Tells the leases that the keys of a leaf have. @returns as how many more leaves that counts */
+function tellLeases({ order, table }: KeyIndex, leaf: number, tell: (lease: bigint) => void): number {
+  const sole = order.soleLease(leaf)
+  if (sole !== 0n) {
+    tell(sole)
+    return 0
+  }
+  for (let slot = 0; slot < order.count(leaf); slot++) {
+    const id = order.id(leaf, slot)
+    if (table.hasLease(id)) tell(table.lease(id))
+  }
+  return LEAVES_FOR_SEVERAL_LEASES
 }
 
 /** The key at which the order stands, or undefined at its end. */

@@ -6,8 +6,14 @@ export interface LeaseIndex {
   has(leaseId: bigint): boolean
   /** Attaches `key` to the lease, which exists. The bytes are valid only during the call. */
   attach(leaseId: bigint, key: Uint8Array): void
-  /** Detaches `key` from the lease. The bytes are valid only during the call. */
+  /** Detaches `key` from the lease, unless `detachRange` has done that. The bytes are valid only during the call. */
   detach(leaseId: bigint, key: Uint8Array): void
+  /**
+   * Detaches all keys of `[from, to)` from the lease. Without it, a large deletion has to detach them one by one.
+   *
+   * @param to one zero byte for no upper end
+   */
+  detachRange?(leaseId: bigint, from: Uint8Array, to: Uint8Array): void
 }
 
 /** A lease index without leases. */

@@ -62,6 +62,19 @@ class LeasedKeys implements LeaseIndex {
   }
 }
 
+/** Leases that lose the keys of a whole range at once. */
+class RangeLeasedKeys extends LeasedKeys {
+  override detach(lease: bigint, key: Uint8Array): void {
+    this.keys.get(lease)?.delete(textOf(key))
+  }
+
+  detachRange(lease: bigint, from: Uint8Array, to: Uint8Array): void {
+    const keys = this.keys.get(lease)!
+    for (const key of keys)
+      if (key >= textOf(from) && (textOf(to) === '\0' || key < textOf(to))) keys.delete(key)
+  }
+}
+
 const textOf = (key: Uint8Array): string => Buffer.from(key).toString('latin1')
 
 type Change = (store: MvccStore, leases: LeasedKeys) => Steps<DeleteRangeResult | TxnResult | void>
@@ -212,6 +225,26 @@ for (const size of sizes) {
     })
   }
 }
+
+for (const { name, leaseOf } of [
+  { name: 'one lease', leaseOf: () => 1n },
+  { name: 'a few leases, or none', leaseOf: (i) => BigInt(i % 3) },
+  { name: 'a lease for each key', leaseOf: (i) => BigInt(i + 1) },
+] satisfies { name: string; leaseOf: (i: number) => bigint }[])
+  void test(`a large deletion takes its keys from their leases, and no others: ${name}`, async (context) => {
+    const leases = new RangeLeasedKeys()
+    const opened = await TestStore.open(context, { leases })
+    const put = (i: number): unknown => opened.store.put(putRequest(keyOf(i), '', { lease: leaseOf(i) }))
+    for (let i = 0; i < 4000; i++) put(i)
+    const isKept = (i: number): boolean => i < 200 || i === 1000 || i >= 3500
+    const kept = leases.sorted().filter((line) => isKept(Number(line.slice(-4))))
+    assert.equal(opened.store.deleteRange(deleteRequest(keyOf(200), keyOf(3500))).deleted, 3300)
+    put(1000)
+    same(leases.sorted(), kept, 'at once')
+    leases.keys.clear()
+    await opened.reopen()
+    same(leases.sorted(), kept, 'after a restart')
+  })
 
 for (const seed of seeds({ ci: 8, local: 1 })) {
   void test(`a crash leaves all rows of a large deletion or none, seed ${seed}`, async (context) => {

@@ -1,6 +1,7 @@
 import { ApiError, type etcdserverpb } from '@etcd-ts/api'
 import { ROWS_PER_STEP, type Steps } from '@etcd-ts/platform'
 import { KeyValueReader } from './key-value.ts'
+import { BYTES_A_ROW } from './leaf-ranges.ts'
 import { KVS_TAG, PackedPairs } from './packed-pairs.ts'
 import {
   type StepOptions,
@@ -12,9 +13,6 @@ import {
 } from './range-steps.ts'
 import type { Pairs, RangeResult } from './results.ts'
 import { CACHED_RANGE_ROWS_MAX, type Rows } from './rows.ts'
-
-/** What is read at once has about as many bytes as this for each row that it may have. */
-const BYTES_A_ROW = 1024
 
 const NONE: readonly Uint8Array[] = []
 const reader = new KeyValueReader()

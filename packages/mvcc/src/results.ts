@@ -2,6 +2,7 @@
  * The results of a store's operations. Key-value pairs are encoded mvccpb.KeyValue messages, ready to be sent. Their bytes
  * never change, so the caller may keep them. But a small pair may keep a megabyte of its neighbours in memory.
  */
+import type { etcdserverpb } from '@etcd-ts/api'
 import type { Steps } from '@etcd-ts/platform'
 import type { PackedPairs } from './packed-pairs.ts'
 
@@ -25,16 +26,24 @@ export interface PutResult {
   readonly prevKv: Uint8Array | undefined
 }
 
+/**
+ * Reads pairs for the answer to a write, which are so many that the next write should not wait for them. The caller takes the first
+ * step in the turn in which the write ends. That step only keeps compactions away, until the last step or `return`.
+ *
+ * @throws ApiError `stopped`
+ */
+export interface LateRead<Result> extends Steps<Result> {
+  /** What it reads, so that the caller can estimate the size. */
+  readonly ranges: readonly etcdserverpb.RangeRequest[]
+}
+
 export interface DeleteRangeResult {
   readonly kind: 'deleteRange'
   readonly revision: number
   readonly deleted: number
   readonly prevKvs: Pairs
-  /**
-   * Reads `prevKvs` if they are so many that the next write should not wait for them. Who wants them takes the first step in the
-   * turn in which the result is there; from then on, compactions leave them alone.
-   */
-  readonly unread?: Steps<PackedPairs>
+  /** Reads `prevKvs`, if they are missing in this result. */
+  readonly unread?: LateRead<PackedPairs>
 }
 
 export interface TxnResult {
@@ -44,6 +53,8 @@ export interface TxnResult {
   readonly succeeded: boolean
   /** Of the branch that ran, one for each operation. */
   readonly responses: readonly OperationResult[]
+  /** Reads the whole result if pairs are missing in this one. */
+  readonly unread?: LateRead<TxnResult>
 }
 
 export type OperationResult = RangeResult<Pairs> | PutResult | DeleteRangeResult | TxnResult

@@ -1,13 +1,19 @@
 import { ApiError, type etcdserverpb } from '@etcd-ts/api'
 import type { Backend, RowReader } from '@etcd-ts/backend'
 import { type Clock, ROWS_PER_STEP, type Steps, allAtOnce } from '@etcd-ts/platform'
-import { type ChangeLimits, type ChangeListener, ChangeReading, type ManyChangesListener } from './changes.ts'
+import {
+  type ChangeLimits,
+  type ChangeListener,
+  ChangeReading,
+  type ManyChangesListener,
+  type PartsListener,
+} from './changes.ts'
 import { Compactions } from './compactions.ts'
-import { readDeletedPairs } from './deleted-pairs.ts'
 import { hashBackend, hashHistory } from './hash.ts'
 import { KeyIndex } from './key-index.ts'
 import { KeyValueReader } from './key-value.ts'
-import { estimateBytes } from './leaf-ranges.ts'
+import { type KeyRange, deletedRange, lateRead, readDeletedPairs } from './late-reads.ts'
+import { estimateBytes, hasMore, isLarge } from './leaf-ranges.ts'
 import { type LeaseIndex, noLeases } from './lease-index.ts'
 import { LongReads } from './long-reads.ts'
 import type { PackedPairs } from './packed-pairs.ts'
@@ -19,7 +25,8 @@ import { Rows } from './rows.ts'
 import { ScanStopped } from './scan.ts'
 import type { MvccStoreOptions } from './store-options.ts'
 import { Turns, inTurns } from './turns.ts'
-import { type TxnView, checkTxnRevisions, isReadOnlyTxn, readTxn, writeTxn } from './txn.ts'
+import { checkTxnRevisions, isReadOnlyTxn, readTxn, writeTxn } from './txn.ts'
+import type { TxnView } from './txn-run.ts'
 import { WriteTxn } from './write-txn.ts'
 
 const CACHE_BYTES = 32 * 1024 * 1024
@@ -189,6 +196,16 @@ export class MvccStore {
     return readSmallRange(request, this.#rows, this.#revision, this.compactedRevision, rowsMax)
   }
 
+  /** Whether more than about `keysMax` keys lie in `[from, to)`, be they deleted. It takes a thousandth of the time to read them. */
+  hasMoreKeys(from: Uint8Array, to: Uint8Array, keysMax: number): boolean {
+    return hasMore(this.#rows.index, from, to, keysMax)
+  }
+
+  /** Whether a range has too many keys, or bytes, to be read in one turn of the event loop. */
+  isLarge(range: KeyRange): boolean {
+    return isLarge(this.#rows.index, range, this.#rowsPerStep)
+  }
+
   /** Estimates the size of a range's answer in bytes. */
   rangeBytes(request: etcdserverpb.RangeRequest): number {
     const { key, rangeEnd, keysOnly } = request
@@ -232,12 +249,15 @@ export class MvccStore {
    */
   *deleteRangeInSteps(request: etcdserverpb.DeleteRangeRequest): Steps<DeleteRangeResult> {
     const txn = this.#begin()
-    if (!request.prevKv || !txn.isVeryLarge(request)) return yield* txn.run(txn.deleteRange(request))
+    if (!request.prevKv || !this.isLarge(request)) return yield* txn.run(txn.deleteRange(request))
     const before = this.#revision
     const result = yield* txn.run(txn.deleteRange({ ...request, prevKv: false }))
-    const { signal } = this.#present
-    const unread = readDeletedPairs(request, before, this.#rows, this.#rowsPerStep, this.#longReads, signal)
-    return { ...result, unread }
+    const range = deletedRange(request)
+    const steps = readDeletedPairs(range, before, this.#rows, this.#rowsPerStep)
+    return {
+      ...result,
+      unread: lateRead({ ranges: [range], steps }, before, this.#longReads, this.#present.signal),
+    }
   }
 
   /** Deletes those of `keys` that exist, in the given order and as one revision. */
@@ -246,7 +266,7 @@ export class MvccStore {
   }
 
   /** Does the same as `deleteKeys`. Revoking a lease does this. */
-  deleteKeysInSteps(keys: readonly Uint8Array[]): Steps<void> {
+  deleteKeysInSteps(keys: Iterable<Uint8Array>): Steps<void> {
     const txn = this.#begin()
     return txn.run(txn.deleteKeys(keys))
   }
@@ -268,15 +288,18 @@ export class MvccStore {
   /**
    * Runs a txn that `checkTxn` has accepted.
    *
+   * @param readsLater whether a txn that writes may leave large reads to `unread` of its result
    * @throws ApiError `keyNotFound`, `leaseNotFound`, `futureRevision`, `compacted`. Nothing has been written then, with
    * one exception, which `checkTxnRevisions` all but excludes: a range at the top level of a txn that also writes
    */
-  *txnInSteps(request: etcdserverpb.TxnRequest): Steps<TxnResult> {
+  *txnInSteps(request: etcdserverpb.TxnRequest, readsLater = false): Steps<TxnResult> {
     if (isReadOnlyTxn(request)) return yield* this.#read((view) => readTxn(request, view))
     const txn = this.#begin()
-    const { result, rangeError } = yield* txn.run(writeTxn(request, txn, this.#view()))
+    const view = this.#view()
+    const { result, rangeError, unread } = yield* txn.run(writeTxn(request, txn, view, readsLater))
     if (rangeError !== undefined) throw rangeError
-    return result
+    if (unread === undefined) return result
+    return { ...result, unread: lateRead(unread, view.compacted, this.#longReads, this.#present.signal) }
   }
 
   /**
@@ -390,6 +413,7 @@ export class MvccStore {
    *
    * @param limits the call ends with the revision that reaches one of them
    * @param isWanted is called with each key, as a string with one character for each byte; it must not call the store
+   * @param parts gets a large revision, instead of `visit`
    * @returns the revision to continue from
    * @throws ApiError `compacted` when some changes since `from` have been compacted
    */
@@ -398,9 +422,10 @@ export class MvccStore {
     limits: ChangeLimits,
     isWanted: (key: string) => boolean,
     visit: ChangeListener,
+    parts?: PartsListener,
   ): Steps<number> {
     if (from < this.compactedRevision) throw new ApiError('compacted')
-    const reading = new ChangeReading(this.#rows, limits, isWanted)
+    const reading = new ChangeReading(this.#rows, limits, isWanted, parts)
     const steps = reading.read(from, this.readableRevision, CHANGES_A_ROW * this.#rowsPerStep)
     const next = yield* this.#longReads.run(steps, from, this.#present.signal)
     // Not from within the scan: who looks at changes may read the store.

@@ -1,27 +1,11 @@
-import { ApiError, type etcdserverpb, isOpenEnd } from '@etcd-ts/api'
+import { ApiError, type etcdserverpb } from '@etcd-ts/api'
 import type { Steps } from '@etcd-ts/platform'
 import { holdsForKey, holdsForRange } from './compares.ts'
-import type { LeaseIndex } from './lease-index.ts'
+import { type Reading, covers } from './late-reads.ts'
 import { readRangeInSteps } from './range.ts'
 import type { OperationResult, TxnResult } from './results.ts'
-import type { Rows } from './rows.ts'
+import { type Path, TxnRun, type TxnView, rangeError } from './txn-run.ts'
 import type { WriteTxn } from './write-txn.ts'
-
-/** Which branch of a txn runs, and of each txn nested in that branch, in order. */
-interface Path {
-  readonly succeeded: boolean
-  readonly operations: readonly etcdserverpb.RequestOp[]
-  readonly nested: readonly Path[]
-}
-
-/** What a txn sees of the store before it does anything. */
-export interface TxnView {
-  readonly rows: Rows
-  readonly leases: LeaseIndex
-  readonly current: number
-  readonly compacted: number
-  readonly rowsPerStep: number
-}
 
 /** Whether a txn has only ranges, so that it does not have to go through the log. With a nested txn this is false. */
 export function isReadOnlyTxn(request: etcdserverpb.TxnRequest): boolean {
@@ -83,11 +67,6 @@ function checkKept({ operations, nested }: Path, deletions: etcdserverpb.DeleteR
   }
 }
 
-function covers({ key: from, rangeEnd: to }: etcdserverpb.DeleteRangeRequest, key: Uint8Array): boolean {
-  if (to.length === 0) return Buffer.compare(from, key) === 0
-  return Buffer.compare(from, key) <= 0 && (isOpenEnd(to) || Buffer.compare(key, to) < 0)
-}
-
 /** @param depth ranges in fewer txns than this are not checked */
 function checkRanges({ operations, nested }: Path, view: TxnView, depth: number): void {
   let next = 0
@@ -98,16 +77,6 @@ function checkRanges({ operations, nested }: Path, view: TxnView, depth: number)
       if (error !== undefined) throw error
     }
   }
-}
-
-/** A negative revision is no way to ask for the newest one here, as it is in a range by itself. */
-function rangeError(
-  { revision }: etcdserverpb.RangeRequest,
-  { current, compacted }: TxnView,
-): ApiError | undefined {
-  if (revision === 0n) return undefined
-  if (revision > current) return new ApiError('futureRevision')
-  return revision < compacted ? new ApiError('compacted') : undefined
 }
 
 /** Whether any range in a txn asks for a revision, on whichever path. Without one, `checkTxnRevisions` finds nothing. */
@@ -156,6 +125,8 @@ export interface WrittenTxn {
   readonly result: TxnResult
   /** A range could not be read. The writes have been made all the same. */
   readonly rangeError: ApiError | undefined
+  /** Completes `result`, if large reads were left for later. */
+  readonly unread: Reading<TxnResult> | undefined
 }
 
 /**
@@ -165,54 +136,20 @@ export interface WrittenTxn {
  * top level. Members that have no client waiting for the answer leave these ranges out, and cannot fail on them; so
  * nobody may, or members would differ (etcd issue 18667).
  *
+ * @param readsLater whether large reads are left for later, where that gives the same result
  * @throws ApiError `keyNotFound`, `leaseNotFound`, `futureRevision`, `compacted`; nothing has been written then
  */
-export function* writeTxn(request: etcdserverpb.TxnRequest, txn: WriteTxn, view: TxnView): Steps<WrittenTxn> {
+export function* writeTxn(
+  request: etcdserverpb.TxnRequest,
+  txn: WriteTxn,
+  view: TxnView,
+  readsLater: boolean,
+): Steps<WrittenTxn> {
   const path = yield* choosePath(request, view)
   checkPuts(path, view)
   checkRanges(path, view, 1)
   checkKept(path, [])
-  const run = new Run(txn, view)
-  return { result: yield* runPath(path, run, true), rangeError: run.rangeError }
-}
-
-/** What the operations of a txn have in common. */
-class Run {
-  readonly txn: WriteTxn
-  readonly view: TxnView
-  rangeError: ApiError | undefined = undefined
-
-  constructor(txn: WriteTxn, view: TxnView) {
-    this.txn = txn
-    this.view = view
-  }
-}
-
-function* runPath({ succeeded, operations, nested }: Path, run: Run, isTop: boolean): Steps<TxnResult> {
-  const { txn } = run
-  const responses: OperationResult[] = []
-  let next = 0
-  for (let i = 0; i < operations.length; i++) {
-    const inner = operations[i]!.request
-    switch (inner?.case) {
-      case 'requestPut':
-        responses.push(txn.put(inner.value))
-        break
-      case 'requestDeleteRange':
-        responses.push(yield* txn.deleteRange(inner.value))
-        break
-      case 'requestTxn':
-        responses.push(yield* runPath(nested[next++]!, run, false))
-        break
-      case 'requestRange': {
-        const error = isTop ? rangeError(inner.value, run.view) : undefined
-        run.rangeError ??= error
-        if (error === undefined) responses.push(yield* txn.range(inner.value))
-        break
-      }
-      case undefined: // refused before it was proposed
-        break
-    }
-  }
-  return { kind: 'txn', revision: txn.revision, succeeded, responses }
+  const run = new TxnRun(path, txn, view, readsLater)
+  const result = yield* run.write()
+  return { result, rangeError: run.rangeError, unread: run.unread(result) }
 }

@@ -2,16 +2,13 @@ import { ApiError, type etcdserverpb } from '@etcd-ts/api'
 import type { LateRows } from '@etcd-ts/backend'
 import type { Steps } from '@etcd-ts/platform'
 import { KeyValueReader, deletedKeyValue } from './key-value.ts'
-import { deleteLeaves, hasMore } from './leaf-ranges.ts'
+import { type LeafLeases, STEPS_AT_ONCE, deleteLeaves, hasMore } from './leaf-ranges.ts'
 import type { LeaseIndex } from './lease-index.ts'
 import { readRangeInSteps } from './range.ts'
 import { PREV_KVS_TAG, PackedPairs } from './packed-pairs.ts'
 import type { Change, DeleteRangeResult, Pairs, PutResult, RangeResult } from './results.ts'
 import { revisionKey } from './revision-key.ts'
 import type { Rows } from './rows.ts'
-
-/** A transaction has very many changes if they are more than this, times the rows of a step. Nobody makes a list of them then. */
-const STEPS_LISTED_MAX = 16
 
 const reader = new KeyValueReader()
 
@@ -88,8 +85,9 @@ export class WriteTxn {
     }
   }
 
+  /** A transaction has very many changes if they are more than this. Nobody makes a list of them then. */
   get #changesListedMax(): number {
-    return STEPS_LISTED_MAX * this.#rowsPerStep
+    return STEPS_AT_ONCE * this.#rowsPerStep
   }
 
   #becomeVeryLarge(): void {
@@ -159,9 +157,10 @@ export class WriteTxn {
         this.#delete(id, key)
       }
     } else {
-      if (this.isVeryLarge({ key, rangeEnd })) this.#becomeVeryLarge()
+      if (this.#isVeryLarge(key, rangeEnd)) this.#becomeVeryLarge()
+      const leases = { only: 0n, losing: this.#detacher(key, rangeEnd) }
       for (let from: Uint8Array | undefined = key; from !== undefined;) {
-        const next: Uint8Array | undefined = prevKv ? from : this.#deleteLeaves(from, rangeEnd, 0n)
+        const next: Uint8Array | undefined = prevKv ? from : this.#deleteLeaves(from, rangeEnd, leases)
         if (next !== from) from = next
         else {
           from = index.collectPart(from, rangeEnd, Infinity, this.#rowsPerStep)
@@ -183,9 +182,9 @@ export class WriteTxn {
    */
   *deleteLeased(lease: bigint, from: Uint8Array, to: Uint8Array): Steps<void> {
     const { index } = this.#rows
-    if (this.isVeryLarge({ key: from, rangeEnd: to })) this.#becomeVeryLarge()
+    if (this.#isVeryLarge(from, to)) this.#becomeVeryLarge()
     for (let start: Uint8Array | undefined = from; start !== undefined;) {
-      const next: Uint8Array | undefined = this.#deleteLeaves(start, to, lease)
+      const next: Uint8Array | undefined = this.#deleteLeaves(start, to, { only: lease })
       if (next !== start) start = next
       else {
         start = index.collectPart(start, to, Infinity, this.#rowsPerStep)
@@ -198,24 +197,35 @@ export class WriteTxn {
   }
 
   /** Whether a range has so many keys that nobody makes a list of their changes. */
-  isVeryLarge({ key, rangeEnd }: Pick<etcdserverpb.DeleteRangeRequest, 'key' | 'rangeEnd'>): boolean {
-    return rangeEnd.length > 0 && hasMore(this.#rows.index, key, rangeEnd, this.#changesListedMax)
+  #isVeryLarge(key: Uint8Array, rangeEnd: Uint8Array): boolean {
+    return hasMore(this.#rows.index, key, rangeEnd, this.#changesListedMax)
   }
 
   /**
    * Deletes whole leaves of the index at the beginning of a range, if it has very many keys.
    *
-   * @param lease whose keys are deleted, or 0n for all
    * @returns the key to go on from: `from` itself if there was no such leaf, and undefined when that was all
    */
-  #deleteLeaves(from: Uint8Array, to: Uint8Array, lease: bigint): Uint8Array | undefined {
+  #deleteLeaves(from: Uint8Array, to: Uint8Array, leases: LeafLeases): Uint8Array | undefined {
     if (!this.#deletesLeaves) return from
     const main = this.#base + 1
     const { index } = this.#rows
-    const { deleted, next } = deleteLeaves(index, from, to, lease, main, this.changed, this.#rowsPerStep)
+    const { deleted, next } = deleteLeaves(index, from, to, leases, main, this.changed, this.#rowsPerStep)
     this.changed += deleted
     if (deleted > 0) this.#hasLateRows = true
     return next
+  }
+
+  /** @returns a function that detaches all keys of a range from a lease, once; undefined if the leases cannot do that */
+  #detacher(from: Uint8Array, to: Uint8Array): LeafLeases['losing'] {
+    const leases = this.#leases
+    if (leases.detachRange === undefined) return undefined
+    const detached = new Set<bigint>()
+    return (lease) => {
+      if (detached.has(lease)) return
+      detached.add(lease)
+      leases.detachRange?.(lease, from, to)
+    }
   }
 
   get #deletesLeaves(): boolean {
@@ -223,13 +233,13 @@ export class WriteTxn {
   }
 
   /** Deletes those of `keys` that exist, in the given order. */
-  *deleteKeys(keys: readonly Uint8Array[]): Steps<void> {
+  *deleteKeys(keys: Iterable<Uint8Array>): Steps<void> {
     const { index } = this.#rows
-    for (let i = 0; i < keys.length; i++) {
-      const key = keys[i]!
+    let count = 0
+    for (const key of keys) {
       const id = index.find(key)
       if (id !== 0 && index.table.isLive(id)) this.#delete(id, key)
-      if ((i + 1) % this.#rowsPerStep === 0) yield
+      if (++count % this.#rowsPerStep === 0) yield
     }
   }
 

@@ -18,6 +18,7 @@ export { LongWork, type LongWorkOptions, ROWS_PER_STEP, type Steps, allAtOnce } 
 export { ModestWork } from './priority.ts'
 export { type Random, systemRandom } from './random.ts'
 export { SimClock } from './sim-clock.ts'
+export { SortedMap } from './sorted-map.ts'
 export { SortedRuns } from './sorted-runs.ts'
 export { TextError, decodeText, encodingOf } from './text.ts'
 export {

@@ -1,5 +1,5 @@
+import { SortedMap } from '@etcd-ts/platform'
 import { compareUtf8 } from './path.ts'
-import { SortedMap } from './sorted-map.ts'
 
 interface Child {
   /** Its place by age: no other child of the directory has the same, and the youngest has the greatest. */

@@ -1,5 +1,5 @@
+import { SortedMap } from '@etcd-ts/platform'
 import { compareUtf8, pathsBelow } from './path.ts'
-import { SortedMap } from './sorted-map.ts'
 
 interface Expiration {
   readonly path: string

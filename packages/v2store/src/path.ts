@@ -1,5 +1,5 @@
 import { bytesOf } from '@etcd-ts/api'
-import type { SortedMap } from './sorted-map.ts'
+import type { SortedMap } from '@etcd-ts/platform'
 
 /** The names on the way from the root to `path`, with `.`, `..` and empty ones resolved; none for the root. */
 export function namesOf(path: string): string[] {

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { bytesOf } from '@etcd-ts/api'
+import { SortedMap } from '@etcd-ts/platform'
 import { compareUtf8, pathsBelow } from './path.ts'
-import { SortedMap } from './sorted-map.ts'
 
 /** Numbers in a fixed order that looks like chance. */
 function chance(): (below: number) => number {

@@ -1,7 +1,7 @@
+import { SortedMap } from '@etcd-ts/platform'
 import { V2Code, V2Error } from './v2-error.ts'
 import type { V2Event } from './v2-event.ts'
 import { compareUtf8, isHiddenBelow, pathsBelow } from './path.ts'
-import { SortedMap } from './sorted-map.ts'
 
 /** How many unread events a watcher can have. With one more it ends. */
 const UNREAD_MAX = 100

@@ -2,6 +2,8 @@
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { type ClientHttp2Session, connect } from 'node:http2'
+import { createInterface } from 'node:readline'
+import { Readable } from 'node:stream'
 import { after, before, describe, test } from 'node:test'
 import { promisify } from 'node:util'
 import { Client } from '@etcd-ts/client'
@@ -157,16 +159,32 @@ void describe('a range of 12 MB', { skip: skipLong }, () => {
       assert.equal(await get('--stream', ...flags), await get(...flags), flags.join(' '))
   })
 
-  void test('many who ask and do not read take little memory, and hold up nobody else', async () => {
-    const before = memoryBytes(server.pid, 'anonymous')
-    const sessions = Array.from({ length: 20 }, () => askWithoutReading(server.clientUrl, 5))
-    for (let i = 0; i < 5; i++) assert.equal((await client.kv.range(ALL)).count, KEYS)
-    const after = memoryBytes(server.pid, 'anonymous')
-    for (const session of sessions) session.destroy()
-    // All answers together would be 1.2 GB.
-    if (before !== undefined)
-      assert.ok(after! - before < 200 * MEBIBYTE, `${(after! - before) / MEBIBYTE} MiB`)
-  })
+  const { Range, Txn } = etcdserverpb.KVService
+  const range = { request: { case: 'requestRange', value: ALL } } as const
+  const put = { request: { case: 'requestPut', value: { key: Buffer.from('other') } } } as const
+  for (const { name, path, message } of [
+    { name: 'ranges', path: Range.path, message: Range.request.encode(ALL) },
+    { name: 'transactions that read', path: Txn.path, message: Txn.request.encode({ success: [range] }) },
+    {
+      name: 'transactions that write',
+      path: Txn.path,
+      message: Txn.request.encode({ success: [put, range] }),
+    },
+  ])
+    void test(`many who ask and do not read take little memory, and hold up nobody else: ${name}`, async () => {
+      const before = memoryBytes(server.pid, 'anonymous')
+      const sessions = Array.from({ length: 20 }, () => askWithoutReading(server.clientUrl, path, message, 5))
+      for (let i = 0; i < 5; i++) {
+        const { responses } = await client.kv.txn({ success: [range] })
+        assert.equal((responses[0]!.response!.value as etcdserverpb.RangeResponse).count, KEYS)
+        assert.equal((await client.kv.range(ALL)).count, KEYS)
+      }
+      const after = memoryBytes(server.pid, 'anonymous')
+      for (const session of sessions) session.destroy()
+      // All answers together would be 1.2 GB.
+      if (before !== undefined)
+        assert.ok(after! - before < 200 * MEBIBYTE, `${(after! - before) / MEBIBYTE} MiB`)
+    })
 })
 
 void test('a deletion of thousands of keys returns them, and so does their lease', async (context) => {
@@ -192,6 +210,38 @@ void test('a deletion of thousands of keys returns them, and so does their lease
   assert.deepEqual([deleted, prevKvs.map(({ key }) => textOf(key))], [names.length, names])
 })
 
+void test('a deletion of thousands of keys comes to watchers in one response, as JSON, too', async (context) => {
+  const server = await ServerProcess.start(context)
+  const client = await Client.connect({ endpoints: [server.endpoint] })
+  freeAfter(context, () => client.close())
+  const names = Array.from({ length: 5000 }, (_, i) => nameOf(i))
+  for (let from = 0; from < names.length; from += 100) {
+    const puts = names.slice(from, from + 100).map((name) => {
+      return { request: { case: 'requestPut', value: { key: Buffer.from(name) } } } as const
+    })
+    await client.kv.txn({ success: puts })
+  }
+  const body = JSON.stringify({ create_request: { key: 'aw==', range_end: 'bA==', prev_kv: true } })
+  const answer = await fetch(`${server.clientUrl}/v3/watch`, { method: 'POST', body })
+  const deletion = { request: { case: 'requestDeleteRange', value: { ...ALL, prevKv: true } } } as const
+  const { responses } = await client.kv.txn({ success: [deletion] })
+  const { prevKvs } = responses[0]!.response!.value as etcdserverpb.DeleteRangeResponse
+  assert.deepEqual(
+    prevKvs.map(({ key }) => textOf(key)),
+    names,
+  )
+  await client.kv.put({ key: Buffer.from('k') })
+  const told: string[][] = []
+  const input = Readable.fromWeb(answer.body!)
+  for await (const line of createInterface({ input })) {
+    const { events = [] } = (JSON.parse(line) as { result: { events?: { prev_kv?: { key: string } }[] } })
+      .result
+    if (told.push(events.map((event) => atob(event.prev_kv?.key ?? ''))) === 3) break
+  }
+  input.destroy()
+  assert.deepEqual(told, [[], names, ['']])
+})
+
 void test('thousands of leases come in one list, as JSON, too', async (context) => {
   const server = await ServerProcess.start(context)
   const client = await Client.connect({ endpoints: [server.endpoint] })
@@ -213,14 +263,17 @@ async function all<T>(parts: AsyncIterable<T>): Promise<T[]> {
   return found
 }
 
-/** Asks for everything, so many times, and allows the server to send nothing. */
-function askWithoutReading(url: string, times: number): ClientHttp2Session {
+/** Makes a call so many times, and allows the server to send nothing. */
+function askWithoutReading(
+  url: string,
+  path: string,
+  message: Uint8Array,
+  times: number,
+): ClientHttp2Session {
   const session = connect(url, { settings: { initialWindowSize: 0 } })
   session.on('error', () => undefined)
-  const message = etcdserverpb.RangeRequest.encode(ALL)
   const prefix = Buffer.alloc(5)
   prefix.writeUInt32BE(message.length, 1)
-  const path = etcdserverpb.KVService.Range.path
   for (let i = 0; i < times; i++) {
     const headers = { ':method': 'POST', ':path': path, 'content-type': 'application/grpc', te: 'trailers' }
     session

@@ -65,6 +65,11 @@ export interface WatchBatch {
   readonly count: number
   /** `bytes[BATCH_HEAD_BYTES, bytes.length)` are the events; what is before them is the receiver's to write. */
   readonly bytes: Uint8Array
+  /**
+   * Set if the revision is large: the same events, cut between any two. The receiver may keep them. It should not ask for `bytes`
+   * then, which would have to join them.
+   */
+  readonly pieces?: readonly Uint8Array[]
   /** Place of the first event of the round that is not in here any more. */
   readonly to: number
 }
@@ -72,7 +77,7 @@ export interface WatchBatch {
 /** A batch of so many bytes ends with the revision at hand. */
 const BATCH_BYTES = 256 * 1024
 /** gRPC has no larger messages; a revision that deletes a large store may need one, with the pairs that were there. */
-const MESSAGE_BYTES_MAX = 2 ** 31 - 1
+export const MESSAGE_BYTES_MAX = 2 ** 31 - 1
 
 /** Events that are encoded in one step. */
 export const EVENTS_PER_STEP = 250

@@ -2,6 +2,7 @@ import { type Clock, LongWork, type Steps } from '@etcd-ts/platform'
 import type { Change } from '../results.ts'
 import type { MvccStore } from '../store.ts'
 import { EVENTS_PER_STEP, type WatchBatch, WatchEvent, encodeBatch } from './event.ts'
+import { LargeRound } from './large-round.ts'
 import { type Round, encodeRound } from './round.ts'
 import { TurnTime } from './turn-time.ts'
 import { type WatchGroup, WatchIndex } from './watch-index.ts'
@@ -18,6 +19,8 @@ export interface WatchHubOptions {
 
 /** A step through history ends with the revision that reaches one of these. */
 const STEP_LIMITS = { rowsMax: 3000, changesMax: 1000, bytesMax: 256 * 1024 }
+/** A revision is large if watchers want more of its changes than this, times the rows of a step. */
+const STEPS_AT_ONCE_MAX = 8
 /** Watchers that get a piece of history in one step. */
 const WATCHERS_PER_STEP = 16
 
@@ -260,9 +263,12 @@ export class WatchHub {
     const readers: Watcher[] = []
     for (const watcher of this.#waiting) if (watcher.next >= from) readers.push(watcher)
     const found: { readonly at: number; readonly made: readonly Change[] }[] = []
-    const to = yield* this.#store.readChanges(from, STEP_LIMITS, this.#isWaitedFor, (at, made) =>
-      found.push({ at, made }),
-    )
+    let large: LargeRound | undefined
+    const visit = (at: number, made: readonly Change[]): unknown => found.push({ at, made })
+    const to = yield* this.#store.readChanges(from, STEP_LIMITS, this.#isWaitedFor, visit, {
+      changesMax: STEPS_AT_ONCE_MAX * this.#longWork.rowsPerStep,
+      take: (at, made) => this.#addPart(made, (large ??= new LargeRound(at, revision, readers))),
+    })
     const rounds = new Map<WatchGroup, Round>()
     for (const { at, made } of found) yield* this.#matchHistory(at, made, rounds)
     let served = 0
@@ -276,13 +282,29 @@ export class WatchHub {
       // Nobody else has changed it meanwhile, except that it may have ended.
       if ((watcher.state as WatcherState) !== 'waiting') continue
       this.#removeWaiting(watcher, group)
-      const left = round === undefined ? undefined : this.#send(watcher, group, round, revision, batches)
+      let left: number | undefined
+      if (large !== undefined) left = this.#sendLarge(watcher, group, large)
+      else if (round !== undefined) left = this.#send(watcher, group, round, revision, batches)
       if (watcher.group === undefined) continue
       watcher.next = left ?? to
       if (left !== undefined) this.#hold(watcher)
       else if (to > this.#store.revision) this.#sync(watcher)
       else this.#addWaiting(watcher)
     }
+  }
+
+  *#addPart(changes: readonly Change[], large: LargeRound): Steps<void> {
+    const rounds = new Map<WatchGroup, Round>()
+    yield* this.#matchHistory(large.revision, changes, rounds)
+    yield* large.add(rounds, this.#readPrevKv)
+  }
+
+  /** Does the same as `#send`. */
+  #sendLarge(watcher: Watcher, group: WatchGroup, large: LargeRound): number | undefined {
+    if (watcher.next > large.revision) return undefined
+    if (watcher.receiver.isFull) return large.revision
+    this.#sendBatch(watcher, large.batchOf(group, watcher))
+    return undefined
   }
 
   /** Gives the changes of a revision to the groups that wait for them. */
@@ -375,17 +397,22 @@ export class WatchHub {
     for (let i = 0; from >= 0 && from < events.length && watcher.group === group; i++) {
       if (receiver.isFull) return events[from]!.revision
       const batch = (batches[i] ??= encodeBatch(events, from, wants, revision, this.#readPrevKv))
-      if (batch === undefined) {
-        receiver.overflowed(watcher)
-        break
-      }
+      this.#sendBatch(watcher, batch)
+      if (batch === undefined) break
       from = batch.to
-      if (batch.count === 0) continue
+    }
+    return undefined
+  }
+
+  /** @param batch undefined if it is too large to be sent */
+  #sendBatch(watcher: Watcher, batch: WatchBatch | undefined): void {
+    const { receiver } = watcher
+    if (batch === undefined) receiver.overflowed(watcher)
+    else if (batch.count > 0) {
       watcher.isQuiet = false
       this.sent += batch.count
       if (!receiver.send(watcher, batch)) receiver.isFull = true
     }
-    return undefined
   }
 
   readonly #readPrevKv = (change: Change, revision: number): Uint8Array | undefined =>

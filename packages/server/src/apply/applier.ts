@@ -272,7 +272,7 @@ export class Applier implements EntryApplier {
     const cost = txnCost(request)
     alarms.checkWrite(cost)
     const fits = quota.allows(cost)
-    const result = yield* store.txnInSteps(request)
+    const result = yield* store.txnInSteps(request, true)
     if (!fits) throw new ApiError('noSpace')
     return result
   }

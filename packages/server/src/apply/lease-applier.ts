@@ -17,7 +17,7 @@ export interface LeaseApplierParts {
   readonly metrics: Counters
 }
 
-/** To sort a key of a lease and to find it takes as long as to look at so many keys. */
+/** To find a key of a lease by its name takes as long as to look at so many keys. */
 const KEYS_SEEN_PER_LEASED = 16
 
 /** Applies entries about leases. */
@@ -50,22 +50,28 @@ export class LeaseApplier {
     metrics.lease.revoked++
   }
 
-  /** Both ways have the same result: where most keys are those of the lease, it takes less time to look at all of them in order. */
+  /**
+   * Both ways have the same result. Where the keys of the lease lie close together, it takes less time to look at all keys from its
+   * first to its last.
+   */
   *#deleteKeysOf(leaseId: bigint): Steps<void> {
     const { lessor, store } = this.#parts
     const lease = lessor.find(leaseId)
     const span = lease?.span()
-    const keysToSee = (lease?.keyCount ?? 0) * KEYS_SEEN_PER_LEASED
-    if (span === undefined || keysToSee < store.keyCount) {
-      yield* store.deleteKeysInSteps(yield* lessor.keysInSteps(leaseId))
-      return
-    }
+    if (lease === undefined || span === undefined) return
     const from = Buffer.from(span.first, 'latin1')
-    yield* store.deleteLeasedInSteps(leaseId, from, Buffer.from(`${span.last}\0`, 'latin1'))
+    const to = Buffer.from(`${span.last}\0`, 'latin1')
+    if (lease.keyCount === 1 || store.hasMoreKeys(from, to, lease.keyCount * KEYS_SEEN_PER_LEASED))
+      yield* store.deleteKeysInSteps(keysOf(lease))
+    else yield* store.deleteLeasedInSteps(leaseId, from, to)
   }
 
   checkpoint({ checkpoints }: etcdserverpb.LeaseCheckpointRequest): void {
     for (const { ID, remainingTTL } of checkpoints)
       this.#parts.lessor.checkpoint({ id: ID, remainingSeconds: Number(remainingTTL) })
   }
+}
+
+function* keysOf(lease: Lease): Iterable<Uint8Array> {
+  for (const name of lease.keys()) yield Buffer.from(name, 'latin1')
 }

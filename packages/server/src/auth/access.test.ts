@@ -6,6 +6,7 @@ import { SimBackendFile, SimClock } from '@etcd-ts/testkit'
 import { authParts } from './testing/auth-parts.ts'
 
 const bytes = (text: string): Uint8Array => Buffer.from(text, 'latin1')
+const many = ['a', 'c'].flatMap((prefix) => Array.from({ length: 300 }, (_, i) => `${prefix}${i}`))
 
 for (const { name, keys, isAllowed } of [
   { name: 'no keys', keys: [], isAllowed: true },
@@ -14,6 +15,8 @@ for (const { name, keys, isAllowed } of [
   { name: 'keys in one of his ranges', keys: ['a3', 'a1', 'a\xff'], isAllowed: true },
   { name: 'keys in two of his ranges', keys: ['c1', 'a1', 'c0'], isAllowed: true },
   { name: 'a key between his ranges', keys: ['a1', 'c1', 'b1'], isAllowed: false },
+  { name: 'many keys in two of his ranges', keys: many, isAllowed: true },
+  { name: 'many keys, and one between his ranges', keys: [...many, 'b1'], isAllowed: false },
   { name: 'a key behind his ranges', keys: ['a1', 'd'], isAllowed: false },
 ]) {
   void test(`a user ${isAllowed ? 'may' : 'may not'} end a lease with ${name}`, () => {

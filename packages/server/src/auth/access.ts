@@ -104,20 +104,27 @@ export class Access {
   }
 
   /** A lease may have very many keys, and most users have the right to everything between the first and the last. */
-  #checkKeys(leaseId: bigint, check: (key: Uint8Array, end?: Uint8Array) => void): void {
+  #checkKeys(leaseId: bigint, check: KeyCheck): void {
     const lease = this.#parts.lessor.find(leaseId)
     const span = lease?.span()
-    if (lease === undefined || span === undefined) return
-    const first = Buffer.from(span.first, 'latin1')
-    if (span.first === span.last) {
-      check(first)
-      return
+    if (lease === undefined || span === undefined || allowsSpan(check, span.first, span.last)) return
+    for (const run of lease.keyRuns()) {
+      if (allowsSpan(check, run[0]!, run.at(-1)!)) continue
+      for (const key of run) check(Buffer.from(key, 'latin1'))
     }
-    try {
-      check(first, Buffer.from(`${span.last}\0`, 'latin1'))
-    } catch (error) {
-      if (!(error instanceof ApiError) || error.reason !== 'permissionDenied') throw error
-      for (const key of lease.keys()) check(Buffer.from(key, 'latin1'))
-    }
+  }
+}
+
+/** @throws ApiError unless there is the right to the key, or to the range */
+type KeyCheck = (key: Uint8Array, end?: Uint8Array) => void
+
+/** Whether there is the right to two keys and everything between them. */
+function allowsSpan(check: KeyCheck, first: string, last: string): boolean {
+  try {
+    check(Buffer.from(first, 'latin1'), first === last ? undefined : Buffer.from(`${last}\0`, 'latin1'))
+    return true
+  } catch (error) {
+    if (error instanceof ApiError && error.reason === 'permissionDenied') return false
+    throw error
   }
 }

@@ -2,7 +2,7 @@
 import { ApiError, type etcdserverpb } from '@etcd-ts/api'
 import type { UnaryCall } from '@etcd-ts/grpc'
 import type { DeleteRangeResult, MvccStore, PutResult, TxnResult } from '@etcd-ts/mvcc'
-import type { LongWork } from '@etcd-ts/platform'
+import type { LongWork, Steps } from '@etcd-ts/platform'
 import type { CompactionResult } from '../apply/applier.ts'
 import type { Access } from '../auth/access.ts'
 import type { Requesters } from '../auth/requesters.ts'
@@ -63,23 +63,24 @@ export class PutCall extends WriteCall<PutResult> {
 
 export class DeleteRangeCall extends WriteCall<DeleteRangeResult> {
   override applied(result: DeleteRangeResult): void {
-    const { unread } = result
-    if (unread === undefined) this.#respond(result)
-    else finish(this.call, this.parts.longWork, unread, (prevKvs) => this.#respond({ ...result, prevKvs }))
-  }
-
-  #respond(result: DeleteRangeResult): void {
-    const { writer, loop } = this.parts
-    writer.deleteRange(result, loop.term)
-    void writer.respondTo(this.call)
+    const { writer, loop, ranges } = this.parts
+    if (result.unread === undefined) {
+      writer.deleteRange(result, loop.term)
+      void writer.respondTo(this.call)
+    } else
+      ranges.answerWrite(this.call, result.unread, (prevKvs) =>
+        writer.deleteRange({ ...result, prevKvs }, loop.term),
+      )
   }
 }
 
 export class TxnCall extends WriteCall<TxnResult> {
   override applied(result: TxnResult): void {
-    const { writer, loop } = this.parts
-    writer.txn(result, loop.term)
-    void writer.respondTo(this.call)
+    const { writer, loop, ranges } = this.parts
+    if (result.unread === undefined) {
+      writer.txn(result, loop.term)
+      void writer.respondTo(this.call)
+    } else ranges.answerWrite(this.call, result.unread, (whole) => writer.txn(whole, loop.term))
   }
 }
 
@@ -126,11 +127,35 @@ export class RangeCall extends ReadCall<etcdserverpb.RangeRequest> {
 
 export class ReadTxnCall extends ReadCall<etcdserverpb.TxnRequest> {
   protected override answer(): void {
-    const { writer, store, access, requesters, loop, longWork } = this.parts
-    access.txn(requesters.of(this.call), this.request)
-    finish(this.call, longWork, store.txnInSteps(this.request), (result) => {
-      writer.txn(result, loop.term)
-      void writer.respondTo(this.call)
+    const { writer, loop, longWork, ranges } = this.parts
+    const { call } = this
+    const asked = rangesOf(this.request)
+    const write = (result: TxnResult): void => writer.txn(result, loop.term)
+    this.#checkRights()
+    if (!ranges.areSmall(call, asked)) {
+      ranges.answerLater(call, asked, this.#readLater(), write)
+      return
+    }
+    finish(call, longWork, this.parts.store.txnInSteps(this.request), (result) => {
+      write(result)
+      void writer.respondTo(call)
     })
   }
+
+  *#readLater(): Steps<TxnResult> {
+    this.#checkRights() // they may have changed while the call waited
+    return yield* this.parts.store.txnInSteps(this.request)
+  }
+
+  #checkRights(): void {
+    const { access, requesters } = this.parts
+    access.txn(requesters.of(this.call), this.request)
+  }
+}
+
+/** The ranges of both branches of a txn that only reads. */
+function rangesOf({ success, failure }: etcdserverpb.TxnRequest): etcdserverpb.RangeRequest[] {
+  return [...success, ...failure].flatMap(({ request }) =>
+    request?.case === 'requestRange' ? request.value : [],
+  )
 }

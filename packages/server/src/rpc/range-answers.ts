@@ -1,7 +1,7 @@
 import { etcdserverpb } from '@etcd-ts/api'
 import type { AuthStore } from '@etcd-ts/auth'
 import { type AnswerBudget, type CallContext, Code, type Status, type UnaryCall } from '@etcd-ts/grpc'
-import type { MvccStore } from '@etcd-ts/mvcc'
+import type { LateRead, MvccStore } from '@etcd-ts/mvcc'
 import type { LongWork, Steps } from '@etcd-ts/platform'
 import type { SlowApplies } from '../apply/slow-applies.ts'
 import type { Requesters } from '../auth/requesters.ts'
@@ -14,6 +14,9 @@ const NOT_READING: Status = {
   code: Code.ResourceExhausted,
   message: 'the client does not read, and there is no memory for another answer that waits for it',
 }
+
+/** Of all ranges in a small answer. */
+const SMALL_BYTES_MAX = 2 * 1024 * 1024
 
 export interface RangeParts {
   readonly store: MvccStore
@@ -34,7 +37,7 @@ export function checkRights(
   authStore.checkRead(requesters.of(call), key, rangeEnd)
 }
 
-/** Answers ranges: small ones at once, large ones in steps, once there is memory for them. */
+/** Makes the answers that have ranges of keys: small ones at once, large ones in steps, once there is memory for them. */
 export class RangeAnswers {
   readonly #parts: RangeParts
   readonly #writer: ResponseWriter
@@ -70,30 +73,87 @@ export class RangeAnswers {
   }
 
   async #answerInSteps(call: UnaryCall, request: etcdserverpb.RangeRequest): Promise<void> {
-    const { store, loop, answerBudget, slowApplies } = this.#parts
+    const { store, loop, slowApplies } = this.#parts
     const beganMs = slowApplies.begin()
     const isWanted = (): boolean => !call.ended
     const name = Buffer.from(etcdserverpb.RangeRequest.encode(request)).toString('latin1')
-    const bytes = await this.#sizes.run(name, () => this.#sizeOf(request), isWanted)
-    if (bytes === undefined) return
-    if (!(await answerBudget.reserve(call.reader, bytes, isWanted))) {
-      call.fail(NOT_READING)
-      return
-    }
-    try {
+    const bytes = await this.#sizes.run(name, () => this.#sizeOf([request]), isWanted)
+    await this.#withRoom(call, bytes, async () => {
       checkRights(call, request, this.#parts)
       const result = await this.#readings.run(name, () => store.rangeInSteps(request), isWanted)
       if (result === undefined || call.ended) return
       slowApplies.read(beganMs, request, result)
       this.#writer.range(result, loop.term)
       await this.#writer.respondTo(call)
+    })
+  }
+
+  /** Whether an answer with these ranges may be made without a reservation. */
+  areSmall(call: UnaryCall, ranges: readonly etcdserverpb.RangeRequest[]): boolean {
+    const { store, answerBudget } = this.#parts
+    let bytes = 0
+    for (const range of ranges) {
+      if (store.isLarge(range)) return false
+      bytes += store.rangeBytes(range)
+      if (bytes > SMALL_BYTES_MAX) return false
+    }
+    return answerBudget.allowsMore(call.reader)
+  }
+
+  /**
+   * Makes any other answer once there is memory for its ranges.
+   *
+   * @param steps read the result
+   * @param write gives the result to the writer of responses
+   */
+  answerLater<Result>(
+    call: UnaryCall,
+    ranges: readonly etcdserverpb.RangeRequest[],
+    steps: Steps<Result>,
+    write: (result: Result) => void,
+  ): void {
+    const { longWork } = this.#parts
+    const isWanted = (): boolean => !call.ended
+    const answer = async (): Promise<void> => {
+      const result = await longWork.run(steps, isWanted)
+      if (result === undefined || call.ended) return
+      write(result)
+      await this.#writer.respondTo(call)
+    }
+    longWork
+      .run(this.#sizeOf(ranges), isWanted)
+      .then((bytes) => this.#withRoom(call, bytes, answer))
+      .catch((error: unknown) => call.fail(statusOf(error)))
+      .finally(() => steps.return(undefined as Result))
+  }
+
+  /** Does the same for the pairs that a write has left unread. Call it in the turn in which the write ends. */
+  answerWrite<Result>(call: UnaryCall, unread: LateRead<Result>, write: (result: Result) => void): void {
+    unread.next()
+    this.answerLater(call, unread.ranges, unread, write)
+  }
+
+  /** Calls `answer` when so many bytes are reserved for it. @param bytes undefined if the caller has left */
+  async #withRoom(call: UnaryCall, bytes: number | undefined, answer: () => Promise<void>): Promise<void> {
+    const { answerBudget } = this.#parts
+    if (bytes === undefined) return
+    if (!(await answerBudget.reserve(call.reader, bytes, () => !call.ended))) {
+      call.fail(NOT_READING)
+      return
+    }
+    try {
+      await answer()
     } finally {
       answerBudget.release(call.reader, bytes)
     }
   }
 
-  *#sizeOf(request: etcdserverpb.RangeRequest): Steps<number> {
-    yield // many may ask at once
-    return this.#parts.store.rangeBytes(request)
+  *#sizeOf(ranges: readonly etcdserverpb.RangeRequest[]): Steps<number> {
+    let bytes = 0
+    for (const range of ranges) {
+      yield // many may ask at once
+      bytes += this.#parts.store.rangeBytes(range)
+    }
+    return bytes
   }
 }

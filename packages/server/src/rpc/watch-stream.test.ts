@@ -268,6 +268,83 @@ void describe('what is too much', () => {
   }
 })
 
+void describe('a revision with thousands of events', () => {
+  const names = Array.from({ length: 3000 }, (_, i) => `k${String(i).padStart(4, '0')}`)
+  const all = { key: bytes('k'), rangeEnd: bytes('l') }
+
+  /** A store with a put before the large revision, and one behind it. */
+  async function deleted(): Promise<{ fixture: Fixture; startRevision: bigint }> {
+    const fixture = await Fixture.open()
+    for (const [i, name] of names.entries()) fixture.put(name, 'v'.repeat(i === 1500 ? 3000 : i % 50))
+    const startRevision = BigInt(fixture.store.revision)
+    fixture.store.deleteRange(etcdserverpb.DeleteRangeRequest.create(all))
+    fixture.put('k0001')
+    await fixture.store.hashKv(0n) // waits for the rows of the deletion
+    return { fixture, startRevision }
+  }
+
+  async function caughtUp(fixture: Fixture): Promise<void> {
+    while (fixture.hub.behind > 0) await fixture.turn()
+  }
+
+  void test('comes in one response, in its place, with what each watcher wants of it', async () => {
+    const { fixture, startRevision } = await deleted()
+    const told = [
+      { ...all, startRevision },
+      { ...all, startRevision, prevKv: true },
+      { ...all, startRevision, filters: [etcdserverpb.FilterType.NODELETE] },
+      { ...all, startRevision: startRevision + 2n },
+      { key: bytes('k0001'), startRevision },
+    ].map((request) => {
+      const call = fixture.stream()
+      call.create(request)
+      call.take()
+      return call.received
+    })
+    await caughtUp(fixture)
+    const whole = [['k2999'], names, ['k0001']]
+    assert.deepEqual(
+      told.map((responses) => responses.map(keysOf)),
+      [whole, whole, [['k2999'], ['k0001']], [['k0001']], [['k0001'], ['k0001']]],
+    )
+    assert.ok(told[0]![1]!.events.every(({ prevKv }) => prevKv === undefined))
+    assert.deepEqual(
+      told[1]![1]!.events.map(({ prevKv }) => text(prevKv!.key)),
+      names,
+    )
+  })
+
+  void test('waits for a client that does not read', async () => {
+    const { fixture, startRevision } = await deleted()
+    const call = fixture.stream()
+    for (const watchId of [1n, 2n]) call.create({ ...all, watchId, startRevision: startRevision + 1n })
+    call.take()
+    call.accepts = false
+    while (call.received.length === 0) await fixture.turn()
+    assert.deepEqual(call.take().map(keysOf), [names])
+    call.accepts = true
+    call.onDrain?.()
+    await caughtUp(fixture)
+    assert.deepEqual(call.received.filter(({ watchId }) => watchId === 2n).map(keysOf), [names, ['k0001']])
+  })
+
+  void test('comes in fragments that are as full as they may be', async () => {
+    const { fixture, startRevision } = await deleted()
+    const call = fixture.stream()
+    call.create({ ...all, startRevision: startRevision + 1n, prevKv: true, fragment: true })
+    call.received.length = call.sizes.length = 0
+    await caughtUp(fixture)
+    const fragments = call.received.slice(0, -1)
+    assert.deepEqual(fragments.flatMap(keysOf), names)
+    for (const [i, { events, fragment }] of fragments.entries()) {
+      assert.equal(fragment, i < fragments.length - 1)
+      assert.ok(call.sizes[i]! < 2000 || events.length === 1)
+      const isCut = !fragment || keysOf(fragments[i + 1]!)[0] === 'k1500'
+      assert.ok(call.sizes[i]! > 1800 || isCut)
+    }
+  })
+})
+
 void test('progress is told now and then to those who want it and have heard nothing', async () => {
   const fixture = await Fixture.open()
   const { clock } = fixture

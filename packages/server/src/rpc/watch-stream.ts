@@ -225,7 +225,7 @@ export class WatchStream extends WatchReceiver {
     const { writer, fragmentBytes } = this.#parts
     const { id, fragment } = watcher
     const accepts =
-      fragment && batch.count > 1 && batch.bytes.length >= fragmentBytes
+      fragment && batch.count > 1
         ? writer.fragments(this.#call, id, batch, fragmentBytes)
         : writer.batch(this.#call, id, batch)
     return accepts || this.#pause()

@@ -1,5 +1,5 @@
 import { etcdserverpb, sizeOfVarint, sizeOfVarint64, writeVarint, writeVarint64 } from '@etcd-ts/api'
-import type { StreamCall } from '@etcd-ts/grpc'
+import { type StreamCall, writePieces } from '@etcd-ts/grpc'
 import { BATCH_HEAD_BYTES, type WatchBatch } from '@etcd-ts/mvcc'
 import { HeaderWriter } from './header-writer.ts'
 import { type HeaderSource, memberHeader } from './header.ts'
@@ -17,10 +17,11 @@ export function watchIdOf(id: bigint): WatchId {
 }
 
 const WATCH_ID_TAG = 0x10
-const FRAGMENT_TAG = 0x38
 const EVENT_LENGTH_AT = 1
 /** `created`, which is true. */
 const CREATED = [0x18, 1] as const
+/** `fragment`, which is true. */
+const FRAGMENT = [0x38, 1] as const
 
 /**
  * Writes the responses of watch streams (`proto/etcdserverpb/rpc.proto`):
@@ -59,29 +60,36 @@ export class WatchWriter {
   }
 
   /** Sends a batch in one response. @returns what `StreamCall.write` does */
-  batch(call: StreamCall, watchId: WatchId, { bytes, revision }: WatchBatch): boolean {
+  batch(call: StreamCall, watchId: WatchId, batch: WatchBatch): boolean {
+    if (batch.pieces !== undefined)
+      return writePieces(call, [this.#head(watchId, batch, false), ...batch.pieces])
+    const { bytes, revision } = batch
     const start = this.#writeHead(bytes, BATCH_HEAD_BYTES, watchId, revision)
     return call.write(bytes, start, bytes.length)
   }
 
   /** Sends a batch in responses below `bytesMax`, unless a single event is larger. */
-  fragments(call: StreamCall, watchId: WatchId, { bytes, revision }: WatchBatch, bytesMax: number): boolean {
+  fragments(call: StreamCall, watchId: WatchId, batch: WatchBatch, bytesMax: number): boolean {
+    const { pieces } = batch
+    if (pieces === undefined && batch.bytes.length < bytesMax) return this.batch(call, watchId, batch)
+    const fragments = fragmentsOf(
+      pieces ?? [batch.bytes.subarray(BATCH_HEAD_BYTES)],
+      bytesMax - BATCH_HEAD_BYTES,
+    )
     let accepts = true
-    for (let from = BATCH_HEAD_BYTES; from < bytes.length;) {
-      let to = eventEnd(bytes, from)
-      while (to < bytes.length && BATCH_HEAD_BYTES + eventEnd(bytes, to) - from < bytesMax)
-        to = eventEnd(bytes, to)
-      const part = Buffer.allocUnsafe(BATCH_HEAD_BYTES + to - from)
-      part.set(bytes.subarray(from, to), BATCH_HEAD_BYTES)
-      let at = BATCH_HEAD_BYTES
-      if (to < bytes.length) {
-        part[--at] = 1
-        part[--at] = FRAGMENT_TAG
-      }
-      accepts = call.write(part, this.#writeHead(part, at, watchId, revision), part.length)
-      from = to
+    for (const fragment of fragments) {
+      const response = [this.#head(watchId, batch, fragment !== fragments.at(-1)), ...fragment]
+      accepts = pieces === undefined ? call.write(Buffer.concat(response)) : writePieces(call, response)
     }
     return accepts
+  }
+
+  /** @returns what comes before the events of a response */
+  #head(watchId: WatchId, { revision }: WatchBatch, isFragment: boolean): Uint8Array {
+    const out = new Uint8Array(BATCH_HEAD_BYTES)
+    const end = isFragment ? BATCH_HEAD_BYTES - FRAGMENT.length : BATCH_HEAD_BYTES
+    if (isFragment) out.set(FRAGMENT, end)
+    return out.subarray(this.#writeHead(out, end, watchId, revision))
   }
 
   /** Writes header and id so that they end at `end`. @returns where they begin */
@@ -100,6 +108,28 @@ export class WatchWriter {
 
 function sizeOfId(watchId: WatchId): number {
   return typeof watchId === 'number' ? sizeOfVarint(watchId) : sizeOfVarint64(watchId)
+}
+
+/** Divides events into fragments below `bytesMax`, each of which has at least one. Nothing is copied. */
+function fragmentsOf(pieces: readonly Uint8Array[], bytesMax: number): Uint8Array[][] {
+  const fragments: Uint8Array[][] = [[]]
+  let room = bytesMax
+  for (let rest of pieces) {
+    while (rest.length > 0) {
+      const fragment = fragments.at(-1)!
+      let end = rest.length < room ? rest.length : fragment.length === 0 ? eventEnd(rest, 0) : 0
+      while (end < rest.length && eventEnd(rest, end) < room) end = eventEnd(rest, end)
+      if (end === 0) {
+        fragments.push([])
+        room = bytesMax
+      } else {
+        fragment.push(rest.subarray(0, end))
+        room -= end
+        rest = rest.subarray(end)
+      }
+    }
+  }
+  return fragments
 }
 
 /** Where the event ends that begins at `at`. */

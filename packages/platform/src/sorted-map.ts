@@ -1,0 +1,179 @@
+/** Keys in a leaf; one with more is split in two. */
+const LEAF_KEYS_MAX = 128
+
+interface Leaf<Key, Value> {
+  /** In order, at least one. */
+  readonly keys: Key[]
+  readonly values: Value[]
+  /** Set when a copy of the map has it, too. It never changes then: another one takes its place. */
+  isShared: boolean
+}
+
+/**
+ * A map whose keys are in order. It grows leaf by leaf, whereas `Map` holds everybody up when it moves a million keys to a larger
+ * table.
+ *
+ * A copy shares the leaves, and so takes microseconds even if there are 100,000 keys.
+ */
+export class SortedMap<Key, Value> {
+  readonly #compare: (a: Key, b: Key) => number
+  #leaves: Leaf<Key, Value>[] = []
+  #size = 0
+
+  constructor(compare: (a: Key, b: Key) => number) {
+    this.#compare = compare
+  }
+
+  copy(): SortedMap<Key, Value> {
+    const copy = new SortedMap<Key, Value>(this.#compare)
+    for (const leaf of this.#leaves) leaf.isShared = true
+    copy.#leaves = this.#leaves.slice()
+    copy.#size = this.#size
+    return copy
+  }
+
+  get size(): number {
+    return this.#size
+  }
+
+  get firstKey(): Key | undefined {
+    return this.#leaves[0]?.keys[0]
+  }
+
+  get lastKey(): Key | undefined {
+    return this.#leaves.at(-1)?.keys.at(-1)
+  }
+
+  get(key: Key): Value | undefined {
+    const leaf = this.#leaves[this.#leafFor(key)]
+    if (leaf === undefined) return undefined
+    const at = this.#lastUpTo(key, leaf.keys)
+    return leaf.keys[at] === key ? leaf.values[at] : undefined
+  }
+
+  /** @returns the value that was there before */
+  set(key: Key, value: Value): Value | undefined {
+    if (this.#leaves.length === 0) this.#leaves.push({ keys: [], values: [], isShared: false })
+    const place = this.#leafFor(key)
+    const leaf = this.#own(place)
+    const { keys, values } = leaf
+    const at = this.#lastUpTo(key, keys)
+    if (at >= 0 && keys[at] === key) {
+      const before = values[at]
+      values[at] = value
+      return before
+    }
+    this.#size++
+    insert(keys, at + 1, key)
+    insert(values, at + 1, value)
+    if (keys.length <= LEAF_KEYS_MAX) return undefined
+    // Keys that only grow leave full leaves behind.
+    const half = at + 1 === LEAF_KEYS_MAX ? LEAF_KEYS_MAX : LEAF_KEYS_MAX / 2
+    this.#leaves.splice(place, 1, part(leaf, 0, half), part(leaf, half))
+    return undefined
+  }
+
+  /** @returns the value that was there */
+  delete(key: Key): Value | undefined {
+    const place = this.#leafFor(key)
+    const leaf = this.#leaves[place]
+    if (leaf === undefined) return undefined
+    const at = this.#lastUpTo(key, leaf.keys)
+    if (leaf.keys[at] !== key) return undefined
+    const value = leaf.values[at]
+    this.#remove(place, at, at + 1)
+    return value
+  }
+
+  /** Deletes the keys of `[from, to)`, without a look at the leaves that lie within. @param to undefined for no upper end */
+  deleteRange(from: Key, to: Key | undefined): void {
+    const leaves = this.#leaves
+    if (leaves.length === 0 || (to !== undefined && this.#compare(from, to) >= 0)) return
+    const first = this.#leafFor(from)
+    const last = to === undefined ? leaves.length - 1 : this.#leafFor(to)
+    const start = this.#countBefore(from, first)
+    const end = to === undefined ? leaves[last]!.keys.length : this.#countBefore(to, last)
+    if (first === last) {
+      this.#remove(first, start, end)
+      return
+    }
+    this.#remove(last, 0, end)
+    for (const { keys } of leaves.splice(first + 1, last - first - 1)) this.#size -= keys.length
+    this.#remove(first, start, leaves[first]!.keys.length)
+  }
+
+  /** All entries, or those from a key on. Nothing may be changed meanwhile, except in a copy. */
+  *entries(from?: Key): Generator<readonly [key: Key, value: Value]> {
+    const first = from === undefined ? 0 : this.#leafFor(from)
+    for (let place = first; place < this.#leaves.length; place++) {
+      const { keys, values } = this.#leaves[place]!
+      for (let i = 0; i < keys.length; i++)
+        if (from === undefined || place > first || this.#compare(keys[i]!, from) >= 0)
+          yield [keys[i]!, values[i]!]
+    }
+  }
+
+  /** All keys in order, up to 128 in each run. Nothing may be changed meanwhile, except in a copy. */
+  *keyRuns(): Generator<readonly Key[]> {
+    for (const { keys } of this.#leaves) yield keys
+  }
+
+  /** The leaf at a place, for a change. */
+  #own(place: number): Leaf<Key, Value> {
+    const leaf = this.#leaves[place]!
+    return leaf.isShared ? (this.#leaves[place] = part(leaf, 0)) : leaf
+  }
+
+  /** Removes the entries `[from, to)` of the leaf at a place. */
+  #remove(place: number, from: number, to: number): void {
+    if (from >= to) return
+    this.#size -= to - from
+    if (to - from === this.#leaves[place]!.keys.length) this.#leaves.splice(place, 1)
+    else {
+      const { keys, values } = this.#own(place)
+      keys.splice(from, to - from)
+      values.splice(from, to - from)
+    }
+  }
+
+  /** How many keys of the leaf at a place come before `key`. */
+  #countBefore(key: Key, place: number): number {
+    const { keys } = this.#leaves[place]!
+    const at = this.#lastUpTo(key, keys)
+    return keys[at] === key ? at : at + 1
+  }
+
+  /** Where the leaf is that has a key, or would have it. */
+  #leafFor(key: Key): number {
+    let low = 0
+    let high = this.#leaves.length
+    while (high - low > 1) {
+      const middle = (low + high) >>> 1
+      if (this.#compare(this.#leaves[middle]!.keys[0]!, key) <= 0) low = middle
+      else high = middle
+    }
+    return low
+  }
+
+  /** Where the last of `keys` is that does not come after `key`; -1 for none. */
+  #lastUpTo(key: Key, keys: readonly Key[]): number {
+    let low = -1
+    let high = keys.length
+    while (high - low > 1) {
+      const middle = (low + high) >>> 1
+      if (this.#compare(keys[middle]!, key) <= 0) low = middle
+      else high = middle
+    }
+    return low
+  }
+}
+
+function part<Key, Value>({ keys, values }: Leaf<Key, Value>, from: number, to?: number): Leaf<Key, Value> {
+  return { keys: keys.slice(from, to), values: values.slice(from, to), isShared: false }
+}
+
+/** `splice` takes several times as long, above all at the end. */
+function insert<Item>(items: Item[], at: number, item: Item): void {
+  for (let i = items.length; i > at; i--) items[i] = items[i - 1]!
+  items[at] = item
+}
