@@ -12,6 +12,8 @@ export const FINISHED = Buffer.from('finishedCompactRev')
 
 /** Other work has a turn after this time, which is looked at now and then. */
 const SLICE_MS = 2
+/** All members compact at the same time, and may share a machine. */
+const REST_PER_WORK = 3
 const ROWS_PER_LOOK = 32
 const KEYS_PER_LOOK = 64
 const KEYS_PER_SLICE_MAX = 32 * KEYS_PER_LOOK
@@ -105,10 +107,21 @@ export async function compactRows(
     return seen
   }
 
-  for (let left = batchRows; from !== undefined;) {
-    left -= await turns.run(() => removeSome(left))
-    if (left > 0) await yieldTurn(clock)
-    else if (from !== undefined && !(await clock.sleep(pauseMs, signal))) throw new CompactionStopped()
+  // The pause of a batch is spread over its turns, and gets longer if they are many: at first V8 has not optimized this code yet.
+  for (let left = batchRows, restedMs = 0; from !== undefined;) {
+    let workedMs = 0
+    left -= await turns.run(() => {
+      const beganMs = clock.monotonicMs()
+      const seen = removeSome(left)
+      workedMs = clock.monotonicMs() - beganMs
+      return seen
+    })
+    if (from === undefined) break
+    const restMs = left > 0 ? Math.min(pauseMs, REST_PER_WORK * workedMs) : pauseMs - restedMs
+    const restingSinceMs = clock.monotonicMs()
+    if (restMs <= 0) await yieldTurn(clock)
+    else if (!(await clock.sleep(restMs, signal))) throw new CompactionStopped()
+    restedMs = left > 0 ? restedMs + clock.monotonicMs() - restingSinceMs : 0
     if (left === 0) left = batchRows
   }
   const indexPauseMs = await turns.run(() => compactIndex(rows, revision, clock, signal))
