@@ -177,7 +177,7 @@ async function measureWithoutLeader(clusters) {
 }
 
 if (!isInstalled('h2load')) fail('npm run bench needs h2load (Debian: apt-get install nghttp2-client)')
-const ours = new Server('etcd-ts', [process.execPath, join(root, 'bin', 'etcd')])
+const ours = new Server('etcd-ts', [join(root, 'bin', 'etcd')])
 const etcd = theirEtcd()
 const theirs = etcd === undefined ? undefined : new Server('etcd', [etcd])
 const servers = theirs === undefined ? [ours] : [theirs, ours]

@@ -19,7 +19,7 @@ const CHANGES_A_SECOND = 1000
 const CHANGING_SECONDS = 15
 const PRESSES_A_SECOND = 5
 
-const server = new Server('console', [process.execPath, join(root, 'bin', 'etcd')])
+const server = new Server('console', [join(root, 'bin', 'etcd')])
 await server.start()
 await fill(server, '/flat/', keys / 2)
 for (let i = 0; i < FOLDERS; i++) await fill(server, `/deep/${i}/`, keys / 2 / FOLDERS)

@@ -22,7 +22,7 @@ const value = Buffer.alloc(32, 'v')
 const FLAGS = ['--quota-backend-bytes=34359738368', '--max-txn-ops=10000']
 
 async function startServer() {
-  const server = new Server('etcd-ts', [process.execPath, join(root, 'bin', 'etcd'), ...FLAGS])
+  const server = new Server('etcd-ts', [join(root, 'bin', 'etcd'), ...FLAGS])
   started.push(server)
   await server.start()
   return server

@@ -15,7 +15,7 @@ const LOOK_EVERY_MS = 20
 
 const ours = {
   name: 'etcd-ts',
-  server: [process.execPath, join(root, 'bin', 'etcd')],
+  server: [join(root, 'bin', 'etcd')],
   tool: [process.execPath, join(root, 'bin', 'etcdutl')],
 }
 const theirs = { name: 'etcd', server: ['/usr/bin/etcd'], tool: ['/usr/bin/etcdctl'] }

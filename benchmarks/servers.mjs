@@ -7,7 +7,7 @@ import { get as getSecure } from 'node:https'
 import { connect, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { json } from 'node:stream/consumers'
+import { json, text } from 'node:stream/consumers'
 import { connect as connectTls } from 'node:tls'
 import { fileURLToPath } from 'node:url'
 import { etcdserverpb } from '@etcd-ts/api'
@@ -113,14 +113,16 @@ export class Server {
     return (performance.now() - began) / 1000
   }
 
-  async isHealthy() {
+  #get(path) {
     const get = this.ca === undefined ? getPlain : getSecure
-    const options = { agent: false, ca: this.ca }
+    return new Promise((resolve, reject) => {
+      get(`${this.clientUrl}${path}`, { agent: false, ca: this.ca }, resolve).on('error', reject)
+    })
+  }
+
+  async isHealthy() {
     try {
-      const answer = await new Promise((resolve, reject) => {
-        get(`${this.clientUrl}/health`, options, resolve).on('error', reject)
-      })
-      return (await json(answer)).health === 'true'
+      return (await json(await this.#get('/health'))).health === 'true'
     } catch {
       return false
     }
@@ -150,8 +152,8 @@ export class Server {
 
   /** The longest pause of the event loop since the last call, which begins the next period; undefined for etcd. */
   async longestPauseMs() {
-    const answer = await fetch(`http://127.0.0.1:${this.port}/metrics`)
-    const found = /^nodejs_eventloop_lag_max_seconds (\S+)$/m.exec(await answer.text())
+    // Not with `fetch`: Node would compile its parser in the middle of the next measurement.
+    const found = /^nodejs_eventloop_lag_max_seconds (\S+)$/m.exec(await text(await this.#get('/metrics')))
     return found === null ? undefined : Number(found[1]) * 1000
   }
 
@@ -246,14 +248,16 @@ export class ClusterServer {
   /**
    * Resolves when the members hardly use a processor, or after half a minute: they may still work for clients that have gone, and
    * whoever is measured next would wait for them.
+   *
+   * @param load the part of a processor that they may use
    */
-  async calm() {
+  async calm(load = CALM_LOAD) {
     for (let looks = 0; looks < CALM_LOOKS_MAX; looks++) {
       const before = this.isKilled ? 0 : this.cpuSeconds()
       await new Promise((resolve) => setTimeout(resolve, CALM_LOOK_MS))
       const isCalm = this.isKilled
         ? this.members.every(({ child }) => child.signalCode !== null)
-        : (this.cpuSeconds() - before) * 1000 < CALM_LOAD * CALM_LOOK_MS
+        : (this.cpuSeconds() - before) * 1000 < load * CALM_LOOK_MS
       if (isCalm) return
     }
   }

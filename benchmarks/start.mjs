@@ -9,7 +9,7 @@ await setup()
 const { Server, isInstalled } = await import('./servers.mjs')
 const rounds = Number(process.argv[2] ?? 15)
 
-const ours = [process.execPath, join(root, 'bin', 'etcd')]
+const ours = [join(root, 'bin', 'etcd')]
 const server = new Server('etcd-ts', ours)
 await server.start()
 const get = [`--endpoints=127.0.0.1:${server.port}`, 'get', 'key']

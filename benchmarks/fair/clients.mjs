@@ -1,8 +1,12 @@
 // Clients with large requests. They run on a thread of their own, so that nothing here delays the small requests that are timed.
+import { once } from 'node:events'
+import { request } from 'node:http'
 import { connect } from 'node:net'
-import { Worker, isMainThread, workerData } from 'node:worker_threads'
+import { Worker, isMainThread, parentPort, workerData } from 'node:worker_threads'
 import { etcdserverpb } from '@etcd-ts/api'
 import { GrpcClient } from '@etcd-ts/grpc'
+
+const LINE_FEED = 0x0a
 
 /** How the clients behave; each gets the port of a member, and options. */
 const behaviours = {
@@ -18,6 +22,19 @@ const behaviours = {
       seen += etcdserverpb.WatchResponse.decode(answer).events.length
       return seen >= events
     })
+  },
+
+  /** Watches through the JSON gateway, until the line behind the confirmation has come. */
+  async watchAsJson({ port, message }) {
+    const asked = request(`http://127.0.0.1:${port}/v3/watch`, { method: 'POST' }).end(message)
+    const [body] = await once(asked, 'response')
+    let lines = 0
+    for await (const chunk of body) {
+      for (let at = chunk.indexOf(LINE_FEED); at >= 0; at = chunk.indexOf(LINE_FEED, at + 1)) {
+        if (++lines === 2) return
+        parentPort.postMessage('watching') // oxlint-disable-line unicorn/require-post-message-target-origin -- a thread, not a window
+      }
+    }
   },
 }
 
@@ -38,10 +55,15 @@ function readStream(port, path, message, isLast) {
   })
 }
 
-/** Has a client behave as `behaviours` says. Resolves when it has ended, or `signal` aborts. */
-export async function runClient(behaviour, options, signal) {
+/**
+ * Has a client behave as `behaviours` says. Resolves when it has ended, or `signal` aborts.
+ *
+ * @param onWatching is called when the member has confirmed a watch as JSON
+ */
+export async function runClient(behaviour, options, signal, onWatching = () => undefined) {
   const worker = new Worker(new URL(import.meta.url), { workerData: { behaviour, options } })
   await new Promise((resolve) => {
+    worker.once('message', onWatching)
     worker.once('exit', resolve)
     worker.once('error', (error) => process.stderr.write(`${behaviour}: ${error.message}\n`))
     signal.addEventListener('abort', () => void worker.terminate())

@@ -1,4 +1,4 @@
-// What one large request costs everybody else: a small Put every 20 ms while it is answered, and the slowest of them.
+// What one large request costs everybody else: a small Put every 20 ms until the members have done all its work, and the slowest of them.
 import { etcdserverpb } from '@etcd-ts/api'
 import { fairRow } from '../table.mjs'
 import { watchDisk } from './disk.mjs'
@@ -9,6 +9,8 @@ const LOOK_EVERY_MS = 50
 /** A row lasts at least so long, and then gives up its requests after the other time. */
 const ROW_MS = 2000
 const ROW_MS_MAX = 60_000
+/** The small Puts alone take less than this part of a processor. */
+const PUTS_LOAD = 0.4
 /** A cluster whose leader takes more memory is ended: real etcd would go on until the machine has none left. */
 const MEMORY_BYTES_MAX = 4 * 2 ** 30
 
@@ -47,6 +49,8 @@ async function measureRow(cluster, row, slowestSyncMs) {
   const tookMs = performance.now() - began
   await sleep(Math.max(0, ROW_MS - tookMs))
   clearTimeout(timeout)
+  // Members may answer first, and write later.
+  await cluster.calm(PUTS_LOAD)
   clearInterval(putTimer)
   await Promise.all(puts)
   const syncMs = slowestSyncMs()
@@ -71,7 +75,7 @@ export async function measureFair(clusters, keys, only) {
     if (!row.name.includes(only)) continue
     const result = { name: row.name, results: {} }
     for (const cluster of clusters) {
-      if (cluster.isKilled) continue
+      if (cluster.isKilled || (await row.isOffered?.(cluster)) === false) continue
       await row.prepare?.(cluster)
       result.results[cluster.name] = await measureRow(cluster, row, slowestSyncMs)
       await cluster.calm()

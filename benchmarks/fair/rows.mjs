@@ -1,6 +1,7 @@
 // The large requests, and everything else that grows with the store. Each row finds what it needs, or makes it first.
 import { spawn } from 'node:child_process'
 import { etcdserverpb } from '@etcd-ts/api'
+import { Code } from '@etcd-ts/grpc'
 import { fill, fillV2, grantLeases } from '../fill.mjs'
 import { grpcCall, h1Call } from '../loads.mjs'
 import { runClient } from './clients.mjs'
@@ -10,6 +11,7 @@ const UNREAD_MS = 12_000
 /** With values of 256 bytes these come to 30 MB. */
 const UNREAD_KEYS = 100_000
 const LEASE = 7n
+const GROWING_LEASE = 8n
 /** Entries from one snapshot to the next. Five thousand stay in the log behind it, so who misses this many needs a snapshot. */
 export const SNAPSHOT_COUNT = 10_000
 const MISSED_WRITES = 2 * SNAPSHOT_COUNT
@@ -17,7 +19,11 @@ const MISSED_WRITES = 2 * SNAPSHOT_COUNT
 const from = Buffer.from('fair/')
 const to = Buffer.from('fair0')
 const all = { key: from, rangeEnd: to }
+const allAsJson = { key: from.toString('base64'), range_end: to.toString('base64') }
+const put = { request: { case: 'requestPut', value: { key: Buffer.from('written') } } }
 const NOTHING = new Uint8Array()
+const RANGE_STREAM = '/etcdserverpb.KV/RangeStream'
+const HASH_KV = '/etcdserverpb.Maintenance/HashKV'
 const SNAPSHOT = '/etcdserverpb.Maintenance/Snapshot'
 
 /** The value of the i-th key: as long as the others, and in no order. */
@@ -39,6 +45,27 @@ function large(name, call, count = 1) {
 function ranges(name, count, request) {
   const message = etcdserverpb.RangeRequest.encode({ ...all, ...request })
   return large(name, grpcCall('/etcdserverpb.KV/Range', name.replaceAll(/\W+/g, '-'), message), count)
+}
+
+function txn(name, request) {
+  const message = etcdserverpb.TxnRequest.encode(request)
+  return large(name, grpcCall('/etcdserverpb.KV/Txn', name.replaceAll(/\W+/g, '-'), message))
+}
+
+/** Whether a cluster knows RangeStream, which came with etcd 3.7. */
+async function hasRangeStream(cluster) {
+  const client = cluster.client()
+  const message = etcdserverpb.RangeRequest.encode({ ...all, countOnly: true })
+  const code = await client.unary(RANGE_STREAM, message).catch((error) => error.code)
+  client.close()
+  return code !== Code.Unimplemented
+}
+
+/** All members compute their hashes at the same time. */
+function corruptionCheck() {
+  const name = 'HashKV on all members, like a corruption check'
+  const { run } = oneCall(name, HASH_KV, NOTHING)
+  return { name, run: ({ members }, signal) => Promise.all(members.map((member) => run(member, signal))) }
 }
 
 /** Connections that ask for large answers and have no room for a byte of them. */
@@ -70,12 +97,32 @@ function oneCall(name, path, request, prepare) {
 }
 
 /** Fills the store again, with keys that end with one lease. */
-async function fillLease(cluster, keys) {
+async function fillLease(cluster, keys, lease, inFlight) {
   const client = cluster.client()
-  const grant = etcdserverpb.LeaseGrantRequest.encode({ ID: LEASE, TTL: 1_000_000n })
+  const grant = etcdserverpb.LeaseGrantRequest.encode({ ID: lease, TTL: 1_000_000n })
   await client.unary('/etcdserverpb.Lease/LeaseGrant', grant)
   client.close()
-  await fill(cluster, 'fair/', keys, { makeValue: valueOf, lease: LEASE })
+  await fill(cluster, 'fair/', keys, { makeValue: valueOf, lease, inFlight })
+}
+
+/** A transaction deletes all keys and returns their pairs, while a page like the web console watches them. */
+function watchedDeletion() {
+  const deletion = { request: { case: 'requestDeleteRange', value: { ...all, prevKv: true } } }
+  const { name, run: deleteAll } = txn('a transaction that deletes and returns them, watched as JSON', {
+    success: [deletion],
+  })
+  const message = JSON.stringify({ create_request: allAsJson })
+  const run = async (cluster, signal) => {
+    let deleted = Promise.resolve()
+    await runClient(
+      'watchAsJson',
+      { port: cluster.port, message },
+      signal,
+      () => (deleted = deleteAll(cluster, signal)),
+    )
+    await deleted
+  }
+  return { name, run }
 }
 
 /** A compaction of everything before the newest revision, which answers when the rows are gone. */
@@ -117,7 +164,8 @@ function reads(keys) {
   const tenth = Math.ceil(keys / 10)
   const count = new Intl.NumberFormat('en-US').format(tenth)
   const { VALUE } = etcdserverpb.SortTarget
-  const txn = etcdserverpb.TxnRequest.encode({ success: [{ request: { case: 'requestRange', value: all } }] })
+  const range = { request: { case: 'requestRange', value: all } }
+  const json = { name: 'json-range', path: '/v3/kv/range', method: 'POST', form: JSON.stringify(allAsJson) }
   const history = etcdserverpb.WatchRequest.encode({
     requestUnion: { case: 'createRequest', value: { ...all, startRevision: 2n } },
   })
@@ -129,7 +177,17 @@ function reads(keys) {
       sortTarget: VALUE,
     }),
     ranges(`20 ranges of ${count} keys at once`, 20, { limit: BigInt(tenth) }),
-    large('a transaction with a range of all keys', grpcCall('/etcdserverpb.KV/Txn', 'txn-range', txn)),
+    ranges('all keys, filtered by revision', 1, { maxModRevision: 100n }),
+    large('a range of all keys as JSON', h1Call(json)),
+    {
+      ...large(
+        'a RangeStream of all keys',
+        grpcCall(RANGE_STREAM, 'range-stream', etcdserverpb.RangeRequest.encode(all)),
+      ),
+      isOffered: hasRangeStream,
+    },
+    txn('a transaction with a range of all keys', { success: [range] }),
+    txn('the same with a put', { success: [put, range] }),
     {
       name: 'a watch of all keys since the first revision',
       run: ({ port }, signal) => runClient('watch', { port, message: history, events: keys }, signal),
@@ -138,21 +196,22 @@ function reads(keys) {
       name: 'a snapshot for a backup',
       run: ({ port }, signal) => runClient('download', { port, path: SNAPSHOT, message: NOTHING }, signal),
     },
-    oneCall('HashKV', '/etcdserverpb.Maintenance/HashKV', NOTHING),
+    oneCall('HashKV', HASH_KV, NOTHING),
+    corruptionCheck(),
     oneCall('a defragmentation', '/etcdserverpb.Maintenance/Defragment', NOTHING),
   ]
 }
 
 /** Rows that change all keys, in an order in which each finds what it needs. */
 function changes(keys) {
-  const { EQUAL } = etcdserverpb.CompareResult
-  const { VERSION } = etcdserverpb.CompareTarget
-  const compare = { ...all, target: VERSION, result: EQUAL, targetUnion: { case: 'version', value: 1n } }
-  const put = { request: { case: 'requestPut', value: { key: Buffer.from('compared') } } }
-  const txn = etcdserverpb.TxnRequest.encode({ compare: [compare], success: [put] })
+  const { EQUAL, NOT_EQUAL } = etcdserverpb.CompareResult
+  const { VALUE, VERSION } = etcdserverpb.CompareTarget
+  const versions = { ...all, target: VERSION, result: EQUAL, targetUnion: { case: 'version', value: 1n } }
+  const values = { ...all, target: VALUE, result: NOT_EQUAL, targetUnion: { case: 'value', value: from } }
   const revoke = etcdserverpb.LeaseRevokeRequest.encode({ ID: LEASE })
   return [
-    oneCall('a transaction that compares all keys', '/etcdserverpb.KV/Txn', txn),
+    txn('a transaction that compares the versions of all keys', { compare: [versions], success: [put] }),
+    txn('a transaction that compares their values', { compare: [values], success: [put] }),
     oneCall(
       'one call that deletes all keys',
       '/etcdserverpb.KV/DeleteRange',
@@ -160,8 +219,13 @@ function changes(keys) {
     ),
     oneCall('a compaction that removes them', '/etcdserverpb.KV/Compact', compaction),
     oneCall('the end of a lease with all keys', '/etcdserverpb.Lease/LeaseRevoke', revoke, (cluster) =>
-      fillLease(cluster, keys),
+      fillLease(cluster, keys, LEASE),
     ),
+    {
+      name: 'a lease that gets all keys, 100 in a call',
+      run: (cluster) => fillLease(cluster, keys, GROWING_LEASE, 1),
+    },
+    watchedDeletion(),
   ]
 }
 
