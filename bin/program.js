@@ -29,8 +29,8 @@ exports.load = function load(name) {
 const HELPERS_BELOW = 10
 
 /**
- * Lets the main thread go before those that compile its code and collect its garbage. They are as many as there may be processors, and
- * when new work begins, all of them want one at once. Without an effect on systems other than Linux.
+ * Lets the main thread go before those that compile its code and collect its garbage. When new work begins, they want a
+ * processor for a while. Without an effect on systems other than Linux.
  *
  * This comes before `load`, which starts other threads: those that check passwords are as important as the main one.
  */

@@ -144,10 +144,7 @@ class Member {
       logger: 'zap',
       'log-outputs': 'stderr',
     }
-    const [program, ...words] = process.env.ETCD_TS_SERVER?.split(/\s+/) ?? [
-      process.execPath,
-      join(root, 'bin', 'etcd'),
-    ]
+    const [program, ...words] = process.env.ETCD_TS_SERVER?.split(/\s+/) ?? [join(root, 'bin', 'etcd')]
     const args = [
       ...words,
       ...Object.entries(settings).map(([flag, value]) => `--${flag}=${value}`),
