@@ -4,7 +4,7 @@ import { KeyValueReader } from './key-value.ts'
 import type { HashKvResult } from './results.ts'
 import { isTombstoneKey, readMain, readSub, revisionKey } from './revision-key.ts'
 import type { Rows } from './rows.ts'
-import { type Turns, inTurns, yieldTurn } from './turns.ts'
+import { type Turns, endTurn, inTurns } from './turns.ts'
 
 /** Rows of the bucket `meta`: the revision of the newest compaction that was asked for, and of the newest done. */
 export const SCHEDULED = Buffer.from('scheduledCompactRev')
@@ -12,8 +12,10 @@ export const FINISHED = Buffer.from('finishedCompactRev')
 
 /** Other work has a turn after this time, which is looked at now and then. */
 const SLICE_MS = 2
-/** All members compact at the same time, and may share a machine. */
+/** Within a batch, a turn is followed by a rest that is so much longer. */
 const REST_PER_WORK = 3
+/** The backend hands all rows of a commit to LMDB in one turn. */
+const COMMIT_ROWS = 2000
 const ROWS_PER_LOOK = 32
 const KEYS_PER_LOOK = 64
 const KEYS_PER_SLICE_MAX = 32 * KEYS_PER_LOOK
@@ -60,6 +62,7 @@ export async function compactRows(
   const reader = new KeyValueReader()
   const removed: Uint8Array[] = []
   let removedRows = 0
+  let committedRows = 0
   const checkRunning = (): void => {
     if (signal.aborted) throw new CompactionStopped()
   }
@@ -83,11 +86,12 @@ export async function compactRows(
     )
   }
 
-  /** Goes on for one turn. @returns the rows that it has looked at, up to `rowsMax` */
-  const removeSome = (rowsMax: number): number => {
+  /** Goes on for one turn. @returns when that began, and the rows that it has looked at, up to `rowsMax` */
+  const removeSome = (rowsMax: number): { beganMs: number; seen: number } => {
     checkRunning()
     const start = from!
-    const endMs = clock.monotonicMs() + SLICE_MS
+    const beganMs = clock.monotonicMs()
+    const endMs = beganMs + SLICE_MS
     let seen = 0
     from = undefined
     backend.scan('key', start, end, (key, value) => {
@@ -104,24 +108,20 @@ export async function compactRows(
     for (const key of removed) backend.delete('key', key)
     removedRows += removed.length
     removed.length = 0
-    return seen
+    return { beganMs, seen }
   }
 
   // The pause of a batch is spread over its turns, and gets longer if they are many: at first V8 has not optimized this code yet.
   for (let left = batchRows, restedMs = 0; from !== undefined;) {
-    let workedMs = 0
-    left -= await turns.run(() => {
-      const beganMs = clock.monotonicMs()
-      const seen = removeSome(left)
-      workedMs = clock.monotonicMs() - beganMs
-      return seen
-    })
+    const { beganMs, seen } = await turns.run(() => removeSome(left))
     if (from === undefined) break
-    const restMs = left > 0 ? Math.min(pauseMs, REST_PER_WORK * workedMs) : pauseMs - restedMs
-    const restingSinceMs = clock.monotonicMs()
-    if (restMs <= 0) await yieldTurn(clock)
-    else if (!(await clock.sleep(restMs, signal))) throw new CompactionStopped()
-    restedMs = left > 0 ? restedMs + clock.monotonicMs() - restingSinceMs : 0
+    left -= seen
+    const endedMs = clock.monotonicMs()
+    const restMs = left > 0 ? Math.min(pauseMs, REST_PER_WORK * (endedMs - beganMs)) : pauseMs - restedMs
+    const isCommitDue = removedRows - committedRows >= COMMIT_ROWS
+    if (isCommitDue) committedRows = removedRows
+    await Promise.all([endTurn(clock, beganMs + SLICE_MS, restMs, signal), isCommitDue && backend.commit()])
+    restedMs = left > 0 ? restedMs + clock.monotonicMs() - endedMs : 0
     if (left === 0) left = batchRows
   }
   const indexPauseMs = await turns.run(() => compactIndex(rows, revision, clock, signal))

@@ -1,6 +1,6 @@
 import type { Bucket, RowReader } from '@etcd-ts/backend'
 import type { Clock } from '@etcd-ts/platform'
-import { yieldTurn } from './turns.ts'
+import { endTurn } from './turns.ts'
 
 /** A scan gives way to other work after this many rows or bytes, or this time, at which it looks now and then. */
 const SLICE_ROWS_MAX = 1000
@@ -45,6 +45,6 @@ export async function scanInSlices(
       visit(key, value)
       return true
     })
-    if (from !== undefined) await yieldTurn(clock)
+    if (from !== undefined) await endTurn(clock, endMs)
   }
 }

@@ -1,5 +1,8 @@
 import type { Clock, Steps } from '@etcd-ts/platform'
 
+/** Background work rests no longer than this for being late. */
+const LATE_REST_MS_MAX = 20
+
 /** Lets pieces of work that take several turns of the event loop run one after the other, in the order they came. */
 export class Turns {
   #last: Promise<unknown> = Promise.resolve()
@@ -24,4 +27,17 @@ export async function inTurns<Result>(steps: Steps<Result>, clock: Clock): Promi
 /** Resolves when everything that waits for this thread has had its turn. */
 export function yieldTurn(clock: Clock): Promise<void> {
   return new Promise((resolve) => clock.soon(resolve))
+}
+
+/**
+ * Ends a turn of background work. If the turn has ended late, it had to wait for a processor, as small requests do then: so the work
+ * rests as long. All members do such work at the same time, and may share a machine.
+ *
+ * @param dueMs when the turn should have ended
+ * @param restMs to rest in any case
+ */
+export async function endTurn(clock: Clock, dueMs: number, restMs = 0, signal?: AbortSignal): Promise<void> {
+  const lateMs = Math.min(Math.floor(clock.monotonicMs() - dueMs), LATE_REST_MS_MAX)
+  const ms = Math.max(restMs, lateMs)
+  await (ms > 0 ? clock.sleep(ms, signal) : yieldTurn(clock))
 }
