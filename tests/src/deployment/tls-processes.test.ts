@@ -21,6 +21,7 @@ const file = (name: string): string =>
   fileURLToPath(new URL(`../../../packages/server/testdata/${name}`, import.meta.url))
 const [caFile, keyFile] = [file('localhost.crt'), file('localhost.key')]
 const theirCtl = findProgram('etcdctl')
+const withoutPgrep = skipWithout(findProgram('pgrep'), 'pgrep')
 const VALUE = 'x'.repeat(100_000)
 
 void describe('members with TLS processes', () => {
@@ -66,7 +67,7 @@ void describe('members with TLS processes', () => {
     assert.equal(await other.count(prefix('jobs/')), 1)
   })
 
-  void test('clients connect again when a TLS process has died', async (t) => {
+  void test('clients connect again when a TLS process has died', { skip: withoutPgrep }, async (t) => {
     const client = clientOf(t, 0)
     await client.put('alive', 'yes')
     const { server } = cluster.members[0]!

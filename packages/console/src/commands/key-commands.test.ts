@@ -1,11 +1,13 @@
 import assert from 'node:assert/strict'
-import { execFileSync } from 'node:child_process'
+import { execFileSync, spawnSync } from 'node:child_process'
 import { test } from 'node:test'
 import { bytesOf } from '@etcd-ts/api'
 import { changeCommands, deleteCommands, getCommands, listCommands, putCommands } from './key-commands.ts'
 import { shellWord } from './shell.ts'
 
 const target = { member: 'http://localhost:2379', user: undefined }
+const skip =
+  spawnSync('bash', ['--version']).error !== undefined && process.env['CI'] !== 'true' && 'bash is missing'
 
 test('a command says what it does', () => {
   assert.deepEqual(getCommands(target, '/config/color', 7), {
@@ -43,7 +45,7 @@ for (const text of [
   'x\udcffy',
   "'\u0007'",
 ]) {
-  test(`a shell reads ${JSON.stringify(text)} as one word`, () => {
+  test(`a shell reads ${JSON.stringify(text)} as one word`, { skip }, () => {
     const read = execFileSync('bash', ['-c', `printf %s ${shellWord(text)}`])
     assert.deepEqual([...read], [...bytesOf(text)])
   })
