@@ -8,7 +8,7 @@ const PUT_EVERY_MS = 20
 const LOOK_EVERY_MS = 50
 /** A row lasts at least so long, and then gives up its requests after the other time. */
 const ROW_MS = 2000
-const ROW_MS_MAX = 60_000
+const ROW_MS_MAX = 120_000
 /** The small Puts alone take less than this part of a processor. */
 const PUTS_LOAD = 0.4
 /** A cluster whose leader takes more memory is ended: real etcd would go on until the machine has none left. */

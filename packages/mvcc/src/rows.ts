@@ -1,4 +1,5 @@
 import type { Backend, LateRows, RowSlot } from '@etcd-ts/backend'
+import type { Clock } from '@etcd-ts/platform'
 import type { KeyIndex } from './key-index.ts'
 import { KeyValueReader, keyValueSize, tombstoneSize, writeKeyValue, writeTombstone } from './key-value.ts'
 import { ROW, ROW_LENGTH } from './key-table.ts'
@@ -9,6 +10,9 @@ import { REVISION_BYTES, TOMBSTONE_BYTES, writeRevisionKey, writeTombstoneKey } 
 const BUCKET = 'key'
 /** A range of more rows than this leaves the cache as it is. */
 export const CACHED_RANGE_ROWS_MAX = 1000
+
+/** The backend takes several times as long again to commit the rows that are made in this time, in the same turn. */
+const LATE_ROWS_MS = 1.5
 
 const reader = new KeyValueReader()
 
@@ -140,15 +144,16 @@ export class Rows {
   /**
    * Makes the rows for the leaves that revision `main` has deleted as a whole.
    *
-   * @param rowsMax about so many at once
+   * @param rowsMax about so many at once; fewer while V8 has not optimized this code yet, or the machine is busy
    * @param written is called when all are there
    */
-  deletionsOf(main: number, rowsMax: number, written: () => void): LateRows {
+  deletionsOf(main: number, rowsMax: number, clock: Clock, written: () => void): LateRows {
     const { index } = this
     const { deletions } = index
     return (reserve) => {
+      const endMs = clock.monotonicMs() + LATE_ROWS_MS
       let next = deletions.firstUnwritten(main)
-      for (let rows = 0; next !== undefined && rows < rowsMax; next = deletions.firstUnwritten(main)) {
+      for (let rows = 0; next !== undefined && rows < rowsMax;) {
         const ids = index.deletedBy(next)
         for (let i = 0; i < ids.length; i++) {
           const key = index.keyOf(ids[i]!)
@@ -156,6 +161,8 @@ export class Rows {
         }
         rows += ids.length
         deletions.finish(next)
+        next = deletions.firstUnwritten(main)
+        if (clock.monotonicMs() >= endMs) break
       }
       if (next === undefined) written()
       return next !== undefined

@@ -143,7 +143,7 @@ export class MvccStore {
 
   #adopt(index: KeyIndex, restored: Restored): void {
     this.#rows = new Rows(this.#backend, index, this.#options.cacheBytes ?? CACHE_BYTES)
-    this.#txn = new WriteTxn(this.#rows, this.#leases, this.#rowsPerStep, {
+    this.#txn = new WriteTxn(this.#rows, this.#leases, this.#rowsPerStep, this.#clock, {
       ended: this.#end,
       written: () => this.#manyChanges?.readable(),
     })

@@ -1,6 +1,6 @@
 import { ApiError, type etcdserverpb } from '@etcd-ts/api'
 import type { LateRows } from '@etcd-ts/backend'
-import type { Steps } from '@etcd-ts/platform'
+import type { Clock, Steps } from '@etcd-ts/platform'
 import { KeyValueReader, deletedKeyValue } from './key-value.ts'
 import { type LeafLeases, STEPS_AT_ONCE, deleteLeaves, hasMore } from './leaf-ranges.ts'
 import type { LeaseIndex } from './lease-index.ts'
@@ -28,6 +28,7 @@ export class WriteTxn {
   readonly #rows: Rows
   readonly #leases: LeaseIndex
   readonly #rowsPerStep: number
+  readonly #clock: Clock
   readonly #listener: TxnListener
   #base = 0
   #compacted = -1
@@ -42,10 +43,11 @@ export class WriteTxn {
   /** Whether some rows are written only after the transaction has ended. */
   #hasLateRows = false
 
-  constructor(rows: Rows, leases: LeaseIndex, rowsPerStep: number, listener: TxnListener) {
+  constructor(rows: Rows, leases: LeaseIndex, rowsPerStep: number, clock: Clock, listener: TxnListener) {
     this.#rows = rows
     this.#leases = leases
     this.#rowsPerStep = rowsPerStep
+    this.#clock = clock
     this.#listener = listener
   }
 
@@ -96,7 +98,9 @@ export class WriteTxn {
   }
 
   #lateRows(): LateRows {
-    return this.#rows.deletionsOf(this.#base + 1, this.#changesListedMax, () => this.#listener.written())
+    return this.#rows.deletionsOf(this.#base + 1, this.#changesListedMax, this.#clock, () =>
+      this.#listener.written(),
+    )
   }
 
   /** The revision that a reader sees: the transaction's own once it has changed anything. */
