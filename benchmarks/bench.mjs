@@ -78,7 +78,7 @@ const { etcdserverpb } = await import('@etcd-ts/api')
 const { findEtcd } = await import('./find-etcd.mjs')
 const { BareServer, ClusterServer, Server, isInstalled } = await import('./servers.mjs')
 const { measureFair } = await import('./fair/measure.mjs')
-const { SNAPSHOT_COUNT, valueOf } = await import('./fair/rows.mjs')
+const { SNAPSHOT_COUNT } = await import('./fair/rows.mjs')
 const { fill } = await import('./fill.mjs')
 const { measureClients } = await import('./clients.mjs')
 const { signInTo } = await import('./signed-in.mjs')
@@ -255,13 +255,7 @@ if (options.fair) {
   const flags = ['--enable-v2', `--snapshot-count=${SNAPSHOT_COUNT}`]
   const clusters = servers.map((server) => new ClusterServer(server.name, [...server.command, ...flags]))
   started.push(...clusters)
-  for (const cluster of clusters) {
-    process.stderr.write(`${keys} keys: ${cluster.name} ...\n`)
-    await cluster.start()
-    await fill(cluster, 'fair/', keys, { makeValue: valueOf })
-  }
   report.fair = { keys, rows: await measureFair(clusters, keys, options.only) }
-  for (const cluster of clusters) cluster.kill()
 }
 if (options.big) {
   const big = servers.map((server) => new Server(server.name, server.command))

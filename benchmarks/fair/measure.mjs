@@ -1,8 +1,9 @@
 // What one large request costs everybody else: a small Put every 20 ms until the members have done all its work, and the slowest of them.
 import { etcdserverpb } from '@etcd-ts/api'
+import { fill } from '../fill.mjs'
 import { fairRow } from '../table.mjs'
 import { watchDisk } from './disk.mjs'
-import { fairRowsOf } from './rows.mjs'
+import { fairRowsOf, valueOf } from './rows.mjs'
 
 const PUT_EVERY_MS = 20
 const LOOK_EVERY_MS = 50
@@ -67,21 +68,30 @@ async function measureRow(cluster, row, slowestSyncMs) {
   return { ...result, pauseMs: isKnown ? Math.max(...pauses) : undefined, elections }
 }
 
-/** @returns a row for each large request whose name contains `only`, with the figures of each cluster */
+/**
+ * Starts, measures and ends one cluster after the other. An idle etcd would disturb the other one: it collects its garbage every two
+ * minutes.
+ *
+ * @returns a row for each large request whose name contains `only`, with the figures of each cluster
+ */
 export async function measureFair(clusters, keys, only) {
-  const results = []
+  const rows = fairRowsOf(keys).filter(({ name }) => name.includes(only))
+  const results = rows.map(({ name }) => ({ name, results: {} }))
   const slowestSyncMs = watchDisk()
-  for (const row of fairRowsOf(keys)) {
-    if (!row.name.includes(only)) continue
-    const result = { name: row.name, results: {} }
-    for (const cluster of clusters) {
+  // Ours comes first, because a row is printed when it has these figures.
+  for (const cluster of clusters.toReversed()) {
+    process.stderr.write(`${keys} keys: ${cluster.name} ...\n`)
+    await cluster.start()
+    await fill(cluster, 'fair/', keys, { makeValue: valueOf })
+    for (const [i, row] of rows.entries()) {
       if (cluster.isKilled || (await row.isOffered?.(cluster)) === false) continue
       await row.prepare?.(cluster)
-      result.results[cluster.name] = await measureRow(cluster, row, slowestSyncMs)
       await cluster.calm()
+      results[i].results[cluster.name] = await measureRow(cluster, row, slowestSyncMs)
+      if (results[i].results['etcd-ts'] !== undefined) process.stderr.write(`${fairRow(results[i])}\n`)
     }
-    results.push(result)
-    process.stderr.write(`${fairRow(result)}\n`)
+    cluster.kill()
+    await cluster.calm()
   }
   return results
 }
