@@ -300,8 +300,10 @@ export class ClusterServer {
     return took
   }
 
+  /** Of the members that run. */
   cpuSeconds() {
-    return this.members.reduce((sum, member) => sum + member.cpuSeconds(), 0)
+    const running = this.members.filter(({ child }) => child.exitCode === null && child.signalCode === null)
+    return running.reduce((sum, member) => sum + member.cpuSeconds(), 0)
   }
 
   residentBytes() {
