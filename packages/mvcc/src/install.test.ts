@@ -57,7 +57,8 @@ class HeldClock implements Clock {
     return systemClock.setTimer(delayMs, run)
   }
 
-  sleep(delayMs: number, signal?: AbortSignal): Promise<boolean> {
+  async sleep(delayMs: number, signal?: AbortSignal): Promise<boolean> {
+    if (this.isHeld) await new Promise<void>((resolve) => this.soon(resolve))
     return systemClock.sleep(delayMs, signal)
   }
 
