@@ -22,7 +22,7 @@ import { real, skipWithoutReal } from '../common/mixed-programs.ts'
 import { V2Client } from '../v2/v2-client.ts'
 import { runTool, runWell } from './run-tool.ts'
 
-const { ClusterService, KVService, WatchService } = etcdserverpb
+const { ClusterService, KVService, MaintenanceService, WatchService } = etcdserverpb
 const utl = ourUtlCommand()
 const PUTS = 120
 
@@ -107,13 +107,17 @@ void test('what is left of a cluster becomes a new one, in which the others are 
     const flags = ['--become-voter']
     return ServerProcess.start(t, { name, ports, flags, cluster: { initialCluster, state: 'existing' } })
   })
-  await eventually('three voters', 120_000, async () => {
-    const { members } = await client.call(ClusterService.MemberList, {})
-    return members.filter(({ isLearner }) => !isLearner).length === cluster.members.length
-  })
   for (const server of await Promise.all(joined)) {
-    assert.equal(await valueOf(clientOf(t, server), 'last'), 'kept')
+    // Each is asked itself: it hears of its vote later than the leader, and refuses reads until then.
+    const own = clientOf(t, server)
+    await eventually(`a vote for ${server.name}`, 120_000, async () => {
+      const { isLearner } = await own.call(MaintenanceService.Status, {})
+      return isLearner ? undefined : true
+    })
+    assert.equal(await valueOf(own, 'last'), 'kept')
   }
+  const { members } = await client.call(ClusterService.MemberList, {})
+  assert.equal(members.length, cluster.members.length)
 })
 
 void test(

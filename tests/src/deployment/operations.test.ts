@@ -159,7 +159,7 @@ void test('lost quorum', { skip }, async (t) => {
   startAs(t, third, makeTempDir(t, 'operations'), servers)
   await eventually('three voters', 120_000, async () => {
     const { members } = await client.call(ClusterService.MemberList, {})
-    return members.filter(({ isLearner }) => !isLearner).length === 3
+    return members.filter(({ isLearner }) => !isLearner).length === 3 ? true : undefined
   })
 })
 

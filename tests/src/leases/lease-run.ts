@@ -124,7 +124,10 @@ export class LeaseRun {
 
   /** Revokes a lease, through the first member that answers. */
   async revoke(leaseId: bigint, options?: CallOptions): Promise<void> {
-    await eventually('a revoke', SOON_MS, () => this.random.pick(this.clients).revoke(leaseId, options))
+    await eventually('a revoke', SOON_MS, async () => {
+      const wasThere = await this.random.pick(this.clients).revoke(leaseId, options)
+      return wasThere === undefined ? undefined : true
+    })
   }
 
   /** Waits until all keys of the leases are gone. */

@@ -4,12 +4,12 @@ const PAUSE_MS = 30
 
 /**
  * Repeats `ask` until it returns a value. After undefined, or a call that ended with an error status, it tries again in a
- * moment.
+ * moment. The types refuse `false`, which would be a value and end the wait.
  *
  * @param what names the expected event in the error message
  * @throws after `timeoutMs`, with the last error; any other error at once
  */
-export async function eventually<Result>(
+export async function eventually<Result extends true | object | string | number | bigint>(
   what: string,
   timeoutMs: number,
   ask: () => Promise<Result | undefined>,

@@ -205,7 +205,7 @@ export class ClusterProcess {
    * Makes a call of whichever member answers it, asking again until one does: for calls that may be made twice.
    * @throws the last error after `timeoutMs`
    */
-  async call<Request, RequestInit, Response, ResponseInit>(
+  async call<Request, RequestInit, Response extends object, ResponseInit>(
     method: UnaryMethod<Request, RequestInit, Response, ResponseInit>,
     request: RequestInit,
     options: { readonly except?: ClusterMember; readonly timeoutMs?: number } = {},
