@@ -92,30 +92,37 @@ onServers('watches', ({ connect, storeFor, server, program }) => {
     const watch = connect(t, { endpoints: link.endpoint }).watch(everything)
     await watch.ready
     const written: number[] = []
+    const put = async (): Promise<unknown> => written.push((await store.put('a', '')).revision)
+    const [known, gaps]: [number[], number[]] = [[], []]
+    let seen = 0
+    const readAll = async (): Promise<void> => {
+      while (seen < written.at(-1)!) {
+        const { value } = await watch.next()
+        assert(value !== undefined, `the watch ended after revision ${seen}`)
+        const { revision, gap } = value
+        assert(revision > seen, `revision ${revision} after ${seen}`)
+        if (gap) gaps.push(...written.filter((one) => one > seen && one <= revision))
+        else known.push(revision)
+        seen = revision
+      }
+    }
     for (let i = 0; i < COMPACTIONS; i++) {
+      for (let puts = 0; puts < i % 4; puts++) await put()
       // Sometimes the watch has read all before it is cut off, sometimes not.
-      for (let puts = 0; puts < i % 4; puts++) written.push((await store.put('a', '')).revision)
+      if (i % 2 === 1) await readAll()
       link.stall()
-      for (let puts = 0; puts < 3; puts++) written.push((await store.put('a', '')).revision)
+      for (let puts = 0; puts < 3; puts++) await put()
       await store.compact(written.at(-1 - (i % 3))!)
       link.cut()
       link.heal()
     }
-    written.push((await store.put('a', '')).revision)
-    const [known, gaps]: [number[], number[]] = [[], []]
-    let seen = 0
-    for await (const { revision, gap } of watch) {
-      assert(revision > seen, `revision ${revision} after ${seen}`)
-      if (gap) gaps.push(...written.filter((one) => one > seen && one <= revision))
-      else known.push(revision)
-      seen = revision
-      if (seen === written.at(-1)) break
-    }
+    await put()
+    await readAll()
     assert.deepEqual(
       [...known, ...gaps].toSorted((one, other) => one - other),
       written,
     )
-    assert(gaps.length > 0 && known.length > 0)
+    assert(gaps.length > 0 && known.length > 0, `${gaps.length} in gaps, ${known.length} told`)
   })
 
   void test('a loop that waits for another watch is not held up by its own', async (t) => {
