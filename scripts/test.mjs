@@ -55,19 +55,20 @@ function modulesOf(files, hasOwnProcess, first) {
   })
 }
 
-const SLOWEST_SHOWN = 20
+const SLOWEST_SHOWN = 10
+const ERROR_LINES_REPEATED = 12
 /** Files that share a process. More of them would leave one processor idle at the end. */
 const FILES_EACH = 5
 /** How long the tests of each file took, in milliseconds. */
 const durations = new Map()
 const counts = { passed: 0, failed: 0, skipped: 0 }
-/** File and name of each test that failed. */
+/** File, name and the beginning of the error of each test that failed. Logs are often cut to their end, where these are repeated. */
 const failures = []
 
 /** Prints and counts the results of the process that ran the files of `group`. */
 function record(group, results) {
   let shown
-  for (const { name, file, ms, outcome } of results) {
+  for (const { name, suites = [], file, ms, outcome } of results) {
     // A test that a helper declares names the helper's file.
     const path = file?.startsWith('file:') ? fileURLToPath(file) : file
     const source = (path === undefined || group.length === 1 ? group : [path]).map(sourceOf).join(', ')
@@ -79,8 +80,10 @@ function record(group, results) {
     counts[kind]++
     if (kind === 'skipped') process.stdout.write(`  skipped: ${name}${text && ` (${text})`}\n`)
     if (kind === 'failed') {
-      failures.push(`${source}: ${name}`)
-      process.stdout.write(`  FAILED: ${name}\n${text.replace(/^/gm, '    ')}\n`)
+      const title = [...suites, name].join(' > ')
+      const lines = text.split('\n').map((line) => `    ${line}\n`)
+      failures.push(`${source}: ${title}\n${lines.slice(0, ERROR_LINES_REPEATED).join('')}`)
+      process.stdout.write(`  FAILED: ${title}\n${lines.join('')}`)
     }
   }
 }
@@ -141,7 +144,7 @@ await Promise.all([runInRealTime(), runPart(isSimulation, processors, simulation
 process.stdout.write(`${files.length} files in ${(performance.now() / 1000).toFixed(0)} s; the slowest:\n`)
 for (const [source, ms] of [...durations].sort((a, b) => b[1] - a[1]).slice(0, SLOWEST_SHOWN))
   process.stdout.write(`${(ms / 1000).toFixed(1).padStart(7)} s  ${source}\n`)
-for (const failure of failures) process.stdout.write(`FAILED ${failure}\n`)
+for (const failure of failures) process.stdout.write(`FAILED ${failure}`)
 const { passed, failed, skipped } = counts
 process.stdout.write(`${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ''}\n`)
 process.exitCode = failed > 0 || passed === 0 ? 1 : 0

@@ -17,13 +17,19 @@ function outcomeOf({ skip, details: { type, error } }) {
 // Synchronously, because the process may be killed at any moment.
 const report = (event) => appendFileSync(`${process.argv[1]}.events`, `${JSON.stringify(event)}\n`)
 
+/** The test whose results are being told, and those around it. Results come in the order of the source, whatever runs at once. */
+const path = []
+
 export default new Transform({
   writableObjectMode: true,
   transform({ type, data }, _encoding, done) {
     const { file, name, nesting, details, message } = data ?? {}
     if (type === 'test:dequeue') report({ begins: name })
-    if (type === 'test:pass' || type === 'test:fail')
-      report({ ends: name, file, ms: nesting === 0 ? details.duration_ms : 0, outcome: outcomeOf(data) })
+    if (type === 'test:start') path[nesting] = name
+    if (type === 'test:pass' || type === 'test:fail') {
+      const ms = nesting === 0 ? details.duration_ms : 0
+      report({ ends: name, suites: path.slice(0, nesting), file, ms, outcome: outcomeOf(data) })
+    }
     // That is how `node:test` tells of an error that came after its test had ended.
     const isLateError = type === 'test:diagnostic' && /^(Error|Warning): /.test(message)
     done(null, isLateError ? `${message}\n` : undefined)

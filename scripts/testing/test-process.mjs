@@ -32,8 +32,9 @@ function commandsIn(id) {
  *
  * @param module path in a temporary folder: a file with the events is written beside it
  * @param limitMs the process is killed after this time; 0: never
- * @returns `{ name, file, ms, outcome }` for each test and suite. `outcome` is `{ kind, text }` with the kind `passed`, `failed` or
- *   `skipped`; what only sums up others has none. A process that crashes or does not end is one more failure, without a file.
+ * @returns `{ name, suites, file, ms, outcome }` for each test and suite. `suites` names those around it. `outcome` is `{ kind, text }`
+ *   with the kind `passed`, `failed` or `skipped`; what only sums up others has none. A process that crashes or does not end is one
+ *   more failure, without suites and file.
  */
 export async function runTestProcess(module, limitMs) {
   writeFileSync(`${module}.events`, '')

@@ -10,6 +10,7 @@ import { freeAfter, makeTempDir, repositoryRoot } from '@etcd-ts/testkit'
 
 interface Result {
   readonly name: string
+  readonly suites?: readonly string[]
   readonly outcome?: { readonly kind: string }
 }
 
@@ -22,19 +23,31 @@ async function outcomesOf(t: TestContext, source: string, limitMs = 0): Promise<
   const module = join(makeTempDir(t), 'module.mjs')
   writeFileSync(module, `import { after, suite, test } from 'node:test'\n${source}`)
   const results = await runTestProcess(module, limitMs)
-  return results.flatMap(({ name, outcome }) => (outcome === undefined ? [] : `${outcome.kind}: ${name}`))
+  return results.flatMap(({ name, suites = [], outcome }) =>
+    outcome === undefined ? [] : `${outcome.kind}: ${[...suites, name].join('/')}`,
+  )
 }
 
 for (const { name, source, limitMs, outcomes } of [
   {
     name: 'each test of a suite counts once',
     source: `suite('s', () => { test('a'); test('b', () => { throw 1 }); test('c', { skip: true }) })`,
-    outcomes: ['passed: a', 'failed: b', 'skipped: c'],
+    outcomes: ['passed: s/a', 'failed: s/b', 'skipped: s/c'],
+  },
+  {
+    name: 'tests of one name are told apart by their suites, also when these run at once',
+    source: `suite('all', { concurrency: true }, () => {
+      let end
+      const ended = new Promise((resolve) => (end = resolve))
+      suite('slow', () => void test('a', () => ended))
+      suite('quick', () => void test('a', () => { end(); throw 1 }))
+    })`,
+    outcomes: ['passed: all/slow/a', 'failed: all/quick/a'],
   },
   {
     name: 'a suite fails if its clean-up does',
     source: `suite('s', () => { after(() => { throw 1 }); test('a') })`,
-    outcomes: ['passed: a', 'failed: s'],
+    outcomes: ['passed: s/a', 'failed: s'],
   },
   {
     name: 'a process that crashes is a failure',
