@@ -38,11 +38,16 @@ export function cpuSecondsOf(pid) {
   return (Number(fields[11]) + Number(fields[12])) / CLOCK_TICKS_PER_SECOND
 }
 
+/** The system offers a port again as long as its server has not started. */
+const chosenPorts = new Set()
+
 async function freePort() {
   const server = createServer()
   await new Promise((resolve) => server.listen(0, '127.0.0.1', resolve))
   const { port } = server.address()
   await new Promise((resolve) => server.close(resolve))
+  if (chosenPorts.has(port)) return freePort()
+  chosenPorts.add(port)
   return port
 }
 
