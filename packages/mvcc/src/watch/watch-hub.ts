@@ -20,7 +20,7 @@ export interface WatchHubOptions {
 /** A step through history ends with the revision that reaches one of these. */
 const STEP_LIMITS = { rowsMax: 3000, changesMax: 1000, bytesMax: 256 * 1024 }
 /** A revision is large if watchers want more of its changes than this, times the rows of a step. */
-const STEPS_AT_ONCE_MAX = 8
+const LARGE_REVISION_STEPS = 8
 /** Watchers that get a piece of history in one step. */
 const WATCHERS_PER_STEP = 16
 
@@ -266,7 +266,7 @@ export class WatchHub {
     let large: LargeRound | undefined
     const visit = (at: number, made: readonly Change[]): unknown => found.push({ at, made })
     const to = yield* this.#store.readChanges(from, STEP_LIMITS, this.#isWaitedFor, visit, {
-      changesMax: STEPS_AT_ONCE_MAX * this.#longWork.rowsPerStep,
+      changesMax: LARGE_REVISION_STEPS * this.#longWork.rowsPerStep,
       take: (at, made) => this.#addPart(made, (large ??= new LargeRound(at, revision, readers))),
     })
     const rounds = new Map<WatchGroup, Round>()
