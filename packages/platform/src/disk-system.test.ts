@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { execFile } from 'node:child_process'
+import { execFile, spawnSync } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -87,24 +87,31 @@ void test('an error names the call and the file, also where the system knows onl
   assert.throws(write, { path: moved, message: new RegExp(`, write '${moved}'$`) })
 })
 
-void test('a sync does not wait behind the work of the libuv pool', async (context) => {
-  const folder = tempDir(context)
-  const file = new SystemDisk().open(join(folder, 'file'), 'create')
-  await file.datasync()
-  // Who opens a pipe to read waits until somebody writes.
-  const pipes = Array.from({ length: 4 }, (_, i) => join(folder, `pipe ${i}`))
-  await runFile('mkfifo', pipes)
-  const reads = pipes.map((pipe) => readFile(pipe, 'utf8'))
-  file.writeAt(Uint8Array.of(1), 0)
-  const isSynced = await Promise.race([
-    file.datasync().then(() => true),
-    sleep(60_000, false, { ref: false }),
-  ])
-  for (const pipe of pipes) writeFileSync(pipe, 'end')
-  assert.ok(isSynced)
-  file.close()
-  assert.deepEqual(await Promise.all(reads), ['end', 'end', 'end', 'end'])
-})
+const withoutMkfifo =
+  spawnSync('mkfifo').error !== undefined && process.env['CI'] !== 'true' && 'mkfifo is missing'
+
+void test(
+  'a sync does not wait behind the work of the libuv pool',
+  { skip: withoutMkfifo },
+  async (context) => {
+    const folder = tempDir(context)
+    const file = new SystemDisk().open(join(folder, 'file'), 'create')
+    await file.datasync()
+    // Who opens a pipe to read waits until somebody writes.
+    const pipes = Array.from({ length: 4 }, (_, i) => join(folder, `pipe ${i}`))
+    await runFile('mkfifo', pipes)
+    const reads = pipes.map((pipe) => readFile(pipe, 'utf8'))
+    file.writeAt(Uint8Array.of(1), 0)
+    const isSynced = await Promise.race([
+      file.datasync().then(() => true),
+      sleep(60_000, false, { ref: false }),
+    ])
+    for (const pipe of pipes) writeFileSync(pipe, 'end')
+    assert.ok(isSynced)
+    file.close()
+    assert.deepEqual(await Promise.all(reads), ['end', 'end', 'end', 'end'])
+  },
+)
 
 void test('the process ends while the sync thread is idle, and not while a sync is under way', async (context) => {
   const script = `

@@ -151,8 +151,8 @@ const servesBoth = (processes: number) => (): void => {
     })
 
     void test(`so do the programs that it runs, started ${how}`, () => {
-      const shown = etcdctl('3', 'lock', 'name', '--', 'sh', '-c', 'env | grep CA_CERTS')
-      assert.equal(shown, `NODE_EXTRA_CA_CERTS=${file('localhost.crt')}\n`)
+      const shown = etcdctl('3', 'lock', 'name', '--', 'env').match(/^.*CA_CERTS.*$/gm)
+      assert.deepEqual(shown, [`NODE_EXTRA_CA_CERTS=${file('localhost.crt')}`])
     })
   }
 

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { execFileSync } from 'node:child_process'
+import { execFileSync, spawnSync } from 'node:child_process'
 import {
   closeSync,
   constants,
@@ -151,9 +151,12 @@ void test('lines written right before the process ends are not lost', () => {
   assert.match(lines.at(-1) ?? '', /"msg":"the end"/)
 })
 
+const withoutMkfifo =
+  spawnSync('mkfifo').error !== undefined && process.env['CI'] !== 'true' && 'mkfifo is missing'
+
 void test(
   'a reader that does not read holds nobody up, and learns how much it missed',
-  { skip: process.platform !== 'linux' },
+  { skip: process.platform !== 'linux' || withoutMkfifo },
   () => {
     const path = join(freshFolder(), 'pipe')
     execFileSync('mkfifo', [path])
