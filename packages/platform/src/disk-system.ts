@@ -104,7 +104,7 @@ export class SystemDisk implements Disk {
     if (statSync(path, { throwIfNoEntry: false })?.isDirectory() === true) return
     // Node's recursive mkdir never returns on a file system such as /proc, where nobody can make folders.
     const above = dirname(path)
-    if (above !== path) this.makeDirectory(above, permissions)
+    if (above !== path && !this.exists(above)) this.makeDirectory(above, permissions)
     mkdirSync(path, { mode: permissions })
   }
 
