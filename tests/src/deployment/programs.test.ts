@@ -18,9 +18,7 @@ void test('a program survives damaged compiled code, replaces it, and can be sta
 
   const expected = version()
   assert.match(expected, /^etcdctl version: /)
-  const compiled = readdirSync(join(folder, bundle)).find((name) => name.startsWith('etcdctl.js.compiled-'))
-  assert.ok(compiled, 'the build keeps the compiled code')
-  const path = join(folder, bundle, compiled)
+  const path = join(folder, bundle, `etcdctl.js.compiled-${process.version}-${process.arch}`)
   const whole = readFileSync(path)
   const middle = Math.floor(whole.length / 2)
   const scratched = Buffer.from(whole).fill(0xff, middle, middle + 100)
