@@ -19,7 +19,6 @@ const COMMIT_ROWS = 2000
 const ROWS_PER_LOOK = 32
 const KEYS_PER_LOOK = 64
 const KEYS_PER_SLICE_MAX = 32 * KEYS_PER_LOOK
-const PAGES_PER_SLICE = 1
 
 export interface CompactionOptions {
   readonly clock: Clock
@@ -151,9 +150,6 @@ async function compactIndex(
     while (id !== 0 && id - first < KEYS_PER_SLICE_MAX && clock.monotonicMs() - startedMs < SLICE_MS)
     await pause()
   }
-  for (let place = index.tidy(0, PAGES_PER_SLICE); place !== 0;) {
-    await pause()
-    place = index.tidy(place, PAGES_PER_SLICE)
-  }
+  for (let place = index.tidy(0); place !== undefined; place = index.tidy(place)) await pause()
   return longestMs
 }

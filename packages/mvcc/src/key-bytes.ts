@@ -7,6 +7,7 @@
  * A number identifies a key: its place in units of four bytes, counted over all chunks. The space of a removed key is not
  * reused. A chunk is freed when its last key is gone, and `isSparse` tells which keys are worth moving to another chunk.
  */
+import { invariant } from './invariant.ts'
 
 const CHUNK_BITS = 18
 const CHUNK_UNITS = 1 << CHUNK_BITS
@@ -120,5 +121,27 @@ export class KeyBytes {
       if (difference !== 0) return difference
     }
     return own - length
+  }
+
+  /** Asserts that the chunks account for exactly these keys, so that none is freed too early or never. */
+  checkInvariants(keys: readonly number[]): void {
+    const used = this.#used.map(() => 0)
+    for (const key of keys) {
+      invariant(
+        this.offsetOf(key) + this.lengthOf(key) <= this.bufferOf(key).length,
+        'a key lies in its chunk',
+        key,
+      )
+      used[key >>> CHUNK_BITS]! += 1 + ((this.lengthOf(key) + 3) >>> 2)
+    }
+    for (const [chunk, units] of used.entries()) {
+      invariant(units === this.#used[chunk], 'a chunk counts the bytes of its keys', chunk)
+      const isFree = units === 0 && chunk !== this.#current
+      invariant(
+        this.#freeChunks.includes(chunk) === isFree,
+        'a chunk is free when its last key is gone',
+        chunk,
+      )
+    }
   }
 }

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { SeededRandom, inCi } from '@etcd-ts/testkit'
 import { KeyIndex } from './key-index.ts'
+import { HISTORY, LEAF, VERSION } from './key-table.ts'
 import { TOMBSTONE_BIT } from './revision-history.ts'
 import { bytes } from './testing/test-store.ts'
 
@@ -46,6 +47,11 @@ class NaiveIndex {
       else this.keys.set(key, kept)
     }
   }
+}
+
+function tidy(index: KeyIndex): void {
+  for (let place: number | undefined = 0; place !== undefined;) place = index.tidy(place)
+  index.checkInvariants()
 }
 
 /** Puts, deletes and compacts the same in both, and compares them over and over. */
@@ -94,8 +100,11 @@ class Pair {
         assert.equal(this.index.survives(id, revision.main, revision.sub, atMain), survives)
       }
     }
-    for (let id = 1; id !== 0;) id = this.index.compact(id, 1 + this.#random.below(500), atMain)
-    for (let place = this.index.tidy(0, 2); place !== 0;) place = this.index.tidy(place, 2)
+    for (let id = 1; id !== 0;) {
+      id = this.index.compact(id, 1 + this.#random.below(500), atMain)
+      this.index.checkInvariants(this.main)
+    }
+    tidy(this.index)
     this.naive.compact(atMain)
   }
 
@@ -161,6 +170,7 @@ for (const { name, keyOf } of [
       const few = keys.filter(() => random.chance(0.002))
       pair.delete(few)
       if (round % 4 === 3) pair.delete(keys.slice(base, base + 700))
+      pair.index.checkInvariants(pair.main)
       for (let i = 0; i < 6; i++) {
         const [a, b] = [random.pick(keys), random.chance(0.2) ? '\0' : random.pick(keys)]
         const atMain = random.chance(0.5) ? Infinity : random.between(Math.max(1, pair.compacted), pair.main)
@@ -219,7 +229,7 @@ void test('enough keys for several pages of leaves, added up, down and at random
     )
     assert.equal(countAt(Infinity, key(10_000), key(50_000)), 400)
     for (let id = 1; id !== 0;) id = index.compact(id, 10_000, main + 1)
-    for (let place = index.tidy(0, 5); place !== 0;) place = index.tidy(place, 5)
+    tidy(index)
     assert.equal(countAt(Infinity), 600)
     assert.equal(index.collect(bytes(''), bytes('\0'), Infinity, Infinity), 600)
     assert.deepEqual(
@@ -238,10 +248,53 @@ void test('tidying joins small leaves up to the last page', () => {
   for (const key of keys) index.put(index.add(key), 1, 0, 1, 1)
   for (const [i, key] of keys.entries()) if (i % 1000 > 0) index.tombstone(index.find(key), 2, i)
   for (let id = 1; id !== 0;) id = index.compact(id, 1000, 3)
-  for (let place = index.tidy(0, 1); place !== 0;) place = index.tidy(place, 1)
+  tidy(index)
   index.order.seek(keys[0]!, 0, keys[0]!.length)
   assert.equal(index.order.count(index.order.leaf), 70)
 })
+
+void test('tidying goes on past a leaf that is deleted as a whole, and leaves it as it is', () => {
+  const index = new KeyIndex(new SeededRandom(1).bytes(8))
+  const { order } = index
+  const keys = Array.from({ length: 1280 }, (_, i) => bytes(String(100_000 + i)))
+  for (const [i, key] of keys.entries()) index.put(index.add(key), 1, i, 1, 1)
+  for (const [i, key] of keys.entries()) if (i % 64 > 0) index.tombstone(index.find(key), 2, i)
+  for (let id = 1; id !== 0;) id = index.compact(id, 1000, 3)
+  index.deleteLeaf(order.leafFor(keys[256]!, 0, keys[256]!.length), 4, 0)
+  tidy(index)
+  const counts: number[] = []
+  for (order.seek(bytes(''), 0, 0); order.leaf >= 0; order.next()) counts.push(order.count(order.leaf))
+  assert.deepEqual(counts, [4, 2, 14])
+  assert.deepEqual(
+    index.deletedBy(index.deletions.firstUnwritten(4)!),
+    [256, 320].map((i) => index.find(keys[i]!)),
+  )
+})
+
+for (const { rule, damage } of [
+  { rule: 'a key leads to its record', damage: (index, id) => index.keyOf(id).fill(0) },
+  { rule: 'a record knows its leaf', damage: (index, id) => index.table.setWord(id, LEAF, 7) },
+  { rule: 'a leaf counts its live keys', damage: (index) => index.order.touched(0, 9, -1) },
+  { rule: 'a leaf counts its keys with a lease', damage: (index, id) => index.table.setLease(id, 5n) },
+  { rule: "a key's numbers are within bounds", damage: (index, id) => index.table.setFloat(id, VERSION, 9) },
+  { rule: 'every key is in the order', damage: (index) => index.table.add(bytes('b'), 0, 1) },
+  { rule: 'the revisions of a key ascend', damage: (index, id) => index.put(id, 3, 0, 2, 3) },
+  {
+    rule: 'blocks neither overlap nor leave gaps',
+    damage: (index, id) => index.table.setWord(id, HISTORY, 0),
+  },
+  { rule: 'no key is newer than the store', damage: (index) => index.deleteLeaf(0, 10, 0) },
+] satisfies { rule: string; damage: (index: KeyIndex, id: number) => unknown }[]) {
+  void test(`checkInvariants notices unless ${rule}`, () => {
+    const index = new KeyIndex(new SeededRandom(1).bytes(8))
+    const id = index.add(bytes('a'))
+    index.put(id, 2, 0, 2, 1)
+    index.put(id, 3, 0, 2, 2)
+    index.checkInvariants(9)
+    damage(index, id)
+    assert.throws(() => index.checkInvariants(9), { message: new RegExp(rule) })
+  })
+}
 
 void test('memory of removed keys is given back or used again', () => {
   const index = new KeyIndex(new SeededRandom(1).bytes(8))

@@ -1,5 +1,6 @@
 import { isOpenEnd } from '@etcd-ts/api'
 import type { Steps } from '@etcd-ts/platform'
+import { invariant } from './invariant.ts'
 import { KeyHasher } from './key-hash.ts'
 import { KeyOrder } from './key-order.ts'
 import { CREATED, HISTORY, KEY, KeyTable, LEAF, MAIN, ROW, ROW_LENGTH, SUB, VERSION } from './key-table.ts'
@@ -148,21 +149,27 @@ export class KeyIndex {
   #completeDeletion(leaf: number): void {
     const deletion = this.deletions.take(leaf)
     if (deletion === undefined) return
-    const order = this.order
-    const ids: number[] = []
-    for (let slot = 0; slot < order.count(leaf); slot++) {
-      const id = order.id(leaf, slot)
-      if (this.table.isLive(id)) ids.push(id)
-    }
+    const ids = this.#liveRecordsOf(leaf)
     const { main, sub } = deletion
     // They are not counted any more, and `tombstone` takes them off once again.
-    order.touched(leaf, main, ids.length)
+    this.order.touched(leaf, main, ids.length)
     this.liveKeys += ids.length
     for (let i = 0; i < ids.length; i++) {
       this.tombstone(ids[i]!, main, sub + i)
       this.table.setLease(ids[i]!, 0n)
     }
     deletion.ids = ids
+  }
+
+  /** The keys of a leaf that their records show as live, even if the leaf has been deleted as a whole. */
+  #liveRecordsOf(leaf: number): number[] {
+    const { order } = this
+    const ids: number[] = []
+    for (let slot = 0; slot < order.count(leaf); slot++) {
+      const id = order.id(leaf, slot)
+      if (this.table.isLive(id)) ids.push(id)
+    }
+    return ids
   }
 
   /** The keys that were deleted with a leaf. */
@@ -363,12 +370,43 @@ export class KeyIndex {
     this.table.setWord(id, KEY, moved)
   }
 
-  /** Joins leaves that removals left small, `pages` of them at a time. @returns the place to go on from, or 0 */
-  tidy(place: number, pages: number): number {
-    // What is deleted as a leaf has to stay one for now. The next compaction looks again.
-    if (this.deletions.hasNoted) return 0
-    do place = this.order.tidy(place)
-    while (place !== 0 && --pages > 0)
-    return place
+  /** Joins the leaves of one page that removals left small. @returns the place to go on from, or undefined when all are done */
+  tidy(place: number): number | undefined {
+    return this.order.tidy(place, this.deletions)
+  }
+
+  /**
+   * Asserts that all parts of the index are consistent, each in itself and with the others. That holds between any two calls,
+   * except from `add` to the key's first revision. It changes nothing, and takes time in proportion to keys and revisions.
+   *
+   * @param mainMax no key may have a newer revision
+   * @throws Error that names the violated invariant
+   */
+  checkInvariants(mainMax = Infinity): void {
+    const { table, order, deletions } = this
+    const ids = table.checkInvariants()
+    const { keys, liveKeys } = order.checkInvariants(deletions)
+    invariant(keys === ids.length, 'every key is in the order')
+    invariant(liveKeys === this.liveKeys, 'the index counts its live keys')
+    for (const id of ids) {
+      invariant(this.mainOf(id) > 0, 'a key has a revision', id)
+      invariant(order.newest(table.word(id, LEAF)) <= mainMax, 'no key is newer than the store', id)
+      if (table.isLive(id))
+        invariant(this.createdOf(id) <= this.mainOf(id), 'a key is created before it changes', id)
+      else
+        invariant(
+          !table.hasLease(id) && table.float(id, ROW) === 0,
+          'a deleted key has no lease or cached row',
+          id,
+        )
+    }
+    this.#history.checkInvariants(
+      ids.map((id) => ({
+        history: table.word(id, HISTORY),
+        main: this.mainOf(id),
+        sub: table.word(id, SUB),
+      })),
+    )
+    deletions.checkInvariants((leaf) => this.#liveRecordsOf(leaf).length)
   }
 }

@@ -9,8 +9,10 @@
  * range reads its pages, and leaves only at both ends: each answer tells the size of the whole range.
  */
 import { isOpenEnd } from '@etcd-ts/api'
+import { invariant } from './invariant.ts'
 import type { KeyBytes } from './key-bytes.ts'
-import { KEY, LEAF, type KeyTable } from './key-table.ts'
+import { CREATED, KEY, LEAF, type KeyTable, MAIN, VERSION } from './key-table.ts'
+import type { LeafDeletions } from './leaf-deletions.ts'
 import { LeafNumbers } from './leaf-numbers.ts'
 import { NODE_ENTRIES, SortedNodes } from './sorted-nodes.ts'
 
@@ -18,6 +20,7 @@ const LEAVES_AT_FIRST = 512
 const PAGES_AT_FIRST = 64
 /** Neighbours that hold no more than this together become one node. */
 const MERGED_ENTRIES_MAX = 96
+const NUMBER_FIELDS = [MAIN, CREATED, VERSION] as const
 
 export class KeyOrder {
   readonly #table: KeyTable
@@ -409,15 +412,17 @@ export class KeyOrder {
   /**
    * Joins the leaves of a page that have become small, and the page with the next one.
    *
-   * @returns the place of the page to go on with, 0 when all are done
+   * @param deletions the leaves that are noted there stay as they are
+   * @returns the place of the page to go on with, which may be the same; undefined when all are done
    */
-  tidy(place: number): number {
-    if (place >= this.#rootCount) return 0
+  tidy(place: number, deletions: LeafDeletions): number | undefined {
+    if (place >= this.#rootCount) return undefined
     const page = this.#root[place]!
     for (let slot = 0; slot + 1 < this.#pages.count(page);) {
       const left = this.#pages.value(page, slot)
       const right = this.#pages.value(page, slot + 1)
-      if (this.#leaves.count(left) + this.#leaves.count(right) > MERGED_ENTRIES_MAX) {
+      const isNoted = deletions.notedFor(left) !== undefined || deletions.notedFor(right) !== undefined
+      if (isNoted || this.#leaves.count(left) + this.#leaves.count(right) > MERGED_ENTRIES_MAX) {
         slot++
         continue
       }
@@ -433,9 +438,81 @@ export class KeyOrder {
     ) {
       this.#movePageTail(next, 0, page)
       this.#removeFromRoot(place + 1)
-      return place === 0 ? this.tidy(place) : place // 0 would say that all are done
+      return place
     }
-    return place + 1 < this.#rootCount ? place + 1 : 0
+    return place + 1 < this.#rootCount ? place + 1 : undefined
+  }
+
+  /**
+   * Asserts that the tree is sorted and linked both ways, and that what pages and leaves say of their keys is true. Ranges are
+   * counted, compared and deleted by that alone (leaf-ranges.ts). It does not move the position of `seek`.
+   *
+   * @returns the number of keys, and of those that can be read now
+   */
+  checkInvariants(deletions: LeafDeletions): { readonly keys: number; readonly liveKeys: number } {
+    const pages = [...this.#root.subarray(0, this.#rootCount)]
+    const leaves: number[] = []
+    let keys = 0
+    let liveKeys = 0
+    this.#pages.checkInvariants(pages)
+    for (const [place, page] of pages.entries()) {
+      invariant(
+        this.#firsts[place] === this.#pages.key(page, 0),
+        'the root has the first key of a page',
+        page,
+      )
+      let live = 0
+      for (let slot = 0; slot < this.#pages.count(page); slot++) {
+        const leaf = this.#pages.value(page, slot)
+        invariant(this.#pageOf[leaf] === page, 'a leaf knows its page', leaf)
+        invariant(
+          this.#pages.key(page, slot) === this.#leaves.key(leaf, 0),
+          'a page has the first key of a leaf',
+          leaf,
+        )
+        invariant(this.newest(leaf) <= this.#pageNewest[page]!, 'no leaf is newer than its page', leaf)
+        this.#checkLeaf(leaf, deletions.notedFor(leaf)?.main)
+        leaves.push(leaf)
+        keys += this.count(leaf)
+        live += this.live(leaf)
+      }
+      invariant(this.#pageLive[page] === live, 'a page counts its live keys', page)
+      liveKeys += live
+    }
+    this.#leaves.checkInvariants(leaves)
+    return { keys, liveKeys }
+  }
+
+  /** @param deletedAt the revision that has deleted the whole leaf, if its records do not say so yet */
+  #checkLeaf(leaf: number, deletedAt: number | undefined): void {
+    const table = this.#table
+    const soleLease = this.soleLease(leaf)
+    let live = 0
+    let leased = 0
+    for (let slot = 0; slot < this.count(leaf); slot++) {
+      const id = this.id(leaf, slot)
+      invariant(table.word(id, LEAF) === leaf, 'a record knows its leaf', id)
+      invariant(table.word(id, KEY) === this.#leaves.key(leaf, slot), 'a leaf has the key of a record', id)
+      invariant(
+        table.float(id, MAIN) <= (deletedAt ?? this.newest(leaf)),
+        'no key is newer than its leaf',
+        id,
+      )
+      if (deletedAt !== undefined || !table.isLive(id)) continue
+      live++
+      for (const field of NUMBER_FIELDS)
+        invariant(
+          this.numbers.contains(leaf, field, table.float(id, field)),
+          "a key's numbers are within bounds",
+          id,
+        )
+      if (!table.hasLease(id)) continue
+      leased++
+      invariant(soleLease === 0n || soleLease === table.lease(id), "a key has its leaf's sole lease", id)
+    }
+    invariant((deletedAt ?? 0) <= this.newest(leaf), 'no deletion is newer than its leaf', leaf)
+    invariant(this.live(leaf) === live, 'a leaf counts its live keys', leaf)
+    invariant(this.leased(leaf) === leased, 'a leaf counts its keys with a lease', leaf)
   }
 }
 

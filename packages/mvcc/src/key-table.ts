@@ -18,6 +18,7 @@
  * linear probing, chosen by the top bits of the hash, so that none ever takes long to grow. A slot has the hash and the record:
  * so only the record that is looked for need be read, and none to grow, which would miss the processor's cache each time.
  */
+import { invariant } from './invariant.ts'
 import { KeyBytes } from './key-bytes.ts'
 import type { KeyHasher } from './key-hash.ts'
 import { TOMBSTONE_BIT } from './revision-history.ts'
@@ -194,6 +195,47 @@ export class KeyTable {
     const key = this.word(id, KEY)
     if (!this.bytes.isSparse(key)) return 0
     return this.bytes.add(this.bytes.bufferOf(key), this.bytes.offsetOf(key), this.bytes.lengthOf(key))
+  }
+
+  /**
+   * Asserts that the hash table finds exactly the records in use, and that all others are on the free list.
+   *
+   * @returns the records in use
+   */
+  checkInvariants(): number[] {
+    const { bytes } = this
+    const ids: number[] = []
+    for (let id = 1; id < this.idEnd; id++) {
+      const key = this.word(id, KEY)
+      if (key === 0) continue
+      ids.push(id)
+      const found = this.find(bytes.bufferOf(key), bytes.offsetOf(key), bytes.lengthOf(key))
+      invariant(found === id, 'a key leads to its record', id)
+    }
+    let entries = 0
+    for (const { slots, count } of this.#parts) {
+      let taken = 0
+      for (let slot = 0; slot < slots.length; slot += 2) {
+        const id = slots[slot + 1]!
+        if (id === 0) continue
+        taken++
+        invariant(slots[slot] === this.word(id, HASH), 'a slot has the hash of its record', id)
+      }
+      invariant(
+        taken === count && 2 * taken < slots.length,
+        'a hash table counts its slots and has an empty one',
+      )
+      entries += taken
+    }
+    invariant(entries === ids.length, 'the hash tables have one slot for each record in use')
+    let unused = this.idEnd - 1 - ids.length
+    for (let id = this.#freeId; id !== 0; id = this.word(id, HASH)) {
+      const isBlank = this.word(id, KEY) === 0 && this.float(id, MAIN) === 0 && !this.hasLease(id)
+      invariant(isBlank && unused-- > 0, 'the free list has blank records, each once', id)
+    }
+    invariant(unused === 0, 'every unused record is on the free list')
+    bytes.checkInvariants([0, ...ids.map((id) => this.word(id, KEY))])
+    return ids
   }
 }
 

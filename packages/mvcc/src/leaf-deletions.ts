@@ -1,4 +1,5 @@
 import type { Clock } from '@etcd-ts/platform'
+import { invariant } from './invariant.ts'
 
 /** How often those who wait for rows look whether they are there. */
 const LOOK_AGAIN_MS = 10
@@ -33,6 +34,11 @@ export class LeafDeletions {
   /** Whether the keys of any leaf still have to get their deletions. */
   get hasNoted(): boolean {
     return this.#noted.size > 0
+  }
+
+  /** The deletion that the keys of a leaf still have to get, if there is one. Such a leaf must keep its live keys and get no others. */
+  notedFor(leaf: number): LeafDeletion | undefined {
+    return this.#noted.get(leaf)
   }
 
   /** Whether all keys of a leaf are deleted at `atMain`, and do not have the deletion yet. */
@@ -70,5 +76,29 @@ export class LeafDeletions {
     while (this.completeRevision(revision) < revision)
       if (!(await clock.sleep(LOOK_AGAIN_MS, signal))) return false
     return true
+  }
+
+  /**
+   * Asserts that deletions wait for their rows in the order of their revisions, and that no two keys get the same revision.
+   *
+   * @param liveKeysOf counts the keys of a leaf whose records are live
+   */
+  checkInvariants(liveKeysOf: (leaf: number) => number): void {
+    let noted = 0
+    let main = 0
+    let subEnd = 0
+    for (const deletion of this.#unwritten) {
+      const { leaf, ids } = deletion
+      const isNoted = this.#noted.get(leaf) === deletion
+      invariant(isNoted === (ids === undefined), 'a deletion is noted until its keys have it', leaf)
+      if (isNoted) noted++
+      const count = ids?.length ?? liveKeysOf(leaf)
+      invariant(count > 0, 'a deletion has keys', leaf)
+      const isLater = deletion.main > main || (deletion.main === main && deletion.sub >= subEnd)
+      invariant(isLater, 'the revisions of deletions ascend and do not overlap', leaf)
+      main = deletion.main
+      subEnd = deletion.sub + count
+    }
+    invariant(noted === this.#noted.size, 'the rows of a noted deletion are still to be written')
   }
 }

@@ -54,6 +54,12 @@ export class LeafNumbers {
     if (greatest > bounds[at + 1]!) bounds[at + 1] = greatest
   }
 
+  /** Whether a number lies within the bounds of a leaf. */
+  contains(leaf: number, field: NumberField, value: number): boolean {
+    const at = leaf * FLOATS + places[field]
+    return this.#bounds[at]! <= value && value <= this.#bounds[at + 1]!
+  }
+
   /**
    * Whether the difference to `given` passes `test` for whatever number lies within the bounds.
    *

@@ -196,6 +196,7 @@ async function run(
     let steps = change(sliced.store, slicedLeases)
     let next = steps.next()
     for (let count = 1; next.done !== true; count++) {
+      sliced.store.checkInvariants()
       if (random.chance(looks)) same(seen(sliced.store), before, `after ${count} steps of round ${round}`)
       if (random.chance(0.1)) await sliced.backend.commit()
       if (random.chance(0.05)) assert.equal((await sliced.store.hashKv(0n)).hash, hash)
@@ -206,6 +207,7 @@ async function run(
       }
       next = steps.next()
     }
+    sliced.store.checkInvariants()
     const expected = allAtOnce(change(whole.store, wholeLeases))
     same(plain(next.value), plain(expected), `the result of round ${round}`)
     same(seen(sliced.store), seen(whole.store), `after round ${round}`)
@@ -240,6 +242,7 @@ for (const { name, leaseOf } of [
     const kept = leases.sorted().filter((line) => isKept(Number(line.slice(-4))))
     assert.equal(opened.store.deleteRange(deleteRequest(keyOf(200), keyOf(3500))).deleted, 3300)
     put(1000)
+    opened.store.checkInvariants()
     same(leases.sorted(), kept, 'at once')
     leases.keys.clear()
     await opened.reopen()

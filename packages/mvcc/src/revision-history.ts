@@ -9,6 +9,7 @@
  * A history is known by the number of its first slot, 0 for none. A block that is full moves into one twice its
  * size until it has 1024 slots; then another is put in front. So a search reads a block a thousand revisions.
  */
+import { invariant } from './invariant.ts'
 
 /** Set in `sub` of a revision that is a deletion. */
 export const TOMBSTONE_BIT = 0x8000_0000
@@ -19,13 +20,15 @@ const SLOT_MASK = SLAB_SLOTS - 1
 const CLASS_MIN = 1
 const CLASS_MAX = 10
 const COUNT_MASK = 0xff_ffff
+/** Slot 0 stands for no block. */
+const FIRST_SLOT = 1 << CLASS_MIN
 
 export class RevisionHistory {
   readonly #mains: Float64Array[] = []
   readonly #subs: Uint32Array[] = []
   readonly #free: number[][] = Array.from({ length: CLASS_MAX + 1 }, () => [])
   /** The first slot never used. */
-  #next = 0
+  #next = FIRST_SLOT
   /** What `find` and `last` found. */
   main = 0
   /** With TOMBSTONE_BIT. */
@@ -33,7 +36,6 @@ export class RevisionHistory {
 
   constructor() {
     this.#addSlab()
-    this.#next = 2 // 0 stands for no block
   }
 
   /** Bytes of memory taken. */
@@ -207,6 +209,47 @@ export class RevisionHistory {
       this.#release(block)
       block = older
     }
+  }
+
+  /**
+   * Asserts that the revisions of each history ascend up to the key's newest one, and that each slot belongs to exactly one block,
+   * which is in one of these histories or free.
+   */
+  checkInvariants(
+    keys: readonly { readonly history: number; readonly main: number; readonly sub: number }[],
+  ): void {
+    /** The number of slots of each block. */
+    const blocks = new Map<number, number>()
+    const claim = (block: number, sizeClass: number): void => {
+      invariant(!blocks.has(block), 'a block is in one history, or free', block)
+      invariant(block % (1 << sizeClass) === 0, 'a block begins at a multiple of its size', block)
+      blocks.set(block, 1 << sizeClass)
+    }
+    for (let { history: block, main, sub } of keys) {
+      for (; block !== 0; block = this.#older(block)) {
+        claim(block, this.#class(block))
+        const count = this.#count(block)
+        invariant(
+          count > 0 && count < 1 << this.#class(block),
+          'a block is neither empty nor overfull',
+          block,
+        )
+        for (let slot = (block & SLOT_MASK) + count; slot > (block & SLOT_MASK); slot--) {
+          const olderMain = this.#mains[block >>> SLAB_BITS]![slot]!
+          const olderSub = this.#subs[block >>> SLAB_BITS]![slot]!
+          const isOlder =
+            olderMain < main || (olderMain === main && olderSub % TOMBSTONE_BIT < sub % TOMBSTONE_BIT)
+          invariant(isOlder, 'the revisions of a key ascend', block)
+          main = olderMain
+          sub = olderSub
+        }
+      }
+    }
+    for (const [sizeClass, free] of this.#free.entries()) for (const block of free) claim(block, sizeClass)
+    let slot = FIRST_SLOT
+    let passed = 0
+    for (; blocks.has(slot); passed++) slot += blocks.get(slot)!
+    invariant(slot === this.#next && passed === blocks.size, 'blocks neither overlap nor leave gaps', slot)
   }
 }
 

@@ -8,6 +8,7 @@
  * A search would miss the processor's cache at each key it looks at. It looks at heads instead, which lie side by
  * side, and at a key only where heads are equal: that of the first entry and one or two more.
  */
+import { invariant } from './invariant.ts'
 import type { KeyBytes } from './key-bytes.ts'
 
 const NODE_BITS = 7
@@ -216,6 +217,44 @@ export class SortedNodes {
     this.#counts[to]! += moved
     this.#refresh(from)
     this.#refresh(to)
+  }
+
+  /**
+   * Asserts that `nodes` are exactly those in use, that their keys ascend from the first node to the last, and that common
+   * prefixes and heads match the keys.
+   */
+  checkInvariants(nodes: readonly number[]): void {
+    const all = [...nodes, ...this.#free]
+    invariant(
+      all.length === this.nodeEnd && new Set(all).size === all.length,
+      'a node is in use once, or free',
+    )
+    const bytes = this.#bytes
+    let previous: number | undefined
+    for (const node of nodes) {
+      const count = this.count(node)
+      const common = this.#common[node]!
+      invariant(count > 0 && count <= NODE_ENTRIES, 'a node is neither empty nor overfull', node)
+      for (let slot = 0; slot < count; slot++) {
+        const key = this.key(node, slot)
+        const buffer = bytes.bufferOf(key)
+        const at = bytes.offsetOf(key)
+        const length = bytes.lengthOf(key)
+        invariant(
+          previous === undefined || bytes.compare(previous, buffer, at, length) < 0,
+          'keys ascend',
+          node,
+        )
+        invariant(
+          this.#commonWith(node, key, 0) === common,
+          "a key begins with its node's common prefix",
+          node,
+        )
+        const head = this.#heads[node >>> SEGMENT_BITS]![((node & SEGMENT_MASK) << NODE_BITS) + slot]
+        invariant(head === headOf(buffer, at + common, at + length), 'a head matches its key', node)
+        previous = key
+      }
+    }
   }
 }
 

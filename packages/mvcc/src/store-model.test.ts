@@ -154,6 +154,7 @@ async function run(scope: Parameters<typeof TestStore.open>[0], seed: number, ca
     assert.deepEqual(got, expected, `call ${i} of seed ${seed}: ${show(call)}`)
     assert.equal(opened.store.revision, model.revision)
     assert.equal(opened.store.compactedRevision, model.compactRevision)
+    opened.store.checkInvariants()
 
     if (random.chance(0.01)) {
       const { hash } = await opened.store.hashKv(0n)

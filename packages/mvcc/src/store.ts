@@ -177,6 +177,16 @@ export class MvccStore {
   }
 
   /**
+   * Asserts the invariants of the key index, for tests. It may be called between any two steps, also those of a large change. It
+   * changes nothing, and takes time in proportion to the number of keys and revisions.
+   *
+   * @throws Error that names the violated invariant
+   */
+  checkInvariants(): void {
+    this.#rows.index.checkInvariants(this.#revision + 1) // a change in steps has the next revision
+  }
+
+  /**
    * Calls `listener` with the changes of each revision from now on. With undefined it calls nobody.
    *
    * @param manyChanges is told instead of a revision with thousands of changes

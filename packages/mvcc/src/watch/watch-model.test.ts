@@ -390,7 +390,10 @@ for (const seed of seeds({ ci: 4, local: 1 }, 'ETCD_TS_SEEDS')) {
       new SeededRandom(seed),
     )
     await underSeed(seed, async () => {
-      for (let i = 0; i < 3000; i++) await run.step()
+      for (let i = 0; i < 3000; i++) {
+        await run.step()
+        run.store.checkInvariants()
+      }
       run.finish()
     })
     installs += run.installs
