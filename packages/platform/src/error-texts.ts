@@ -2,7 +2,17 @@
 
 /** Returns the text of anything that was thrown. */
 export function messageOf(thrown: unknown): string {
-  return thrown instanceof Error ? thrown.message : String(thrown)
+  return thrown instanceof Error ? firstAttempt(thrown).message : String(thrown)
+}
+
+/**
+ * When no address of a host name can be reached, Node reports an `AggregateError` without a message, with one error for each.
+ *
+ * @returns the error of the first address, as in Go; any other error unchanged
+ */
+export function firstAttempt(error: Error): Error {
+  const first: unknown = error instanceof AggregateError && error.message === '' ? error.errors[0] : undefined
+  return first instanceof Error ? first : error
 }
 
 /** What Go says of an error of the system, by its code: etcd's users and their logs know these words. */

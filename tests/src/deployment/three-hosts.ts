@@ -173,6 +173,6 @@ export class HostProgram {
 }
 
 /** An environment with nothing but PATH, which begins with `folder` and Node's folder. */
-function environment(folder: string): Record<string, string> {
+export function environment(folder: string): Record<string, string> {
   return { PATH: [folder, dirname(process.execPath), process.env['PATH'] ?? ''].join(delimiter) }
 }

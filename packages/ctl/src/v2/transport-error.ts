@@ -1,6 +1,6 @@
 import { isIP } from 'node:net'
 import { alertText } from '@etcd-ts/grpc'
-import { certificateTexts, systemTexts } from '@etcd-ts/platform/error-texts'
+import { certificateTexts, firstAttempt, systemTexts } from '@etcd-ts/platform/error-texts'
 import { onNameServer } from '../connection/name-server.ts'
 
 export interface TransportErrorOptions extends ErrorOptions {
@@ -32,8 +32,7 @@ interface SocketError extends Error {
 /** @param ends of the request's connection, as `HOST:PORT->HOST:PORT`, if there was one when `error` came */
 export function transportError(error: Error, ends: string | undefined): TransportError {
   if (error instanceof TransportError) return error
-  // A host with several addresses has one error each.
-  const first = error instanceof AggregateError ? (error.errors[0] as SocketError) : (error as SocketError)
+  const first: SocketError = firstAttempt(error)
   const { code = '', syscall, address = '', port, hostname = '' } = first
   const text = systemTexts[code] ?? first.message
   const connection = { cause: error, isConnection: true }

@@ -1,5 +1,6 @@
 import { type Server, type Socket, createServer } from 'node:net'
 import { type EndpointUrl, isSecure, isUnix, socketPath, withHost } from '../config/index.ts'
+import { bind } from './bind.ts'
 import {
   type CurrentTls,
   type RejectedClient,
@@ -8,30 +9,16 @@ import {
   type TlsOutcome,
 } from './tls-gate.ts'
 
-/** Number of connections that the system holds until this process accepts them. */
-const BACKLOG = 4096
-
 /** Idle time after which the system checks whether the other end still exists. */
 const KEEPALIVE_MS = 30_000
-
-/** The error for an address that cannot be bound, with Go's text. */
-function bindError(url: EndpointUrl, error: NodeJS.ErrnoException): Error {
-  const reasons: Readonly<Record<string, string>> = {
-    EADDRINUSE: 'bind: address already in use',
-    EADDRNOTAVAIL: 'bind: cannot assign requested address',
-    EACCES: 'bind: permission denied',
-    ENOTFOUND: 'no such host',
-  }
-  const reason = reasons[error.code ?? ''] ?? error.message
-  const where = isUnix(url) ? `unix ${socketPath(url)}` : `tcp ${url.host}`
-  return new Error(`listen ${where}: ${reason}`, { cause: error })
-}
 
 export interface ListenerOptions {
   /** Whether an http address also accepts TLS. Default: false. */
   readonly alsoTls?: boolean
   /** Do the TLS of https and unixs. Default: this process does. */
   readonly helpers?: TlsHelpers | undefined
+  /** The URLs that the same program listens on; a host name leaves their addresses to them. Default: none. */
+  readonly others?: readonly EndpointUrl[]
 }
 
 /**
@@ -42,7 +29,8 @@ export class Listener {
   readonly url: EndpointUrl
   /** Whether an http address also accepts TLS. */
   readonly alsoTls: boolean
-  readonly #server: Server
+  /** One for each address of the URL's host, all with the same port. */
+  #servers: readonly Server[] = []
   readonly #tls: Pick<TlsGate, 'take'> | undefined
   /** Called for connections that are refused because of TLS, with Go's text. */
   onRejected: (error: string, client: RejectedClient) => void = () => undefined
@@ -64,27 +52,12 @@ export class Listener {
       accepted: (socket) => this.#accept(socket),
       rejected: (error, client) => this.onRejected(error, client),
     }
-    // Of a connection that another process gets, this one must not read anything.
-    const isRelayed = helpers !== undefined && isSecure(url)
-    this.#server = createServer({
-      // A client of HTTP/1.1 may close its side before it has the answer.
-      allowHalfOpen: true,
-      noDelay: true,
-      keepAlive: true,
-      keepAliveInitialDelay: KEEPALIVE_MS,
-      pauseOnConnect: isRelayed,
-    })
-    if (tls !== undefined && isRelayed) this.#tls = helpers.gate(tls, outcome)
+    if (tls !== undefined && helpers !== undefined && isSecure(url)) this.#tls = helpers.gate(tls, outcome)
     else if (tls !== undefined && (isSecure(url) || alsoTls)) this.#tls = new TlsGate(tls, outcome)
-    this.#server.on('connection', (socket) => {
-      this.onArrived()
-      if (isSecure(url)) this.startTls(socket)
-      else this.#accept(socket)
-    })
   }
 
   /**
-   * Binds `url`.
+   * Binds `url`; a host name at all of its addresses.
    *
    * @param tls certificate and verification, looked up for each new connection; required for https and unixs
    * @throws Error with etcd's text: `listen tcp HOST:PORT: bind: address already in use`
@@ -94,12 +67,8 @@ export class Listener {
       throw new Error(`TLS key/cert must be provided for client url ${url.text} with HTTPS scheme`)
     }
     const listener = new Listener(url, tls, options)
-    const server = listener.#server
-    await new Promise<void>((resolve, reject) => {
-      server.once('error', (error) => reject(bindError(url, error)))
-      if (isUnix(url)) server.listen({ path: socketPath(url), backlog: BACKLOG }, resolve)
-      else server.listen({ host: url.hostname, port: url.port, backlog: BACKLOG }, resolve)
-    })
+    const isRelayed = options.helpers !== undefined && isSecure(url)
+    listener.#servers = await bind(url, () => listener.#createServer(isRelayed), options.others)
     return listener
   }
 
@@ -110,7 +79,7 @@ export class Listener {
 
   /** The bound `HOST:PORT`, with the real port instead of port 0. */
   get address(): string {
-    const address = this.#server.address()
+    const address = this.#servers[0]?.address()
     return typeof address === 'object' && address !== null
       ? `${this.url.hostname}:${address.port}`
       : socketPath(this.url)
@@ -118,7 +87,7 @@ export class Listener {
 
   /** The URL as bound, with the port that the system chose for port 0. */
   get boundUrl(): EndpointUrl {
-    const address = this.#server.address()
+    const address = this.#servers[0]?.address()
     if (isUnix(this.url) || this.url.port !== 0 || typeof address !== 'object' || address === null)
       return this.url
     const { hostname } = this.url
@@ -134,9 +103,26 @@ export class Listener {
 
   /** Stops accepting connections. Connections that `serve` has received stay open. */
   close(): void {
-    this.#server.close()
+    for (const server of this.#servers) server.close()
     for (const socket of this.#waiting) socket.destroy()
     this.#waiting = []
+  }
+
+  #createServer(isRelayed: boolean): Server {
+    const options = {
+      // A client of HTTP/1.1 may close its side before it has the answer.
+      allowHalfOpen: true,
+      noDelay: true,
+      keepAlive: true,
+      keepAliveInitialDelay: KEEPALIVE_MS,
+      // Of a connection that another process gets, this one must not read anything.
+      pauseOnConnect: isRelayed,
+    }
+    return createServer(options, (socket) => {
+      this.onArrived()
+      if (isSecure(this.url)) this.startTls(socket)
+      else this.#accept(socket)
+    })
   }
 
   #accept(socket: Socket): void {

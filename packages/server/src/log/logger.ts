@@ -1,5 +1,5 @@
 import { pino } from 'pino'
-import type { Clock } from '@etcd-ts/platform'
+import { type Clock, messageOf } from '@etcd-ts/platform'
 import type { LogLevel, LogSettings } from '../config/log-settings.ts'
 import type { Note } from '../config/notes.ts'
 import { asConsole } from './console-format.ts'
@@ -144,7 +144,7 @@ class PinoLogger implements RootLogger {
     // pino writes the fields of one object in this order, but would put a separate message last.
     const line: Record<string, unknown> = { caller: this.#caller, msg: message }
     for (const [name, value] of Object.entries(fields))
-      line[name] = value instanceof Error ? value.message : value
+      line[name] = value instanceof Error ? messageOf(value) : value
     this.#lines[level](line)
   }
 

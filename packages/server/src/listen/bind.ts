@@ -1,0 +1,101 @@
+/** Binds the addresses that a URL stands for. */
+import { lookup } from 'node:dns/promises'
+import { once } from 'node:events'
+import { type AddressInfo, type Server, isIP, isIPv4 } from 'node:net'
+import { type EndpointUrl, isUnix, socketPath } from '../config/index.ts'
+
+/** Number of connections that the system holds until this process accepts them. */
+const BACKLOG = 4096
+
+/** How often the system may choose a port that is in use at another address of the same name. */
+const PORT_CHOICES_MAX = 10
+
+/** Errors for an address that the machine does not have, such as ::1 where IPv6 is off. */
+const ABSENT: ReadonlySet<string> = new Set(['EADDRNOTAVAIL', 'EAFNOSUPPORT', 'EPROTONOSUPPORT'])
+
+const REASONS: Readonly<Record<string, string>> = {
+  EADDRINUSE: 'bind: address already in use',
+  EADDRNOTAVAIL: 'bind: cannot assign requested address',
+  EACCES: 'bind: permission denied',
+  ENOTFOUND: 'no such host',
+}
+
+/**
+ * Listens on `url`. A host name is bound at each of its addresses that the machine has, with the same port, because clients differ
+ * in which one they try. If one of them is in use, none is bound: the clients would be split between two programs.
+ *
+ * @param create makes the server for one address
+ * @param others the URLs that the same program listens on; a host name leaves their addresses to them
+ * @returns at least one server
+ * @throws Error with etcd's text: `listen tcp HOST:PORT: bind: address already in use`
+ */
+export async function bind(
+  url: EndpointUrl,
+  create: () => Server,
+  others: readonly EndpointUrl[] = [],
+): Promise<Server[]> {
+  try {
+    if (isUnix(url)) return [await listen(create(), { path: socketPath(url) })]
+    const addresses = await addressesOf(url, others)
+    for (let choices = 1; ; choices++) {
+      try {
+        return await bindAll(addresses, url.port, create)
+      } catch (error) {
+        if (url.port !== 0 || codeOf(error) !== 'EADDRINUSE' || choices === PORT_CHOICES_MAX) throw error
+      }
+    }
+  } catch (error) {
+    const where = isUnix(url) ? `unix ${socketPath(url)}` : `tcp ${url.host}`
+    throw new Error(`listen ${where}: ${REASONS[codeOf(error)] ?? (error as Error).message}`, {
+      cause: error,
+    })
+  }
+}
+
+async function addressesOf(
+  { hostname, port }: EndpointUrl,
+  others: readonly EndpointUrl[],
+): Promise<string[]> {
+  if (hostname === '' || isIP(hostname) !== 0) return [hostname]
+  const found = (await lookup(hostname, { all: true })).map(({ address }) => address)
+  // etcdctl dials this address by default, and some resolvers return only the first matching line of the hosts file.
+  const addresses = [...new Set(hostname === 'localhost' ? ['127.0.0.1', ...found] : found)]
+  const taken = others.filter((other) => port !== 0 && other.port === port).map((other) => other.hostname)
+  const left = addresses.filter(
+    (address) => !taken.includes(address) && !(isIPv4(address) && taken.includes('0.0.0.0')),
+  )
+  return left.length > 0 ? left : addresses
+}
+
+async function bindAll(addresses: readonly string[], port: number, create: () => Server): Promise<Server[]> {
+  const servers: Server[] = []
+  let absent: unknown
+  for (const host of addresses) {
+    try {
+      const server = await listen(create(), { host, port })
+      port = (server.address() as AddressInfo).port
+      servers.push(server)
+    } catch (error) {
+      if (!ABSENT.has(codeOf(error))) {
+        for (const server of servers) server.close()
+        throw error
+      }
+      absent ??= error
+    }
+  }
+  if (servers.length === 0) throw absent
+  return servers
+}
+
+async function listen(
+  server: Server,
+  at: { path: string } | { host: string; port: number },
+): Promise<Server> {
+  await once(server.listen({ ...at, backlog: BACKLOG }), 'listening')
+  // A connection that cannot be accepted, for lack of file descriptors, must not end the process.
+  return server.on('error', () => undefined)
+}
+
+function codeOf(error: unknown): string {
+  return (error as NodeJS.ErrnoException).code ?? ''
+}
