@@ -1,22 +1,22 @@
-# An image with the server and etcdctl, and nothing that only builds or tests need.
+# An image with the server, etcdctl and etcdutl, and nothing that only builds or tests need.
 #
 #   docker build -t etcd-ts .
 #   docker run -p 2379:2379 -v etcd-data:/var/lib/etcd etcd-ts
 #
-# compose.yaml runs three members.
+# compose.yaml runs three members. tests/src/deployment/docker.test.ts runs the steps of this file.
 FROM node:20-slim AS build
-WORKDIR /opt/etcd
+WORKDIR /src
 COPY . .
-RUN npm ci --no-audit --no-fund \
- && npm run build -- --clean \
- && npm prune --omit=dev --no-audit --no-fund \
- && rm -rf tests packages/testkit scripts packages/*/src packages/*/scripts packages/*/testdata \
- && find packages node_modules/@etcd-ts -xtype l -delete \
- && find packages \( -name '*.test.js' -o -name '*.d.ts' -o -name '*.map' -o -name '*.tsbuildinfo' \) -delete
+RUN npm ci --ignore-scripts --no-audit --no-fund \
+ && npm run build \
+ && npm ci --omit=dev --workspaces=false --ignore-scripts --no-audit --no-fund
 
 FROM node:20-slim
 ENV NODE_ENV=production
-COPY --from=build /opt/etcd /opt/etcd
+COPY --from=build /src/package.json /src/LICENSE /opt/etcd/
+COPY --from=build /src/node_modules /opt/etcd/node_modules
+COPY --from=build /src/dist /opt/etcd/dist
+COPY --from=build /src/bin /opt/etcd/bin
 RUN ln -s /opt/etcd/bin/etcd /opt/etcd/bin/etcdctl /opt/etcd/bin/etcdutl /usr/local/bin/ \
  && install -d -o node -g node /var/lib/etcd
 USER node
@@ -24,5 +24,7 @@ USER node
 WORKDIR /var/lib/etcd
 VOLUME /var/lib/etcd
 EXPOSE 2379 2380
-HEALTHCHECK --interval=10s --timeout=6s --start-period=30s CMD ["etcdctl", "endpoint", "health"]
+# Unlike `etcdctl endpoint health`, /readyz needs no user when authentication is on.
+HEALTHCHECK --interval=10s --timeout=6s --start-period=30s \
+  CMD ["node", "-e", "fetch('http://127.0.0.1:2379/readyz').then(({ ok }) => process.exit(ok ? 0 : 1), () => process.exit(1))"]
 CMD ["etcd", "--listen-client-urls=http://0.0.0.0:2379", "--advertise-client-urls=http://0.0.0.0:2379"]

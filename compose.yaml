@@ -5,8 +5,7 @@
 #
 # The host reaches them at localhost:2379, localhost:22379 and localhost:32379. tests/src/deployment/netns.test.ts runs the
 # same commands on three hosts.
-x-member: &member
-  image: etcd-ts
+x-member: &member # Without `image`: services that are built at the same time under one name can collide.
   build: .
   restart: unless-stopped
 
