@@ -177,6 +177,11 @@ export const expectedDifferences: readonly {
     reason: 'its error text holds ids of cluster and member, which depend on the ports',
   },
   {
+    steps: ['txn-10-quotes-and-escapes step 2'],
+    pairs: ['our etcdctl, our etcd', 'our etcdctl, real etcd'],
+    reason: 'etcdctl cut single-quoted words short until 3.5.28',
+  },
+  {
     steps: ['kv-27-count-only'],
     pairs: ['our etcdctl, our etcd', 'our etcdctl, real etcd'],
     reason: 'get --count-only came with the etcdctl of 3.5',

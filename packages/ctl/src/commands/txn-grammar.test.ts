@@ -85,12 +85,9 @@ for (const { line, words } of [
   { line: 'put "a key" "a \\"quoted\\" value"', words: ['put', 'a key', 'a "quoted" value'] },
   { line: 'put a"b"c d', words: ['put', 'a"b"c', 'd'] },
   { line: 'get "" --prefix', words: ['get', '', '--prefix'] },
-  // As many letters as the line has words, less two.
-  { line: "put 'single' 'it is'", words: ['put', 's', 'i'] },
-  {
-    line: "put 'abcdef' --prev-kv --ignore-lease x",
-    words: ['put', 'abc', '--prev-kv', '--ignore-lease', 'x'],
-  },
+  { line: "put 'single' 'it is'", words: ['put', 'single', 'it is'] },
+  { line: "del '/my key' --prefix", words: ['del', '/my key', '--prefix'] },
+  { line: `put '' '\\n "é"'`, words: ['put', '', '\\n "é"'] },
 ])
   void test(`words of ${line}`, () => assert.deepEqual(splitWords(line), words))
 

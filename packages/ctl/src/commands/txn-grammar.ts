@@ -1,5 +1,5 @@
 /** The grammar of the lines that `etcdctl txn` reads. */
-import { bytesOf, etcdserverpb, parseInteger, quote, textOf, unquotePrefix } from '@etcd-ts/api'
+import { bytesOf, etcdserverpb, parseInteger, quote, unquotePrefix } from '@etcd-ts/api'
 import { ExitCode, ExitError } from '../process/exit.ts'
 
 const { CompareResult, CompareTarget } = etcdserverpb
@@ -93,24 +93,16 @@ function readQuoted(text: string): { readonly value: string; readonly rest: stri
 const WORD = /"(?:[^"\\]|\\.)*"|'[^']*'|[^'"\t\n\f\r ][^\t\n\f\r ]*/g
 
 /**
- * Splits an operation into words. Double-quoted words can contain Go's escapes. Of a single-quoted word, etcdctl keeps
- * as many characters as the line has words, minus two. So does this, so that scripts get the same keys and values.
+ * Splits an operation into words. A double-quoted word can contain Go's escapes; a single-quoted word is taken as it is.
  *
  * @throws ExitError
  */
 export function splitWords(line: string): string[] {
-  const words = line.match(WORD) ?? []
-  return words.map((word) => {
-    if (word.startsWith('"')) {
-      const quoted = unquotePrefix(word)
-      if (!quoted) throw invalid('invalid syntax')
-      return quoted.value
-    }
-    if (!word.startsWith("'")) return word
-    const end = words.length - 1
-    const bytes = bytesOf(word)
-    if (end < 1 || end > bytes.length)
-      throw new ExitError(ExitCode.BadConnection, 'slice bounds out of range')
-    return textOf(bytes.subarray(1, end))
+  return (line.match(WORD) ?? []).map((word) => {
+    if (word.startsWith("'")) return word.slice(1, -1)
+    if (!word.startsWith('"')) return word
+    const quoted = unquotePrefix(word)
+    if (!quoted) throw invalid('invalid syntax')
+    return quoted.value
   })
 }
