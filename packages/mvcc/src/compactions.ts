@@ -10,6 +10,8 @@ import type { Turns } from './turns.ts'
 
 /** So many hashes taken by compactions are remembered. */
 const REMEMBERED_HASHES_MAX = 10
+/** How often a compaction looks whether the reads that it waits for have ended. */
+const LOOK_AGAIN_MS = 10
 
 /** The compactions of a store, which run in the background, one after the other. */
 export class Compactions {
@@ -27,6 +29,8 @@ export class Compactions {
   #hashes: HashKvResult[] = []
   /** Revisions below this one cannot be read; -1 before the first compaction. */
   revision = -1
+  /** The newest compaction that has begun to remove rows, or -1. It is below `revision` while compactions wait for readers. */
+  retainedRevision = -1
 
   constructor(options: MvccStoreOptions, turns: Turns, longReads: LongReads) {
     this.#options = options
@@ -39,6 +43,7 @@ export class Compactions {
     this.#rows = rows
     this.#signal = signal
     this.revision = Math.max(scheduled, finished)
+    this.retainedRevision = this.revision
     this.#scheduled = scheduled
     this.#finished = finished
     this.#hashes = []
@@ -85,7 +90,10 @@ export class Compactions {
     const signal = this.#signal
     const rows = this.#rows
     const done = this.#last.then(async () => {
-      await this.#longReads.ended(revision, clock, signal)
+      while (this.#longReads.hasAnyBelow(revision))
+        if (!(await clock.sleep(LOOK_AGAIN_MS, signal))) throw new CompactionStopped()
+      if (signal.aborted) throw new CompactionStopped()
+      this.retainedRevision = revision
       const startedMs = clock.monotonicMs()
       const { hash, removedRows, indexPauseMs } = await compactRows(rows, revision, previous, this.#turns, {
         clock,

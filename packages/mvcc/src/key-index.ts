@@ -91,6 +91,12 @@ export class KeyIndex {
     return this.table.float(id, MAIN)
   }
 
+  /** Main of the newest revision, also if that is the deletion of a whole leaf which the key does not have yet. */
+  changedAt(id: number): number {
+    const deletion = this.deletions.notedFor(this.table.word(id, LEAF))
+    return deletion !== undefined && this.table.isLive(id) ? deletion.main : this.mainOf(id)
+  }
+
   /** Sub of the newest revision, which is not a deletion. */
   subOf(id: number): number {
     return this.table.word(id, SUB)

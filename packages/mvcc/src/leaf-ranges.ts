@@ -32,6 +32,30 @@ export function isLarge(index: KeyIndex, { key, rangeEnd }: KeyRange, rowsPerSte
   )
 }
 
+/**
+ * Whether revision `since` or a later one has changed a key of a range. No compaction above `since` may have begun: that would
+ * remove deleted keys from the index.
+ */
+export function hasChanged(index: KeyIndex, { key, rangeEnd }: KeyRange, since: number): boolean {
+  const { order, table } = index
+  if (rangeEnd.length === 0) {
+    const id = table.find(key, 0, key.length)
+    return id !== 0 && index.changedAt(id) >= since
+  }
+  for (order.seekRange(key, rangeEnd); order.leaf >= 0; order.next()) {
+    const { leaf } = order
+    const isLast = leaf === order.endLeaf
+    if (order.passPage(since - 1) >= 0) continue
+    if (order.newest(leaf) >= since) {
+      const end = isLast ? order.endSlot : order.count(leaf)
+      for (let { slot } = order; slot < end; slot++)
+        if (index.changedAt(order.id(leaf, slot)) >= since) return true
+    }
+    if (isLast) break
+  }
+  return false
+}
+
 /** Estimates the size of the newest rows of the first `limit` keys of `[from, to)`, in bytes, from a few of them. */
 export function estimateBytes(
   index: KeyIndex,

@@ -1,14 +1,21 @@
-import type { Clock, Steps } from '@etcd-ts/platform'
-import { CompactionStopped } from './compaction.ts'
+import type { Steps } from '@etcd-ts/platform'
 import { ScanStopped } from './scan.ts'
 
-/** How often a compaction looks whether the reads that it waits for have ended. */
-const LOOK_AGAIN_MS = 10
+/**
+ * Returns the oldest revision that a reader still needs, or Infinity. Compactions above it do not begin to remove rows; one that
+ * has begun goes on. It is called every few milliseconds while a compaction waits.
+ */
+export type HistoryHold = () => number
 
 /** The reads that take several turns of the event loop. A compaction removes nothing that one of them may still read. */
 export class LongReads {
-  /** The revision of each. */
-  readonly #reads = new Set<{ readonly revision: number }>();
+  readonly #holds = new Set<HistoryHold>()
+
+  /** Lets compactions wait for `hold`, until the returned function is called. */
+  hold(hold: HistoryHold): () => void {
+    this.#holds.add(hold)
+    return () => void this.#holds.delete(hold)
+  }
 
   /**
    * Does the steps of a read.
@@ -17,8 +24,7 @@ export class LongReads {
    * @throws ScanStopped
    */
   *run<Result>(steps: Steps<Result>, revision: number, signal: AbortSignal): Steps<Result> {
-    const read = { revision }
-    this.#reads.add(read)
+    const release = this.hold(() => revision)
     try {
       for (;;) {
         const next = steps.next()
@@ -27,18 +33,12 @@ export class LongReads {
         if (signal.aborted) throw new ScanStopped()
       }
     } finally {
-      this.#reads.delete(read)
+      release()
     }
   }
 
-  /**
-   * Resolves when no read below `revision` is under way. What is read at `revision` or later, a compaction there leaves.
-   *
-   * @throws CompactionStopped when the signal is aborted
-   */
-  async ended(revision: number, clock: Clock, signal: AbortSignal): Promise<void> {
-    while ([...this.#reads].some((read) => read.revision < revision)) {
-      if (!(await clock.sleep(LOOK_AGAIN_MS, signal))) throw new CompactionStopped()
-    }
+  /** Whether anybody still reads below `revision`. What is read at `revision` or later, a compaction there leaves. */
+  hasAnyBelow(revision: number): boolean {
+    return [...this.#holds].some((oldest) => oldest() < revision)
   }
 }
