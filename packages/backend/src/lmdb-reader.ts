@@ -7,6 +7,7 @@ import { BackendError } from './error.ts'
 import { checkDataFile, lockFileOf } from './lmdb-file.ts'
 import { LmdbFile } from './lmdb-open.ts'
 import { readerOf } from './reading.ts'
+import { withoutUnfinished } from './unfinished-change.ts'
 
 /** A data file that is open only to be read. */
 export interface DataFile extends RowReader {
@@ -45,7 +46,7 @@ export function openDataFile(path: string, { isUnused = false }: DataFileOptions
     throw new BackendError('openFailed', `cannot open ${path}: ${String(cause)}`, { cause })
   }
   return {
-    ...readerOf(file),
+    ...readerOf(withoutUnfinished(file)),
     sizeBytes: file.size(),
     async close() {
       await file.root.close()
