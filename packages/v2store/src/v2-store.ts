@@ -129,6 +129,11 @@ export class V2Store {
     return Array.from(this.#countedNodeAt(path)?.children?.byName() ?? [], ([name]) => name)
   }
 
+  /** Whether the directory at `path` has anything in it. It does not count as a read. */
+  hasEntries(path: string): boolean {
+    return (this.#nodeAt(path)?.children?.size ?? 0) > 0
+  }
+
   #countedNodeAt(path: string): TreeNode | undefined {
     const node = this.#nodeAt(path)
     this.#stats[node === undefined ? 'getsFail' : 'getsSuccess']++

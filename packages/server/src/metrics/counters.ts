@@ -65,6 +65,8 @@ class MemberMetrics {
   quotaBackendBytes = 0
   /** The files with certificates that are in use, and the Unix time at which the first certificate of each expires. */
   certificates: readonly { flag: string; file: string; expirySeconds: number }[] = []
+  /** What v3 authentication means for the v2 API. */
+  v2State = ''
   /** By kind of call (`unary`, `stream`) and the version of the API that the client says it has. */
   readonly clientRequests = new LabelledValues(['type', 'client_api_version'])
   /** 1 or 0 by kind (`livez`, `readyz`) and name of the check. */

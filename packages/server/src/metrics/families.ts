@@ -121,6 +121,12 @@ const server: readonly Family[] = [
       })),
   ),
   labelled(
+    'gauge',
+    'etcd_ts_v2_api_state',
+    'While v3 authentication is on: 1 if the v2 API is closed, unprotected or protected.',
+    (m) => (m.server.v2State === '' ? [] : [{ labels: { state: m.server.v2State }, value: 1 }]),
+  ),
+  labelled(
     'counter',
     'etcd_server_client_requests_total',
     'Requests by the API version of the client.',
