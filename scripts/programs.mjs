@@ -12,7 +12,7 @@ const server = {
   'tls-process': 'server/dist/relay/tls-process.js',
   'disk-sync-worker': 'platform/dist/disk-sync-worker.js',
   'closer-worker': 'backend/dist/closer-worker.js',
-  'import-worker': 'backend/dist/bbolt/import-worker.js',
+  'rewrite-worker': 'backend/dist/rewrite-worker.js',
   'export-worker': 'backend/dist/bbolt/export-worker.js',
 }
 

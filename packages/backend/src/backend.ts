@@ -153,7 +153,7 @@ export interface Backend extends RowReader {
 
   /** Returns the size of the data file in bytes, up to the last page that was ever used. */
   size(): number
-  /** Returns `size` without the free pages. */
+  /** Estimates `size` after a defragmentation: without the free pages, and with the rows in full pages. */
   sizeInUse(): number
   /**
    * Estimates `size` after everything written so far is committed; rather a little too much than too little.
@@ -166,7 +166,12 @@ export interface Backend extends RowReader {
   /** Resolves when `pendingBytes` is within the limit that the backend was opened with. */
   drained(): Promise<void>
 
-  /** Rewrites the data file without its free pages. Reads and writes continue meanwhile. */
+  /**
+   * Rewrites all rows into the full pages of a new data file. Reads and writes continue meanwhile; commits wait until the end.
+   *
+   * @throws BackendError `writeFailed` when nobody knows which file a crash would leave; after any other error, such as a full
+   * disk, the old file stays in use
+   */
   defragment(onStep?: (step: DefragmentStep) => void): Promise<void>
   /**
    * Exports the current rows as a bbolt file. The commit hook runs before this returns, so everything that the caller reads in

@@ -265,7 +265,7 @@ export class BufferedBackend implements Backend {
   }
 
   sizeInUse(): number {
-    return this.#store.sizeInUse()
+    return this.#store.sizeInUse() - (this.#store.slackBytes?.() ?? 0)
   }
 
   sizeProjected(limit = 0): number {

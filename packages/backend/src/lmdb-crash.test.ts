@@ -164,11 +164,13 @@ void describe('LMDB backend, killed', () => {
     await checkAfter(writer.committed)
   })
 
-  void test('a defragmentation that fails leaves the old file in use and nothing beside it', async () => {
-    const writer = limited([path, 'defragment-fails'], 64 * 1024)
-    await writer.gone
-    assert.match(writer.lines.at(-1) ?? '', /^defragment failed at [1-9]/)
-    assert.ok(!existsSync(`${path}.tmp.defragment`))
-    await checkAfter(0)
-  })
+  for (const limitKib of [4, 64]) {
+    void test(`a defragmentation that fails after ${limitKib} KiB leaves the old file in use and nothing beside it`, async () => {
+      const writer = limited([path, 'defragment-fails'], limitKib * 1024)
+      await writer.gone
+      assert.match(writer.lines.at(-1) ?? '', /^defragment failed at [1-9]/)
+      assert.ok(!existsSync(`${path}.tmp.defragment`))
+      await checkAfter(0)
+    })
+  }
 })

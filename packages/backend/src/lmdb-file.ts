@@ -3,11 +3,14 @@
  * off, would crash the process. That is why the two pages that describe the file are checked first.
  *
  *     offset in the file           page 0 and page 1 begin with the same layout, little-endian
- *      0   24 bytes   page header
+ *      0   24 bytes   page header: its number at 0, its kind at 18
  *     24    4 bytes   magic 0xBEEFC0DE
  *     28    4 bytes   version, 2 in the low 16 bits
  *     48    4 bytes   page size
+ *     52    2 bytes   flags
+ *     88    8 bytes   root page of the table of free pages, all ones while there is none
  *    136    8 bytes   root page of the table of buckets, all ones while there is none
+ *    144    8 bytes   last page ever used
  *    152    8 bytes   transaction; the page with the higher one counts
  *
  * A bbolt file, as etcd itself writes it, has the magic 0xED0CDAED at offset 16.
@@ -22,6 +25,7 @@ import {
   readSync,
   readdirSync,
   rmSync,
+  statfsSync,
   writeFileSync,
 } from 'node:fs'
 // oxlint-disable-next-line no-restricted-imports -- as above
@@ -34,10 +38,17 @@ const BBOLT_MAGIC = 0xed0cdaed
 const BBOLT_MAGIC_AT = 16
 const LMDB_MAGIC = 0xbeefc0de
 const LMDB_VERSION = 2
+const HEAD_KIND = 8
+/** MDB_NOSUBDIR, and MDB_INTEGERKEY for the table of free pages. */
+const FILE_FLAGS = 0x4008
+const KIND_AT = 18
 const MAGIC_AT = 24
 const VERSION_AT = 28
 const PAGE_SIZE_AT = 48
+const FLAGS_AT = 52
+const FREE_ROOT_AT = 88
 const ROOT_AT = 136
+const LAST_PAGE_AT = 144
 const TRANSACTION_AT = 152
 const HEAD_BYTES = 160
 const NO_PAGE = 0xffff_ffff_ffff_ffffn
@@ -67,6 +78,44 @@ export function reserveLockFile(path: string): void {
     rmSync(lockFile, { force: true })
     throw error
   }
+}
+
+/**
+ * Creates a data file without rows. LMDB would write the same two pages, but the library ends the process if the disk has no room
+ * for them.
+ *
+ * @throws a file system error
+ */
+export function createDataFile(path: string, pageSize: number): void {
+  const heads = Buffer.alloc(2 * pageSize)
+  for (const page of [0, 1]) {
+    const head = heads.subarray(page * pageSize)
+    head.writeBigUInt64LE(BigInt(page))
+    head.writeUInt16LE(HEAD_KIND, KIND_AT)
+    head.writeUInt32LE(LMDB_MAGIC, MAGIC_AT)
+    head.writeUInt32LE(LMDB_VERSION, VERSION_AT)
+    head.writeUInt32LE(pageSize, PAGE_SIZE_AT)
+    head.writeUInt16LE(FILE_FLAGS, FLAGS_AT)
+    head.writeBigUInt64LE(NO_PAGE, FREE_ROOT_AT)
+    head.writeBigUInt64LE(NO_PAGE, ROOT_AT)
+    head.writeBigUInt64LE(1n, LAST_PAGE_AT)
+  }
+  writeFileSync(path, heads, { flag: 'wx', mode: FILE_MODE })
+}
+
+/**
+ * Checks that the data file at `path` can grow by `bytes`. A copy that filled the disk would stop the member beside it, and the
+ * library damages its own memory when it describes a failed write.
+ *
+ * @throws an error with the code `ENOSPC`
+ */
+export function checkRoom(path: string, bytes: number): void {
+  const { blocks, bfree, bavail, bsize } = statfsSync(dirname(path))
+  const freeBytes = (process.getuid?.() === 0 ? bfree : bavail) * bsize
+  // Some file systems do not know their size.
+  if (blocks === 0 || freeBytes >= bytes) return
+  const message = `ENOSPC: no space left on device for ${path}; a copy of the database needs room beside the original`
+  throw Object.assign(new Error(message), { code: 'ENOSPC' })
 }
 
 /** Returns the path of the file that a defragmentation writes next to the data file at `path`. */

@@ -2,6 +2,7 @@ import { type RangeOptions, type RootDatabase, type Transaction, open } from 'lm
 import type { RowCursor, RowVisitor } from './backend.ts'
 import type { CloserThread } from './closer-thread.ts'
 import { type Bucket, bucketIndex, bucketNames } from './buckets.ts'
+import { leafDensity } from './lmdb-density.ts'
 import { FILE_MODE, reserveLockFile } from './lmdb-file.ts'
 import { PagedRows } from './lmdb-rows.ts'
 import { type Table, keyEncoder } from './lmdb-writing.ts'
@@ -42,13 +43,14 @@ interface Stats {
   readonly treeBranchPageCount: number
   readonly treeLeafPageCount: number
   readonly overflowPages: number
+  readonly entryCount: number
 }
 
 interface FileStats extends Stats {
   readonly pageSize: number
   readonly lastPageNumber: number
   readonly root: Stats
-  readonly free: Stats & { readonly entryCount: number }
+  readonly free: Stats
 }
 
 /** Makes `transactionSync` commit before it returns, but not sync. */
@@ -89,7 +91,7 @@ export class LmdbFile implements StoreReader {
   /**
    * Rewrites a few pages so that the list of free pages is not empty. With an empty list the library (3.5.6) crashes in a
    * commit that frees more pages than fit into one entry of the list: it looks for free pages in the very entry that it is
-   * about to write. Only new files and copies have an empty list.
+   * about to write. Only new files, and copies that earlier versions made, have an empty list.
    *
    * @returns whether it has written anything, which is not synced
    */
@@ -134,6 +136,10 @@ export class LmdbFile implements StoreReader {
     }
   }
 
+  pageSize(): number {
+    return (this.root.getStats() as FileStats).pageSize
+  }
+
   size(): number {
     const { lastPageNumber, pageSize } = this.root.getStats() as FileStats
     return (lastPageNumber + 1) * pageSize
@@ -145,6 +151,30 @@ export class LmdbFile implements StoreReader {
     let pages = META_PAGES + pagesOf(root) + pagesOf(free)
     for (const table of this.tables) pages += pagesOf(table.getStats() as FileStats)
     return pages * pageSize
+  }
+
+  /** Estimates the bytes of `sizeInUse` that a defragmentation would save by filling pages. Reads a few hundred pages. */
+  slackBytes(): number {
+    const pinned = this.root.useReadTransaction()
+    let bytes = 0
+    try {
+      for (const bucket of bucketNames) {
+        const stats = this.tables[bucketIndex[bucket]]!.getStats() as FileStats
+        if (stats.treeLeafPageCount < 2) continue
+        const pages = stats.treeLeafPageCount + stats.treeBranchPageCount
+        bytes += Math.floor(pages * (1 - leafDensity(this.path, bucket))) * stats.pageSize
+      }
+    } catch {
+      // Status and metrics must work without a free file descriptor, too. They then count whole pages.
+    } finally {
+      pinned.done()
+    }
+    return bytes
+  }
+
+  /** Returns the number of rows in all buckets. */
+  rowCount(): number {
+    return this.tables.reduce((sum, table) => sum + (table.getStats() as FileStats).entryCount, 0)
   }
 
   /** Closes the file when no snapshot needs it any more, and then `closer`. */

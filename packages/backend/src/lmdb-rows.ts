@@ -24,7 +24,7 @@ import {
 const DEPTH_AT = 6
 /** In the header of a page. */
 const KIND_AT = 18
-const PLACES_END_AT = 20
+export const PLACES_END_AT = 20
 /** Leaves that lie side by side are read at once, up to so many. */
 const LEAVES_AT_ONCE = 64
 
@@ -32,6 +32,12 @@ const LEAVES_AT_ONCE = 64
 interface Run {
   readonly first: number
   readonly count: number
+}
+
+/** A leaf that stands for `weight` leaves of its table. */
+interface SampledLeaf {
+  readonly page: number
+  readonly weight: number
 }
 
 /** The rows of a bucket. Nobody may reuse their pages until `close`: an LMDB transaction has to pin them. */
@@ -51,7 +57,7 @@ export class PagedRows implements RowCursor {
   valueAt = 0
   end = 0
 
-  private constructor(pages: PageFile, table: Buffer, release: () => void) {
+  constructor(pages: PageFile, table: Buffer, release: () => void) {
     this.#pages = pages
     this.#runs = pages.runsOf(table)
     this.#release = release
@@ -60,16 +66,12 @@ export class PagedRows implements RowCursor {
   /** @param release is called by `close`, when the pages are not needed any more */
   static of(path: string, bucket: Bucket, release: () => void): PagedRows {
     const pages = new PageFile(path)
-    // The library ends the names of tables with a zero.
-    const name = Buffer.from(`${bucket}\0`)
-    const tables = new PagedRows(pages, pages.mainTable, () => undefined)
-    while (tables.next()) {
-      if (Buffer.compare(tables.bytes.subarray(tables.keyAt, tables.valueAt), name) !== 0) continue
-      const table = Buffer.from(tables.bytes.subarray(tables.valueAt, tables.end))
-      return new PagedRows(pages, table, release)
+    try {
+      return new PagedRows(pages, pages.tableOf(bucket), release)
+    } catch (error) {
+      pages.close()
+      throw error
     }
-    pages.close()
-    throw new BackendError('damagedFile', `${path} is damaged: it has no table for the bucket ${bucket}`)
   }
 
   next(): boolean {
@@ -131,12 +133,13 @@ export class PagedRows implements RowCursor {
   }
 }
 
-class PageFile {
+/** A data file that is read page by page, as its newest commit has left it. */
+export class PageFile {
   readonly #path: string
   readonly #file: number
   readonly pageSize: number
   /** The description of the table of tables. */
-  readonly mainTable: Buffer
+  readonly #mainTable: Buffer
   /** Takes the pages that are read, always the same memory: new memory takes as long as reading. */
   readonly #memory: Uint8Array
 
@@ -146,7 +149,19 @@ class PageFile {
     const { head, pageSize } = newestHead(this.#file)
     this.pageSize = pageSize
     this.#memory = new Uint8Array(LEAVES_AT_ONCE * pageSize)
-    this.mainTable = head.subarray(MAIN_TABLE_AT, MAIN_TABLE_AT + TABLE_BYTES)
+    this.#mainTable = head.subarray(MAIN_TABLE_AT, MAIN_TABLE_AT + TABLE_BYTES)
+  }
+
+  /** Returns the description of a bucket's table. */
+  tableOf(bucket: Bucket): Buffer {
+    // The library ends the names of tables with a zero.
+    const name = Buffer.from(`${bucket}\0`)
+    const tables = new PagedRows(this, this.#mainTable, () => undefined)
+    while (tables.next()) {
+      if (Buffer.compare(tables.bytes.subarray(tables.keyAt, tables.valueAt), name) === 0)
+        return Buffer.from(tables.bytes.subarray(tables.valueAt, tables.end))
+    }
+    throw this.damaged(`it has no table for the bucket ${bucket}`)
   }
 
   readAt(position: number, out: Uint8Array, from: number): void {
@@ -187,6 +202,27 @@ class PageFile {
     }
   }
 
+  /** About `count` evenly spaced leaves of a table. */
+  *sampleOf(table: Buffer, count: number): Generator<SampledLeaf, void> {
+    const root = table.readBigUInt64LE(ROOT_AT)
+    if (root === NO_PAGE) return
+    yield* this.#sampleBelow({ page: Number(root), weight: 1 }, table.readUInt16LE(DEPTH_AT) - 1, count)
+  }
+
+  *#sampleBelow(top: SampledLeaf, levels: number, count: number): Generator<SampledLeaf, void> {
+    if (levels === 0) {
+      yield top
+      return
+    }
+    const children = this.#childrenOf(top.page)
+    const taken = Math.min(children.length, count)
+    const step = children.length / taken
+    for (let i = 0; i < taken; i++) {
+      const child = { page: children[Math.floor((i + 0.5) * step)]!, weight: top.weight * step }
+      yield* this.#sampleBelow(child, levels - 1, Math.ceil(count / taken))
+    }
+  }
+
   #childrenOf(number: number): number[] {
     const page = Buffer.from(this.read(number, 1).buffer, 0, this.pageSize)
     if ((page[KIND_AT]! & KINDS) !== Kind.branch)
@@ -206,6 +242,6 @@ class PageFile {
   }
 }
 
-function uint16(bytes: Uint8Array, at: number): number {
+export function uint16(bytes: Uint8Array, at: number): number {
   return bytes[at]! | (bytes[at + 1]! << 8)
 }

@@ -1,7 +1,5 @@
 // oxlint-disable-next-line no-restricted-imports -- LMDB does its own I/O, past any Disk that could be given to it
 import { existsSync, renameSync, rmSync } from 'node:fs'
-// oxlint-disable-next-line no-restricted-imports -- as above
-import { chmod } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { messageOf } from '@etcd-ts/platform'
 import type { DefragmentStep, ExportOptions, RowCursor, RowVisitor } from './backend.ts'
@@ -12,7 +10,6 @@ import { BackendError } from './error.ts'
 import { LmdbFile } from './lmdb-open.ts'
 import { RowWriter } from './lmdb-writing.ts'
 import {
-  FILE_MODE,
   checkDataFile,
   lockFileOf,
   removeStrayLocks,
@@ -21,6 +18,7 @@ import {
   syncPathNow,
   temporaryFileOf,
 } from './lmdb-file.ts'
+import { rewriteRows } from './rewrite-thread.ts'
 import type { RowBatch } from './row-batch.ts'
 import type { PinnedExport, RowStore, StoreReplacement, StoreSnapshot } from './row-store.ts'
 
@@ -37,6 +35,7 @@ export class LmdbStore implements RowStore {
   /** Sizes of the file since the last commit, once somebody has asked for them. */
   #size: number | undefined
   #sizeInUse: number | undefined
+  #slackBytes: number | undefined
 
   readonly #exports = new Set<ExportThread>()
 
@@ -92,13 +91,18 @@ export class LmdbStore implements RowStore {
     return (this.#sizeInUse ??= this.#file.sizeInUse())
   }
 
+  slackBytes(): number {
+    return (this.#slackBytes ??= this.#file.slackBytes())
+  }
+
   #forgetSizes(): void {
+    this.#slackBytes = undefined
     this.#size = undefined
     this.#sizeInUse = undefined
   }
 
   /**
-   * Copies the pages in use into a new file, which gets the old one's name when it is complete and durable. The new file is
+   * Rewrites the rows into a new file, which gets the old one's name when it is complete and durable. The new file is
    * opened before that, so that reads always have a file. Its lock file is renamed, too.
    */
   async defragment(onStep: (step: DefragmentStep) => void): Promise<void> {
@@ -107,13 +111,14 @@ export class LmdbStore implements RowStore {
     let closer: CloserThread | undefined
     try {
       removeTemporaryFiles(this.#path)
-      await this.#file.root.backup(temporary, true)
-      await chmod(temporary, FILE_MODE)
+      const pageSize = this.#file.pageSize()
+      await rewriteRows({ source: this.#path, format: 'lmdb', target: temporary, pageSize })
       onStep('copied')
       await syncPath(temporary)
       onStep('synced')
       next = new LmdbFile(temporary, { noSync: !this.#isSynced })
-      if (next.seedFreeList()) await syncPath(temporary)
+      if (next.rowCount() !== this.#file.rowCount())
+        throw new BackendError('damagedFile', `${this.#path} is damaged: its pages do not hold all its rows`)
       onStep('opened')
       closer = await CloserThread.open(this.#path)
       renameSync(temporary, this.#path)

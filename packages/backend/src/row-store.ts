@@ -45,6 +45,8 @@ export interface RowStore extends StoreReader {
   size(): number
   /** Returns `size` without the free pages. */
   sizeInUse(): number
+  /** Estimates the unused bytes within the pages in use that `defragment` would free. Without this method there are none. */
+  slackBytes?(): number
   defragment(onStep: (step: DefragmentStep) => void): Promise<void>
   /**
    * Begins an export on another thread, and resolves when the rows are pinned. If a store does not have this method, the

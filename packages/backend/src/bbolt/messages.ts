@@ -1,6 +1,5 @@
-/** The messages between the threads that export or import and the thread that has started them. */
+/** The messages between the thread that exports and the thread that has started it, and the errors of all threads. */
 import { BackendError, type BackendErrorReason } from '../error.ts'
-import type { ImportProgress, Imported } from './import.ts'
 
 /** An error on its way from one thread to another. */
 export interface SentError {
@@ -32,17 +31,6 @@ export type ExportRequest =
       readonly spare?: ArrayBuffer
     }
   | 'close'
-
-export interface ImportTask {
-  readonly source: string
-  readonly target: string
-}
-
-/** Sent by the importing thread. */
-export type ImportMessage =
-  | { readonly kind: 'progress'; readonly progress: ImportProgress }
-  | { readonly kind: 'done'; readonly imported: Imported }
-  | { readonly kind: 'error'; readonly error: SentError }
 
 export function toSent(error: unknown): SentError {
   const message = error instanceof Error ? error.message : String(error)

@@ -105,6 +105,9 @@ function unexpectedFailure(error: BackendError): void {
 
 const defaults: BufferedBackendOptions = { clock: systemClock, onWriteFailed: unexpectedFailure }
 
+/** The page size of macOS. Linux has a quarter of it. */
+const PAGE_BYTES_MAX = 16 * 1024
+
 /** What every backend has to do, whatever it keeps its rows in. */
 export function backendSuite(name: string, createPlace: () => BackendPlace): void {
   const withBackend = async (
@@ -525,6 +528,45 @@ export function backendSuite(name: string, createPlace: () => BackendPlace): voi
         assert.equal(text(again.get('meta', bytes('meanwhile'))), '1')
         await again.close()
       }))
+
+    for (let seed = 1; seed <= 3; seed++) {
+      void test(`defragment gives the size of a new file with the same rows, as sizeInUse predicts (seed ${seed})`, () =>
+        withBackend(async (backend) => {
+          const below = seeded(seed)
+          const rows = new Map<string, Uint8Array>()
+          // Stretches of rows that differ in their sizes, and in how many of them survive.
+          for (let stretch = 0; stretch < 4; stretch++) {
+            const lengthMax = [40, 200, 600, 1500, 2500][below(5)]!
+            const survivorsPercent = 20 + below(50)
+            const keys = Array.from({ length: 2e6 / (lengthMax + 200) }, (_, i) => `${stretch}/${1e5 + i}`)
+            for (const key of keys) {
+              rows.set(key, Buffer.alloc(below(lengthMax), stretch))
+              backend.put('key', bytes(key), rows.get(key)!)
+            }
+            await backend.commit()
+            for (const key of keys) {
+              if (below(100) < survivorsPercent) continue
+              rows.delete(key)
+              backend.delete('key', bytes(key))
+            }
+          }
+          await backend.commit()
+          const predicted = backend.sizeInUse()
+          await backend.defragment()
+          const assertNear = (size: number, what: string): void => {
+            const message = `${backend.size()} bytes, but ${size} ${what}`
+            assert.ok(Math.abs(backend.size() - size) <= 0.1 * size + 10 * PAGE_BYTES_MAX, message)
+          }
+          await withBackend(async (fresh) => {
+            for (const [key, value] of rows) fresh.put('key', bytes(key), value)
+            await fresh.commit()
+            assertNear(fresh.size(), 'in a new file')
+            assert.deepEqual(rowsOf(backend, 'key'), rowsOf(fresh, 'key'))
+          })
+          assertNear(predicted, 'were in use')
+          assertNear(backend.sizeInUse(), 'are in use')
+        }))
+    }
 
     void test('a commit of many removals after a defragmentation', () =>
       withBackend(async (backend) => {

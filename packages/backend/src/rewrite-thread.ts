@@ -1,0 +1,61 @@
+import type { ImportOptions, ImportProgress, Imported } from './bbolt/import.ts'
+import { type SentError, fromSent } from './bbolt/messages.ts'
+import { BackendError } from './error.ts'
+import { startLmdbThread } from './lmdb-thread.ts'
+
+export interface RewriteTask {
+  /** A database that nobody writes to until the task is done. */
+  readonly source: string
+  readonly format: 'bbolt' | 'lmdb'
+  /** Must not exist yet. */
+  readonly target: string
+  /** Of the target, in bytes. */
+  readonly pageSize: number
+}
+
+/** Sent by the thread. */
+export type RewriteMessage =
+  | { readonly kind: 'progress'; readonly progress: ImportProgress }
+  | { readonly kind: 'done'; readonly imported: Imported | undefined }
+  | { readonly kind: 'error'; readonly error: SentError }
+
+/**
+ * Writes all rows of a database into the full pages of a new data file, on a thread of its own. Resolves when the content of the
+ * file is durable and the thread has ended. The caller removes the file's lock file, and after a failure the file, too.
+ *
+ * @returns the description of a bbolt source
+ * @throws BackendError `foreignFile`, `damagedFile`, `keyTooLong`, `transferFailed`, or `closed` when the signal is aborted
+ */
+export function rewriteRows(
+  task: RewriteTask,
+  options: Pick<ImportOptions, 'signal' | 'onProgress'> = {},
+): Promise<Imported | undefined> {
+  return new Promise((resolve, reject) => {
+    const { signal } = options
+    const closed = new BackendError('closed', 'the import was given up')
+    if (signal?.aborted === true) throw closed
+    const worker = startLmdbThread(new URL('./rewrite-worker.js', import.meta.url), 'lmdb-rewrite', task)
+    const failed = `cannot write ${task.target}`
+    let outcome: Imported | undefined | BackendError = new BackendError(
+      'transferFailed',
+      `${failed}: the thread has ended`,
+    )
+    // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a thread, not a window
+    const giveUp = (): void => worker.postMessage('stop')
+    signal?.addEventListener('abort', giveUp)
+    worker.on('message', (message: RewriteMessage) => {
+      if (message.kind === 'progress') options.onProgress?.(message.progress)
+      else if (message.kind === 'done') outcome = message.imported
+      else outcome = fromSent(message.error)
+    })
+    worker.on('error', (cause) => {
+      outcome = new BackendError('transferFailed', `${failed}: ${cause.message}`, { cause })
+    })
+    worker.on('exit', () => {
+      signal?.removeEventListener('abort', giveUp)
+      if (signal?.aborted === true) reject(closed)
+      else if (outcome instanceof BackendError) reject(outcome)
+      else resolve(outcome)
+    })
+  })
+}

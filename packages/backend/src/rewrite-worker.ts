@@ -1,0 +1,123 @@
+/**
+ * This thread writes all rows of a database into a new data file. `rewrite-thread.ts` starts it. The rows are appended in the
+ * order of their keys, so LMDB fills each page before it begins the next one.
+ */
+import { setImmediate } from 'node:timers/promises'
+import { parentPort } from 'node:worker_threads'
+import { systemDisk } from '@etcd-ts/platform'
+import { BboltRows, type Imported } from './bbolt/import.ts'
+import { toSent } from './bbolt/messages.ts'
+import type { BboltRow } from './bbolt/reader.ts'
+import { type Bucket, bucketIndex, bucketNames } from './buckets.ts'
+import { BackendError } from './error.ts'
+import { checkRoom, createDataFile } from './lmdb-file.ts'
+import { LmdbFile } from './lmdb-open.ts'
+import { PagedRows } from './lmdb-rows.ts'
+import { lmdbTask, outsideLmdb } from './lmdb-thread.ts'
+import type { RewriteMessage, RewriteTask } from './rewrite-thread.ts'
+
+/** A transaction ends, and is synced, when it has this many rows or bytes: whoever else syncs on that disk waits for it. */
+const TRANSACTION_ROWS_MAX = 20_000
+const TRANSACTION_BYTES_MAX = 4 * 1024 * 1024
+/** Rows take less than this many times their length in pages. */
+const PAGE_OVERHEAD_MAX = 3
+/** Stays free on the disk. */
+const SPARE_BYTES = 1024 * 1024
+
+/** Rows in the order of their keys, bucket by bucket. Each is a view that is valid until the next one. */
+type Rows = Generator<readonly [Bucket, BboltRow]>
+
+const port = parentPort!
+const { source, format, target, pageSize } = lmdbTask<RewriteTask>()
+let isStopped = false
+port.once('message', () => (isStopped = true))
+
+function send(message: RewriteMessage): void {
+  // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a thread, not a window
+  port.postMessage(message)
+}
+
+function syncTarget(): void {
+  const output = systemDisk.open(target, 'write')
+  try {
+    output.datasyncNow()
+  } finally {
+    output.close()
+  }
+}
+
+/** Reads the pages of the source without LMDB's map, which would bring the whole file into the memory of the process. */
+function* dataFileRows(): Rows {
+  for (const bucket of bucketNames) {
+    const row = PagedRows.of(source, bucket, () => undefined)
+    try {
+      while (row.next()) {
+        const { bytes, keyAt, valueAt, end } = row
+        yield [bucket, { key: bytes.subarray(keyAt, valueAt), value: bytes.subarray(valueAt, end) }]
+      }
+    } finally {
+      row.close()
+    }
+  }
+}
+
+async function write(all: Rows, sourceBytes: number): Promise<void> {
+  checkRoom(target, SPARE_BYTES)
+  createDataFile(target, pageSize)
+  const file = new LmdbFile(target, { noSync: true })
+  const progress = { rows: 0, bytes: 0, sourceBytes }
+  /** @returns whether there may be more rows */
+  const appendSome = (): boolean => {
+    let rows = 0
+    let bytes = 0
+    let hasMore = true
+    while (rows < TRANSACTION_ROWS_MAX && bytes < TRANSACTION_BYTES_MAX) {
+      const next = all.next()
+      if (next.done === true) {
+        hasMore = false
+        break
+      }
+      const [bucket, { key, value }] = next.value
+      file.tables[bucketIndex[bucket]]!.putSync(key, value, { append: true })
+      rows++
+      bytes += key.length + value.length
+    }
+    checkRoom(target, PAGE_OVERHEAD_MAX * bytes + SPARE_BYTES)
+    progress.rows += rows
+    progress.bytes += bytes
+    return hasMore
+  }
+  try {
+    for (let hasMore = true; hasMore;) {
+      await outsideLmdb(setImmediate())
+      if (isStopped) throw new BackendError('closed', 'the import was given up')
+      hasMore = file.root.transactionSync(appendSome)
+      if (hasMore) syncTarget()
+      send({ kind: 'progress', progress })
+    }
+    // The library drops a row that is out of order without an error.
+    if (file.rowCount() !== progress.rows)
+      throw new BackendError('damagedFile', `${source} is damaged: its keys do not ascend`)
+    file.seedFreeList()
+  } finally {
+    all.return(undefined)
+    await file.root.close()
+  }
+  syncTarget()
+}
+
+async function run(): Promise<Imported | undefined> {
+  const input = systemDisk.open(source, 'read')
+  try {
+    const rows = format === 'bbolt' ? new BboltRows(input) : undefined
+    await write(rows?.all() ?? dataFileRows(), input.size())
+    return rows?.imported
+  } finally {
+    input.close()
+  }
+}
+
+run()
+  .then((imported) => send({ kind: 'done', imported }))
+  .catch((error: unknown) => send({ kind: 'error', error: toSent(error) }))
+  .finally(() => port.close())
