@@ -1,5 +1,6 @@
 /** Handles a follower's messages: those of its leader (sections 5.3 and 7), and those that it forwards to the leader. */
 import { describeConfStateRecord } from './describe-record.ts'
+import { broken } from './invariant.ts'
 import { hex } from './logger.ts'
 import { type Message, MessageType, NONE, type Snapshot, newMessage } from './messages.ts'
 import type { Raft } from './raft.ts'
@@ -189,6 +190,9 @@ function restore(raft: Raft, snapshot: Snapshot): boolean {
     log.commitTo(index)
     return false
   }
+  // A membership change among them would be applied on top of the snapshot's newer configuration.
+  if (log.applied < log.applying)
+    broken(`${name} got a snapshot while its driver holds the entries (${log.applied}, ${log.applying}]`)
   log.restore(snapshot)
   raft.restoreConfig(confState)
   logger.info?.(`${name} [${describeLog()}] restored snapshot [index: ${index}, term: ${term}]`)

@@ -237,6 +237,22 @@ void test('a leader that is asked to hand over stops taking proposals and is fol
   assert.equal(group.node(2n).basicStatus().raftState, 'leader', 'a follower passes the wish on')
 })
 
+void test('a driver that passes a snapshot while it holds entries is stopped', () => {
+  const storage = new MemoryStorage()
+  const node = asyncNode(storage)
+  node.bootstrap([{ id: 1n }, { id: 2n }])
+  for (const response of drain(node, storage, [])) node.step(response)
+  const held = node.ready().messages[0]!
+  assert.equal(held.entries.length, 2)
+  const confState = { ...emptyConfState(), voters: [1n, 2n, 3n] }
+  const snapshot = { data: undefined, metadata: { index: 9, term: 1, confState } }
+  const message = { ...newMessage(MessageType.MsgSnap, 1n), from: 2n, term: 1, snapshot }
+  assert.throws(() => node.step(message), /while its driver holds the entries \(0, 2\]/)
+  for (const response of held.responses) node.step(response)
+  node.step(message)
+  assert.deepEqual(node.status().config.voters.incoming, [1n, 2n, 3n])
+})
+
 void test('a member that was cut off catches up from a snapshot', () => {
   const group = new CalmGroup(3)
   const leader = group.elect(1n)

@@ -158,7 +158,7 @@ export class RawNode {
    * To refuse a change, it passes it with `nodeId` 0n.
    *
    * The configuration of a snapshot comes into force when `step` receives the MsgSnap. So with asynchronous storage writes a
-   * driver has to apply all entries that it was given before it passes a MsgSnap to `step`.
+   * driver has to apply all entries that it was given before it passes a MsgSnap to `step`, which asserts that.
    *
    * @returns the new configuration, for snapshots that are taken from now on
    * @throws ConfChangeError

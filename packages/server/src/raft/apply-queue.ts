@@ -54,7 +54,12 @@ export class ApplyQueue {
   async #finish(work: Promise<unknown>, done: () => void): Promise<void> {
     const options = this.#options
     try {
-      await work.finally(() => (this.#applying = undefined))
+      try {
+        await work
+      } finally {
+        // In the same microtask as the rest: nobody may find the queue idle while it still holds entries.
+        this.#applying = undefined
+      }
       if (this.#isStopped) return
       done()
       const held = this.#held

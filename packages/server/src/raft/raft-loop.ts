@@ -79,6 +79,8 @@ export class RaftLoop {
   #installing: Promise<void> | undefined
   /** The writes that Raft has asked for meanwhile. They have to follow the snapshot. */
   #heldAppends: Message[] = []
+  /** The newest `MsgSnap` that arrived while entries were being applied. */
+  #heldSnapshot: Message | undefined
 
   constructor(options: RaftLoopOptions) {
     const { node, log, wal, clock, requestIds, proposals } = options
@@ -153,7 +155,7 @@ export class RaftLoop {
       longWork: this.#options.longWork,
       applier: parts.applier,
       applied: (message) => this.#applied(message),
-      resumed: () => this.#handleReady(),
+      resumed: () => this.#resume(),
       failed: this.#fail,
     })
     this.#isStarted = true
@@ -238,6 +240,11 @@ export class RaftLoop {
 
   /** Takes in a message of another member. */
   receive(message: Message): void {
+    if (message.type === MessageType.MsgSnap && this.#isStarted && this.isApplying) {
+      // Raft adopts the snapshot's configuration immediately, so older membership changes must be applied first.
+      this.#heldSnapshot = message
+      return
+    }
     this.#input(() => {
       if (this.#node.step(message) === 'proposalDropped') this.#queue.hold(message)
     })
@@ -437,6 +444,14 @@ export class RaftLoop {
     } catch (error) {
       this.#fail(error)
     }
+  }
+
+  /** Continues after entries that took more than one turn to apply. */
+  #resume(): void {
+    const snapshot = this.#heldSnapshot
+    this.#heldSnapshot = undefined
+    if (snapshot !== undefined) this.receive(snapshot)
+    this.#handleReady()
   }
 
   #applied({ entries, responses }: Message): void {
