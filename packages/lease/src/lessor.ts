@@ -49,7 +49,7 @@ export class Lessor {
   readonly #options: LessorOptions
   readonly #perStep: number
   readonly #checkpoints: CheckpointQueue
-  readonly #waiting = new Map<bigint, (() => void)[]>()
+  readonly #waiting = new Map<bigint, Set<() => void>>()
   #table: LeaseTable
   #isPrimary = false
   /** The number of this leadership, or of the last one. */
@@ -241,11 +241,15 @@ export class Lessor {
     return Math.max(0, lease.expiryMs - this.#options.clock.monotonicMs())
   }
 
-  /** Calls `done` when the lease is gone, or when the clocks stop, because this member will not know it then. */
-  whenEnded(leaseId: bigint, done: () => void): void {
-    const others = this.#waiting.get(leaseId)
-    if (others === undefined) this.#waiting.set(leaseId, [done])
-    else others.push(done)
+  /**
+   * Calls `done` when the lease is gone, or when the clocks stop, because this member will not know it then.
+   *
+   * @returns a function that cancels the wait
+   */
+  whenEnded(leaseId: bigint, done: () => void): () => void {
+    const waiting = this.#waiting.get(leaseId) ?? new Set()
+    this.#waiting.set(leaseId, waiting.add(done))
+    return () => waiting.delete(done)
   }
 
   /** Returns all leases, on the leader in the order in which they expire. */
@@ -253,13 +257,14 @@ export class Lessor {
     return allAtOnce(this.listInSteps())
   }
 
-  /** Does the same as `list`, for any number of leases. */
+  /** Does the same as `list`, for any number of leases. It returns those that exist at the first step. */
   *listInSteps(): Steps<readonly Lease[]> {
-    if (!this.#isPrimary) return [...this.#leases.values()]
+    const leases = [...this.#leases.values()]
+    if (!this.#isPrimary) return leases
     const runs = new SortedRuns<Lease>((a, b) => a.expiryMs - b.expiryMs, Infinity)
     let batch: Lease[] = []
-    for (const lease of this.#leases.values()) {
-      if (this.#isPrimary) this.#startAnew(lease)
+    for (const lease of leases) {
+      if (this.#isPrimary && this.#isCurrent(lease)) this.#startAnew(lease)
       batch.push(lease)
       if (batch.length < this.#perStep) continue
       yield* runs.add(batch)
@@ -287,10 +292,20 @@ export class Lessor {
     }
   }
 
+  /** Makes the next `takeExpired` return a lease again, because its revocation could not be proposed. */
+  retryExpired(lease: Lease): void {
+    if (this.#isCurrent(lease) && this.#isStarted(lease)) this.#schedule(lease)
+  }
+
   /** Returns the checkpoints that are due now, up to a number. */
   takeCheckpoints(countMax: number): Checkpoint[] {
     const nowMs = this.#options.clock.monotonicMs()
-    return this.#checkpoints.take(nowMs, countMax, (lease) => this.#leases.get(lease.id) === lease)
+    return this.#checkpoints.take(nowMs, countMax, (lease) => this.#isCurrent(lease))
+  }
+
+  /** Whether a lease that was found earlier has been neither revoked nor replaced since. */
+  #isCurrent(lease: Lease): boolean {
+    return this.#leases.get(lease.id) === lease
   }
 
   #known(leaseId: bigint): Lease {

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ApiError, type ErrorReason } from '@etcd-ts/api'
-import { authParts } from '../auth/testing/auth-parts.ts'
 import { silentLogger } from '../log/index.ts'
 import type { ProposedRequest, Proposer } from '../raft/proposer.ts'
 import { Tasks } from '../raft/tasks.ts'
@@ -35,7 +34,6 @@ class Leader extends LeaseWorld {
       })
     this.expiry = new LeaseExpiry({
       ...this.parts(),
-      ...authParts(),
       proposer: { decided: decided as Proposer['decided'] },
       logger: { ...silentLogger, warn: (text) => this.warnings.push(text) },
       tasks: new Tasks(this.clock, (error) => assert.fail(String(error))),
@@ -102,6 +100,15 @@ void test('what could not be revoked is tried again after the request timeout', 
   world.proposed.pop()?.refused('leaseNotFound')
   await world.clock.advance(0)
   assert.equal(world.warnings.length, 1)
+})
+
+void test('a revocation that a failed transfer of leadership kept out of the log is proposed in the next round', async () => {
+  const world = new Leader({ 1: 10 })
+  await world.clock.advance(10_000)
+  world.proposed.pop()?.refused('leaderChanged')
+  await world.clock.advance(0)
+  await world.clock.advance(500)
+  assert.deepEqual(world.ids, [1n])
 })
 
 void test('a leader that was deposed revokes nothing', async () => {

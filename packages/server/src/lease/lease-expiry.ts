@@ -1,5 +1,5 @@
-import { ApiError, type etcdserverpb } from '@etcd-ts/api'
-import { type AuthStore, ROOT } from '@etcd-ts/auth'
+import { ApiError, type ErrorReason, type etcdserverpb } from '@etcd-ts/api'
+import { ROOT, type Requester } from '@etcd-ts/auth'
 import { hexId } from '@etcd-ts/data-dir'
 import type { Lease, Lessor } from '@etcd-ts/lease'
 import type { LongWork } from '@etcd-ts/platform'
@@ -12,7 +12,6 @@ import type { Tasks } from '../raft/tasks.ts'
 
 export interface LeaseExpiryParts {
   readonly lessor: Lessor
-  readonly authStore: Pick<AuthStore, 'isEnabled' | 'revision'>
   readonly loop: Pick<RaftLoop, 'term' | 'leadsIn'>
   readonly proposer: Pick<Proposer, 'decided'>
   readonly logger: Logger
@@ -29,6 +28,17 @@ const REVOKES_MAX = 16
 const CHECKPOINTS_PER_ENTRY_MAX = 1000
 /** How often the leader tells the others the remaining life of long leases. */
 export const CHECKPOINT_INTERVAL_MS = 5 * 60 * 1000
+
+/**
+ * Who revokes expired leases. Members of etcd need a user, and reject an auth revision below their own. An expiry must not depend
+ * on permissions that change, or on authentication being enabled, between its proposal and its apply.
+ */
+const EXPIRY: Requester = { user: ROOT, authRevision: Number.MAX_SAFE_INTEGER }
+
+/** The entry did not enter the log: a transfer of leadership was under way, which may yet fail, or the member was overloaded. */
+const NOT_PROPOSED: readonly ErrorReason[] = ['leaderChanged', 'tooManyRequests']
+/** These need no log line: the lease is gone already, another member leads, or this one stops. */
+const QUIET: readonly ErrorReason[] = ['leaseNotFound', 'leaderChanged', 'stopped']
 
 /**
  * Leases expire here: the leader revokes those whose time is up and, with checkpoints on, tells the others the remaining life
@@ -80,15 +90,15 @@ export class LeaseExpiry implements LeaderDuty {
     await Promise.all(Array.from({ length: REVOKES_MAX }, revokeRest))
   }
 
-  async #revoke({ id }: Lease, term: number): Promise<void> {
-    const { proposer, authStore, metrics, logger } = this.#parts
-    // Members of etcd refuse it in anybody else's name.
-    const requester = authStore.isEnabled ? { user: ROOT, authRevision: authStore.revision } : undefined
+  async #revoke(lease: Lease, term: number): Promise<void> {
+    const { lessor, proposer, metrics, logger } = this.#parts
+    const { id } = lease
     try {
-      await proposer.decided(term, { leaseRevoke: { ID: id } }, requester)
+      await proposer.decided(term, { leaseRevoke: { ID: id } }, EXPIRY)
       metrics.server.leasesExpired++
     } catch (error) {
-      if (isQuiet(error)) return
+      if (hasReason(error, NOT_PROPOSED)) lessor.retryExpired(lease)
+      if (hasReason(error, QUIET)) return
       logger.warn('failed to revoke lease', { 'lease-id': hexId(BigInt.asUintN(64, id)), error })
     }
   }
@@ -106,7 +116,7 @@ export class LeaseExpiry implements LeaderDuty {
         )
       }
     } catch (error) {
-      if (!isQuiet(error)) logger.warn('failed to checkpoint leases', { error })
+      if (!hasReason(error, QUIET)) logger.warn('failed to checkpoint leases', { error })
     }
   }
 
@@ -115,11 +125,6 @@ export class LeaseExpiry implements LeaderDuty {
   }
 }
 
-/**
- * Whether an error needs no line in the log: the lease is gone already, a right was changed at the same moment, another member
- * leads, or this one stops.
- */
-function isQuiet(error: unknown): boolean {
-  const reasons = ['leaseNotFound', 'authOldRevision', 'userEmpty', 'leaderChanged', 'stopped']
+function hasReason(error: unknown, reasons: readonly ErrorReason[]): boolean {
   return error instanceof ApiError && reasons.includes(error.reason)
 }
