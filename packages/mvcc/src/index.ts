@@ -31,7 +31,8 @@ export {
   skipTo,
   storeRevision,
 } from './stored-history.ts'
-export { asksForRevision, isReadOnlyTxn } from './txn.ts'
+export { isReadOnlyTxn } from './txn.ts'
+export { needsNesting, nestRanges, unnestRanges } from './txn-nesting.ts'
 export { BATCH_HEAD_BYTES, type WatchBatch, Wants } from './watch/event.ts'
 export { WatchHub, type WatchHubOptions } from './watch/watch-hub.ts'
 export { WatchReceiver, Watcher } from './watch/watcher.ts'

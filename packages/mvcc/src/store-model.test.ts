@@ -22,6 +22,7 @@ import type { Change, OperationResult } from './results.ts'
 import type { MvccStore } from './store.ts'
 import { TestStore, allKeys, unpacked } from './testing/test-store.ts'
 import type { LeaseIndex } from './lease-index.ts'
+import { nestRanges, unnestRanges } from './txn-nesting.ts'
 
 const TXN_OPS_MAX = 128
 
@@ -119,8 +120,7 @@ function answer(store: MvccStore, call: KvCall): KvAnswer {
       case 'txn': {
         const txn = etcdserverpb.TxnRequest.decode(request)
         checkTxn(txn, TXN_OPS_MAX)
-        store.checkTxnRevisions(txn)
-        return answerOf(call, store.txn(txn))
+        return answerOf(call, unnestRanges(txn, store.txn(nestRanges(txn))))
       }
       case 'compact':
         void store.compact(call.revision)

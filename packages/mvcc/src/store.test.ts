@@ -25,6 +25,7 @@ import {
   txnOp,
   txnRequest,
 } from './testing/test-store.ts'
+import { nestRanges } from './txn-nesting.ts'
 
 const text = (part: Uint8Array): string => Buffer.from(part).toString('latin1')
 const unlimited = { rowsMax: Infinity, changesMax: Infinity, bytesMax: Infinity }
@@ -327,7 +328,7 @@ void describe('a txn that writes and reads at a revision that it cannot read (D-
     { name: 'compacted', revision: 2n, reason: 'compacted' },
     { name: 'future', revision: 99n, reason: 'futureRevision' },
   ] as const) {
-    void test(`${name}: refused before it is proposed; in the log it applies on every member alike`, async (context) => {
+    void test(`${name}: nested, it fails as a whole; as etcd proposes it, it writes on every member alike`, async (context) => {
       const { store } = await TestStore.open(context)
       for (let i = 0; i < 5; i++) store.put(putRequest('a', String(i)))
       await store.compact(4n)
@@ -336,7 +337,7 @@ void describe('a txn that writes and reads at a revision that it cannot read (D-
         rangeOp(rangeRequest('a', '', { revision })),
         putOp(putRequest('c', 'v')),
       ])
-      assert.throws(() => store.checkTxnRevisions(txn), refused(reason))
+      assert.throws(() => store.txn(nestRanges(txn)), refused(reason))
       assert.equal(store.revision, 6)
       assert.throws(() => store.txn(txn), refused(reason))
       assert.equal(store.revision, 7)
@@ -353,8 +354,9 @@ void describe('a txn that writes and reads at a revision that it cannot read (D-
     const { store } = await TestStore.open(context)
     const range = rangeOp(rangeRequest('a', '', { revision: 99n }))
     const never = etcdserverpb.Compare.create({ key: bytes('x'), target: 2, result: 1 })
-    store.checkTxnRevisions(txnRequest([range], [putOp(putRequest('a'))], [never]))
-    store.checkTxnRevisions(txnRequest([range, putOp(putRequest('a', '', { lease: 5n }))]))
+    assert.equal(store.txn(nestRanges(txnRequest([range], [putOp(putRequest('a'))], [never]))).revision, 2)
+    const leased = txnRequest([range, putOp(putRequest('a', '', { lease: 5n }))])
+    assert.throws(() => store.txn(nestRanges(leased)), refused('leaseNotFound'))
   })
 })
 

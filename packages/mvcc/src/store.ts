@@ -25,7 +25,7 @@ import { Rows } from './rows.ts'
 import { ScanStopped } from './scan.ts'
 import type { MvccStoreOptions } from './store-options.ts'
 import { Turns, inTurns } from './turns.ts'
-import { checkTxnRevisions, isReadOnlyTxn, readTxn, writeTxn } from './txn.ts'
+import { isReadOnlyTxn, readTxn, writeTxn } from './txn.ts'
 import type { TxnView } from './txn-run.ts'
 import { WriteTxn } from './write-txn.ts'
 
@@ -300,7 +300,7 @@ export class MvccStore {
    *
    * @param readsLater whether a txn that writes may leave large reads to `unread` of its result
    * @throws ApiError `keyNotFound`, `leaseNotFound`, `futureRevision`, `compacted`. Nothing has been written then, with
-   * one exception, which `checkTxnRevisions` all but excludes: a range at the top level of a txn that also writes
+   * one exception, which `nestRanges` excludes: a range at the top level of a txn that also writes
    */
   *txnInSteps(request: etcdserverpb.TxnRequest, readsLater = false): Steps<TxnResult> {
     if (isReadOnlyTxn(request)) return yield* this.#read((view) => readTxn(request, view))
@@ -310,21 +310,6 @@ export class MvccStore {
     if (rangeError !== undefined) throw rangeError
     if (unread === undefined) return result
     return { ...result, unread: lateRead(unread, view.compacted, this.#longReads, this.#present.signal) }
-  }
-
-  /**
-   * Checks the revisions in a txn. A member does this before it proposes the txn. Its store must be as new as any answer that
-   * the client may have seen, which a read index makes sure of. Otherwise it would refuse revisions that others have.
-   *
-   * @throws ApiError `futureRevision`, `compacted`
-   */
-  checkTxnRevisions(request: etcdserverpb.TxnRequest): void {
-    allAtOnce(this.checkTxnRevisionsInSteps(request))
-  }
-
-  /** Does the same as `checkTxnRevisions`. */
-  checkTxnRevisionsInSteps(request: etcdserverpb.TxnRequest): Steps<void> {
-    return this.#read((view) => checkTxnRevisions(request, view))
   }
 
   #view(): TxnView {

@@ -79,34 +79,6 @@ function checkRanges({ operations, nested }: Path, view: TxnView, depth: number)
   }
 }
 
-/** Whether any range in a txn asks for a revision, on whichever path. Without one, `checkTxnRevisions` finds nothing. */
-export function asksForRevision({ success, failure }: etcdserverpb.TxnRequest): boolean {
-  return success.some(isAsking) || failure.some(isAsking)
-}
-
-function isAsking({ request }: etcdserverpb.RequestOp): boolean {
-  if (request?.case === 'requestRange') return request.value.revision !== 0n
-  return request?.case === 'requestTxn' && asksForRevision(request.value)
-}
-
-/**
- * Checks the revisions of all ranges that `request` would read if it ran now. A member does this before it proposes
- * the txn, because in the log it comes too late for those at the top level: see `writeTxn`. A txn that would fail
- * before its ranges are looked at is let pass, so that it fails where the others do.
- *
- * @throws ApiError `futureRevision`, `compacted`
- */
-export function* checkTxnRevisions(request: etcdserverpb.TxnRequest, view: TxnView): Steps<void> {
-  const path = yield* choosePath(request, view)
-  try {
-    checkPuts(path, view)
-  } catch (error) {
-    if (error instanceof ApiError) return
-    throw error
-  }
-  checkRanges(path, view, 0)
-}
-
 /** Runs a txn that only reads. @throws ApiError `futureRevision`, `compacted` */
 export function* readTxn(request: etcdserverpb.TxnRequest, view: TxnView): Steps<TxnResult> {
   const { rows, current, compacted, rowsPerStep } = view
@@ -134,7 +106,7 @@ export interface WrittenTxn {
  *
  * Everything that can fail it is checked before anything is written - except for the revisions of ranges at its
  * top level. Members that have no client waiting for the answer leave these ranges out, and cannot fail on them; so
- * nobody may, or members would differ (etcd issue 18667).
+ * nobody may, or members would differ (etcd issue 18667). Our members propose no such ranges: see `nestRanges`.
  *
  * @param readsLater whether large reads are left for later, where that gives the same result
  * @throws ApiError `keyNotFound`, `leaseNotFound`, `futureRevision`, `compacted`; nothing has been written then

@@ -109,14 +109,15 @@ void test('entries that the backend holds already do nothing to leases', async (
   assert.equal(world.lessor.size, 0)
 })
 
-void test('a grant that outgrows the quota takes effect, is answered as a refusal, and raises the alarm', async (context) => {
+void test('a grant that outgrows the quota succeeds, and raises the alarm', async (context) => {
   const world = await open(context)
   world.sizeBytes = 1_000_000 - 64
-  assert.equal(await grant(world, 2n), 'noSpace')
+  assert.equal(await grant(world, 2n), world.lessor.find(2n))
   assert.equal(world.lessor.size, 2)
   assert.deepEqual(world.told, ['out of space'])
   world.sizeBytes--
-  assert.notEqual(await grant(world, 3n), 'noSpace')
+  await grant(world, 3n)
+  assert.deepEqual(world.told, ['out of space'])
 })
 
 void test('while a member is out of space leases may end but not begin', async (context) => {

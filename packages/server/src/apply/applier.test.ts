@@ -102,10 +102,7 @@ for (const { name, type, id, context: change, reason } of refusals) {
     const world = await World.open(context)
     three(world)
     const before = [treeOf(world), world.applier.confState, world.told.length]
-    const requestId = world.requestIds.next()
-    const outcome = world.outcome(requestId)
-    world.confChange(type, id, change, world.requestIds.full(requestId))
-    await assert.rejects(outcome, new ApiError(reason))
+    await assert.rejects(world.ownConfChange(type, id, change), new ApiError(reason))
     assert.deepEqual([treeOf(world), world.applier.confState, world.told.length], before)
     assert.equal(world.applier.consistentIndex, 4)
   })
@@ -114,10 +111,7 @@ for (const { name, type, id, context: change, reason } of refusals) {
 void test('who proposed a change gets the members after it', async (context) => {
   const world = await World.open(context)
   three(world)
-  const requestId = world.requestIds.next()
-  const outcome = world.outcome(requestId)
-  world.confChange(ConfChangeRemoveNode, 0xabn, undefined, world.requestIds.full(requestId))
-  assert.deepEqual(await outcome, world.cluster.members())
+  assert.deepEqual(await world.ownConfChange(ConfChangeRemoveNode, 0xabn), world.cluster.members())
 })
 
 void test('a change that describes another member than it names stops the member', async (context) => {
@@ -289,4 +283,23 @@ void test('the time that each operation takes to apply is counted by its name an
     'v3 Put true: 2',
     'v3 Txn true: 1',
   ])
+})
+
+void test("another member's entry with the id of a waiting caller is applied as it is, and answers nobody", async (context) => {
+  const world = await World.open(context)
+  const requestId = 2 ** 40
+  const header = { ID: world.requestIds.full(requestId) }
+  const putOf = (key: string) => etcdserverpb.PutRequest.create({ key: Buffer.from(key) })
+  const entryOf = (key: string) => etcdserverpb.InternalRaftRequest.encode({ put: putOf(key), header })
+  const outcome = world.outcome(requestId, entryOf('mine'), putOf('mine'))
+  const countOf = (key: string) =>
+    world.store.range(etcdserverpb.RangeRequest.create({ key: Buffer.from(key) })).count
+
+  world.apply(entryOf('them'))
+  world.propose({ leaseGrant: { ID: 5n, TTL: 60n }, header })
+  world.put('/v2', 'value', { ID: header.ID })
+  assert.deepEqual([countOf('them'), countOf('mine'), world.proposals.size], [1, 0, 1])
+
+  world.apply(entryOf('mine'))
+  assert.deepEqual(await outcome, { kind: 'put', revision: 3, prevKv: undefined })
 })

@@ -2,7 +2,8 @@ import { ApiError, type Codec, decodeProposal, etcdserverpb, raftpb } from '@etc
 import type { Requester } from '@etcd-ts/auth'
 import type { Backend, ConsistentIndex } from '@etcd-ts/backend'
 import { hexId } from '@etcd-ts/data-dir'
-import type { DeleteRangeResult, TxnResult } from '@etcd-ts/mvcc'
+import type { Lease } from '@etcd-ts/lease'
+import type { DeleteRangeResult, PutResult, TxnResult } from '@etcd-ts/mvcc'
 import type { Steps } from '@etcd-ts/platform'
 import type { ConfState, Entry, RawNode, SnapshotMetadata } from '@etcd-ts/raft'
 import type { Access } from '../auth/access.ts'
@@ -11,6 +12,7 @@ import type { LeaseExpiry } from '../lease/lease-expiry.ts'
 import type { Logger } from '../log/index.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import type { ClusterVersionMonitor } from '../membership/cluster-version.ts'
+import { isBefore35 } from '../membership/version.ts'
 import type { AppliedOperation } from '../metrics/index.ts'
 import type { EntryApplier } from '../raft/driven-parts.ts'
 import { type EntryParts, changesOnlyBackend, isPut, partsOf, requesterOf } from '../raft/entry-codec.ts'
@@ -20,7 +22,7 @@ import { alarmName } from './alarms.ts'
 import { AuthApplier, type AuthApplierParts, isAuthRead } from './auth-applier.ts'
 import { LeaseApplier, type LeaseApplierParts } from './lease-applier.ts'
 import { MembershipApplier, type MembershipApplierParts } from './membership-applier.ts'
-import { putCost, txnCost } from '../quota/quota.ts'
+import { LEASE_GRANT_COST, type Quota, putCost, txnCost } from '../quota/quota.ts'
 import type { SpaceAlarm } from '../quota/space-alarm.ts'
 import type { SlowApplies } from './slow-applies.ts'
 import { V2Applier } from './v2-applier.ts'
@@ -37,6 +39,7 @@ export interface ApplierParts extends MembershipApplierParts, AuthApplierParts, 
   /** The configuration of the newest snapshot. */
   readonly confState: ConfState
   readonly node: Pick<RawNode, 'applyConfChange'>
+  readonly quota: Quota
   readonly spaceAlarm: Pick<SpaceAlarm, 'raise'>
   readonly leaseExpiry: Pick<LeaseExpiry, 'termStarted'>
   readonly versionMonitor: Pick<ClusterVersionMonitor, 'termStarted'>
@@ -145,25 +148,29 @@ export class Applier implements EntryApplier {
     if (!isNew && changesOnlyBackend(data)) return undefined
     const parts = partsOf(data, this.#parts.requestIds)
     if (parts !== undefined) {
+      const requestId = this.#parts.proposals.match(parts.requestId, data)
       this.#operation = isPut(data) ? PUT : TXN
-      if (this.#operation === TXN) return this.#applyTxn(data, parts)
-      this.#applyPut(data, parts)
+      if (this.#operation === TXN) return this.#applyTxn(requestId, data, parts)
+      this.#applyPut(requestId, data, parts)
       return undefined
     }
     const proposal = decodeProposal(data)
     if (proposal.kind === 'v2') {
       this.#operation = { version: 'v2', name: proposal.request.Method }
-      this.#outcome = this.#v2.apply(proposal.request, isNew)
+      this.#outcome = this.#v2.apply(this.#callerOf(proposal.request.ID, data), proposal.request, isNew)
       return undefined
     }
     const { request } = proposal
     this.#operation = { version: 'v3', name: operationName(request) }
-    return isNew || isOfMembership(request) ? this.#applyRequest(request, entry.index, isNew) : undefined
+    if (!isNew && !isOfMembership(request)) return undefined
+    const requestId = this.#callerOf(request.header?.ID ?? request.ID, data)
+    return this.#answer(requestId, this.#execute(request, entry.index, isNew))
   }
 
-  #applyRequest(request: etcdserverpb.InternalRaftRequest, index: number, isNew: boolean): Steps<void> {
-    const requestId = this.#parts.requestIds.suffixOf(request.header?.ID ?? request.ID)
-    return this.#answer(requestId, this.#execute(request, index, isNew))
+  /** The request id under which a caller of this member waits for the entry, or -1. */
+  #callerOf(id: bigint, data: Uint8Array): number {
+    const { requestIds, proposals } = this.#parts
+    return proposals.match(requestIds.suffixOf(id), data)
   }
 
   *#answer(requestId: number, steps: Steps<unknown>): Steps<void> {
@@ -177,22 +184,25 @@ export class Applier implements EntryApplier {
   }
 
   /** The request of an entry: the member that has proposed it need not decode it again. */
-  #requestOf<Message, Init>(data: Uint8Array, parts: EntryParts, codec: Codec<Message, Init>): Message {
-    const { requestId, messageAt, messageEnd } = parts
+  #requestOf<Message, Init>(
+    requestId: number,
+    data: Uint8Array,
+    { messageAt, messageEnd }: EntryParts,
+    codec: Codec<Message, Init>,
+  ): Message {
     const kept = this.#parts.proposals.requestOf(requestId)
     return (kept as Message | undefined) ?? codec.decode(data, messageAt, messageEnd)
   }
 
-  #applyTxn(data: Uint8Array, parts: EntryParts): Steps<void> {
-    const txn = this.#requestOf(data, parts, etcdserverpb.TxnRequest)
-    return this.#answer(parts.requestId, this.#txn(txn, parts.requester))
+  #applyTxn(requestId: number, data: Uint8Array, parts: EntryParts): Steps<void> {
+    const txn = this.#requestOf(requestId, data, parts, etcdserverpb.TxnRequest)
+    return this.#answer(requestId, this.#txn(txn, parts.requester))
   }
 
-  #applyPut(data: Uint8Array, parts: EntryParts): void {
-    const { requestId, requester } = parts
-    const put = this.#requestOf(data, parts, etcdserverpb.PutRequest)
+  #applyPut(requestId: number, data: Uint8Array, parts: EntryParts): void {
+    const put = this.#requestOf(requestId, data, parts, etcdserverpb.PutRequest)
     try {
-      const result = this.#put(put, requester)
+      const result = this.#put(put, parts.requester)
       this.#outcome = result
       this.#parts.proposals.resolve(requestId, result)
     } catch (error) {
@@ -204,8 +214,6 @@ export class Applier implements EntryApplier {
   #refused(requestId: number, error: unknown): void {
     if (!(error instanceof ApiError)) throw error
     this.#outcome = error
-    // A refusal that the alarm itself has caused must not raise it again, just after somebody disarms it.
-    if (error.reason === 'noSpace' && !this.#parts.alarms.noSpace) this.#parts.spaceAlarm.raise()
     this.#parts.proposals.reject(requestId, error)
   }
 
@@ -215,7 +223,7 @@ export class Applier implements EntryApplier {
     if (request.deleteRange !== undefined) return yield* this.#deleteRange(request.deleteRange, requester)
     if (request.txn !== undefined) return yield* this.#txn(request.txn, requester)
     if (request.compaction !== undefined) return this.#compact(request.compaction)
-    if (request.leaseGrant !== undefined) return this.#leases.grant(request.leaseGrant)
+    if (request.leaseGrant !== undefined) return this.#grant(request.leaseGrant)
     if (request.leaseRevoke !== undefined)
       return yield* this.#leases.revoke(request.leaseRevoke.ID, requester)
     if (request.leaseCheckpoint !== undefined) return this.#leases.checkpoint(request.leaseCheckpoint)
@@ -239,20 +247,24 @@ export class Applier implements EntryApplier {
   }
 
   /**
-   * Like in etcd, a put that exceeds the quota takes effect, and its caller gets an error all the same: the size of a backend
-   * differs from member to member, but the state must not. So do transactions and leases. The alarm stops the next ones.
+   * Rejects a write that an alarm forbids. One that merely exceeds the quota succeeds, because the size of a backend differs from
+   * member to member and the state must not. It raises the alarm, which stops the next ones.
+   *
+   * @throws ApiError `corrupt`, `noSpace`
    */
-  #put(put: etcdserverpb.PutRequest, requester: Requester | undefined): unknown {
-    const { access, store, alarms, quota, metrics } = this.#parts
+  #checkSpace(cost: number): void {
+    const { alarms, quota, spaceAlarm } = this.#parts
+    alarms.checkWrite(cost)
+    if (!quota.allows(cost)) spaceAlarm.raise()
+  }
+
+  #put(put: etcdserverpb.PutRequest, requester: Requester | undefined): PutResult {
+    const { access, store, metrics } = this.#parts
     access.put(requester, put)
     metrics.mvcc.puts++
     metrics.mvcc.putBytes += put.key.length + put.value.length
-    const cost = putCost(put)
-    alarms.checkWrite(cost)
-    const fits = quota.allows(cost)
-    const result = store.put(put)
-    if (!fits) throw new ApiError('noSpace')
-    return result
+    this.#checkSpace(putCost(put))
+    return store.put(put)
   }
 
   #deleteRange(
@@ -266,15 +278,17 @@ export class Applier implements EntryApplier {
   }
 
   *#txn(request: etcdserverpb.TxnRequest, requester: Requester | undefined): Steps<TxnResult> {
-    const { access, store, alarms, quota, metrics } = this.#parts
+    const { access, store, cluster, alarms, metrics } = this.#parts
     access.appliedTxn(requester, request)
     metrics.mvcc.txns++
-    const cost = txnCost(request)
-    alarms.checkWrite(cost)
-    const fits = quota.allows(cost)
-    const result = yield* store.txnInSteps(request, true)
-    if (!fits) throw new ApiError('noSpace')
-    return result
+    // Rejecting what members of 3.4 apply would make the data differ.
+    this.#checkSpace(txnCost(request, !(alarms.noSpace && isBefore35(cluster.version))))
+    return yield* store.txnInSteps(request, true)
+  }
+
+  #grant(request: etcdserverpb.LeaseGrantRequest): Lease {
+    this.#checkSpace(LEASE_GRANT_COST)
+    return this.#leases.grant(request)
   }
 
   #compact(request: etcdserverpb.CompactionRequest): CompactionResult {
@@ -315,9 +329,10 @@ export class Applier implements EntryApplier {
   }
 
   #applyConfChange(entry: Entry, isNew: boolean): void {
-    const { cluster, node, requestIds, proposals } = this.#parts
-    const confChange = raftpb.ConfChange.decode(entry.data ?? new Uint8Array())
-    const requestId = requestIds.suffixOf(confChange.id)
+    const { cluster, node, proposals } = this.#parts
+    const data = entry.data ?? new Uint8Array()
+    const confChange = raftpb.ConfChange.decode(data)
+    const requestId = this.#callerOf(confChange.id, data)
     const rejected = this.#membership.refusal(confChange)
     if (rejected !== undefined) {
       this.confState = node.applyConfChange({ ...confChange, nodeId: 0n })

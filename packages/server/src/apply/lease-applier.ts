@@ -1,11 +1,10 @@
-import { ApiError, type etcdserverpb } from '@etcd-ts/api'
+import type { etcdserverpb } from '@etcd-ts/api'
 import type { Requester } from '@etcd-ts/auth'
 import type { Lease, Lessor } from '@etcd-ts/lease'
 import type { MvccStore } from '@etcd-ts/mvcc'
 import type { Steps } from '@etcd-ts/platform'
 import type { Access } from '../auth/access.ts'
 import type { Counters } from '../metrics/index.ts'
-import { LEASE_GRANT_COST, type Quota } from '../quota/quota.ts'
 import type { Alarms } from './alarms.ts'
 
 export interface LeaseApplierParts {
@@ -13,7 +12,6 @@ export interface LeaseApplierParts {
   readonly store: MvccStore
   readonly lessor: Lessor
   readonly alarms: Alarms
-  readonly quota: Quota
   readonly metrics: Counters
 }
 
@@ -30,13 +28,10 @@ export class LeaseApplier {
 
   /** @throws ApiError */
   grant({ ID, TTL }: etcdserverpb.LeaseGrantRequest): Lease {
-    const { lessor, alarms, quota, metrics } = this.#parts
-    alarms.checkWrite(LEASE_GRANT_COST)
-    const fits = quota.allows(LEASE_GRANT_COST)
+    const { lessor, metrics } = this.#parts
     const lease = lessor.grant(ID, TTL)
     metrics.lease.granted++
     metrics.lease.ttlSeconds.observe(lease.ttl)
-    if (!fits) throw new ApiError('noSpace')
     return lease
   }
 

@@ -2,13 +2,11 @@ import { ApiError, type etcdserverpb } from '@etcd-ts/api'
 import { parseAttributes } from '@etcd-ts/data-dir'
 import { V2Error, type V2Event, type V2Store } from '@etcd-ts/v2store'
 import type { Proposals } from '../raft/proposals.ts'
-import type { RequestIds } from '../raft/request-id.ts'
 import type { MembershipApplier } from './membership-applier.ts'
 
 export interface V2ApplierOptions {
   readonly store: V2Store
   readonly membership: MembershipApplier
-  readonly requestIds: RequestIds
   readonly proposals: Proposals
 }
 
@@ -28,12 +26,12 @@ export class V2Applier {
   }
 
   /**
+   * @param requestId of the caller that waits for the entry, or -1
    * @returns the error that refused the request; undefined if it has taken effect
    * @throws Error when the log contradicts the state: the member must stop
    */
-  apply(request: etcdserverpb.Request, isNew: boolean): V2Error | ApiError | undefined {
-    const { requestIds, proposals } = this.#options
-    const requestId = requestIds.suffixOf(request.ID)
+  apply(requestId: number, request: etcdserverpb.Request, isNew: boolean): V2Error | ApiError | undefined {
+    const { proposals } = this.#options
     try {
       const event = this.#execute(request, isNew)
       proposals.resolve(requestId, event)

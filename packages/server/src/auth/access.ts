@@ -54,20 +54,12 @@ export class Access {
   }
 
   /**
-   * Looks at the rights to a txn before it is proposed. Applying it decides, because this member may not know the latest
-   * rights yet; but until then, nobody may learn more of the keys than he has a right to.
-   *
-   * @returns whether all rights are there at this moment
-   * @throws ApiError when they are not, and applying will not check all of them: see `appliedTxn`
+   * Checks a txn before it is proposed, if applying it will not check everything: see `appliedTxn`. Otherwise apply decides,
+   * because this member may not know the latest permissions yet.
    */
-  proposedTxn(requester: Requester | undefined, request: etcdserverpb.TxnRequest): boolean {
-    try {
-      this.txn(requester, request)
-      return true
-    } catch (error) {
-      if (!(error instanceof ApiError) || isBefore35(this.#parts.cluster.version)) throw error
-      return false
-    }
+  proposedTxn(requester: Requester | undefined, request: etcdserverpb.TxnRequest): void {
+    const { authStore, cluster } = this.#parts
+    if (authStore.isEnabled && isBefore35(cluster.version)) this.txn(requester, request)
   }
 
   /**

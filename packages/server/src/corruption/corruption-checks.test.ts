@@ -137,7 +137,7 @@ async function start(
       alarm: ({ action, alarm, memberID }) => {
         assert.deepEqual([action, alarm], [etcdserverpb.AlarmAction.ACTIVATE, etcdserverpb.AlarmType.CORRUPT])
         alarms.push(memberID)
-        return Promise.resolve([])
+        return Promise.resolve({ result: [], revision: 1 })
       },
     },
   })

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { ApiError, etcdserverpb } from '@etcd-ts/api'
 import { type Entry, EntryType } from '@etcd-ts/raft'
 import { LeaderLeases, UNDECIDED } from './leader-leases.ts'
-import { LeaseWorld, TestWaiter, settled } from './testing/lease-world.ts'
+import { LeaseWorld, REQUEST_TIMEOUT_MS, TestWaiter, settled } from './testing/lease-world.ts'
 
 const NOT_PRIMARY = 'not a primary lessor'
 
@@ -142,6 +142,18 @@ void test('a lease whose time is over gets none, but not before it is gone', asy
   assert.equal(waiter.outcome, 0)
 })
 
+void test('a renewal does not wait beyond its deadline for a revocation that never comes', async () => {
+  const { world, leases } = open()
+  await world.clock.advance(10_000)
+  const waiter = new TestWaiter(world.deadlineMs())
+  leases.renew(1n, waiter)
+  world.confirm()
+  await world.clock.advance(REQUEST_TIMEOUT_MS)
+  assert.equal(waiter.outcome, 'etcdserver: request timed out')
+  world.lessor.revoke(1n)
+  assert.equal(waiter.outcome, 'etcdserver: request timed out')
+})
+
 void test('whether a lease is gone whose time was over is not known to a deposed leader', async () => {
   const { world, renew } = open()
   await world.clock.advance(10_000)
@@ -182,7 +194,7 @@ void test('the leader says how long a lease lives, in whole seconds, and which k
   const without = leases.timeToLive({ ID: 1n, keys: false }, Infinity)
   const unknown = leases.timeToLive({ ID: 9n, keys: true }, Infinity)
   world.confirm()
-  const life = { ID: 1n, TTL: 8n, grantedTTL: 10n }
+  const life = { ID: 1n, TTL: 8n, grantedTTL: 10n, revision: 7 }
   assert.deepEqual(await withKeys, { ...life, keys: ['a', 'b'] })
   assert.deepEqual(await without, { ...life, keys: [] })
   assert.equal(await unknown, undefined)

@@ -1,6 +1,7 @@
 import { ApiError, type etcdserverpb } from '@etcd-ts/api'
 import type { Lessor } from '@etcd-ts/lease'
-import type { LongWork } from '@etcd-ts/platform'
+import type { MvccStore } from '@etcd-ts/mvcc'
+import type { Clock, LongWork } from '@etcd-ts/platform'
 import type { Counters } from '../metrics/index.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import type { PendingRead } from '../raft/read-index.ts'
@@ -20,6 +21,8 @@ export const UNDECIDED = -1
 
 export interface LeaderLeasesParts {
   readonly lessor: Lessor
+  readonly store: Pick<MvccStore, 'revision'>
+  readonly clock: Clock
   readonly longWork: LongWork
   readonly metrics: Counters
   readonly loop: Pick<
@@ -43,6 +46,8 @@ export interface RenewalWaiter {
 /** The leader's answer about the life of a lease. Its keys have one character per byte: there may be very many. */
 export type LeaseLife = Omit<etcdserverpb.LeaseTimeToLiveResponse, 'header' | 'keys'> & {
   readonly keys: readonly string[]
+  /** The revision at which the leader looked; 0 from a leader that does not say, such as etcd. */
+  readonly revision: number
 }
 
 /**
@@ -114,7 +119,7 @@ export class LeaderLeases {
     { ID, keys }: etcdserverpb.LeaseTimeToLiveRequest,
     deadlineMs: number,
   ): Promise<LeaseLife | undefined> {
-    const { lessor, loop, longWork } = this.#parts
+    const { lessor, store, loop, longWork } = this.#parts
     const { term } = loop
     return new Promise((resolve, reject) => {
       const ready = (): void => {
@@ -133,7 +138,7 @@ export class LeaderLeases {
           return
         }
         const TTL = BigInt(Math.floor(lessor.remainingMs(lease) / 1000))
-        const life = { ID, TTL, grantedTTL: BigInt(lease.ttl), keys: [] }
+        const life = { ID, TTL, grantedTTL: BigInt(lease.ttl), keys: [], revision: store.revision }
         const steps = lessor.keyNamesInSteps(ID)
         const attached = keys ? longWork.atOnce(steps) : undefined
         if (!keys || attached !== undefined) resolve({ ...life, keys: attached?.value ?? [] })
@@ -190,7 +195,7 @@ class ConfirmedRenewal implements PendingRead {
         this.failed(new ApiError('notPrimaryLessor'))
         break
       case 'ending':
-        lessor.whenEnded(this.#leaseId, () => this.#ended())
+        this.#awaitRevocation()
         break
       case 'checkpointed':
         leaseExpiry.clearCheckpoint(this.#leaseId, this.#term).then(
@@ -208,8 +213,17 @@ class ConfirmedRenewal implements PendingRead {
     this.#waiter.failed(error)
   }
 
-  #ended(): void {
-    if (this.#parts.lessor.has(this.#leaseId)) this.failed(new ApiError('notPrimaryLessor'))
-    else this.#waiter.renewed(0)
+  /** Waits until the expired lease is revoked, but not beyond the deadline: a CORRUPT alarm prevents revocations. */
+  #awaitRevocation(): void {
+    const { lessor, clock } = this.#parts
+    const timer = clock.setTimer(Math.max(0, this.deadlineMs - clock.monotonicMs()), () => {
+      stopWaiting()
+      this.failed(new ApiError('timeout'))
+    })
+    const stopWaiting = lessor.whenEnded(this.#leaseId, () => {
+      timer.cancel()
+      if (lessor.has(this.#leaseId)) this.failed(new ApiError('notPrimaryLessor'))
+      else this.#waiter.renewed(0)
+    })
   }
 }

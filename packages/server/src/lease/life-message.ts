@@ -19,7 +19,7 @@ const { LeaseInternalResponse } = leasepb
 export function* encodeLife(life: LeaseLife): Generator<Uint8Array> {
   for (let i = 0; i === 0 || i < life.keys.length; i += KEYS_PER_FIELD) {
     const keys = life.keys.slice(i, i + KEYS_PER_FIELD).map((key) => Buffer.from(key, 'latin1'))
-    const part = i === 0 ? { header: {}, ...life, keys } : { keys }
+    const part = i === 0 ? { ...life, header: { revision: life.revision }, keys } : { keys }
     yield LeaseInternalResponse.encode({ LeaseTimeToLiveResponse: part })
   }
 }
@@ -36,7 +36,7 @@ export function* decodeLife(bytes: Uint8Array): Steps<LeaseLife | undefined> {
     at = end
     yield
   }
-  return life === undefined ? undefined : { ...life, keys: names }
+  return life === undefined ? undefined : { ...life, keys: names, revision: life.header?.revision ?? 0 }
 }
 
 function latin1Of(bytes: Uint8Array): string {

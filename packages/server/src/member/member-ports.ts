@@ -20,6 +20,8 @@ export interface MemberPorts {
   readonly auditFile?: AuditFile | undefined
   /** The size at which a segment of the log ends. Default: etcd's. */
   readonly walSegmentBytes?: number
+  /** Where the counter of request ids starts, below 2^47. Default: at random. */
+  readonly firstRequestCounter?: number | undefined
   readonly openBackend: (options: LmdbBackendOptions) => Backend
   /** Turns the bbolt file of a snapshot into a data file of the backend. */
   readonly importBackend: BackendImporter

@@ -28,7 +28,7 @@ import { newRawNode } from '../raft/new-raw-node.ts'
 import { Proposals } from '../raft/proposals.ts'
 import { Proposer } from '../raft/proposer.ts'
 import { RaftLoop } from '../raft/raft-loop.ts'
-import { RequestIds } from '../raft/request-id.ts'
+import { FIRST_COUNTER_LIMIT, RequestIds } from '../raft/request-id.ts'
 import type { Tasks } from '../raft/tasks.ts'
 import { timingOf } from '../raft/timing.ts'
 import { OpenStreams } from '../rpc/open-streams.ts'
@@ -61,7 +61,10 @@ export function assembleParts(world: MemberPorts, restored: RestoredState) {
 
   // The log: proposals go in, committed entries come out.
   const node = newRawNode(ground)
-  const requestIds = new RequestIds(storage.memberId, clock.wallMs())
+  const requestIds = new RequestIds(
+    storage.memberId,
+    world.firstRequestCounter ?? world.random.below(FIRST_COUNTER_LIMIT),
+  )
   const proposals = new Proposals()
   const loop = new RaftLoop({ ...ground, node, requestIds, proposals })
   const proposer = new Proposer({ ...ground, loop, requestIds, proposals })

@@ -15,7 +15,7 @@ import {
 
 export interface DowngradeParts extends PeerVersionsParts {
   readonly loop: Pick<RaftLoop, 'isLeader' | 'catchUp'>
-  readonly proposer: { proposed(request: ProposedRequest): Promise<void> }
+  readonly proposer: { proposed(request: ProposedRequest): Promise<unknown> }
   readonly config: Pick<ServerConfig, 'downgradeCheckIntervalMs'>
   readonly clock: Clock
 }

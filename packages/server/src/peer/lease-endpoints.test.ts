@@ -93,23 +93,23 @@ void test('an unknown lease is not found', async (context) => {
   assert.deepEqual(await ask('/leases/internal', question), notFound)
 })
 
-void test('the life of a lease comes with an empty header', async (context) => {
+void test('the life of a lease comes with the revision in its header', async (context) => {
   const asked: etcdserverpb.LeaseTimeToLiveRequest[] = []
   const ask = await serve(context, {
     timeToLive: (request) => {
       asked.push(request)
       const keys = ['zz', 'aa']
-      return Promise.resolve({ ID: LEASE, TTL: 59n, grantedTTL: 60n, keys })
+      return Promise.resolve({ ID: LEASE, TTL: 59n, grantedTTL: 60n, keys, revision: 7 })
     },
   })
-  const expected = '0a180a00108598fd8bf3c5e88639183b203c2a027a7a2a026161'
+  const expected = '0a1a0a021807108598fd8bf3c5e88639183b203c2a027a7a2a026161'
   assert.deepEqual(await ask('/leases/internal', question), [200, PROTOBUF, expected])
   assert.deepEqual(asked, [{ ID: LEASE, keys: true }])
 })
 
 void test('a lease may have more keys than fit into one turn', async (context) => {
   const keys = Array.from({ length: 12_000 }, (_, i) => `key ${i}`)
-  const life = { ID: LEASE, TTL: 59n, grantedTTL: 60n, keys }
+  const life = { ID: LEASE, TTL: 59n, grantedTTL: 60n, keys, revision: 7 }
   const ask = await serve(context, { timeToLive: () => Promise.resolve(life) })
   const [, , hex] = await ask('/leases/internal', question)
   const message = Buffer.from(hex, 'hex')
@@ -118,7 +118,11 @@ void test('a lease may have more keys than fit into one turn', async (context) =
   // Members of etcd decode all of it at once.
   const whole = leasepb.LeaseInternalResponse.decode(message).LeaseTimeToLiveResponse
   assert.deepEqual(
-    { ...whole, keys: whole?.keys.map((key) => Buffer.from(key).toString()) },
+    {
+      ...whole,
+      revision: whole?.header?.revision,
+      keys: whole?.keys.map((key) => Buffer.from(key).toString()),
+    },
     { header, ...life },
   )
 })

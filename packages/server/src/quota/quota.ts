@@ -10,18 +10,27 @@ export function putCost(put: etcdserverpb.PutRequest): number {
   return KEY_VALUE_OVERHEAD_BYTES + put.key.length + put.value.length
 }
 
-/** The larger of the costs of the two branches: only one of them runs. */
-export function txnCost(txn: etcdserverpb.TxnRequest): number {
-  return Math.max(branchCost(txn.success), branchCost(txn.failure))
+/**
+ * The larger of the costs of the two branches: only one of them runs.
+ *
+ * @param countsNested false leaves out the puts of nested txns, as etcd 3.4 and early releases of 3.5 do
+ */
+export function txnCost(txn: etcdserverpb.TxnRequest, countsNested = true): number {
+  return Math.max(branchCost(txn.success, countsNested), branchCost(txn.failure, countsNested))
 }
 
-function branchCost(operations: etcdserverpb.TxnRequest['success']): number {
+function branchCost(operations: etcdserverpb.TxnRequest['success'], countsNested: boolean): number {
   let cost = 0
   for (const { request } of operations) {
     if (request?.case === 'requestPut') cost += putCost(request.value)
-    else if (request?.case === 'requestTxn') cost += txnCost(request.value)
+    else if (request?.case === 'requestTxn' && countsNested) cost += txnCost(request.value)
   }
   return cost
+}
+
+/** Whether releases of etcd disagree about applying the txn under a NOSPACE alarm. */
+export function hasOnlyNestedPuts(txn: etcdserverpb.TxnRequest): boolean {
+  return txnCost(txn, false) === 0 && txnCost(txn) > 0
 }
 
 /**

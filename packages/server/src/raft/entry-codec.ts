@@ -185,7 +185,7 @@ export function decodeSent<Message extends Init, Init>(
 export interface EntryParts {
   readonly messageAt: number
   readonly messageEnd: number
-  /** The counter of the id, or -1 when another member has made it. */
+  /** The counter of the id, or -1 when its prefix is not that of this member. */
   readonly requestId: number
   readonly requester: Requester | undefined
 }

@@ -12,12 +12,12 @@ void test('what a dead leader took along fails with the first entry of the next 
       id,
       {
         deadlineMs: Infinity,
-        entryBytes: 0,
+        entry: undefined,
         ended: false,
         applied: (result) => outcomes.set(id, result),
         failed: (error) => outcomes.set(id, error),
       },
-      1,
+      new Uint8Array(1),
     )
   const lost = new LostProposals(proposals)
   for (const id of [1, 2, 3]) register(id)

@@ -5,8 +5,8 @@ import { AscendingMap } from '@etcd-ts/platform/ascending-map'
 export interface Waiter<Result = unknown> {
   /** Monotonic time after which `failed` is called with a timeout. */
   readonly deadlineMs: number
-  /** Size of the entry, set when it is registered. */
-  entryBytes: number
+  /** The data of the entry, set when it is registered. */
+  entry: Uint8Array | undefined
   /** The request in the entry, if whoever applies it need not decode it again. */
   readonly request?: unknown
   /** Whether the caller has gone away, so that an entry that still waits need not be proposed. */
@@ -37,14 +37,26 @@ export class Proposals {
     return this.#waiting.ids()
   }
 
-  /** Registers a waiter for an entry of `entryBytes`. @throws ApiError `tooManyRequests` at either limit */
-  register(requestId: number, waiter: Waiter, entryBytes: number): void {
-    if (this.#waiting.size >= WAITING_MAX || this.#bytes + entryBytes > WAITING_BYTES_MAX) {
+  /** Registers a waiter for the entry with the data `entry`. @throws ApiError `tooManyRequests` at either limit */
+  register(requestId: number, waiter: Waiter, entry: Uint8Array): void {
+    if (this.#waiting.size >= WAITING_MAX || this.#bytes + entry.length > WAITING_BYTES_MAX) {
       throw new ApiError('tooManyRequests')
     }
-    waiter.entryBytes = entryBytes
-    this.#bytes += entryBytes
+    waiter.entry = entry
+    this.#bytes += entry.length
     this.#waiting.add(requestId, waiter)
+  }
+
+  /**
+   * Finds the caller of a committed entry. Another member, or an earlier run of this one, may have used the same id, so the entry
+   * must also have the bytes that the caller proposed. Only then may apply use the caller's request in place of the entry's.
+   *
+   * @returns `requestId` if a caller waits for exactly this entry, otherwise -1
+   */
+  match(requestId: number, data: Uint8Array): number {
+    const proposed = requestId < 0 ? undefined : this.#waiting.get(requestId)?.entry
+    if (proposed === undefined) return -1
+    return proposed === data || Buffer.compare(proposed, data) === 0 ? requestId : -1
   }
 
   /** Gives a caller the result of applying its entry. Ids without a caller are ignored. */
@@ -82,7 +94,7 @@ export class Proposals {
   #take(requestId: number): Waiter | undefined {
     const waiter = requestId < 0 ? undefined : this.#waiting.take(requestId)
     if (waiter === undefined) return undefined
-    this.#bytes -= waiter.entryBytes
+    this.#bytes -= waiter.entry!.length
     return waiter
   }
 }

@@ -1,5 +1,6 @@
 import { ApiError, type Codec, etcdserverpb, type raftpb } from '@etcd-ts/api'
 import type { Requester } from '@etcd-ts/auth'
+import type { MvccStore } from '@etcd-ts/mvcc'
 import { type ConfChange, EntryType, encodeConfChange } from '@etcd-ts/raft'
 import type { ServerConfig } from '../config/index.ts'
 import { type SentRequest, decodeSent, encodeProposal } from './entry-codec.ts'
@@ -17,7 +18,14 @@ const CONF_CHANGES_MAX = 64
 /** A request in the field of its kind: `{ leaseRevoke: { ID } }`. */
 export type ProposedRequest = Omit<etcdserverpb.InternalRaftRequestInit, 'header'>
 
+/** What applying a request has led to, and the revision of the store right after it. */
+export interface Applied<Result> {
+  readonly result: Result
+  readonly revision: number
+}
+
 export interface ProposerParts {
+  readonly store: Pick<MvccStore, 'revision'>
   readonly loop: RaftLoop
   readonly proposals: Proposals
   readonly requestIds: RequestIds
@@ -64,9 +72,11 @@ export class Proposer {
   }
 
   /** Proposes a request of any kind. The codec of all kinds is slower than `propose`. @throws ApiError (as a rejection), too */
-  proposed<Result>(request: ProposedRequest, requester?: Requester): Promise<Result> {
-    return this.#promise((waiter: Waiter<Result>) => {
-      const { requestIds, config } = this.#parts
+  proposed<Result>(request: ProposedRequest, requester?: Requester): Promise<Applied<Result>> {
+    const { requestIds, store, config } = this.#parts
+    return new Promise((resolve, reject) => {
+      // Not later: the rest of the batch is applied before the promise settles.
+      const waiter = this.#waiter((result: Result) => resolve({ result, revision: store.revision }), reject)
       const requestId = requestIds.next()
       const data = this.#encode(requestId, request, requester)
       if (data.length > config.maxRequestBytes) throw new ApiError('requestTooLarge')
@@ -95,7 +105,10 @@ export class Proposer {
   }
 
   /** Proposes to raise, disarm or list alarms. */
-  alarm(request: etcdserverpb.AlarmRequest, requester?: Requester): Promise<etcdserverpb.AlarmMember[]> {
+  alarm(
+    request: etcdserverpb.AlarmRequest,
+    requester?: Requester,
+  ): Promise<Applied<etcdserverpb.AlarmMember[]>> {
     return this.proposed({ alarm: request }, requester)
   }
 
@@ -174,18 +187,14 @@ export class Proposer {
     const { loop, proposals, tasks } = this.#parts
     if (tasks.isStopped) throw new ApiError('stopped')
     if (loop.committedIndex - loop.appliedIndex > APPLY_BACKLOG_MAX) throw new ApiError('tooManyRequests')
-    proposals.register(requestId, waiter, data.length)
+    proposals.register(requestId, waiter, data)
   }
 
   #promise<Result>(submit: (waiter: Waiter<Result>) => void): Promise<Result> {
-    return new Promise((resolve, reject) => {
-      submit({
-        deadlineMs: this.#parts.loop.deadlineMs(),
-        entryBytes: 0,
-        ended: false,
-        applied: resolve,
-        failed: reject,
-      })
-    })
+    return new Promise((resolve, reject) => submit(this.#waiter(resolve, reject)))
+  }
+
+  #waiter<Result>(applied: (result: Result) => void, failed: (error: unknown) => void): Waiter<Result> {
+    return { deadlineMs: this.#parts.loop.deadlineMs(), entry: undefined, ended: false, applied, failed }
   }
 }

@@ -6,7 +6,7 @@ import type { Requesters } from '../auth/requesters.ts'
 import type { SignIn, Tokens } from '../auth/tokens.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import { isBefore35 } from '../membership/version.ts'
-import type { ProposedRequest, Proposer } from '../raft/proposer.ts'
+import type { Applied, ProposedRequest, Proposer } from '../raft/proposer.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import { type HeaderSource, fullHeader } from './header.ts'
 import { unaryAsync } from './respond.ts'
@@ -36,8 +36,8 @@ export function authService(parts: AuthParts): [path: string, method: Method][] 
 
   /** Proposes a change. Whether the caller may make it is decided where it is applied. */
   const change = async (call: CallContext, request: ProposedRequest): Promise<Answer> => {
-    await proposer.proposed(request, requesters.of(call))
-    return { header: fullHeader(parts) }
+    const { revision } = await proposer.proposed(request, requesters.of(call))
+    return { header: fullHeader(parts, revision) }
   }
   /**
    * Waits for the newest state, and checks that the caller is an administrator there.
@@ -61,8 +61,8 @@ export function authService(parts: AuthParts): [path: string, method: Method][] 
       return { header: fullHeader(parts), enabled, authRevision }
     }),
     unaryAsync(service.Authenticate, async ({ name, password }, call) => {
-      const token = await signIn(parts, name, password, call)
-      return { header: fullHeader(parts), token }
+      const { result: token, revision } = await signIn(parts, name, password, call)
+      return { header: fullHeader(parts, revision), token }
     }),
 
     unaryAsync(service.UserAdd, async ({ name, password, options }, call) => {
@@ -112,7 +112,12 @@ export function authService(parts: AuthParts): [path: string, method: Method][] 
  * @returns the token
  * @throws ApiError `authNotEnabled`, `authFailed`, `passwordForNoPasswordUser`, `tooManyRequests`
  */
-async function signIn(parts: AuthParts, name: string, password: string, call: UnaryCall): Promise<string> {
+async function signIn(
+  parts: AuthParts,
+  name: string,
+  password: string,
+  call: UnaryCall,
+): Promise<Applied<string>> {
   const { authStore, passwords, tokens, proposer, loop } = parts
   const client = { address: addressOf(call) ?? '', isWaiting: () => !call.ended }
   await loop.catchUp()
@@ -123,9 +128,9 @@ async function signIn(parts: AuthParts, name: string, password: string, call: Un
     const isRight = (await passwords.check(password, hash, client)) && password !== ''
     if (!isRight) throw new ApiError('authFailed')
     const authenticate = { name, simpleToken: tokens.newLetters() }
-    const signedIn = await proposer.proposed<SignIn>({ authenticate })
+    const { result, revision } = await proposer.proposed<SignIn>({ authenticate })
     // Otherwise the password was changed while it was checked, and nobody gets this token.
-    if (hashOf(authStore, name) === hash) return tokens.issue(signedIn)
+    if (hashOf(authStore, name) === hash) return { result: await tokens.issue(result), revision }
   }
 }
 

@@ -11,9 +11,16 @@ export interface HeaderSource {
   readonly store: Pick<MvccStore, 'revision'>
 }
 
-/** A header with all four fields, and the member's current revision. */
-export function fullHeader(source: HeaderSource): etcdserverpb.ResponseHeader {
-  return { ...memberHeader(source), revision: source.store.revision }
+/**
+ * A header with all four fields.
+ *
+ * @param revision at which the work of the request happened. The default is right only in the same synchronous run as that work
+ */
+export function fullHeader(
+  source: HeaderSource,
+  revision = source.store.revision,
+): etcdserverpb.ResponseHeader {
+  return { ...memberHeader(source), revision }
 }
 
 /** A header without a revision, as in the answers about membership. */

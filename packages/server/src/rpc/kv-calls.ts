@@ -1,7 +1,13 @@
 /** Calls of the KV service that are answered later: when an entry has been applied, or a read index has come. */
 import { ApiError, type etcdserverpb } from '@etcd-ts/api'
 import type { UnaryCall } from '@etcd-ts/grpc'
-import type { DeleteRangeResult, MvccStore, PutResult, TxnResult } from '@etcd-ts/mvcc'
+import {
+  type DeleteRangeResult,
+  type MvccStore,
+  type PutResult,
+  type TxnResult,
+  unnestRanges,
+} from '@etcd-ts/mvcc'
 import type { LongWork, Steps } from '@etcd-ts/platform'
 import type { CompactionResult } from '../apply/applier.ts'
 import type { Access } from '../auth/access.ts'
@@ -48,7 +54,7 @@ abstract class LateCall<Request> {
 
 /** A call that waits for its proposal to be applied. Its request is that of `Waiter`. */
 abstract class WriteCall<Result, Request = unknown> extends LateCall<Request> implements Waiter<Result> {
-  entryBytes = 0
+  entry: Uint8Array | undefined
 
   abstract applied(result: Result): void
 }
@@ -76,11 +82,29 @@ export class DeleteRangeCall extends WriteCall<DeleteRangeResult> {
 
 export class TxnCall extends WriteCall<TxnResult> {
   override applied(result: TxnResult): void {
-    const { writer, loop, ranges } = this.parts
+    const { writer, ranges } = this.parts
     if (result.unread === undefined) {
-      writer.txn(result, loop.term)
+      this.write(result)
       void writer.respondTo(this.call)
-    } else ranges.answerWrite(this.call, result.unread, (whole) => writer.txn(whole, loop.term))
+    } else ranges.answerWrite(this.call, result.unread, (whole) => this.write(whole))
+  }
+
+  protected write(result: TxnResult): void {
+    this.parts.writer.txn(result, this.parts.loop.term)
+  }
+}
+
+/** A txn that was proposed as `nestRanges` returns it. */
+export class NestedTxnCall extends TxnCall {
+  readonly #original: etcdserverpb.TxnRequest
+
+  constructor(call: UnaryCall, parts: Answering, kept: unknown, original: etcdserverpb.TxnRequest) {
+    super(call, parts, kept)
+    this.#original = original
+  }
+
+  protected override write(result: TxnResult): void {
+    super.write(unnestRanges(this.#original, result))
   }
 }
 

@@ -1,27 +1,30 @@
 import { etcdserverpb } from '@etcd-ts/api'
-import type { Method } from '@etcd-ts/grpc'
+import type { Method, UnaryCall } from '@etcd-ts/grpc'
 import {
-  asksForRevision,
   checkDeleteRange,
   checkPut,
   checkRange,
   checkTxn,
   isReadOnlyTxn,
+  needsNesting,
+  nestRanges,
 } from '@etcd-ts/mvcc'
+import type { Alarms } from '../apply/alarms.ts'
 import type { Access } from '../auth/access.ts'
 import type { Requesters } from '../auth/requesters.ts'
-import { putCost, txnCost } from '../quota/quota.ts'
+import { hasOnlyNestedPuts, putCost, txnCost } from '../quota/quota.ts'
 import type { SpaceAlarm } from '../quota/space-alarm.ts'
 import type { ServerConfig } from '../config/index.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import type { Counters } from '../metrics/index.ts'
-import { ProposalField } from '../raft/entry-codec.ts'
+import { ProposalField, type SentRequest } from '../raft/entry-codec.ts'
 import type { Proposer } from '../raft/proposer.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import {
   type Answering,
   CompactionCall,
   DeleteRangeCall,
+  NestedTxnCall,
   PutCall,
   RangeCall,
   ReadTxnCall,
@@ -30,7 +33,7 @@ import {
 import { RangeAnswers, type RangeParts } from './range-answers.ts'
 import { rangeStream } from './range-stream.ts'
 import { ResponseWriter } from './response-writer.ts'
-import { finish, unary } from './respond.ts'
+import { statusOf, unary } from './respond.ts'
 
 /** The parts of a member behind the KV service. */
 export interface KvParts extends RangeParts {
@@ -40,6 +43,7 @@ export interface KvParts extends RangeParts {
   readonly requesters: Requesters
   readonly loop: RaftLoop
   readonly proposer: Proposer
+  readonly alarms: Alarms
   readonly spaceAlarm: SpaceAlarm
   readonly config: Pick<ServerConfig, 'maxTxnOps' | 'maxRequestBytes'>
   readonly metrics: Counters
@@ -54,7 +58,7 @@ function isSerializable(txn: etcdserverpb.TxnRequest): boolean {
 /** The KV service: Range, RangeStream, Put, DeleteRange, Txn, Compact. */
 export function kvService(parts: KvParts): [path: string, method: Method][] {
   const { memberId, cluster, store, access, requesters, loop, longWork } = parts
-  const { proposer, spaceAlarm, config, metrics } = parts
+  const { proposer, alarms, spaceAlarm, config, metrics } = parts
   const writer = new ResponseWriter(cluster.id, memberId)
   const ranges = new RangeAnswers(parts, writer)
   const answering: Answering = { store, access, requesters, loop, longWork, writer, ranges }
@@ -85,24 +89,37 @@ export function kvService(parts: KvParts): [path: string, method: Method][] {
     proposer.propose(sent, new DeleteRangeCall(call, answering, sent.kept), requesters.of(call))
   })
 
+  const proposeTxn = (call: UnaryCall, sent: SentRequest<etcdserverpb.TxnRequest>): void => {
+    const { request } = sent
+    const requester = requesters.of(call)
+    access.proposedTxn(requester, request)
+    spaceAlarm.checkRoom(txnCost(request))
+    if (!needsNesting(request)) {
+      proposer.propose(sent, new TxnCall(call, answering, sent.kept), requester)
+      return
+    }
+    const nested = proposer.decode(sent.field, sent.codec, sent.codec.encode(nestRanges(request)))
+    proposer.propose(nested, new NestedTxnCall(call, answering, nested.kept, request), requester)
+  }
+
   const txn = unary((call, bytes) => {
     const sent = proposer.decode(ProposalField.txn, etcdserverpb.TxnRequest, bytes)
     const { request } = sent
     checkTxn(request, config.maxTxnOps)
-    if (!isReadOnlyTxn(request)) {
-      const requester = requesters.of(call)
-      const propose = (): void => {
-        spaceAlarm.checkRoom(txnCost(request))
-        proposer.propose(sent, new TxnCall(call, answering, sent.kept), requester)
-      }
-      if (access.proposedTxn(requester, request) && asksForRevision(request))
-        finish(call, longWork, store.checkTxnRevisionsInSteps(request), propose)
-      else propose()
-      return
-    }
-    const read = new ReadTxnCall(call, answering, request)
-    if (isSerializable(request)) read.ready()
-    else loop.read(read)
+    if (isReadOnlyTxn(request)) {
+      const read = new ReadTxnCall(call, answering, request)
+      if (isSerializable(request)) read.ready()
+      else loop.read(read)
+    } else if (alarms.noSpace && hasOnlyNestedPuts(request)) {
+      // Members of older etcd releases would apply it. The alarm may have been disarmed through another member, though.
+      loop
+        .catchUp()
+        .then(() => {
+          alarms.checkWrite(txnCost(request))
+          proposeTxn(call, sent)
+        })
+        .catch((error: unknown) => call.fail(statusOf(error)))
+    } else proposeTxn(call, sent)
   })
 
   const compact = unary((call, bytes) => {

@@ -9,6 +9,7 @@ import type { LeaseRouter } from '../lease/lease-router.ts'
 import { LEASE_GRANT_COST } from '../quota/quota.ts'
 import type { SpaceAlarm } from '../quota/space-alarm.ts'
 import type { Proposer } from '../raft/proposer.ts'
+import type { RaftLoop } from '../raft/raft-loop.ts'
 import type { RequestIds } from '../raft/request-id.ts'
 import { fullHeader } from './header.ts'
 import { type KeepAliveParts, KeepAliveStream } from './keep-alive-stream.ts'
@@ -20,6 +21,7 @@ export interface LeaseParts extends KeepAliveParts {
   readonly access: Access
   readonly leaseRouter: LeaseRouter
   readonly lessor: Lessor
+  readonly loop: Pick<RaftLoop, 'term' | 'deadlineMs' | 'catchUp'>
   readonly proposer: Proposer
   readonly requestIds: RequestIds
   readonly spaceAlarm: SpaceAlarm
@@ -50,12 +52,25 @@ function* leases(call: UnaryCall, parts: LeaseParts): Steps<Uint8Array[]> {
   const { LeaseLeasesResponse } = etcdserverpb
   const { lessor, access, requesters } = parts
   const requester = requesters.of(call)
-  const listed = yield* lessor.listInSteps()
   const head = LeaseLeasesResponse.encode({ header: fullHeader(parts) })
+  const listed = yield* lessor.listInSteps()
   return yield* withList(head, listed, (part) => {
     for (const { id } of part) access.readLease(requester, id)
     return LeaseLeasesResponse.encode({ leases: part.map(({ id }) => ({ ID: id })) })
   })
+}
+
+/** Asks the leader about a lease. One that does not exist has the TTL -1. */
+async function lifeOf(
+  request: etcdserverpb.LeaseTimeToLiveRequest,
+  call: UnaryCall,
+  { leaseRouter, loop, store }: LeaseParts,
+): Promise<LeaseLife> {
+  const life = await leaseRouter.timeToLive(request, call)
+  if (life !== undefined && life.revision > 0) return life
+  // The leader has named no revision, and this member's own may be older than what it has reported.
+  await loop.catchUp()
+  return { ID: request.ID, TTL: -1n, grantedTTL: 0n, keys: [], ...life, revision: store.revision }
 }
 
 /** Tells how long a lease will live, and which keys it has. */
@@ -63,7 +78,7 @@ function* timeToLive(call: UnaryCall, life: LeaseLife, parts: LeaseParts): Steps
   const { LeaseTimeToLiveResponse } = etcdserverpb
   const { authStore, requesters } = parts
   const requester = requesters.of(call)
-  const head = LeaseTimeToLiveResponse.encode({ ...life, keys: [], header: fullHeader(parts) })
+  const head = LeaseTimeToLiveResponse.encode({ ...life, keys: [], header: fullHeader(parts, life.revision) })
   return yield* withList(head, life.keys, (names) => {
     const keys = names.map((name) => Buffer.from(name, 'latin1'))
     for (const key of keys) authStore.checkRead(requester, key)
@@ -73,7 +88,7 @@ function* timeToLive(call: UnaryCall, life: LeaseLife, parts: LeaseParts): Steps
 
 /** The Lease service. */
 export function leaseService(parts: LeaseParts): [path: string, method: Method][] {
-  const { leaseRouter, proposer, requestIds, spaceAlarm, requesters, longWork } = parts
+  const { proposer, requestIds, spaceAlarm, requesters, longWork } = parts
   const service = etcdserverpb.LeaseService
   const freeId = (): bigint => {
     for (;;) {
@@ -90,22 +105,19 @@ export function leaseService(parts: LeaseParts): [path: string, method: Method][
     unaryAsync(service.LeaseGrant, async ({ ID, TTL }, call) => {
       spaceAlarm.checkRoom(LEASE_GRANT_COST)
       const leaseGrant = { ID: ID === 0n ? freeId() : ID, TTL }
-      const { id, ttl } = await proposer.proposed<Lease>({ leaseGrant }, requesters.of(call))
-      return { header: fullHeader(parts), ID: id, TTL: BigInt(ttl) }
+      const { result, revision } = await proposer.proposed<Lease>({ leaseGrant }, requesters.of(call))
+      return { header: fullHeader(parts, revision), ID: result.id, TTL: BigInt(result.ttl) }
     }),
     unaryAsync(service.LeaseRevoke, async (leaseRevoke, call) => {
-      await proposer.proposed({ leaseRevoke }, requesters.of(call))
-      return { header: fullHeader(parts) }
+      const { revision } = await proposer.proposed({ leaseRevoke }, requesters.of(call))
+      return { header: fullHeader(parts, revision) }
     }),
     [
       service.LeaseTimeToLive.path,
       unary((call, bytes) => {
         const request = service.LeaseTimeToLive.request.decode(bytes)
-        leaseRouter
-          .timeToLive(request, call)
-          .then((life = { ID: request.ID, TTL: -1n, grantedTTL: 0n, keys: [] }) =>
-            answer(call, timeToLive(call, life, parts)),
-          )
+        lifeOf(request, call, parts)
+          .then((life) => answer(call, timeToLive(call, life, parts)))
           .catch((error: unknown) => call.fail(statusOf(error)))
       }),
     ],

@@ -47,8 +47,8 @@ export function maintenanceService(parts: MaintenanceParts): [path: string, meth
     unaryAsync(service.Alarm, async (request, call) => {
       const requester = requesters.of(call)
       if (request.action !== etcdserverpb.AlarmAction.GET) authStore.checkRoot(requester)
-      const found = await proposer.alarm(request, requester)
-      return { header: fullHeader(parts), alarms: found }
+      const { result, revision } = await proposer.alarm(request, requester)
+      return { header: fullHeader(parts, revision), alarms: result }
     }),
 
     unaryAsync(service.Status, () => {
@@ -81,15 +81,16 @@ export function maintenanceService(parts: MaintenanceParts): [path: string, meth
     }),
 
     unaryAsync(service.Hash, async () => {
-      const hash = await store.hash()
-      return { header: fullHeader(parts), hash }
+      // The hash covers the state of this moment, however long it takes.
+      const header = fullHeader(parts)
+      return { header, hash: await store.hash() }
     }),
 
     unaryAsync(service.HashKV, async (request) => {
       const { hash, revision, compactRevision } = await store.hashKv(request.revision)
-      const header = fullHeader(parts)
       // Writes go on meanwhile, and whoever asks for the newest revision has to learn which one that was.
-      return { header: request.revision === 0n ? { ...header, revision } : header, hash, compactRevision }
+      const header = fullHeader(parts, request.revision === 0n ? revision : store.revision)
+      return { header, hash, compactRevision }
     }),
 
     [service.Snapshot.path, { kind: 'stream', handle: (call) => answerSnapshot(call, parts) }],

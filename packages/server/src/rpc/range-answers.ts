@@ -82,6 +82,8 @@ export class RangeAnswers {
       checkRights(call, request, this.#parts)
       const result = await this.#readings.run(name, () => store.rangeInSteps(request), isWanted)
       if (result === undefined || call.ended) return
+      // The read began in a later turn, and may show what was written after a permission was revoked.
+      checkRights(call, request, this.#parts)
       slowApplies.read(beganMs, request, result)
       this.#writer.range(result, loop.term)
       await this.#writer.respondTo(call)

@@ -1,6 +1,7 @@
 import { etcdserverpb, sizeOfVarint, writeVarint } from '@etcd-ts/api'
 import { Code, type Method, type Status, type StreamCall, writePieces } from '@etcd-ts/grpc'
 import { type PackedPairs, type RangeResult, checkRange, hasFilter, isInKeyOrder } from '@etcd-ts/mvcc'
+import type { Steps } from '@etcd-ts/platform'
 import type { ServerConfig } from '../config/index.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import { type RangeParts, checkRights } from './range-answers.ts'
@@ -52,16 +53,21 @@ async function answer(
     return
   }
   if (!request.serializable) await loop.catchUp()
-  const pinned = { ...request, revision: request.revision > 0n ? request.revision : BigInt(store.revision) }
   const isWanted = (): boolean => !call.ended
+  /** The store's revision at the first read. The header names it, and the data is of it unless the request names another. */
+  let revision: number | undefined
+  function* read(part: Partial<etcdserverpb.RangeRequest>): Steps<RangeResult<PackedPairs>> {
+    checkRights(call, request, parts)
+    revision ??= store.revision
+    const pinned = request.revision > 0n ? request.revision : BigInt(revision)
+    return yield* store.rangeInSteps({ ...request, ...part, revision: pinned }, part.countOnly === true)
+  }
   let { key } = request
   let left = request.limit > 0n ? Number(request.limit) : Infinity
   let last: RangeResult<PackedPairs> | undefined
   for (let keys = FIRST_CHUNK_KEYS; !request.countOnly && last === undefined;) {
-    checkRights(call, request, parts)
     const limit = Math.min(keys, left)
-    const part = { ...pinned, key, limit: BigInt(limit) }
-    const chunk = await longWork.run(store.rangeInSteps(part, false), isWanted)
+    const chunk = await longWork.run(read({ key, limit: BigInt(limit) }), isWanted)
     if (chunk === undefined) return
     left -= limit
     if (!chunk.more || left === 0) last = chunk
@@ -73,10 +79,12 @@ async function answer(
       if (!write(call, kvs.finish())) await drained(call)
     }
   }
-  checkRights(call, request, parts)
-  const counted = await longWork.run(store.rangeInSteps({ ...pinned, countOnly: true }), isWanted)
+  const counted = await longWork.run(read({ countOnly: true }), isWanted)
   if (counted === undefined) return
-  writer.range({ ...counted, more: last?.more ?? false, kvs: last?.kvs ?? [] }, loop.term)
+  writer.range(
+    { ...counted, revision: revision!, more: last?.more ?? false, kvs: last?.kvs ?? [] },
+    loop.term,
+  )
   write(call, writer.takePieces())
   call.end()
 }

@@ -23,6 +23,20 @@ const rethrow = (error: unknown): never => {
   throw error
 }
 
+function confChangeData(
+  id: bigint,
+  type: raftpb.ConfChangeType,
+  nodeId: bigint,
+  context?: string,
+): Uint8Array {
+  return raftpb.ConfChange.encode({
+    id,
+    type,
+    nodeId,
+    context: context === undefined ? undefined : Buffer.from(context),
+  })
+}
+
 /** Member 1, whose applier runs over a real backend. */
 export class World {
   readonly cluster: Cluster
@@ -141,12 +155,17 @@ export class World {
     allAtOnce(this.applier.apply([{ type, term: 2, index: ++this.#index, data }]))
   }
 
-  confChange(type: raftpb.ConfChangeType, nodeId: bigint, context?: string, id = 0n): void {
-    const contextBytes = context === undefined ? undefined : Buffer.from(context)
-    this.apply(
-      raftpb.ConfChange.encode({ id, type, nodeId, context: contextBytes }),
-      EntryType.EntryConfChange,
-    )
+  confChange(type: raftpb.ConfChangeType, nodeId: bigint, context?: string): void {
+    this.apply(confChangeData(0n, type, nodeId, context), EntryType.EntryConfChange)
+  }
+
+  /** Proposes a membership change of this member. @returns the result of applying it */
+  ownConfChange(type: raftpb.ConfChangeType, nodeId: bigint, context?: string): Promise<unknown> {
+    const requestId = this.requestIds.next()
+    const data = confChangeData(this.requestIds.full(requestId), type, nodeId, context)
+    const outcome = this.outcome(requestId, data)
+    this.apply(data, EntryType.EntryConfChange)
+    return outcome
   }
 
   put(path: string, value: string, conditions: etcdserverpb.RequestInit = {}): void {
@@ -167,18 +186,20 @@ export class World {
     requester: Omit<etcdserverpb.RequestHeaderInit, 'ID'> = {},
   ): Promise<unknown> {
     const requestId = this.requestIds.next()
-    const outcome = this.outcome(requestId)
-    this.propose({ ...request, header: { ...requester, ID: this.requestIds.full(requestId) } })
+    const header = { ...requester, ID: this.requestIds.full(requestId) }
+    const data = etcdserverpb.InternalRaftRequest.encode({ ...request, header })
+    const outcome = this.outcome(requestId, data)
+    this.apply(data)
     return outcome.catch((error: unknown) => (error instanceof ApiError ? error.reason : 'other'))
   }
 
-  /** Result of the change that this member proposed. */
-  outcome(requestId: number): Promise<unknown> {
+  /** Result of the entry with `data`, which this member proposed. @param request what its caller has kept of it */
+  outcome(requestId: number, data: Uint8Array, request?: unknown): Promise<unknown> {
     return new Promise((resolve, reject) => {
       this.proposals.register(
         requestId,
-        { deadlineMs: Infinity, entryBytes: 0, ended: false, applied: resolve, failed: reject },
-        0,
+        { deadlineMs: Infinity, entry: undefined, request, ended: false, applied: resolve, failed: reject },
+        data,
       )
     })
   }

@@ -49,6 +49,8 @@ export class LeaseWorld {
   parts(): LeaderLeasesParts {
     return {
       lessor: this.lessor,
+      store: { revision: 7 },
+      clock: this.clock,
       longWork: new LongWork(this.clock),
       metrics: this.metrics,
       loop: this,

@@ -66,7 +66,6 @@ export class V2World {
     this.#applier = new V2Applier({
       store: this.store,
       membership: undefined as never,
-      requestIds: this.#requestIds,
       proposals: this.#proposals,
     })
     const { clock, cluster, metrics } = this
@@ -168,13 +167,13 @@ export class V2World {
       }
       const waiter: Waiter<Result> = {
         deadlineMs: Infinity,
-        entryBytes: 0,
+        entry: undefined,
         ended: false,
         applied: resolve,
         failed: reject,
       }
-      this.#proposals.register(requestId, waiter, data.length)
-      this.clock.soon(() => this.#applier.apply(proposal, true))
+      this.#proposals.register(requestId, waiter, data)
+      this.clock.soon(() => this.#applier.apply(requestId, proposal, true))
     })
   }
 }
