@@ -13,9 +13,9 @@ import { hashBackend, hashHistory } from './hash.ts'
 import { KeyIndex } from './key-index.ts'
 import { KeyValueReader } from './key-value.ts'
 import { type KeyRange, deletedRange, lateRead, readDeletedPairs } from './late-reads.ts'
-import { estimateBytes, hasMore, isLarge } from './leaf-ranges.ts'
+import { estimateBytes, hasChanged, hasMore, isLarge } from './leaf-ranges.ts'
 import { type LeaseIndex, noLeases } from './lease-index.ts'
-import { LongReads } from './long-reads.ts'
+import { type HistoryHold, LongReads } from './long-reads.ts'
 import type { PackedPairs } from './packed-pairs.ts'
 import { askedRevision, readPacked, readRange, readSmallRange } from './range.ts'
 import { limitOf } from './range-steps.ts'
@@ -164,6 +164,11 @@ export class MvccStore {
   /** Revisions below this one cannot be read; -1 before the first compaction. */
   get compactedRevision(): number {
     return this.#compactions.revision
+  }
+
+  /** The history from this revision on is still there. It is below `compactedRevision` while compactions wait for readers. */
+  get retainedRevision(): number {
+    return this.#compactions.retainedRevision
   }
 
   /** Keys that can be read at the newest revision. */
@@ -402,6 +407,16 @@ export class MvccStore {
     return hashBackend(this.#backend, this.#clock)
   }
 
+  /** Keeps compactions from removing the history that `hold` needs, until the returned function is called. */
+  holdHistory(hold: HistoryHold): () => void {
+    return this.#longReads.hold(hold)
+  }
+
+  /** Whether revision `since` or a later one has changed a key of a range, or a compaction hides that. It reads no rows. */
+  mayHaveChanged(range: KeyRange, since: number): boolean {
+    return since < this.retainedRevision || hasChanged(this.#rows.index, range, since)
+  }
+
   /**
    * Reads the changes since a revision, which is `readableRevision` at most, oldest first, and always whole revisions. Compactions
    * wait until it ends.
@@ -410,7 +425,7 @@ export class MvccStore {
    * @param isWanted is called with each key, as a string with one character for each byte; it must not call the store
    * @param parts gets a large revision, instead of `visit`
    * @returns the revision to continue from
-   * @throws ApiError `compacted` when some changes since `from` have been compacted
+   * @throws ApiError `compacted` when `from` is below `retainedRevision`
    */
   *readChanges(
     from: number,
@@ -419,7 +434,7 @@ export class MvccStore {
     visit: ChangeListener,
     parts?: PartsListener,
   ): Steps<number> {
-    if (from < this.compactedRevision) throw new ApiError('compacted')
+    if (from < this.retainedRevision) throw new ApiError('compacted')
     const reading = new ChangeReading(this.#rows, limits, isWanted, parts)
     const steps = reading.read(from, this.readableRevision, CHANGES_A_ROW * this.#rowsPerStep)
     const next = yield* this.#longReads.run(steps, from, this.#present.signal)
@@ -436,7 +451,7 @@ export class MvccStore {
    */
   pairBefore({ deleted, kv }: Change, revision: number): Uint8Array | undefined {
     reader.read(kv)
-    if ((!deleted && reader.createRevision === revision) || revision - 1 < this.compactedRevision)
+    if ((!deleted && reader.createRevision === revision) || revision - 1 < this.retainedRevision)
       return undefined
     const { index } = this.#rows
     const id = index.find(kv.subarray(reader.keyAt, reader.keyAt + reader.keyLength))
