@@ -56,7 +56,8 @@ export function authService(parts: AuthParts): [path: string, method: Method][] 
   return [
     unaryAsync(service.AuthEnable, (authEnable, call) => change(call, { authEnable })),
     unaryAsync(service.AuthDisable, (authDisable, call) => change(call, { authDisable })),
-    unaryAsync(service.AuthStatus, () => {
+    unaryAsync(service.AuthStatus, async () => {
+      await loop.catchUp()
       const { isEnabled: enabled, revision: authRevision } = authStore
       return { header: fullHeader(parts), enabled, authRevision }
     }),

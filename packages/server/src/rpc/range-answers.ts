@@ -15,6 +15,12 @@ const NOT_READING: Status = {
   message: 'the client does not read, and there is no memory for another answer that waits for it',
 }
 
+/** The same for a write. Its client must not conclude that nothing happened. */
+const WRITTEN_BUT_NOT_READING: Status = {
+  ...NOT_READING,
+  message: `${NOT_READING.message}; the write has been applied`,
+}
+
 /** Of all ranges in a small answer. */
 const SMALL_BYTES_MAX = 2 * 1024 * 1024
 
@@ -78,7 +84,7 @@ export class RangeAnswers {
     const isWanted = (): boolean => !call.ended
     const name = Buffer.from(etcdserverpb.RangeRequest.encode(request)).toString('latin1')
     const bytes = await this.#sizes.run(name, () => this.#sizeOf([request]), isWanted)
-    await this.#withRoom(call, bytes, async () => {
+    await this.#withRoom(call, bytes, NOT_READING, async () => {
       checkRights(call, request, this.#parts)
       const result = await this.#readings.run(name, () => store.rangeInSteps(request), isWanted)
       if (result === undefined || call.ended) return
@@ -107,12 +113,14 @@ export class RangeAnswers {
    *
    * @param steps read the result
    * @param write gives the result to the writer of responses
+   * @param noRoom ends the call if no memory becomes free
    */
   answerLater<Result>(
     call: UnaryCall,
     ranges: readonly etcdserverpb.RangeRequest[],
     steps: Steps<Result>,
     write: (result: Result) => void,
+    noRoom = NOT_READING,
   ): void {
     const { longWork } = this.#parts
     const isWanted = (): boolean => !call.ended
@@ -124,7 +132,7 @@ export class RangeAnswers {
     }
     longWork
       .run(this.#sizeOf(ranges), isWanted)
-      .then((bytes) => this.#withRoom(call, bytes, answer))
+      .then((bytes) => this.#withRoom(call, bytes, noRoom, answer))
       .catch((error: unknown) => call.fail(statusOf(error)))
       .finally(() => steps.return(undefined as Result))
   }
@@ -132,15 +140,20 @@ export class RangeAnswers {
   /** Does the same for the pairs that a write has left unread. Call it in the turn in which the write ends. */
   answerWrite<Result>(call: UnaryCall, unread: LateRead<Result>, write: (result: Result) => void): void {
     unread.next()
-    this.answerLater(call, unread.ranges, unread, write)
+    this.answerLater(call, unread.ranges, unread, write, WRITTEN_BUT_NOT_READING)
   }
 
   /** Calls `answer` when so many bytes are reserved for it. @param bytes undefined if the caller has left */
-  async #withRoom(call: UnaryCall, bytes: number | undefined, answer: () => Promise<void>): Promise<void> {
+  async #withRoom(
+    call: UnaryCall,
+    bytes: number | undefined,
+    noRoom: Status,
+    answer: () => Promise<void>,
+  ): Promise<void> {
     const { answerBudget } = this.#parts
     if (bytes === undefined) return
     if (!(await answerBudget.reserve(call.reader, bytes, () => !call.ended))) {
-      call.fail(NOT_READING)
+      call.fail(noRoom)
       return
     }
     try {
