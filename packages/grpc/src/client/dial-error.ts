@@ -1,5 +1,5 @@
 /** Errors of sockets in the words of grpc-go, which etcd's users and their logs know. */
-import { certificateTexts, systemTexts } from '@etcd-ts/platform/error-texts'
+import { certificateTexts, firstAttempt, systemTexts } from '@etcd-ts/platform/error-texts'
 import { handshakeErrorText } from './handshake-error.ts'
 
 interface SocketError extends Error {
@@ -11,7 +11,8 @@ interface SocketError extends Error {
 }
 
 /** The message, in grpc-go's words, of a connection that could not be made. */
-export function dialErrorMessage(error: SocketError): string {
+export function dialErrorMessage(failure: SocketError): string {
+  const error: SocketError = firstAttempt(failure)
   const { code = '', syscall, address, port, hostname } = error
   if (certificateTexts[code] !== undefined)
     return handshakeFailed(`tls: failed to verify certificate: ${certificateTexts[code]}`)

@@ -1,10 +1,11 @@
 import type { IncomingHttpHeaders } from 'node:http'
 import { handshakeErrorText } from '@etcd-ts/grpc'
+import { messageOf } from '@etcd-ts/platform'
 
 /** The text of an error for the log: why a TLS handshake failed, or the error's own text. */
 export function peerErrorText(error: unknown): string {
   if (!(error instanceof Error)) return String(error)
-  return handshakeErrorText(error) ?? error.message
+  return handshakeErrorText(error) ?? messageOf(error)
 }
 
 /** Whether the other side's system has answered that nobody listens there. */
