@@ -108,3 +108,16 @@ void test('all steps can be done at once', () => {
   assert.equal(allAtOnce(count('a', 3, log)), 'a')
   assert.deepEqual(log, ['a1', 'a2', 'a3'])
 })
+
+void test('the last step may ask for work before the next slice', async () => {
+  const work = new LongWork(systemClock)
+  const log: string[] = []
+  function* steps(): Steps<void> {
+    yield
+    work.before(() => log.push('before'))
+  }
+  await work.run(steps())
+  await new Promise(setImmediate)
+  assert.equal(await work.run(count('a', 1, log)), 'a')
+  assert.deepEqual(log, ['before', 'a1'])
+})

@@ -101,6 +101,8 @@ export class LongWork {
   /** One slice: for the piece whose turn it is, and for the next ones if it ends early. */
   #turn(): void {
     this.#isPutOff = false
+    // The last step of the last piece may have scheduled this turn, by calling `before`.
+    if (this.#pieces.length === 0) return
     const isMissed = this.#expectsMore && this.#turnsMissed < TURNS_MISSED_MAX
     this.#expectsMore = false
     this.#turnsMissed = isMissed ? this.#turnsMissed + 1 : 0
