@@ -64,12 +64,15 @@ function* leases(call: UnaryCall, parts: LeaseParts): Steps<Uint8Array[]> {
 async function lifeOf(
   request: etcdserverpb.LeaseTimeToLiveRequest,
   call: UnaryCall,
-  { leaseRouter, loop, store }: LeaseParts,
+  parts: LeaseParts,
 ): Promise<LeaseLife> {
+  const { leaseRouter, lessor, loop, store } = parts
   const life = await leaseRouter.timeToLive(request, call)
   if (life !== undefined && life.revision > 0) return life
   // The leader has named no revision, and this member's own may be older than what it has reported.
   await loop.catchUp()
+  const isGrantedSince = life === undefined && lessor.has(request.ID)
+  if (isGrantedSince) return lifeOf(request, call, parts)
   return { ID: request.ID, TTL: -1n, grantedTTL: 0n, keys: [], ...life, revision: store.revision }
 }
 
