@@ -20,7 +20,8 @@ export class WatchClient {
   }
 
   watch(request: WatchRequest, options: WatchOptions = {}): Watcher {
-    const stream = options.ownStream === true ? this.#open(options) : this.#share(options)
+    const isAlone = options.ownStream === true || options.resume === false
+    const stream = isAlone ? this.#open(options) : this.#share(options)
     return stream.watch(request, options)
   }
 
@@ -42,7 +43,7 @@ export class WatchClient {
   }
 
   #open(
-    { requireLeader = false, endWithoutLeader = false }: WatchOptions,
+    { requireLeader = false, endWithoutLeader = false, resume = true }: WatchOptions,
     events?: Pick<WatchStreamOptions, 'onIdle' | 'onSlow'>,
   ): WatchStream {
     return new WatchStream({
@@ -50,6 +51,7 @@ export class WatchClient {
       bufferBytes: this.#bufferBytes,
       requireLeader,
       endWithoutLeader,
+      resume,
       ...events,
     })
   }

@@ -15,7 +15,10 @@ const { Watch } = etcdserverpb.WatchService
 const NO_WATCHER = -1n
 const PAUSE_MAX_MS = 1_000
 
-export interface WatchStreamOptions extends Pick<WatchOptions, 'requireLeader' | 'endWithoutLeader'> {
+export interface WatchStreamOptions extends Pick<
+  WatchOptions,
+  'requireLeader' | 'endWithoutLeader' | 'resume'
+> {
   readonly caller: Caller
   /** Bytes that may wait for the reader of a watcher before the stream is held up. */
   readonly bufferBytes: number
@@ -115,7 +118,10 @@ export class WatchStream implements WatcherOwner {
     this.#advance()
     const error = await ended
     this.#stream = undefined
-    for (const watcher of this.#watchers.values()) watcher.onStreamLost()
+    for (const watcher of this.#watchers.values()) {
+      watcher.onStreamLost()
+      if (this.#options.resume === false) watcher.end()
+    }
     const creating = this.#creating === undefined || this.#creating.over ? [] : [this.#creating]
     this.#queue = new Set([...this.#watchers.values(), ...creating, ...this.#queue])
     this.#creating = undefined

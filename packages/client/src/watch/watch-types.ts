@@ -23,6 +23,11 @@ export interface WatchOptions {
    * that were deleted there. Default: false. A watcher that goes on after a broken connection always does so.
    */
   readonly noGap?: boolean
+  /**
+   * False: once the watcher is created, a broken stream ends the iteration, after the responses that have arrived. Such a watcher
+   * has a stream of its own. Default: true.
+   */
+  readonly resume?: boolean
 }
 
 /**

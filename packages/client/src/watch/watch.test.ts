@@ -193,6 +193,17 @@ void test('a watcher of a member that has lost its leader goes on at another', a
   assert.deepEqual(await revisions(watcher), [8])
 })
 
+void test('a watcher that does not resume ends with its stream, after the responses that have arrived', async (t) => {
+  const { client, streams } = await setUp(t)
+  const watcher = client.watch({ key }, { resume: false })
+  const stream = await streams.next()
+  await stream.create(0n, 7)
+  stream.send({ watchId: 0n, events: [put(8)] })
+  stream.end('noLeader')
+  assert.deepEqual(await revisions(watcher), [8])
+  assert.deepEqual(await watcher.next(), { done: true, value: undefined })
+})
+
 void test('a lost leader ends a watcher that wants to know', async (t) => {
   const { client, streams } = await setUp(t)
   const watcher = client.watch({ key }, { requireLeader: true, endWithoutLeader: true })

@@ -125,8 +125,8 @@ export class BufferedWatcher implements Watcher {
     this.#partial = undefined
   }
 
-  /** Ends it. The reader gets the responses that wait, then the error. */
-  end(error: Error): void {
+  /** Ends it. The reader gets the responses that wait, then the error, if any. */
+  end(error?: Error): void {
     this.#close(error)
   }
 
