@@ -3,6 +3,12 @@ export { adoptDatabase, type AdoptionPorts, removeAdopted } from './database/ado
 export { type DatabaseFormat, formatOf, rewriteDatabase } from './database/copy-database.ts'
 export { defragmentDatabase } from './database/defragment.ts'
 export { type MigrationOptions, migrateDatabase } from './database/migrate-database.ts'
+export {
+  entriesBeyond,
+  memberDatabase,
+  ownDatabase,
+  receivedDatabaseName,
+} from './database/member-database.ts'
 export { writeFileFrom } from './database/write-file.ts'
 export { hashKvOf } from './database/hash-history.ts'
 export { type DatabaseFacts, inspectDatabase } from './database/inspect-database.ts'
@@ -27,8 +33,10 @@ export {
 } from './initial-cluster/urls.ts'
 export { checkDuplicates, verifyExisting, verifyNew } from './initial-cluster/verify-cluster.ts'
 export { type BackupStore, folderStore } from './kept-backups/backup-store.ts'
-export { BackupWriter, type Position } from './kept-backups/backup-writer.ts'
-export { Backups, type LastChange } from './kept-backups/backups.ts'
+export { BackupWriter } from './kept-backups/backup-writer.ts'
+export { Backups, type Position } from './kept-backups/backups.ts'
+export type { PolledCompaction, PolledLease, PolledState } from './kept-backups/polled-rows.ts'
+export { type MemberHash, hashRestored, replayChanges } from './kept-backups/replay-changes.ts'
 export { checkStopped, isMemberRunning, lockMember } from './lock-member.ts'
 export { type NewLog, createLog } from './log/create-log.ts'
 export { type ForcedLog, type LostCluster, forceNewCluster } from './log/force-new-cluster.ts'

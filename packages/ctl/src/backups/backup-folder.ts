@@ -1,7 +1,7 @@
 /** What `snapshot restore` and `snapshot status` do with a folder of `snapshot save --every`. */
 import { statSync } from 'node:fs'
 import { quote } from '@etcd-ts/api'
-import { Backups, type RestoreOptions, folderStore } from '@etcd-ts/data-dir'
+import { Backups, type RestoreOptions, folderStore, replayChanges } from '@etcd-ts/data-dir'
 import type { FlagSet, FlagSpec } from '../cli/flags.ts'
 import { type Format, display } from '../output/display.ts'
 import { fieldLine } from '../output/fields.ts'
@@ -40,7 +40,7 @@ export async function findSource(
   path: string,
   flags: FlagSet,
   logger: RestoreOptions['logger'],
-): Promise<Pick<RestoreOptions, 'snapshot' | 'added'>> {
+): Promise<Pick<RestoreOptions, 'snapshot' | 'prepare'>> {
   const revision = flags.changed('rev') ? Number(flags.integer('rev')) : undefined
   const timeMs = flags.changed('time') ? parseTime(flags.text('time')) : undefined
   if (revision !== undefined && timeMs !== undefined)
@@ -53,9 +53,16 @@ export async function findSource(
   const backups = await Backups.open(store)
   const point = await backups.find({ revision, timeMs })
   logger.info('found backup', { revision: point.revision, time: new Date(point.timeMs).toISOString() })
+  const last = revision === undefined && timeMs === undefined ? await backups.lastChange() : undefined
+  if (last !== undefined && last.revision > point.revision) {
+    logger.warn('later changes cannot be restored, because some before them are missing or corrupt', {
+      'first-missing-revision': point.revision + 1,
+      'last-saved-revision': last.revision,
+    })
+  }
   return {
     snapshot: await store.fetch(point.snapshot.name),
-    added: point.hasChanges ? (newest) => backups.rowsBetween(newest, point.revision) : undefined,
+    prepare: point.hasChanges ? (copy) => replayChanges(copy, backups, point, logger) : undefined,
   }
 }
 

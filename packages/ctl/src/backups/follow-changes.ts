@@ -1,85 +1,79 @@
-import type { leasepb, mvccpb } from '@etcd-ts/api'
-import { errorCode, systemClock } from '@etcd-ts/platform'
+/** Saves what happens in a cluster while one watch stream lasts. */
+import type { Watcher } from '@etcd-ts/client'
+import type { PolledState } from '@etcd-ts/data-dir'
+import { systemClock } from '@etcd-ts/platform'
 import { callErrorText } from '../connection/call-error.ts'
 import { logLine } from '../connection/environment.ts'
-import { fileErrorText } from '../process/file-error.ts'
-import type { Io } from '../process/io.ts'
-import type { Keeping } from './keep-backups.ts'
+import { CompactionPoll } from './compaction-poll.ts'
+import { contradicts } from './compare-history.ts'
+import { type Keeping, newest, whenRoom } from './keeping.ts'
+import { LeasePoll } from './lease-poll.ts'
+import { writeMetrics } from './metrics-file.ts'
+import { saveSnapshots } from './save-snapshots.ts'
 
-const RETRY_MS = 1000
-/** So many leases are remembered. */
-const KNOWN_MAX = 100_000
-/** As a key: the first possible one. As the end of a range: no end. */
-const ZERO = Buffer.of(0)
+const POLL_EVERY_MS = 1000
 
 /**
- * Writes the changes after `revision` as they come.
+ * Saves changes and snapshots until the stream of `watcher` breaks, another cluster responds, or the signal aborts.
  *
- * @throws CompactedError when some of them are gone; a file system error
+ * @throws CompactedError when some changes are gone; a file system error
  */
-export async function followChanges(keeping: Keeping, revision: number): Promise<void> {
-  const { client, writer, signal } = keeping
-  const leases = new Leases(keeping)
-  const request = { key: ZERO, rangeEnd: ZERO, startRevision: BigInt(revision + 1) }
-  for await (const { events } of client.watch(request, { noGap: true, signal })) {
+export async function followCluster(outer: Keeping, watcher: Watcher, clusterId: bigint): Promise<void> {
+  const end = new AbortController()
+  const abort = (): void => end.abort()
+  if (outer.signal.aborted) return
+  outer.signal.addEventListener('abort', abort)
+  const keeping = { ...outer, signal: end.signal }
+  const leases = new LeasePoll(keeping)
+  const tasks = [
+    followChanges(keeping, watcher, leases),
+    settleChanges(keeping, clusterId, leases),
+    saveSnapshots(keeping),
+  ]
+  try {
+    await Promise.race(tasks)
+  } finally {
+    outer.signal.removeEventListener('abort', abort)
+    abort()
+    watcher.cancel()
+    keeping.writer.stopWaiting()
+    await Promise.allSettled(tasks)
+  }
+}
+
+async function followChanges(keeping: Keeping, watcher: Watcher, leases: LeasePoll): Promise<void> {
+  for await (const { events } of watcher) {
     if (events.length === 0) continue
     const granted = await leases.newOnes(events)
-    while (!(await unlessFull(keeping.io, async () => writer.write(events, granted)))) {
-      if (!(await systemClock.sleep(RETRY_MS, signal))) return
-    }
+    await whenRoom(keeping, () => keeping.writer.write(events, granted))
   }
 }
 
-/**
- * Returns false when a write has failed because the disk is full: it can be repeated, and the member keeps the next changes
- * meanwhile. What a failed sync has left on the disk is unknown, so that one ends the program.
- */
-export async function unlessFull(io: Io, write: () => Promise<void>): Promise<boolean> {
-  try {
-    await write()
-    return true
-  } catch (error) {
-    const isSync = (error as NodeJS.ErrnoException).syscall?.includes('sync') === true
-    if (errorCode(error) !== 'ENOSPC' || isSync) throw error
-    logLine(io, 'error', 'no room for the changes; trying again', { error: fileErrorText(error) })
-    return false
-  }
-}
-
-/** The leases of changed keys. A watcher learns only their ids, so a member is asked for the rest. */
-class Leases {
-  readonly #keeping: Keeping
-  readonly #known = new Set<bigint>()
-
-  constructor(keeping: Keeping) {
-    this.#keeping = keeping
-  }
-
-  /** Returns the leases that `events` are the first to mention. */
-  async newOnes(events: readonly mvccpb.Event[]): Promise<leasepb.LeaseInit[]> {
-    const ids = new Set<bigint>()
-    for (const { kv } of events) {
-      const id = kv?.lease ?? 0n
-      if (id !== 0n && !this.#known.has(id)) ids.add(id)
+/** Polls for what no watch reports, makes the changes durable, and notes up to which moment they are complete. */
+async function settleChanges(keeping: Keeping, clusterId: bigint, leases: LeasePoll): Promise<void> {
+  const { writer, backups, metricsFile, pollEveryMs = POLL_EVERY_MS, io, signal } = keeping
+  const compactions = new CompactionPoll(keeping)
+  while (await systemClock.sleep(pollEveryMs, signal)) {
+    const askedMs = Date.now()
+    const saved = { clusterId, revision: writer.revision }
+    let polled: PolledState
+    try {
+      const before = await newest(keeping)
+      if (contradicts(before, saved)) return
+      polled = { ...(await leases.poll()), compaction: await compactions.poll(before.revision) }
+      // What was polled belongs behind all revisions that the cluster had by then.
+      await writer.reached((await newest(keeping)).revision)
+    } catch (error) {
+      if (signal.aborted) return
+      logLine(io, 'warn', 'no member tells the newest revision', { error: callErrorText(error) })
+      continue
     }
-    // A lease that is told twice does no harm, and the program runs for years.
-    if (this.#known.size > KNOWN_MAX) this.#known.clear()
-    for (const id of ids) this.#known.add(id)
-    return Promise.all([...ids].map((id) => this.#ask(id)))
-  }
-
-  async #ask(ID: bigint): Promise<leasepb.LeaseInit> {
-    const { client, timeoutMs, io, signal } = this.#keeping
-    for (;;) {
-      try {
-        const { grantedTTL } = await client.lease.timeToLive({ ID }, { timeoutMs, signal })
-        // One that has ended meanwhile ends soon after a restore, too.
-        return { ID, TTL: grantedTTL > 0n ? grantedTTL : 1n }
-      } catch (error) {
-        if (signal.aborted) throw error
-        logLine(io, 'warn', 'no member tells about a lease', { error: callErrorText(error) })
-        await systemClock.sleep(RETRY_MS, signal)
-      }
-    }
+    await whenRoom(keeping, () => writer.writePolled(polled))
+    leases.saved()
+    compactions.saved()
+    await whenRoom(keeping, () => writer.settle(askedMs))
+    const { restorableMs } = writer
+    const snapshotMs = backups.snapshots.at(-1)?.timeMs ?? 0
+    if (metricsFile !== '') writeMetrics(metricsFile, { restorableMs, snapshotMs })
   }
 }

@@ -1,45 +1,36 @@
 import { rm } from 'node:fs/promises'
-import { ApiError, mvccpb } from '@etcd-ts/api'
-import { type Client, CompactedError } from '@etcd-ts/client'
-import { BackupWriter, Backups, type LastChange, type Position, folderStore } from '@etcd-ts/data-dir'
+import { CompactedError } from '@etcd-ts/client'
+import { BackupWriter, Backups, type Position, folderStore } from '@etcd-ts/data-dir'
 import { makeDurableDirectory, systemClock, systemDisk } from '@etcd-ts/platform'
 import { callErrorText } from '../connection/call-error.ts'
 import { logLine } from '../connection/environment.ts'
-import type { Io } from '../process/io.ts'
-import { followChanges, unlessFull } from './follow-changes.ts'
-import { writeMetrics } from './metrics-file.ts'
-import { saveSnapshots } from './save-snapshots.ts'
+import { type History, compareHistory, contradicts } from './compare-history.ts'
+import { followCluster } from './follow-changes.ts'
+import { type KeepOptions, RETRY_MS, newest, whenRoom } from './keeping.ts'
 
-const SETTLE_EVERY_MS = 1000
-/** Any key will do to learn the newest revision. */
-const ANY_KEY = { key: Buffer.of(0), countOnly: true }
+/** As a key: the first possible one. As the end of a range: no end. */
+const ZERO = Buffer.of(0)
 
-export interface KeepOptions {
-  readonly client: Client
-  /** Limit for one short call. */
-  readonly timeoutMs: number
-  readonly folder: string
-  /** The time from one snapshot to the next. */
-  readonly everyMs: number
-  /** For how long one can go back to any moment. */
-  readonly keepMs: number
-  /** Where to write the metrics; empty for nowhere. */
-  readonly metricsFile: string
-  readonly io: Io
-  readonly signal: AbortSignal
+/** Where a watch begins. */
+interface Start extends Position {
+  /** Whether the backups restore the state at that revision. */
+  readonly isComplete: boolean
 }
 
-/** What the parts of the work share, from its start or the last gap on. */
-export interface Keeping extends KeepOptions {
-  readonly backups: Backups
-  readonly writer: BackupWriter
+/** Why the changes after a position cannot be saved. */
+interface Break {
+  readonly history: Exclude<History, 'same'>
+  /** Up to where they are. */
+  readonly saved: Position
 }
 
 /**
  * Keeps backups of a cluster in a folder until `signal` aborts: a snapshot now and then, and all changes as they come. It needs
  * nothing but calls that every member of etcd answers, and goes on where an earlier run has ended.
  *
- * @throws Error if the folder has backups of another cluster; a file system error
+ * If the cluster is restored or replaced meanwhile, the backups of its old history move to a directory of their own.
+ *
+ * @throws Error if the folder has backups of another history from the start; a file system error
  */
 export async function keepBackups(options: KeepOptions): Promise<void> {
   const { folder, signal } = options
@@ -49,91 +40,103 @@ export async function keepBackups(options: KeepOptions): Promise<void> {
     const store = folderStore(folder)
     await rm(store.drafts, { recursive: true, force: true })
     const backups = await Backups.open(store)
-    for (let position = await lastSaved(backups, options); !signal.aborted; position = undefined) {
-      const begin = position ?? (await newest(options))
-      const writer = await BackupWriter.begin(backups, begin)
-      await keepUnbroken({ ...options, backups, writer }, begin.revision)
-    }
+    if (backups.isSettingAside) await backups.setAside()
+    await keepIn(backups, options)
+  } catch (error) {
+    if (!signal.aborted) throw error
   } finally {
     lock.release()
   }
 }
 
-/** Returns where the cluster is now. */
-async function newest({ client, timeoutMs, signal }: KeepOptions): Promise<Position> {
-  const { header } = await client.kv.range(ANY_KEY, { timeoutMs, signal })
-  return { clusterId: header?.clusterId ?? 0n, revision: header?.revision ?? 0 }
-}
-
-/**
- * Returns up to where the cluster's changes are saved; undefined if there are none.
- *
- * @throws Error if they are not the cluster's
- */
-async function lastSaved(backups: Backups, options: KeepOptions): Promise<Position | undefined> {
-  const last = await backups.lastChange()
-  if (last === undefined) return undefined
-  const now = await newest(options)
-  const isSame = last.clusterId === now.clusterId && last.revision <= now.revision
-  if (isSame && (await isStillThere(last, options))) return last
-  const others = 'of another cluster, or of this one before it was restored'
-  throw new Error(`${options.folder} has backups ${others}: choose an empty folder`)
-}
-
-/** Whether the cluster has the last saved change, too, as far as one can know. */
-async function isStillThere(
-  { key, pair, revision }: LastChange,
-  { client, timeoutMs, signal }: KeepOptions,
-): Promise<boolean> {
-  if (key === undefined) return true
-  try {
-    const { kvs } = await client.kv.range({ key, revision: BigInt(revision) }, { timeoutMs, signal })
-    const [found] = kvs
-    if (found === undefined || pair === undefined) return found === undefined && pair === undefined
-    return Buffer.compare(mvccpb.KeyValue.encode(found), pair) === 0
-  } catch (error) {
-    if (error instanceof ApiError && error.reason === 'compacted') return true
-    throw error
-  }
-}
-
-/** Resolves when changes are missing, or when the signal aborts. */
-async function keepUnbroken(keeping: Keeping, revision: number): Promise<void> {
-  const { writer, io } = keeping
-  const end = new AbortController()
-  const signal = AbortSignal.any([keeping.signal, end.signal])
-  const shared = { ...keeping, signal }
-  const parts = [followChanges(shared, revision), settleChanges(shared), saveSnapshots(shared)]
-  try {
-    await Promise.all(parts)
-  } catch (error) {
-    if (keeping.signal.aborted) return
-    if (!(error instanceof CompactedError)) throw error
-    const gap = { 'last-saved': writer.revision, compacted: error.compactRevision }
-    logLine(io, 'error', 'changes were compacted before they could be saved; a new snapshot follows', gap)
-  } finally {
-    end.abort()
-    writer.stopWaiting()
-    await Promise.allSettled(parts)
-    writer.close()
-  }
-}
-
-/** Makes the changes durable once a second, and notes up to which moment they are complete. */
-async function settleChanges(keeping: Keeping): Promise<void> {
-  const { writer, backups, metricsFile, io, signal } = keeping
-  while (await systemClock.sleep(SETTLE_EVERY_MS, signal)) {
-    const askedMs = Date.now()
-    try {
-      await writer.reached((await newest(keeping)).revision)
-    } catch (error) {
-      if (signal.aborted) return
-      logLine(io, 'warn', 'no member tells the newest revision', { error: callErrorText(error) })
+async function keepIn(backups: Backups, options: KeepOptions): Promise<void> {
+  const { folder, io, signal } = options
+  let start = await firstStart(backups, await newest(options))
+  for (let isFirst = true; !signal.aborted; isFirst = false) {
+    const end = await keepDuringWatch(backups, start, options)
+    if (signal.aborted) return
+    if (!('history' in end)) {
+      logLine(io, 'warn', 'the watch has ended; reconnecting', { 'last-saved': end.revision })
+      await untilResponse(options, () => newest(options))
+      start = end
       continue
     }
-    if (!(await unlessFull(io, () => writer.settle(askedMs)))) continue
-    const { restorableMs } = writer
-    const snapshotMs = backups.snapshots.at(-1)?.timeMs ?? 0
-    if (metricsFile !== '') writeMetrics(metricsFile, { restorableMs, snapshotMs })
+    const fields = { 'last-saved': end.saved.revision }
+    if (end.history === 'different' && isFirst) {
+      const others = 'of another cluster, or of this one before it was restored'
+      throw new Error(`${folder} has backups ${others}: choose an empty folder`)
+    }
+    if (end.history === 'different') {
+      const moved = { ...fields, 'earlier-backups': await whenRoom(options, () => backups.setAside()) }
+      logLine(
+        io,
+        'error',
+        'the cluster was restored or replaced; a new history starts with a new snapshot',
+        moved,
+      )
+    } else if (end.history === 'compacted') {
+      logLine(
+        io,
+        'error',
+        'changes were compacted before they could be saved; a new snapshot follows',
+        fields,
+      )
+    }
+    start = { ...(await untilResponse(options, () => newest(options))), isComplete: false }
+  }
+}
+
+/** Returns where an earlier run has ended, or else where the cluster is `now`. */
+async function firstStart(backups: Backups, now: Position): Promise<Start> {
+  const last = await backups.lastChange()
+  if (backups.snapshots.length === 0) return { ...(last ?? now), isComplete: false }
+  const { revision } = await backups.find()
+  const isComplete = revision >= (last?.revision ?? 0)
+  return { clusterId: (last ?? now).clusterId, revision: isComplete ? revision : last!.revision, isComplete }
+}
+
+/** Saves the changes after `start` for as long as one watch stream lasts. @returns where the next one begins, or why none can */
+async function keepDuringWatch(backups: Backups, start: Start, options: KeepOptions): Promise<Start | Break> {
+  const { client, signal } = options
+  const { clusterId } = start
+  const request = { key: ZERO, rangeEnd: ZERO, startRevision: BigInt(start.revision + 1) }
+  // A watcher that resumes by itself would not notice that another history has taken the place of the old one.
+  const watcher = client.watch(request, { noGap: true, resume: false, signal })
+  try {
+    // The stream comes first, so that it cannot lead to a cluster that was restored after the comparison.
+    await watcher.created
+    const history = await untilResponse(options, async () => {
+      if (start.isComplete) return compareHistory(options, backups, start)
+      return contradicts(await newest(options), start) ? 'different' : 'same'
+    })
+    if (history !== 'same') return { history, saved: start }
+    const writer = await whenRoom(options, () => BackupWriter.begin(backups, start, start.isComplete))
+    try {
+      await followCluster({ ...options, backups, writer }, watcher, clusterId)
+      return { clusterId, revision: writer.revision, isComplete: writer.isComplete }
+    } catch (error) {
+      if (!(error instanceof CompactedError)) throw error
+      return { history: 'compacted', saved: { clusterId, revision: writer.revision } }
+    } finally {
+      await writer.close()
+    }
+  } finally {
+    watcher.cancel()
+  }
+}
+
+/** Repeats requests until they succeed. @throws when the signal aborts */
+async function untilResponse<Result>(
+  { io, signal }: KeepOptions,
+  request: () => Promise<Result>,
+): Promise<Result> {
+  for (;;) {
+    try {
+      return await request()
+    } catch (error) {
+      if (signal.aborted) throw error
+      logLine(io, 'warn', 'no member responds', { error: callErrorText(error) })
+    }
+    await systemClock.sleep(RETRY_MS, signal)
   }
 }

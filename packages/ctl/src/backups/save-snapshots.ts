@@ -6,7 +6,8 @@ import { systemClock, systemDisk } from '@etcd-ts/platform'
 import { callErrorText } from '../connection/call-error.ts'
 import { logLine } from '../connection/environment.ts'
 import { fileErrorText } from '../process/file-error.ts'
-import type { Keeping } from './keep-backups.ts'
+import type { Keeping } from './keeping.ts'
+import { hashOfMember } from './member-hash.ts'
 
 /** The longest pause after all members have failed. */
 const RETRY_MS_MAX = 60_000
@@ -50,8 +51,7 @@ async function saveSnapshot(keeping: Keeping, endpoint: string): Promise<string>
     const draft = join(store.drafts, 'snapshot.db')
     await writeFileFrom(systemDisk, draft, client.maintenance.snapshot(endpoint, { signal }))
     checkDigest(draft)
-    const { header, hash, compactRevision } = await client.maintenance.hashKv(endpoint, 0n, { signal })
-    const { name } = await writer.add(draft, { hash, compactRevision, revision: header?.revision ?? 0 })
+    const { name } = await writer.add(draft, await hashOfMember(keeping, endpoint, 0))
     return await store.fetch(name)
   } finally {
     await rm(store.drafts, { recursive: true, force: true })

@@ -22,7 +22,7 @@ export interface AdoptionPorts {
  */
 export async function adoptDatabase(path: string, ports: AdoptionPorts): Promise<void> {
   const { disk } = ports
-  const converted = `${path}.converted`
+  const converted = convertedOf(path)
   if (isOfEtcd(disk, path)) {
     await convert(path, converted, ports)
     disk.rename(path, originalOf(path))
@@ -37,6 +37,11 @@ export async function adoptDatabase(path: string, ports: AdoptionPorts): Promise
 export function removeAdopted(path: string, disk: Disk): void {
   const original = originalOf(path)
   if (disk.exists(original)) disk.unlink(original)
+}
+
+/** The path of a database that is converted, but does not have its name yet. */
+export function convertedOf(path: string): string {
+  return `${path}.converted`
 }
 
 function originalOf(path: string): string {

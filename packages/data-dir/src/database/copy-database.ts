@@ -4,7 +4,6 @@ import { dirname } from 'node:path'
 import {
   type Backend,
   BboltEditor,
-  type Bucket,
   type ImportProgress,
   type RowEditor,
   checkDataFile,
@@ -12,7 +11,7 @@ import {
   isBbolt,
   openLmdbBackend,
 } from '@etcd-ts/backend'
-import { newestRevision, revisionOf, skipTo, storeRevision } from '@etcd-ts/mvcc'
+import { revisionOf, skipTo, storeRevision } from '@etcd-ts/mvcc'
 import { systemClock, systemDisk } from '@etcd-ts/platform'
 import { writeFileFrom } from './write-file.ts'
 
@@ -35,12 +34,6 @@ export interface DatabaseCopy extends RowEditor {
   skipRevisions(count: number): number
 }
 
-export interface AddedRow {
-  readonly bucket: Bucket
-  readonly key: Uint8Array
-  readonly value: Uint8Array
-}
-
 export interface CopyOptions {
   /** A database of a stopped member, or a snapshot file. With undefined, the copy begins empty. */
   readonly source: string | undefined
@@ -50,12 +43,8 @@ export interface CopyOptions {
   readonly format?: DatabaseFormat
   /** Leaves out the free pages of the source, for which every row has to be written anew. Default: false */
   readonly isCompact?: boolean
-  /**
-   * Adds rows to the copy, for which every row has to be written anew. Default: none
-   *
-   * @param revision of the source
-   */
-  readonly added?: ((revision: number) => AsyncIterable<readonly AddedRow[]>) | undefined
+  /** Works on the copy as a backend, before `change`. Every row has to be written anew for that. Default: nothing */
+  readonly prepare?: ((copy: Backend) => Promise<void>) | undefined
   /** Changes rows of the copy before it is complete. */
   readonly change?: (copy: DatabaseCopy) => void
   readonly onProgress?: (progress: ImportProgress) => void
@@ -71,14 +60,18 @@ export async function copyDatabase(options: CopyOptions): Promise<void> {
   const sourceFormat = source === undefined ? undefined : formatOf(source)
   const format = options.format ?? sourceFormat ?? 'etcd-ts'
   try {
-    const isRewritten = options.isCompact === true || options.added !== undefined
+    const isRewritten = options.isCompact === true || options.prepare !== undefined
     const staysBbolt = format === 'etcd' && sourceFormat === 'etcd' && !isRewritten
     if (source !== undefined && staysBbolt && canEdit(source)) {
       await copyBbolt(source, options)
     } else if (format === 'etcd') {
       await exportCopy(sourceFormat, options)
     } else {
-      await copyRows(sourceFormat, options)
+      await copyRows(
+        sourceFormat,
+        options,
+        options.isCompact === true ? (copy) => copy.defragment() : undefined,
+      )
     }
     await systemDisk.syncDirectory(dirname(target))
   } catch (error) {
@@ -140,7 +133,7 @@ async function copyRows(
   options: CopyOptions,
   use: (backend: Backend) => Promise<void> = () => Promise.resolve(),
 ): Promise<void> {
-  const { source, target, added, change } = options
+  const { source, target, prepare, change } = options
   if (source !== undefined && sourceFormat === 'etcd') await importBbolt({ ...options, source })
   else if (source !== undefined) {
     checkDataFile(source)
@@ -152,12 +145,9 @@ async function copyRows(
     onWriteFailed: () => undefined, // `commit` says so
   })
   try {
-    for await (const rows of added?.(storeRevision(backend)) ?? []) {
-      for (const { bucket, key, value } of rows) backend.put(bucket, key, value)
-      await backend.drained()
-    }
+    await prepare?.(backend)
     const append = (key: Uint8Array, value: Uint8Array): void => backend.put('key', key, value)
-    change?.(editable(backend, () => newestRevision(backend), append))
+    change?.(editable(backend, () => storeRevision(backend), append))
     await backend.commit()
     await use(backend)
   } finally {
@@ -183,15 +173,17 @@ async function exportCopy(sourceFormat: DatabaseFormat | undefined, options: Cop
 /**
  * Replaces the database at `path` by a copy with changes or in another format. The old file stays in place until the new one is
  * complete.
+ *
+ * @param options `source` is `path` by default
  */
 export async function rewriteDatabase(
   path: string,
-  options: Omit<CopyOptions, 'source' | 'target'>,
+  options: Partial<Omit<CopyOptions, 'target'>>,
 ): Promise<void> {
   // The servers of both projects remove files with such a name when they start.
   const target = `${path}.tmp.copy`
   await rm(target, { force: true })
-  await copyDatabase({ ...options, source: path, target })
+  await copyDatabase({ source: path, ...options, target })
   await rename(target, path)
   await rm(`${path}-lock`, { force: true })
   await systemDisk.syncDirectory(dirname(path))

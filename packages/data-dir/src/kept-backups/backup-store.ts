@@ -1,6 +1,6 @@
 import { rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { type DiskFile, systemDisk } from '@etcd-ts/platform'
+import { type DiskFile, makeDurableDirectory, systemDisk } from '@etcd-ts/platform'
 
 /** A file that grows, and whose last bytes may be replaced. `datasync` also makes its name durable. */
 export type GrowingFile = Pick<DiskFile, 'writeAt' | 'datasync' | 'close'>
@@ -20,7 +20,14 @@ export interface BackupStore {
   /** Returns a path under which a file can be read on this machine. */
   fetch(name: string): Promise<string>
   remove(name: string): Promise<void>
+  /**
+   * Moves files, in this order, to a place of their own, which `list` then returns as `target`. If it is interrupted, `list` returns
+   * `SETTING_ASIDE`, and the next call adds to the files that were moved.
+   */
+  setAside(names: readonly string[], target: string): Promise<void>
 }
+
+export const SETTING_ASIDE = 'history.unfinished'
 
 /** Keeps backups in a folder. */
 export function folderStore(folder: string): BackupStore {
@@ -46,5 +53,13 @@ export function folderStore(folder: string): BackupStore {
     },
     fetch: (name) => Promise.resolve(join(folder, name)),
     remove: (name) => rm(join(folder, name), { force: true }),
+    async setAside(names, target) {
+      const draft = join(folder, SETTING_ASIDE)
+      makeDurableDirectory(systemDisk, draft)
+      for (const name of names) await rename(join(folder, name), join(draft, name))
+      await systemDisk.syncDirectory(draft)
+      await rename(draft, join(folder, target))
+      await systemDisk.syncDirectory(folder)
+    },
   }
 }

@@ -1,23 +1,9 @@
-import { join } from 'node:path'
-import { type mvccpb, leasepb } from '@etcd-ts/api'
+import type { mvccpb } from '@etcd-ts/api'
 import { rowOfChange } from '@etcd-ts/mvcc'
-import { copyDatabase } from '../database/copy-database.ts'
-import { hashKvOf } from '../database/hash-history.ts'
-import { type BackupFile, type Backups, type RestorePoint, backupName } from './backups.ts'
+import { type BackupFile, type Backups, type Position, backupName } from './backups.ts'
 import { type ChangeRow, ChangeWriter } from './change-file.ts'
-
-/** What a member has answered to HashKV. */
-export interface MemberHash {
-  readonly hash: number
-  readonly revision: number
-  readonly compactRevision: number
-}
-
-/** A cluster, and a revision of it. */
-export interface Position {
-  readonly clusterId: bigint
-  readonly revision: number
-}
+import { type PolledLease, type PolledState, rowOfLease, rowsOfPoll } from './polled-rows.ts'
+import { type MemberHash, hashRestored, restoredLeases } from './replay-changes.ts'
 
 interface Awaited {
   readonly revision: number
@@ -35,25 +21,41 @@ export class BackupWriter {
   /** Resolves when the file before is durable. */
   #retired: Promise<void> = Promise.resolve()
   #isSynced = true
-  #isComplete: boolean
-  #restorableMs: number
-  #awaited: Awaited[] = []
+  #isComplete = false
+  #restorableMs = 0
+  #leases = new Set<bigint>()
+  /** Undefined once nobody writes changes any more. */
+  #awaited: Awaited[] | undefined = []
 
-  private constructor(backups: Backups, { clusterId, revision }: Position, point: RestorePoint | undefined) {
+  private constructor(backups: Backups, { clusterId, revision }: Position) {
     this.#backups = backups
     this.#clusterId = clusterId
     this.#begin = revision
     this.#revision = revision
-    this.#isComplete = point?.revision === revision
-    this.#restorableMs = point?.timeMs ?? 0
   }
 
-  /** Begins to save the changes after the revision of `position`. */
-  static async begin(backups: Backups, position: Position): Promise<BackupWriter> {
+  /**
+   * Begins to save the changes after the revision of `position`.
+   *
+   * @param isComplete whether the backups are known to restore the cluster's state at that revision
+   */
+  static async begin(backups: Backups, position: Position, isComplete: boolean): Promise<BackupWriter> {
+    const writer = new BackupWriter(backups, position)
     const point = backups.snapshots.length > 0 ? await backups.find() : undefined
-    const writer = new BackupWriter(backups, position, point)
+    writer.#restorableMs = point?.timeMs ?? 0
+    if (point !== undefined && isComplete) await writer.#continueFrom(point.snapshot)
     writer.#beginFile()
     return writer
+  }
+
+  async #continueFrom(snapshot: BackupFile): Promise<void> {
+    for (const id of await restoredLeases(this.#backups, snapshot)) this.#leases.add(id)
+    this.#isComplete = true
+  }
+
+  /** The leases that a restore of the newest state would have. */
+  get leases(): ReadonlySet<bigint> {
+    return this.#leases
   }
 
   /** Everything up to this revision has been written. */
@@ -92,10 +94,10 @@ export class BackupWriter {
   /**
    * Writes changes: whole revisions, in their order.
    *
-   * @param leases those of the changed keys that may be missing in the newest snapshot
+   * @param leases those of the changed keys, as far as they may be missing in the backups
    * @throws a file system error; the same call can be repeated then
    */
-  write(events: readonly mvccpb.Event[], leases: readonly leasepb.LeaseInit[]): void {
+  write(events: readonly mvccpb.Event[], leases: readonly PolledLease[]): void {
     const rows = leases.map(rowOfLease)
     let revision = 0
     let place = 0
@@ -106,20 +108,39 @@ export class BackupWriter {
       const [key, value] = rowOfChange(type, kv, place)
       rows.push({ bucket: 'key', key, value })
     }
-    this.#file.write({ timeMs: Date.now(), revision, rows })
-    this.#isSynced = false
+    this.#append(revision, rows)
+    for (const { id } of leases) this.#leases.add(id)
     this.#revision = revision
-    this.#awaited = this.#awaited.filter((awaited) => {
+    this.#awaited = this.#awaited?.filter((awaited) => {
       if (awaited.revision > revision) return true
       awaited.resolve()
       return false
     })
   }
 
+  /**
+   * Writes what has changed without a revision. The cluster must not have had a later revision than the writer when it was asked.
+   *
+   * @throws a file system error; the same call can be repeated then
+   */
+  writePolled(state: PolledState): void {
+    const rows = rowsOfPoll(state)
+    if (rows.length > 0) this.#append(this.#revision, rows)
+    for (const id of state.endedLeases) this.#leases.delete(id)
+    for (const { id } of state.leases) this.#leases.add(id)
+  }
+
+  #append(revision: number, rows: readonly ChangeRow[]): void {
+    this.#file.write({ timeMs: Date.now(), revision, rows })
+    this.#isSynced = false
+  }
+
   /** Resolves when everything up to `revision` has been written. */
   reached(revision: number): Promise<void> {
     if (revision <= this.#revision) return Promise.resolve()
-    return new Promise((resolve, reject) => this.#awaited.push({ revision, resolve, reject }))
+    if (this.#awaited === undefined) return Promise.reject(notFollowed())
+    const awaited = this.#awaited
+    return new Promise((resolve, reject) => awaited.push({ revision, resolve, reject }))
   }
 
   /** Makes the changes durable, and notes that those up to `timeMs` are among them. */
@@ -145,19 +166,8 @@ export class BackupWriter {
     const timeMs = Date.now()
     await this.reached(member.revision)
     const { store, snapshots } = this.#backups
-    const restored = join(store.drafts, 'restored')
-    let revision = 0
-    await copyDatabase({
-      source: snapshot,
-      target: restored,
-      format: 'etcd-ts',
-      added: (newest) => {
-        revision = newest
-        return this.#backups.rowsBetween(newest, member.revision)
-      },
-    })
+    const { hash, snapshotRevision: revision } = await hashRestored(this.#backups, snapshot, member)
     if (revision < this.#begin) throw new Error(`the member is still at revision ${revision}`)
-    const { hash } = await hashKvOf(restored, BigInt(member.revision), member.compactRevision)
     if (hash !== member.hash) {
       const what = `the restored backup has the hash ${hash} at revision ${member.revision}`
       throw new Error(`${what}, but the member has ${member.hash}`)
@@ -166,7 +176,7 @@ export class BackupWriter {
     const file = { name: backupName('db', timeMs, revision), timeMs, revision }
     await store.add(snapshot, file.name)
     snapshots.push(file)
-    this.#isComplete = true
+    await this.#continueFrom(file)
     return file
   }
 
@@ -192,17 +202,21 @@ export class BackupWriter {
 
   /** Ends the waiting for changes: nobody writes them any more. */
   stopWaiting(): void {
-    for (const { reject } of this.#awaited) reject(new Error('the changes are not followed any more'))
+    for (const { reject } of this.#awaited ?? []) reject(notFollowed())
+    this.#awaited = undefined
   }
 
-  /** Closes the file. Nothing else may be called after that. */
-  close(): void {
-    this.#file.close()
+  /** Makes the changes durable, and closes the file. Nothing else may be called after that. */
+  async close(): Promise<void> {
+    try {
+      await this.#retired
+      if (!this.#isSynced) await this.#file.sync()
+    } finally {
+      this.#file.close()
+    }
   }
 }
 
-function rowOfLease(lease: leasepb.LeaseInit): ChangeRow {
-  const key = Buffer.alloc(8)
-  key.writeBigInt64BE(lease.ID ?? 0n)
-  return { bucket: 'lease', key, value: leasepb.Lease.encode(lease) }
+function notFollowed(): Error {
+  return new Error('the changes are not followed any more')
 }

@@ -4,13 +4,13 @@
  *
  *     20261220T041500.250Z-1200.db
  *     20261220T041500.250Z-1200.changes     what has changed since revision 1200
+ *     history-until-20261219T220000.000Z/   the same for the cluster before it was restored
  */
-import { mvccpb } from '@etcd-ts/api'
-import { isDeletion, revisionOf } from '@etcd-ts/mvcc'
 import { systemDisk } from '@etcd-ts/platform'
-import type { BackupStore } from './backup-store.ts'
-import { type ChangeRecord, type ChangeRow, clusterOf, recordsOf } from './change-file.ts'
+import { type BackupStore, SETTING_ASIDE } from './backup-store.ts'
+import { type ChangeRecord, clusterOf, recordsOf } from './change-file.ts'
 
+const EARLIER_HISTORY = 'history-until-'
 /** Older names have whole seconds. */
 const NAME = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d(?:\.\d{3})?)Z-(\d+)\.(db|changes)$/
 
@@ -39,21 +39,23 @@ export interface RestorePoint {
   readonly snapshot: BackupFile
   /** Whether changes have to be added to the snapshot. */
   readonly hasChanges: boolean
+  /** Records that arrived after this time are not part of it. */
+  readonly untilMs: number
 }
 
-/** Where the changes end. */
-export interface LastChange {
+/** A cluster, and a revision of it. */
+export interface Position {
   readonly clusterId: bigint
   readonly revision: number
-  /** The key that was changed last, if any was. */
-  readonly key: Uint8Array | undefined
-  /** That key with its value, as a member answers; undefined if it was deleted. */
-  readonly pair: Uint8Array | undefined
 }
 
 /** The name of a file that is complete, or begins, at a time and a revision. */
 export function backupName(kind: 'db' | 'changes', timeMs: number, revision: number): string {
-  return `${new Date(timeMs).toISOString().replace(/[-:]/g, '')}-${revision}.${kind}`
+  return `${timeInName(timeMs)}-${revision}.${kind}`
+}
+
+function timeInName(timeMs: number): string {
+  return timeText(timeMs).replace(/[-:]/g, '')
 }
 
 /** The backups of a cluster. */
@@ -62,9 +64,15 @@ export class Backups {
   /** Oldest first, like the changes. */
   readonly snapshots: BackupFile[] = []
   readonly changes: BackupFile[] = []
+  /** Whether `setAside` was interrupted. The files that are left belong to the earlier history. */
+  readonly isSettingAside: boolean
+  /** The names of the histories that were set aside, oldest first. */
+  readonly #earlier: string[]
 
   private constructor(store: BackupStore, names: readonly string[]) {
     this.store = store
+    this.isSettingAside = names.includes(SETTING_ASIDE)
+    this.#earlier = names.filter((name) => name.startsWith(EARLIER_HISTORY)).sort()
     for (const name of names.toSorted()) {
       const [, year, month, day, hour, minute, second, revision, kind] = NAME.exec(name) ?? []
       if (kind === undefined) continue
@@ -86,14 +94,15 @@ export class Backups {
   async find(target: RestoreTarget = {}): Promise<RestorePoint> {
     const { revision: wanted = Infinity, timeMs: untilMs = Infinity } = target
     const [first] = this.snapshots
-    if (first === undefined) throw new Error(`${this.store.place} has no complete backup`)
+    if (first === undefined) throw this.#missing(`${this.store.place} has no complete backup`)
     const snapshot = this.snapshots.findLast((file) => file.revision <= wanted && file.timeMs <= untilMs)
     if (snapshot === undefined) {
-      throw new Error(`the backups begin at revision ${first.revision}, ${timeText(first.timeMs)}`)
+      throw this.#missing(`the backups begin at revision ${first.revision}, ${timeText(first.timeMs)}`)
     }
     let { revision, timeMs } = snapshot
-    for await (const record of this.#recordsAfter(snapshot.revision)) {
-      if (revision === wanted) break
+    let hasChanges = false
+    for await (const record of this.recordsAfter(snapshot.revision)) {
+      if (revision === wanted && record.revision > wanted) break
       if (record.timeMs > untilMs) {
         // Changes of the time in which nobody followed them have come later, and nobody knows when they were made.
         const isKnown = record.begins !== true || record.timeMs - timeMs < PAUSE_MS_MAX
@@ -102,50 +111,53 @@ export class Backups {
       }
       revision = Math.min(record.revision, wanted)
       timeMs = Math.max(timeMs, record.timeMs)
+      hasChanges ||= revision > snapshot.revision || record.rows.some(({ bucket }) => bucket !== 'key')
     }
     if ((target.revision !== undefined && revision < wanted) || timeMs < (target.timeMs ?? 0)) {
-      throw new Error(`the backups do not tell what came after revision ${revision}, ${timeText(timeMs)}`)
+      throw this.#missing(`the backups do not tell what came after revision ${revision}, ${timeText(timeMs)}`)
     }
-    return { revision, timeMs, snapshot, hasChanges: revision > snapshot.revision }
+    return { revision, timeMs, snapshot, hasChanges, untilMs }
   }
 
-  /** The rows that the changes after revision `from` have added, up to revision `to`. Some of those before may be among them. */
-  async *rowsBetween(from: number, to: number): AsyncGenerator<readonly ChangeRow[]> {
-    for await (const { revision, rows } of this.#recordsAfter(from)) {
-      yield revision <= to
-        ? rows
-        : rows.filter(({ bucket, key }) => bucket !== 'key' || revisionOf(key) <= to)
-      if (revision >= to) return
-    }
+  #missing(text: string): Error {
+    if (this.#earlier.length === 0) return new Error(text)
+    const places = this.#earlier.map((name) => `${this.store.place}/${name}`).join(', ')
+    return new Error(`${text}; backups from before the cluster was restored are in ${places}`)
   }
 
-  /** Returns where the changes end; undefined if there are none. */
-  async lastChange(): Promise<LastChange | undefined> {
-    let last: LastChange | undefined
+  /** Returns where the changes end, whether or not a snapshot leads there; undefined if there are none. */
+  async lastChange(): Promise<Position | undefined> {
     for (const { name, revision: begin } of this.changes.toReversed()) {
       const file = systemDisk.open(await this.store.fetch(name), 'read')
       try {
         const clusterId = clusterOf(file)
         if (clusterId === undefined) continue
         let revision = begin
-        let row: ChangeRow | undefined
-        for (const record of recordsOf(file)) {
-          revision = record.revision
-          row = record.rows.findLast(({ bucket }) => bucket === 'key') ?? row
-        }
-        const key = row && mvccpb.KeyValue.decode(row.value).key
-        const pair = row === undefined || isDeletion(row.key) ? undefined : row.value
-        last = { clusterId, revision: last?.revision ?? revision, key, pair }
+        for (const record of recordsOf(file)) revision = record.revision
+        return { clusterId, revision }
       } finally {
         file.close()
       }
-      if (last.key !== undefined) break
     }
-    return last
+    return undefined
   }
 
-  /** The records after a revision, until there is a gap. Each file begins with one that has no rows. */
-  async *#recordsAfter(revision: number): AsyncGenerator<ChangeRecord & { readonly begins?: true }> {
+  /**
+   * Moves all backups to a place of their own, so that those of another history can follow. Nobody may be writing.
+   *
+   * @returns that place
+   */
+  async setAside(): Promise<string> {
+    const target = EARLIER_HISTORY + timeInName(Date.now())
+    // Oldest first and snapshots first: whatever is left at any time can be restored, or is no backup.
+    const names = [...this.snapshots.splice(0), ...this.changes.splice(0)].map(({ name }) => name)
+    await this.store.setAside(names, target)
+    this.#earlier.push(target)
+    return `${this.store.place}/${target}`
+  }
+
+  /** The records that reach a revision or a later one, until there is a gap. Each file begins with one that has no rows. */
+  async *recordsAfter(revision: number): AsyncGenerator<ChangeRecord & { readonly begins?: true }> {
     let reached = revision
     for (const [i, { name, timeMs, revision: begin }] of this.changes.entries()) {
       const next = this.changes[i + 1]

@@ -30,12 +30,14 @@ export interface RestoreOptions {
   readonly skipHashCheck: boolean
   /** Raises the newest revision and marks all before as compacted, so that clients notice the restore. 0 changes nothing. */
   readonly bumpRevision: number
-  /** What has changed since the snapshot. Default: nothing */
-  readonly added?: CopyOptions['added']
+  /** Works on the rows of the snapshot, to add what has changed since, for example. Default: nothing */
+  readonly prepare?: CopyOptions['prepare']
   /** The keys of API 2, in a store as JSON, which snapshots do not contain. Default: none */
   readonly v2Store?: string | undefined
   /** Of the new database. Default: `etcd`, which the servers of both projects accept */
   readonly format?: DatabaseFormat
+  /** Leaves out the free pages of the snapshot. Default: false */
+  readonly isCompact?: boolean
   readonly logger: Reporter
 }
 
@@ -99,13 +101,14 @@ export function refuseUsed(dataDir: string): void {
 
 /** Copies the keys, and replaces the members of the old cluster by those of the new one. */
 async function fill(draft: DataPaths, options: RestoreOptions): Promise<void> {
-  const { snapshot, members, bumpRevision, format = 'etcd', logger } = options
+  const { snapshot, members, bumpRevision, format = 'etcd', isCompact = false, logger } = options
   let reportedMs = Date.now()
   await copyDatabase({
     source: snapshot,
     target: draft.db,
     format,
-    added: options.added,
+    isCompact,
+    prepare: options.prepare,
     change(copy) {
       replaceMembers(copy, members)
       if (bumpRevision === 0) return

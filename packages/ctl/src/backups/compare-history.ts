@@ -1,0 +1,96 @@
+/**
+ * Finds out whether a cluster still has the history that the backups have. A restored cluster may have the same id, a higher
+ * revision, and even the same last change. Only the hash of the history tells.
+ */
+import { rm } from 'node:fs/promises'
+import { ApiError } from '@etcd-ts/api'
+import { type Backups, type MemberHash, type Position, checkDigest, hashRestored } from '@etcd-ts/data-dir'
+import { logLine } from '../connection/environment.ts'
+import { fileErrorText } from '../process/file-error.ts'
+import { type KeepOptions, isCompacted, newest } from './keeping.ts'
+import { hashOfMember } from './member-hash.ts'
+
+export type History =
+  /** The backups restore what the cluster had at that revision. */
+  | 'same'
+  /** It is another cluster, or it was restored. */
+  | 'different'
+  /** The cluster has compacted too much to tell. */
+  | 'compacted'
+  /** The backups cannot be restored, so there is nothing to compare. */
+  | 'unreadable'
+
+/** Whether the cluster cannot be the one that was at `saved` before it was asked. */
+export function contradicts(now: Position, saved: Position): boolean {
+  return now.clusterId !== saved.clusterId || now.revision < saved.revision
+}
+
+/**
+ * @param saved the newest state that the backups restore
+ * @throws ApiError, RpcError if no member responds
+ */
+export async function compareHistory(
+  options: KeepOptions,
+  backups: Backups,
+  saved: Position,
+): Promise<History> {
+  // The member that responds has applied all compactions. Others may lag, so one with the same hash is enough.
+  const now = await newest(options)
+  if (contradicts(now, saved)) return 'different'
+  let history: History | undefined
+  let failure: unknown
+  for (const endpoint of options.client.endpoints) {
+    try {
+      const found = await compareMember(options, backups, endpoint, saved.revision, now.revision)
+      if (found !== 'different') return found
+      history = found
+    } catch (error) {
+      failure = error
+    }
+  }
+  options.signal.throwIfAborted()
+  if (history === undefined) throw failure
+  return history
+}
+
+async function compareMember(
+  options: KeepOptions,
+  backups: Backups,
+  endpoint: string,
+  revision: number,
+  newestRevision: number,
+): Promise<History> {
+  // At the revision of a compaction, etcd 3.4 responds only if it is asked for the newest.
+  let member = newestRevision === revision ? await hashOfMember(options, endpoint, 0) : undefined
+  const isNewest = member?.revision === revision
+  try {
+    if (member === undefined || !isNewest) member = await hashOfMember(options, endpoint, revision)
+  } catch (error) {
+    if (error instanceof ApiError && error.reason === 'compacted') return 'compacted'
+    throw error
+  }
+  const hash = await hashOfBackups(options, backups, member)
+  if (hash === undefined) return 'unreadable'
+  if (hash === member.hash) return 'same'
+  // For the revision of a compaction, members return the hash that the compaction took, which covers other rows.
+  return !isNewest && revision > 1 && (await isCompacted(options, revision - 1)) ? 'compacted' : 'different'
+}
+
+async function hashOfBackups(
+  { io }: KeepOptions,
+  backups: Backups,
+  member: MemberHash,
+): Promise<number | undefined> {
+  const { name } = backups.snapshots.at(-1)!
+  try {
+    const path = await backups.store.fetch(name)
+    checkDigest(path)
+    return (await hashRestored(backups, path, member)).hash
+  } catch (error) {
+    const fields = { snapshot: name, error: fileErrorText(error) }
+    logLine(io, 'error', 'the newest backup cannot be restored; a new snapshot follows', fields)
+    return undefined
+  } finally {
+    await rm(backups.store.drafts, { recursive: true, force: true })
+  }
+}

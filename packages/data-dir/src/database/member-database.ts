@@ -1,0 +1,89 @@
+/** Finds the database that a member would use when it starts, which after a crash need not be the file `db`. Changes nothing. */
+import { dirname, join, resolve } from 'node:path'
+import { decodeProposal, raftpb } from '@etcd-ts/api'
+import { BboltEditor, checkDataFile, checkPages, openDataFile, readConsistentIndex } from '@etcd-ts/backend'
+import { systemDisk } from '@etcd-ts/platform'
+import { isMemberRunning } from '../lock-member.ts'
+import { lastEntryOf, readLog, salvageLog } from '../log/stored-log.ts'
+import { type DataPaths, dataPaths } from '../paths.ts'
+import { convertedOf } from './adopt-database.ts'
+import { formatOf } from './copy-database.ts'
+
+/** The file name of a received database, until it replaces the one in use. @param index of its snapshot */
+export function receivedDatabaseName(index: number): string {
+  return `${index.toString(16).padStart(16, '0')}.snap.db`
+}
+
+/** The path of `db`, or of the file that gets this name when an interrupted conversion is completed. */
+export function ownDatabase({ db }: DataPaths): string {
+  return !systemDisk.exists(db) && systemDisk.exists(convertedOf(db)) ? convertedOf(db) : db
+}
+
+/**
+ * The path of the database of a stopped member: its own, or a received one whose snapshot is in the log and that is not installed
+ * yet. The file may be missing or damaged.
+ */
+export async function memberDatabase(paths: DataPaths): Promise<string> {
+  const own = ownDatabase(paths)
+  if (
+    !systemDisk.exists(paths.snap) ||
+    !systemDisk.list(paths.snap).some((name) => name.endsWith('.snap.db'))
+  )
+    return own
+  let index: number
+  try {
+    index = salvageLog(systemDisk, paths, Infinity, () => undefined).snapshotIndex
+  } catch {
+    return own // whoever needs the log reports what is wrong with it
+  }
+  const received = join(paths.snap, receivedDatabaseName(index))
+  if (!systemDisk.exists(received)) return own
+  return (await consistentIndexOf(own).catch(() => 0)) < index ? received : own
+}
+
+/**
+ * Compares a database file with the log of the data directory that it lies in.
+ *
+ * @returns the last entry of each; undefined unless the file is the `db` of a stopped member whose log can be read and is ahead
+ */
+export async function entriesBeyond(
+  path: string,
+): Promise<{ readonly applied: number; readonly last: number } | undefined> {
+  const paths = dataPaths(dirname(dirname(dirname(resolve(path)))))
+  if (paths.db !== resolve(path)) return undefined
+  try {
+    if (isMemberRunning(paths)) return undefined
+    const applied = await consistentIndexOf(path)
+    const log = readLog(systemDisk, paths)
+    // Etcd's consistent index passes over entries that change no row: those of new leaders and of the membership.
+    const hasMore =
+      log.snapshotIndex > applied || log.entries.some((entry) => entry.index > applied && isRequest(entry))
+    return hasMore ? { applied, last: lastEntryOf(log).index } : undefined
+  } catch {
+    return undefined // the file alone is what the caller works on
+  }
+}
+
+function isRequest({ type, data }: raftpb.Entry): boolean {
+  const isNormal = type === raftpb.EntryType.EntryNormal && data !== undefined && data.length > 0
+  return isNormal && decodeProposal(data).kind === 'v3'
+}
+
+async function consistentIndexOf(path: string): Promise<number> {
+  if (formatOf(path) === 'etcd') {
+    const file = systemDisk.open(path, 'read')
+    try {
+      return readConsistentIndex(new BboltEditor(file)).index
+    } finally {
+      file.close()
+    }
+  }
+  checkDataFile(path)
+  checkPages(path)
+  const file = openDataFile(path, { isUnused: true })
+  try {
+    return readConsistentIndex(file).index
+  } finally {
+    await file.close()
+  }
+}

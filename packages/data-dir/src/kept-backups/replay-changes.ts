@@ -1,0 +1,177 @@
+/** Adds the saved changes to a copy of a snapshot. */
+import { rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import { leasepb } from '@etcd-ts/api'
+import { type Backend, BboltReader } from '@etcd-ts/backend'
+import { type HashKvResult, hashStoredHistory, revisionOf, storeRevision } from '@etcd-ts/mvcc'
+import { systemClock, systemDisk, systemRandom } from '@etcd-ts/platform'
+import { compactRows, removeAlarms } from '../database/compact-rows.ts'
+import { copyDatabase } from '../database/copy-database.ts'
+import type { Reporter } from '../reporter.ts'
+import type { BackupFile, Backups, RestorePoint } from './backups.ts'
+import type { ChangeRow } from './change-file.ts'
+import { LEASE_ENDED, compactionOfRow, int64, leaseOfRow } from './polled-rows.ts'
+
+/** Polls report late what was true at a restore point, so records are read for this long after it. */
+const LOOK_AHEAD_MS = 60_000
+/** For a lease whose TTL no backup has: long enough for an operator to save its keys, or to revoke it. */
+const UNKNOWN_TTL_SECONDS = 3600n
+
+/** A member's response to HashKV. */
+export type MemberHash = HashKvResult
+
+/**
+ * Turns a copy of the snapshot of `point` into the state at that point: keys, leases and compaction.
+ *
+ * @param logger is told of leases whose TTL is unknown
+ * @throws BackendError, DamagedRowsError, a file system error
+ */
+export async function replayChanges(
+  copy: Backend,
+  backups: Backups,
+  point: RestorePoint,
+  logger: Reporter,
+): Promise<void> {
+  const from = storeRevision(copy)
+  const polls = new Polls(point.revision)
+  let pastMs: number | undefined
+  for await (const { revision, timeMs, rows } of backups.recordsAfter(from)) {
+    if (revision > point.revision || timeMs > point.untilMs) pastMs ??= timeMs
+    if (pastMs !== undefined && timeMs > pastMs + LOOK_AHEAD_MS) break
+    await addKeys(copy, rows, from, point.revision)
+    for (const row of rows) polls.add(row, pastMs !== undefined)
+  }
+  if (storeRevision(copy) !== point.revision) {
+    throw new Error(`the changes after revision ${storeRevision(copy)} were removed during the restore`)
+  }
+  const unknown = polls.writeLeases(copy, await compactRows(copy, polls.compacted))
+  if (unknown.length > 0) {
+    logger.warn(
+      'these leases ended before the backup could ask for their TTL; revoke them if their keys are stale',
+      {
+        leases: unknown.map((id) => id.toString(16).padStart(16, '0')),
+        'restored-ttl-seconds': Number(UNKNOWN_TTL_SECONDS),
+      },
+    )
+  }
+  // The cluster has accepted writes since the snapshot.
+  if (point.revision > from) removeAlarms(copy)
+}
+
+/** Adds the changes of keys after revision `from`, up to revision `to`. */
+async function addKeys(copy: Backend, rows: readonly ChangeRow[], from: number, to: number): Promise<void> {
+  for (const { bucket, key, value } of rows) {
+    if (bucket !== 'key') continue
+    const revision = revisionOf(key)
+    if (revision > from && revision <= to) copy.put(bucket, key, value)
+  }
+  await copy.drained()
+}
+
+/** What the polls say about leases and compactions at a revision. */
+class Polls {
+  /** 0 for none. */
+  compacted = 0
+  readonly #revision: number
+  /** The newest TTL of each lease up to the revision. */
+  readonly #ttls = new Map<bigint, bigint>()
+  /** The first TTL of each lease after it. */
+  readonly #laterTtls = new Map<bigint, bigint>()
+  readonly #ended = new Set<bigint>()
+
+  constructor(revision: number) {
+    this.#revision = revision
+  }
+
+  /** @param isLater whether the row was written after the restore point */
+  add(row: ChangeRow, isLater: boolean): void {
+    if (row.bucket === 'compaction') {
+      const { revision, notBefore } = compactionOfRow(row)
+      // One that may have come first counts: with more history than the cluster had, the copy could exceed its quota.
+      if (isLater && notBefore >= this.#revision) return
+      this.compacted = Math.max(this.compacted, Math.min(revision, this.#revision))
+    }
+    const lease = row.bucket === 'lease' ? leaseOfRow(row) : undefined
+    if (lease === undefined) return
+    const { id, ttl } = lease
+    if (isLater) {
+      if (ttl !== LEASE_ENDED && !this.#laterTtls.has(id)) this.#laterTtls.set(id, ttl)
+    } else if (ttl === LEASE_ENDED) {
+      this.#ended.add(id)
+    } else {
+      this.#ended.delete(id)
+      this.#ttls.set(id, ttl)
+    }
+  }
+
+  /**
+   * @param attached leases with keys. They exist, whatever a poll has said: revoking a lease deletes its keys
+   * @returns those whose TTL is unknown
+   */
+  writeLeases(copy: Backend, attached: ReadonlySet<bigint>): bigint[] {
+    const put = (ID: bigint, TTL: bigint): void =>
+      copy.put('lease', int64(ID), leasepb.Lease.encode({ ID, TTL }))
+    for (const [id, ttl] of this.#ttls) if (!this.#ended.has(id)) put(id, ttl)
+    for (const id of this.#ended) copy.delete('lease', int64(id))
+    const unknown = []
+    for (const id of attached) {
+      if (copy.get('lease', int64(id)) !== undefined) continue
+      const ttl = this.#laterTtls.get(id) ?? this.#ttls.get(id)
+      if (ttl === undefined) unknown.push(id)
+      put(id, ttl ?? UNKNOWN_TTL_SECONDS)
+    }
+    return unknown
+  }
+}
+
+/** The ids of the leases in a snapshot, with what all polls since have added and removed. */
+export async function restoredLeases(backups: Backups, snapshot: BackupFile): Promise<Set<bigint>> {
+  const ids = new Set<bigint>()
+  const file = systemDisk.open(await backups.store.fetch(snapshot.name), 'read')
+  try {
+    const reader = new BboltReader(file)
+    for (const bucket of reader.buckets()) {
+      if (bucket.name !== 'lease') continue
+      for (const { value } of reader.rows(bucket)) ids.add(leasepb.Lease.decode(value).ID)
+    }
+  } finally {
+    file.close()
+  }
+  for await (const { rows } of backups.recordsAfter(snapshot.revision)) {
+    for (const row of rows) {
+      const lease = row.bucket === 'lease' ? leaseOfRow(row) : undefined
+      if (lease?.ttl === LEASE_ENDED) ids.delete(lease.id)
+      else if (lease !== undefined) ids.add(lease.id)
+    }
+  }
+  return ids
+}
+
+/**
+ * Restores a snapshot and the changes since among the drafts, and computes the hash that `member` has if its history is the same.
+ *
+ * @param snapshot its path
+ * @throws ApiError `futureRevision`, `compacted`; BackendError, DamagedRowsError, a file system error
+ */
+export async function hashRestored(
+  backups: Backups,
+  snapshot: string,
+  member: MemberHash,
+): Promise<{ readonly hash: number; readonly snapshotRevision: number }> {
+  const target = join(backups.store.drafts, 'restored')
+  const result = { hash: 0, snapshotRevision: 0 }
+  const prepare = async (copy: Backend): Promise<void> => {
+    const from = (result.snapshotRevision = storeRevision(copy))
+    for await (const { revision, rows } of backups.recordsAfter(from)) {
+      await addKeys(copy, rows, from, member.revision)
+      if (revision >= member.revision) break
+    }
+    await copy.commit()
+    const ports = { clock: systemClock, random: systemRandom }
+    result.hash = (await hashStoredHistory(copy, BigInt(member.revision), ports, member.compactRevision)).hash
+  }
+  systemDisk.makeDirectory(backups.store.drafts)
+  await copyDatabase({ source: snapshot, target, format: 'etcd-ts', prepare })
+  await rm(target)
+  return result
+}
