@@ -11,11 +11,13 @@ import {
   GrpcClient,
   ManualScope,
   type Scope,
+  type ServerOptions,
   ServerProcess,
   eventually,
   freeAfter,
   makeTempDir,
   ourUtlCommand,
+  reservePort,
   skipLong,
 } from '@etcd-ts/testkit'
 import { real, skipWithoutReal } from '../common/mixed-programs.ts'
@@ -82,11 +84,17 @@ void test('what is left of a cluster becomes a new one, in which the others are 
   assert.deepEqual(left.map(contentOf), before)
 
   const old = cluster.member(report.newCluster.name).server
+  // A member that has a data directory starts whatever it advertises, so its usual flags may be outdated.
+  const advertisePeerUrl = `http://127.0.0.1:${await reservePort(t)}`
+  const usual = ({ name, clientPort, peerPort }: ServerProcess): ServerOptions => ({
+    name,
+    ports: { client: clientPort, peer: peerPort },
+    cluster: { initialCluster: `${name}=${advertisePeerUrl}`, advertisePeerUrl },
+  })
+  const flagsIn = (line = ''): string[] => line.match(/--\S+/g) ?? []
   const survivor = await ServerProcess.start(t, {
-    name: old.name,
-    dataDir,
-    ports: { client: old.clientPort, peer: old.peerPort },
-    flags: ['--enable-v2'],
+    ...usual(old),
+    flags: ['--enable-v2', ...flagsIn(report.steps[1])],
   })
   const client = clientOf(t, survivor)
   assert.equal(await valueOf(client, 'last'), 'kept')
@@ -100,12 +108,13 @@ void test('what is left of a cluster becomes a new one, in which the others are 
   assert.ok(ended.compactRevision > 1_000_000_000)
 
   const others = cluster.members.map(({ server }) => server).filter((server) => server !== old)
-  const steps = report.steps.join('\n')
-  const [, initialCluster = ''] = /--initial-cluster=(\S+)/.exec(steps) ?? []
-  const joined = others.map(({ name, clientPort, peerPort }) => {
-    const ports = { client: clientPort, peer: peerPort }
-    const flags = ['--become-voter']
-    return ServerProcess.start(t, { name, ports, flags, cluster: { initialCluster, state: 'existing' } })
+  const [, common, ...lines] = report.steps[2]!.split('\n')
+  const joined = others.map(async (other) => {
+    const flags = [...flagsIn(common), ...flagsIn(lines.find((line) => line.includes(`and ${other.name} `)))]
+    const server = await ServerProcess.start(t, { ...usual(other), flags })
+    await server.kill()
+    await server.start()
+    return server
   })
   for (const server of await Promise.all(joined)) {
     // Each is asked itself: it hears of its vote later than the leader, and refuses reads until then.

@@ -1,5 +1,5 @@
 import { access } from 'node:fs/promises'
-import { dataPaths, defragmentDatabase, lockMember } from '@etcd-ts/data-dir'
+import { dataPaths, defragmentDatabase, lockMember, memberDatabase, ownDatabase } from '@etcd-ts/data-dir'
 import { messageOf } from '@etcd-ts/platform/error-texts'
 import { ExitCode, ExitError } from '../process/exit.ts'
 import { fileErrorText } from '../process/file-error.ts'
@@ -11,13 +11,13 @@ import { fileErrorText } from '../process/file-error.ts'
  */
 export async function defragDirectory(directory: string): Promise<void> {
   const paths = dataPaths(directory)
-  await access(paths.db).catch((error: unknown) => {
+  await access(ownDatabase(paths)).catch((error: unknown) => {
     const text = `cannot open database at ${paths.db} (${fileErrorText(error)})`
     throw new ExitError(ExitCode.BadConnection, text, { cause: error })
   })
   const lock = lockMember(paths)
   try {
-    await defragmentDatabase(paths.db)
+    await defragmentDatabase(await memberDatabase(paths))
   } catch (error) {
     const text = `Failed to defragment etcd data[${directory}] (${messageOf(error)})`
     throw new ExitError(ExitCode.Error, text, { cause: error })

@@ -81,20 +81,27 @@ function mayMissWrites({ certainty: { voters, needed, whole } }: RecoveryPlan): 
 }
 
 function certaintyOf(plan: RecoveryPlan): string {
-  const { voters, needed, whole } = plan.certainty
-  if (voters === 0) return 'Acknowledged writes may be missing: no directory tells who the members were.'
+  const { voters, needed, whole, unused } = plan.certainty
   const found = `the logs of ${whole} of ${voters} voters are here and whole`
-  return mayMissWrites(plan)
-    ? `Acknowledged writes may be missing: ${found}, and it takes ${needed} to be sure.`
-    : `No acknowledged write is missing: ${found}.`
+  if (!mayMissWrites(plan)) return `No acknowledged write is missing: ${found}.`
+  if (unused?.log !== undefined) {
+    const { snapshot, last } = unused.log
+    return (
+      `Acknowledged writes may be missing: the log of ${unused.paths.dataDir} goes on to entry ${last.index} of term ${last.term}, but cannot be used.\n` +
+      `It needs a database that ends between entries ${snapshot.index} and ${last.index}: add the directory of a member that has one.`
+    )
+  }
+  return voters === 0
+    ? 'Acknowledged writes may be missing: no directory tells who the members were.'
+    : `Acknowledged writes may be missing: ${found}, and it takes ${needed} to be sure.`
 }
 
 /** What is to be done; the first step is the program's. */
 function stepsOf(cluster: NewCluster): string[] {
-  const { dataDir, name, clientUrls, others } = cluster
+  const { dataDir, name, peerUrls, clientUrls, others } = cluster
   const steps = [
     `Create ${dataDir}, a new cluster with the vote of ${name} alone. Its revisions are ${SKIPPED_REVISIONS} higher, so that clients notice.`,
-    `Start ${name} with its usual flags, but with --data-dir=${dataDir}.`,
+    `Start ${name} with its usual flags, but with --data-dir=${dataDir} ${identityFlags(name, peerUrls)}`,
   ]
   if (others.length === 0) return steps
   const names = new Intl.ListFormat('en').format(others.map(nameOf))
@@ -104,9 +111,17 @@ function stepsOf(cluster: NewCluster): string[] {
     ...steps,
     `Start ${names} with their usual flags, but with empty data directories and with\n` +
       `     --become-voter --initial-cluster-state=existing --initial-cluster=${initialCluster(cluster)}\n` +
+      others
+        .map((other) => `   and ${nameOf(other)} with ${identityFlags(nameOf(other), other.peerUrls)}\n`)
+        .join('') +
       `   They vote as soon as they have all data. Etcd's own server has no --become-voter; there, type\n` +
       `     ${etcdctl} member promote --all`,
   ]
+}
+
+/** A member's usual flags need not have these: with a data directory it starts without them. */
+function identityFlags(name: string, peerUrls: readonly string[]): string {
+  return `--name=${name} --initial-advertise-peer-urls=${peerUrls.join(',')}`
 }
 
 function nameOf({ id, name }: Member): string {
@@ -142,6 +157,7 @@ function recordOf(recovery: Recovery): object {
     raftTerm: last.term,
     raftIndex: last.index,
     mayMissWrites: mayMissWrites(plan),
+    unusedLog: plan.certainty.unused?.paths.dataDir,
     newCluster: { ...cluster, others: cluster.others.map(nameOf) },
     steps: stepsOf(cluster),
   }

@@ -16,6 +16,7 @@ import type { FlagSet, FlagSpec } from '../cli/flags.ts'
 import { ExitCode, ExitError, badArguments } from '../process/exit.ts'
 import { fileErrorText } from '../process/file-error.ts'
 import type { Io } from '../process/io.ts'
+import { warnOfLaterEntries } from './later-entries.ts'
 import { loggerOf } from './logger.ts'
 
 /** The flags of `snapshot restore` in both programs. */
@@ -85,6 +86,7 @@ export async function restoreFromFile({ args, flags, io }: Invocation): Promise<
   const dataDir = flags.text('data-dir')
   try {
     const members = await membersOf(flags, io)
+    await warnOfLaterEntries(snapshot, io)
     await restoreSnapshot({
       ...(await findSource(snapshot, flags, loggerOf(io))),
       dataDir: dataDir === '' ? `${name}.etcd` : dataDir,

@@ -11,6 +11,7 @@ import { table } from '../output/table.ts'
 import { ExitCode, ExitError, badArguments } from '../process/exit.ts'
 import { fileErrorText } from '../process/file-error.ts'
 import type { Io } from '../process/io.ts'
+import { warnOfLaterEntries } from './later-entries.ts'
 
 const REPORT_EVERY_MS = 1000
 
@@ -26,6 +27,7 @@ export async function printSnapshotStatus({ args, flags, io }: Invocation): Prom
   const format = formatOf(flags)
   if (found.isDirectory()) return printFolderStatus(path, format, io)
   const { hash, revision, rows, sizeBytes, version } = await factsOf(path, io)
+  await warnOfLaterEntries(path, io)
   const headings = ['hash', 'revision', 'total keys', 'total size']
   const cells = [hash.toString(16), String(revision), String(rows), humanSize(sizeBytes)]
   if (version !== undefined) {

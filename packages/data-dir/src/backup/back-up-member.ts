@@ -5,6 +5,7 @@ import { type RowEditor, readConsistentIndex, writeConsistentIndex } from '@etcd
 import { errorCode, makeDurableDirectory, systemDisk } from '@etcd-ts/platform'
 import { SnapshotStore, Wal, WalError } from '@etcd-ts/wal'
 import { copyDatabase, formatOf } from '../database/copy-database.ts'
+import { memberDatabase, ownDatabase } from '../database/member-database.ts'
 import { lockMember } from '../lock-member.ts'
 import { type StoredLog, readLog } from '../log/stored-log.ts'
 import type { DataPaths } from '../paths.ts'
@@ -58,10 +59,11 @@ async function copy({ from, to, withV3, logger }: BackupOptions): Promise<void> 
   // All entries count as committed: their writes may have been acknowledged before the log recorded that.
   const last = log.entries.at(-1) ?? { index: snapshotIndex, term: snapshotTerm }
   if (snapshot !== undefined) await new SnapshotStore(systemDisk, to.snap).save(snapshot)
+  const source = withV3 ? await memberDatabase(from) : undefined
   await copyDatabase({
-    source: withV3 ? from.db : undefined,
+    source,
     target: to.db,
-    format: formatOf(from.db),
+    format: formatOf(source ?? ownDatabase(from)),
     change(rows) {
       const { index, term: appliedTerm } = readConsistentIndex(rows)
       removeMembership(rows)

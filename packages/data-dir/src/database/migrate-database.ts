@@ -6,6 +6,7 @@ import { readLog } from '../log/stored-log.ts'
 import type { DataPaths } from '../paths.ts'
 import type { Reporter } from '../reporter.ts'
 import { rewriteDatabase } from './copy-database.ts'
+import { memberDatabase } from './member-database.ts'
 
 /** Newest release whose storage is known. */
 const MINOR_MAX = 7
@@ -40,6 +41,7 @@ export async function migrateDatabase(
     if (fault !== undefined) logger.warn('normal migrate failed, trying with force', { error: fault })
     let reportedRows = 0
     await rewriteDatabase(paths.db, {
+      source: await memberDatabase(paths),
       format: 'etcd',
       change(copy) {
         checkComplete(copy, snapshotIndex)
@@ -73,11 +75,11 @@ function needsVersion({ type, data }: raftpb.Entry): boolean {
   return proposal.kind === 'v3' && proposal.request.downgradeVersionTest !== undefined
 }
 
-/** A member that ended while it installed a snapshot still has to replace its database. */
+/** No member starts on a database that ends before the snapshot of its log. */
 function checkComplete(copy: RowEditor, snapshotIndex: number): void {
   const { index } = readConsistentIndex(copy)
   if (index >= snapshotIndex) return
   throw new Error(
-    `the database ends at entry ${index}, before the snapshot at ${snapshotIndex}: start the member once, so that it finishes the installation`,
+    `the database ends at entry ${index}, before the snapshot at ${snapshotIndex}: it does not belong to this log`,
   )
 }

@@ -25,7 +25,7 @@ export async function compareData(surveys: readonly Survey[]): Promise<readonly 
   const right = camps.majorityOf(memberCount)
   return surveys.map((survey) => {
     if (survey.database === undefined || right?.includes(survey) === true) return survey
-    const fault = `${survey.paths.db}: the data at revision ${revision} is not that of the other directories`
+    const fault = `${survey.database.path}: the data at revision ${revision} is not that of the other directories`
     const faults = [
       ...survey.faults,
       right === undefined ? `${fault}, and nobody can tell which is right` : fault,
@@ -56,7 +56,7 @@ async function hashesOf(
   compacted?: number,
 ): Promise<HashKvResult[]> {
   const hashes: HashKvResult[] = []
-  for (const { paths } of surveys)
-    hashes.push(await hashKvOf(paths.db, BigInt(revision), compacted, { isUnused: true }))
+  for (const { database } of surveys)
+    hashes.push(await hashKvOf(database!.path, BigInt(revision), compacted, { isUnused: true }))
   return hashes
 }

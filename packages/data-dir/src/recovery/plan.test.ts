@@ -1,12 +1,23 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Member } from '../members/member.ts'
+import { raftpb } from '@etcd-ts/api'
+import { type Member, memberJson } from '../members/member.ts'
 import { dataPaths } from '../paths.ts'
 import { planRecovery } from './plan.ts'
 import type { Survey } from './survey.ts'
 
 const member = (id: bigint, isLearner = false): Member => {
   return { id, name: `m${id}`, peerUrls: [], clientUrls: [], isLearner }
+}
+
+function addition(index: number, id: bigint): raftpb.Entry {
+  const context = Buffer.from(memberJson(member(id)))
+  const data = raftpb.ConfChange.encode({
+    type: raftpb.ConfChangeType.ConfChangeAddNode,
+    nodeId: id,
+    context,
+  })
+  return { type: raftpb.EntryType.EntryConfChange, index, term: 2, data }
 }
 
 /** A directory by what it holds, as `INDEX/TERM`. The log begins after the snapshot, and all its entries are of one term. */
@@ -17,7 +28,8 @@ function survey(
     snapshot = '0/0',
     isWhole = true,
     db,
-  }: { log?: string; snapshot?: string; isWhole?: boolean; db?: string },
+    changes = [],
+  }: { log?: string; snapshot?: string; isWhole?: boolean; db?: string; changes?: raftpb.Entry[] },
 ): Survey {
   const place = (text: string): { index: number; term: number } => {
     const [index = 0, term = 0] = text.split('/').map(Number)
@@ -35,10 +47,10 @@ function survey(
             snapshot: place(snapshot),
             last: place(log),
             terms: [{ index: place(snapshot).index + 1, term: place(log).term }],
-            members,
+            memberChanges: changes,
             isWhole,
           },
-    database: db === undefined ? undefined : { applied: place(db), revision: 1, members },
+    database: db === undefined ? undefined : { path: 'db', applied: place(db), revision: 1, members },
     faults: [],
   }
 }
@@ -101,6 +113,33 @@ for (const { name, surveys, from, log, database, isCertain } of [
     surveys: [survey(1n, { log: '5/2', isWhole: false, db: '20/0' })],
     from: 'm1',
     log: 'none',
+    database: 'm1',
+    isCertain: false,
+  },
+  {
+    name: 'a whole log that cannot be used proves nothing',
+    surveys: [survey(1n, { log: '140/2', snapshot: '100/2' }), survey(2n, { log: '10/2', db: '10/2' })],
+    from: 'm2',
+    log: 'm2',
+    database: 'm2',
+    isCertain: false,
+  },
+  {
+    name: 'a database without a term does not get that of later entries',
+    surveys: [survey(1n, { log: '140/3', snapshot: '100/3' }), survey(2n, { log: '90/2', db: '10/0' })],
+    from: 'm2',
+    log: 'm2',
+    database: 'm2',
+    isCertain: false,
+  },
+  {
+    name: 'voters that the log adds after the database may have acknowledged writes',
+    surveys: [
+      survey(1n, { log: '12/2', db: '9/2', changes: [addition(10, 5n), addition(11, 6n)] }),
+      survey(2n, { log: '9/2', db: '9/2' }),
+    ],
+    from: 'm1',
+    log: 'm1',
     database: 'm1',
     isCertain: false,
   },

@@ -1,5 +1,6 @@
 import type { Member } from '../members/member.ts'
 import type { LogPlace } from '../log/stored-log.ts'
+import { type Membership, membershipsOf } from './memberships.ts'
 import type { Survey, SurveyedDatabase, SurveyedLog } from './survey.ts'
 
 /** The newest state that can be had from some data directories of a cluster that has lost its quorum. */
@@ -25,7 +26,10 @@ export interface Certainty {
   readonly voters: number
   /** How many of their logs must be whole, so that each majority has one of them. */
   readonly needed: number
+  /** Logs that are whole, and that the state has caught up with. */
   readonly whole: number
+  /** The directory with the newest log that is ahead of the state, for lack of a database from which it goes on. */
+  readonly unused: Survey | undefined
 }
 
 /**
@@ -42,13 +46,16 @@ export function planRecovery(surveys: readonly Survey[]): RecoveryPlan {
     const faults = surveys.flatMap((survey) => survey.faults.map((fault) => `\ndamaged: ${fault}`))
     throw new Error(`none of the directories has a log or a database that can be used${faults.join('')}`)
   }
-  const members = newestMembers(surveys)
+  const memberships = membershipsOf(surveys, best.log)
+  const members = memberships.at(-1)!.toSorted((a, b) => (a.name < b.name ? -1 : 1))
+  // Each of them may have acknowledged writes. The least certain one counts.
+  const certainties = memberships.map((membership) => certaintyOf(surveys, membership, best.last))
   const { log } = best.from
   return {
     ...best,
     members,
     survivor: members.find(({ id }) => id === log?.memberId),
-    certainty: certaintyOf(surveys, members),
+    certainty: certainties.findLast(({ whole, needed }) => whole < needed) ?? certainties.at(-1)!,
   }
 }
 
@@ -65,28 +72,35 @@ function statesOf(survey: Survey, all: readonly Survey[]): State[] {
   }
   if (database !== undefined) {
     const { index, term } = database.applied
-    // Etcd 3.4 does not record the term. What was applied is in every later term, too.
-    const highest = Math.max(0, ...all.map((other) => other.log?.last.term ?? 0))
-    const last = { index, term: term === 0 ? highest : term }
+    // Etcd 3.4 does not record the term.
+    const terms = all.map((other) => (other.log === undefined ? 0 : termAt(other.log, index)))
+    const last = { index, term: term === 0 ? Math.max(...terms) : term }
     states.push({ from: survey, log: undefined, database: survey, last })
   }
   return states
 }
 
 /** Whether the log goes on from the last entry of the database. */
-function goesOn({ snapshot, last, terms }: SurveyedLog, database: SurveyedDatabase | undefined): boolean {
+function goesOn(log: SurveyedLog, database: SurveyedDatabase | undefined): boolean {
   if (database === undefined) return false
   const { index, term } = database.applied
-  if (index < snapshot.index || index > last.index) return false
-  const own = terms.findLast((first) => first.index <= index) ?? snapshot
-  return term === 0 || term === own.term
+  if (index < log.snapshot.index || index > log.last.index) return false
+  return term === 0 || term === termAt(log, index)
+}
+
+/** The term of an entry, or of the last one if the log ends before it; 0 if the log begins after it. */
+function termAt({ snapshot, terms }: SurveyedLog, index: number): number {
+  if (index < snapshot.index) return 0
+  return (terms.findLast((first) => first.index <= index) ?? snapshot).term
 }
 
 /** The later of two states; the first if they are equal. */
 function newer(a: State | undefined, b: State): State {
-  if (a === undefined) return b
-  const byTerm = b.last.term - a.last.term
-  return byTerm > 0 || (byTerm === 0 && b.last.index > a.last.index) ? b : a
+  return a === undefined || isAhead(b.last, a.last) ? b : a
+}
+
+function isAhead(a: LogPlace, b: LogPlace): boolean {
+  return a.term > b.term || (a.term === b.term && a.index > b.index)
 }
 
 function refuseStrangers(surveys: readonly Survey[]): void {
@@ -96,19 +110,17 @@ function refuseStrangers(surveys: readonly Survey[]): void {
   throw new Error(`${first.paths.dataDir} and ${stranger.paths.dataDir} are of different clusters`)
 }
 
-/** The members by their names, as the newest database knows them, or a log that has all entries. */
-function newestMembers(surveys: readonly Survey[]): readonly Member[] {
-  const databases = surveys.flatMap(({ database }) => database ?? [])
-  const newest = databases.toSorted((a, b) => b.applied.index - a.applied.index)[0]
-  const log = surveys.find((survey) => survey.log?.snapshot.index === 0)?.log
-  return (newest ?? log)?.members.toSorted((a, b) => (a.name < b.name ? -1 : 1)) ?? []
-}
-
-function certaintyOf(surveys: readonly Survey[], members: readonly Member[]): Certainty {
+/** @param last the last entry of the state */
+function certaintyOf(surveys: readonly Survey[], members: Membership, last: LogPlace): Certainty {
   const voters = new Set(members.filter(({ isLearner }) => !isLearner).map(({ id }) => id))
   const whole = new Set<bigint>()
-  for (const { log } of surveys)
-    if (log?.isWhole === true && voters.has(log.memberId)) whole.add(log.memberId)
+  let unused: Survey | undefined
+  for (const survey of surveys) {
+    const { log } = survey
+    if (log === undefined) continue
+    if (isAhead(log.last, unused?.log?.last ?? last)) unused = survey
+    if (log.isWhole && voters.has(log.memberId) && !isAhead(log.last, last)) whole.add(log.memberId)
+  }
   // A majority has floor(n / 2) + 1 members, so that at most the others can lack a write.
-  return { voters: voters.size, needed: Math.ceil(voters.size / 2), whole: whole.size }
+  return { voters: voters.size, needed: Math.ceil(voters.size / 2), whole: whole.size, unused }
 }

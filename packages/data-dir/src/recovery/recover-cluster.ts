@@ -2,8 +2,10 @@ import { randomUUID } from 'node:crypto'
 import { rm } from 'node:fs/promises'
 import { resolve } from 'node:path'
 import { etcdserverpb } from '@etcd-ts/api'
+import { storeRevision } from '@etcd-ts/mvcc'
 import { makeDurableDirectory, systemDisk } from '@etcd-ts/platform'
 import { SnapshotStore, Wal } from '@etcd-ts/wal'
+import { compactRows, removeAlarms } from '../database/compact-rows.ts'
 import { copyDatabase, formatOf } from '../database/copy-database.ts'
 import { checkStopped } from '../lock-member.ts'
 import { lastEntryOf, salvageLog } from '../log/stored-log.ts'
@@ -62,15 +64,22 @@ export async function recoverCluster(options: RecoveryOptions): Promise<void> {
   try {
     await rm(draft.dataDir, { recursive: true, force: true })
     makeDurableDirectory(systemDisk, draft.snap)
-    if (database !== undefined) await copyDatabase({ source: database.paths.db, target: draft.db })
-    if (log !== undefined) await copyLog(log.paths, database?.database?.applied.index ?? 0, draft)
+    const { path, applied } = database?.database ?? {}
+    if (path !== undefined) await copyDatabase({ source: path, target: draft.db })
+    if (log !== undefined) await copyLog(log.paths, applied?.index ?? 0, draft)
     // What a member writes while it is copied would be half of something.
     for (const used of [log, database]) if (used !== undefined) checkStopped(used.paths)
     const v2Store = log === undefined ? newestV2Store(plan.from.paths) : await applyLog(draft.dataDir)
     await restoreSnapshot({
       snapshot: draft.db,
       v2Store,
-      format: formatOf(database?.paths.db ?? draft.db),
+      format: formatOf(path ?? draft.db),
+      // A log that is applied in one go leaves history and free pages that the old cluster never had at the same time.
+      isCompact: true,
+      async prepare(copy) {
+        await compactRows(copy, storeRevision(copy))
+        removeAlarms(copy)
+      },
       dataDir,
       walDir: '',
       memberId: id,

@@ -12,9 +12,10 @@ import { messageOf, systemClock, systemDisk, systemRandom } from '@etcd-ts/platf
 import { SnapshotStore, Wal } from '@etcd-ts/wal'
 import { formatOf } from '../database/copy-database.ts'
 import { inspectDatabase } from '../database/inspect-database.ts'
+import { memberDatabase } from '../database/member-database.ts'
 import { checkStopped } from '../lock-member.ts'
 import { type LogPlace, type SalvagedLog, lastEntryOf, pointOf, salvageLog } from '../log/stored-log.ts'
-import { type Member, isPromotion, parseMember } from '../members/member.ts'
+import { type Member, parseMember } from '../members/member.ts'
 import type { DataPaths } from '../paths.ts'
 
 /** What can be used of the log in a data directory. */
@@ -26,14 +27,16 @@ export interface SurveyedLog {
   readonly last: LogPlace
   /** The first entry of each term after the snapshot. */
   readonly terms: readonly LogPlace[]
-  /** The members that its entries have added and not removed: all of them, if there is no snapshot. */
-  readonly members: readonly Member[]
+  /** Its entries that change the membership. */
+  readonly memberChanges: readonly raftpb.Entry[]
   /** Whether nothing at its end is damaged. */
   readonly isWhole: boolean
 }
 
 /** The state of a member, which may be behind its log. */
 export interface SurveyedDatabase {
+  /** That of `db`, unless the member ended while it replaced that file. */
+  readonly path: string
   /** The last entry that it contains. */
   readonly applied: LogPlace
   readonly revision: number
@@ -65,7 +68,7 @@ export async function surveyDirectory(paths: DataPaths): Promise<Survey> {
   const onFault = (fault: string): unknown => faults.add(fault)
   let database: SurveyedDatabase | undefined
   try {
-    database = await surveyDatabase(paths.db)
+    database = await surveyDatabase(await memberDatabase(paths))
   } catch (error) {
     onFault(messageOf(error))
   }
@@ -78,21 +81,51 @@ function surveyLog(
   applied: number,
   onFault: (fault: string) => void,
 ): SurveyedLog | undefined {
-  // A log that does not go on from the member's own database may still do so from another one's.
-  for (const limit of [applied, Infinity]) {
+  let log: SalvagedLog
+  try {
+    log = longestLog(paths, applied, onFault)
+  } catch (error) {
+    onFault(messageOf(error))
+    return undefined
+  }
+  const { memberId, clusterId, snapshot, entries } = log
+  const terms: LogPlace[] = []
+  for (const { index, term } of entries) if (terms.at(-1)?.term !== term) terms.push({ index, term })
+  const last = lastEntryOf(log)
+  // Entries are applied after they are durable in the log.
+  const isCut = applied > last.index
+  if (isCut && log.isWhole)
+    onFault(`the log in ${paths.wal} ends at entry ${last.index}, but the database contains entry ${applied}`)
+  const restored = snapshot === undefined ? restoredAt(paths, log) : undefined
+  return {
+    memberId,
+    clusterId,
+    snapshot: restored ?? pointOf(snapshot),
+    last,
+    terms,
+    memberChanges: entries.filter(({ type }) => type === raftpb.EntryType.EntryConfChange),
+    isWhole: log.isWhole && !isCut,
+  }
+}
+
+/** The log from the member's own database on, or else from as early as possible, for the database of another member. */
+function longestLog(paths: DataPaths, applied: number, onFault: (fault: string) => void): SalvagedLog {
+  const attempt = (limit: number, tell: (fault: string) => void): SalvagedLog | undefined => {
     try {
-      const log = salvageLog(systemDisk, paths, limit, onFault)
-      const { memberId, clusterId, snapshot, entries, isWhole } = log
-      const terms: LogPlace[] = []
-      for (const { index, term } of entries) if (terms.at(-1)?.term !== term) terms.push({ index, term })
-      const restored = snapshot === undefined ? restoredAt(paths, log) : undefined
-      const places = { snapshot: restored ?? pointOf(snapshot), last: lastEntryOf(log), terms }
-      return { memberId, clusterId, ...places, members: membersIn(entries), isWhole }
-    } catch (error) {
-      if (limit === Infinity) onFault(messageOf(error))
+      return salvageLog(systemDisk, paths, limit, tell)
+    } catch {
+      return undefined // a later snapshot may do
     }
   }
-  return undefined
+  const own = attempt(applied, onFault)
+  if (own !== undefined) return own
+  let log = salvageLog(systemDisk, paths, Infinity, onFault)
+  while (log.snapshotIndex > 0) {
+    const earlier = attempt(log.snapshotIndex - 1, () => undefined)
+    if (earlier?.isWhole !== true) break
+    log = earlier
+  }
+  return log
 }
 
 /**
@@ -107,22 +140,9 @@ function restoredAt(paths: DataPaths, { entries, isWhole }: SalvagedLog): LogPla
   return pointOf(new SnapshotStore(systemDisk, paths.snap).readNewest(isFirst))
 }
 
-function membersIn(entries: readonly raftpb.Entry[]): Member[] {
-  const members = new Map<bigint, Member>()
-  for (const { type, data } of entries) {
-    if (type !== raftpb.EntryType.EntryConfChange || data === undefined) continue
-    const { type: change, nodeId, context = new Uint8Array(0) } = raftpb.ConfChange.decode(data)
-    const known = members.get(nodeId)
-    const text = Buffer.from(context).toString('utf8')
-    if (change === raftpb.ConfChangeType.ConfChangeRemoveNode) members.delete(nodeId)
-    else if (!isPromotion(text)) members.set(nodeId, { ...known, ...parseMember(text) })
-    else if (known !== undefined) members.set(nodeId, { ...known, isLearner: false })
-  }
-  return [...members.values()]
-}
-
 async function surveyDatabase(path: string): Promise<SurveyedDatabase> {
   const describe = (rows: Pick<RowReader, 'get' | 'range'>, revision: number): SurveyedDatabase => ({
+    path,
     applied: readConsistentIndex(rows),
     revision,
     members: rows.range('members').map(([, json]) => parseMember(Buffer.from(json).toString('utf8'))),

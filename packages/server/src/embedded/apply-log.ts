@@ -1,4 +1,3 @@
-import { etcdserverpb } from '@etcd-ts/api'
 import { importBbolt, openLmdbBackend } from '@etcd-ts/backend'
 import { LongWork, SystemDisk, systemClock, systemRandom } from '@etcd-ts/platform'
 import { readMemberOptions } from '../config/index.ts'
@@ -6,8 +5,6 @@ import { silentLogger } from '../log/index.ts'
 import { Member } from '../member/member.ts'
 import type { MemberPorts } from '../member/member-ports.ts'
 import { Counters } from '../metrics/index.ts'
-
-const { AlarmAction } = etcdserverpb
 
 /** The network of a member that nobody can reach. */
 const nowhere: Pick<MemberPorts, 'openTransport' | 'peerHttp'> = {
@@ -28,7 +25,7 @@ const nowhere: Pick<MemberPorts, 'openTransport' | 'peerHttp'> = {
 
 /**
  * Applies the whole log in a data directory to the database there. For this, a member without any socket runs on it for a moment,
- * as the only one of its cluster. It ends the alarms of the old cluster.
+ * as the only one of its cluster.
  *
  * The result is meant to be copied: it is not synced to the disk.
  *
@@ -56,9 +53,7 @@ export async function applyLog(dataDir: string): Promise<string> {
     })
     try {
       await Promise.race([member.run(), rejection(failure.signal)])
-      const { alarms, proposer, cluster } = member.parts
-      for (const alarm of alarms.list()) await proposer.alarm({ action: AlarmAction.DEACTIVATE, ...alarm })
-      return cluster.v2.format()
+      return member.parts.cluster.v2.format()
     } finally {
       await member.stop()
     }

@@ -1,5 +1,6 @@
 import { hashKvOf } from '@etcd-ts/data-dir'
 import type { Command, Invocation } from '../../cli/command.ts'
+import { warnOfLaterEntries } from '../../files/later-entries.ts'
 import { display, formatOf } from '../../output/display.ts'
 import { fieldLine } from '../../output/fields.ts'
 import { table } from '../../output/table.ts'
@@ -27,6 +28,7 @@ async function run({ args, flags, io }: Invocation): Promise<void> {
       throw new ExitError(ExitCode.Error, text, { cause: error })
     },
   )
+  await warnOfLaterEntries(path, io)
   const cells = [hash, revision, compactRevision].map(String)
   display(io, format, {
     simple: () => `${cells.join(', ')}\n`,

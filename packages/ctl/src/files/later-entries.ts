@@ -1,0 +1,11 @@
+import { entriesBeyond } from '@etcd-ts/data-dir'
+import { logLine } from '../connection/environment.ts'
+import type { Io } from '../process/io.ts'
+
+/** Like etcd's, the commands that take a database file read only that. Warns if it lies in a data directory that has more. */
+export async function warnOfLaterEntries(path: string, io: Io): Promise<void> {
+  const beyond = await entriesBeyond(path)
+  if (beyond === undefined) return
+  const text = "the member's log has entries that are not in this file; `etcdutl recover` includes them"
+  logLine(io, 'warn', text, { path, 'consistent-index': beyond.applied, 'last-index': beyond.last })
+}
