@@ -10,6 +10,8 @@ interface Child {
 export class Children<Node extends Child> {
   #byName = new SortedMap<string, Node>(compareUtf8)
   #byAge = new SortedMap<number, string>((a, b) => a - b)
+  /** The estimated size of the children and of everything below them. Whoever changes them keeps it up to date. */
+  bytes = 0
 
   get size(): number {
     return this.#byName.size
@@ -19,6 +21,7 @@ export class Children<Node extends Child> {
     const copy = new Children<Node>()
     copy.#byName = this.#byName.copy()
     copy.#byAge = this.#byAge.copy()
+    copy.bytes = this.bytes
     return copy
   }
 
@@ -26,16 +29,20 @@ export class Children<Node extends Child> {
     return this.#byName.get(name)
   }
 
-  set(name: string, node: Node): void {
+  /** @returns the child that had the name */
+  set(name: string, node: Node): Node | undefined {
     const before = this.#byName.set(name, node)
-    if (before?.position === node.position) return
+    if (before?.position === node.position) return before
     if (before !== undefined) this.#byAge.delete(before.position)
     this.#byAge.set(node.position, name)
+    return before
   }
 
-  delete(name: string): void {
+  /** @returns the child that had the name */
+  delete(name: string): Node | undefined {
     const node = this.#byName.delete(name)
     if (node !== undefined) this.#byAge.delete(node.position)
+    return node
   }
 
   /** In the order of the names' bytes. */

@@ -1,14 +1,26 @@
+import { eventBytes } from './sizes.ts'
 import { V2Code, V2Error } from './v2-error.ts'
 import type { V2Event } from './v2-event.ts'
 
 /** Events that are kept, of the whole store. */
 export const HISTORY_CAPACITY = 1000
+/** Fewer are kept if their keys and values have more bytes than this. Up to 16 KiB a value, the history equals etcd's. */
+export const HISTORY_BYTES_MAX = 33 * 1024 * 1024
 
-/** Keeps the last events of the store in a ring, one for each index. */
+/** The events as they lie in the ring: `size` of them from `front` on. */
+export interface EventRing {
+  readonly events: readonly (V2Event | undefined)[]
+  readonly front: number
+  readonly size: number
+}
+
+/** Keeps the last events of the store in a ring, one for each index. The newest one is always among them. */
 export class EventHistory {
-  /** The oldest is at `#front` once the ring is full, at 0 before. */
-  readonly #ring: V2Event[] = []
+  readonly #ring = Array.from<V2Event | undefined>({ length: HISTORY_CAPACITY })
+  /** The place of the oldest. */
   #front = 0
+  #size = 0
+  #bytes = 0
 
   /** @param events oldest first; of too many the oldest are dropped */
   constructor(events: readonly V2Event[] = []) {
@@ -16,17 +28,18 @@ export class EventHistory {
   }
 
   add(event: V2Event): void {
-    if (this.#ring.length < HISTORY_CAPACITY) {
-      this.#ring.push(event)
-      return
+    this.#bytes += eventBytes(event)
+    while (this.#size === HISTORY_CAPACITY || (this.#size > 0 && this.#bytes > HISTORY_BYTES_MAX)) {
+      this.#bytes -= eventBytes(this.#ring[this.#front]!)
+      this.#ring[this.#front] = undefined
+      this.#front = (this.#front + 1) % HISTORY_CAPACITY
+      this.#size--
     }
-    this.#ring[this.#front] = event
-    this.#front = (this.#front + 1) % HISTORY_CAPACITY
+    this.#ring[(this.#front + this.#size++) % HISTORY_CAPACITY] = event
   }
 
-  /** The events as they lie in the ring, and where the oldest one is. */
-  ring(): { readonly events: readonly V2Event[]; readonly front: number } {
-    return { events: [...this.#ring], front: this.#front }
+  ring(): EventRing {
+    return { events: [...this.#ring], front: this.#front, size: this.#size }
   }
 
   /**
@@ -47,7 +60,7 @@ export class EventHistory {
       throw new V2Error(V2Code.eventIndexCleared, cause, storeIndex)
     }
     const below = path === '/' ? '/' : `${path}/`
-    for (let i = sinceIndex - first; i < this.#ring.length; i++) {
+    for (let i = sinceIndex - first; i < this.#size; i++) {
       const event = this.#at(i) as V2Event
       if (event.refresh) continue
       const { key } = event.node

@@ -13,7 +13,7 @@ const CLOSE_OBJECT = 0x7d
  */
 export class JsonCursor {
   readonly #bytes: Buffer
-  /** Whether an object has just been entered, so that no comma comes next. */
+  /** Whether an object or array has just been entered, so that no comma comes next. */
   #isFirst = false
   #at = 0
 
@@ -43,27 +43,49 @@ export class JsonCursor {
     return name
   }
 
+  /** Goes into the next value if that is an array. @returns whether it is one */
+  enterArray(): boolean {
+    this.#isFirst = this.#take(OPEN_ARRAY)
+    return this.#isFirst
+  }
+
+  /** Passes over the next item of an array, unchecked. @returns its JSON; undefined at the end of the array, which it leaves */
+  item(): Buffer | undefined {
+    const isFirst = this.#isFirst
+    this.#isFirst = false
+    if (this.#take(CLOSE_ARRAY)) return undefined
+    if (!isFirst && !this.#take(COMMA)) throw this.#unexpected()
+    const start = this.#at
+    this.#skip(Infinity)
+    return this.#bytes.subarray(start, this.#at)
+  }
+
   /**
    * Reads the next value, with all that is in it.
    *
    * @param depthMax levels of objects and arrays; a value with more is left unread, and undefined is returned
    */
   value(depthMax = Infinity): unknown {
-    const bytes = this.#bytes
     const start = this.#at
-    let at = start
+    return this.#skip(depthMax) ? JSON.parse(this.#bytes.toString('utf8', start, this.#at)) : undefined
+  }
+
+  /** Goes to the end of the next value. @returns false, and stays, if it has more than `depthMax` levels */
+  #skip(depthMax: number): boolean {
+    const bytes = this.#bytes
+    let at = this.#at
     for (let depth = 0; at < bytes.length; at++) {
       const byte = bytes[at]
       if (byte === QUOTE) {
         for (at++; at < bytes.length && bytes[at] !== QUOTE; at++) if (bytes[at] === BACKSLASH) at++
       } else if (byte === OPEN_OBJECT || byte === OPEN_ARRAY) {
-        if (++depth > depthMax) return undefined
+        if (++depth > depthMax) return false
       } else if (byte === CLOSE_OBJECT || byte === CLOSE_ARRAY) {
         if (depth-- === 0) break
       } else if (depth === 0 && (byte === COMMA || byte === COLON)) break
     }
     this.#at = at
-    return JSON.parse(bytes.toString('utf8', start, at))
+    return true
   }
 
   /** Checks that only white space is left. */

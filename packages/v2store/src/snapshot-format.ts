@@ -10,12 +10,11 @@
  * etcd panics at the next event.
  */
 import { formatJson } from '@etcd-ts/api'
-import { HISTORY_CAPACITY } from './event-history.ts'
+import { type EventRing, HISTORY_CAPACITY } from './event-history.ts'
 import { eventJson } from './event-json.ts'
 import { childPath } from './path.ts'
 import { formatTime } from './rfc3339.ts'
 import type { TreeNode } from './tree.ts'
-import type { V2Event } from './v2-event.ts'
 import type { V2Stats } from './v2-stats.ts'
 
 export const PERMANENT = '0001-01-01T00:00:00Z'
@@ -32,7 +31,7 @@ export interface ImageParts {
   readonly root: TreeNode
   readonly index: number
   readonly stats: V2Stats
-  readonly history: { readonly events: readonly V2Event[]; readonly front: number }
+  readonly history: EventRing
 }
 
 export function imageOf(parts: ImageParts): V2Image {
@@ -55,8 +54,7 @@ function* chunks({ root, index, stats, history }: ImageParts): Generator<string>
     yield text
     text = ''
   }
-  const { events, front } = history
-  const size = events.length
+  const { events, front, size } = history
   const back = (front + size) % HISTORY_CAPACITY
   const startIndex = events[front]?.node.modifiedIndex ?? 0
   const lastIndex = events[(back + HISTORY_CAPACITY - 1) % HISTORY_CAPACITY]?.node.modifiedIndex ?? 0

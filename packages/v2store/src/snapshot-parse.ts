@@ -1,12 +1,13 @@
 import type { Steps } from '@etcd-ts/platform'
 import { Children } from './children.ts'
 import { parseTime } from './rfc3339.ts'
-import { HISTORY_CAPACITY } from './event-history.ts'
+import { HISTORY_BYTES_MAX, HISTORY_CAPACITY } from './event-history.ts'
 import { Expirations } from './expirations.ts'
 import { JsonCursor } from './json-cursor.ts'
 import { childPath } from './path.ts'
+import { eventBytes } from './sizes.ts'
 import { PERMANENT } from './snapshot-format.ts'
-import type { TreeNode } from './tree.ts'
+import { type TreeNode, treeBytes } from './tree.ts'
 import type { V2Action, V2Event, V2Node } from './v2-event.ts'
 import { type V2Stats, newStats } from './v2-stats.ts'
 
@@ -51,15 +52,17 @@ export function* parseSnapshot(json: Uint8Array): Steps<ParsedSnapshot> {
   // Every number in it is an index or a count, which have no more digits than a double holds.
   const fields: Record<string, unknown> = {}
   let root: TreeNode | undefined
+  let events: V2Event[] = []
   if (cursor.enter()) {
     for (let name = cursor.name(); name !== undefined; name = cursor.name()) {
       if (name === 'Root' && cursor.enter()) root = yield* parseTree(cursor, expirations)
+      else if (name === 'WatcherHub') events = yield* parseHistory(cursor, ['EventHistory', 'Queue'])
       else fields[name] = cursor.value()
     }
   } else cursor.value()
   cursor.end()
   if (root?.children === undefined) throw new Error('the snapshot holds no tree')
-  const { CurrentIndex: index, Stats: stats, WatcherHub: hub } = fields
+  const { CurrentIndex: index, Stats: stats } = fields
   const counts = fieldsOf(stats)
   const parsedStats = newStats()
   for (const name of Object.keys(parsedStats) as (keyof V2Stats)[]) parsedStats[name] = numberOf(counts[name])
@@ -68,7 +71,7 @@ export function* parseSnapshot(json: Uint8Array): Steps<ParsedSnapshot> {
     expirations,
     index: numberOf(index),
     stats: { ...parsedStats, watchers: 0 },
-    events: parseHistory(fieldsOf(fieldsOf(fieldsOf(hub)['EventHistory'])['Queue'])),
+    events,
   }
 }
 
@@ -77,9 +80,12 @@ function* parseTree(cursor: JsonCursor, expirations: Expirations): Steps<TreeNod
   const open = [openNode('', '/')]
   const add = (parent: OpenNode, name: string, fields: Fields, children?: Children<TreeNode>): void => {
     const siblings = parent.children!
-    const node = nodeOf(fields, children, siblings.get(name)?.position ?? positionOf(name, siblings.size))
+    const before = siblings.get(name)
+    const node = nodeOf(fields, children, before?.position ?? positionOf(name, siblings.size))
+    const path = childPath(parent.path, name)
+    siblings.bytes += treeBytes(path.length, node) - treeBytes(path.length, before)
     siblings.set(name, node)
-    if (node.expirationNs !== undefined) expirations.set(childPath(parent.path, name), node.expirationNs)
+    if (node.expirationNs !== undefined) expirations.set(path, node.expirationNs)
   }
   for (let pausedAt = cursor.at; ;) {
     if (cursor.at - pausedAt > BYTES_PER_STEP) {
@@ -133,16 +139,44 @@ function nodeOf(fields: Fields, children: Children<TreeNode> | undefined, positi
   }
 }
 
-function parseHistory({ Events: events, Size: size, Front: front, Capacity: capacity }: Fields): V2Event[] {
-  if (!Array.isArray(events)) return []
-  const room = numberOf(capacity) || HISTORY_CAPACITY
-  const parsed: V2Event[] = []
-  for (let i = 0; i < Math.min(numberOf(size), room); i++) {
-    const event: unknown = events[(numberOf(front) + i) % room]
-    if (event === null || event === undefined) throw new Error('the snapshot holds fewer events than it says')
-    parsed.push(parseEvent(fieldsOf(event)))
+/** Reads the next value, in which the members `names` lead to the ring of events. @returns the events, oldest first */
+function* parseHistory(cursor: JsonCursor, names: readonly string[]): Steps<V2Event[]> {
+  if (!cursor.enter()) {
+    cursor.value()
+    return []
   }
-  return parsed
+  const fields: Record<string, unknown> = {}
+  let events: V2Event[] = []
+  let ring: Buffer[] | undefined
+  for (let name = cursor.name(); name !== undefined; name = cursor.name()) {
+    if (name === names[0]) events = yield* parseHistory(cursor, names.slice(1))
+    else if (names.length === 0 && name === 'Events' && cursor.enterArray()) {
+      ring = []
+      for (let item = cursor.item(); item !== undefined; item = cursor.item()) {
+        ring.push(item)
+        if (item.length > BYTES_PER_STEP) yield
+      }
+    } else fields[name] = cursor.value()
+  }
+  return ring === undefined ? events : yield* newestEvents(ring, fields)
+}
+
+/** Parses no more events than the history keeps: a snapshot may have gigabytes of them. @param ring the JSON of each place */
+function* newestEvents(ring: readonly Buffer[], queue: Fields): Steps<V2Event[]> {
+  const room = numberOf(queue['Capacity']) || HISTORY_CAPACITY
+  const front = numberOf(queue['Front'])
+  const events: V2Event[] = []
+  let bytes = 0
+  for (let i = Math.min(numberOf(queue['Size']), room) - 1; i >= 0 && bytes <= HISTORY_BYTES_MAX; i--) {
+    const json = ring[(front + i) % room]?.toString() ?? 'null'
+    const fields: unknown = JSON.parse(json)
+    if (fields === null) throw new Error('the snapshot holds fewer events than it says')
+    const event = parseEvent(fieldsOf(fields))
+    events.push(event)
+    bytes += eventBytes(event)
+    if (json.length > BYTES_PER_STEP) yield
+  }
+  return events.reverse()
 }
 
 function parseEvent({ action, node, prevNode, refresh }: Fields): V2Event {

@@ -1,4 +1,5 @@
 import { Children } from './children.ts'
+import { nodeBytes } from './sizes.ts'
 
 /** A file or directory. It never changes, except for the children of a directory; those of a frozen tree never do, see `Tree`. */
 export interface TreeNode {
@@ -46,10 +47,9 @@ export class Tree {
     names: readonly string[],
     changes: Partial<Omit<TreeNode, 'generation' | 'position' | 'children'>>,
   ): TreeNode {
-    const children = this.#writable(names.slice(0, -1))
-    const name = names.at(-1) as string
-    const changed = { ...this.#owned(children.get(name) as TreeNode), ...changes }
-    children.set(name, changed)
+    const way = this.#writable(names)
+    const changed = { ...this.#owned(way.levels.at(-1)!.get(names.at(-1)!)!), ...changes }
+    put(way, names, changed)
     return changed
   }
 
@@ -64,25 +64,43 @@ export class Tree {
       expirationNs,
       children: isDirectory ? new Children() : undefined,
     }
-    this.#writable(names.slice(0, -1), index).set(names.at(-1) as string, added)
+    put(this.#writable(names, index), names, added)
     return added
   }
 
   remove(names: readonly string[]): void {
-    this.#writable(names.slice(0, -1)).delete(names.at(-1) as string)
+    put(this.#writable(names), names, undefined)
   }
 
-  /** The children of the directory at `names`, which may be changed. Missing directories are made, with `index`. */
-  #writable(names: readonly string[], index = 0): Children<TreeNode> {
-    this.#root = this.#owned(this.#root)
-    let children = this.#root.children as Children<TreeNode>
-    for (const name of names) {
-      const child = children.get(name)
-      const own = child === undefined ? newDirectory(index, this.#generation) : this.#owned(child)
-      if (own !== child) children.set(name, own)
-      children = own.children as Children<TreeNode>
+  /** Returns by how many bytes the tree would grow if `node` were put at `names`. It is negative if a larger one is there. */
+  growth(names: readonly string[], { isDirectory, value }: Omit<NewNode, 'expirationNs'>): number {
+    let bytes = 0
+    let pathLength = 0
+    let node: TreeNode | undefined = this.#root
+    for (let i = 0; i < names.length; i++) {
+      pathLength += 1 + names[i]!.length
+      node = node?.children?.get(names[i]!)
+      if (node === undefined && i < names.length - 1) bytes += nodeBytes(pathLength, '', true)
     }
-    return children
+    if (node?.children !== undefined) return 0 // a directory is never replaced
+    return bytes + nodeBytes(pathLength, value, isDirectory) - treeBytes(pathLength, node)
+  }
+
+  /** Makes the directories above `names` writable. Missing ones are made, with `index`. */
+  #writable(names: readonly string[], index = 0): Way {
+    this.#root = this.#owned(this.#root)
+    const levels = [this.#root.children!]
+    let made = 0
+    for (let i = 0; i < names.length - 1; i++) {
+      const name = names[i]!
+      const child = levels[i]!.get(name)
+      const own = child === undefined ? newDirectory(index, this.#generation) : this.#owned(child)
+      if (child === undefined) made++
+      // The name is a slice that keeps the whole path in memory, and a new directory may outlive the node at that path.
+      if (own !== child) levels[i]!.set(child === undefined ? structuredClone(name) : name, own)
+      levels.push(own.children!)
+    }
+    return { levels, made }
   }
 
   #owned(node: TreeNode): TreeNode {
@@ -90,6 +108,35 @@ export class Tree {
     const children = node.children?.copy()
     return { ...node, generation: this.#generation, children }
   }
+}
+
+/** The directories above a node. */
+interface Way {
+  /** The children of each, from the root on. */
+  readonly levels: readonly Children<TreeNode>[]
+  /** How many of the last ones are new, and not counted in the sizes of those above them yet. */
+  readonly made: number
+}
+
+/** Puts `node` at `names`, or with undefined removes what is there, and corrects the sizes above it. */
+function put({ levels, made }: Way, names: readonly string[], node: TreeNode | undefined): void {
+  const siblings = levels.at(-1)!
+  const name = names.at(-1)!
+  const before = node === undefined ? siblings.delete(name) : siblings.set(name, node)
+  let pathLength = names.length
+  for (const { length } of names) pathLength += length
+  let growth = treeBytes(pathLength, node) - treeBytes(pathLength, before)
+  for (let i = levels.length - 1; i >= 0; i--) {
+    levels[i]!.bytes += growth
+    pathLength -= 1 + names[i]!.length
+    if (i >= levels.length - made) growth += nodeBytes(pathLength, '', true)
+  }
+}
+
+/** Returns the estimated size of a node and of everything below it. */
+export function treeBytes(pathLength: number, node: TreeNode | undefined): number {
+  if (node === undefined) return 0
+  return nodeBytes(pathLength, node.value, node.children !== undefined) + (node.children?.bytes ?? 0)
 }
 
 export function newDirectory(index: number, generation: number): TreeNode {

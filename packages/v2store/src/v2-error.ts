@@ -11,6 +11,8 @@ const errors = {
   directoryNotEmpty: [108, 'Directory not empty'],
   existingPeerAddress: [109, 'Peer address has existed'],
   unauthorized: [110, 'The request requires user authentication'],
+  /** Not one of etcd's, whose store has no limit. */
+  storeFull: [190, 'The v2 store is full'],
   valueRequired: [200, 'Value is Required in POST form'],
   prevValueRequired: [201, 'PrevValue is Required in POST form'],
   ttlNotANumber: [202, 'The given TTL in POST form is not a number'],

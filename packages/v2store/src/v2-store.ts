@@ -6,7 +6,7 @@ import { namesOf, pathOf } from './path.ts'
 import { listNode, showNode, showTree } from './show-node.ts'
 import { type V2Image, imageOf } from './snapshot-format.ts'
 import { type ParsedSnapshot, parseSnapshot } from './snapshot-parse.ts'
-import { Tree, type TreeNode, newDirectory } from './tree.ts'
+import { Tree, type TreeNode, newDirectory, treeBytes } from './tree.ts'
 import { V2Code, V2Error } from './v2-error.ts'
 import type { V2Action, V2Event, V2Node, V2Reading } from './v2-event.ts'
 import { COUNTERS, type Operation, type V2Stats, newStats } from './v2-stats.ts'
@@ -75,6 +75,22 @@ export class V2Store {
 
   get stats(): Readonly<V2Stats> {
     return { ...this.#stats, watchers: this.#hub.size }
+  }
+
+  /** The estimated memory of all nodes, in bytes. The history is not included. */
+  get sizeBytes(): number {
+    return this.#tree.root.children!.bytes
+  }
+
+  /** Returns by how many bytes a write would raise `sizeBytes` if it succeeded. It is negative if a file gets shorter. */
+  growth(path: string, { unique = false, dir = false, value }: V2CreateOptions): number {
+    return this.#tree.growth(this.#namesToCreate(path, unique), { isDirectory: dir, value })
+  }
+
+  #namesToCreate(path: string, isUnique: boolean): string[] {
+    const names = namesOf(path)
+    if (isUnique) names.push(String(this.#index + 1).padStart(20, '0'))
+    return names
   }
 
   /** Whether any node will expire. */
@@ -149,8 +165,7 @@ export class V2Store {
   /** Makes a node and any missing directories above it. @throws V2Error `nodeExists`, `rootReadOnly` */
   create(path: string, { unique = false, dir = false, value, expirationNs }: V2CreateOptions): V2Event {
     return this.#counted('create', () => {
-      const names = namesOf(path)
-      if (unique) names.push(String(this.#index + 1).padStart(20, '0'))
+      const names = this.#namesToCreate(path, unique)
       return this.#add('create', names, this.#existing(names), { dir, value, expirationNs })
     })
   }
@@ -286,13 +301,17 @@ export class V2Store {
   }
 
   #addNamespaces(): void {
-    const { children } = this.#tree.root
+    const children = this.#tree.root.children!
     // Behind what a snapshot had, and before what the first change adds.
     for (const [name, position] of [
       ['0', -1],
       ['1', 0],
-    ] as const)
-      if (children?.get(name) === undefined) children?.set(name, { ...newDirectory(0, 0), position })
+    ] as const) {
+      if (children.get(name) !== undefined) continue
+      const directory = { ...newDirectory(0, 0), position }
+      children.set(name, directory)
+      children.bytes += treeBytes(`/${name}`.length, directory)
+    }
   }
 
   #counted<Result>(operation: Operation, run: () => Result): Result {

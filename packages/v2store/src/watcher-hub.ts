@@ -2,6 +2,7 @@ import { SortedMap } from '@etcd-ts/platform'
 import { V2Code, V2Error } from './v2-error.ts'
 import type { V2Event } from './v2-event.ts'
 import { compareUtf8, isHiddenBelow, pathsBelow } from './path.ts'
+import { type EventReader, UnreadEvents } from './unread-events.ts'
 
 /** How many unread events a watcher can have. With one more it ends. */
 const UNREAD_MAX = 100
@@ -16,13 +17,13 @@ export interface V2WatchOptions {
 }
 
 /**
- * The reason why a watcher has ended: it had too many unread events, a snapshot has replaced the store, its only event has come
+ * The reason why a watcher has ended: it had too many or too large unread events, a snapshot has replaced the store, its only event has come
  * (from the store or from the history), or somebody has closed it.
  */
 export type V2WatchEnd = 'overrun' | 'recovered' | 'done' | 'closed'
 
 /** Collects events for a client: up to 100, until somebody takes them. */
-export class V2Watcher {
+export class V2Watcher implements EventReader {
   readonly path: string
   readonly recursive: boolean
   readonly stream: boolean
@@ -36,13 +37,16 @@ export class V2Watcher {
   onReady: (() => void) | undefined
   readonly #unread: V2Event[] = []
   readonly #leave: (watcher: V2Watcher) => void
+  readonly #readers: Set<EventReader> | undefined
   #end: V2WatchEnd | undefined
 
+  /** @param readers has this watcher while it has unread events */
   constructor(
     path: string,
     { recursive, stream, sinceIndex }: V2WatchOptions,
     startIndex: number,
     leave: (watcher: V2Watcher) => void,
+    readers?: Set<EventReader>,
   ) {
     this.path = path
     this.recursive = recursive
@@ -50,6 +54,12 @@ export class V2Watcher {
     this.sinceIndex = sinceIndex
     this.startIndex = startIndex
     this.#leave = leave
+    this.#readers = readers
+  }
+
+  /** The events that were not taken yet, oldest first. */
+  get unread(): readonly V2Event[] {
+    return this.#unread
   }
 
   /** Set once no more events will come; those that are unread can still be taken. */
@@ -64,11 +74,20 @@ export class V2Watcher {
 
   /** The oldest event that was not taken yet. */
   take(): V2Event | undefined {
+    if (this.#unread.length === 1) this.#readers?.delete(this)
     return this.#unread.shift()
   }
 
   close(): void {
+    this.#readers?.delete(this)
     this.finish('closed')
+  }
+
+  /** For the store: drops the unread events, and ends the watcher. */
+  abandon(): void {
+    this.#unread.length = 0
+    this.#readers?.delete(this)
+    this.finish('overrun')
   }
 
   /** For the store: tells the watcher of an event, without asking whether it wants it. */
@@ -77,7 +96,7 @@ export class V2Watcher {
       this.finish('overrun')
       return
     }
-    this.#unread.push(event)
+    if (this.#unread.push(event) === 1) this.#readers?.add(this)
     if (this.stream) this.onReady?.()
     else this.finish('done')
   }
@@ -94,6 +113,7 @@ export class V2Watcher {
 /** Holds all watchers, by the path that they watch. */
 export class WatcherHub {
   readonly #byPath = new SortedMap<string, Set<V2Watcher>>(compareUtf8)
+  readonly #unread = new UnreadEvents()
   #size = 0
 
   get size(): number {
@@ -101,7 +121,8 @@ export class WatcherHub {
   }
 
   add(path: string, options: V2WatchOptions, startIndex: number): V2Watcher {
-    const watcher = new V2Watcher(path, options, startIndex, (watcher) => this.#remove(watcher))
+    const leave = (watcher: V2Watcher): void => this.#remove(watcher)
+    const watcher = new V2Watcher(path, options, startIndex, leave, this.#unread.readers)
     const watchers = this.#byPath.get(path)
     if (watchers === undefined) this.#byPath.set(path, new Set([watcher]))
     else watchers.add(watcher)
@@ -111,6 +132,7 @@ export class WatcherHub {
 
   /** Tells an event to the watchers of its key and of the directories above. */
   notify(event: V2Event): void {
+    this.#unread.makeRoomFor(event)
     if (this.#size === 0) return
     const { key } = event.node
     this.#notifyAt('/', event, { isForced: false })
