@@ -6,6 +6,8 @@ import type { Logger } from '../log/index.ts'
 /** An eighth of etcd's: a message of more small entries would take a turn of the event loop too long. */
 const MESSAGE_BYTES_MAX = 128 * 1024
 const INFLIGHT_MESSAGES_MAX = 512
+/** As in etcd. A leader with so many bytes of entries that are not applied takes no more: proposals wait, and time out. */
+const UNAPPLIED_BYTES_MAX = 1024 * 1024 * 1024
 
 export interface RawNodeOptions {
   readonly memberId: bigint
@@ -31,6 +33,7 @@ export function newRawNode(options: RawNodeOptions): RawNode {
     asyncStorageWrites: true,
     maxSizePerMessage: MESSAGE_BYTES_MAX,
     maxInflightMessages: INFLIGHT_MESSAGES_MAX,
+    maxUncommittedSize: UNAPPLIED_BYTES_MAX,
     checkQuorum: true,
     preVote: config.preVote,
     random,

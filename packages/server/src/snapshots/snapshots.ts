@@ -21,6 +21,8 @@ const SENDING_MAX = 16
 const KEEP_LOG_AFTER_SENDING_MS = 30_000
 /** Snapshots are larger than this only if they hold many keys of API 2. */
 const SMALL_BYTES = 1024 * 1024
+/** A larger snapshot is not written again before the log has grown by this many times its size. */
+const LOG_PER_SNAPSHOT = 2
 
 export interface SnapshotsParts extends StateParts {
   /** The folder of the `.snap` files and the states. */
@@ -49,8 +51,8 @@ export class Snapshots implements SnapshotKeeper {
   readonly #parts: SnapshotsParts
   /** Index of the newest snapshot, own or received. */
   #index: number
-  /** Whether the last snapshot that was taken was small. */
-  #isSmall = true
+  /** `wal.bytesWritten` from which on a new segment of the log is worth a snapshot. */
+  #worthwhileAtBytes = 0
   #taking: Promise<void> | undefined
   readonly #recentLog: RecentLog
   readonly #sendingTo = new Set<bigint>()
@@ -69,7 +71,7 @@ export class Snapshots implements SnapshotKeeper {
 
   /** Takes a snapshot if it is time for one. */
   applied(last: Entry): void {
-    if (this.#mayCutLog()) this.#recentLog.applied(last)
+    this.#recentLog.applied(last, !this.#mayCutLog())
     if (this.#taking !== undefined || !this.#isDue(last)) return
     this.#taking = this.#take(last)
       .catch((error: unknown) => this.#parts.tasks.fail(error))
@@ -89,13 +91,15 @@ export class Snapshots implements SnapshotKeeper {
     const { config, wal } = this.#parts
     if (term === 1) return false
     if (index - this.#index > config.snapshotCount) return true
-    return this.#isSmall && this.#index < wal.segmentIndex && wal.segmentIndex <= index
+    const hasNewSegment = this.#index < wal.segmentIndex && wal.segmentIndex <= index
+    return hasNewSegment && wal.bytesWritten >= this.#worthwhileAtBytes
   }
 
   /** Writes a snapshot of everything up to an entry, so that the log before it can be cut. */
   async #take({ index, term }: Entry): Promise<void> {
     const { backend, snapshotStore, wal, log, logger, applier, clock, cluster } = this.#parts
     const { confState } = applier
+    const { bytesWritten } = wal
     const data = await encodeV2Snapshot(cluster.v2.image(), clock)
     // The snapshot refers to the backend's state, which must therefore be on the disk first.
     await backend.commit()
@@ -106,7 +110,7 @@ export class Snapshots implements SnapshotKeeper {
     wal.releaseTo(index)
     if (index > log.snapshot().metadata.index) log.createSnapshot(index, confState, undefined)
     this.#index = index
-    this.#isSmall = data.length <= SMALL_BYTES
+    this.#worthwhileAtBytes = data.length <= SMALL_BYTES ? 0 : bytesWritten + LOG_PER_SNAPSHOT * data.length
     logger.info('saved snapshot', { 'snapshot-index': index })
     if (!this.#mayCutLog()) return
     const compactIndex = index - this.#parts.config.snapshotCatchupEntries

@@ -1,0 +1,39 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { EntryType, MemoryStorage, emptySnapshot } from '@etcd-ts/raft'
+import type { RaftLoop } from '../raft/raft-loop.ts'
+import { RecentLog } from './recent-log.ts'
+
+const MIB = 1024 * 1024
+
+for (const { name, entryBytes, voters = 3, isBehind = false, isTransferring = false, kept } of [
+  { name: '16 MiB of small entries', entryBytes: 992, kept: 16 * 1024 },
+  { name: '--snapshot-catchup-entries at a member that is alone', entryBytes: 992, voters: 1, kept: 5000 },
+  { name: '--snapshot-catchup-entries of ordinary entries', entryBytes: 10_000, kept: 5000 },
+  { name: 'about 80 MiB of large entries', entryBytes: MIB, kept: 79 },
+  { name: '256 MiB for a follower that is behind', entryBytes: MIB, isBehind: true, kept: 256 },
+  { name: '1 GiB while a follower receives the state', entryBytes: MIB, isTransferring: true, kept: 1024 },
+]) {
+  void test(`the log in memory keeps ${name}`, () => {
+    const log = new MemoryStorage()
+    const progress = new Map([[2n, { match: 0, recentActive: isBehind }]])
+    const ids = Array.from({ length: voters }, (_, i) => BigInt(i + 1))
+    const recent = new RecentLog({
+      log,
+      loop: { status: () => ({ progress }) as unknown as ReturnType<RaftLoop['status']> },
+      applier: { confState: { ...emptySnapshot().metadata.confState, voters: ids } },
+      config: { snapshotCatchupEntries: 5000 },
+    })
+    const data = new Uint8Array(entryBytes)
+    for (let index = 1; index <= 3 * kept; index++) {
+      const entry = { type: EntryType.EntryNormal, term: 1, index, data }
+      log.append([entry])
+      recent.applied(entry, isTransferring)
+      const length = index - log.firstIndex() + 1
+      assert.ok(
+        length >= Math.min(index, kept) && length <= kept + (2 * MIB) / entryBytes,
+        `${length} entries`,
+      )
+    }
+  })
+}
