@@ -2,6 +2,8 @@ import { ApiError, etcdserverpb } from '@etcd-ts/api'
 import type { Backend } from '@etcd-ts/backend'
 
 const BUCKET = 'alarm'
+/** Clients may raise alarms for any member id and type, and every Status response lists them all. */
+const ALARMS_MAX = 1000
 
 /** The active alarms of all members: in the backend and, because every write checks them, in memory. */
 export class Alarms {
@@ -33,6 +35,13 @@ export class Alarms {
     return [...this.#active.values()].filter(
       (alarm) => type === etcdserverpb.AlarmType.NONE || alarm.alarm === type,
     )
+  }
+
+  /** Checks a client's request before it is proposed. @throws Error if it would raise one alarm too many */
+  checkRoom(request: etcdserverpb.AlarmRequest): void {
+    if (request.action !== etcdserverpb.AlarmAction.ACTIVATE) return
+    if (this.#active.size < ALARMS_MAX || this.#active.has(keyOf(request))) return
+    throw new Error(`etcdserver: too many alarms: ${ALARMS_MAX} are active; disarm some first`)
   }
 
   /** @returns the alarm, even if it was active before */
