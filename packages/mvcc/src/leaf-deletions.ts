@@ -24,11 +24,14 @@ export class LeafDeletions {
   readonly #noted = new Map<number, LeafDeletion>()
   /** Those whose rows are not written, in their order. */
   readonly #unwritten = new Set<LeafDeletion>()
+  /** The revision of the last one that was added. */
+  #lastMain = 0
 
   add(leaf: number, main: number, sub: number): void {
     const deletion = { leaf, main, sub, ids: undefined }
     this.#noted.set(leaf, deletion)
     this.#unwritten.add(deletion)
+    this.#lastMain = main
   }
 
   /** Whether the keys of any leaf still have to get their deletions. */
@@ -54,8 +57,13 @@ export class LeafDeletions {
     return deletion
   }
 
-  /** The last revision before the first one of which rows are missing; `newest` if there is none. */
-  completeRevision(newest: number): number {
+  /**
+   * The last revision before the first one of which rows are missing; `newest` if there is none.
+   *
+   * @param from for somebody who reads from this revision on, and so may be past all that are missing
+   */
+  completeRevision(newest: number, from = 0): number {
+    if (from > this.#lastMain) return newest
     for (const { main } of this.#unwritten) return main - 1
     return newest
   }

@@ -158,7 +158,12 @@ export class MvccStore {
 
   /** The newest revision whose changes can be read. Those of a large deletion come a little later. */
   get readableRevision(): number {
-    return this.#rows.index.deletions.completeRevision(this.#revision)
+    return this.readableUntil(0)
+  }
+
+  /** Does the same as `readableRevision` for somebody who reads from a revision on: deletions before that are not in the way. */
+  readableUntil(from: number): number {
+    return this.#rows.index.deletions.completeRevision(this.#revision, from)
   }
 
   /** Revisions below this one cannot be read; -1 before the first compaction. */
@@ -418,7 +423,7 @@ export class MvccStore {
   }
 
   /**
-   * Reads the changes since a revision, which is `readableRevision` at most, oldest first, and always whole revisions. Compactions
+   * Reads the changes since a revision, up to `readableUntil` at most, oldest first, and always whole revisions. Compactions
    * wait until it ends.
    *
    * @param limits the call ends with the revision that reaches one of them
@@ -436,7 +441,7 @@ export class MvccStore {
   ): Steps<number> {
     if (from < this.retainedRevision) throw new ApiError('compacted')
     const reading = new ChangeReading(this.#rows, limits, isWanted, parts)
-    const steps = reading.read(from, this.readableRevision, CHANGES_A_ROW * this.#rowsPerStep)
+    const steps = reading.read(from, this.readableUntil(from), CHANGES_A_ROW * this.#rowsPerStep)
     const next = yield* this.#longReads.run(steps, from, this.#present.signal)
     // Not from within the scan: who looks at changes may read the store.
     for (const { revision, changes } of reading.found) visit(revision, changes)

@@ -9,12 +9,12 @@ export class TurnClock implements Clock {
   readonly setTimer = (delayMs: number, run: () => void): Timer => systemClock.setTimer(delayMs, run)
   readonly sleep = (delayMs: number): Promise<boolean> => systemClock.sleep(delayMs)
   #soon: (() => void)[] = []
-  #nowMs = 0
+  nowMs = 0
   /** So long does it take to look. */
   lookMs = 0
 
   monotonicMs(): number {
-    return (this.#nowMs += this.lookMs)
+    return (this.nowMs += this.lookMs)
   }
 
   soon(run: () => void): void {

@@ -18,6 +18,8 @@ const PREV_KV_TAG = 0x1a
 
 /** Bits that say which changes a watcher wants, and whether with the previous pair. */
 export const Wants = { prevKv: 1, noPut: 2, noDelete: 4 } as const
+/** Greater than any combination of `Wants`. */
+export const WANTS_END = 8
 
 /** Space before the events of a batch, for the beginning of each watcher's response. */
 export const BATCH_HEAD_BYTES = 80

@@ -10,29 +10,42 @@ import type { Round } from './round.ts'
 import type { WatchGroup } from './watch-index.ts'
 import type { Watcher } from './watcher.ts'
 
+/** Bound on the encoded events of a revision, beside those for the first watcher. Overlapping ranges each have a copy. */
+const OTHER_BATCHES_BYTES_MAX = 64 * 1024 * 1024
+
 /** The events of a large revision for the watchers of a group that want the same. */
-class LargeBatch implements WatchBatch {
+export class LargeBatch implements WatchBatch {
   readonly revision: number
+  /** Bits of `Wants`. */
+  readonly wants: number
   readonly pieces: Uint8Array[] = []
   readonly to = Infinity
   count = 0
-  #size = BATCH_HEAD_BYTES
+  /** Of the pieces. */
+  sizeBytes = 0
+  /** Set if no message can hold the events. It has no pieces then. */
+  isTooLarge = false
 
-  constructor(revision: number) {
+  constructor(revision: number, wants: number) {
     this.revision = revision
+    this.wants = wants
   }
 
   get bytes(): Uint8Array {
     return Buffer.concat([new Uint8Array(BATCH_HEAD_BYTES), ...this.pieces])
   }
 
-  /** @param part undefined if that alone is too large to be sent @returns false if the whole is */
-  add(part: WatchBatch | undefined): boolean {
-    if (part === undefined) return false
-    if (part.count > 0) this.pieces.push(part.bytes.subarray(BATCH_HEAD_BYTES))
-    this.count += part.count
-    this.#size += part.bytes.length - BATCH_HEAD_BYTES
-    return this.#size <= MESSAGE_BYTES_MAX
+  /** @param part undefined if that alone is too large to be sent */
+  add(part: WatchBatch | undefined): void {
+    if (part === undefined || this.sizeBytes + part.bytes.length > MESSAGE_BYTES_MAX) {
+      this.isTooLarge = true
+      this.pieces.length = 0
+      this.sizeBytes = 0
+    } else if (part.count > 0) {
+      this.pieces.push(part.bytes.subarray(BATCH_HEAD_BYTES))
+      this.count += part.count
+      this.sizeBytes += part.bytes.length - BATCH_HEAD_BYTES
+    }
   }
 }
 
@@ -42,16 +55,22 @@ class LargeBatch implements WatchBatch {
  */
 export class LargeRound {
   readonly revision: number
-  /** By group, and by what is wanted of its events. A batch that is too large to be sent is taken out. */
+  /** By group and `Watcher.batchKind`. A batch for which there is no memory is taken out. */
   readonly #batches = new Map<WatchGroup, Map<number, LargeBatch>>()
+  /** It is never taken out, so each reading of the revision serves somebody. */
+  readonly #first: LargeBatch | undefined
+  #otherBytes = 0
 
   /** @param newest revision of the store, for the headers */
   constructor(revision: number, newest: number, watchers: readonly Watcher[]) {
     this.revision = revision
-    for (const { group, wants, next } of watchers) {
+    for (const watcher of watchers) {
+      const { group, wants, batchKind, next } = watcher
       if (group === undefined || next > revision) continue
       const batches = this.#batches.get(group) ?? new Map<number, LargeBatch>()
-      if (!batches.has(wants)) batches.set(wants, new LargeBatch(newest))
+      if (!batches.has(batchKind))
+        batches.set(batchKind, new LargeBatch(watcher.headerRevision(newest) ?? revision, wants))
+      this.#first ??= batches.get(batchKind)
       this.#batches.set(group, batches)
     }
   }
@@ -61,16 +80,22 @@ export class LargeRound {
     for (const [group, { events }] of rounds) {
       const batches = this.#batches.get(group)
       if (batches === undefined) continue
-      for (const [wants, batch] of batches) {
-        if (!batch.add(yield* encodeBatchInSteps(events, 0, wants, undefined, readPrevKv)))
-          batches.delete(wants)
+      for (const [kind, batch] of batches) {
+        if (batch.isTooLarge) continue
+        const bytesBefore = batch.sizeBytes
+        batch.add(yield* encodeBatchInSteps(events, 0, batch.wants, undefined, readPrevKv))
+        if (batch !== this.#first) this.#otherBytes += batch.sizeBytes - bytesBefore
+        if (this.#otherBytes > OTHER_BATCHES_BYTES_MAX) {
+          this.#otherBytes -= batch.sizeBytes
+          batches.delete(kind)
+        }
         yield
       }
     }
   }
 
-  /** @returns the events for one of the watchers that wait for this revision; undefined if they are too large to be sent */
-  batchOf(group: WatchGroup, { wants }: Watcher): WatchBatch | undefined {
-    return this.#batches.get(group)?.get(wants)
+  /** @returns the events for one of the watchers that wait for this revision; undefined if it has to read the revision again */
+  batchOf(group: WatchGroup, { batchKind }: Watcher): LargeBatch | undefined {
+    return this.#batches.get(group)?.get(batchKind)
   }
 }

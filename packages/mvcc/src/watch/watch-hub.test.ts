@@ -6,7 +6,7 @@ import type { MvccStore } from '../store.ts'
 import { TestStore, bytes, deleteRequest, putOp, putRequest, txnRequest } from '../testing/test-store.ts'
 import { type WatchBatch, Wants } from './event.ts'
 import { TurnClock, eventsOf } from '../testing/watches.ts'
-import { WatchHub } from './watch-hub.ts'
+import { GRACE_MS, WatchHub } from './watch-hub.ts'
 import { WatchReceiver, Watcher } from './watcher.ts'
 
 /** Events as `KEY@REVISION`, `-KEY@REVISION` for a deletion, with `<VALUE` for what was there before. */
@@ -286,6 +286,7 @@ void describe('watchers that are behind', () => {
     assert.deepEqual(receiver.got.sort(), ['a@3 a@4 a@5', 'compacted 3'])
     put('a', 'a')
     clock.turn()
+    clock.nowMs += GRACE_MS
     await store.compact(6n)
     hub.resume(held)
     held.room = Infinity
@@ -295,12 +296,125 @@ void describe('watchers that are behind', () => {
     put('a')
     clock.turn()
     put('a')
+    clock.turn()
+    clock.nowMs += GRACE_MS
     await store.compact(9n)
     hub.resume(held)
     clock.turn()
     assert.deepEqual(held.got.slice(2), ['compacted 9'])
     assert.equal(hub.watchers, 1)
   })
+})
+
+void describe('a compaction', () => {
+  /** A watcher that is held, and lacks revisions 3 and 4. */
+  async function held(scope: Scope): Promise<Fixture> {
+    const fixture = await open(scope)
+    const { clock, receiver, watch, put } = fixture
+    watch('a', { wants: Wants.prevKv })
+    receiver.room = 1
+    for (let i = 0; i < 3; i++) {
+      put('a')
+      clock.turn()
+    }
+    return fixture
+  }
+
+  void test('in the turn of a change leaves its previous pair to synced watchers', async (context) => {
+    const { store, clock, receiver, watch, put } = await open(context)
+    watch('a', { wants: Wants.prevKv })
+    put('a', 'a')
+    const compacted = store.compact(3n)
+    await store.hashKv(0n) // time for it to begin
+    clock.turn()
+    await compacted
+    assert.deepEqual(receiver.got, ['a@2 a@3<a2'])
+  })
+
+  void test('waits for a client that reads again within the grace period, and for no new watcher', async (context) => {
+    const { store, hub, clock, receiver, watch } = await held(context)
+    clock.nowMs += GRACE_MS - 1
+    const compacted = store.compact(4n)
+    await store.hashKv(0n)
+    const late = new Receiver()
+    watch('a', { start: 3, to: late })
+    receiver.room = Infinity
+    hub.resume(receiver)
+    while (clock.turn());
+    await compacted
+    assert.deepEqual([receiver.got, late.got], [['a@2', 'a@3<a2 a@4<a3'], ['compacted 4']])
+  })
+
+  void test('does not wait longer, even if the client reads now and then', async (context) => {
+    const { store, hub, clock, receiver } = await held(context)
+    const compacted = store.compact(4n)
+    for (let i = 0; i < 2; i++) {
+      clock.nowMs += GRACE_MS / 2
+      receiver.resumed = () => (receiver.isFull = true) // another watcher has filled it
+      hub.resume(receiver)
+      while (clock.turn());
+      assert.deepEqual(receiver.got, i === 0 ? ['a@2'] : ['a@2', 'compacted 4'])
+    }
+    await compacted
+  })
+})
+
+void describe('during a large deletion', () => {
+  const KEYS = 5000
+
+  async function filled(scope: Scope): Promise<Fixture> {
+    const fixture = await open(scope)
+    for (let i = 0; i < KEYS; i++) fixture.put(`k${i}`)
+    return fixture
+  }
+
+  void test('watchers of other keys do not wait for its rows, whenever they start', async (context) => {
+    const { store, hub, clock, receiver, watch, put } = await filled(context)
+    watch('a')
+    watch('k1x')
+    watch('k1x', { end: 'k1y' })
+    watch('k', { end: 'l', to: new Receiver() })
+    const { revision } = store.deleteRange(deleteRequest('k', 'l'))
+    watch('a', { start: revision })
+    assert.equal(hub.behind, 1)
+    put('a')
+    watch('a', { start: revision + 1 })
+    while (clock.turn());
+    assert.equal(store.readableRevision, revision - 1)
+    assert.deepEqual(receiver.got, Array(3).fill(`a@${revision + 1}`))
+  })
+
+  void test('overlapping ranges take turns when their events do not fit into memory together', async (context) => {
+    const { store, clock, watch } = await open(context)
+    for (let i = 0; i < 1100; i++) store.put(putRequest(`k${i}`, 'v'.repeat(10_000)))
+    const { revision } = store.deleteRange(deleteRequest('k', 'l'))
+    const reads = context.mock.method(store, 'readChanges').mock
+    const receivers = Array.from({ length: 8 }, () => new Receiver())
+    for (const [i, to] of receivers.entries())
+      watch('k', { end: `l${i}`, start: revision, wants: Wants.prevKv, to })
+    while (clock.turn());
+    assert.equal(reads.callCount(), 2)
+    for (const { batches } of receivers)
+      assert.deepEqual(
+        batches.map(({ count }) => count),
+        [1100],
+      )
+  })
+})
+
+void test('thousands of overlapping ranges get a busy turn from the history, some at a time', async (context) => {
+  const { store, hub, clock, receiver, watch, put } = await open(context)
+  const counts = new Map<Watcher, number>()
+  receiver.send = (watcher, { count }) => Boolean(counts.set(watcher, (counts.get(watcher) ?? 0) + count))
+  for (let i = 0; i < 2100; i++) watch('a', { end: `b${i}`, wants: Wants.noPut })
+  for (let i = 0; i < 999; i++) put('a')
+  store.deleteRange(deleteRequest('a'))
+  const reads = context.mock.method(store, 'readChanges').mock
+  hub.tellChanges()
+  assert.equal(hub.behind, 2100)
+  while (clock.turn());
+  assert.equal(reads.callCount(), 2)
+  assert.deepEqual([...counts.values()], Array(2100).fill(1))
 })
 
 void test('a revision that is too large for a message ends its watchers, and no others', async (context) => {

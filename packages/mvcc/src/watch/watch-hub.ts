@@ -2,8 +2,9 @@ import { type Clock, LongWork, type Steps } from '@etcd-ts/platform'
 import type { Change } from '../results.ts'
 import type { MvccStore } from '../store.ts'
 import { EVENTS_PER_STEP, type WatchBatch, WatchEvent, encodeBatch } from './event.ts'
+import { HeldWatchers } from './held-watchers.ts'
 import { LargeRound } from './large-round.ts'
-import { type Round, encodeRound } from './round.ts'
+import { type Round, encodeFirstBatch } from './round.ts'
 import { TurnTime } from './turn-time.ts'
 import { type WatchGroup, WatchIndex } from './watch-index.ts'
 import type { WatchReceiver, Watcher, WatcherState } from './watcher.ts'
@@ -23,6 +24,14 @@ const STEP_LIMITS = { rowsMax: 3000, changesMax: 1000, bytesMax: 256 * 1024 }
 const LARGE_REVISION_STEPS = 8
 /** Watchers that get a piece of history in one step. */
 const WATCHERS_PER_STEP = 16
+/** An event takes memory in each range that it belongs to. These bound the ranges of a piece of history, and the matches of a turn. */
+const RANGES_PER_PIECE_MAX = 2048
+const MATCHES_PER_TURN_MAX = 2 ** 21
+/**
+ * So long in all may the receiver of a watcher be full, from when it was last synced, until compactions stop waiting for it. That is
+ * less than the 5 s for which `etcdctl compaction --physical` waits.
+ */
+export const GRACE_MS = 3000
 
 /**
  * Sends the changes of a store to watchers. Each watcher gets every event of its keys from its first revision on, once and in
@@ -31,6 +40,9 @@ const WATCHERS_PER_STEP = 16
  * Synced watchers get the changes of a turn of the event loop after that turn. All others read the store's history, which is
  * the only queue: watchers that begin in the past, whose receiver was full, for which there was no time, or whose store was
  * replaced. They take turns, and each step reads a piece of history for all watchers that need it.
+ *
+ * In etcd, a synced watcher has its events queued when they happen, where no compaction can take them. So here compactions do not
+ * remove the history of a watcher that was synced until it has caught up, or its receiver has been full for `GRACE_MS`.
  */
 export class WatchHub {
   readonly #store: MvccStore
@@ -49,8 +61,12 @@ export class WatchHub {
   #seen = 0
   /** The history that is being read for them. */
   #history: Steps<void> | undefined
+  /** The number of the piece of it that is being read. */
+  #piece = 0
   /** In the order of their turns. */
   readonly #waiting = new Set<Watcher>()
+  readonly #held: HeldWatchers
+  readonly #releaseHistory: () => void
   #resumed: WatchReceiver[] = []
   #scheduled = false
   #stopped = false
@@ -68,6 +84,8 @@ export class WatchHub {
     this.#longWork = options.longWork ?? new LongWork(options.clock)
     this.#turnTime = new TurnTime(options.clock)
     this.#onFailed = (error) => options.onFailed(error)
+    this.#held = new HeldWatchers(options.clock)
+    this.#releaseHistory = options.store.holdHistory(() => this.#oldestOwed() - 1) // `prev_kv` is one revision older
   }
 
   /**
@@ -80,14 +98,14 @@ export class WatchHub {
     if (this.watchers++ === 0) {
       this.#seen = revision
       this.#store.setChangeListener(this.#changed, {
-        made: this.#readChangesAgain,
+        made: this.#changedUnlisted,
         readable: () => this.#schedule(),
       })
     }
     const group = this.#index.join(key, rangeEnd)
     watcher.group = group
     this.keyBytes += bytesOf(group)
-    if (watcher.start === 0 || watcher.start > revision) {
+    if (watcher.start === 0 || watcher.start > revision || this.#skipsLateRows(watcher.start, group)) {
       watcher.next = Math.max(watcher.start, revision + 1)
       this.#addSynced(watcher)
     } else {
@@ -97,12 +115,19 @@ export class WatchHub {
     }
   }
 
+  /** Whether a new watcher would wait for the rows of a large deletion, only to find that nothing has happened to its keys. */
+  #skipsLateRows(start: number, group: WatchGroup): boolean {
+    const store = this.#store
+    if (store.readableUntil(start) === store.revision || start < store.compactedRevision) return false
+    return !store.mayHaveChanged(group.range, start)
+  }
+
   /** Ends a watcher, unless it has ended. */
   remove(watcher: Watcher): void {
     const { group, state } = watcher
     if (group === undefined) return
     if (state === 'synced') this.#removeSynced(watcher, group)
-    else this.#removeBehind(watcher, group)
+    else this.#removeBehind(watcher)
     watcher.state = 'gone'
     watcher.group = undefined
     this.#index.leave(group)
@@ -131,19 +156,15 @@ export class WatchHub {
   /** Call this when newer rows have replaced those of the store. Watchers then read the changes in between from the history. */
   storeReplaced(): void {
     this.#history = undefined // it was that of the old rows
-    this.#readChangesAgain()
+    this.#changedUnlisted()
+    this.#schedule()
   }
 
-  /** Lets all watchers read from the history what they have not been told. */
-  readonly #readChangesAgain = (): void => {
+  /** The store has new revisions, and no list of their changes. */
+  readonly #changedUnlisted = (): void => {
     this.#guarded(() => {
       this.#tellChanges()
-      for (const group of this.#index.groups()) {
-        for (let watcher = group.synced; watcher !== undefined; watcher = group.synced) {
-          this.#unsync(watcher, Math.max(watcher.next, this.#seen + 1))
-          this.#addWaiting(watcher)
-        }
-      }
+      this.#unsyncChanged(this.#seen + 1)
       this.#seen = this.#store.revision
     })
   }
@@ -151,6 +172,14 @@ export class WatchHub {
   stop(): void {
     this.#stopped = true
     this.#store.setChangeListener(undefined)
+    this.#releaseHistory()
+  }
+
+  /** The oldest revision whose events are still owed to a watcher that is synced or within its grace period, or Infinity. */
+  #oldestOwed(): number {
+    let oldest = Math.min(this.#changes[0]?.revision ?? Infinity, this.#held.oldestInGrace())
+    for (const { graceMs, next } of this.#waiting) if (graceMs > 0) oldest = Math.min(oldest, next)
+    return oldest
   }
 
   readonly #changed = (revision: number, changes: readonly Change[]): void => {
@@ -195,6 +224,10 @@ export class WatchHub {
     this.#changes = []
     const last = changes[changes.length - 1]!.revision
     const touched = this.#match(changes)
+    if (touched === undefined) {
+      this.#unsyncChanged(changes[0]!.revision)
+      return
+    }
     for (const group of touched) {
       const first = group.events[0]!.revision
       this.#toTell = group.synced
@@ -219,16 +252,25 @@ export class WatchHub {
     }
   }
 
+  /** Lets the synced watchers whose keys have changed since a revision read that from the history. All others stay synced. */
+  #unsyncChanged(since: number): void {
+    for (const group of this.#index.groups()) {
+      if (group.synced === undefined || !this.#store.mayHaveChanged(group.range, since)) continue
+      for (let watcher: Watcher | undefined = group.synced; watcher !== undefined; watcher = group.synced) {
+        this.#unsync(watcher, Math.max(watcher.next, since))
+        this.#addWaiting(watcher)
+      }
+    }
+  }
+
   // ---- watchers that read history
 
   #resumeReceivers(): void {
     const receivers = this.#resumed
     this.#resumed = []
     for (const receiver of receivers) {
-      const { held } = receiver
       receiver.isFull = false
-      receiver.held = []
-      for (const watcher of held) if (watcher.state === 'held') this.#addWaiting(watcher)
+      for (const watcher of this.#held.release(receiver)) this.#addWaiting(watcher)
       receiver.resumed()
     }
   }
@@ -260,12 +302,11 @@ export class WatchHub {
    */
   *#readPiece(from: number): Steps<void> {
     const { revision } = this.#store
-    const readers: Watcher[] = []
-    for (const watcher of this.#waiting) if (watcher.next >= from) readers.push(watcher)
+    const readers = this.#beginPiece(from)
     const found: { readonly at: number; readonly made: readonly Change[] }[] = []
     let large: LargeRound | undefined
     const visit = (at: number, made: readonly Change[]): unknown => found.push({ at, made })
-    const to = yield* this.#store.readChanges(from, STEP_LIMITS, this.#isWaitedFor, visit, {
+    const to = yield* this.#store.readChanges(from, STEP_LIMITS, this.#isReadFor, visit, {
       changesMax: LARGE_REVISION_STEPS * this.#longWork.rowsPerStep,
       take: (at, made) => this.#addPart(made, (large ??= new LargeRound(at, revision, readers))),
     })
@@ -277,20 +318,37 @@ export class WatchHub {
       if (watcher.state !== 'waiting' || group === undefined || next >= to) continue
       if (++served % WATCHERS_PER_STEP === 0) yield
       const round = rounds.get(group)
+      const header = watcher.headerRevision(revision)
       const batches =
-        round === undefined ? undefined : yield* encodeRound(round, watcher, revision, this.#readPrevKv)
+        round === undefined ? undefined : yield* encodeFirstBatch(round, watcher, header, this.#readPrevKv)
       // Nobody else has changed it meanwhile, except that it may have ended.
       if ((watcher.state as WatcherState) !== 'waiting') continue
-      this.#removeWaiting(watcher, group)
+      this.#removeWaiting(watcher)
       let left: number | undefined
       if (large !== undefined) left = this.#sendLarge(watcher, group, large)
-      else if (round !== undefined) left = this.#send(watcher, group, round, revision, batches)
+      else if (round !== undefined) left = this.#send(watcher, group, round, header, batches)
       if (watcher.group === undefined) continue
       watcher.next = left ?? to
-      if (left !== undefined) this.#hold(watcher)
-      else if (to > this.#store.revision) this.#sync(watcher)
+      if (left !== undefined && watcher.receiver.isFull) this.#hold(watcher)
+      else if (watcher.next > this.#store.revision) this.#sync(watcher)
       else this.#addWaiting(watcher)
     }
+  }
+
+  /** Chooses the watchers for which the history from a revision on is read, in the order of their turns, and marks their groups. */
+  #beginPiece(from: number): Watcher[] {
+    const last = this.#store.readableUntil(from)
+    const piece = ++this.#piece
+    const readers: Watcher[] = []
+    let ranges = 0
+    for (const watcher of this.#waiting) {
+      if (watcher.next < from || watcher.next > last) continue
+      const group = watcher.group!
+      if (group.piece !== piece && group.end !== '' && ++ranges > RANGES_PER_PIECE_MAX) continue
+      group.piece = piece
+      readers.push(watcher)
+    }
+    return readers
   }
 
   *#addPart(changes: readonly Change[], large: LargeRound): Steps<void> {
@@ -302,8 +360,9 @@ export class WatchHub {
   /** Does the same as `#send`. */
   #sendLarge(watcher: Watcher, group: WatchGroup, large: LargeRound): number | undefined {
     if (watcher.next > large.revision) return undefined
-    if (watcher.receiver.isFull) return large.revision
-    this.#sendBatch(watcher, large.batchOf(group, watcher))
+    const batch = large.batchOf(group, watcher)
+    if (batch === undefined || (batch.count > 0 && watcher.receiver.isFull)) return large.revision
+    this.#sendBatch(watcher, batch.isTooLarge ? undefined : batch)
     return undefined
   }
 
@@ -315,7 +374,7 @@ export class WatchHub {
       found.length = 0
       this.#index.find(event.key, found)
       for (const group of found) {
-        if (!isWaitedFor(group)) continue
+        if (!this.#isInPiece(group)) continue
         let round = rounds.get(group)
         if (round === undefined) rounds.set(group, (round = { events: [], batches: [] }))
         round.events.push(event)
@@ -324,29 +383,31 @@ export class WatchHub {
     }
   }
 
-  readonly #isWaitedFor = (key: string): boolean => {
+  readonly #isReadFor = (key: string): boolean => {
     const found = this.#found
     found.length = 0
     this.#index.find(key, found)
-    return found.some(isWaitedFor)
+    return found.some(this.#isInPiece)
   }
+
+  readonly #isInPiece = ({ piece }: WatchGroup): boolean => piece === this.#piece
 
   /**
    * Where the first waiting watcher wants to read on, and can. Those that cannot because of a compaction end here; those that have
    * nothing to read are synced.
    */
   #firstWanted(): number | undefined {
-    const { revision, readableRevision, compactedRevision } = this.#store
+    const { revision, compactedRevision, retainedRevision } = this.#store
     let first: number | undefined
     for (const watcher of this.#waiting) {
-      if (watcher.next < compactedRevision) {
+      if (watcher.next < (watcher.graceMs > 0 ? retainedRevision : compactedRevision)) {
         this.remove(watcher)
         watcher.receiver.compacted(watcher, compactedRevision)
       } else if (watcher.next > revision) {
-        this.#removeWaiting(watcher, watcher.group!)
+        this.#removeWaiting(watcher)
         this.#sync(watcher)
-      } else if (watcher.next <= readableRevision) {
-        first ??= watcher.next
+      } else if (first === undefined && watcher.next <= this.#store.readableUntil(watcher.next)) {
+        first = watcher.next
       }
     }
     return first
@@ -354,14 +415,24 @@ export class WatchHub {
 
   // ---- both
 
-  /** Gives each change to the groups of its key that have synced watchers. @returns these groups */
-  #match(changes: readonly WatchEvent[]): WatchGroup[] {
+  /**
+   * Gives each change to the groups of its key that have synced watchers.
+   *
+   * @returns these groups; undefined if that takes too much memory, and no group has got anything
+   */
+  #match(changes: readonly WatchEvent[]): WatchGroup[] | undefined {
     const touched: WatchGroup[] = []
     const found = this.#found
+    let matches = 0
     for (let i = 0; i < changes.length; i++) {
       const change = changes[i]!
       found.length = 0
       this.#index.find(change.key, found)
+      matches += found.length
+      if (matches > MATCHES_PER_TURN_MAX) {
+        for (const group of touched) group.endRound()
+        return undefined
+      }
       for (let k = 0; k < found.length; k++) {
         const group = found[k]!
         if (!group.isTouched) {
@@ -392,7 +463,7 @@ export class WatchHub {
     const { events } = round
     const { next, wants, receiver } = watcher
     const isShared = next <= events[0]!.revision
-    const batches = encoded ?? (isShared ? (round.batches[wants] ??= []) : [])
+    const batches = encoded ?? (isShared ? (round.batches[watcher.batchKind] ??= []) : [])
     let from = isShared ? 0 : events.findIndex((event) => event.revision >= next)
     for (let i = 0; from >= 0 && from < events.length && watcher.group === group; i++) {
       if (receiver.isFull) return events[from]!.revision
@@ -435,44 +506,42 @@ export class WatchHub {
     watcher.receiver.behind++
   }
 
-  #removeBehind(watcher: Watcher, group: WatchGroup): void {
+  #removeBehind(watcher: Watcher): void {
+    const { state, receiver } = watcher
+    if (state === 'waiting') this.#removeWaiting(watcher)
+    else if (state === 'held') this.#held.delete(watcher)
+    watcher.graceMs = 0
     this.behind--
-    watcher.receiver.behind--
-    if (watcher.state === 'waiting') this.#removeWaiting(watcher, group)
+    if (--receiver.behind === 0) receiver.caughtUp?.()
   }
 
   #unsync(watcher: Watcher, next: number): void {
     this.#removeSynced(watcher, watcher.group!)
     this.#addBehind(watcher)
     watcher.next = next
+    watcher.graceMs = GRACE_MS
   }
 
   #sync(watcher: Watcher): void {
-    this.#removeBehind(watcher, watcher.group!)
+    this.#removeBehind(watcher)
     this.#addSynced(watcher)
   }
 
   #addWaiting(watcher: Watcher): void {
     watcher.state = 'waiting'
-    watcher.group!.waiting++
     this.#waiting.add(watcher)
     this.#schedule()
   }
 
-  #removeWaiting(watcher: Watcher, group: WatchGroup): void {
+  #removeWaiting(watcher: Watcher): void {
     watcher.state = 'moving'
-    group.waiting--
     this.#waiting.delete(watcher)
   }
 
   #hold(watcher: Watcher): void {
     watcher.state = 'held'
-    watcher.receiver.held.push(watcher)
+    this.#held.add(watcher)
   }
-}
-
-function isWaitedFor({ waiting }: WatchGroup): boolean {
-  return waiting > 0
 }
 
 function bytesOf({ key, end }: WatchGroup): number {

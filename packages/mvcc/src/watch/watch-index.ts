@@ -1,4 +1,5 @@
 import { isOpenEnd } from '@etcd-ts/api'
+import type { KeyRange } from '../late-reads.ts'
 import { latin1 } from '../latin1.ts'
 import type { WatchBatch, WatchEvent } from './event.ts'
 import { IntervalIndex } from './interval-index.ts'
@@ -17,7 +18,8 @@ export class WatchGroup implements Round {
   readonly end: string
   /** The newest of its synced watchers, which are linked: most groups have a single one, and an array for it would take memory. */
   synced: Watcher | undefined = undefined
-  waiting = 0
+  /** The number of the last piece of history that was read for some of its watchers. */
+  piece = 0
   members = 0
   events: WatchEvent[] = NO_EVENTS
   batches: ((WatchBatch | undefined)[] | undefined)[] = NO_BATCHES
@@ -25,6 +27,11 @@ export class WatchGroup implements Round {
   constructor(key: string, end: string) {
     this.key = key
     this.end = end
+  }
+
+  get range(): KeyRange {
+    const { key, end } = this
+    return { key: Buffer.from(key, 'latin1'), rangeEnd: Buffer.from(end === NO_END ? '\0' : end, 'latin1') }
   }
 
   get isTouched(): boolean {

@@ -2,13 +2,25 @@
  * Random watchers of a random history, against a list of all that happened: whatever a watcher's start, however often its
  * receiver is full, and whether or not the store is compacted or replaced meanwhile, it gets every event once, in order,
  * with all events of a revision in one batch; or it is told that a compaction has taken what it needs.
+ *
+ * That does not happen to a watcher that was synced, unless its receiver has been full for the whole grace period or the store
+ * was replaced. Large changes are made in steps between everything else, and leave the watchers of other keys synced.
  */
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { type Scope, SeededRandom, makeTempDir, seeds, underSeed } from '@etcd-ts/testkit'
+import {
+  type Scope,
+  SeededRandom,
+  eventually,
+  hasChosenSeed,
+  makeTempDir,
+  seeds,
+  underSeed,
+} from '@etcd-ts/testkit'
 import { mvccpb } from '@etcd-ts/api'
 import { importBbolt } from '@etcd-ts/backend'
+import { LongWork, type Steps, allAtOnce } from '@etcd-ts/platform'
 import { test } from 'node:test'
 import type { MvccStore } from '../store.ts'
 import {
@@ -22,8 +34,15 @@ import {
 } from '../testing/test-store.ts'
 import { type WatchBatch, Wants } from './event.ts'
 import { TurnClock, eventsOf } from '../testing/watches.ts'
-import { WatchHub } from './watch-hub.ts'
+import { GRACE_MS, WatchHub } from './watch-hub.ts'
 import { WatchReceiver, Watcher } from './watcher.ts'
+
+const STEPS = 2000
+/** Enough for several leaves of the key index. They lie between the few keys that change often. */
+const MANY_KEYS = Array.from({ length: 270 }, (_, i) => `m${String(i).padStart(3, '0')}`)
+
+/** How often the runs came across the rare cases. */
+const counts = { compactedAway: 0, lateRows: 0, sentAfterCompaction: 0 }
 
 /** A pair as text, without its lease. */
 function pairOf({ key, value, createRevision, modRevision, version }: mvccpb.KeyValue): string {
@@ -62,6 +81,25 @@ class History {
     }
   }
 
+  /** Changes many keys in one revision: by a transaction, by deleting a range, or as the revocation of a lease does. */
+  *writeMany(store: MvccStore, random: SeededRandom): Steps<void> {
+    const next = store.revision + 1
+    const live = MANY_KEYS.filter((key) => this.#pairs.has(key))
+    if (live.length < MANY_KEYS.length / 2) {
+      const keys = MANY_KEYS.filter(() => random.chance(0.98))
+      yield* store.txnInSteps(txnRequest(keys.map((key) => putOp(putRequest(key, 'many')))))
+      for (const key of keys) this.put(key, 'many', next)
+    } else if (random.chance(0.7)) {
+      const [from, to] = [random.pick(['f', 'm', 'm020']), random.pick(['m260', 'n', 'y'])]
+      yield* store.deleteRangeInSteps(deleteRequest(from, to))
+      this.deleteRange(from, to, next)
+    } else {
+      const keys = ['a', ...live.filter(() => random.chance(0.6)), 'y']
+      yield* store.deleteKeysInSteps(keys.map(bytes))
+      for (const key of keys) this.deleteRange(key, '', next)
+    }
+  }
+
   /** Does something random to `store`. */
   write(store: MvccStore, random: SeededRandom): void {
     const key = (): string => String.fromCharCode(97 + random.below(6))
@@ -69,7 +107,7 @@ class History {
     const next = store.revision + 1
     const kind = random.below(10)
     if (kind < 6) {
-      const k = key()
+      const k = random.chance(0.1) ? random.pick(MANY_KEYS) : key()
       store.put(putRequest(k, value))
       this.put(k, value, next)
     } else if (kind < 8) {
@@ -99,6 +137,8 @@ class TestWatcher extends Watcher {
   #eventsChecked = 0
   lastRevision = 0
   compactedAt: number | undefined
+  /** `fullMs` of its receiver when it was last seen synced, unless the store has been replaced since. */
+  syncedAtFullMs: number | undefined
 
   constructor(receiver: WatchReceiver, start: number, wants: number, now: number, key: string, end: string) {
     super(receiver, start, wants)
@@ -107,10 +147,17 @@ class TestWatcher extends Watcher {
     this.end = end
   }
 
+  covers(key: string): boolean {
+    const { end } = this
+    return end === '' ? key === this.key : key >= this.key && (end === '\0' || key < end)
+  }
+
   isConcerned({ revision, key, deleted }: Event): boolean {
-    const { end, wants } = this
-    const isIn = end === '' ? key === this.key : key >= this.key && (end === '\0' || key < end)
-    return isIn && revision >= this.from && (wants & (deleted ? Wants.noDelete : Wants.noPut)) === 0
+    return (
+      this.covers(key) &&
+      revision >= this.from &&
+      (this.wants & (deleted ? Wants.noDelete : Wants.noPut)) === 0
+    )
   }
 
   /** Compares what it got since the last check. @param until all events up to this revision must be there */
@@ -138,17 +185,30 @@ class TestReceiver extends WatchReceiver {
   readonly watchers: TestWatcher[] = []
   isAsleep = false
   isClosed = false
+  /** How long it has been full in all, rounded up; without the time since `#fullSinceMs`. */
+  fullMs = 0
+  #fullSinceMs: number | undefined
 
   constructor(run: Run) {
     super()
     this.#run = run
   }
 
+  /** Whether compactions must not take anything from a watcher. */
+  #isInGrace({ syncedAtFullMs }: TestWatcher): boolean {
+    return syncedAtFullMs !== undefined && this.fullMs + this.#fullNowMs() - syncedAtFullMs < GRACE_MS
+  }
+
+  #fullNowMs(): number {
+    return this.#fullSinceMs === undefined ? 0 : Math.ceil(this.#run.clock.nowMs - this.#fullSinceMs)
+  }
+
   override send(watcher: TestWatcher, batch: WatchBatch): boolean {
     assert.ok(!this.isAsleep, 'a full receiver is sent something')
     assert.equal(watcher.compactedAt, undefined)
     assert.ok(!this.isClosed)
-    const { store, random } = this.#run
+    const { store, random, clock, history } = this.#run
+    const isInGrace = this.#isInGrace(watcher)
     const { revision, count } = batch
     const events = eventsOf(batch)
     assert.equal(events.length, count)
@@ -162,21 +222,25 @@ class TestReceiver extends WatchReceiver {
         deleted: type === mvccpb.EventType.DELETE,
         kv: pairOf(kv!),
         prevKv: prevKv === undefined ? undefined : pairOf(prevKv),
-        compacted: store.compactedRevision,
+        compacted: isInGrace ? -1 : store.compactedRevision,
       })
     }
     assert.ok(revision >= watcher.lastRevision && revision <= store.revision)
+    if (isInGrace) watcher.check(history, revision, 'up to the revision in the header')
+    if (isInGrace && events[0]!.kv!.modRevision < store.compactedRevision) counts.sentAfterCompaction++
     if (random.chance(0.01)) {
       this.#run.close(this)
       return true
     }
     this.isAsleep = random.chance(0.2)
+    if (this.isAsleep) this.#fullSinceMs = clock.nowMs
     return !this.isAsleep
   }
 
   override compacted(watcher: TestWatcher, revision: number): void {
     assert.equal(revision, this.#run.store.compactedRevision)
     assert.ok(Math.max(watcher.from, watcher.lastRevision + 1) < revision)
+    assert.ok(!this.#isInGrace(watcher), 'a compaction has ended a watcher that was synced')
     watcher.compactedAt = revision
   }
 
@@ -186,6 +250,8 @@ class TestReceiver extends WatchReceiver {
 
   override resumed(): void {
     assert.ok(!this.isAsleep)
+    this.fullMs += this.#fullNowMs()
+    this.#fullSinceMs = undefined
   }
 }
 
@@ -197,16 +263,18 @@ class Run {
   readonly #opened: TestStore
   readonly #hub: WatchHub
   #receivers: TestReceiver[] = []
-  installs = 0
-  compactedAway = 0
+  /** The large change that is under way. Nothing else writes meanwhile. */
+  #largeChange: Steps<void> | undefined
+  #compacting = 0
 
-  constructor(scope: Scope, opened: TestStore, random: SeededRandom) {
+  constructor(scope: Scope, opened: TestStore, random: SeededRandom, rowsPerStep: number) {
     this.#scope = scope
     this.#opened = opened
     this.random = random
     this.#hub = new WatchHub({
       store: opened.store,
       clock: this.clock,
+      longWork: new LongWork(this.clock, { rowsPerStep }),
       onFailed: (error) => {
         throw error
       },
@@ -223,9 +291,22 @@ class Run {
     this.#receivers = this.#receivers.filter((other) => other !== receiver)
   }
 
-  async step(): Promise<void> {
+  /** @param installs whether the store is replaced in this step */
+  async step(installs: boolean): Promise<void> {
+    await (installs ? this.#install() : this.#doSomething())
+    this.store.checkInvariants()
+    for (const { watchers, fullMs } of this.#receivers)
+      for (const watcher of watchers) if (watcher.state === 'synced') watcher.syncedAtFullMs = fullMs
+  }
+
+  async #doSomething(): Promise<void> {
     const { random, store, history, clock } = this
-    switch (random.below(20)) {
+    const kind = random.below(20)
+    if (this.#largeChange !== undefined && (kind === 11 || kind >= 14)) {
+      this.#continueLargeChange(this.#largeChange)
+      return
+    }
+    switch (kind) {
       case 0:
       case 1:
         this.#watch()
@@ -251,10 +332,7 @@ class Run {
         this.#wake(this.#someReceiver())
         return
       case 11:
-        if (random.chance(0.3) && store.revision > 2 && store.compactedRevision < store.revision) {
-          const from = Math.max(1, store.compactedRevision + 1)
-          void store.compact(BigInt(random.between(from, store.revision)))
-        }
+        if (random.chance(0.3)) this.#compact()
         return
       case 12:
         this.#checkCurrent()
@@ -263,13 +341,49 @@ class Run {
         return
       case 13:
         clock.lookMs = random.chance(0.5) ? 0 : random.below(5)
+        if (random.chance(0.03)) clock.nowMs += random.below(2 * GRACE_MS)
         return
       case 14:
-        if (random.chance(0.008)) await this.#install()
+        if (random.chance(0.08)) this.#largeChange = history.writeMany(store, random)
         return
       default:
         history.write(store, random)
     }
+  }
+
+  #compact(): void {
+    const { random, store } = this
+    const { revision, compactedRevision } = store
+    if (revision <= 2 || compactedRevision === revision) return
+    const at = random.chance(0.3) ? revision : random.between(Math.max(1, compactedRevision + 1), revision)
+    this.#compacting++
+    const ended = (): unknown => this.#compacting--
+    store.compact(BigInt(at)).then(ended, ended)
+  }
+
+  /** Does some steps. After the last one, the watchers that it does not concern must still be synced. */
+  #continueLargeChange(steps: Steps<void>): void {
+    const { random, store, history } = this
+    const isChecked = random.chance(0.7)
+    if (isChecked) this.#hub.tellChanges() // that may let watchers fall behind, too
+    const synced = this.#receivers.flatMap(({ watchers }) =>
+      watchers.filter(({ state }) => state === 'synced'),
+    )
+    const eventsBefore = history.events.length
+    for (let i = random.below(100); steps.next().done !== true; i--) if (i === 0) return
+    this.#largeChange = undefined
+    if (store.readableRevision < store.revision) counts.lateRows++
+    const events = history.events.slice(eventsBefore)
+    for (const watcher of isChecked ? synced : []) {
+      if (!events.some(({ key }) => watcher.covers(key)))
+        assert.equal(watcher.state, 'synced', 'a large change has made a watcher of other keys fall behind')
+    }
+    if (random.chance(0.5)) history.write(store, random)
+    if (random.chance(0.5)) this.#compact()
+  }
+
+  #endLargeChange(): void {
+    while (this.#largeChange !== undefined) this.#continueLargeChange(this.#largeChange)
   }
 
   #someReceiver(): TestReceiver | undefined {
@@ -286,7 +400,9 @@ class Run {
     const { random, store } = this
     const receiver = this.#someReceiver()
     if (receiver === undefined) return
-    const key = String.fromCharCode(97 + random.below(6))
+    const key = random.chance(0.2)
+      ? random.pick(['m', 'm1', 'm130', 'm265', 'x'])
+      : String.fromCharCode(97 + random.below(6))
     const start = this.#someStart()
     const end = random.chance(0.5)
       ? ''
@@ -329,17 +445,27 @@ class Run {
   /** Replaces the store by one that has gone further, as a member does that gets a snapshot. */
   async #install(): Promise<void> {
     const { random, store } = this
-    this.installs++
+    this.#endLargeChange()
+    for (const { watchers } of this.#receivers)
+      for (const watcher of watchers) watcher.syncedAtFullMs = undefined
     const carried = await carry(this.#scope, this.#opened)
     const ahead = await TestStore.openAt(this.#scope, carried)
     for (let i = random.below(30); i > 0; i--) this.history.write(ahead.store, random)
+    if (random.chance(0.3)) allAtOnce(this.history.writeMany(ahead.store, random))
     if (random.chance(0.5) && ahead.store.compactedRevision < ahead.store.revision)
       void ahead.store.compact(BigInt(ahead.store.revision - random.below(3)))
     await store.install(await carry(this.#scope, ahead), () => this.#hub.storeReplaced())
   }
 
-  /** Everybody reads all there is. */
-  finish(): void {
+  /** Compactions end, whoever does not read. Then everybody reads all there is. */
+  async finish(): Promise<void> {
+    this.#endLargeChange()
+    await this.#opened.backend.commit() // the rows of large deletions
+    await eventually('the end of the compactions', 60_000, () => {
+      while (this.clock.turn());
+      this.clock.nowMs += GRACE_MS
+      return Promise.resolve(this.#compacting === 0 || undefined)
+    })
     for (let isBusy = true; isBusy;) {
       isBusy = this.clock.turn()
       for (const receiver of this.#receivers) {
@@ -356,7 +482,7 @@ class Run {
           assert.equal(watcher.state, 'synced')
           watcher.check(this.history, revision, 'at the end')
         } else {
-          this.compactedAway++
+          counts.compactedAway++
           assert.equal(watcher.state, 'gone')
           watcher.check(this.history, watcher.lastRevision, 'before a compaction')
         }
@@ -380,27 +506,22 @@ async function carry(scope: Scope, from: TestStore): Promise<string> {
   return target
 }
 
-let installs = 0
-let compactedAway = 0
-for (const seed of seeds({ ci: 4, local: 1 }, 'ETCD_TS_SEEDS')) {
+for (const seed of seeds({ ci: 4, local: 2 }, 'ETCD_TS_SEEDS')) {
   void test(`watchers get what happened, seed ${seed}`, async (context) => {
-    const run = new Run(
-      context,
-      await TestStore.open(context, { compactionBatchRows: 10 }),
-      new SeededRandom(seed),
-    )
+    const rowsPerStep = seed % 2 === 0 ? 1 : 6
+    const opened = await TestStore.open(context, { compactionBatchRows: 100, rowsPerStep })
+    const run = new Run(context, opened, new SeededRandom(seed), rowsPerStep)
     await underSeed(seed, async () => {
-      for (let i = 0; i < 3000; i++) {
-        await run.step()
-        run.store.checkInvariants()
-      }
-      run.finish()
+      const installAt = run.random.below(STEPS)
+      for (let i = 0; i < STEPS; i++) await run.step(i === installAt)
+      await run.finish()
     })
-    installs += run.installs
-    compactedAway += run.compactedAway
   })
 }
 
-void test('the runs had everything in them', () => {
-  assert.ok(installs > 0 && compactedAway > 0, `${installs} installs, ${compactedAway} compacted away`)
+void test('the runs had everything in them', { skip: hasChosenSeed }, () => {
+  assert.ok(
+    Object.values(counts).every((count) => count > 0),
+    JSON.stringify(counts),
+  )
 })

@@ -1,4 +1,4 @@
-import type { WatchBatch } from './event.ts'
+import { type WatchBatch, WANTS_END } from './event.ts'
 import type { WatchGroup } from './watch-index.ts'
 
 /**
@@ -13,8 +13,6 @@ export abstract class WatchReceiver {
   isFull = false
   /** Those of its watchers that are waiting or held. */
   behind = 0
-  /** Those that were held when it was full, in order. */
-  held: Watcher[] = []
 
   /**
    * Receives the next events of a watcher. Other watchers share the batch, and it is valid only until this returns.
@@ -30,6 +28,8 @@ export abstract class WatchReceiver {
   abstract compacted(watcher: Watcher, revision: number): void
   /** Is called when the receiver was full and accepts batches again. */
   abstract resumed(): void
+  /** Is called when `behind` has become 0. It must not call the hub before it has returned. */
+  caughtUp?(): void
 }
 
 /** Watches the changes of a key or of a range of keys. */
@@ -42,6 +42,11 @@ export class Watcher {
   /** Nothing before this revision is sent; of a watcher that is not synced, everything from it on is still to come. */
   next = 0
   state: WatcherState = 'moving'
+  /**
+   * Positive if it is behind, but counts as synced for its client: it was synced before, and compactions wait for it. This is how
+   * much longer it may be held until that ends.
+   */
+  graceMs = 0
   /** Events have been sent since it was set. */
   isQuiet = true
   /** Set while it is at the hub. */
@@ -54,5 +59,19 @@ export class Watcher {
     this.receiver = receiver
     this.start = start
     this.wants = wants
+  }
+
+  /** Is the same for the watchers of a group that get the same batches from the history. */
+  get batchKind(): number {
+    return this.graceMs > 0 ? this.wants + WANTS_END : this.wants
+  }
+
+  /**
+   * The revision in the header of events from the history. As in etcd, that is the store's for a watcher that is catching up.
+   *
+   * @returns undefined for that of the last event, which synced watchers get
+   */
+  headerRevision(storeRevision: number): number | undefined {
+    return this.graceMs > 0 ? undefined : storeRevision
   }
 }

@@ -314,6 +314,29 @@ void describe('a revision with thousands of events', () => {
     )
   })
 
+  void test('comes before the progress that names it, and has its own revision in the header', async () => {
+    const fixture = await Fixture.open()
+    for (const name of names) fixture.put(name)
+    const [inside, outside, past] = [fixture.stream(), fixture.stream(), fixture.stream()]
+    inside.create({ ...all, progressNotify: true })
+    outside.create({ key: bytes('a') })
+    const { revision } = fixture.store.deleteRange(etcdserverpb.DeleteRangeRequest.create(all))
+    fixture.put('z')
+    past.create({ ...all, startRevision: BigInt(revision) })
+    for (const call of [inside, inside, outside, past])
+      call.ask({ requestUnion: { case: 'progressRequest', value: {} } })
+    /** `ID:EVENTS@REVISION`, counted from the deletion. */
+    const shown = ({ received }: TestCall): string[] =>
+      received
+        .slice(1)
+        .map(({ watchId, events, header }) => `${watchId}:${events.length}@${header!.revision - revision}`)
+    assert.deepEqual([inside, outside, past].map(shown), [[], ['-1:0@1'], []])
+    await fixture.store.hashKv(0n)
+    await caughtUp(fixture)
+    await fixture.turn()
+    assert.deepEqual([inside, past].map(shown), [['0:3000@0', '-1:0@1'], ['0:3000@1']])
+  })
+
   void test('waits for a client that does not read', async () => {
     const { fixture, startRevision } = await deleted()
     const call = fixture.stream()
@@ -394,6 +417,19 @@ void test('a full stream is not told of progress before what it has missed', asy
     call.take().map(({ events }) => events.length),
     [0, 1],
   )
+})
+
+void test('progress notifications do not pile up for a client that does not read', async () => {
+  const fixture = await Fixture.open()
+  const call = fixture.stream()
+  call.create({ key: bytes('a'), progressNotify: true })
+  call.take()
+  call.accepts = false
+  await fixture.clock.advance(10_000)
+  assert.equal(call.take().length, 1)
+  call.onDrain?.()
+  await fixture.clock.advance(1100)
+  assert.equal(call.take().length, 1)
 })
 
 void test('a stream ends with its client, or with a message that is none', async () => {

@@ -71,6 +71,8 @@ export class WatchStream extends WatchReceiver {
   /** Watchers that a compaction has ended, until the client cancels them. */
   readonly #compacted = new Set<WatchId>()
   #progressTimer: Timer | undefined
+  /** Set while progress requests wait for watchers that are behind. One response serves them all. */
+  #owesProgress = false
 
   constructor(call: StreamCall, parts: WatchStreamParts) {
     super()
@@ -185,12 +187,18 @@ export class WatchStream extends WatchReceiver {
     this.#write({ watchId, canceled: true })
   }
 
+  /**
+   * Like etcd, it ignores the request unless all watchers have started and are synced. Those that have only just fallen behind
+   * would be synced there, so the response waits for their events.
+   */
   #answerProgress(): void {
     const { watches } = this.#parts
     watches.tellChanges()
-    if (this.#watchers.size === 0 || this.#compacted.size > 0 || this.behind > 0) return
-    for (const { start } of this.#watchers.values()) if (start > watches.revision) return
-    this.#write({ watchId: NO_WATCHER })
+    if (this.#watchers.size === 0 || this.#compacted.size > 0) return
+    for (const { start, state, graceMs } of this.#watchers.values())
+      if (start > watches.revision || (state !== 'synced' && graceMs === 0)) return
+    if (this.behind > 0) this.#owesProgress = true
+    else this.#write({ watchId: NO_WATCHER })
   }
 
   // ---- progress notices
@@ -211,6 +219,7 @@ export class WatchStream extends WatchReceiver {
   #notifyProgress(): void {
     const { watches } = this.#parts
     watches.tellChanges()
+    if (this.isFull) return // they would pile up for as long as the client does not read
     for (const watcher of this.#watchers.values()) {
       const { id, progressNotify, isQuiet, state, start } = watcher
       if (!progressNotify) continue
@@ -244,6 +253,12 @@ export class WatchStream extends WatchReceiver {
 
   override resumed(): void {
     this.#call.pause(false)
+  }
+
+  override caughtUp(): void {
+    if (!this.#owesProgress) return
+    this.#owesProgress = false
+    this.#parts.clock.soon(() => this.#answerProgress())
   }
 
   #write(response: etcdserverpb.WatchResponseInit, headerRevision?: number): void {

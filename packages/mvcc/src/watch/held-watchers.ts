@@ -1,0 +1,60 @@
+import type { Clock } from '@etcd-ts/platform'
+import type { WatchReceiver, Watcher } from './watcher.ts'
+
+/** The held watchers of one receiver. */
+interface Held {
+  /** When the first of them was held. */
+  readonly sinceMs: number
+  /** In the order in which they were held. */
+  readonly watchers: Set<Watcher>
+}
+
+/** The watchers whose receivers are full. The time that they spend here uses up their grace period (`Watcher.graceMs`). */
+export class HeldWatchers {
+  readonly #clock: Clock
+  readonly #byReceiver = new Map<WatchReceiver, Held>()
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  add(watcher: Watcher): void {
+    let held = this.#byReceiver.get(watcher.receiver)
+    if (held === undefined) {
+      held = { sinceMs: this.#clock.monotonicMs(), watchers: new Set() }
+      this.#byReceiver.set(watcher.receiver, held)
+    }
+    held.watchers.add(watcher)
+  }
+
+  delete(watcher: Watcher): void {
+    const { watchers } = this.#byReceiver.get(watcher.receiver)!
+    watchers.delete(watcher)
+    if (watchers.size === 0) this.#byReceiver.delete(watcher.receiver)
+  }
+
+  /** Removes and returns the watchers of a receiver that accepts events again. */
+  release(receiver: WatchReceiver): Iterable<Watcher> {
+    const held = this.#byReceiver.get(receiver)
+    if (held === undefined) return []
+    this.#byReceiver.delete(receiver)
+    const heldMs = this.#heldMs(held)
+    for (const watcher of held.watchers) watcher.graceMs = Math.max(0, watcher.graceMs - heldMs)
+    return held.watchers
+  }
+
+  /** The oldest revision that a watcher within its grace period needs next, or Infinity. */
+  oldestInGrace(): number {
+    let oldest = Infinity
+    for (const held of this.#byReceiver.values()) {
+      const heldMs = this.#heldMs(held)
+      for (const { graceMs, next } of held.watchers) if (graceMs > heldMs) oldest = Math.min(oldest, next)
+    }
+    return oldest
+  }
+
+  /** A whole number, which V8 stores in a watcher without an allocation. */
+  #heldMs({ sinceMs }: Held): number {
+    return Math.ceil(this.#clock.monotonicMs() - sinceMs)
+  }
+}
