@@ -6,6 +6,9 @@ import { AuditedContext } from './audited-context.ts'
 /** What an answer says of a change. */
 type Outcome = Pick<AuditedEnd, 'revision' | 'succeeded' | 'changed'>
 
+/** Of the field `succeeded` of TxnResponse, which is left out when it is false. */
+const SUCCEEDED_TAG = 0x10
+
 /** A call whose end is told before its client learns of it. */
 export class AuditedCall extends AuditedContext<UnaryCall> implements UnaryCall {
   readonly #isChange: boolean
@@ -25,9 +28,8 @@ export class AuditedCall extends AuditedContext<UnaryCall> implements UnaryCall 
     this.call.respond(bytes, start, end)
   }
 
-  /** The first piece is the header. */
   respondInPieces(pieces: readonly Uint8Array[]): Promise<void> {
-    this.#succeeded(() => ({ revision: pieces[0] && revisionOf(pieces[0]) }))
+    this.#succeeded(() => outcomeOfPieces(this.path, pieces))
     return this.call.respondInPieces(pieces)
   }
 
@@ -64,6 +66,13 @@ function outcomeOf(path: string, answer: Uint8Array): Outcome {
   if (path !== Txn.path) return { revision }
   const response = Txn.response.decode(answer)
   return { succeeded: response.succeeded, revision, ...changedBy(hasChanged(response)) }
+}
+
+/** The response is too large to decode. Its first piece is the header, and the next one begins with the field after it. */
+function outcomeOfPieces(path: string, [header, next]: readonly Uint8Array[]): Outcome {
+  const revision = header && revisionOf(header)
+  if (path !== etcdserverpb.KVService.Txn.path) return { revision }
+  return { succeeded: next?.[0] === SUCCEEDED_TAG, revision }
 }
 
 function changedBy(isChange: boolean): Outcome {

@@ -6,6 +6,8 @@ export class AuditedStream extends AuditedContext<StreamCall> implements StreamC
   readonly #onEnd: (result: string, request: Uint8Array | undefined) => void
   #requests = 0
   #request: Uint8Array | undefined
+  /** As the service has set it. A service may read it back, so the getter must not return the wrapper around it. */
+  #onMessage: StreamCall['onMessage']
 
   /** @param onEnd gets the request, too, if there was only one */
   constructor(call: StreamCall, onEnd: (result: string, request: Uint8Array | undefined) => void) {
@@ -14,13 +16,16 @@ export class AuditedStream extends AuditedContext<StreamCall> implements StreamC
   }
 
   get onMessage(): StreamCall['onMessage'] {
-    return this.call.onMessage
+    return this.#onMessage
   }
   set onMessage(listener: StreamCall['onMessage']) {
-    this.call.onMessage = (message) => {
-      this.#request = this.#requests++ === 0 ? Uint8Array.from(message) : undefined
-      listener?.(message)
-    }
+    this.#onMessage = listener
+    this.call.onMessage =
+      listener &&
+      ((message) => {
+        this.#request = this.#requests++ === 0 ? Uint8Array.from(message) : undefined
+        listener(message)
+      })
   }
 
   end(status?: Status): void {

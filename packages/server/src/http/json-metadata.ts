@@ -88,6 +88,8 @@ export function metadataOf(request: CallHead): MetadataList {
     if (PERMANENT_HEADERS.has(header)) add(metadata, PERMANENT_PREFIX + header, value)
     else if (header.startsWith(METADATA_PREFIX_LOWER)) {
       const name = header.slice(METADATA_PREFIX_LOWER.length)
+      // The audit file and the queues of password checks take the client's address from it.
+      if (name === 'x-forwarded-for') continue
       if (name.endsWith('-bin')) addBinary(metadata, name, value)
       else add(metadata, name, value)
     }
