@@ -1,4 +1,5 @@
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto'
+import { ApiError } from '@etcd-ts/api'
 import { compare, genSalt, genSaltSync, hash, hashSync } from 'bcrypt'
 import { type Client, Turns } from './turns.ts'
 
@@ -7,6 +8,8 @@ const COST_MIN = 4
 const COST_MAX = 31
 /** How many passwords are remembered as right, so that bcrypt need not run again. */
 const KNOWN_MAX = 1000
+/** How many clients may wait for one check. */
+const SHARING_MAX = 10_000
 /** The hash of no password: checking it makes a wrong name take as long as a wrong password. */
 const NOBODYS_HASH = '$2a$10$N9qo8uLOickgx2ZMRZoMyeIjZAgcfl7p92ldGxad68LJZdL17lhWy'
 
@@ -79,6 +82,7 @@ export class Passwords {
       check = new SharedCheck(client.address)
       this.#checks.set(name, check)
     }
+    if (check.clients.length >= SHARING_MAX) return Promise.reject(new ApiError('tooManyRequests'))
     check.clients.push(client)
     return (check.fits ??= this.#compare(password, passwordHash, digest, check).finally(() => {
       if (this.#checks.get(name) === check) this.#checks.delete(name)

@@ -2,6 +2,8 @@ import { ApiError } from '@etcd-ts/api'
 
 /** How many may wait in one queue. */
 const WAITING_MAX = 256
+/** Once so many wait in all, a queue holds one at most, and there are at most so many queues. */
+const CROWD = 2048
 
 /** Who wants something done. */
 export interface Client {
@@ -24,11 +26,12 @@ interface Waiting {
 export class Turns {
   /** By address. The first one is next, and none is empty. */
   readonly #queues = new Map<string, Waiting[]>()
+  #waiting = 0
   #isAtWork = false
 
   /**
    * @returns the result of `work`, or undefined when the client has left before his turn
-   * @throws ApiError `tooManyRequests` (as a rejection) when too many of his address wait
+   * @throws ApiError `tooManyRequests` (as a rejection) when too many of his address wait, or too many addresses
    */
   async take<Result>(client: Client, work: () => Promise<Result> | Result): Promise<Result | undefined> {
     if (this.#isAtWork && !(await this.#turnOf(client))) return undefined
@@ -42,8 +45,12 @@ export class Turns {
 
   #turnOf(client: Client): Promise<boolean> {
     const queue = this.#queues.get(client.address) ?? []
-    if (queue.length >= WAITING_MAX) dropLeavers(queue)
-    if (queue.length >= WAITING_MAX) throw new ApiError('tooManyRequests')
+    const lengthMax = this.#waiting < CROWD ? WAITING_MAX : 1
+    if (queue.length >= lengthMax) this.#dropLeavers(queue)
+    const isNew = !this.#queues.has(client.address)
+    if (queue.length >= lengthMax || (isNew && this.#queues.size >= CROWD))
+      throw new ApiError('tooManyRequests')
+    this.#waiting++
     this.#queues.set(client.address, queue)
     return new Promise((end) => queue.push({ client, end }))
   }
@@ -52,20 +59,24 @@ export class Turns {
   #callNext(): boolean {
     for (const [address, queue] of this.#queues) {
       this.#queues.delete(address)
-      dropLeavers(queue)
+      this.#dropLeavers(queue)
       const next = queue.shift()
       if (next === undefined) continue
       if (queue.length > 0) this.#queues.set(address, queue)
+      this.#waiting--
       next.end(true)
       return true
     }
     return false
   }
-}
 
-function dropLeavers(queue: Waiting[]): void {
-  for (const waiting of queue.splice(0)) {
-    if (waiting.client.isWaiting()) queue.push(waiting)
-    else waiting.end(false)
+  #dropLeavers(queue: Waiting[]): void {
+    for (const waiting of queue.splice(0)) {
+      if (waiting.client.isWaiting()) queue.push(waiting)
+      else {
+        this.#waiting--
+        waiting.end(false)
+      }
+    }
   }
 }

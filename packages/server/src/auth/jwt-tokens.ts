@@ -17,6 +17,10 @@ export interface JwtTokensParts {
 
 /** How many tokens are known to be good, so that their signatures need not be checked again. */
 const KNOWN_MAX = 10_000
+/** Their total length. A client can spell a good token in many ways, and at any length. */
+const KNOWN_CHARS_MAX = 16 * 1024 * 1024
+/** The total length of the names of changed users. Beyond it, all older tokens become invalid instead. */
+const CHANGED_CHARS_MAX = 256 * 1024
 
 interface Verified extends Requester {
   readonly expiryMs: number
@@ -32,6 +36,8 @@ export class JwtTokens extends Tokens {
   /** The revisions at which users got another password, and at which all older tokens became invalid. */
   readonly #changedAt = new Map<string, number>()
   #clearedAt = 0
+  #knownChars = 0
+  #changedChars = 0
 
   constructor(parts: JwtTokensParts) {
     super()
@@ -69,16 +75,27 @@ export class JwtTokens extends Tokens {
       const { username, revision, exp = 0 } = payload
       if (typeof username !== 'string' || username === '') return
       if (typeof revision !== 'number' || !Number.isSafeInteger(revision) || revision < 1) return
-      const [oldest] = this.#known.keys()
-      if (oldest !== undefined && this.#known.size >= KNOWN_MAX) this.#known.delete(oldest)
-      this.#known.set(token, { user: username, authRevision: revision, expiryMs: exp * 1000 })
+      this.#remember(token, { user: username, authRevision: revision, expiryMs: exp * 1000 })
     } catch {
       // Its text, which the error may repeat, belongs in no log.
     }
   }
 
+  #remember(token: string, verified: Verified): void {
+    if (this.#known.has(token)) return
+    this.#knownChars += token.length
+    for (const oldest of this.#known.keys()) {
+      if (this.#known.size < KNOWN_MAX && this.#knownChars <= KNOWN_CHARS_MAX) break
+      this.#known.delete(oldest)
+      this.#knownChars -= oldest.length
+    }
+    this.#known.set(token, verified)
+  }
+
   override userChanged(user: string): void {
+    if (!this.#changedAt.has(user)) this.#changedChars += user.length
     this.#changedAt.set(user, this.#parts.authStore.revision)
+    if (this.#changedChars > CHANGED_CHARS_MAX) this.clear()
   }
 
   /** Nobody remembers whose password was changed last. Tokens that are older than the last change open no key anyway. */
@@ -88,5 +105,7 @@ export class JwtTokens extends Tokens {
 
   override clear(): void {
     this.#clearedAt = this.#parts.authStore.revision
+    this.#changedAt.clear()
+    this.#changedChars = 0
   }
 }

@@ -111,8 +111,9 @@ export class SimpleTokens extends Tokens {
     const dot = token.indexOf('.')
     const letters = token.slice(0, dot)
     const held = this.#held.get(letters) ?? this.#findSaved(letters)
-    const index = Number(token.slice(dot + 1))
-    if (held === undefined || (index !== held.index && index !== held.index - 1)) return undefined
+    // Compared as text: each other spelling of the number would be one more entry in `#shown`.
+    const index = token.slice(dot + 1)
+    if (held === undefined || (index !== `${held.index}` && index !== `${held.index - 1}`)) return undefined
     this.#shown.set(token, held)
     return held
   }

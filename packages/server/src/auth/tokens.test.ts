@@ -49,6 +49,8 @@ void test('who was signed in is known again after a restart, unless the password
   const second = start()
   assert.equal(second.holderOf('letters.8')?.user, 'alice')
   assert.equal(second.holderOf('other.8'), undefined)
+  // Each spelling that counted would be remembered.
+  for (const index of ['08', '8.0', ' 8', '0x8']) assert.equal(second.holderOf(`letters.${index}`), undefined)
   await clock.advance(299_000)
   assert.equal(second.holderOf('letters.8')?.user, 'alice')
   await clock.advance(300_000)
@@ -165,4 +167,23 @@ void test('a key that the method cannot use is named at the start', (t) => {
   )
   assert.throws(() => signed(t, 'RS256', { 'priv-key': 'no key' }), /--auth-token priv-key=/)
   assert.throws(() => signed(t, 'HS256', {}), /HS256 needs a key/)
+})
+
+void test('long tokens and names of changed users do not pile up', async (t) => {
+  const authStore = newStore()
+  const tokens = signed(t, 'HS256', { 'priv-key': 'a secret that is long enough'.repeat(3) }, authStore)
+  const issue = async (user: string): Promise<string> =>
+    tokens.issue({ ...ALICE, user, authRevision: authStore.revision })
+  const first = await issue('alice')
+  assert.equal(await holder(tokens, first), 'alice')
+  for (let i = 0; i < 13; i++) await tokens.learn(await issue(`${i}`.padEnd(2 ** 20)))
+  assert.equal(tokens.holderOf(first), undefined)
+  assert.equal(await holder(tokens, first), 'alice')
+
+  authStore.changePassword('bob', Buffer.from('new'))
+  tokens.userChanged('bob')
+  assert.equal(await holder(tokens, first), 'alice')
+  tokens.userChanged('x'.repeat(2 ** 20))
+  assert.equal(await holder(tokens, first), undefined)
+  assert.equal(await holder(tokens, await issue('alice')), 'alice')
 })
