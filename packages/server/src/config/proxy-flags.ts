@@ -26,7 +26,7 @@ const grpcProxyFlags: Readonly<Record<string, ProxyFlag>> = {
   'advertise-client-url': ['string', '"127.0.0.1:23790"', 'address at which clients reach this proxy'],
   'auto-tls': ['bool', '', 'generate the certificate for clients'],
   cacert: ['string', '', 'CA file that verifies the certificates of members'],
-  cert: ['string', '', 'certificate file for connections to members'],
+  cert: ['string', '', 'certificate file for connections to members; it must have no common name'],
   'cert-file': ['string', '', 'certificate file of the server for clients'],
   'client-crl-file': ['string', '', 'file with revoked client certificates'],
   'data-dir': ['string', '"default.proxy"', 'directory for the data of the proxy'],

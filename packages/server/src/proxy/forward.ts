@@ -16,7 +16,7 @@ import { statusOf } from '../rpc/respond.ts'
 import { type Rewriting, unchanged } from './namespace.ts'
 
 /** What members want to know of a caller. All other metadata concern one connection. */
-const FORWARDED = ['token', 'hasleader', 'client-api-version']
+const FORWARDED = ['token', 'authorization', 'hasleader', 'client-api-version']
 
 /**
  * @param transport leads to the members

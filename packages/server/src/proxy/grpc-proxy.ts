@@ -1,8 +1,15 @@
 import { hostname } from 'node:os'
-import { etcdserverpb } from '@etcd-ts/api'
+import { errorReason, etcdserverpb } from '@etcd-ts/api'
 import { TransportClient, type TlsOptions } from '@etcd-ts/client'
 import { SocketTransport } from '@etcd-ts/client/sockets'
-import { GrpcServer, type Method, type ServiceTable, type Transport, type UnaryCall } from '@etcd-ts/grpc'
+import {
+  GrpcError,
+  GrpcServer,
+  type Method,
+  type ServiceTable,
+  type Transport,
+  type UnaryCall,
+} from '@etcd-ts/grpc'
 import { messageOf, systemClock } from '@etcd-ts/platform'
 import { type ProxyValues, parseUrl } from '../config/index.ts'
 import { createHttpServer, serveByNode, split } from '../frontend/protocols.ts'
@@ -128,10 +135,14 @@ function pagesOf(endpoints: readonly ProxyEndpoint[], tls: TlsOptions, members: 
     try {
       const request = RangeRequest.encode({ key: Buffer.from('health'), countOnly: true })
       await members.unary(KVService.Range.path, request, { deadlineMs: HEALTH_TIMEOUT_MS })
-      answer(response, 'text/plain; charset=utf-8', '{"health":"true"}')
     } catch (error) {
-      answerError(response, 503, JSON.stringify({ health: 'false', reason: messageOf(error) }))
+      // The proxy has no user. A member checks that only after it has reached a quorum.
+      if (!(error instanceof GrpcError && errorReason(error.message) === 'userEmpty')) {
+        answerError(response, 503, JSON.stringify({ health: 'false', reason: messageOf(error) }))
+        return
+      }
     }
+    answer(response, 'text/plain; charset=utf-8', '{"health":"true"}')
   }
   return (request, response) => {
     const { pathname } = targetOf(request)

@@ -19,6 +19,8 @@ export interface Rewriting {
 /** For methods whose messages stay as they are. */
 export const unchanged: Rewriting = { request: (bytes) => bytes, response: (bytes) => bytes }
 
+const FIRST_KEY = new Uint8Array(1)
+
 const { KVService, LeaseService, WatchService } = pb
 
 /**
@@ -99,7 +101,10 @@ export function namespaced(prefix: Uint8Array): Map<string, Rewriting> {
       rewriting(
         pb.WatchRequest,
         ({ requestUnion }) => {
-          if (requestUnion?.case === 'createRequest') addToRange(requestUnion.value)
+          if (requestUnion?.case !== 'createRequest') return
+          // A member accepts a watch without a key, and begins it at the first key of all.
+          if (requestUnion.value.key.length === 0) requestUnion.value.key = FIRST_KEY
+          addToRange(requestUnion.value)
         },
         pb.WatchResponse,
         ({ events }) => stripAll(events.flatMap(({ kv, prevKv }) => [kv, prevKv])),

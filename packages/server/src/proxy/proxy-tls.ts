@@ -1,4 +1,5 @@
 /** TLS on both sides of the gRPC proxy. */
+import { X509Certificate } from 'node:crypto'
 import type { TlsOptions } from '@etcd-ts/client'
 import { systemClock, systemDisk, systemRandom } from '@etcd-ts/platform'
 import { type EndpointUrl, type ProxyValues, type TlsConfig, noTls, opensslCiphers } from '../config/index.ts'
@@ -15,6 +16,7 @@ export function memberTls(flags: ProxyValues): TlsOptions {
   const [authorities, certificate, key] = [file('cacert'), file('cert'), file('key')] as const
   const hasPair = certificate.path !== '' && key.path !== ''
   const pair = hasPair ? files.keyPair(certificate, key) : undefined
+  if (pair !== undefined) rejectCommonName(pair.cert, certificate.path)
   return {
     authorities: authorities.path === '' ? undefined : files.authorities(authorities).join(''),
     certificate: pair?.cert,
@@ -22,6 +24,18 @@ export function memberTls(flags: ProxyValues): TlsOptions {
     skipVerify: flags.isOn('insecure-skip-tls-verify'),
     onlyOnRequest: !hasPair && authorities.path === '',
   }
+}
+
+/** A member with `--client-cert-auth` would take every client of the proxy that sends no token for the user of this name. */
+function rejectCommonName(pem: string | Buffer, path: string): void {
+  // A certificate with an empty subject has none here, whatever the types say.
+  const [, name] = /(?:^| \+ )CN=(.+)$/m.exec(new X509Certificate(pem).subject ?? '') ?? []
+  if (name === undefined) return
+  throw new Error(
+    `cert has non empty Common Name (${name}): ${path}\n` +
+      'Members would treat every anonymous client of this proxy as that user. ' +
+      'Give --cert a certificate without a common name, and let clients authenticate with passwords.',
+  )
 }
 
 /**
