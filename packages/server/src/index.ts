@@ -1,3 +1,4 @@
+export { clientRoutes, methodNeeds, peerRoutes } from './auth/access-table.ts'
 export { parseServerArguments, type ServerArguments, type ServerConfig } from './config/index.ts'
 export { LocalCall, type LocalCaller, type LocalCallOptions } from './rpc/local-call.ts'
 export { LocalTransport } from './rpc/local-transport.ts'

@@ -13,6 +13,11 @@ export function ClusterPage(): VNode {
   return (
     <main class="cluster">
       <Headline />
+      {now?.v2 === 'unprotected' && (
+        <p class="trouble" role="alert">
+          {words.v2.isUnprotected}
+        </p>
+      )}
       <div class="columns">
         <div>
           {now && <MemberList facts={now.facts} />}

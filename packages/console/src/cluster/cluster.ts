@@ -12,12 +12,16 @@ export interface Cluster {
   /** Calls a second that the answering member has; undefined at first. */
   readonly rates: { readonly reads: number; readonly writes: number } | undefined
   readonly keys: number | undefined
+  /** What authentication of the v3 API means for the v2 API; undefined while it is off, or if nothing is amiss. */
+  readonly v2: 'closed' | 'unprotected' | undefined
 }
 
 /** Undefined until a member has answered. */
 export const cluster = signal<Cluster | undefined>(undefined)
 /** Why the newest reading has failed; undefined while members answer. */
 export const clusterFailure = signal<unknown>(undefined)
+
+const V2_STATES = ['closed', 'unprotected'] as const
 
 const PERIOD_MS = 3_000
 /** Until the second reading, which gives the rates. */
@@ -70,7 +74,8 @@ async function readNow(etcd: Etcd, { core }: Connection): Promise<Cluster> {
   const isAway = ({ id }: Member): boolean => peers.get(idText(id)) === false
   const statuses = new Map([[status.memberId, status]])
   const facts = { status, statuses, members, alarms, peers, quotaBytes }
-  const known = { facts, rates, keys: metrics.get('etcd_debugging_mvcc_keys_total') }
+  const v2 = V2_STATES.find((state) => metrics.has(`etcd_ts_v2_api_state{state="${state}"}`))
+  const known = { facts, rates, v2, keys: metrics.get('etcd_debugging_mvcc_keys_total') }
   // The other members may take a while to answer.
   cluster.value ??= known
   return { ...known, facts: { ...facts, statuses: await readStatuses(etcd, members ?? [], status, isAway) } }

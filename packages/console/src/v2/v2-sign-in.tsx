@@ -1,5 +1,6 @@
 import { useEffect, useState } from 'preact/hooks'
 import type { ComponentChildren, VNode } from 'preact'
+import { cluster } from '../cluster/cluster.ts'
 import { tellFailure } from '../parts/notices.ts'
 import { SignInForm } from '../session/sign-in-form.tsx'
 import { words } from '../words/words.ts'
@@ -21,6 +22,7 @@ export function V2SignIn({ children }: { readonly children: ComponentChildren })
       isOver = true
     }
   }, [user])
+  if (cluster.value?.v2 === 'closed') return <p class="note">{words.v2.isClosed}</p>
   if (refused === undefined) return <>{children}</>
   const signIn = async (name: string, password: string): Promise<void> => {
     v2User.value = { name, password }

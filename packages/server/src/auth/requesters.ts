@@ -5,6 +5,9 @@ import type { ServerConfig } from '../config/index.ts'
 import { commonNameOf } from './common-name.ts'
 import type { Tokens } from './tokens.ts'
 
+/** The parts of a call that tell who makes it. */
+type Credentials = Pick<CallContext, 'metadata' | 'socket'>
+
 export interface RequestersParts {
   readonly authStore: Pick<AuthStore, 'isEnabled' | 'revision'>
   readonly tokens: Tokens
@@ -27,7 +30,7 @@ export class Requesters {
    *
    * @throws ApiError `userEmpty` when the call does not say, `invalidAuthToken`
    */
-  of(call: CallContext): Requester | undefined {
+  of(call: Credentials): Requester | undefined {
     const { authStore, tokens, config } = this.#parts
     if (!authStore.isEnabled) return undefined
     const token = tokenOf(call)
@@ -42,7 +45,7 @@ export class Requesters {
   }
 
   /** What has to be waited for before `of` knows the call's token; undefined when it knows. */
-  learn(call: CallContext): Promise<void> | undefined {
+  learn(call: Credentials): Promise<void> | undefined {
     const { authStore, tokens } = this.#parts
     if (!authStore.isEnabled) return undefined
     const token = tokenOf(call)
@@ -51,7 +54,7 @@ export class Requesters {
 }
 
 /** Clients of gRPC send a bare token; HTTP has `Authorization: Bearer TOKEN`, and etcd takes it without the first word. */
-function tokenOf({ metadata }: CallContext): string | undefined {
+function tokenOf({ metadata }: Credentials): string | undefined {
   const token = metadata.get('token') ?? metadata.get('authorization')
   return token?.startsWith('Bearer ') === true ? token.slice('Bearer '.length) : token
 }

@@ -97,6 +97,7 @@ export function buildConfig(values: FlagValues, addresses: Addresses): ServerCon
     authTokenTtlSeconds: values.get('auth-token-ttl'),
     bcryptCost: values.get('bcrypt-cost'),
     enableV2: values.get('enable-v2'),
+    isV2Requested: values.isGiven('enable-v2') && values.get('enable-v2'),
     enableV2V3Prefix: values.get('experimental-enable-v2v3'),
     v2Deprecation: values.get('v2-deprecation'),
     enableGrpcGateway: values.get('enable-grpc-gateway'),

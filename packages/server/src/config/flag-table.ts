@@ -257,7 +257,13 @@ const clustering = [
     'Clustering',
     "'periodic': retention is a duration, or a number of hours; 'revision': it is a number of revisions.",
   ),
-  flag('bool', 'enable-v2', 'true', 'Clustering', 'Serve the v2 API.'),
+  flag(
+    'bool',
+    'enable-v2',
+    'true',
+    'Clustering',
+    'Serve the v2 API. While v3 authentication is on, an empty v2 store is served only if this flag is given.',
+  ),
   flag('choice', 'v2-deprecation', 'not-yet', 'Clustering', 'Phase of the removal of the v2 store.', {
     choices: ['not-yet', 'write-only', 'write-only-drop-data', 'gone'],
     hasNoEffect: true,

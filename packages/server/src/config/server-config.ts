@@ -154,6 +154,8 @@ export interface ServerConfig {
   readonly bcryptCost: number
 
   readonly enableV2: boolean
+  /** Whether the v2 API is on because it was asked for, and not by default. */
+  readonly isV2Requested: boolean
   readonly enableV2V3Prefix: string
   readonly v2Deprecation: string
   readonly enableGrpcGateway: boolean

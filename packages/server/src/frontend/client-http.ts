@@ -1,5 +1,6 @@
 import type { IncomingMessage, Server } from 'node:http'
 import type { AuthStore } from '@etcd-ts/auth'
+import { type ClientRoute, clientRoutes, routeOf } from '../auth/access-table.ts'
 import { commonNameOf } from '../auth/common-name.ts'
 import { answer, answerError, answerNotFound, refusesMethod, targetOf } from '../http/answer.ts'
 import type { JsonGateway } from '../http/json-gateway.ts'
@@ -13,14 +14,15 @@ import type {
   StreamedResponse,
 } from '../http/messages.ts'
 import { type RequestTarget, answerBadTarget, parseTarget, redirectsToClean } from '../http/target.ts'
-import { serveWithoutUpgrade } from '../http/upgrade.ts'
+import { asksForWebSocket, rejectWebSocket, serveWithoutUpgrade } from '../http/upgrade.ts'
 import { handleVersion } from '../http/version.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import type { V2Http } from '../v2/v2-http.ts'
 import { debugVars } from '../member/debug-vars.ts'
+import { allowsAllOrigins, isForeignPage, isListed } from './origins.ts'
 
-/** The parts of a client listener's HTTP side. Each may decline a request that belongs to another one. */
+/** The parts of a client listener's HTTP side. `auth/access-table.ts` says which one serves a path. */
 export interface ClientHttpParts {
   /** The member behind `/health`, `/version` and `/debug/vars`. */
   readonly member: HealthParts & {
@@ -91,19 +93,21 @@ This requirement has been added to help prevent "DNS Rebinding" attacks (CVE-201
  * Whether a client of the gateway may expect to be known by its certificate. Only gRPC does that, and the client must not be
  * taken for nobody.
  */
-function expectsCommonName(parts: ClientHttpParts, request: HttpRequest): boolean {
+function expectsCommonName(parts: ClientHttpParts, request: HttpRequest, { path }: RequestTarget): boolean {
   const { gateway, trustsCertificates, member } = parts
   if (gateway === undefined || !trustsCertificates || !member.authStore.isEnabled) return false
-  return /^\/v3(beta)?\//.test(request.url ?? '') && commonNameOf(request.socket) !== ''
+  return /^\/v3(beta)?\//.test(path) && commonNameOf(request.socket) !== ''
 }
 
 const NO_COMMON_NAME =
   'CommonName of client sending a request against gateway will be ignored and not used as expected'
 
+const FOREIGN_PAGE = 'the origin of this page is not allowed; to allow it, add it to --cors'
+
 function addCorsHeaders(parts: ClientHttpParts, request: HttpRequest, response: HttpResponse): void {
   const origin = request.headers.origin
-  const allowsAll = parts.cors.length === 0 || parts.cors.includes('*')
-  if (!allowsAll && (origin === undefined || !parts.cors.includes(origin))) return
+  const allowsAll = allowsAllOrigins(parts.cors)
+  if (!allowsAll && (origin === undefined || !isListed(parts.cors, origin))) return
   response.setHeader('Access-Control-Allow-Methods', 'POST, GET, OPTIONS, PUT, DELETE')
   response.setHeader('Access-Control-Allow-Origin', allowsAll ? '*' : (origin ?? ''))
   response.setHeader('Access-Control-Allow-Headers', 'accept, content-type, authorization')
@@ -121,7 +125,7 @@ function targetToServe(
     return undefined
   }
   if (refusesHost(parts, request, response)) return undefined
-  if (expectsCommonName(parts, request)) {
+  if (expectsCommonName(parts, request, target)) {
     answerError(response, 400, NO_COMMON_NAME)
     return undefined
   }
@@ -130,37 +134,71 @@ function targetToServe(
     response.end()
     return undefined
   }
+  // Browsers keep the response to a GET from a foreign page themselves.
+  if (request.method !== 'GET' && request.method !== 'HEAD' && isForeignPage(parts.cors, request.headers)) {
+    answerError(response, 403, FOREIGN_PAGE)
+    return undefined
+  }
   return redirectsToClean(request, response, target) ? undefined : target
 }
 
-async function route(
+async function serve(
   parts: ClientHttpParts,
   request: StreamedRequest,
   response: StreamedResponse,
 ): Promise<void> {
   const target = targetToServe(parts, request, response)
   if (target === undefined) return
-  if (parts.v2?.handle(request, response, target)) return
-  if (parts.gateway?.handle(request, response)) return
-  if (parts.console && (await handleConsole(parts.member.cluster, target.path, request, response))) return
-  if (await handleHealth(parts.member, request, response)) return
-  if (handleVersion(parts.member.cluster, request, response)) return
-  if (await handleMetrics(parts.metrics, request, response)) return
-  if (targetOf(request).pathname === '/debug/vars') {
-    if (refusesMethod(request, response, ['GET'])) return
-    const lines = Object.entries(debugVars(parts.member.loop)).map(
-      ([name, value]) => `${JSON.stringify(name)}: ${JSON.stringify(value)}`,
-    )
-    answer(response, 'application/json; charset=utf-8', `{\n${lines.join(',\n')}\n}\n`)
-    return
+  const route = routeOf(clientRoutes, target.path)
+  if (route === undefined || !(await handOver(parts, route, request, response, target)))
+    answerNotFound(response)
+}
+
+/** @returns false if the part is turned off, or has nothing at this path */
+function handOver(
+  parts: ClientHttpParts,
+  route: ClientRoute,
+  request: StreamedRequest,
+  response: StreamedResponse,
+  target: RequestTarget,
+): boolean | Promise<boolean> {
+  switch (route.servedBy) {
+    case 'v2':
+      parts.v2?.handle(request, response, target, route)
+      return parts.v2 !== undefined
+    case 'gateway':
+      return parts.gateway?.handle(request, response) ?? false
+    case 'console':
+      return parts.console && handleConsole(parts.member.cluster, target.path, request, response)
+    case 'health':
+      return handleHealth(parts.member, request, response)
+    case 'version':
+      return handleVersion(parts.member.cluster, request, response)
+    case 'metrics':
+      return handleMetrics(parts.metrics, request, response)
+    case 'debugVars':
+      return handleDebugVars(parts.member.loop, request, response)
   }
-  answerNotFound(response)
+}
+
+function handleDebugVars(
+  loop: Pick<RaftLoop, 'status'>,
+  request: HttpRequest,
+  response: HttpResponse,
+): boolean {
+  if (targetOf(request).pathname !== '/debug/vars') return false
+  if (refusesMethod(request, response, ['GET'])) return true
+  const lines = Object.entries(debugVars(loop)).map(
+    ([name, value]) => `${JSON.stringify(name)}: ${JSON.stringify(value)}`,
+  )
+  answer(response, 'application/json; charset=utf-8', `{\n${lines.join(',\n')}\n}\n`)
+  return true
 }
 
 /** Makes the request listener for the HTTP side of a client URL. */
 export function clientHttpHandler(parts: ClientHttpParts, onError: (error: unknown) => void): HttpHandler {
   return (request, response) => {
-    route(parts, request, response).catch((error: unknown) => answerCrash(response, error, onError))
+    serve(parts, request, response).catch((error: unknown) => answerCrash(response, error, onError))
   }
 }
 
@@ -172,7 +210,10 @@ export function plainV2Handler(
   return (request, response) => {
     try {
       const target = targetToServe(parts, request, response)
-      if (target !== undefined && !parts.v2.handle(request, response, target)) answerNotFound(response)
+      if (target === undefined) return
+      const route = routeOf(clientRoutes, target.path)
+      if (route?.servedBy === 'v2') parts.v2.handle(request, response, target, route)
+      else answerNotFound(response)
     } catch (error) {
       answerCrash(response, error, onError)
     }
@@ -191,8 +232,16 @@ export function clientHttpUpgrade(
   server: Server,
 ): (request: IncomingMessage, head: Buffer) => void {
   return (request, head) => {
+    const target = parseTarget(request.url ?? '/')
     const mayUpgrade =
-      isHostAllowed(parts, request) && !expectsCommonName(parts, request) && request.method !== 'OPTIONS'
+      target !== undefined &&
+      isHostAllowed(parts, request) &&
+      !expectsCommonName(parts, request, target) &&
+      request.method !== 'OPTIONS'
+    if (mayUpgrade && asksForWebSocket(request) && isForeignPage(parts.cors, request.headers)) {
+      rejectWebSocket(request.socket, 403, FOREIGN_PAGE)
+      return
+    }
     if (mayUpgrade && parts.gateway?.upgrade(request, head)) return
     serveWithoutUpgrade(server, request, head)
   }

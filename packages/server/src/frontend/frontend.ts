@@ -26,11 +26,16 @@ import type { Member } from '../member/member.ts'
 import { fillFromGrpc } from '../member/fill-metrics.ts'
 import type { ServerMetrics } from '../metrics/index.ts'
 import { messageBytesMax } from '../rpc/message-size.ts'
+import type { V2Gate } from '../v2/v2-gate.ts'
 import { V2Http, V2_KEYS } from '../v2/v2-http.ts'
+import { peerHttpHandler } from './peer-http.ts'
 import { IDLE_TIMEOUT_MS, createHttpServer, serveByNode, split } from './protocols.ts'
 
 /** How long calls in progress may take when the member stops. */
 const DRAIN_MS = 1000
+
+/** How soon the log warns that the v2 API has become unprotected. */
+const V2_CHECK_MS = 2000
 
 /** An address that nobody can go to. */
 const ANY_ADDRESS = /\/\/(?:0\.0\.0\.0|\[::\]):/
@@ -111,6 +116,7 @@ export class Frontend {
   readonly #clientServers: HttpServer[] = []
   #plain: PlainServer | undefined
   #gateway: JsonGateway | undefined
+  #v2Gate: V2Gate | undefined
   #peerServer: HttpServer | undefined
 
   constructor(listeners: Listeners, member: Member, metrics: ServerMetrics, source: TlsSource) {
@@ -129,6 +135,7 @@ export class Frontend {
     }
     metrics.beforeRender = () => {
       member.fillMetrics()
+      metrics.server.v2State = this.#v2Gate?.state ?? ''
       fillFromGrpc(metrics, [...this.#clientGrpc, this.#peerGrpc])
       metrics.server.certificates = source.certificateFiles().map((file) => {
         return { flag: file.flag, file: file.path, expirySeconds: expiryMs(file) / 1000 }
@@ -158,9 +165,7 @@ export class Frontend {
 
   /** Answers other members. */
   servePeers(): void {
-    const http = createHttpServer((request, response) => {
-      if (!this.#member.answerPeer(request, response)) answerNotFound(response)
-    })
+    const http = createHttpServer(peerHttpHandler(this.#member))
     this.#peerServer = http
     for (const listener of this.#listeners.peer)
       listener.serve((socket) =>
@@ -183,6 +188,7 @@ export class Frontend {
     }
     const render = (): ReturnType<ServerMetrics['render']> => this.#metrics.render()
     const v2 = config.enableV2 ? V2Http.of(member.parts, config.clientTls.clientCertAuth) : undefined
+    if (v2 !== undefined) this.#watchV2(v2.gate)
     const parts: ClientHttpParts = {
       member: member.parts,
       metrics: render,
@@ -232,6 +238,12 @@ export class Frontend {
         split(listener, socket, metricsPages, (connection) => serveByNode(metricsHttp, connection)),
       )
     this.#logReady()
+  }
+
+  #watchV2(gate: V2Gate): void {
+    this.#v2Gate = gate
+    gate.warnIfUnprotected()
+    this.#member.parts.tasks.every(V2_CHECK_MS, () => gate.warnIfUnprotected())
   }
 
   /** Serves connections so that simple requests for keys of the v2 API bypass node:http, which is slower. */

@@ -1,7 +1,7 @@
-import { type IncomingMessage, STATUS_CODES } from 'node:http'
-import type { Duplex } from 'node:stream'
+import type { IncomingMessage } from 'node:http'
 import { WebSocketServer } from 'ws'
 import type { ExchangeLimits } from './exchange.ts'
+import { rejectWebSocket } from './upgrade.ts'
 import { WebSocketExchange } from './websocket-exchange.ts'
 
 /** In place of a protocol's name, this announces a token. */
@@ -23,7 +23,7 @@ export class GatewayWebSockets {
         request.headers['sec-websocket-protocol']?.startsWith(BEARER) ? BEARER : false,
     })
     this.#server.on('wsClientError', (_error, socket, { method }) =>
-      refuse(socket, method === 'GET' ? 400 : 405),
+      rejectWebSocket(socket, method === 'GET' ? 400 : 405),
     )
   }
 
@@ -38,18 +38,4 @@ export class GatewayWebSockets {
   close(): void {
     for (const webSocket of this.#server.clients) webSocket.terminate()
   }
-}
-
-/** Answers a request that is no proper one for a WebSocket, with the version that would do (RFC 6455, 4.4). */
-function refuse(socket: Duplex, status: 400 | 405): void {
-  const text = `${STATUS_CODES[status]}\n`
-  socket.once('finish', () => socket.destroy())
-  socket.end(
-    `HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\n` +
-      'Content-Type: text/plain; charset=utf-8\r\n' +
-      'Sec-Websocket-Version: 13\r\n' +
-      'X-Content-Type-Options: nosniff\r\n' +
-      'Connection: close\r\n' +
-      `Content-Length: ${text.length}\r\n\r\n${text}`,
-  )
 }

@@ -1,4 +1,5 @@
-import type { IncomingMessage, Server } from 'node:http'
+import { type IncomingMessage, STATUS_CODES, type Server } from 'node:http'
+import type { Duplex } from 'node:stream'
 
 export function asksForWebSocket({ headers }: IncomingMessage): boolean {
   return headers.upgrade?.toLowerCase() === 'websocket'
@@ -24,4 +25,19 @@ export function serveWithoutUpgrade(server: Server, request: IncomingMessage, he
   socket.unshift(Buffer.concat([Buffer.from(`${text}\r\n`, 'latin1'), head]))
   server.emit('connection', socket)
   socket.resume()
+}
+
+/** Rejects a request for a WebSocket, and names the version that would do (RFC 6455, 4.4). */
+export function rejectWebSocket(socket: Duplex, status: number, reason = STATUS_CODES[status]): void {
+  const text = `${reason}\n`
+  socket.on('error', () => undefined) // node:http no longer listens, and the connection ends anyway
+  socket.once('finish', () => socket.destroy())
+  socket.end(
+    `HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\n` +
+      'Content-Type: text/plain; charset=utf-8\r\n' +
+      'Sec-Websocket-Version: 13\r\n' +
+      'X-Content-Type-Options: nosniff\r\n' +
+      'Connection: close\r\n' +
+      `Content-Length: ${text.length}\r\n\r\n${text}`,
+  )
 }

@@ -145,7 +145,8 @@ export class Reconfiguration {
 
   /** Asks the leader, at each of its URLs in turn, until it answers or time is up. */
   async #forwardPromotion(id: bigint): Promise<readonly Member[]> {
-    const { authStore, clock, cluster, loop, peerHttp, requestTimeoutMs } = this.#parts
+    const { authStore, clock, cluster, loop, memberId, peerHttp, requestTimeoutMs } = this.#parts
+    const headers = { 'X-Server-From': hexId(memberId), 'X-Etcd-Cluster-ID': hexId(cluster.id) }
     const deadlineMs = clock.monotonicMs() + requestTimeoutMs
     const leftMs = (): number => deadlineMs - clock.monotonicMs()
     while (leftMs() > 0) {
@@ -154,8 +155,8 @@ export class Reconfiguration {
         if (leftMs() <= 0) break
         try {
           const url = `${peerUrl}/members/promote/${id}`
-          const response = await peerHttp.request({ url, method: 'POST', timeoutMs: leftMs() })
-          // Etcd looks for a user here, and the protocol between members has no place for one.
+          const response = await peerHttp.request({ url, method: 'POST', headers, timeoutMs: leftMs() })
+          // A leader that is etcd demands a user here. Ours accepts a member, which has checked the user itself.
           if (response.status === 500 && authStore.isEnabled) throw new ApiError('notLeader')
           return promotionOf(response)
         } catch (error) {

@@ -2,45 +2,20 @@ import { ApiError, type ErrorReason, etcdserverpb } from '@etcd-ts/api'
 import type { AuthStore } from '@etcd-ts/auth'
 import type { CallContext, Method, StreamCall, StreamMethod, UnaryCall, UnaryMethod } from '@etcd-ts/grpc'
 import type { Audit } from '../audit/audit.ts'
+import { methodNeeds } from '../auth/access-table.ts'
 import type { Requesters } from '../auth/requesters.ts'
 import { statusOf } from './respond.ts'
 
 export interface AuthorizationParts {
-  readonly authStore: Pick<AuthStore, 'checkRoot'>
+  readonly authStore: Pick<AuthStore, 'isEnabled' | 'checkRoot'>
   readonly requesters: Requesters
   readonly audit?: Pick<Audit, 'identify'> | undefined
 }
 
-const { AuthService, ClusterService, KVService, LeaseService, MaintenanceService } = etcdserverpb
+const { AuthService, MaintenanceService } = etcdserverpb
 
-/** Calls for administrators, the users with the role `root`. */
-const forAdministrators: ReadonlySet<string> = new Set([
-  KVService.Compact.path,
-  ClusterService.MemberAdd.path,
-  ClusterService.MemberRemove.path,
-  ClusterService.MemberUpdate.path,
-  ClusterService.MemberPromote.path,
-  MaintenanceService.Defragment.path,
-  MaintenanceService.Downgrade.path,
-  MaintenanceService.Hash.path,
-  MaintenanceService.HashKV.path,
-  MaintenanceService.MoveLeader.path,
-  MaintenanceService.Snapshot.path,
-])
-
-/** Calls for everybody who has signed in; most look further into the request. */
-const forUsers: ReadonlySet<string> = new Set([
-  ...Object.values(AuthService)
-    .map(({ path }) => path)
-    .filter((path) => path !== AuthService.Authenticate.path && path !== AuthService.AuthStatus.path),
-  ClusterService.MemberList.path,
-  LeaseService.LeaseGrant.path,
-  LeaseService.LeaseLeases.path,
-  LeaseService.LeaseRevoke.path,
-  LeaseService.LeaseTimeToLive.path,
-  MaintenanceService.Alarm.path,
-  MaintenanceService.Status.path,
-])
+/** Anybody can make a member keep such requests while they wait for their password check. */
+const AUTHENTICATE_BYTES_MAX = 16 * 1024
 
 /** The refusals of some calls have other codes and texts, as in etcd up to 3.5. */
 const withPlainErrors: ReadonlySet<string> = new Set([
@@ -57,8 +32,10 @@ const plainReasons: Partial<Record<ErrorReason, ErrorReason>> = {
 }
 
 /**
- * Checks, once authentication is on, who may make a call at all. What depends on the keys in a request is checked by its
- * service, and what changes users and roles, where it is applied (`apply/auth-applier.ts`).
+ * Checks, once authentication is on, who may make a call at all (`auth/access-table.ts`). What depends on the keys in a request
+ * is checked by its service. Changes of users and roles are checked where they are applied (`apply/auth-applier.ts`).
+ *
+ * @throws Error if a method has no row in the table
  */
 export function authorized(
   methods: Iterable<readonly [path: string, method: Method]>,
@@ -71,11 +48,14 @@ export function authorized(
 }
 
 function authorize(path: string, method: UnaryMethod, parts: AuthorizationParts): UnaryMethod {
-  const { requesters, audit } = parts
+  const { authStore, requesters, audit } = parts
   const check = checkOf(path, parts)
+  const isAuthenticate = path === AuthService.Authenticate.path
   const run = (call: UnaryCall, request: Uint8Array): void => {
     audit?.identify(call)
     check?.(call)
+    if (isAuthenticate && authStore.isEnabled && request.length > AUTHENTICATE_BYTES_MAX)
+      throw new ApiError('requestTooLarge')
     method.handle(call, request)
   }
   const handle = (call: UnaryCall, request: Uint8Array): void => {
@@ -129,8 +109,10 @@ function checkOf(
   path: string,
   { authStore, requesters }: AuthorizationParts,
 ): ((call: CallContext) => void) | undefined {
-  if (forUsers.has(path)) return (call) => void requesters.of(call)
-  if (!forAdministrators.has(path)) return undefined
+  const need = methodNeeds.get(path)
+  if (need === undefined) throw new Error(`${path} has no row in auth/access-table.ts`)
+  if (need === 'nothing' || need === 'keys') return undefined
+  if (need !== 'root') return (call) => void requesters.of(call)
   const check = (call: CallContext): void => authStore.checkRoot(requesters.of(call))
   if (!withPlainErrors.has(path)) return check
   return (call) => {

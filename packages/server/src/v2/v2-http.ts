@@ -1,8 +1,10 @@
 import type { Audit } from '../audit/audit.ts'
+import type { V2Route } from '../auth/access-table.ts'
 import type { HttpRequest, HttpResponse } from '../http/messages.ts'
-import { answer, refusesMethod } from '../http/answer.ts'
+import { answer, answerNotFound, refusesMethod } from '../http/answer.ts'
 import type { RequestTarget } from '../http/target.ts'
 import type { Cluster } from '../membership/cluster.ts'
+import { answerMessage } from './answers.ts'
 import { V2AuthGuard } from './auth/auth-guard.ts'
 import { V2AuthHttp } from './auth/auth-http.ts'
 import { V2AuthStore } from './auth/auth-store.ts'
@@ -11,6 +13,7 @@ import { Keys } from './keys.ts'
 import { Members, type MembersParts } from './members.ts'
 import { Stats, type StatsParts } from './stats.ts'
 import { V2Audit } from './v2-audit.ts'
+import { V2Gate, type V2GateParts } from './v2-gate.ts'
 import type { V2Parts } from './v2-parts.ts'
 
 /** The parts of a member behind the v2 API. */
@@ -25,7 +28,8 @@ export const V2_KEYS = '/v2/keys'
 const MEMBERS = '/v2/members'
 
 /** The v2 API at `/v2`. */
-export class V2Http {
+export class V2Http<Gate extends Pick<V2Gate, 'admits'> = V2Gate> {
+  readonly gate: Gate
   readonly #keys: Keys
   readonly #members: Members
   readonly #stats: Stats
@@ -34,10 +38,18 @@ export class V2Http {
   readonly #audit: V2Audit | undefined
 
   /**
+   * @param gate decides first, by v3 authentication
    * @param guard decides about each request for keys or members
    * @param auth answers what is below `/v2/auth`
    */
-  constructor(parts: V2HttpParts, guard: V2Guard, auth: Pick<V2AuthHttp, 'handle'>, audit?: V2Audit) {
+  constructor(
+    parts: V2HttpParts,
+    gate: Gate,
+    guard: V2Guard,
+    auth: Pick<V2AuthHttp, 'handle'>,
+    audit?: V2Audit,
+  ) {
+    this.gate = gate
     this.#keys = new Keys(parts, guard)
     this.#members = new Members(parts, guard)
     this.#stats = new Stats(parts)
@@ -47,16 +59,27 @@ export class V2Http {
   }
 
   /** The v2 API of a member, with its own users and roles. @param trustsCertificates `--client-cert-auth` */
-  static of(parts: V2HttpParts, trustsCertificates: boolean): V2Http {
+  static of(parts: V2HttpParts & V2GateParts, trustsCertificates: boolean): V2Http {
     const store = new V2AuthStore(parts)
     const audit = parts.audit && new V2Audit(parts.audit)
     const guard = new V2AuthGuard(store, trustsCertificates, audit)
-    return new V2Http(parts, guard, new V2AuthHttp(store, guard, parts.cluster.id), audit)
+    const gate = new V2Gate(parts, store, audit)
+    return new V2Http(parts, gate, guard, new V2AuthHttp(store, guard, parts.cluster.id), audit)
   }
 
-  /** @returns false for any other path */
-  handle(request: HttpRequest, given: HttpResponse, { path, query }: RequestTarget): boolean {
-    const response = this.#audit?.follow(request, given, path) ?? given
+  /** @param route the row of the target's path */
+  handle(request: HttpRequest, given: HttpResponse, target: RequestTarget, route: V2Route): void {
+    const response = this.#audit?.follow(request, given, target.path) ?? given
+    const isAdmitted = this.gate.admits(request, response, route)
+    if (isAdmitted === true) this.#serve(request, response, target)
+    else if (isAdmitted !== false) {
+      isAdmitted
+        .then((is) => is && this.#serve(request, response, target))
+        .catch(() => answerMessage(response, 500, 'Internal Server Error'))
+    }
+  }
+
+  #serve(request: HttpRequest, response: HttpResponse, { path, query }: RequestTarget): void {
     if (path === V2_KEYS || path.startsWith(`${V2_KEYS}/`)) {
       this.#keys.handle(request, response, path.slice(V2_KEYS.length), query)
     } else if (path === MEMBERS || path.startsWith(`${MEMBERS}/`)) {
@@ -69,10 +92,9 @@ export class V2Http {
       if (!refusesMethod(request, response, ['GET'])) this.#stats.leader(response)
     } else if (path === '/v2/stats/store') {
       if (!refusesMethod(request, response, ['GET'])) this.#stats.store(response)
-    } else {
-      return this.#auth.handle(request, response, path)
+    } else if (!this.#auth.handle(request, response, path)) {
+      answerNotFound(response)
     }
-    return true
   }
 
   /** Answers with the client URLs of all members, as text. */

@@ -5,6 +5,9 @@ export const v2 = {
   toOtherKeys: 'Keys of API 3',
   choose: 'API 2 has keys of its own. Choose one.',
   whySignIn: 'API 2 has users of its own. Sign in as one of them.',
+  isClosed: 'The v2 API is closed while authentication is on. To use it, start the members with --enable-v2.',
+  isUnprotected:
+    'Authentication does not protect the v2 API: anonymous clients can use its keys. Start the members with --enable-v2=false, or enable v2 authentication and remove the role guest.',
   isDirectory: 'This is a directory.',
   asDirectory: 'A directory, for other keys',
   inDirectory: (entries: number, text: string) => (entries === 1 ? 'one entry' : `${text} entries`),

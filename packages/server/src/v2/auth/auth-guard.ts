@@ -1,6 +1,7 @@
 import type { DetailedPeerCertificate } from 'node:tls'
 import { ROOT } from '@etcd-ts/auth'
 import { isTls } from '@etcd-ts/grpc'
+import { parseBasic } from '../../auth/http-requester.ts'
 import type { HttpRequest } from '../../http/messages.ts'
 import type { V2Access, V2Guard } from '../guard.ts'
 import type { V2Audit } from '../v2-audit.ts'
@@ -84,14 +85,4 @@ export class V2AuthGuard implements V2Guard {
     }
     return undefined
   }
-}
-
-/** Reads name and password from an `Authorization: Basic ...` header (RFC 7617); undefined when it is invalid. */
-export function parseBasic(header: string): { name: string; password: string } | undefined {
-  const [, encoded] =
-    /^basic ((?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?)$/i.exec(header) ?? []
-  if (encoded === undefined) return undefined
-  const text = Buffer.from(encoded, 'base64').toString('utf8')
-  const colon = text.indexOf(':')
-  return colon < 0 ? undefined : { name: text.slice(0, colon), password: text.slice(colon + 1) }
 }

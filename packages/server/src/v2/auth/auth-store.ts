@@ -48,6 +48,11 @@ export class V2AuthStore {
     return this.#parts.cluster.v2.fileAt(ENABLED)?.value === 'true'
   }
 
+  get hasUsersOrRoles(): boolean {
+    const { v2 } = this.#parts.cluster
+    return v2.hasEntries(USERS) || v2.hasEntries(ROLES)
+  }
+
   /** @throws V2AuthError when it is on, or without a root user */
   async enable(): Promise<void> {
     if (this.isEnabled) throw new V2AuthError(409, 'already enabled')

@@ -80,7 +80,7 @@ export class V2World {
       longWork: new LongWork(clock, { sliceMs: 0 }),
       metrics,
     }
-    const v2 = new V2Http(member, guard, { handle: () => false })
+    const v2 = new V2Http(member, { admits: () => true }, guard, { handle: () => false })
     const parts = {
       member: { cluster } as never,
       metrics: undefined as never,

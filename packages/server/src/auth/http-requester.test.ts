@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { parseBasic } from './auth-guard.ts'
+import { parseBasic } from './http-requester.ts'
 
 function basic(text: string): string {
   return `Basic ${Buffer.from(text).toString('base64')}`

@@ -1,0 +1,45 @@
+import type { IncomingMessage, ServerResponse } from 'node:http'
+import { hexId, parseHexId } from '@etcd-ts/data-dir'
+import { messageOf } from '@etcd-ts/platform'
+import { peerRoutes, routeOf } from '../auth/access-table.ts'
+import { httpRequester } from '../auth/http-requester.ts'
+import { answerError, answerNotFound, targetOf } from '../http/answer.ts'
+import type { Member } from '../member/member.ts'
+
+/** Makes the request listener for the HTTP side of a peer URL. */
+export function peerHttpHandler(
+  member: Member,
+): (request: IncomingMessage, response: ServerResponse) => void {
+  const { parts } = member
+  const serve = (request: IncomingMessage, response: ServerResponse): void => {
+    if (!member.answerPeer(request, response)) answerNotFound(response)
+  }
+  const serveRoot = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
+    const { headers, socket } = request
+    try {
+      parts.authStore.checkRoot(await httpRequester(parts, { authorization: headers.authorization, socket }))
+    } catch (error) {
+      // As in etcd. A member that forwards a promotion takes this status to mean that the client has to ask the leader.
+      answerError(response, 500, messageOf(error))
+      return
+    }
+    serve(request, response)
+  }
+  return (request, response) => {
+    const route = routeOf(peerRoutes, targetOf(request).pathname)
+    if (route === undefined) answerNotFound(response)
+    else if (request.headers.origin !== undefined)
+      answerError(response, 403, 'web pages may not call a peer URL')
+    else if (route.needs === 'peerPort' || !parts.authStore.isEnabled || namesMember(member, request))
+      serve(request, response)
+    else void serveRoot(request, response)
+  }
+}
+
+/** Whether a request claims to be from a member. That proves as much as it does for a Raft message, which could do the same. */
+function namesMember({ cluster }: Member, { headers }: IncomingMessage): boolean {
+  const id = parseHexId(String(headers['x-server-from']))
+  return (
+    headers['x-etcd-cluster-id'] === hexId(cluster.id) && id !== undefined && cluster.member(id) !== undefined
+  )
+}

@@ -1,0 +1,115 @@
+import { ApiError } from '@etcd-ts/api'
+import { V2Code } from '@etcd-ts/v2store'
+import type { V2Route } from '../auth/access-table.ts'
+import { type HttpRequesterParts, httpRequester } from '../auth/http-requester.ts'
+import type { ServerConfig } from '../config/index.ts'
+import type { HttpRequest, HttpResponse } from '../http/messages.ts'
+import type { Logger } from '../log/index.ts'
+import type { Cluster } from '../membership/cluster.ts'
+import { answerKeyError, answerMessage } from './answers.ts'
+import type { V2AuthStore } from './auth/auth-store.ts'
+import { GUEST } from './auth/role.ts'
+import { KEYS_ROOT, requestError } from './keys-request.ts'
+import type { V2Audit } from './v2-audit.ts'
+
+export interface V2GateParts extends HttpRequesterParts {
+  readonly config: Pick<ServerConfig, 'isV2Requested'>
+  readonly cluster: Pick<Cluster, 'v2'>
+  readonly logger: Logger
+}
+
+/**
+ * What the v2 API is while v3 authentication is on.
+ *
+ * - `closed`: it rejects all requests for keys, users and roles.
+ * - `unprotected`: anonymous clients can read or write keys.
+ * - `protected`: its own authentication is on, and guests have no permissions.
+ */
+export type V2State = 'closed' | 'unprotected' | 'protected'
+
+const CLOSED =
+  'the v2 API is closed while v3 authentication is on; to use it, start the members with --enable-v2'
+const ROOT_ONLY = 'v3 authentication is on: changing members needs a v3 user with the role root'
+
+/**
+ * Keeps the v2 API, which is served by default and has users of its own, from being a way around v3 authentication.
+ *
+ * While that is on, the v2 API is open only where somebody has asked for it, or already keeps data in it.
+ */
+export class V2Gate {
+  readonly #parts: V2GateParts
+  readonly #users: V2AuthStore
+  readonly #audit: Pick<V2Audit, 'identify'> | undefined
+  /** Reading the role `guest` counts in the statistics of the store, so it is read once for each index. */
+  #guests = { index: -1, haveAccess: true }
+  #hasWarned = false
+
+  constructor(parts: V2GateParts, users: V2AuthStore, audit?: Pick<V2Audit, 'identify'>) {
+    this.#parts = parts
+    this.#users = users
+    this.#audit = audit
+  }
+
+  /** Undefined while v3 authentication is off. */
+  get state(): V2State | undefined {
+    if (!this.#parts.authStore.isEnabled) return undefined
+    if (!this.#isOpen()) return 'closed'
+    return this.#guestsHaveAccess() ? 'unprotected' : 'protected'
+  }
+
+  /** Logs a warning if the API has become unprotected since the last call. */
+  warnIfUnprotected(): void {
+    const isUnprotected = this.state === 'unprotected'
+    if (isUnprotected && !this.#hasWarned) {
+      this.#parts.logger.warn(
+        'v3 authentication does not protect the v2 API; anonymous clients can use its keys',
+        {
+          reason: this.#parts.config.isV2Requested ? '--enable-v2 is given' : 'the v2 store is in use',
+          advice: 'start with --enable-v2=false, or enable v2 authentication and remove the role guest',
+        },
+      )
+    }
+    this.#hasWarned = isUnprotected
+  }
+
+  /** @returns whether the request may go on; if not, it has got its response */
+  admits(request: HttpRequest, response: HttpResponse, route: V2Route): boolean | Promise<boolean> {
+    if (!this.#parts.authStore.isEnabled) return true
+    const need = request.method === 'GET' || request.method === 'HEAD' ? route.read : route.write
+    if (need !== 'root' && this.#isOpen()) return true
+    if (need !== 'openV2') return this.#admitsUser(request, response, need === 'root')
+    // Clients of keys understand only errors of this form.
+    if (route.path === '/v2/keys') answerKeyError(response, requestError(V2Code.unauthorized, CLOSED))
+    else answerMessage(response, 401, CLOSED)
+    return false
+  }
+
+  async #admitsUser(request: HttpRequest, response: HttpResponse, needsRoot: boolean): Promise<boolean> {
+    const { headers, socket } = request
+    try {
+      const requester = await httpRequester(this.#parts, { authorization: headers.authorization, socket })
+      if (requester !== undefined) this.#audit?.identify(request, requester.user)
+      if (needsRoot) this.#parts.authStore.checkRoot(requester)
+      return true
+    } catch (error) {
+      if (!(error instanceof ApiError)) throw error
+      answerMessage(response, 401, `${needsRoot ? ROOT_ONLY : CLOSED} (${error.message})`)
+      return false
+    }
+  }
+
+  #isOpen(): boolean {
+    const { config, cluster } = this.#parts
+    return config.isV2Requested || cluster.v2.hasEntries(KEYS_ROOT) || this.#users.hasUsersOrRoles
+  }
+
+  #guestsHaveAccess(): boolean {
+    const { index } = this.#parts.cluster.v2
+    if (this.#guests.index !== index) {
+      const { read, write } = this.#users.role(GUEST)?.permissions ?? {}
+      const haveAccess = !this.#users.isEnabled || (read?.length ?? 0) + (write?.length ?? 0) > 0
+      this.#guests = { index, haveAccess }
+    }
+    return this.#guests.haveAccess
+  }
+}
