@@ -137,6 +137,16 @@ void test('a change whose client left before the answer is in the audit file', a
   assert.deepEqual([line.result, line.revision], ['ok', 2])
 })
 
+void test('a JSON client cannot choose its address in the audit file', async (t) => {
+  const path = join(makeTempDir(t, 'audit'), 'audit.json')
+  const server = await ServerProcess.start(t, { flags: [`--audit-file=${path}`] })
+  const headers = { 'x-forwarded-for': 'somewhere', 'grpc-metadata-x-forwarded-for': 'elsewhere' }
+  await (
+    await fetch(`${server.clientUrl}/v3/kv/put`, { method: 'POST', headers, body: '{"key":"YQ=="}' })
+  ).text()
+  assert.equal((JSON.parse(readFileSync(path, 'utf8')) as { address: string }).address, '127.0.0.1')
+})
+
 void test('the audit file tells of changes and refusals through API 2', async (t) => {
   const path = join(makeTempDir(t, 'audit'), 'audit.json')
   const server = await ServerProcess.start(t, { flags: ['--enable-v2', `--audit-file=${path}`] })

@@ -8,17 +8,15 @@ import type { IncomingMessage } from 'node:http'
 import { text } from 'node:stream/consumers'
 import { test } from 'node:test'
 import { connect } from 'node:tls'
-import { fileURLToPath } from 'node:url'
 import { etcdserverpb, v3lockpb } from '@etcd-ts/api'
 import { GrpcClient, MetadataList } from '@etcd-ts/grpc'
 import { ServerProcess, GrpcClient as TestClient, freeAfter, reservePort, toBytes } from '@etcd-ts/testkit'
+import { localhost } from '../common/certificates.ts'
 import { QUICK_PASSWORDS, addRole, addUser, enableAuth, signIn } from './users.ts'
+import { httpSender } from './wires.ts'
 
 const { AuthService, KVService } = etcdserverpb
-const file = (name: string): string =>
-  fileURLToPath(new URL(`../../../packages/server/testdata/${name}`, import.meta.url))
-/** It is its own authority, and its common name is `localhost`. */
-const [certFile, keyFile] = [file('localhost.crt'), file('localhost.key')]
+const { certFile, keyFile } = localhost
 const [cert, key] = [readFileSync(certFile), readFileSync(keyFile)]
 const certificate = { ca: cert, cert, key }
 
@@ -80,4 +78,10 @@ for (const { where, processes } of [
     const [headers] = (await once(http2, 'response')) as [Record<string, unknown>]
     assert.match(`${String(headers[':status'])} ${await text(http2)}`, refusal)
     session.close()
+
+    // Changing members through the v2 API needs root, who may be known by a certificate.
+    const send = httpSender(t, { endpoint: `127.0.0.1:${port}`, tls: certificate })
+    assert.equal((await send('DELETE', '/v2/members/1')).resume().statusCode, 401)
+    await admin.call(AuthService.UserGrantRole, { user: 'localhost', role: 'root' })
+    assert.equal((await send('DELETE', '/v2/members/1')).resume().statusCode, 404)
   })

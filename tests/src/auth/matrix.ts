@@ -1,6 +1,6 @@
 // Who may make which call while authentication is on, as in the newest releases of etcd: the table behind
-// auth-matrix.test.ts.
-import { type ServiceMethod, etcdserverpb, v3electionpb, v3lockpb } from '@etcd-ts/api'
+// auth-matrix.test.ts and the feature matrix.
+import { type ServiceMethod, etcdserverpb, healthpb, v3electionpb, v3lockpb } from '@etcd-ts/api'
 
 /** Who calls. `reader` and `writer` have the right to read, and to write, the keys from `k` up to `l`; `plain` has none. */
 export const callers = ['nobody', 'forger', 'plain', 'reader', 'writer', 'root'] as const
@@ -12,8 +12,10 @@ export interface Row {
   readonly may: readonly Caller[]
   /** The refusals have the code Unknown, and other texts. */
   readonly isPlain?: true
-  /** Not called as root, for whom it would turn authentication off, or wait for his own lock. */
+  /** Not called as root, for whom it would turn authentication off, or wait for a lock or a leader. */
   readonly notAsRoot?: true
+  /** Of a stream that does not end: the number of responses to wait for. */
+  readonly count?: number
 }
 
 const anybody = callers
@@ -28,11 +30,15 @@ const range = { request: { case: 'requestRange', value: { key } } }
 const put = { request: { case: 'requestPut', value: { key } } }
 const nested = { request: { case: 'requestTxn', value: { failure: [put] } } }
 const compare = [{ key, targetUnion: { case: 'version', value: 0n } }]
+const watch = { requestUnion: { case: 'createRequest', value: { key } } }
+const leader = { name: key, key, rev: 1n, lease: 1n }
 const { GET, DEACTIVATE } = etcdserverpb.AlarmAction
 const NOBODY = { name: 'nobody at all', user: 'nobody at all', role: 'no role' }
 const NO_MEMBER = { ID: 1n, peerURLs: ['http://localhost:1'] }
 
-const { AuthService, ClusterService, KVService, LeaseService, MaintenanceService } = etcdserverpb
+const { AuthService, ClusterService, KVService, LeaseService, MaintenanceService, WatchService } =
+  etcdserverpb
+const { HealthService } = healthpb
 const { LockService } = v3lockpb
 const { ElectionService } = v3electionpb
 
@@ -40,6 +46,8 @@ export const rows: readonly Row[] = [
   { method: KVService.Range, request: { key }, may: readers },
   { method: KVService.Range, request: { key, rangeEnd, serializable: true }, may: readers },
   { method: KVService.Range, request: { key, rangeEnd: Buffer.from('m') }, may: root },
+  { method: KVService.RangeStream, request: { key, rangeEnd }, may: readers },
+  { method: KVService.RangeStream, request: { key, countOnly: true }, may: readers },
   { method: KVService.Put, request: { key }, may: writers },
   { method: KVService.Put, request: { key, prevKv: true }, may: root },
   { method: KVService.DeleteRange, request: { key, rangeEnd }, may: writers },
@@ -49,11 +57,13 @@ export const rows: readonly Row[] = [
   { method: KVService.Txn, request: { compare, failure: [put] }, may: root },
   { method: KVService.Txn, request: { success: [nested] }, may: writers },
   { method: KVService.Compact, request: { revision: 1n }, may: root },
+  { method: WatchService.Watch, request: watch, may: readers, count: 1 },
 
   { method: LeaseService.LeaseGrant, request: { TTL: 5n }, may: users },
   { method: LeaseService.LeaseRevoke, request: { ID: 1n }, may: users },
   { method: LeaseService.LeaseTimeToLive, request: { ID: 1n, keys: true }, may: users },
   { method: LeaseService.LeaseTimeToLive, request: { ID: 1n }, may: users },
+  { method: LeaseService.LeaseKeepAlive, request: { ID: 1n }, may: users, count: 1 },
   { method: LeaseService.LeaseLeases, request: {}, may: users },
 
   { method: ClusterService.MemberAdd, request: { peerURLs: ['no URL'] }, may: root },
@@ -68,6 +78,7 @@ export const rows: readonly Row[] = [
   { method: MaintenanceService.Defragment, request: {}, may: root, isPlain: true },
   { method: MaintenanceService.Hash, request: {}, may: root, isPlain: true },
   { method: MaintenanceService.HashKV, request: {}, may: root, isPlain: true },
+  { method: MaintenanceService.Snapshot, request: {}, may: root, isPlain: true },
   { method: MaintenanceService.MoveLeader, request: { targetID: 1n }, may: root },
   { method: MaintenanceService.Downgrade, request: { version: 'none' }, may: root },
 
@@ -94,4 +105,10 @@ export const rows: readonly Row[] = [
   { method: LockService.Unlock, request: { key }, may: writers },
   { method: ElectionService.Campaign, request: { name: key }, may: root, notAsRoot: true },
   { method: ElectionService.Leader, request: { name: key }, may: readers },
+  { method: ElectionService.Observe, request: { name: Buffer.from('m') }, may: root, notAsRoot: true },
+  { method: ElectionService.Proclaim, request: { leader }, may: root },
+  { method: ElectionService.Resign, request: { leader }, may: root },
+
+  { method: HealthService.Check, request: {}, may: anybody },
+  { method: HealthService.Watch, request: {}, may: anybody, count: 1 },
 ]

@@ -1,8 +1,9 @@
 /** The keys of API 2 in the web console. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { type Scope, ServerProcess } from '@etcd-ts/testkit'
+import { GrpcClient, type Scope, ServerProcess, freeAfter } from '@etcd-ts/testkit'
 import type { Page } from 'playwright-core'
+import { QUICK_PASSWORDS, enableAuth } from '../auth/users.ts'
 import { assertReadable } from './accessibility.ts'
 import { type ConsoleOptions, openConsole, withoutBrowser } from './in-browser.ts'
 
@@ -159,3 +160,28 @@ test('a member without API 2 has no such keys', { skip }, async (t) => {
   await page.getByRole('link', { name: 'All keys' }).waitFor()
   assert.equal(await page.getByRole('link', { name: 'Keys of API 2' }).count(), 0)
 })
+
+test(
+  'with authentication on, the page says whether the v2 API is closed or unprotected',
+  { skip },
+  async (t) => {
+    // The console is allowed whatever --cors says.
+    const server = await ServerProcess.start(t, { flags: [QUICK_PASSWORDS, '--cors=http://app.example:80'] })
+    const grpc = new GrpcClient(server.endpoint)
+    freeAfter(t, () => grpc.close())
+    await enableAuth(grpc)
+    const { page, expect } = await openConsole(t, { url: server.clientUrl, path: '#/keys?api=2' })
+    expect(/status of 40[01]|ERR_|WebSocket/) // before the user is known, and during the restart
+    const dialog = page.getByRole('dialog', { name: 'Sign in' })
+    await dialog.getByLabel('User').fill('root')
+    await dialog.getByLabel('Password').fill('root')
+    await dialog.getByRole('button', { name: 'Sign in' }).click()
+    await page.getByText('The v2 API is closed').waitFor()
+
+    server.flags = [...server.flags, '--enable-v2']
+    await server.restart()
+    await page.goto(`${server.clientUrl}/ui/#/`)
+    await page.getByRole('alert').getByText('Authentication does not protect the v2 API').waitFor()
+    await assertReadable(page)
+  },
+)

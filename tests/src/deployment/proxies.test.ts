@@ -1,38 +1,22 @@
 // `etcd gateway` and `etcd grpc-proxy`: ours, and etcd's own, which show the same.
 import assert from 'node:assert/strict'
-import { spawn } from 'node:child_process'
 import { hostname } from 'node:os'
-import { type TestContext, test } from 'node:test'
+import { test } from 'node:test'
+import { etcdserverpb } from '@etcd-ts/api'
 import { Client, Etcd } from '@etcd-ts/client'
 import {
-  OutputLog,
-  type ServerProgram,
+  GrpcClient,
   ServerProcess,
   freeAfter,
-  makeTempDir,
   ourServer,
   realServer,
   reservePort,
   skipWithout,
 } from '@etcd-ts/testkit'
-
-/** Starts a proxy, and waits until it takes clients. @returns its address and its log */
-async function startProxy(t: TestContext, program: ServerProgram, args: readonly string[]) {
-  const address = `127.0.0.1:${await reservePort(t)}`
-  const [command = '', ...words] = program.command
-  const all = [...words, ...args, `--listen-addr=${address}`]
-  const child = spawn(command, all, { stdio: ['ignore', 'pipe', 'pipe'], cwd: makeTempDir(t, 'proxy') })
-  const ended = new Promise((resolve) => child.once('exit', resolve))
-  freeAfter(t, async () => {
-    child.kill()
-    await ended
-  })
-  const log = new OutputLog()
-  log.follow(child.stdout)
-  log.follow(child.stderr)
-  await log.waitFor(/ready to proxy client requests|started gRPC proxy/)
-  return { address, log }
-}
+import { QUICK_PASSWORDS, enableAuth } from '../auth/users.ts'
+import { grpcWire } from '../auth/wires.ts'
+import { localhost } from '../common/certificates.ts'
+import { startProxy } from '../common/proxies.ts'
 
 const bytes = (text: string) => Buffer.from(text)
 const texts = (all: readonly { readonly key: Uint8Array }[]) =>
@@ -110,3 +94,32 @@ for (const [title, program] of [
     )
   })
 }
+
+void test('the gRPC proxy does not start with a certificate that would make its clients a user', async (t) => {
+  const nobody = `--endpoints=127.0.0.1:${await reservePort(t)}`
+  const args = ['grpc-proxy', 'start', nobody, `--cert=${localhost.certFile}`, `--key=${localhost.keyFile}`]
+  await assert.rejects(
+    startProxy(t, ourServer(), args),
+    /code 1.*cert has non empty Common Name \(localhost\).*a certificate without a common name/s,
+  )
+})
+
+void test('the gRPC proxy keeps a watch without a key in its namespace, and forwards both kinds of tokens', async (t) => {
+  const member = await ServerProcess.start(t, { flags: [QUICK_PASSWORDS] })
+  const args = ['grpc-proxy', 'start', `--endpoints=${member.endpoint}`, '--namespace=b/']
+  const { address } = await startProxy(t, ourServer(), args)
+  const [direct, proxied] = [new GrpcClient(member.endpoint), new GrpcClient(address)]
+  freeAfter(t, () => [direct, proxied].forEach((client) => client.close()))
+  const { KVService, WatchService } = etcdserverpb
+  await enableAuth(direct)
+  await direct.call(KVService.Put, { key: bytes('a/outside') })
+  await proxied.call(KVService.Put, { key: bytes('inside') }, { metadata: { authorization: direct.token! } })
+
+  const request = {
+    requestUnion: { case: 'createRequest', value: { rangeEnd: bytes('\0'), startRevision: 1n } },
+  }
+  const wire = grpcWire(t, { endpoint: address })
+  const { responses } = await wire.call(WatchService.Watch, request, { token: direct.token, count: 2 })
+  const { events } = responses[1] as etcdserverpb.WatchResponse
+  assert.deepEqual(texts(events.map(({ kv }) => kv!)), ['inside'])
+})

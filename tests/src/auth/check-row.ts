@@ -1,0 +1,56 @@
+// Checks rows of matrix.ts at a running member.
+import assert from 'node:assert/strict'
+import type { GrpcClient } from '@etcd-ts/testkit'
+import type { Caller, Row } from './matrix.ts'
+import { addRole, addUser, signIn } from './users.ts'
+import { type Wire, jsonOf } from './wires.ts'
+
+export type Tokens = Partial<Record<Caller, string>>
+
+const FORGED = 'abcdefghijklmnop.1'
+
+/** The text of a rejection for each caller who has no permission for a call. */
+const rejections: Readonly<Record<Caller, string>> = {
+  nobody: 'user name is empty',
+  forger: 'invalid auth token',
+  plain: 'permission denied',
+  reader: 'permission denied',
+  writer: 'permission denied',
+  root: 'permission denied',
+}
+const OF_AUTH = /(?:user name is empty|invalid auth token|permission denied|revision of auth store is old)$/
+const TIMED_OUT = 'etcdserver: request timed out'
+
+/** Creates the users of the matrix, except `root`. */
+export async function addCallers(grpc: GrpcClient): Promise<void> {
+  await addRole(grpc, 'reader', [['READ', 'k', 'l']])
+  await addRole(grpc, 'writer', [['WRITE', 'k', 'l']])
+  await addUser(grpc, 'plain')
+  await addUser(grpc, 'reader', 'reader')
+  await addUser(grpc, 'writer', 'writer')
+}
+
+export async function signInCallers(grpc: GrpcClient): Promise<Tokens> {
+  const tokens: Tokens = { forger: FORGED }
+  for (const name of ['plain', 'reader', 'writer', 'root'] as const) tokens[name] = await signIn(grpc, name)
+  return tokens
+}
+
+/** Makes the call of a row, and checks that it is rejected if, and only if, the caller has no permission. */
+export async function checkRow(row: Row, wire: Wire, caller: Caller, tokens: Tokens): Promise<void> {
+  const { method, request, may, isPlain, count } = row
+  const { responses, error } = await wire.call(method, request, { token: tokens[caller], count })
+  // A watch stream stays open, and cancels the one watcher.
+  const status = error || ((responses[0] as { cancelReason?: string } | undefined)?.cancelReason ?? '')
+  const what = `${method.path} ${jsonOf(method, request)} by ${wire.name} as ${caller}: "${status}"`
+  if (may.includes(caller)) {
+    assert.doesNotMatch(status, OF_AUTH, what)
+    return
+  }
+  // While the members elect a leader, they say nothing about permissions.
+  if (status.includes(TIMED_OUT)) return checkRow(row, wire, caller, tokens)
+  const text = `${isPlain ? 'auth' : 'etcdserver'}: ${rejections[caller]}`
+  assert.ok(status.endsWith(text), `${what}, expected ${text}`)
+  if (isPlain) assert.equal(status, `2 ${text}`)
+  if (error !== '') assert.deepEqual(responses, [], what)
+}

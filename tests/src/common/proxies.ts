@@ -1,0 +1,41 @@
+import { spawn } from 'node:child_process'
+import {
+  OutputLog,
+  type Scope,
+  type ServerProgram,
+  freeAfter,
+  makeTempDir,
+  reservePort,
+} from '@etcd-ts/testkit'
+
+/** Starts `etcd gateway` or `etcd grpc-proxy`, and waits until it takes clients. @returns its address and its log */
+export async function startProxy(
+  scope: Scope,
+  program: ServerProgram,
+  args: readonly string[],
+): Promise<{ readonly address: string; readonly log: OutputLog }> {
+  const address = `127.0.0.1:${await reservePort(scope)}`
+  const [command = '', ...words] = program.command
+  const all = [...words, ...args, `--listen-addr=${address}`]
+  const env = { PATH: process.env['PATH'] }
+  const child = spawn(command, all, {
+    stdio: ['ignore', 'pipe', 'pipe'],
+    cwd: makeTempDir(scope, 'proxy'),
+    env,
+  })
+  const log = new OutputLog()
+  const ended = new Promise<void>((resolve) => {
+    child.once('close', (code) => {
+      log.end(`the proxy ended with code ${code}`)
+      resolve()
+    })
+  })
+  freeAfter(scope, async () => {
+    child.kill()
+    await ended
+  })
+  log.follow(child.stdout)
+  log.follow(child.stderr)
+  await log.waitFor(/ready to proxy client requests|started gRPC proxy/, { timeoutMs: 60_000 })
+  return { address, log }
+}
