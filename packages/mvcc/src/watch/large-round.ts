@@ -25,6 +25,8 @@ export class LargeBatch implements WatchBatch {
   sizeBytes = 0
   /** Set if no message can hold the events. It has no pieces then. */
   isTooLarge = false
+  /** Set once a receiver has the pieces. Further ones share them. */
+  isSent = false
 
   constructor(revision: number, wants: number) {
     this.revision = revision

@@ -27,6 +27,8 @@ const WATCHERS_PER_STEP = 16
 /** An event takes memory in each range that it belongs to. These bound the ranges of a piece of history, and the matches of a turn. */
 const RANGES_PER_PIECE_MAX = 2048
 const MATCHES_PER_TURN_MAX = 2 ** 21
+/** A receiver is asked whether it has memory for a larger batch. */
+const UNASKED_BYTES_MAX = 1024 * 1024
 /**
  * So long in all may the receiver of a watcher be full, from when it was last synced, until compactions stop waiting for it. That is
  * less than the 5 s for which `etcdctl compaction --physical` waits.
@@ -362,6 +364,8 @@ export class WatchHub {
     if (watcher.next > large.revision) return undefined
     const batch = large.batchOf(group, watcher)
     if (batch === undefined || (batch.count > 0 && watcher.receiver.isFull)) return large.revision
+    if (!batch.isSent && !hasMemoryFor(watcher.receiver, batch.sizeBytes)) return large.revision
+    batch.isSent = true
     this.#sendBatch(watcher, batch.isTooLarge ? undefined : batch)
     return undefined
   }
@@ -468,6 +472,7 @@ export class WatchHub {
     for (let i = 0; from >= 0 && from < events.length && watcher.group === group; i++) {
       if (receiver.isFull) return events[from]!.revision
       const batch = (batches[i] ??= encodeBatch(events, from, wants, revision, this.#readPrevKv))
+      if (batch !== undefined && !hasMemoryFor(receiver, batch.bytes.length)) return events[from]!.revision
       this.#sendBatch(watcher, batch)
       if (batch === undefined) break
       from = batch.to
@@ -542,6 +547,13 @@ export class WatchHub {
     watcher.state = 'held'
     this.#held.add(watcher)
   }
+}
+
+/** Marks a receiver as full if it has no memory for a batch. */
+function hasMemoryFor(receiver: WatchReceiver, sizeBytes: number): boolean {
+  if (sizeBytes <= UNASKED_BYTES_MAX || receiver.hasMemoryFor?.(sizeBytes) !== false) return true
+  receiver.isFull = true
+  return false
 }
 
 function bytesOf({ key, end }: WatchGroup): number {

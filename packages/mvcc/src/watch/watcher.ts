@@ -28,6 +28,12 @@ export abstract class WatchReceiver {
   abstract compacted(watcher: Watcher, revision: number): void
   /** Is called when the receiver was full and accepts batches again. */
   abstract resumed(): void
+  /**
+   * Is asked before it gets a batch of more than a megabyte that takes memory of its own.
+   *
+   * @returns false if there is none for it now. The receiver is full then, and has to call `WatchHub.resume` later
+   */
+  hasMemoryFor?(sizeBytes: number): boolean
   /** Is called when `behind` has become 0. It must not call the hub before it has returned. */
   caughtUp?(): void
 }

@@ -1,14 +1,16 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { type etcdserverpb as pb, etcdserverpb } from '@etcd-ts/api'
-import { Code, MetadataList, type Status, type StreamCall } from '@etcd-ts/grpc'
+import { AnswerBudget, Code, MetadataList, type Status, type StreamCall } from '@etcd-ts/grpc'
 import { MvccStore, WatchHub } from '@etcd-ts/mvcc'
 import { systemClock } from '@etcd-ts/platform'
-import { SeededRandom, SimBackendFile, SimClock } from '@etcd-ts/testkit'
+import { SeededRandom, SimBackendFile, SimClock, eventually } from '@etcd-ts/testkit'
 import { authParts } from '../auth/testing/auth-parts.ts'
 import { createMetrics } from '../metrics/index.ts'
 import { type WatchStreamParts, WatchStream } from './watch-stream.ts'
 import { WatchWriter } from './watch-writer.ts'
+
+const BUDGET_BYTES = 8 * 1024 * 1024
 
 const rethrow = (error: unknown): never => {
   throw error
@@ -93,6 +95,7 @@ class Fixture {
     this.parts = {
       ...authParts({ clock }),
       watches: this.hub,
+      answerBudget: new AnswerBudget(BUDGET_BYTES),
       writer: new WatchWriter(source),
       clock,
       random: new SeededRandom(1),
@@ -217,6 +220,30 @@ void describe('what is too much', () => {
     assert.deepEqual(values(slow), [['2', '3']])
     assert.equal(fixture.hub.behind, 0)
   })
+
+  for (const keys of [2, 1500]) {
+    void test(`a large response with ${keys} events waits while unread responses take up the budget`, async () => {
+      const fixture = await Fixture.open()
+      const { answerBudget } = fixture.parts
+      const all = { key: bytes('k'), rangeEnd: bytes('l') }
+      for (let i = 0; i < keys; i++) fixture.put(`k${i}`, 'v'.repeat(1_500_000 / keys))
+      answerBudget.count(BUDGET_BYTES)
+      const { revision } = fixture.store.deleteRange(etcdserverpb.DeleteRangeRequest.create(all))
+      const [large, small] = [true, false].map((prevKv) => {
+        const call = fixture.stream()
+        call.create({ ...all, prevKv, startRevision: BigInt(revision) })
+        call.take()
+        return call.received
+      })
+      const received = (responses: pb.WatchResponse[]): Promise<number> =>
+        eventually('a response', 60_000, () => fixture.turn().then(() => responses[0]?.events.length))
+      assert.equal(await received(small!), keys)
+      assert.deepEqual([large!.length, answerBudget.isShort], [0, true])
+      answerBudget.count(-BUDGET_BYTES)
+      assert.equal(await received(large!), keys)
+      assert.equal(answerBudget.usedBytes, 0)
+    })
+  }
 
   void test('nor is one whose answers to requests wait', async () => {
     const fixture = await Fixture.open()

@@ -12,19 +12,20 @@ export interface WatchParts
     HeaderSource,
     Pick<
       WatchStreamParts,
-      'watches' | 'authStore' | 'requesters' | 'audit' | 'clock' | 'random' | 'metrics'
+      'watches' | 'authStore' | 'requesters' | 'audit' | 'answerBudget' | 'clock' | 'random' | 'metrics'
     > {
   readonly config: Pick<ServerConfig, 'watchProgressNotifyIntervalMs' | 'maxRequestBytes'>
 }
 
 /** The Watch service. */
 export function watchService(parts: WatchParts): [path: string, method: Method][] {
-  const { watches, authStore, requesters, audit, clock, random, metrics, config } = parts
+  const { watches, authStore, requesters, audit, answerBudget, clock, random, metrics, config } = parts
   const streamParts: WatchStreamParts = {
     watches,
     authStore,
     requesters,
     audit,
+    answerBudget,
     writer: new WatchWriter(parts),
     clock,
     random,
