@@ -6,7 +6,7 @@ import type { Caller, StreamOptions } from './caller.ts'
 const UNREAD_BYTES_MAX = 1024 * 1024
 
 /**
- * Sends one request, and returns the answers as they come.
+ * Sends one request, and returns the answers as they come. Like a call, it is sent again if its credentials are rejected.
  *
  * @throws ApiError or RpcError when the stream breaks before all have come
  */
@@ -15,6 +15,27 @@ export async function* answersTo<Init, Answer>(
   method: StreamMethod<Init, Answer>,
   request: Init,
   options: StreamOptions = {},
+): AsyncGenerator<Answer, void, undefined> {
+  const authRetry = caller.authRetry()
+  let hasAnswered = false
+  for (;;) {
+    try {
+      for await (const answer of answersOfStream(caller, method, request, options)) {
+        hasAnswered = true
+        yield answer
+      }
+      return
+    } catch (error) {
+      if (hasAnswered || !(await authRetry.allows(error as Error, options))) throw error
+    }
+  }
+}
+
+async function* answersOfStream<Init, Answer>(
+  caller: Caller,
+  method: StreamMethod<Init, Answer>,
+  request: Init,
+  options: StreamOptions,
 ): AsyncGenerator<Answer, void, undefined> {
   let unread: Answer[] = []
   let unreadBytes = 0

@@ -2,7 +2,7 @@
  * Makes the calls of all services: adds the token, repeats failed calls where that is safe, and turns statuses into
  * errors.
  */
-import { ApiError, type ErrorReason } from '@etcd-ts/api'
+import { ApiError } from '@etcd-ts/api'
 import {
   Code,
   GrpcError,
@@ -10,6 +10,7 @@ import {
   type CallOptions as TransportOptions,
   type Transport,
 } from '@etcd-ts/grpc/call'
+import { AuthRetry, isAuthProblem } from './auth-retry.ts'
 import { CallStream, type StreamHandlers, type StreamMethod } from './call-stream.ts'
 import {
   type Chance,
@@ -83,7 +84,7 @@ export interface CallerOptions {
   readonly onRetry?: ((attempt: FailedAttempt) => void) | undefined
   /** Attempts that follow each other without a pause: as many as reach more than half of the members. Default: 1. */
   readonly quorum?: number
-  /** False: what has failed is not tried again, and a stream that breaks ends what depends on it. Default: true. */
+  /** False: only what failed because of its credentials is tried again, and a stream that breaks ends what depends on it. Default: true. */
   readonly retries?: boolean
   readonly clock?: Clock
   readonly chance?: Chance
@@ -127,7 +128,7 @@ export class Caller {
     const deadlineAtMs = timeoutMs > TIMER_MS_MAX ? Infinity : clock.monotonicMs() + timeoutMs
     const ends = { signal, requireLeader, leftMs: () => deadlineAtMs - clock.monotonicMs() }
     if (this.#tokens.isFirstMissing) await this.#tokens.renew({ timeoutMs, ...(signal && { signal }) })
-    let renewed = false
+    let authRetry: AuthRetry | undefined
     for (let attempt = 0; ; attempt++) {
       const { token } = this.#tokens
       try {
@@ -136,22 +137,22 @@ export class Caller {
         if (!(error instanceof GrpcError)) throw clientError(error)
         this.#onRetry?.({ target: this.#target, attempt, text: statusText(error.code, error.message) })
         const failure = clientError(error)
-        if (!renewed && isTokenProblem(failure)) {
-          renewed = true
-          // Another call may have got a new token meanwhile.
-          if (token !== this.#tokens.token) continue
-          if (await this.#tokens.renew({ timeoutMs: ends.leftMs(), ...(signal && { signal }) })) continue
+        if (isAuthProblem(failure)) {
+          authRetry ??= this.authRetry()
+          const options = { timeoutMs: ends.leftMs(), ...(signal && { signal }) }
+          if (await authRetry.allows(failure, options, { token })) continue
         }
         const again = mayRetry(error, policy) || (this.#quorum > 1 && isLearners(failure))
         if (!this.retries || attempt + 1 >= ATTEMPTS_MAX || !again) throw failure
-        await this.#pause(attempt + 1, ends)
+        // Once more than half of the members have been asked, waits a little before asking the next.
+        if ((attempt + 1) % this.#quorum === 0) await this.#pause(ends.leftMs(), signal)
       }
     }
   }
 
   /**
    * Opens a stream of `method`, and waits for a connection while there is none. A stream that breaks is not opened
-   * again: its owner knows where to go on, and what to do about a refused token (`renewToken`).
+   * again: its owner knows where to go on, and what to do about rejected credentials (`authRetry`).
    *
    * @param handlers may be called before this resolves, when the connection ends at the same moment
    * @throws ApiError or RpcError when `signal` aborts or the client is closed before the stream is open
@@ -172,14 +173,9 @@ export class Caller {
     return stream
   }
 
-  /**
-   * Gets a new token, as calls do by themselves when the old one is refused.
-   *
-   * @returns false when the client has no user and password to get one with
-   * @throws ApiError or RpcError when the user is refused or no member answers
-   */
-  renewToken(options: CallOptions = {}): Promise<boolean> {
-    return this.#tokens.renew(options)
+  /** For one request on a stream: what calls do by themselves when their credentials are rejected. */
+  authRetry(): AuthRetry {
+    return new AuthRetry(this.#tokens, ({ timeoutMs = Infinity, signal }) => this.#pause(timeoutMs, signal))
   }
 
   /**
@@ -222,11 +218,9 @@ export class Caller {
     }))
   }
 
-  /** Once more than half of the members have been asked, waits a little before asking the next. */
-  async #pause(attempt: number, { signal, leftMs }: Ends): Promise<void> {
-    if (attempt % this.#quorum !== 0) return
+  /** Waits between two attempts. @throws ApiError when `limitMs` have passed or `signal` aborts */
+  async #pause(limitMs: number, signal: AbortSignal | undefined): Promise<void> {
     const pauseMs = PAUSE_MS * factorBetween(0.9, 1.1, this.#chance)
-    const limitMs = leftMs()
     if (!(await sleep(this.clock, Math.min(pauseMs, limitMs), signal)))
       throw new ApiError('contextCanceled', { cause: signal?.reason })
     if (limitMs <= pauseMs) throw new ApiError('contextDeadlineExceeded')
@@ -244,20 +238,6 @@ interface Ends {
   readonly signal: AbortSignal | undefined
   readonly requireLeader: boolean
   readonly leftMs: () => number
-}
-
-/** Without a user, there was no token, because authentication was off when the client asked for one. */
-const TOKEN_PROBLEMS: ReadonlySet<ErrorReason> = new Set([
-  'invalidAuthToken',
-  'adminInvalidToken',
-  'authOldRevision',
-  'userEmpty',
-  'adminUserEmpty',
-])
-
-/** Whether the member wants a newer token. */
-export function isTokenProblem(error: Error): boolean {
-  return error instanceof ApiError && TOKEN_PROBLEMS.has(error.reason)
 }
 
 function mayRetry(error: GrpcError, policy: RetryPolicy): boolean {

@@ -1,7 +1,8 @@
 import { ApiError, etcdserverpb } from '@etcd-ts/api'
 import { Code } from '@etcd-ts/grpc/call'
+import { isAuthProblem } from '../auth-retry.ts'
 import type { CallStream } from '../call-stream.ts'
-import { isTokenProblem, type Caller } from '../caller.ts'
+import type { Caller } from '../caller.ts'
 import { clientError, RpcError } from '../errors.ts'
 import { withResolver } from '../resolver.ts'
 import { type KeepAliveOptions, type KeptLease, Renewed, type Renewer } from './kept-lease.ts'
@@ -123,9 +124,9 @@ export class Renewals implements Renewer {
   }
 
   async #isFinal(error: Error): Promise<boolean> {
-    if (isTokenProblem(error)) {
+    if (isAuthProblem(error)) {
       try {
-        return !(await this.#caller.renewToken({ signal: this.#stop.signal }))
+        return !(await this.#caller.authRetry().allows(error, { signal: this.#stop.signal }))
       } catch {
         return true // the refusal of the old token says enough
       }

@@ -1,7 +1,8 @@
 import { ApiError, errorReason, etcdserverpb } from '@etcd-ts/api'
 import { Code } from '@etcd-ts/grpc/call'
+import { isAuthProblem } from '../auth-retry.ts'
 import type { CallStream } from '../call-stream.ts'
-import { isTokenProblem, type Caller } from '../caller.ts'
+import type { Caller } from '../caller.ts'
 import { clientError, RpcError } from '../errors.ts'
 import { withResolver } from '../resolver.ts'
 import { CompactedError, type WatchOptions, type WatchRequest } from './watch-types.ts'
@@ -182,8 +183,8 @@ export class WatchStream implements WatcherOwner {
     const watcher = this.#creating
     if (answer.canceled || answer.watchId === NO_WATCHER) {
       const refusal = cancelError(answer)
-      if (watcher !== undefined && !watcher.tokenRenewed && isTokenProblem(refusal)) {
-        void this.#renewToken(watcher, refusal)
+      if (watcher !== undefined && isAuthProblem(refusal)) {
+        void this.#retryRejected(watcher, refusal)
         return
       }
       watcher?.end(refusal)
@@ -207,15 +208,15 @@ export class WatchStream implements WatcherOwner {
   }
 
   /**
-   * Gets a new token, and then a new stream, because a stream keeps its first token. The refused watcher stays the
+   * Gets a new token if that helps, and then a new stream, because a stream keeps its first token. The refused watcher stays the
    * one that is being created, so that no other request is sent meanwhile. Does not throw.
    */
-  async #renewToken(watcher: BufferedWatcher, refusal: Error): Promise<void> {
-    watcher.tokenRenewed = true
+  async #retryRejected(watcher: BufferedWatcher, refusal: Error): Promise<void> {
+    watcher.authRetry ??= this.#options.caller.authRetry()
     const stream = this.#stream
     let failure = refusal
     try {
-      if (await this.#options.caller.renewToken({ signal: this.#stop.signal })) {
+      if (await watcher.authRetry.allows(refusal, { signal: this.#stop.signal })) {
         stream?.cancel()
         return
       }

@@ -1,4 +1,5 @@
 import { ApiError, type etcdserverpb, type mvccpb } from '@etcd-ts/api'
+import type { AuthRetry } from '../auth-retry.ts'
 import { withResolver } from '../resolver.ts'
 import type { Watcher, WatchOptions, WatchRequest } from './watch-types.ts'
 
@@ -37,8 +38,8 @@ export class BufferedWatcher implements Watcher {
   readonly created: Promise<void>
   /** Its id on the current stream, once it is created there. */
   id: bigint | undefined
-  /** The token was refused and renewed since the watcher was last created. */
-  tokenRenewed = false
+  /** Set once its credentials have been rejected since the watcher was last created. */
+  authRetry: AuthRetry | undefined
   owner: WatcherOwner
   readonly #request: WatchRequest
   readonly #bufferBytes: number
@@ -85,7 +86,7 @@ export class BufferedWatcher implements Watcher {
 
   onCreated({ watchId, header }: WatchResponse): void {
     this.id = watchId
-    this.tokenRenewed = false
+    this.authRetry = undefined
     this.#needsProof = true
     // The watcher must see all later changes, even if the stream breaks before the first one.
     if (this.#nextRevision === 0n) this.#nextRevision = BigInt(header?.revision ?? 0) + 1n

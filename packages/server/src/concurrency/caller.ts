@@ -16,13 +16,17 @@ const WATCH_BUFFER_BYTES = 4 * 1024
 
 /** Clients of the member that has these services. What fails in the member fails its caller, who may ask another one. */
 export function clientsOf(services: () => ServiceTable, clock: Clock): ClientFor {
-  return (call) =>
-    new TransportClient({
+  return (call) => {
+    // The transport sends the caller's token. The client needs it to know whether a retry can help after permissions have changed.
+    const token = call.metadata.get('token') ?? call.metadata.get('authorization')
+    return new TransportClient({
+      ...(token !== undefined && { credentials: { token } }),
       transport: new LocalTransport(services, clock, call),
       clock,
       retries: false,
       watchBufferBytes: WATCH_BUFFER_BYTES,
     })
+  }
 }
 
 /** `lease`, or a new one when it is 0. */
