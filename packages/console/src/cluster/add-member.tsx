@@ -1,7 +1,7 @@
+import { shellWord } from '@etcd-ts/api'
 import { useState } from 'preact/hooks'
 import type { VNode } from 'preact'
 import { addMemberCommands } from '../commands/cluster-commands.ts'
-import { shellWord } from '../commands/shell.ts'
 import { AskButton } from '../parts/ask-button.tsx'
 import { Dialog } from '../parts/dialog.tsx'
 import { Question } from '../parts/question.tsx'

@@ -8,7 +8,7 @@ const target = { member: 'http://localhost:2379', user: undefined }
 test('a password is asked for, and in no command', () => {
   assert.deepEqual(addUserCommands(target, 'ada', true), {
     etcdctl: 'etcdctl user add ada',
-    curl: `read -rs PASSWORD && curl -s http://localhost:2379/v3/auth/user/add -d '{"name":"ada","password":"'"$PASSWORD"'"}'`,
+    curl: String.raw`IFS= read -rs PASSWORD && curl -s http://localhost:2379/v3/auth/user/add -d '{"name":"ada","password":"'"$(printf %s "$PASSWORD" | sed 's/["\]/\\&/g')"'"}'`,
   })
 })
 
@@ -19,15 +19,15 @@ test('a name is no part of the shell', () => {
 })
 
 for (const { name, keys, words } of [
-  { name: 'one key', keys: '/a b', words: "'/a b'" },
-  { name: 'a folder', keys: prefix('/app/'), words: '--prefix /app/' },
-  { name: 'a range', keys: range('a', 'c'), words: 'a c' },
-  { name: 'a range without an end', keys: range('a'), words: '--from-key a' },
-  { name: 'all keys', keys: everything, words: "--prefix ''" },
+  { name: 'one key', keys: '/a b', words: "app read '/a b'" },
+  { name: 'a folder', keys: prefix('/app/'), words: '--prefix app read /app/' },
+  { name: 'a range', keys: range('a', 'c'), words: 'app read a c' },
+  { name: 'a range without an end', keys: range('a'), words: '--from-key app read a' },
+  { name: 'all keys', keys: everything, words: "--prefix app read ''" },
 ]) {
   test(`etcdctl is told of ${name}`, () => {
     const { etcdctl } = allowCommands(target, 'app', { keys, access: 'read' })
-    assert.equal(etcdctl, `etcdctl role grant-permission app read ${words}`)
+    assert.equal(etcdctl, `etcdctl role grant-permission ${words}`)
   })
 }
 

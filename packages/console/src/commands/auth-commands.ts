@@ -1,34 +1,39 @@
 /** Commands about users, roles and authentication. No password is in them: `etcdctl` asks for it, and so does `read` before `curl`. */
+import { shellWord } from '@etcd-ts/api'
 import type { Permission } from '@etcd-ts/client/web'
 import { namedKeys } from '../rights/named-keys.ts'
 import { base64 } from './base64.ts'
-import { type Commands, curl, etcdctl, type Target } from './command-line.ts'
-import { shellWord } from './shell.ts'
+import { ASK_PASSWORD, type Commands, curl, etcdctl, type Target } from './command-line.ts'
 
 type Keys = Permission['keys']
 
+/** A command of `etcdctl` with its flags, and its operands. */
+type Call = readonly [command: string, ...operands: string[]]
+
 /** @param path below `/v3/auth/` */
-function authCommands(target: Target, command: string, path: string, body: object): Commands {
+function authCommands(target: Target, call: Call, path: string, body: object): Commands {
   return {
-    etcdctl: etcdctl(target, command),
+    etcdctl: etcdctl(target, ...call),
     curl: curl(target, `auth/${path}`, shellWord(JSON.stringify(body))),
   }
 }
 
 /** Sends a user with a password that somebody types. */
 function withPassword(target: Target, path: string, name: string): string {
-  return `read -rs PASSWORD && ${curlWithPassword(target, path, name)}`
+  return `${ASK_PASSWORD} && ${curlWithPassword(target, path, name)}`
 }
 
+const PASSWORD_IN_JSON = String.raw`"$(printf %s "$PASSWORD" | sed 's/["\]/\\&/g')"`
+
 function curlWithPassword(target: Target, path: string, name: string): string {
-  const body = `${shellWord(`{"name":${JSON.stringify(name)},"password":"`)}"$PASSWORD"'"}'`
+  const body = `${shellWord(`{"name":${JSON.stringify(name)},"password":"`)}${PASSWORD_IN_JSON}'"}'`
   return curl(target, `auth/${path}`, body)
 }
 
 /** Signs in for the other commands of `curl`, which send what this keeps in `TOKEN`. */
 export function tokenCommand({ member, user = '' }: Target): string {
   const call = curlWithPassword({ member, user: undefined }, 'authenticate', user)
-  return String.raw`read -rs PASSWORD && TOKEN=$(${call} | sed 's/.*"token":"\([^"]*\)".*/\1/')`
+  return String.raw`${ASK_PASSWORD} && TOKEN=$(${call} | sed 's/.*"token":"\([^"]*\)".*/\1/')`
 }
 
 /** One after the other, until one fails. */
@@ -40,77 +45,79 @@ function inTurn(commands: readonly Commands[]): Commands {
 }
 
 export function addUserCommands(target: Target, name: string, hasPassword: boolean): Commands {
-  const command = `user add ${shellWord(name)}`
-  if (hasPassword) return { etcdctl: etcdctl(target, command), curl: withPassword(target, 'user/add', name) }
-  return authCommands(target, `${command} --no-password`, 'user/add', { name, options: { noPassword: true } })
+  if (hasPassword)
+    return { etcdctl: etcdctl(target, 'user add', name), curl: withPassword(target, 'user/add', name) }
+  return authCommands(target, ['user add --no-password', name], 'user/add', {
+    name,
+    options: { noPassword: true },
+  })
 }
 
 export function passwordCommands(target: Target, name: string): Commands {
   return {
-    etcdctl: etcdctl(target, `user passwd ${shellWord(name)}`),
+    etcdctl: etcdctl(target, 'user passwd', name),
     curl: withPassword(target, 'user/changepw', name),
   }
 }
 
 export function deleteUserCommands(target: Target, name: string): Commands {
-  return authCommands(target, `user delete ${shellWord(name)}`, 'user/delete', { name })
+  return authCommands(target, ['user delete', name], 'user/delete', { name })
 }
 
 export function giveRoleCommands(target: Target, user: string, role: string): Commands {
-  const command = `user grant-role ${shellWord(user)} ${shellWord(role)}`
-  return authCommands(target, command, 'user/grant', { user, role })
+  return authCommands(target, ['user grant-role', user, role], 'user/grant', { user, role })
 }
 
 export function takeRoleCommands(target: Target, name: string, role: string): Commands {
-  const command = `user revoke-role ${shellWord(name)} ${shellWord(role)}`
-  return authCommands(target, command, 'user/revoke', { name, role })
+  return authCommands(target, ['user revoke-role', name, role], 'user/revoke', { name, role })
 }
 
 export function addRoleCommands(target: Target, name: string): Commands {
-  return authCommands(target, `role add ${shellWord(name)}`, 'role/add', { name })
+  return authCommands(target, ['role add', name], 'role/add', { name })
 }
 
 export function deleteRoleCommands(target: Target, role: string): Commands {
-  return authCommands(target, `role delete ${shellWord(role)}`, 'role/delete', { role })
+  return authCommands(target, ['role delete', role], 'role/delete', { role })
 }
 
 export function allowCommands(target: Target, name: string, { keys, access }: Permission): Commands {
-  const command = `role grant-permission ${shellWord(name)} ${access} ${keyArguments(keys)}`
+  const call = withKeys(['role grant-permission', name, access], keys)
   const perm = { permType: access.toUpperCase(), ...wireKeys(keys) }
-  return authCommands(target, command, 'role/grant', { name, perm })
+  return authCommands(target, call, 'role/grant', { name, perm })
 }
 
 export function disallowCommands(target: Target, role: string, keys: Keys): Commands {
-  const command = `role revoke-permission ${shellWord(role)} ${keyArguments(keys)}`
-  return authCommands(target, command, 'role/revoke', { role, ...wireKeys(keys) })
+  const call = withKeys(['role revoke-permission', role], keys)
+  return authCommands(target, call, 'role/revoke', { role, ...wireKeys(keys) })
 }
 
 /** @param missing what user `root` lacks: it is created, and given the role `root`, first */
 export function turnOnCommands(target: Target, missing: 'user' | 'role' | undefined): Commands {
-  const enable = authCommands(target, 'auth enable', 'enable', {})
+  const enable = authCommands(target, ['auth enable'], 'enable', {})
   const grant = giveRoleCommands(target, 'root', 'root')
   if (missing === undefined) return enable
   return inTurn([...(missing === 'user' ? [addUserCommands(target, 'root', true)] : []), grant, enable])
 }
 
 export function turnOffCommands(target: Target): Commands {
-  return authCommands(target, 'auth disable', 'disable', {})
+  return authCommands(target, ['auth disable'], 'disable', {})
 }
 
-/** Keys as `etcdctl role` takes them. */
-function keyArguments(keys: Keys): string {
+/** Adds keys as `etcdctl role` takes them. */
+function withKeys([command, ...operands]: Call, keys: Keys): Call {
   const named = namedKeys(keys)
   switch (named.are) {
     case 'all':
-      return "--prefix ''"
+      return [`${command} --prefix`, ...operands, '']
     case 'one':
-      return shellWord(named.text)
+      return [command, ...operands, named.text]
     case 'prefix':
-      return `--prefix ${shellWord(named.text)}`
+      return [`${command} --prefix`, ...operands, named.text]
     case 'range':
+      // With an empty key, `etcdctl` ignores the end. The first key of all is a NUL byte.
       return named.to === undefined
-        ? `--from-key ${shellWord(named.from)}`
-        : `${shellWord(named.from)} ${shellWord(named.to)}`
+        ? [`${command} --from-key`, ...operands, named.from]
+        : [command, ...operands, named.from || '\0', named.to]
   }
 }
 

@@ -1,7 +1,7 @@
 /** Commands about the members and their store. */
+import { shellWord } from '@etcd-ts/api'
 import type { Alarm } from '@etcd-ts/client/web'
 import { type Commands, curl, etcdctl, type Target } from './command-line.ts'
-import { shellWord } from './shell.ts'
 
 /** @param id as `etcdctl` writes it */
 function memberCommands(target: Target, action: string, path: string, id: bigint): Commands {
@@ -20,7 +20,7 @@ export function addMemberCommands(
   const learner = isLearner ? ' --learner' : ''
   const body = { peerURLs: [peerUrl], ...(isLearner && { isLearner }) }
   return {
-    etcdctl: etcdctl(target, `member add ${shellWord(name)} --peer-urls=${shellWord(peerUrl)}${learner}`),
+    etcdctl: etcdctl(target, `member add --peer-urls=${shellWord(peerUrl)}${learner}`, name),
     curl: curl(target, 'cluster/member/add', shellWord(JSON.stringify(body))),
   }
 }
@@ -67,7 +67,7 @@ export function disarmCommands(target: Target, alarms: readonly Alarm[]): Comman
 
 export function revokeCommands(target: Target, lease: bigint): Commands {
   return {
-    etcdctl: etcdctl(target, `lease revoke ${lease.toString(16)}`),
+    etcdctl: etcdctl(target, 'lease revoke', lease.toString(16)),
     curl: curl(target, 'lease/revoke', { ID: String(lease) }),
   }
 }

@@ -1,9 +1,8 @@
 import assert from 'node:assert/strict'
 import { execFileSync, spawnSync } from 'node:child_process'
 import { test } from 'node:test'
-import { bytesOf } from '@etcd-ts/api'
+import { bytesOf, shellWord } from '@etcd-ts/api'
 import { changeCommands, deleteCommands, getCommands, listCommands, putCommands } from './key-commands.ts'
-import { shellWord } from './shell.ts'
 
 const target = { member: 'http://localhost:2379', user: undefined }
 const skip =

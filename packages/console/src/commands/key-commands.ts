@@ -1,8 +1,15 @@
 /** Commands about keys. */
-import { quote, textOf } from '@etcd-ts/api'
+import { quote, shellWord, textOf } from '@etcd-ts/api'
 import { base64 } from './base64.ts'
-import { type Commands, curl, etcdctl, type Target } from './command-line.ts'
-import { shellWord } from './shell.ts'
+import {
+  type Commands,
+  curl,
+  curlCall,
+  endOfFlags,
+  etcdctl,
+  redirected,
+  type Target,
+} from './command-line.ts'
 
 /** A range of the API, whose keys are bytes in base64. */
 interface WireRange {
@@ -17,7 +24,7 @@ const VALUE_MAX = 2000
 export function getCommands(target: Target, key: string, revision?: number): Commands {
   const at = revision === undefined ? '' : ` --rev=${revision}`
   return {
-    etcdctl: etcdctl(target, `get${at} ${shellWord(key)}`),
+    etcdctl: operation(target, `get${at}`, key),
     curl: curl(target, 'kv/range', {
       key: base64(key),
       ...(revision !== undefined && { revision: String(revision) }),
@@ -29,18 +36,19 @@ export function getCommands(target: Target, key: string, revision?: number): Com
 export function listCommands(target: Target, start: string, end: Uint8Array | undefined): Commands {
   const range: WireRange = { key: base64(start || '\0'), range_end: base64(end ?? '\0') }
   return {
-    etcdctl: etcdctl(target, `get --keys-only --prefix ${start === '' ? "''" : shellWord(start)}`),
+    etcdctl: operation(target, 'get --keys-only --prefix', start),
     curl: curl(target, 'kv/range', { ...range, keys_only: true }),
   }
 }
 
 /** Puts a key. */
 export function putCommands(target: Target, key: string, value: Uint8Array | string): Commands {
-  const isLong = value.length > VALUE_MAX
-  const text = isLong ? '< FILE' : shellWord(typeof value === 'string' ? value : textOf(value))
+  const request = (value: string): object => ({ key: base64(key), value })
+  if (value.length > VALUE_MAX)
+    return { etcdctl: putFile(target, [], key), curl: sendFile(target, 'kv/put', request) }
   return {
-    etcdctl: etcdctl(target, `put ${shellWord(key)} ${text}`),
-    curl: curl(target, 'kv/put', { key: base64(key), value: base64OrFile(value) }),
+    etcdctl: operation(target, 'put', key, asText(value)),
+    curl: curl(target, 'kv/put', request(base64(value))),
   }
 }
 
@@ -51,23 +59,43 @@ export function changeCommands(
   value: Uint8Array | string,
   revision: number,
 ): Commands {
-  // A transaction in a shell takes no file.
-  const text = value.length > VALUE_MAX ? '"..."' : quote(value)
-  const request = { requestPut: { key: base64(key), value: base64OrFile(value) } }
+  const compares = [unchanged(key, revision)]
+  const request = (value: string): object =>
+    guarded(key, revision, { requestPut: { key: base64(key), value } })
+  if (value.length > VALUE_MAX)
+    return { etcdctl: putFile(target, compares, key), curl: sendFile(target, 'kv/txn', request) }
   return {
-    etcdctl: etcdctl(target, unless(key, revision, `put ${quote(key)} ${text}`)),
-    curl: curl(target, 'kv/txn', guarded(key, revision, request)),
+    etcdctl: transaction(target, compares, line('put', key, asText(value))),
+    curl: curl(target, 'kv/txn', request(base64(value))),
   }
 }
 
-function base64OrFile(value: Uint8Array | string): string {
-  return value.length > VALUE_MAX ? `'$(base64 -w0 FILE)'` : base64(value)
+function asText(value: Uint8Array | string): string {
+  return typeof value === 'string' ? value : textOf(value)
+}
+
+/** Turns its input into what stands between the double quotes of a word in `etcdctl txn`. */
+export const TO_ESCAPES = String.raw`od -An -v -tx1 | tr -d ' \n' | sed 's/../\\x&/g'`
+
+/** Without the file, the value would be empty. */
+const IF_FILE = 'test -r FILE &&'
+
+function putFile(target: Target, compares: readonly string[], key: string): string {
+  const put = `${shellWord(`put -- ${quote(key)} "`)}"$(cat FILE | ${TO_ESCAPES})"'"'`
+  const lines = [...compares.map(shellWord), "''", put, "''", "''"].join(' ')
+  return redirected(target, etcdctl(target, 'txn'), (txn) => `${IF_FILE} printf '%s\\n' ${lines} | ${txn}`)
+}
+
+/** The body goes through a pipe, because an argument holds only 128 KiB on Linux. */
+function sendFile(target: Target, path: string, request: (value: string) => object): string {
+  const body = JSON.stringify(request(`'"$(base64 < FILE | tr -d '[:space:]')"'`)).replaceAll('\\"', '"')
+  return `${IF_FILE} printf %s '${body}' | ${curlCall(target, path)} -d @-`
 }
 
 /** Deletes a key unless somebody has changed it after `revision`. */
 export function deleteCommands(target: Target, key: string, revision: number): Commands {
   return {
-    etcdctl: etcdctl(target, unless(key, revision, `del ${quote(key)}`)),
+    etcdctl: transaction(target, [unchanged(key, revision)], line('del', key)),
     curl: curl(target, 'kv/txn', guarded(key, revision, { requestDeleteRange: { key: base64(key) } })),
   }
 }
@@ -75,14 +103,30 @@ export function deleteCommands(target: Target, key: string, revision: number): C
 /** Deletes all keys that begin with `start`. @param end the smallest key above them all */
 export function deleteAllCommands(target: Target, start: string, end: Uint8Array | undefined): Commands {
   return {
-    etcdctl: etcdctl(target, `del --prefix ${shellWord(start)}`),
-    curl: curl(target, 'kv/deleterange', { key: base64(start), range_end: base64(end ?? '\0') }),
+    etcdctl: operation(target, 'del --prefix', start),
+    curl: curl(target, 'kv/deleterange', { key: base64(start || '\0'), range_end: base64(end ?? '\0') }),
   }
 }
 
-/** The three parts of a transaction: the comparison, what it allows, and nothing otherwise. */
-function unless(key: string, revision: number, operation: string): string {
-  return `txn <<'END'\nmod(${quote(key)}) = "${revision}"\n\n${operation}\n\n\nEND`
+/** `get`, `put` or `del`. No argument can hold a NUL byte, but a line of a transaction can. */
+function operation(target: Target, command: string, ...operands: readonly string[]): string {
+  return operands.some((operand) => operand.includes('\0'))
+    ? transaction(target, [], line(command, ...operands))
+    : etcdctl(target, command, ...operands)
+}
+
+/** The three parts of a transaction: the comparisons, what they allow, and nothing otherwise. */
+function transaction(target: Target, compares: readonly string[], success: string): string {
+  const input = [...compares, '', success, '', ''].join('\n')
+  return redirected(target, etcdctl(target, 'txn'), (txn) => `${txn} <<'END'\n${input}\nEND`)
+}
+
+function line(command: string, ...operands: readonly string[]): string {
+  return [command, ...endOfFlags(operands), ...operands.map((operand) => quote(operand))].join(' ')
+}
+
+function unchanged(key: string, revision: number): string {
+  return `mod(${quote(key)}) = "${revision}"`
 }
 
 function guarded(key: string, revision: number, request: object): object {

@@ -1,7 +1,8 @@
 /** Commands that save keys in a file and write them from one, in the form that `etcdctl` prints. */
+import { shellWord } from '@etcd-ts/api'
 import { base64 } from './base64.ts'
-import { type Commands, curl, curlCall, etcdctl, type Target } from './command-line.ts'
-import { shellWord } from './shell.ts'
+import { type Commands, curl, curlCall, etcdctl, redirected, type Target } from './command-line.ts'
+import { TO_ESCAPES } from './key-commands.ts'
 
 /** Saves all keys that begin with `start`. @param end the smallest key above them all */
 export function saveCommands(
@@ -11,23 +12,26 @@ export function saveCommands(
   file: string,
 ): Commands {
   const range = { key: base64(start || '\0'), range_end: base64(end ?? '\0') }
-  const prefix = start === '' ? "''" : shellWord(start)
+  const get = etcdctl(target, 'get -w json --prefix', start)
   return {
-    etcdctl: `${etcdctl(target, `get --prefix ${prefix} -w json`)} > ${shellWord(file)}`,
+    etcdctl: redirected(target, get, (call) => `${call} > ${shellWord(file)}`),
     curl: `${curl(target, 'kv/range', range)} > ${shellWord(file)}`,
   }
 }
 
 /** Writes all keys of a file, whatever is there. */
 export function writeFileCommands(target: Target, file: string): Commands {
-  const put = etcdctl(target, `put -- "$(base64 -d <<< "$key")"`)
-  // Without a value, etcdctl would wait for one.
-  return {
-    etcdctl: `jq -r '.kvs[] | "\\(.key) \\(.value // "")"' ${shellWord(file)} |
+  // As arguments, keys would lose NUL bytes and newlines at their ends, and large values would not fit.
+  const escaped = (name: string): string => `"$(printf %s "$${name}" | base64 -d | ${TO_ESCAPES})"`
+  const loop = (txn: string): string => `jq -r '.kvs[] | "\\(.key) \\(.value // "")"' < ${shellWord(file)} |
   while read -r key value; do
-    if [ "$value" ]; then base64 -d <<< "$value" | ${put}; else ${put} ''; fi
-  done`,
-    curl: `jq -c '.kvs[] | {key, value}' ${shellWord(file)} |
-  while read -r pair; do ${curlCall(target, 'kv/put')} -d "$pair"; done`,
+    printf '\\nput -- "%s" "%s"\\n\\n\\n' \\
+      ${escaped('key')} \\
+      ${escaped('value')} | ${txn}
+  done`
+  return {
+    etcdctl: redirected(target, etcdctl(target, 'txn'), loop),
+    curl: `jq -c '.kvs[] | {key, value}' < ${shellWord(file)} |
+  while read -r pair; do printf %s "$pair" | ${curlCall(target, 'kv/put')} -d @-; done`,
   }
 }

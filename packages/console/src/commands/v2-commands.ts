@@ -1,25 +1,31 @@
 /** Commands about the keys of API 2. */
+import { shellWord } from '@etcd-ts/api'
 import { escaped } from '../route/route.ts'
-import { type Commands, DEFAULT_MEMBER, type Target } from './command-line.ts'
-import { shellWord } from './shell.ts'
+import { type Commands, DEFAULT_MEMBER, type Target, userWord, withOperands } from './command-line.ts'
 
-function etcdctl({ member, user }: Target, command: string): string {
+function etcdctl({ member, user }: Target, command: string, ...operands: readonly string[]): string {
   const endpoints = member === DEFAULT_MEMBER ? '' : ` --endpoints=${shellWord(member)}`
-  const name = user === undefined ? '' : ` --username=${shellWord(user)}`
-  return `ETCDCTL_API=2 etcdctl${endpoints}${name} ${command}`
+  const name = user === undefined ? '' : ` --username=${userWord(user)}`
+  return withOperands(`ETCDCTL_API=2 etcdctl${endpoints}${name} ${command}`, operands)
 }
 
 function curl({ member, user }: Target, path: string, options = '', query = ''): string {
-  const name = user === undefined ? '' : ` -u ${shellWord(user)}`
+  const name = user === undefined ? '' : ` -u ${userWord(user)}`
   return `curl -s${name}${options} ${shellWord(`${member}/v2/keys${escaped(path)}${query}`)}`
 }
 
+function valueField(value: string): string {
+  return value.includes('\0')
+    ? `-d value=${escaped(value)}`
+    : `--data-urlencode ${shellWord(`value=${value}`)}`
+}
+
 export function getV2Commands(target: Target, path: string): Commands {
-  return { etcdctl: etcdctl(target, `get ${shellWord(path)}`), curl: curl(target, path) }
+  return { etcdctl: etcdctl(target, 'get', path), curl: curl(target, path) }
 }
 
 export function listV2Commands(target: Target, directory: string): Commands {
-  return { etcdctl: etcdctl(target, `ls -p ${shellWord(directory)}`), curl: curl(target, directory) }
+  return { etcdctl: etcdctl(target, 'ls -p', directory), curl: curl(target, directory) }
 }
 
 /** Writes a key unless somebody has changed it after `index`. @param index 0: there is no such key yet */
@@ -27,15 +33,15 @@ export function changeV2Commands(target: Target, path: string, value: string, in
   const [command, guard] =
     index === 0 ? ['mk', 'prevExist=false'] : [`set --swap-with-index=${index}`, `prevIndex=${index}`]
   return {
-    etcdctl: etcdctl(target, `${command} ${shellWord(path)} ${shellWord(value)}`),
-    curl: curl(target, path, ` -X PUT -d ${guard} --data-urlencode ${shellWord(`value=${value}`)}`),
+    etcdctl: etcdctl(target, command, path, value),
+    curl: curl(target, path, ` -X PUT -d ${guard} ${valueField(value)}`),
   }
 }
 
 /** Deletes a key unless somebody has changed it after `index`. */
 export function deleteV2Commands(target: Target, path: string, index: number): Commands {
   return {
-    etcdctl: etcdctl(target, `rm --with-index=${index} ${shellWord(path)}`),
+    etcdctl: etcdctl(target, `rm --with-index=${index}`, path),
     curl: curl(target, path, ' -X DELETE', `?prevIndex=${index}`),
   }
 }
@@ -43,7 +49,7 @@ export function deleteV2Commands(target: Target, path: string, index: number): C
 /** Deletes a directory with all that is in it. */
 export function deleteV2DirectoryCommands(target: Target, path: string): Commands {
   return {
-    etcdctl: etcdctl(target, `rm --recursive ${shellWord(path)}`),
+    etcdctl: etcdctl(target, 'rm --recursive', path),
     curl: curl(target, path, ' -X DELETE', '?recursive=true'),
   }
 }
@@ -56,9 +62,9 @@ export function timeLimitCommands(
   seconds: number | undefined,
 ): Commands {
   const [flag, field] = seconds === undefined ? ['', ''] : [` --ttl=${seconds}`, ` -d ttl=${seconds}`]
-  const form = ` -X PUT -d prevExist=true${field} --data-urlencode ${shellWord(`value=${value}`)}`
+  const form = ` -X PUT -d prevExist=true${field} ${valueField(value)}`
   return {
-    etcdctl: etcdctl(target, `update${flag} ${shellWord(path)} ${shellWord(value)}`),
+    etcdctl: etcdctl(target, `update${flag}`, path, value),
     curl: curl(target, path, form),
   }
 }

@@ -8,7 +8,7 @@ const target = { member: 'http://localhost:2379', user: undefined }
 test('a search is a command, too', () => {
   const { etcdctl, curl } = searchCommands(target, '/a/', undefined, { ...NOTHING_SOUGHT, inKey: `It's "X"` })
   const choose = String.raw`jq -r '.kvs[]? | select((.key | @base64d | ascii_downcase | contains("it'\''s \"x\""))) | .key | @base64d'`
-  assert.equal(etcdctl, `etcdctl get --prefix /a/ -w json | ${choose}`)
+  assert.equal(etcdctl, `etcdctl get -w json --prefix /a/ | ${choose}`)
   assert.equal(
     curl,
     `curl -s http://localhost:2379/v3/kv/range -d '{"key":"L2Ev","range_end":"AA=="}' | ${choose}`,

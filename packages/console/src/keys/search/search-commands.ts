@@ -1,6 +1,6 @@
+import { shellWord } from '@etcd-ts/api'
 import { base64 } from '../../commands/base64.ts'
-import { type Commands, curl, etcdctl, type Target } from '../../commands/command-line.ts'
-import { shellWord } from '../../commands/shell.ts'
+import { type Commands, curl, etcdctl, redirected, type Target } from '../../commands/command-line.ts'
 import type { Criteria } from './criteria.ts'
 
 /**
@@ -17,9 +17,9 @@ export function searchCommands(
   const filter = `.kvs[]? | ${conditionOf(criteria)}.key | @base64d`
   const choose = `jq -r ${shellWord(filter)}`
   const range = { key: base64(start || '\0'), range_end: base64(end ?? '\0') }
-  const prefix = start === '' ? "''" : shellWord(start)
+  const get = etcdctl(target, 'get -w json --prefix', start)
   return {
-    etcdctl: `${etcdctl(target, `get --prefix ${prefix} -w json`)} | ${choose}`,
+    etcdctl: redirected(target, get, (call) => `${call} | ${choose}`),
     curl: `${curl(target, 'kv/range', range)} | ${choose}`,
   }
 }

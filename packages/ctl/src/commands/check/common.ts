@@ -1,6 +1,6 @@
 import type { Client } from '@etcd-ts/client'
 import { prefixEnd } from '@etcd-ts/client'
-import { bytesOf, milliseconds, quote } from '@etcd-ts/api'
+import { bytesOf, milliseconds, quote, shellWord } from '@etcd-ts/api'
 import type { FlagSet, FlagSpec } from '../../cli/flags.ts'
 import { ExitCode, ExitError } from '../../process/exit.ts'
 import type { Io } from '../../process/io.ts'
@@ -43,7 +43,7 @@ export async function refuseUsedPrefix(client: Client, prefix: string): Promise<
   if (kvs.length === 0) return
   throw new ExitError(
     ExitCode.InvalidInput,
-    `prefix ${quote(prefix)} has keys. Delete with etcdctl del --prefix ${prefix} first`,
+    `prefix ${quote(prefix)} has keys. Delete with etcdctl del --prefix ${prefix.startsWith('-') ? '-- ' : ''}${shellWord(prefix)} first`,
   )
 }
 

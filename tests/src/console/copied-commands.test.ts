@@ -1,0 +1,159 @@
+// The commands that the console offers for copying, run in a shell with awkward names: each must do what the console does, and
+// nothing else.
+import assert from 'node:assert/strict'
+import { execFile } from 'node:child_process'
+import { writeFileSync } from 'node:fs'
+import { delimiter, dirname, join } from 'node:path'
+import { type TestContext, test } from 'node:test'
+import { bytesOf, textOf } from '@etcd-ts/api'
+import { Client, prefixEnd } from '@etcd-ts/client'
+import { prefix } from '@etcd-ts/client/web'
+import * as auth from '@etcd-ts/console/commands/auth-commands'
+import type { Commands, Target } from '@etcd-ts/console/commands/command-line'
+import * as keys from '@etcd-ts/console/commands/key-commands'
+import * as transfer from '@etcd-ts/console/commands/transfer-commands'
+import * as v2 from '@etcd-ts/console/commands/v2-commands'
+import {
+  ServerProcess,
+  findProgram,
+  freeAfter,
+  makeTempDir,
+  repositoryRoot,
+  skipWithout,
+} from '@etcd-ts/testkit'
+
+const lacking = ['bash', 'curl', 'jq'].find((name) => findProgram(name) === undefined)
+const skip = skipWithout(lacking === undefined, lacking ?? '') ?? false
+
+const QUOTES = `a '"\\ $HOME \`id\` !* ?x=%41&#;=键`
+const TEXTS = ['--prefix', QUOTES, 'a\nEND\n\n', 'a\udcff', 'a\0b']
+const EVERYTHING = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) }
+
+async function startWorld(t: TestContext, program: keyof Commands) {
+  const { clientUrl } = await ServerProcess.start(t, { flags: ['--bcrypt-cost=4'] })
+  const client = await Client.connect({ endpoints: [clientUrl] })
+  freeAfter(t, () => client.close())
+  const cwd = makeTempDir(t)
+  const env = {
+    PATH: [join(repositoryRoot, 'bin'), dirname(process.execPath), process.env['PATH']].join(delimiter),
+  }
+  /** @returns the output, whether or not the command succeeds */
+  const shell = (command: string, input = ''): Promise<string> =>
+    new Promise((resolve) => {
+      const child = execFile('bash', ['-c', command], { cwd, env }, (_, stdout) => resolve(stdout))
+      // The command need not read its input.
+      child.stdin?.on('error', () => undefined).end(input)
+    })
+  const run = (commands: Commands, input?: string) => shell(commands[program], input)
+  const put = async (key: string, value: string): Promise<number> =>
+    (await client.kv.put({ key: bytesOf(key), value: bytesOf(value) })).header!.revision
+  const stored = async (reader = client): Promise<Record<string, string>> => {
+    const { kvs } = await reader.kv.range(EVERYTHING)
+    return Object.fromEntries(kvs.map(({ key, value }) => [textOf(key), textOf(value)]))
+  }
+  const target: Target = { member: clientUrl, user: undefined }
+  return { target, client, cwd, shell, run, put, stored }
+}
+
+for (const program of ['etcdctl', 'curl'] as const) {
+  /** Arguments cannot hold a NUL byte, and Node can read bytes that are not UTF-8 from them only on Linux. */
+  const texts = TEXTS.filter((text) => process.platform === 'linux' || !text.includes('\udcff'))
+  const isImpossible = (text: string): boolean => program === 'etcdctl' && text.includes('\0')
+
+  void test(`${program} reads, writes and deletes exactly the keys that are named`, { skip }, async (t) => {
+    const { target, run, put, stored } = await startWorld(t, program)
+    const bystanders = { a: '1', 'a/b': '2', '-': '3' }
+    for (const [key, value] of Object.entries(bystanders)) await put(key, value)
+    for (const text of texts) {
+      await run(keys.putCommands(target, text, text))
+      assert.deepEqual(await stored(), { ...bystanders, [text]: text })
+      await run(keys.changeCommands(target, text, `-${text}`, await put(text, '')))
+      assert.deepEqual(await stored(), { ...bystanders, [text]: `-${text}` })
+      const revision = await put(text, 'found!')
+      assert.match(await run(keys.getCommands(target, text)), /found!|Zm91bmQh/)
+      await put(`${text}/below`, '')
+      await run(keys.deleteCommands(target, text, revision))
+      assert.deepEqual(await stored(), { ...bystanders, [`${text}/below`]: '' })
+      await run(keys.deleteAllCommands(target, text, prefixEnd(bytesOf(text))))
+      assert.deepEqual(await stored(), bystanders)
+    }
+  })
+
+  void test(`${program} takes keys and long values from files, as a user`, { skip }, async (t) => {
+    const world = await startWorld(t, program)
+    const { client, cwd, shell, put } = world
+    const pairs = { ...Object.fromEntries(TEXTS.map((text) => [text, text])), empty: '' }
+    for (const [key, value] of Object.entries(pairs)) await put(key, value)
+    const password = 'a "\\n $x'
+    await client.auth.userAdd({ name: 'root', password })
+    await client.auth.userGrantRole({ user: 'root', role: 'root' })
+    await client.auth.authEnable()
+    const target = { ...world.target, user: 'root' }
+    const root = await Client.connect({ endpoints: [target.member], credentials: { name: 'root', password } })
+    freeAfter(t, () => root.close())
+    const signIn = program === 'curl' ? `${auth.tokenCommand(target)}\n` : ''
+    const run = (commands: Commands) => shell(signIn + commands[program], `${password}\n`)
+
+    await run(transfer.saveCommands(target, '', undefined, '-my keys.json'))
+    await run(keys.deleteAllCommands(target, '', undefined))
+    assert.deepEqual(await world.stored(root), {})
+    await run(transfer.writeFileCommands(target, '-my keys.json'))
+    assert.deepEqual(await world.stored(root), pairs)
+
+    const long = `-${TEXTS.join('').repeat(3000)}\n`
+    const revision = (await root.kv.range({ key: bytesOf(QUOTES) })).kvs[0]!.modRevision
+    const writes = [
+      keys.changeCommands(target, QUOTES, long, revision),
+      keys.putCommands(target, 'a\0b', long),
+    ]
+    await run(writes[0]!)
+    assert.deepEqual(await world.stored(root), pairs, 'without the file')
+    writeFileSync(join(cwd, 'FILE'), bytesOf(long))
+    for (const write of writes) await run(write)
+    assert.deepEqual(await world.stored(root), { ...pairs, [QUOTES]: long, 'a\0b': long })
+  })
+
+  void test(`${program} changes exactly the users and roles that are named`, { skip }, async (t) => {
+    const { target, client, run } = await startWorld(t, program)
+    await client.auth.roleAdd({ name: 'a' })
+    for (const name of ['--prefix', QUOTES, 'a\0b']) {
+      const all = (...commands: readonly Commands[]): Commands => ({
+        etcdctl: commands.map(({ etcdctl }) => etcdctl).join('\n'),
+        curl: commands.map(({ curl }) => curl).join('\n'),
+      })
+      await run(
+        all(
+          auth.addRoleCommands(target, name),
+          auth.allowCommands(target, name, { keys: prefix(name), access: 'read' }),
+          auth.addUserCommands(target, name, false),
+          auth.giveRoleCommands(target, name, name),
+        ),
+      )
+      if (!isImpossible(name)) {
+        assert.deepEqual((await client.auth.userGet({ name })).roles, [name])
+        const { perm } = await client.auth.roleGet({ role: name })
+        const ranges = perm.map(({ key, rangeEnd }) => [textOf(key), textOf(rangeEnd)])
+        assert.deepEqual(ranges, [[name, textOf(prefixEnd(bytesOf(name)))]])
+      }
+      await run(all(auth.deleteUserCommands(target, name), auth.deleteRoleCommands(target, name)))
+      assert.deepEqual((await client.auth.userList()).users, [])
+      assert.deepEqual((await client.auth.roleList()).roles, ['a'])
+    }
+  })
+
+  void test(`${program} changes exactly the v2 keys that are named`, { skip }, async (t) => {
+    const { target, run } = await startWorld(t, program)
+    const stored = async (): Promise<Record<string, string | undefined>> => {
+      const response = await fetch(`${target.member}/v2/keys/`)
+      const { node } = (await response.json()) as { node: { nodes: { key: string; value?: string }[] } }
+      return Object.fromEntries(node.nodes.map(({ key, value }) => [key, value]))
+    }
+    await fetch(`${target.member}/v2/keys/a?value=1`, { method: 'PUT' })
+    for (const text of ['--ttl', QUOTES, 'a\n', 'a\0b']) {
+      await run(v2.changeV2Commands(target, `/${text}`, text, 0))
+      assert.deepEqual(await stored(), { '/a': '1', ...(!isImpossible(text) && { [`/${text}`]: text }) })
+      await run(v2.deleteV2DirectoryCommands(target, `/${text}`))
+      assert.deepEqual(await stored(), { '/a': '1' })
+    }
+  })
+}
