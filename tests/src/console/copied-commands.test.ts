@@ -13,29 +13,28 @@ import type { Commands, Target } from '@etcd-ts/console/commands/command-line'
 import * as keys from '@etcd-ts/console/commands/key-commands'
 import * as transfer from '@etcd-ts/console/commands/transfer-commands'
 import * as v2 from '@etcd-ts/console/commands/v2-commands'
-import {
-  ServerProcess,
-  findProgram,
-  freeAfter,
-  makeTempDir,
-  repositoryRoot,
-  skipWithout,
-} from '@etcd-ts/testkit'
+import { startMember } from '@etcd-ts/server'
+import { findProgram, freeAfter, makeTempDir, repositoryRoot, skipWithout } from '@etcd-ts/testkit'
 
 const lacking = ['bash', 'curl', 'jq'].find((name) => findProgram(name) === undefined)
 const skip = skipWithout(lacking === undefined, lacking ?? '') ?? false
+
+/** etcd's own `etcdctl` starts several times faster than ours, and people paste the commands for both. */
+const ctlDirectory = dirname(findProgram('etcdctl') ?? join(repositoryRoot, 'bin', 'etcdctl'))
 
 const QUOTES = `a '"\\ $HOME \`id\` !* ?x=%41&#;=键`
 const TEXTS = ['--prefix', QUOTES, 'a\nEND\n\n', 'a\udcff', 'a\0b']
 const EVERYTHING = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) }
 
 async function startWorld(t: TestContext, program: keyof Commands) {
-  const { clientUrl } = await ServerProcess.start(t, { flags: ['--bcrypt-cost=4'] })
+  const member = await startMember({ bcryptCost: 4 })
+  freeAfter(t, () => member.close())
+  const clientUrl = member.endpoints[0]!
   const client = await Client.connect({ endpoints: [clientUrl] })
   freeAfter(t, () => client.close())
   const cwd = makeTempDir(t)
   const env = {
-    PATH: [join(repositoryRoot, 'bin'), dirname(process.execPath), process.env['PATH']].join(delimiter),
+    PATH: [ctlDirectory, dirname(process.execPath), process.env['PATH']].join(delimiter),
   }
   /** @returns the output, whether or not the command succeeds */
   const shell = (command: string, input = ''): Promise<string> =>

@@ -51,13 +51,14 @@ function runHealthy(command: readonly string[], args: readonly string[]): Promis
   })
 }
 
-/** An answer without the parts that vary from call to call. */
+/** An answer without the parts that vary from call to call, and without the second `RaftTerm` that 3.4 prints in a status. */
 function masked({ code, stdout, stderr }: Answer, newId?: string): Answer {
   const id = newId === undefined ? /(?!)/g : new RegExp(` *${newId}|${BigInt(`0x${newId}`)}`, 'g')
   const mask = (text: string): string => {
     return text
       .replace(/^NAME:\n[^]*/, '<help>')
       .replaceAll(/^\{"level":.*\n/gm, '')
+      .replaceAll(/(?<="RaftIndex" : \d+\n)"RaftTerm" : \d+\n/g, '')
       .replaceAll(id, ' <new>')
       .replaceAll(/\b[\d.]+(?:m|Â?µ)?s\b/g, '<time>')
       .replaceAll(/ +(<time>|TOOK) */g, ' $1 ')

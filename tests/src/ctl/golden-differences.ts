@@ -182,6 +182,16 @@ export const expectedDifferences: readonly {
     reason: 'etcdctl cut single-quoted words short until 3.5.28',
   },
   {
+    steps: ['alarm-02-out-of-space step 8', 'endpoint-06-status-of-three-members step 3'],
+    pairs: ['our etcdctl, our etcd', 'our etcdctl, real etcd'],
+    reason: 'endpoint status -w fields printed RaftTerm twice until 3.6.15',
+  },
+  {
+    steps: ['alarm-02-out-of-space step 9'],
+    pairs: ['our etcdctl, our etcd', 'our etcdctl, real etcd'],
+    reason: 'the etcdctl of 3.4 calls an endpoint healthy in spite of an alarm',
+  },
+  {
     steps: ['kv-27-count-only'],
     pairs: ['our etcdctl, our etcd', 'our etcdctl, real etcd'],
     reason: 'get --count-only came with the etcdctl of 3.5',

@@ -94,3 +94,14 @@ for (const address of ['127.0.0.1', '::1']) {
     assert.match(stderr, /listen tcp localhost:2379: bind: address already in use/)
   })
 }
+
+void test('when no address of a name can be reached, the error says why', { skip }, async (t) => {
+  const host = await makeHost(t)
+  const refused = /dial tcp \S+:2379: connect: connection refused/
+  assert.match((await host.run('etcdctl', '--endpoints=localhost:2379', 'get', 'key')).stderr, refused)
+  const v2 = await host.run('ETCDCTL_API=2', 'etcdctl', '--endpoints=http://localhost:2379', 'ls')
+  assert.match(v2.stderr, refused)
+  const cluster = '--initial-cluster=default=http://localhost:2380,other=http://localhost:22380'
+  const joiner = await host.run('etcd', cluster, '--initial-cluster-state=existing')
+  assert.match(joiner.stderr, /ECONNREFUSED \S+:22380/)
+})

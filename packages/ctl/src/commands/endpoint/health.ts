@@ -1,4 +1,4 @@
-import { ApiError, formatDuration } from '@etcd-ts/api'
+import { ApiError, etcdserverpb, formatDuration } from '@etcd-ts/api'
 import type { Command, Invocation } from '../../cli/command.ts'
 import { callErrorText } from '../../connection/call-error.ts'
 import { ExitCode, ExitError } from '../../process/exit.ts'
@@ -12,6 +12,9 @@ import { memberEndpoints } from './member-endpoints.ts'
 
 /** The key that is read. It need not exist. */
 const PROBE = Buffer.from('health')
+
+const { NOSPACE, CORRUPT } = etcdserverpb.AlarmType
+const ALARM_NAMES: Readonly<Record<number, string>> = { [NOSPACE]: 'NOSPACE', [CORRUPT]: 'CORRUPT' }
 
 export const health: Command = {
   name: 'health',
@@ -51,19 +54,25 @@ async function run(invocation: Invocation): Promise<void> {
   if (!results.every(({ healthy }) => healthy)) throw new ExitError(ExitCode.Error, 'unhealthy cluster')
 }
 
-/** An endpoint is healthy if it answers a linearizable read, even with a refusal. */
+/** An endpoint is healthy if it answers a linearizable read, even with a refusal, and the cluster has no alarm. */
 async function probe(session: Session, endpoint: string): Promise<Health> {
   let started = process.hrtime.bigint()
   const took = (): string => formatDuration(process.hrtime.bigint() - started)
   try {
     const client = await session.connect([endpoint])
     started = process.hrtime.bigint()
-    await client.kv.range({ key: PROBE }, session)
+    await client.kv.range({ key: PROBE }, session).catch(unlessDenied)
+    const readTook = took()
+    const { alarms = [] } = (await client.maintenance.alarms(session).catch(unlessDenied)) ?? {}
+    const names = alarms.map(({ alarm }) => `${ALARM_NAMES[alarm] ?? 'UNKNOWN'} `).join('')
+    return { endpoint, healthy: names === '', took: readTook, error: names && `Active Alarm(s): ${names}` }
   } catch (error) {
-    const denied = error instanceof ApiError && error.reason === 'permissionDenied'
-    return { endpoint, healthy: denied, took: took(), error: denied ? '' : callErrorText(error) }
+    return { endpoint, healthy: false, took: took(), error: callErrorText(error) }
   }
-  return { endpoint, healthy: true, took: took(), error: '' }
+}
+
+function unlessDenied(error: unknown): undefined {
+  if (!(error instanceof ApiError && error.reason === 'permissionDenied')) throw error
 }
 
 /** The simple format goes to stderr, like in etcdctl 3.4. */

@@ -89,7 +89,6 @@ function statusFields({ endpoint, answer }: Status): string {
     fieldLine('Leader', answer.leader),
     fieldLine('IsLearner', answer.isLearner),
     fieldLine('RaftIndex', answer.raftIndex),
-    fieldLine('RaftTerm', answer.raftTerm),
     fieldLine('RaftAppliedIndex', answer.raftAppliedIndex),
     `"Errors" : [${answer.errors.join(' ')}]\n`,
     fieldLine('Endpoint', endpoint),
