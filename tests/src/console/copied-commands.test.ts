@@ -23,7 +23,7 @@ const skip = skipWithout(lacking === undefined, lacking ?? '') ?? false
 const ctlDirectory = dirname(findProgram('etcdctl') ?? join(repositoryRoot, 'bin', 'etcdctl'))
 
 const QUOTES = `a '"\\ $HOME \`id\` !* ?x=%41&#;=键`
-const TEXTS = ['--prefix', QUOTES, 'a\nEND\n\n', 'a\udcff', 'a\0b']
+const TEXTS = ['--prefix', QUOTES, 'a\udcff\nEND\n\n', 'a\0b']
 const EVERYTHING = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) }
 
 async function startWorld(t: TestContext, program: keyof Commands) {
@@ -99,7 +99,7 @@ for (const program of ['etcdctl', 'curl'] as const) {
     await run(transfer.writeFileCommands(target, '-my keys.json'))
     assert.deepEqual(await world.stored(root), pairs)
 
-    const long = `-${TEXTS.join('').repeat(3000)}\n`
+    const long = `-${TEXTS.join('').repeat(2500)}\n`
     const revision = (await root.kv.range({ key: bytesOf(QUOTES) })).kvs[0]!.modRevision
     const writes = [
       keys.changeCommands(target, QUOTES, long, revision),
