@@ -65,6 +65,9 @@ export { KvGenerator, type KvGeneratorOptions, type KvState } from './model/kv-g
 export { KvModel, type KvModelOptions } from './model/kv-model.ts'
 export * from './model/kv-types.ts'
 export { decodeResult, encodeCall, fromBytes, kvMethods, toBytes } from './model/kv-wire.ts'
+export { type CallFeature, ServiceGenerator, authSetup, callFeatures } from './model/service-generator.ts'
+export * from './model/service-types.ts'
+export { decodeServiceResult, encodeServiceCall, requestText, servicePath } from './model/service-wire.ts'
 export { LedgerWrites, ledgerCall } from './workloads/ledger-writes.ts'
 export { type LedgerWrite, WriteLedger } from './checkers/write-ledger.ts'
 export { WriteLoad, type WriteLoadOptions } from './workloads/write-load.ts'
@@ -80,12 +83,8 @@ export {
   SimHost,
   SimProcess,
 } from './sim/sim-member.ts'
-export {
-  HistoryError,
-  KvHistory,
-  type KvObservation,
-  type RecordedCall,
-} from './checkers/sim-member-history.ts'
+export { HistoryError } from './checkers/history-error.ts'
+export { type AppliedState, LogHistory, type LogHistoryOptions } from './checkers/log-history.ts'
 export { type CheckOptions, checkCluster } from './workloads/cluster-check.ts'
 export {
   ConcurrentHistory,

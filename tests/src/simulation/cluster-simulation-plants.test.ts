@@ -3,7 +3,8 @@ import assert from 'node:assert/strict'
 import { type TestOptions, test } from 'node:test'
 import { MessageType, newMessage } from '@etcd-ts/raft'
 import { type SimIoCall, skipLong } from '@etcd-ts/testkit'
-import { type ClusterPlant, ClusterSimulation } from './cluster-simulation-run.ts'
+import { ClusterSimulation } from './cluster-simulation-run.ts'
+import type { ClusterPlant } from './sim-cluster.ts'
 import { between, lies, moved, puts, unasked } from './plants.ts'
 
 const SEEDS_MAX = 100

@@ -5,7 +5,8 @@
 import { test } from 'node:test'
 import { Etcd, EtcdError, type Lock, TransportClient } from '@etcd-ts/client'
 import { HistoryError, seeds, underSeed } from '@etcd-ts/testkit'
-import { ClusterSimulation } from './cluster-simulation-run.ts'
+import { SimCluster } from './sim-cluster.ts'
+import { disturb } from './troubles.ts'
 import { ClusterTransport } from './lock-simulation-run.ts'
 
 const CONTENDERS = 4
@@ -14,7 +15,7 @@ const tried = seeds({ ci: 6, local: 1 }, 'ETCD_TS_LOCK_SEEDS')
 
 /** @returns how often the lock was taken */
 async function survive(seed: number): Promise<number> {
-  const cluster = new ClusterSimulation(seed, { members: 3 })
+  const cluster = new SimCluster(seed, { members: 3 })
   const random = cluster.random.fork()
   const locks: Lock[] = []
   let isOver = false
@@ -50,7 +51,7 @@ async function survive(seed: number): Promise<number> {
   cluster.found()
   await cluster.until('a cluster', () => cluster.isOne())
   const contenders = Promise.all(Array.from({ length: CONTENDERS }, contend))
-  await Promise.race([contenders, cluster.disturb(DISTURBANCE_MS, { callers: 0, changesMembers: false })])
+  await Promise.race([contenders, disturb(cluster, DISTURBANCE_MS)])
   await cluster.rejoin()
   const before = locks.length
   await cluster.until('a lock after the trouble', () => locks.length > before)

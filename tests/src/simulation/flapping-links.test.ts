@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { firstSeed, trace, underSeed } from '@etcd-ts/testkit'
-import { ClusterSimulation } from './cluster-simulation-run.ts'
+import { SimCluster } from './sim-cluster.ts'
 
 const FLAPS = 100
 const flags = ['--pre-vote=true', '--election-timeout=1000']
@@ -12,7 +12,7 @@ const HEALED_MS_MIN = 120
 
 void test(`links that fail ${FLAPS} times for a moment cause no election`, () =>
   underSeed(firstSeed, async () => {
-    const simulation = new ClusterSimulation(firstSeed, { members: 3, time: {}, flags, trace })
+    const simulation = new SimCluster(firstSeed, { members: 3, time: {}, flags, trace })
     const { random, network, counts } = simulation
     simulation.found()
     await simulation.until('a cluster', () => simulation.isOne())

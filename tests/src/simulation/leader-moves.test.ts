@@ -2,16 +2,17 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
-import { type KvAnswer } from '@etcd-ts/testkit'
-import { ClusterSimulation, type Node } from './cluster-simulation-run.ts'
-import { askKv } from './running-member.ts'
+import { type ServiceAnswer } from '@etcd-ts/testkit'
+import { SimCluster } from './sim-cluster.ts'
+import type { Node } from './sim-node.ts'
+import { ask } from './checked-member.ts'
 
 const { MoveLeader } = etcdserverpb.MaintenanceService
 const MOVES = 8
 
 void test(`a leader that hands over ${MOVES} times under load refuses no write`, async (t) => {
   // A member that gets a snapshot does not learn what became of its proposals in there.
-  const simulation = new ClusterSimulation(1, { members: 3, flags: ['--snapshot-count=100000'] })
+  const simulation = new SimCluster(1, { members: 3, flags: ['--snapshot-count=100000'] })
   simulation.found()
   await simulation.until('a cluster', () => simulation.isOne())
   const answers = new Map<string, number>()
@@ -20,7 +21,7 @@ void test(`a leader that hands over ${MOVES} times under load refuses no write`,
     for (let i = 0; !isOver; i++) {
       const { running } = node
       assert.ok(running !== undefined)
-      const answer = await askKv(running, { kind: 'put', key: node.name, value: String(i) })
+      const answer = await ask(running, { kind: 'put', key: node.name, value: String(i) })
       const text = textOf(answer)
       answers.set(text, (answers.get(text) ?? 0) + 1)
       await simulation.clock.sleep(3)
@@ -43,6 +44,6 @@ void test(`a leader that hands over ${MOVES} times under load refuses no write`,
   assert.deepEqual([...answers.keys()], ['put'])
 })
 
-function textOf(answer: KvAnswer | undefined): string {
+function textOf(answer: ServiceAnswer | undefined): string {
   return answer?.kind === 'error' ? `${answer.code} ${answer.message}` : String(answer?.kind)
 }

@@ -4,7 +4,7 @@ import { type TestOptions, test } from 'node:test'
 import type { Clock } from '@etcd-ts/platform'
 import { skipLong } from '@etcd-ts/testkit'
 import { LeaseSimulation } from './lease-simulation-run.ts'
-import type { ClusterPlant } from './cluster-simulation-run.ts'
+import type { ClusterPlant } from './sim-cluster.ts'
 import { puts, unasked } from './plants.ts'
 
 const SEEDS_MAX = 30

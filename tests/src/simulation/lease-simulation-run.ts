@@ -15,13 +15,9 @@ import {
   watchAnswer,
   watchCreate,
 } from '@etcd-ts/testkit'
-import {
-  CLOCK_SPEED_MAX,
-  CLOCK_SPEED_MIN,
-  type ClusterOptions,
-  ClusterSimulation,
-  type Node,
-} from './cluster-simulation-run.ts'
+import { CLOCK_SPEED_MAX, CLOCK_SPEED_MIN, type ClusterOptions, SimCluster } from './sim-cluster.ts'
+import type { Node } from './sim-node.ts'
+import { disturb } from './troubles.ts'
 import type { OpenStream, RunningMember } from './running-member.ts'
 
 const { LeaseGrant, LeaseKeepAlive, LeaseLeases, LeaseRevoke, LeaseTimeToLive } = etcdserverpb.LeaseService
@@ -36,7 +32,7 @@ const ANSWER_MS_MAX = 8_000
 const LATE_MS_MAX = 5_000
 
 export class LeaseSimulation {
-  readonly cluster: ClusterSimulation
+  readonly cluster: SimCluster
   readonly random: SeededRandom
   readonly calls: LeaseCall[] = []
   readonly #watches: readonly NodeWatch[]
@@ -46,7 +42,7 @@ export class LeaseSimulation {
   #keys = 0
 
   constructor(seed: number, options: ClusterOptions = {}) {
-    this.cluster = new ClusterSimulation(seed, { members: 3, ...options })
+    this.cluster = new SimCluster(seed, { members: 3, ...options })
     this.random = this.cluster.random.fork()
     this.#clockSpeedMax = options.time === undefined ? CLOCK_SPEED_MAX : (options.time.speed ?? 1)
     this.#watches = this.cluster.nodes.map((node) => new NodeWatch(this.cluster, node))
@@ -60,7 +56,7 @@ export class LeaseSimulation {
     const { cluster } = this
     await this.start()
     const holders = Array.from({ length: HOLDERS }, () => this.#hold())
-    await cluster.disturb(DISTURBANCE_MS, { callers: 0, changesMembers: false })
+    await disturb(cluster, DISTURBANCE_MS)
     await cluster.rejoin()
     await cluster.pass(DISTURBANCE_MS / 3)
     this.#isOver = true
@@ -245,10 +241,10 @@ class NodeWatch {
   readonly answers: WatchAnswer[] = []
   /** The last revision that it has told of. */
   seenTo = 1
-  readonly #cluster: ClusterSimulation
+  readonly #cluster: SimCluster
   #running: RunningMember | undefined
 
-  constructor(cluster: ClusterSimulation, node: Node) {
+  constructor(cluster: SimCluster, node: Node) {
     this.#cluster = cluster
     this.node = node
   }

@@ -10,7 +10,8 @@ import {
 } from '@etcd-ts/grpc'
 import { LocalTransport } from '@etcd-ts/server'
 import { HistoryError, type SeededRandom } from '@etcd-ts/testkit'
-import { type ClusterOptions, ClusterSimulation } from './cluster-simulation-run.ts'
+import { type ClusterOptions, SimCluster } from './sim-cluster.ts'
+import { disturb } from './troubles.ts'
 
 const CONTENDERS = 4
 const DISTURBANCE_MS = 15_000
@@ -27,13 +28,13 @@ interface Guarded {
 }
 
 export class LockSimulation {
-  readonly cluster: ClusterSimulation
+  readonly cluster: SimCluster
   readonly random: SeededRandom
   readonly writes: Guarded[] = []
   #isOver = false
 
   constructor(seed: number, options: ClusterOptions = {}) {
-    this.cluster = new ClusterSimulation(seed, { members: 3, ...options })
+    this.cluster = new SimCluster(seed, { members: 3, ...options })
     this.random = this.cluster.random.fork()
   }
 
@@ -48,7 +49,7 @@ export class LockSimulation {
     cluster.found()
     await cluster.until('a cluster', () => cluster.isOne())
     const contenders = Array.from({ length: CONTENDERS }, () => this.#contend())
-    await cluster.disturb(DISTURBANCE_MS, { callers: 0, changesMembers: false })
+    await disturb(cluster, DISTURBANCE_MS)
     await cluster.rejoin()
     const before = this.writes.length
     await cluster.until('a holder after the trouble', () => this.writes.length > before)
@@ -109,10 +110,10 @@ export class LockSimulation {
 
 /** Leads each call to one of the members that serve, and breaks it off when that one is over, as a connection would. */
 export class ClusterTransport implements Transport {
-  readonly #cluster: ClusterSimulation
+  readonly #cluster: SimCluster
   readonly #random: SeededRandom
 
-  constructor(cluster: ClusterSimulation, random: SeededRandom) {
+  constructor(cluster: SimCluster, random: SeededRandom) {
     this.#cluster = cluster
     this.#random = random
   }

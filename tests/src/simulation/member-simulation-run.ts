@@ -1,32 +1,21 @@
 /** Runs a member on a simulated computer, calls it, and checks it after each restart. */
-import { etcdserverpb } from '@etcd-ts/api'
 import type { Backend, BufferedBackendOptions } from '@etcd-ts/backend'
 import { Counters, Member, type ServerConfig, silentLogger } from '@etcd-ts/server'
 import {
-  type KvCall,
-  KvGenerator,
-  KvHistory,
+  LogHistory,
   SeededRandom,
+  ServiceGenerator,
   type SimFaults,
   SimHost,
   type SimProcess,
   show,
 } from '@etcd-ts/testkit'
 import { alone } from './alone.ts'
-import {
-  RunningMember,
-  askKv,
-  checkStorage,
-  configOf,
-  countAlarms,
-  observe,
-  withoutGuesses,
-} from './running-member.ts'
+import { CheckedMember } from './checked-member.ts'
+import { RunningMember, checkStorage, configOf } from './running-member.ts'
 
 const DATA_DIR = '/data'
-
-const maintenance = etcdserverpb.MaintenanceService
-const { AlarmAction } = etcdserverpb
+const FEATURES = new Set(['compactions', 'streams', 'alarms', 'maintenance'])
 
 export interface SimulationOptions {
   /** Instead of what the seed would choose. */
@@ -66,7 +55,7 @@ const LINGER_MS = 1000
 /** A member on its computer, through all its lives. A seed decides everything that the options do not. */
 export class Simulation {
   readonly host: SimHost
-  readonly history = new KvHistory()
+  readonly history: LogHistory
   readonly random: SeededRandom
   /** What the member gave up with, in any of its lives. */
   readonly gaveUp: unknown[] = []
@@ -74,17 +63,19 @@ export class Simulation {
   readonly #walDir: string
   readonly #walSegmentBytes: number
   readonly #config: ServerConfig
-  readonly #generator: KvGenerator
+  readonly #generator: ServiceGenerator
   readonly #callers: number
   readonly #paceMs: number
   #process: SimProcess | undefined
+  #fault: unknown
 
   constructor(seed: number, options: SimulationOptions = {}) {
     const random = new SeededRandom(seed)
     this.random = random
     this.#plant = options.plant ?? {}
     this.host = new SimHost(random.fork())
-    this.#generator = new KvGenerator(random.fork())
+    this.history = new LogHistory({ clock: this.host.clock })
+    this.#generator = new ServiceGenerator(random.fork(), FEATURES)
     const callers = random.between(1, 6)
     const paceMs = random.pick(PACES_MS)
     const walSegmentBytes = random.pick([2000, 10_000, 64_000_000])
@@ -147,15 +138,16 @@ export class Simulation {
     if (member === undefined) return undefined
     checkStorage(process, this.#walDir)
     running = new RunningMember(process, member)
+    const checked = new CheckedMember('the member', running, this.history, this.#fail)
     if (stopAfterMs < Infinity) process.clock.setTimer(stopAfterMs, stop)
     await this.host.settle(unlessGivenUp(running, member.run()))
-    const observed = await this.host.settle(observe(running))
-    if (observed !== undefined) {
-      this.history.settle(observed)
-      this.host.note(`revision ${observed.revision}, hash ${observed.hash}`)
-      await this.host.settle(this.#callAll(running, calls))
+    await this.host.settle(checked.readAll().catch(this.#fail))
+    if (!running.isOver) {
+      await this.host.settle(this.#callAll(checked, calls).catch(this.#fail))
       await this.host.clock.advance(restMs)
     }
+    if (this.#fault !== undefined) throw this.#fault
+    this.history.finish()
     if (stopped !== undefined) await this.host.settle(unlessGivenUp(running, stopped))
     return running.isOver ? undefined : running
   }
@@ -187,6 +179,11 @@ export class Simulation {
     if (this.gaveUp.length > 0) throw new Error('the member gave up', { cause: this.gaveUp[0] })
   }
 
+  /** Keeps the first fault, of which later ones are mostly consequences. */
+  readonly #fail = (error: unknown): void => {
+    this.#fault ??= error
+  }
+
   #open(process: SimProcess, fatal: (error: unknown) => void): Promise<Member> {
     return Member.open(this.#config, {
       ...alone,
@@ -208,44 +205,17 @@ export class Simulation {
     })
   }
 
-  async #callAll(running: RunningMember, calls: number): Promise<void> {
+  async #callAll(checked: CheckedMember, calls: number): Promise<void> {
     let left = calls
-    const pause = (): Promise<boolean> => this.host.clock.sleep(this.random.below(this.#paceMs))
-    const goOn = async (): Promise<boolean> => {
-      await pause()
-      return !running.isOver && left > 0
-    }
     const caller = async (): Promise<void> => {
-      while (await goOn()) {
-        left--
-        await this.#callKv(running, withoutGuesses(this.#generator.next(this.history)))
+      for (;;) {
+        await this.host.clock.sleep(this.random.below(this.#paceMs))
+        if (checked.running.isOver || left-- <= 0) return
+        const call = this.#generator.next(this.history.state)
+        this.host.note(show([call, await checked.call(call)]))
       }
     }
-    const operator = async (): Promise<void> => {
-      for (let isAlarmed = false; (await goOn()) || isAlarmed;) {
-        if (running.isOver) return
-        for (let i = 0; i < 5; i++) await pause()
-        if (isAlarmed || this.random.chance(0.1)) {
-          isAlarmed = !isAlarmed
-          this.history.alarmBegins()
-          const alarms = await countAlarms(running, isAlarmed ? AlarmAction.ACTIVATE : AlarmAction.DEACTIVATE)
-          if (alarms === undefined) return
-          this.history.alarmEnded(isAlarmed)
-        } else {
-          const method = this.random.pick([maintenance.Defragment, maintenance.HashKV, maintenance.Status])
-          await running.call(method.path, new Uint8Array(0))
-        }
-      }
-    }
-    await Promise.all([...Array.from({ length: this.#callers }, caller), operator()])
-  }
-
-  async #callKv(running: RunningMember, call: KvCall): Promise<void> {
-    const recorded = this.history.begin(call)
-    const answer = await askKv(running, call)
-    if (answer === undefined) return
-    this.history.answered(recorded, answer)
-    this.host.note(`${show(call)} ${show(answer)}`)
+    await Promise.all(Array.from({ length: this.#callers }, caller))
   }
 }
 

@@ -3,7 +3,7 @@ import type { Backend } from '@etcd-ts/backend'
 import { type Message, MessageType, newMessage } from '@etcd-ts/raft'
 import type { MemberPorts } from '@etcd-ts/server'
 import type { SimFaults, SimIoCall } from '@etcd-ts/testkit'
-import type { ClusterPlant } from './cluster-simulation-run.ts'
+import type { ClusterPlant } from './sim-cluster.ts'
 
 /** One of `every` matching calls reports success and does nothing. */
 export function lies(matches: (call: SimIoCall) => boolean, every = 1): SimFaults {

@@ -1,25 +1,11 @@
 /** A member in this process, those who call it, and what can be seen of it from outside. */
-import { etcdserverpb, raftpb, walpb } from '@etcd-ts/api'
-import { Code, type Status, type StreamListener, type TransportStream } from '@etcd-ts/grpc'
+import type { Socket } from 'node:net'
+import { raftpb, walpb } from '@etcd-ts/api'
+import { Code, MetadataList, type Status, type StreamListener, type TransportStream } from '@etcd-ts/grpc'
 import type { Disk } from '@etcd-ts/platform'
 import { LocalTransport, type Member, type ServerConfig, parseServerArguments } from '@etcd-ts/server'
-import {
-  type KeyValue,
-  type KvAnswer,
-  type KvCall,
-  type KvObservation,
-  type SimBackendFile,
-  type SimProcess,
-  type TxnOperation,
-  decodeResult,
-  encodeCall,
-  kvMethods,
-  show,
-} from '@etcd-ts/testkit'
+import type { SimBackendFile, SimProcess } from '@etcd-ts/testkit'
 import { Wal } from '@etcd-ts/wal'
-
-const maintenance = etcdserverpb.MaintenanceService
-const { AlarmAction, AlarmType } = etcdserverpb
 
 export interface Reply {
   readonly status: Status
@@ -31,10 +17,18 @@ export interface Reply {
 /** A stream that a caller has opened. */
 export interface OpenStream {
   send(message: Uint8Array): void
+  /** Stops reading, or goes on. */
+  pause(paused: boolean): void
   cancel(): void
 }
 
 const OK: Status = { code: Code.Ok, message: '' }
+
+/** The connection of a client whose certificate names `user`. Members trust it with `--client-cert-auth`. */
+function connectionOf(user: string): Socket {
+  const socket = { encrypted: true, authorized: true, getPeerCertificate: () => ({ subject: { CN: user } }) }
+  return socket as unknown as Socket
+}
 
 /** A member that runs. `call` resolves to undefined when the process dies or the member is stopped first. */
 export class RunningMember {
@@ -42,7 +36,8 @@ export class RunningMember {
   /** Aborts when the process dies or the member has stopped. */
   readonly over: AbortSignal
   readonly #process: SimProcess
-  readonly #transport: LocalTransport
+  /** By user. */
+  readonly #transports = new Map<string, LocalTransport>()
   readonly #end = new AbortController()
   readonly #waiting = new Set<(reply: undefined) => void>()
   hasGivenUp = false
@@ -52,7 +47,6 @@ export class RunningMember {
     this.member = member
     this.over = this.#end.signal
     this.#process = process
-    this.#transport = new LocalTransport(() => member.services, process.clock)
     process.onDeath(() => this.#giveUp())
   }
 
@@ -72,7 +66,17 @@ export class RunningMember {
     this.#end.abort()
   }
 
-  call(path: string, request: Uint8Array): Promise<Reply | undefined> {
+  #transportOf(user: string): LocalTransport {
+    let transport = this.#transports.get(user)
+    if (transport === undefined) {
+      const caller = { metadata: MetadataList.empty, socket: connectionOf(user) }
+      transport = new LocalTransport(() => this.member.services, this.#process.clock, caller)
+      this.#transports.set(user, transport)
+    }
+    return transport
+  }
+
+  call(path: string, request: Uint8Array, user = 'root'): Promise<Reply | undefined> {
     return new Promise((resolve) => {
       if (this.isOver) {
         resolve(undefined)
@@ -86,7 +90,9 @@ export class RunningMember {
         resolve(isNothing ? undefined : { status, bytes, isLate: this.hasGivenUp })
       }
       this.#process.whenAwake(() => {
-        void this.#transport.unary(path, request).then((bytes) => answered(OK, bytes), answered)
+        void this.#transportOf(user)
+          .unary(path, request)
+          .then((bytes) => answered(OK, bytes), answered)
       })
     })
   }
@@ -95,11 +101,16 @@ export class RunningMember {
    * Opens a stream.
    *
    * @param receive is given each message
-   * @param ended is called once, when the member ends the stream or is over, and not after `cancel`
+   * @param ended is called once, when the member ends the stream or, without a status, is over; not after `cancel`
    */
-  open(path: string, receive: (message: Uint8Array) => void, ended: () => void): OpenStream {
-    const give = (): void => {
-      if (this.#waiting.delete(give)) ended()
+  open(
+    path: string,
+    receive: (message: Uint8Array) => void,
+    ended: (status?: Status) => void,
+    user = 'root',
+  ): OpenStream {
+    const give = (status?: Status): void => {
+      if (this.#waiting.delete(give)) ended(status)
     }
     this.#waiting.add(give)
     const listener: StreamListener = {
@@ -107,10 +118,10 @@ export class RunningMember {
         if (this.#waiting.has(give)) receive(new Uint8Array(message))
       },
       onDrain: () => undefined,
-      onEnd: give,
+      onEnd: (error) => give(error ?? OK),
     }
     const opened = new Promise<TransportStream>((resolve) => {
-      this.#process.whenAwake(() => resolve(this.#transport.stream(path, listener)))
+      this.#process.whenAwake(() => resolve(this.#transportOf(user).stream(path, listener)))
     })
     const whenOpen = (work: (stream: TransportStream) => void): void => {
       void opened.then((stream) => this.#process.whenAwake(() => work(stream)))
@@ -118,46 +129,13 @@ export class RunningMember {
     if (this.isOver) give()
     return {
       send: (message) => whenOpen((stream) => void stream.write(message)),
+      pause: (paused) => whenOpen((stream) => stream.pause(paused)),
       cancel: () => {
         this.#waiting.delete(give)
         whenOpen((stream) => stream.cancel())
       },
     }
   }
-}
-
-/** What the member says of its store, which must be at rest; undefined when it dies first. */
-export async function observe(running: RunningMember): Promise<KvObservation | undefined> {
-  const reply = await running.call(maintenance.HashKV.path, maintenance.HashKV.request.encode({}))
-  const alarms = await countAlarms(running, AlarmAction.GET)
-  if (reply === undefined || alarms === undefined) return undefined
-  const { header, hash, compactRevision } = maintenance.HashKV.response.decode(mustBeOk(reply))
-  const revision = header?.revision ?? 0
-  const pairsAt = new Map<number, readonly KeyValue[]>()
-  for (let at = Math.max(1, compactRevision); at <= revision; at++) {
-    const everything: KvCall = {
-      kind: 'range',
-      key: '\0',
-      rangeEnd: '\0',
-      revision: BigInt(at),
-      serializable: true,
-    }
-    const answer = await askKv(running, everything)
-    if (answer === undefined) return undefined
-    if (answer.kind === 'range') pairsAt.set(at, answer.kvs)
-  }
-  return { revision, compactRevision, hash, pairsAt, isAlarmed: alarms > 0 }
-}
-
-/** Reads, raises or disarms the NOSPACE alarm of the member. @returns how many alarms the answer shows */
-export async function countAlarms(
-  running: RunningMember,
-  action: etcdserverpb.AlarmAction,
-): Promise<number | undefined> {
-  const { path, request, response } = maintenance.Alarm
-  const message = request.encode({ action, memberID: running.member.id, alarm: AlarmType.NOSPACE })
-  const reply = await running.call(path, message)
-  return reply === undefined ? undefined : response.decode(mustBeOk(reply)).alarms.length
 }
 
 /** @throws when the server would refuse the flags */
@@ -172,48 +150,6 @@ export function configOf(flags: readonly string[]): ServerConfig {
   )
   if (parsed.kind === 'exit') throw new Error(`the flags are refused: ${parsed.stderr}`)
   return parsed.config
-}
-
-export function mustBeOk({ status, bytes }: Reply): Uint8Array {
-  if (status.code !== Code.Ok) throw new Error(`refused: ${status.code} ${status.message}`)
-  return bytes
-}
-
-/** Undefined when the member dies or stops first. */
-export async function askKv(running: RunningMember, call: KvCall): Promise<KvAnswer | undefined> {
-  const reply = await running.call(kvMethods[call.kind].path, encodeCall(call))
-  if (reply === undefined) return undefined
-  const { status, bytes, isLate } = reply
-  if (status.code === Code.Ok) {
-    if (isLate && !isLocal(call)) throw new Error(`${show(call)} was answered after the member had given up`)
-    return decodeResult(call, bytes)
-  }
-  return { kind: 'error', code: status.code, message: status.message }
-}
-
-/** Whether the log has nothing more to do with the answer: what is asked for is here, or is being removed here. */
-function isLocal(call: KvCall | TxnOperation): boolean {
-  if (call.kind === 'txn') return [...call.success, ...call.failure].every(isLocal)
-  if (call.kind === 'compact') return call.physical === true
-  return call.kind === 'range' && call.serializable === true
-}
-
-/** The call without what makes its outcome depend on an order that its caller does not learn, and without sorting. */
-export function withoutGuesses<Call extends KvCall | TxnOperation>(call: Call, isInTxn = false): Call {
-  switch (call.kind) {
-    case 'range':
-      return { ...call, sortOrder: 0, sortTarget: 0, ...(isInTxn ? { revision: 0n } : {}) }
-    case 'put':
-      return { ...call, lease: 0n, ignoreLease: false, ignoreValue: false }
-    case 'txn':
-      return {
-        ...call,
-        success: call.success.map((operation) => withoutGuesses(operation, true)),
-        failure: call.failure.map((operation) => withoutGuesses(operation, true)),
-      }
-    default:
-      return call
-  }
 }
 
 /** The index of the last entry and of the newest snapshot point that counts, of a log that is whole. */

@@ -372,6 +372,7 @@ function answer(member: Member, asked: PeerRequest, target: string): Promise<Pee
 
 /** A response that goes to whoever asked, and to no socket. */
 class CapturedResponse extends ServerResponse {
+  readonly #pieces: Uint8Array[] = []
   readonly #ended: (response: PeerResponse) => void
 
   constructor(request: IncomingMessage, ended: (response: PeerResponse) => void) {
@@ -379,13 +380,19 @@ class CapturedResponse extends ServerResponse {
     this.#ended = ended
   }
 
+  override write(piece: unknown): boolean {
+    if (typeof piece === 'string' || piece instanceof Uint8Array) this.#pieces.push(Buffer.from(piece))
+    return true
+  }
+
   override end(body?: unknown): this {
+    this.write(body)
     const headers: Record<string, string | undefined> = {}
     for (const name of this.getHeaderNames()) headers[name] = String(this.getHeader(name))
     this.#ended({
       status: this.statusCode,
       headers,
-      body: Buffer.from(typeof body === 'string' || body instanceof Uint8Array ? body : ''),
+      body: Buffer.concat(this.#pieces),
     })
     return this
   }

@@ -6,6 +6,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { SeededRandom, type SimEnd, count, skipLong } from '@etcd-ts/testkit'
 import { ClusterSimulation } from './cluster-simulation-run.ts'
+import type { Node } from './sim-node.ts'
 
 const SEED = 1
 const SNAP_DIR = '/data/member/snap'
@@ -15,14 +16,15 @@ type Role = 'sender' | 'receiver'
 
 interface Situation {
   readonly simulation: ClusterSimulation
-  readonly sender: ClusterSimulation['nodes'][number]
-  readonly receiver: ClusterSimulation['nodes'][number]
+  readonly sender: Node
+  readonly receiver: Node
 }
 
 /** A follower has just come back, after so long that it needs a snapshot. */
 async function situation(): Promise<Situation> {
   const simulation = new ClusterSimulation(SEED, {
     members: 3,
+    features: ['finestSlices'],
     flags: [
       '--snapshot-count=10',
       '--snapshot-catchup-entries=1',
@@ -31,33 +33,33 @@ async function situation(): Promise<Situation> {
       '--backend-batch-interval=20ms',
     ],
   })
-  simulation.found()
-  await simulation.until('a cluster', () => simulation.isOne())
+  simulation.cluster.found()
+  await simulation.cluster.until('a cluster', () => simulation.cluster.isOne())
   await simulation.write(5)
-  const sender = simulation.leader
-  const receiver = simulation.nodes.find((node) => node !== sender)
+  const sender = simulation.cluster.leader
+  const receiver = simulation.cluster.nodes.find((node) => node !== sender)
   assert.ok(sender !== undefined && receiver !== undefined)
-  const others = simulation.nodes.filter((node) => node !== receiver).map(({ address }) => address)
-  simulation.network.partition([receiver.address], others)
+  const others = simulation.cluster.nodes.filter((node) => node !== receiver).map(({ address }) => address)
+  simulation.cluster.network.partition([receiver.address], others)
   await simulation.write(50)
-  await simulation.pass(2000)
-  simulation.network.heal()
+  await simulation.cluster.pass(2000)
+  simulation.cluster.network.heal()
   return { simulation, sender, receiver }
 }
 
 const isInstalled = ({ simulation }: Situation): boolean =>
-  simulation.journal.some((line) => line.includes('applied snapshot'))
+  simulation.cluster.journal.some((line) => line.includes('applied snapshot'))
 
 /** The time until the snapshot is installed and the cluster at rest, and the receiver's calls to the outside until then. */
 async function undisturbed(): Promise<{ ms: number; calls: number }> {
   const calm = await situation()
   const { simulation, receiver } = calm
   const { process } = receiver
-  const before = { ms: simulation.clock.monotonicMs(), calls: process?.calls ?? 0 }
-  await simulation.until('an installed snapshot', () => isInstalled(calm))
-  await simulation.until('one state', () => simulation.isOne())
-  const ms = simulation.clock.monotonicMs() - before.ms
-  await simulation.pass(200)
+  const before = { ms: simulation.cluster.clock.monotonicMs(), calls: process?.calls ?? 0 }
+  await simulation.cluster.until('an installed snapshot', () => isInstalled(calm))
+  await simulation.cluster.until('one state', () => simulation.cluster.isOne())
+  const ms = simulation.cluster.clock.monotonicMs() - before.ms
+  await simulation.cluster.pass(200)
   return { ms, calls: (process?.calls ?? 0) - before.calls }
 }
 
@@ -69,18 +71,18 @@ async function survive(role: Role, point: number, how: SimEnd): Promise<boolean>
   const { process } = node
   if (role === 'receiver') process?.dieAtCall(process.calls + point)
   else process?.clock.setTimer(point, () => process.die())
-  await simulation.until('the end of the process', () => !node.isUp)
+  await simulation.cluster.until('the end of the process', () => !node.isUp)
   const wasInstalled = isInstalled(disturbed)
-  simulation.end(node, how)
-  await simulation.pass(500)
-  simulation.start(node)
+  simulation.cluster.end(node, how)
+  await simulation.cluster.pass(500)
+  simulation.cluster.start(node)
   await simulation.recover()
   await simulation.write(15)
-  await simulation.pass(1000)
+  await simulation.cluster.pass(1000)
   // After one more start, the interrupted transfer has left no files behind.
   node.process?.die()
-  simulation.end(node, 'powerLoss')
-  simulation.start(node)
+  simulation.cluster.end(node, 'powerLoss')
+  simulation.cluster.start(node)
   await simulation.recover()
   const files = node.process?.look((disk) => disk.list(SNAP_DIR)) ?? []
   assert.deepEqual(

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { StoreEvent, StoreRevision } from './revision-order.ts'
-import { HistoryError } from './sim-member-history.ts'
+import { HistoryError } from './history-error.ts'
 import type { WatchAnswer } from './watch-history.ts'
 
 /** A call about one lease. Times are milliseconds of one monotonic clock. */

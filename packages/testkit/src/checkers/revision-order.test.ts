@@ -13,7 +13,7 @@ import { checkLinearizable } from './linearizability.ts'
 import { registerSpecification } from './register.ts'
 import { type StoreRevision, checkRevisions, newestRevision } from './revision-order.ts'
 import { SeededRandom } from '../base/seeded-random.ts'
-import { HistoryError } from './sim-member-history.ts'
+import { HistoryError } from './history-error.ts'
 
 type Draft = { -readonly [Name in keyof HistoryCall]: HistoryCall[Name] }
 

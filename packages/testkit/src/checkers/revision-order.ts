@@ -3,7 +3,7 @@ import { type HistoryCall, changesStore } from './concurrent-history.ts'
 import { withoutOpenChoices } from '../model/kv-compare.ts'
 import { KvModel } from '../model/kv-model.ts'
 import type { KeyValue, KvCall, TxnOperation } from '../model/kv-types.ts'
-import { HistoryError } from './sim-member-history.ts'
+import { HistoryError } from './history-error.ts'
 import { show } from '../base/show.ts'
 
 /** What one revision changed. */

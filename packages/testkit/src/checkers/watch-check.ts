@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
-import { HistoryError } from './sim-member-history.ts'
+import { HistoryError } from './history-error.ts'
 import { show } from '../base/show.ts'
 import {
   type WatchAnswer,
@@ -206,7 +206,7 @@ class LifeChecker {
     this.events += 1
     const { modRevision } = event.kv
     if (!wants(this.#life.ask, event)) this.#fail('filter', `was told ${show(event)}`)
-    const place = this.#truth.placeOf(event)
+    const place = this.#truth.placeOf(event, this.#place)
     const expected = place === undefined ? undefined : this.#truth.events[place]
     if (place === undefined || expected === undefined) this.#fail('filter', `nobody made ${show(event)}`)
     if (modRevision < this.#start) {

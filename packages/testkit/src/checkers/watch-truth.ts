@@ -8,7 +8,7 @@ export class WatchTruth {
   readonly events: readonly WatchEvent[]
   /** The newest revision. */
   readonly revision: number
-  readonly #places = new Map<string, number>()
+  readonly #places = new Map<string, number[]>()
 
   /**
    * @param store what each revision changed, in the order of the changes, from the first revision on
@@ -21,22 +21,32 @@ export class WatchTruth {
     for (const { revision, events: changes } of store) {
       if (revision !== last + 1) throw new TypeError(`revision ${revision} after ${last}`)
       last = revision
+      const first = events.length
       for (const change of changes) {
-        const key = change.kind === 'put' ? change.kv.key : change.key
-        this.#places.set(`${revision} ${key}`, events.length)
-        const kv = change.kind === 'put' ? change.kv : tombstone(key, revision)
-        events.push({ kind: change.kind, kv, prevKv: live.get(key) })
-        if (change.kind === 'put') live.set(key, kv)
-        else live.delete(key)
+        const kv = change.kind === 'put' ? change.kv : tombstone(change.key, revision)
+        const name = `${revision} ${kv.key}`
+        this.#places.set(name, [...(this.#places.get(name) ?? []), events.length])
+        // A revision can delete and put one key. The previous pair is always that of the revision before.
+        const prevKv = kv.createRevision === revision ? undefined : live.get(kv.key)
+        events.push({ kind: change.kind, kv, prevKv })
+      }
+      for (const { kind, kv } of events.slice(first)) {
+        if (kind === 'put') live.set(kv.key, kv)
+        else live.delete(kv.key)
       }
     }
     this.events = events
     this.revision = last
   }
 
-  /** Where in `events` an event stands that changes this key at this revision; undefined when there is none. */
-  placeOf({ kv }: WatchEvent): number | undefined {
-    return this.#places.get(`${kv.modRevision} ${kv.key}`)
+  /**
+   * Where in `events` an event stands that changes this key at this revision; undefined when there is none.
+   *
+   * @param from of several such events, the first of the same kind from this place on is meant
+   */
+  placeOf({ kind, kv }: WatchEvent, from = 0): number | undefined {
+    const places = this.#places.get(`${kv.modRevision} ${kv.key}`)
+    return places?.find((place) => place >= from && this.events[place]?.kind === kind) ?? places?.[0]
   }
 
   /** Where in `events` the first event stands at or after a revision. */

@@ -17,6 +17,8 @@ import type { SeededRandom } from '../base/seeded-random.ts'
 export interface KvState {
   readonly revision: number
   readonly compactRevision: number
+  /** Ids of leases that exist, or did a moment ago. Puts attach keys to them. */
+  readonly leaseIds?: readonly bigint[]
 }
 
 export interface KvGeneratorOptions {
@@ -24,6 +26,8 @@ export interface KvGeneratorOptions {
   readonly unknownSorts?: boolean
   /** Whether now and then a request is larger than the server's limits allow. */
   readonly oversized?: boolean
+  /** Whether many ranges ask for one of the newest revisions, which concurrent calls create and compact. */
+  readonly recentRevisions?: boolean
 }
 
 // Few keys, so that calls meet; among them neighbours, prefixes of each other, and the edges of byte order.
@@ -79,7 +83,7 @@ export class KvGenerator {
       ] as const)
     ) {
       case 'put':
-        return this.#put()
+        return this.#put(state)
       case 'range':
         return this.#range(state)
       case 'deleteRange':
@@ -129,7 +133,7 @@ export class KvGenerator {
     }
   }
 
-  #put(): PutCall {
+  #put({ leaseIds = [] }: KvState): PutCall {
     const random = this.#random
     const ignoreValue = random.chance(0.06)
     const ignoreLease = random.chance(0.06)
@@ -143,6 +147,7 @@ export class KvGenerator {
     return {
       ...put,
       ...(!ignoreValue || random.chance(0.1) ? { value: this.#value() } : {}),
+      ...(leaseIds.length > 0 && !ignoreLease && random.chance(0.4) ? { lease: random.pick(leaseIds) } : {}),
       ...(random.chance(0.03) ? { lease: random.pick(UNKNOWN_LEASES) } : {}),
     }
   }
@@ -182,6 +187,8 @@ export class KvGenerator {
   #revision(state: KvState): bigint {
     const random = this.#random
     if (random.chance(0.06)) return random.pick(EXTREMES)
+    if (this.#options.recentRevisions && random.chance(0.6))
+      return BigInt(Math.max(1, state.revision - random.pick([0, 0, 0, 1, 2, -1])))
     const oldest = Math.max(1, state.compactRevision)
     const low = random.chance(0.15) ? Math.max(0, oldest - 3) : oldest
     const high = random.chance(0.15) ? state.revision + 3 : state.revision
@@ -240,7 +247,7 @@ export class KvGenerator {
       ] as const)
     ) {
       case 'put':
-        return this.#put()
+        return this.#put(state)
       case 'range':
         return this.#range(state)
       case 'deleteRange':

@@ -44,7 +44,8 @@ const InvalidArgument = 3
 const NotFound = 5
 const OutOfRange = 11
 
-function refusal(code: number, text: string): KvError {
+/** An error of etcd, by its gRPC code and its text behind `etcdserver: `. */
+export function refusal(code: number, text: string): KvError {
   return { kind: 'error', code, message: `etcdserver: ${text}` }
 }
 
@@ -56,7 +57,7 @@ const tooManyOps = refusal(InvalidArgument, 'too many operations in txn request'
 const duplicateKey = refusal(InvalidArgument, 'duplicate key given in txn request')
 const invalidSortOption = refusal(InvalidArgument, 'invalid sort option')
 const requestTooLarge = refusal(InvalidArgument, 'request is too large')
-const leaseNotFound = refusal(NotFound, 'requested lease not found')
+export const leaseNotFound = refusal(NotFound, 'requested lease not found')
 const compacted = refusal(OutOfRange, 'mvcc: required revision has been compacted')
 const futureRev = refusal(OutOfRange, 'mvcc: required revision is a future revision')
 
@@ -73,24 +74,46 @@ export class KvModel {
   compactRevision = -1
   /** The leases that exist. */
   readonly leases = new Set<bigint>()
-  readonly #versions = new Map<string, Version[]>()
+  /** The lists are replaced and never changed, so clones share them. */
+  #versions = new Map<string, readonly Version[]>()
+  readonly #options: KvModelOptions
   readonly #txnOperationsMax: number
   readonly #requestBytesMax: number
   readonly #refusesUnknownSort: boolean
 
   constructor(options: KvModelOptions = {}) {
+    this.#options = options
     this.#txnOperationsMax = options.txnOperationsMax ?? 128
     this.#requestBytesMax = options.requestBytesMax ?? 1_572_864
     this.#refusesUnknownSort = options.refusesUnknownSort ?? true
   }
 
+  /** A model in the same state. Calls of one do not change the other. */
+  clone(): KvModel {
+    const clone = new KvModel(this.#options)
+    clone.revision = this.revision
+    clone.compactRevision = this.compactRevision
+    clone.#versions = new Map(this.#versions)
+    for (const lease of this.leases) clone.leases.add(lease)
+    return clone
+  }
+
+  /** The error of a call that is invalid in every state. */
+  validate(call: KvCall): KvError | undefined {
+    if (call.kind === 'compact') return undefined
+    return (
+      this.#checkOperation(call, this.#txnOperationsMax) ??
+      (call.kind === 'txn' ? checkOverlap(call) : undefined)
+    )
+  }
+
   /** Answers a call and changes the state accordingly. */
   call(call: KvCall): KvAnswer {
+    const invalid = this.validate(call)
+    if (invalid !== undefined) return invalid
     switch (call.kind) {
       case 'range':
-        return (
-          this.#checkRange(call) ?? this.#checkRangeRevision(call, false) ?? this.#range(call, this.revision)
-        )
+        return this.#checkRangeRevision(call, false) ?? this.#range(call, this.revision)
       case 'put':
       case 'deleteRange':
       case 'txn':
@@ -105,12 +128,26 @@ export class KvModel {
     return this.#liveAt(this.revision, '\0', '\0')
   }
 
+  /** The keys that are attached to a lease, in order. */
+  keysOf(lease: bigint): ByteString[] {
+    return this.dump().flatMap((kv) => (kv.lease === lease ? kv.key : []))
+  }
+
+  /** Ends a lease, and deletes its keys in one revision. */
+  revoke(lease: bigint): void {
+    const writes = new Writes(this.revision)
+    for (const key of this.keysOf(lease)) this.#append(key, { ...writes.next(), kv: undefined })
+    this.revision = writes.revision
+    this.leases.delete(lease)
+  }
+
   /** What a revision has changed, in the order of the changes; a key that was deleted has no pair. */
   changesAt(revision: number): { readonly key: ByteString; readonly kv: KeyValue | undefined }[] {
-    const changes = [...this.#versions].flatMap(([key, versions]) =>
-      versions.filter(({ main }) => main === revision).map(({ sub, kv }) => ({ key, sub, kv })),
-    )
-    return changes.toSorted((a, b) => a.sub - b.sub).map(({ key, kv }) => ({ key, kv }))
+    const changes: { key: ByteString; sub: number; kv: KeyValue | undefined }[] = []
+    for (const [key, versions] of this.#versions) {
+      for (const { main, sub, kv } of versions) if (main === revision) changes.push({ key, sub, kv })
+    }
+    return changes.sort((a, b) => a.sub - b.sub).map(({ key, kv }) => ({ key, kv }))
   }
 
   // Checks before consensus: they look at the request alone.
@@ -156,10 +193,6 @@ export class KvModel {
   // Execution.
 
   #write(call: PutCall | DeleteRangeCall | TxnCall): KvAnswer {
-    const invalid =
-      this.#checkOperation(call, this.#txnOperationsMax) ??
-      (call.kind === 'txn' ? checkOverlap(call) : undefined)
-    if (invalid !== undefined) return invalid
     if (call.kind === 'txn' && isReadOnly(call)) {
       const path = this.#choosePath(call)
       return this.#checkPathRanges(path) ?? this.#runPath(path, new Writes(this.revision), this.revision)
@@ -371,9 +404,7 @@ export class KvModel {
   }
 
   #append(key: string, version: Version): void {
-    const versions = this.#versions.get(key)
-    if (versions === undefined) this.#versions.set(key, [version])
-    else versions.push(version)
+    this.#versions.set(key, [...(this.#versions.get(key) ?? []), version])
   }
 
   #live(key: string, revision: number): KeyValue | undefined {
@@ -382,11 +413,11 @@ export class KvModel {
 
   #liveAt(revision: number, from: string, rangeEnd: string | undefined): KeyValue[] {
     const kvs: KeyValue[] = []
-    for (const key of [...this.#versions.keys()].toSorted()) {
+    for (const key of this.#versions.keys()) {
       const kv = inRange(key, from, rangeEnd) ? this.#live(key, revision) : undefined
       if (kv !== undefined) kvs.push(kv)
     }
-    return kvs
+    return kvs.sort((a, b) => order(a.key, b.key))
   }
 
   /**
@@ -515,7 +546,7 @@ function passes(kv: KeyValue, range: RangeCall): boolean {
 }
 
 /** Whether a txn holds nothing but ranges; then it is a read and never enters the log. */
-function isReadOnly(txn: TxnCall): boolean {
+export function isReadOnly(txn: TxnCall): boolean {
   return [...txn.success, ...txn.failure].every((operation) => operation.kind === 'range')
 }
 

@@ -142,7 +142,7 @@ function keyValue(kv: mvccpb.KeyValue): KeyValue {
   return { ...kv, key: fromBytes(kv.key), value: fromBytes(kv.value) }
 }
 
-function rangeResult(response: etcdserverpb.RangeResponse): Extract<KvResult, { kind: 'range' }> {
+export function rangeResult(response: etcdserverpb.RangeResponse): Extract<KvResult, { kind: 'range' }> {
   const { more, count } = response
   return { kind: 'range', revision: revisionOf(response), kvs: response.kvs.map(keyValue), more, count }
 }

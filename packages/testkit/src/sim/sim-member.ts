@@ -127,6 +127,8 @@ export class SimProcess {
   readonly importBackend: BackendImporter
   /** How many calls to the outside it has made. */
   calls = 0
+  /** A turn of its event loop takes up to so long. With 0, nothing that takes time can come between two steps of long work. */
+  turnMsMax = 0
   readonly #host: SimHost
   readonly #disk: SimDisk
   readonly #backend: SimBackendFile
@@ -156,7 +158,10 @@ export class SimProcess {
     this.disk = disk
     this.random = random.fork()
     this.importBackend = simImporter(disk)
-    this.clock = new ProcessClock(host.clock, time, (run) => this.whenAwake(run))
+    this.clock = new ProcessClock(host.clock, time, {
+      whenAwake: (run) => this.whenAwake(run),
+      turnMs: () => (this.turnMsMax === 0 ? 0 : this.turnMsMax * random.fraction()),
+    })
     this.longWork = new LongWork(this.clock, { sliceMs: 0, rowsAtOnce: 0, rowsPerStep: 1 })
     disk.injectFaults(({ number, operation, path }) => {
       if (this.#unwatched) return undefined
@@ -173,6 +178,10 @@ export class SimProcess {
 
   get isAlive(): boolean {
     return this.#isAlive
+  }
+
+  get isPaused(): boolean {
+    return this.#isPaused
   }
 
   openBackend(options: BufferedBackendOptions): Backend {
@@ -273,18 +282,27 @@ export class SimProcess {
   }
 }
 
+/** When a process gets to run. */
+interface Scheduler {
+  whenAwake(run: () => void): void
+  /** How long the next turn takes. */
+  turnMs(): number
+}
+
 /** The host's clock as a process sees it: nothing wakes the dead. */
 class ProcessClock implements Clock {
   readonly #clock: Clock
   readonly #speed: number
   readonly #wallOffsetMs: number
-  readonly #whenAwake: (run: () => void) => void
+  readonly #scheduler: Scheduler
+  /** Callbacks of `soon`, which run in order however long each turn takes. */
+  readonly #soon: (() => void)[] = []
 
-  constructor(clock: Clock, { speed = 1, wallOffsetMs = 0 }: SimTime, whenAwake: (run: () => void) => void) {
+  constructor(clock: Clock, { speed = 1, wallOffsetMs = 0 }: SimTime, scheduler: Scheduler) {
     this.#clock = clock
     this.#speed = speed
     this.#wallOffsetMs = wallOffsetMs
-    this.#whenAwake = whenAwake
+    this.#scheduler = scheduler
   }
 
   wallMs(): number {
@@ -298,7 +316,7 @@ class ProcessClock implements Clock {
   setTimer(delayMs: number, run: () => void): Timer {
     let isCancelled = false
     const timer = this.#clock.setTimer(delayMs / this.#speed, () => {
-      this.#whenAwake(() => {
+      this.#scheduler.whenAwake(() => {
         if (!isCancelled) run()
       })
     })
@@ -311,13 +329,14 @@ class ProcessClock implements Clock {
   }
 
   soon(run: () => void): void {
-    this.setTimer(0, run)
+    this.#soon.push(run)
+    this.setTimer(this.#scheduler.turnMs(), () => this.#soon.shift()?.())
   }
 
   sleep(delayMs: number, signal?: AbortSignal): Promise<boolean> {
     return new Promise((resolve) => {
       void this.#clock.sleep(delayMs / this.#speed, signal).then((slept) => {
-        this.#whenAwake(() => resolve(slept))
+        this.#scheduler.whenAwake(() => resolve(slept))
       })
     })
   }

@@ -1,0 +1,4 @@
+/** A fault of the store, in words. */
+export class HistoryError extends Error {
+  override readonly name = 'HistoryError'
+}

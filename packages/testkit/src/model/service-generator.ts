@@ -1,0 +1,186 @@
+import type { SeededRandom } from '../base/seeded-random.ts'
+import { KvGenerator, type KvState } from './kv-generator.ts'
+import { type KvCall, type PutCall, prefixEnd } from './kv-types.ts'
+import {
+  AlarmAction,
+  type AuthCall,
+  type KeySpan,
+  PermissionType,
+  type ServiceCall,
+} from './service-types.ts'
+
+/** Kinds of calls that a generator can make beside ranges, puts, deletes and txns. */
+export const callFeatures = [
+  'compactions',
+  'streams',
+  'bulk',
+  'leases',
+  'alarms',
+  'maintenance',
+  'auth',
+] as const
+export type CallFeature = (typeof callFeatures)[number]
+
+/** What the generator has to know about the cluster. */
+export interface ServiceState extends KvState {
+  readonly leaseIds: readonly bigint[]
+  /** The members that have an alarm. */
+  readonly alarms: readonly bigint[]
+}
+
+const ROOT = 'root'
+/** The user without the root role, and that user's role. */
+const GUEST = 'guest'
+const EVERYTHING = { key: '\0', rangeEnd: '\0' } as const
+const PERMITTED_SPANS: readonly KeySpan[] = [
+  EVERYTHING,
+  { key: 'a', rangeEnd: 'b' },
+  { key: 'b', rangeEnd: 'c' },
+  { key: 'c' },
+  { key: 'd', rangeEnd: '\0' },
+]
+/** Keys that are written together lie between those of `KvGenerator`, so that its ranges contain them. */
+const BULK_PREFIXES = ['ab/', 'c/', 'd/']
+
+/** The calls, in order, that turn authentication on before those of the feature `auth`. Each can be repeated. */
+export const authSetup: readonly AuthCall[] = [
+  { kind: 'userAdd', name: ROOT },
+  { kind: 'userGrantRole', user: ROOT, role: ROOT },
+  { kind: 'userAdd', name: GUEST },
+  { kind: 'roleAdd', name: GUEST },
+  { kind: 'userGrantRole', user: GUEST, role: GUEST },
+  { kind: 'roleGrantPermission', role: GUEST, type: PermissionType.readWrite, ...EVERYTHING },
+  { kind: 'authEnable' },
+]
+
+/** Makes random calls of all services: those of `KvGenerator`, and those of the features that are on. */
+export class ServiceGenerator {
+  readonly #random: SeededRandom
+  readonly #features: ReadonlySet<string>
+  readonly #kv: KvGenerator
+
+  constructor(random: SeededRandom, features: ReadonlySet<string>) {
+    this.#random = random
+    this.#features = features
+    this.#kv = new KvGenerator(random.fork(), { recentRevisions: true })
+  }
+
+  next(state: ServiceState): ServiceCall {
+    const weight = (feature: CallFeature, ifOn: number): number => (this.#features.has(feature) ? ifOn : 0)
+    return this.#random.weighted<() => ServiceCall>([
+      [70, () => this.#kvCall(state)],
+      [weight('compactions', 6), () => this.#compaction(state)],
+      [weight('streams', 6), () => this.#rangeStream(state)],
+      [weight('bulk', 5), () => this.#bulk(state)],
+      [weight('leases', 14), () => this.#leaseCall(state)],
+      [weight('alarms', 1), () => this.#alarm()],
+      [weight('maintenance', 3), () => this.#maintenance()],
+      [weight('auth', 8), () => this.#authCall()],
+      [state.alarms.length * 8, () => this.#disarm(state)],
+    ])()
+  }
+
+  /** The user who is to make a call. */
+  userFor({ kind }: ServiceCall): string {
+    const isForAll = ['range', 'rangeStream', 'put', 'deleteRange', 'txn', 'leaseRevoke'].includes(kind)
+    return isForAll && this.#features.has('auth') && this.#random.chance(0.5) ? GUEST : ROOT
+  }
+
+  #kvCall(state: ServiceState): KvCall {
+    for (;;) {
+      const call = this.#kv.next(state)
+      if (call.kind !== 'compact' || this.#features.has('compactions')) return call
+    }
+  }
+
+  #compaction(state: ServiceState): KvCall {
+    const random = this.#random
+    const revision = BigInt(Math.max(1, state.revision + random.pick([-5, -1, 0, 0, 0, 1, 2])))
+    return { kind: 'compact', revision, physical: random.chance(0.3) }
+  }
+
+  #rangeStream(state: ServiceState): ServiceCall {
+    for (;;) {
+      const call = this.#kv.next(state)
+      if (call.kind !== 'range') continue
+      // The call supports neither sorting nor filters.
+      const { sortOrder: _order, sortTarget: _target, ...unsorted } = call
+      const noFilter = {
+        minModRevision: 0n,
+        maxModRevision: 0n,
+        minCreateRevision: 0n,
+        maxCreateRevision: 0n,
+      }
+      return {
+        kind: 'rangeStream',
+        range: { ...unsorted, ...noFilter, ...(this.#random.chance(0.5) ? EVERYTHING : {}) },
+      }
+    }
+  }
+
+  /** Puts or deletes dozens of keys. */
+  #bulk({ leaseIds }: ServiceState): KvCall {
+    const random = this.#random
+    const prefix = random.pick(BULK_PREFIXES)
+    if (random.chance(0.4))
+      return { kind: 'deleteRange', key: prefix, rangeEnd: prefixEnd(prefix), prevKv: random.chance(0.3) }
+    const lease = leaseIds.length > 0 && random.chance(0.5) ? random.pick(leaseIds) : 0n
+    const first = random.below(100)
+    const put = (_: unknown, i: number): PutCall => ({
+      kind: 'put',
+      key: `${prefix}${first + i}`,
+      value: `${i}`,
+      lease,
+    })
+    return {
+      kind: 'txn',
+      compare: [],
+      success: Array.from({ length: random.between(10, 40) }, put),
+      failure: [],
+    }
+  }
+
+  #leaseCall({ leaseIds }: ServiceState): ServiceCall {
+    const random = this.#random
+    const anyId = BigInt(random.between(2, 6))
+    const id = leaseIds.length > 0 && random.chance(0.9) ? random.pick(leaseIds) : anyId
+    const ttlSeconds = random.pick([1, 1, 1, 2, 3600])
+    return random.weighted<ServiceCall>([
+      [leaseIds.length < 4 ? 8 : 2, { kind: 'leaseGrant', id: random.chance(0.5) ? 0n : anyId, ttlSeconds }],
+      [3, { kind: 'leaseRevoke', id }],
+      [2, { kind: 'leaseTimeToLive', id }],
+      [1, { kind: 'leaseLeases' }],
+    ])
+  }
+
+  #alarm(): ServiceCall {
+    const random = this.#random
+    return {
+      kind: 'alarm',
+      action: random.pick(Object.values(AlarmAction)),
+      memberId: BigInt(random.between(1, 2)),
+    }
+  }
+
+  #disarm({ alarms }: ServiceState): ServiceCall {
+    return { kind: 'alarm', action: AlarmAction.deactivate, memberId: this.#random.pick(alarms) }
+  }
+
+  #maintenance(): ServiceCall {
+    return { kind: this.#random.pick(['defragment', 'defragment', 'status', 'status', 'hashKv'] as const) }
+  }
+
+  #authCall(): AuthCall {
+    const random = this.#random
+    const span = random.pick(PERMITTED_SPANS)
+    const type = random.pick([...Object.values(PermissionType), PermissionType.readWrite])
+    return random.weighted<AuthCall>([
+      [10, { kind: 'roleGrantPermission', role: GUEST, type, ...span }],
+      [5, { kind: 'roleRevokePermission', role: GUEST, ...span }],
+      [3, { kind: 'userGrantRole', user: GUEST, role: GUEST }],
+      [1, { kind: 'userRevokeRole', user: GUEST, role: GUEST }],
+      [4, { kind: 'authEnable' }],
+      [1, { kind: 'authDisable' }],
+    ])
+  }
+}

@@ -1,0 +1,161 @@
+import { AuthModel, type Requester } from './auth-model.ts'
+import { KvModel, leaseNotFound, refusal } from './kv-model.ts'
+import type { KvCall, KvError, TxnOperation } from './kv-types.ts'
+import {
+  AlarmAction,
+  type AlarmCall,
+  type LeaseServiceCall,
+  type ServiceAnswer,
+  type ServiceCall,
+  sortedIds,
+} from './service-types.ts'
+
+const ResourceExhausted = 8
+const FailedPrecondition = 9
+
+const noSpace = refusal(ResourceExhausted, 'mvcc: database space exceeded')
+const leaseExists = refusal(FailedPrecondition, 'lease already exists')
+
+/** A model of the replicated state of a member: `KvModel` with leases, alarms and permissions around it. It has no clock. */
+export class ServiceModel {
+  kv = new KvModel()
+  auth = new AuthModel()
+  /** The TTL of each lease in seconds. */
+  ttls = new Map<bigint, number>()
+  /** The members that have a NOSPACE alarm. */
+  alarms = new Set<bigint>()
+
+  /** A model in the same state. Calls of one do not change the other. */
+  clone(): ServiceModel {
+    const clone = new ServiceModel()
+    clone.kv = this.kv.clone()
+    clone.auth = this.auth.clone()
+    clone.ttls = new Map(this.ttls)
+    clone.alarms = new Set(this.alarms)
+    return clone
+  }
+
+  /** Answers a call and changes the state accordingly. Only KV calls, revocations and auth calls are checked for permissions. */
+  call(call: ServiceCall, requester: Requester): ServiceAnswer {
+    switch (call.kind) {
+      case 'range':
+      case 'put':
+      case 'deleteRange':
+      case 'txn':
+      case 'compact':
+        return this.#callKv(call, requester)
+      case 'rangeStream':
+        return this.#callKv(call.range, requester)
+      case 'leaseGrant':
+      case 'leaseRevoke':
+      case 'leaseTimeToLive':
+      case 'leaseLeases':
+        return this.#callLease(call, requester)
+      case 'alarm':
+        return { kind: 'ids', revision: this.kv.revision, ids: this.#alarm(call) }
+      case 'hashKv': {
+        const hashed = this.kv.hashKv()
+        return 'hash' in hashed ? { kind: 'hash', ...hashed } : hashed
+      }
+      case 'status':
+        return this.#header()
+      case 'defragment':
+        return { kind: 'header', revision: 0 }
+      default:
+        return this.auth.change(call, requester) ?? this.#header()
+    }
+  }
+
+  #header(): ServiceAnswer {
+    return { kind: 'header', revision: this.kv.revision }
+  }
+
+  #callKv(call: KvCall, requester: Requester): ServiceAnswer {
+    if (call.kind === 'compact') return this.kv.call(call)
+    return (
+      this.kv.validate(call) ??
+      this.#denial(call, requester) ??
+      (this.alarms.size > 0 && costsSpace(call) ? noSpace : this.kv.call(call))
+    )
+  }
+
+  /** A txn needs the permissions for both branches. */
+  #denial(operation: TxnOperation, requester: Requester): KvError | undefined {
+    const { auth } = this
+    if (!auth.isEnabled || operation.kind === 'empty') return undefined
+    if (operation.kind === 'range') return auth.check('read', operation, requester)
+    if (operation.kind === 'txn') {
+      return (
+        firstError(operation.compare, (compare) => auth.check('read', compare, requester)) ??
+        firstError([...operation.success, ...operation.failure], (inner) => this.#denial(inner, requester))
+      )
+    }
+    return (
+      auth.check('write', operation, requester) ??
+      (operation.kind === 'put' ? this.#leaseDenial(operation.lease ?? 0n, requester) : undefined) ??
+      (operation.prevKv ? auth.check('read', operation, requester) : undefined)
+    )
+  }
+
+  /** To use or revoke a lease, one needs the permission to write all its keys. */
+  #leaseDenial(id: bigint, requester: Requester): KvError | undefined {
+    if (!this.ttls.has(id)) return undefined
+    return firstError(this.kv.keysOf(id), (key) => this.auth.check('write', { key }, requester))
+  }
+
+  #callLease(call: LeaseServiceCall, requester: Requester): ServiceAnswer {
+    const { kv, ttls } = this
+    const { revision } = kv
+    switch (call.kind) {
+      case 'leaseGrant': {
+        const { id, ttlSeconds } = call
+        if (this.alarms.size > 0) return noSpace
+        if (ttls.has(id)) return leaseExists
+        ttls.set(id, ttlSeconds)
+        kv.leases.add(id)
+        return { kind: 'lease', revision, id, ttlSeconds, keys: [] }
+      }
+      case 'leaseRevoke': {
+        const error = ttls.has(call.id) ? this.#leaseDenial(call.id, requester) : leaseNotFound
+        if (error !== undefined) return error
+        ttls.delete(call.id)
+        kv.revoke(call.id)
+        return this.#header()
+      }
+      case 'leaseTimeToLive':
+        return {
+          kind: 'lease',
+          revision,
+          id: call.id,
+          ttlSeconds: ttls.get(call.id) ?? 0,
+          keys: kv.keysOf(call.id),
+        }
+      case 'leaseLeases':
+        return { kind: 'ids', revision, ids: sortedIds(ttls.keys()) }
+    }
+  }
+
+  #alarm({ action, memberId }: AlarmCall): bigint[] {
+    if (action === AlarmAction.get) return sortedIds(this.alarms)
+    if (action === AlarmAction.deactivate) return this.alarms.delete(memberId) ? [memberId] : []
+    this.alarms.add(memberId)
+    return [memberId]
+  }
+}
+
+/** Whether the NOSPACE alarm rejects a call. */
+export function costsSpace(call: ServiceCall | TxnOperation): boolean {
+  if (call.kind === 'txn') return call.success.some(costsSpace) || call.failure.some(costsSpace)
+  return call.kind === 'put' || call.kind === 'leaseGrant'
+}
+
+function firstError<Item>(
+  items: readonly Item[],
+  check: (item: Item) => KvError | undefined,
+): KvError | undefined {
+  for (const item of items) {
+    const error = check(item)
+    if (error !== undefined) return error
+  }
+  return undefined
+}

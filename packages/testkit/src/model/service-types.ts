@@ -1,0 +1,69 @@
+/** Calls of all services that read or change the replicated state, and their results. */
+import type { ByteString, KvCall, KvError, KvResult, RangeCall } from './kv-types.ts'
+
+/** Numbers of `Permission.Type`. */
+export const PermissionType = { read: 0, write: 1, readWrite: 2 } as const
+
+export interface KeySpan {
+  readonly key: ByteString
+  readonly rangeEnd?: ByteString
+}
+
+export type AuthCall =
+  | { readonly kind: 'authEnable' | 'authDisable' }
+  | { readonly kind: 'userAdd' | 'roleAdd'; readonly name: string }
+  | { readonly kind: 'userGrantRole' | 'userRevokeRole'; readonly user: string; readonly role: string }
+  | ({ readonly kind: 'roleGrantPermission'; readonly role: string; readonly type: number } & KeySpan)
+  | ({ readonly kind: 'roleRevokePermission'; readonly role: string } & KeySpan)
+
+export type LeaseServiceCall =
+  /** With id 0, the member chooses one. */
+  | { readonly kind: 'leaseGrant'; readonly id: bigint; readonly ttlSeconds: number }
+  | { readonly kind: 'leaseRevoke'; readonly id: bigint }
+  | { readonly kind: 'leaseTimeToLive'; readonly id: bigint }
+  | { readonly kind: 'leaseLeases' }
+
+/** Numbers of `AlarmRequest.AlarmAction`. */
+export const AlarmAction = { get: 0, activate: 1, deactivate: 2 } as const
+
+/** A request about the NOSPACE alarm of a member. */
+export interface AlarmCall {
+  readonly kind: 'alarm'
+  readonly action: number
+  readonly memberId: bigint
+}
+
+export type ServiceCall =
+  | KvCall
+  | { readonly kind: 'rangeStream'; readonly range: RangeCall }
+  | LeaseServiceCall
+  | AuthCall
+  | AlarmCall
+  | { readonly kind: 'hashKv' | 'status' | 'defragment' }
+
+/** `revision` is that of the header, and 0 without one. Lists are sorted. */
+export type ServiceResult =
+  | KvResult
+  | { readonly kind: 'header'; readonly revision: number }
+  /** Of a lease that does not exist, `ttlSeconds` is 0. */
+  | {
+      readonly kind: 'lease'
+      readonly revision: number
+      readonly id: bigint
+      readonly ttlSeconds: number
+      readonly keys: readonly ByteString[]
+    }
+  /** Of leases, or of members with an alarm. */
+  | { readonly kind: 'ids'; readonly revision: number; readonly ids: readonly bigint[] }
+  | {
+      readonly kind: 'hash'
+      readonly revision: number
+      readonly compactRevision: number
+      readonly hash: number
+    }
+
+export type ServiceAnswer = ServiceResult | KvError
+
+export function sortedIds(ids: Iterable<bigint>): bigint[] {
+  return [...ids].sort((a, b) => (a < b ? -1 : 1))
+}

@@ -1,0 +1,206 @@
+/** `ServiceCall` and `ServiceResult` as messages, and the calls in log entries. */
+import { type Codec, type authpb, decodeProposal, etcdserverpb } from '@etcd-ts/api'
+import type { Requester } from './auth-model.ts'
+import { decodeResult, encodeCall, fromBytes, kvMethods, rangeResult, toBytes } from './kv-wire.ts'
+import { type KeySpan, type ServiceCall, type ServiceResult, sortedIds } from './service-types.ts'
+
+const { AuthService, KVService, LeaseService, MaintenanceService } = etcdserverpb
+
+const methods = {
+  ...kvMethods,
+  rangeStream: KVService.RangeStream,
+  leaseGrant: LeaseService.LeaseGrant,
+  leaseRevoke: LeaseService.LeaseRevoke,
+  leaseTimeToLive: LeaseService.LeaseTimeToLive,
+  leaseLeases: LeaseService.LeaseLeases,
+  authEnable: AuthService.AuthEnable,
+  authDisable: AuthService.AuthDisable,
+  userAdd: AuthService.UserAdd,
+  roleAdd: AuthService.RoleAdd,
+  userGrantRole: AuthService.UserGrantRole,
+  userRevokeRole: AuthService.UserRevokeRole,
+  roleGrantPermission: AuthService.RoleGrantPermission,
+  roleRevokePermission: AuthService.RoleRevokePermission,
+  alarm: MaintenanceService.Alarm,
+  hashKv: MaintenanceService.HashKV,
+  status: MaintenanceService.Status,
+  defragment: MaintenanceService.Defragment,
+} as const satisfies Record<ServiceCall['kind'], unknown>
+
+/** The field of `InternalRaftRequest` for each kind of call that goes through the log. */
+const entryFields = [
+  ['put', 'put'],
+  ['deleteRange', 'deleteRange'],
+  ['txn', 'txn'],
+  ['compact', 'compaction'],
+  ['leaseGrant', 'leaseGrant'],
+  ['leaseRevoke', 'leaseRevoke'],
+  ['alarm', 'alarm'],
+  ['authEnable', 'authEnable'],
+  ['authDisable', 'authDisable'],
+  ['userAdd', 'authUserAdd'],
+  ['roleAdd', 'authRoleAdd'],
+  ['userGrantRole', 'authUserGrantRole'],
+  ['userRevokeRole', 'authUserRevokeRole'],
+  ['roleGrantPermission', 'authRoleGrantPermission'],
+  ['roleRevokePermission', 'authRoleRevokePermission'],
+] as const satisfies [ServiceCall['kind'], keyof etcdserverpb.InternalRaftRequest][]
+
+/** `/package.Service/Method` of a call. */
+export function servicePath({ kind }: ServiceCall): string {
+  return methods[kind].path
+}
+
+/** The request message of a call. Users have no password. */
+export function encodeServiceCall(call: ServiceCall): Uint8Array {
+  switch (call.kind) {
+    case 'range':
+    case 'put':
+    case 'deleteRange':
+    case 'txn':
+    case 'compact':
+      return encodeCall(call)
+    case 'rangeStream':
+      return encodeCall(call.range)
+    case 'leaseGrant':
+      return methods.leaseGrant.request.encode({ ID: call.id, TTL: BigInt(call.ttlSeconds) })
+    case 'leaseRevoke':
+      return methods.leaseRevoke.request.encode({ ID: call.id })
+    case 'leaseTimeToLive':
+      return methods.leaseTimeToLive.request.encode({ ID: call.id, keys: true })
+    case 'userAdd':
+      return methods.userAdd.request.encode({ name: call.name, options: { noPassword: true } })
+    case 'roleAdd':
+      return methods.roleAdd.request.encode({ name: call.name })
+    case 'userGrantRole':
+      return methods.userGrantRole.request.encode({ user: call.user, role: call.role })
+    case 'userRevokeRole':
+      return methods.userRevokeRole.request.encode({ name: call.user, role: call.role })
+    case 'roleGrantPermission': {
+      const perm = { permType: call.type as authpb.PermissionType, ...spanInit(call) }
+      return methods.roleGrantPermission.request.encode({ name: call.role, perm })
+    }
+    case 'roleRevokePermission':
+      return methods.roleRevokePermission.request.encode({ role: call.role, ...spanInit(call) })
+    case 'alarm':
+      return methods.alarm.request.encode({
+        action: call.action as etcdserverpb.AlarmAction,
+        memberID: call.memberId,
+        alarm: etcdserverpb.AlarmType.NOSPACE,
+      })
+    default:
+      return new Uint8Array()
+  }
+}
+
+function spanInit({ key, rangeEnd = '' }: KeySpan): { key: Uint8Array; rangeEnd: Uint8Array } {
+  return { key: toBytes(key), rangeEnd: toBytes(rangeEnd) }
+}
+
+/** @param bytes the response; of a stream, all its messages one after the other */
+export function decodeServiceResult(call: ServiceCall, bytes: Uint8Array): ServiceResult {
+  switch (call.kind) {
+    case 'range':
+    case 'put':
+    case 'deleteRange':
+    case 'txn':
+    case 'compact':
+      return decodeResult(call, bytes)
+    case 'rangeStream': {
+      // Protobuf merges a message that comes several times, and so do the clients of this call.
+      const { rangeResponse } = methods.rangeStream.response.decode(bytes)
+      return rangeResult(rangeResponse ?? etcdserverpb.RangeResponse.create({}))
+    }
+    case 'leaseGrant': {
+      const { header, ID, TTL } = methods.leaseGrant.response.decode(bytes)
+      return { kind: 'lease', revision: header?.revision ?? 0, id: ID, ttlSeconds: Number(TTL), keys: [] }
+    }
+    case 'leaseTimeToLive': {
+      const { header, ID, grantedTTL, keys } = methods.leaseTimeToLive.response.decode(bytes)
+      const lease = { id: ID, ttlSeconds: Number(grantedTTL), keys: keys.map(fromBytes).sort() }
+      return { kind: 'lease', revision: header?.revision ?? 0, ...lease }
+    }
+    case 'leaseLeases': {
+      const { header, leases } = methods.leaseLeases.response.decode(bytes)
+      return { kind: 'ids', revision: header?.revision ?? 0, ids: sortedIds(leases.map(({ ID }) => ID)) }
+    }
+    case 'alarm': {
+      const { header, alarms } = methods.alarm.response.decode(bytes)
+      return {
+        kind: 'ids',
+        revision: header?.revision ?? 0,
+        ids: sortedIds(alarms.map(({ memberID }) => memberID)),
+      }
+    }
+    case 'hashKv': {
+      const { header, hash, compactRevision } = methods.hashKv.response.decode(bytes)
+      return { kind: 'hash', revision: header?.revision ?? 0, hash, compactRevision }
+    }
+    default:
+      return { kind: 'header', revision: methods[call.kind].response.decode(bytes).header?.revision ?? 0 }
+  }
+}
+
+/** A text that is the same for equal requests, or undefined for a kind of call that never goes through the log. */
+export function requestText(call: ServiceCall): string | undefined {
+  if (!entryFields.some(([kind]) => kind === call.kind)) return undefined
+  return textOf(call.kind, codecOf(call.kind).decode(encodeServiceCall(call)))
+}
+
+function codecOf(kind: ServiceCall['kind']): Codec<unknown, unknown> {
+  return methods[kind].request as Codec<unknown, unknown>
+}
+
+function textOf(kind: ServiceCall['kind'], request: unknown): string {
+  const plain = kind === 'txn' ? unnested(request as etcdserverpb.TxnRequest) : request
+  return `${kind} ${fromBytes(codecOf(kind).encode(plain))}`
+}
+
+/** A member proposes each range at a revision inside a nested txn of its own. This takes such ranges out again. */
+function unnested({ compare, success, failure }: etcdserverpb.TxnRequest): etcdserverpb.TxnRequest {
+  const unnest = (operation: etcdserverpb.RequestOp): etcdserverpb.RequestOp => {
+    if (operation.request?.case !== 'requestTxn') return operation
+    const inner = operation.request.value
+    const [only, ...others] = inner.success
+    const isAtRevision = only?.request?.case === 'requestRange' && only.request.value.revision !== 0n
+    return isAtRevision && inner.compare.length + inner.failure.length + others.length === 0
+      ? only
+      : operation
+  }
+  return { compare, success: success.map(unnest), failure: failure.map(unnest) }
+}
+
+/** The request in a log entry. */
+export interface LoggedRequest {
+  /** Its `requestText`. */
+  readonly text: string
+  readonly requester: Requester
+  /** Set for the requests that members make, or complete, by themselves. */
+  readonly call: ServiceCall | undefined
+}
+
+/** @returns undefined when the entry does not concern `ServiceModel` */
+export function loggedRequest(data: Uint8Array): LoggedRequest | undefined {
+  const proposal = decodeProposal(data)
+  if (proposal.kind === 'v2') return undefined
+  const { request } = proposal
+  const found = entryFields.find(([, field]) => request[field] !== undefined)
+  if (found === undefined) return undefined
+  const [kind, field] = found
+  return {
+    text: textOf(kind, request[field]),
+    requester: { user: request.header?.username ?? '', authRevision: request.header?.authRevision ?? 0 },
+    call: ownCall(request),
+  }
+}
+
+function ownCall({
+  leaseGrant,
+  leaseRevoke,
+  alarm,
+}: etcdserverpb.InternalRaftRequest): ServiceCall | undefined {
+  if (leaseGrant !== undefined)
+    return { kind: 'leaseGrant', id: leaseGrant.ID, ttlSeconds: Number(leaseGrant.TTL) }
+  if (leaseRevoke !== undefined) return { kind: 'leaseRevoke', id: leaseRevoke.ID }
+  return alarm && { kind: 'alarm', action: alarm.action, memberId: alarm.memberID }
+}

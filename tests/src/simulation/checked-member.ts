@@ -1,0 +1,151 @@
+/** Connects a simulated member to a `LogHistory`: what it applies, what it holds afterwards, and what it answers. */
+import { Code } from '@etcd-ts/grpc'
+import type { Steps } from '@etcd-ts/platform'
+import type { Entry } from '@etcd-ts/raft'
+import {
+  HistoryError,
+  type LogHistory,
+  type ServiceAnswer,
+  type ServiceCall,
+  type TxnOperation,
+  decodeServiceResult,
+  encodeServiceCall,
+  servicePath,
+  show,
+  sortedIds,
+} from '@etcd-ts/testkit'
+import type { Reply, RunningMember } from './running-member.ts'
+
+/** One run of a member, from its start to its end. */
+export class CheckedMember {
+  readonly name: string
+  readonly running: RunningMember
+  readonly #history: LogHistory
+
+  /**
+   * The member must not have applied anything yet.
+   *
+   * @param fail gets what the checks find while the member applies entries
+   * @param applied is called after each entry, and may throw
+   */
+  constructor(
+    name: string,
+    running: RunningMember,
+    history: LogHistory,
+    fail: (error: unknown) => void,
+    applied?: (entry: Entry) => void,
+  ) {
+    this.name = name
+    this.running = running
+    this.#history = history
+    const check = (work: () => void): void => {
+      try {
+        if (!running.isOver) work()
+      } catch (error) {
+        fail(error)
+      }
+    }
+    const checkState = (): void => this.checkState()
+    check(checkState)
+    const { applier } = running.member.parts
+    const apply = applier.apply.bind(applier)
+    applier.apply = function* (entries): Steps<void> {
+      for (const entry of entries) {
+        check(() => history.applying(entry))
+        yield* apply([entry])
+        check(checkState)
+        check(() => applied?.(entry))
+      }
+    }
+  }
+
+  /** The last entry whose effects the member holds. */
+  get index(): number {
+    return this.running.member.parts.applier.consistentIndex
+  }
+
+  /** Compares the member to the model. No entry may be applied in part. @throws HistoryError */
+  checkState(): void {
+    const { store, lessor, alarms, authStore } = this.running.member.parts
+    this.#history.applied(this.name, this.index, {
+      revision: store.revision,
+      compactRevision: store.compactedRevision,
+      leases: sortedIds(lessor.list().map(({ id }) => id)),
+      alarms: sortedIds(alarms.list().map(({ memberID }) => memberID)),
+      isAuthEnabled: authStore.isEnabled,
+      authRevision: authStore.revision,
+    })
+  }
+
+  /** Makes a call and checks the response. @returns undefined when the member dies or stops first @throws HistoryError */
+  async call(call: ServiceCall, user = 'root'): Promise<ServiceAnswer | undefined> {
+    const answered = this.#history.begin(call, user, this.index)
+    const answer = await ask(this.running, call, user)
+    try {
+      if (answer !== undefined) answered(answer)
+    } catch (error) {
+      throw error instanceof HistoryError ? new HistoryError(`${this.name}: ${error.message}`) : error
+    }
+    return answer
+  }
+
+  /** Checks the key index of the member, all its keys, and the hash of their history. @throws HistoryError */
+  async readAll(): Promise<void> {
+    this.running.member.store.checkInvariants()
+    await this.call({ kind: 'range', key: '\0', rangeEnd: '\0', serializable: true })
+    // Learners do not answer HashKV.
+    const answered = this.#history.begin({ kind: 'hashKv' }, 'root', this.index)
+    const hashed = await this.running.member.store.hashKv(0n).catch((error: unknown) => {
+      if (!this.running.isOver && !this.running.hasGivenUp) throw error
+    })
+    if (hashed === undefined || this.running.isOver) return
+    answered({
+      kind: 'hash',
+      hash: hashed.hash,
+      revision: hashed.revision,
+      compactRevision: hashed.compactRevision,
+    })
+  }
+}
+
+/** Makes a call. @returns undefined when the member dies or stops first */
+export async function ask(
+  running: RunningMember,
+  call: ServiceCall,
+  user = 'root',
+): Promise<ServiceAnswer | undefined> {
+  const [path, request] = [servicePath(call), encodeServiceCall(call)]
+  const reply = await (call.kind === 'rangeStream'
+    ? readStream(running, path, request, user)
+    : running.call(path, request, user))
+  if (reply === undefined) return undefined
+  const { status, bytes, isLate } = reply
+  if (status.code !== Code.Ok) return { kind: 'error', code: status.code, message: status.message }
+  if (isLate && needsLog(call)) throw new Error(`${show(call)} was answered after the member had given up`)
+  return decodeServiceResult(call, bytes)
+}
+
+/** Reads all messages of a stream, one after the other. */
+function readStream(
+  running: RunningMember,
+  path: string,
+  request: Uint8Array,
+  user: string,
+): Promise<Reply | undefined> {
+  return new Promise((resolve) => {
+    const messages: Uint8Array[] = []
+    const ended: Parameters<RunningMember['open']>[2] = (status) => {
+      const isNothing = status === undefined || running.isOver || running.hasGivenUp
+      resolve(isNothing ? undefined : { status, bytes: Buffer.concat(messages), isLate: false })
+    }
+    running.open(path, (message) => messages.push(message), ended, user).send(request)
+  })
+}
+
+/** Whether a member needs its log for the response. It does not for what it holds, or is removing. */
+function needsLog(call: ServiceCall | TxnOperation): boolean {
+  if (call.kind === 'txn') return [...call.success, ...call.failure].some(needsLog)
+  if (call.kind === 'compact') return call.physical !== true
+  if (call.kind === 'range') return call.serializable !== true
+  return !['hashKv', 'status', 'defragment'].includes(call.kind)
+}

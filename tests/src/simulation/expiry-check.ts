@@ -1,0 +1,40 @@
+/** Checks that the leader of a simulated cluster does not leave expired leases alone. */
+import { HistoryError } from '@etcd-ts/testkit'
+import type { SimCluster } from './sim-cluster.ts'
+
+/** The leader looks for expired leases every 500 ms. This allows for two rounds and a slow clock. */
+const IDLE_MS_MAX = 1500
+
+export class ExpiryCheck {
+  readonly #cluster: SimCluster
+  /** For how long each lease has been expired while its leader had nothing else to do. A new term starts anew. */
+  #idleMs = new Map<object, number>()
+  #term = 0
+  #checkedMs = 0
+
+  constructor(cluster: SimCluster) {
+    this.#cluster = cluster
+  }
+
+  /** Call this every few milliseconds. @throws HistoryError */
+  check(): void {
+    const { leader, clock } = this.#cluster
+    const passedMs = clock.monotonicMs() - this.#checkedMs
+    this.#checkedMs += passedMs
+    if (leader === undefined) return
+    const { lessor, loop, node } = leader.parts
+    if (loop.term !== this.#term) this.#idleMs = new Map()
+    this.#term = loop.term
+    if (!lessor.isPrimary || leader.process?.isPaused === true || loop.appliedIndex < node.raft.log.lastIndex)
+      return
+    for (const lease of lessor.list()) {
+      if (lessor.remainingMs(lease) > 0) continue
+      const idleMs = (this.#idleMs.get(lease) ?? 0) + passedMs
+      this.#idleMs.set(lease, idleMs)
+      if (idleMs > IDLE_MS_MAX)
+        throw new HistoryError(
+          `lease ${lease.id} has expired, and ${leader.name} has led for ${idleMs} ms without revoking it`,
+        )
+    }
+  }
+}

@@ -1,0 +1,77 @@
+/** What a seed of the cluster simulation turns on, and how members are set up for that. */
+import { LongWork } from '@etcd-ts/platform'
+import { type SeededRandom, bootstrapMemberId, callFeatures } from '@etcd-ts/testkit'
+import type { ClusterOptions } from './sim-cluster.ts'
+import { troubleFeatures } from './troubles.ts'
+
+export const allFeatures = [
+  ...callFeatures,
+  ...troubleFeatures,
+  'watchers',
+  /** The log is cut so often that a follower which falls behind needs a snapshot. */
+  'snapshots',
+  /** A few dozen writes fill the quota. */
+  'quota',
+  /** Every request counts as large, and others come in between its steps. */
+  'finestSlices',
+  /** The ids of two members have the same last 16 bits, and their request counters run side by side. */
+  'collidingIds',
+  /** The key index checks its invariants after each entry and every few milliseconds, not only at the end. */
+  'indexChecks',
+  /** At the end, every call has to be answered, if only by its timeout. */
+  'timeouts',
+] as const
+export type Feature = (typeof allFeatures)[number]
+
+/** How likely a seed turns a feature on, where that is not one half. */
+const CHANCES: Partial<Record<Feature, number>> = {
+  finestSlices: 0.75,
+  snapshots: 0.7,
+  compactions: 0.7,
+  quota: 0.2,
+  collidingIds: 0.2,
+  indexChecks: 0.1,
+  timeouts: 0.1,
+}
+
+const HEARTBEAT_MS = 40
+
+export function chooseFeatures(random: SeededRandom): Feature[] {
+  return allFeatures.filter((feature) => random.chance(CHANCES[feature] ?? 0.5))
+}
+
+/** The flags and ports of members for these features. */
+export function optionsFor(features: ReadonlySet<Feature>, random: SeededRandom): ClusterOptions {
+  const flags = [
+    `--heartbeat-interval=${HEARTBEAT_MS}`,
+    `--election-timeout=${HEARTBEAT_MS * random.pick([5, 10])}`,
+    // The strict check wants members to be connected for longer than a simulation lasts.
+    `--strict-reconfig-check=${random.chance(0.1)}`,
+    '--client-cert-auth',
+  ]
+  if (features.has('snapshots')) flags.push(`--snapshot-catchup-entries=${random.between(1, 5)}`)
+  else flags.push('--snapshot-count=100000')
+  if (features.has('quota')) flags.push(`--quota-backend-bytes=${random.between(36, 60) * 1024}`)
+  if (features.has('collidingIds')) flags.push(`--initial-cluster-token=${collidingToken()}`)
+  const slices = features.has('finestSlices')
+    ? { sliceMs: 0, rowsAtOnce: 0, rowsPerStep: 1 }
+    : random.pick([{}, { sliceMs: 0, rowsAtOnce: 4, rowsPerStep: 2 }])
+  return {
+    flags,
+    ports: ({ starts }, { clock }) => ({
+      longWork: new LongWork(clock, slices),
+      firstRequestCounter: features.has('collidingIds') ? starts * 1_000_000 : undefined,
+    }),
+  }
+}
+
+let token: string | undefined
+
+/** A cluster token with which the ids of the first two members have the same last 16 bits. */
+function collidingToken(): string {
+  const lastBits = (name: string, tried: string): bigint =>
+    bootstrapMemberId([`http://${name}:2380`], tried) & 0xffffn
+  for (let i = 0; token === undefined; i++)
+    if (lastBits('m1', `${i}`) === lastBits('m2', `${i}`)) token = `${i}`
+  return token
+}

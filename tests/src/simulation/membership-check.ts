@@ -1,0 +1,98 @@
+/** Checks that the members of a simulated cluster agree on who belongs to it. */
+import { isDeepStrictEqual } from 'node:util'
+import { HistoryError, hexOfId } from '@etcd-ts/testkit'
+import type { SimCluster } from './sim-cluster.ts'
+import type { ClusterMember, Node } from './sim-node.ts'
+
+/** Every method throws `HistoryError`. */
+export class MembershipCheck {
+  readonly #cluster: SimCluster
+  /** Raft's configuration after each entry. */
+  readonly #configurations = new Map<number, string>()
+  /** For each member, what had happened to it when it was last checked. */
+  readonly #seen = new Map<Node, readonly unknown[]>()
+
+  constructor(cluster: SimCluster) {
+    this.#cluster = cluster
+  }
+
+  /** Checks a member between two entries, if it has started, got a snapshot or changed its configuration since the last time. */
+  checkIfChanged(node: Node): void {
+    const { log, tracker } = node.parts.node.raft
+    const now = [tracker.config, node.isReady, node.appliedIndex < log.firstIndex - 1]
+    if (this.#seen.get(node)?.every((seen, i) => seen === now[i]) === true) return
+    this.#seen.set(node, now)
+    this.check(node, node.appliedIndex)
+  }
+
+  /** Raft's configuration of a member that has applied `index` is that of all others there, and equals its membership. */
+  check(node: Node, index: number): void {
+    const { cluster, node: raftNode } = node.parts
+    const { log, tracker } = raftNode.raft
+    // Raft takes the configuration of a snapshot before that is installed, and founders know each other from the start.
+    if (index < log.firstIndex - 1 || index < this.#cluster.founders.length) return
+    const found = describe(tracker.config.voters.incoming, tracker.config.learners)
+    const known = this.#configurations.get(index) ?? found
+    this.#configurations.set(index, known)
+    if (found !== known)
+      throw new HistoryError(`after entry ${index} Raft on ${node.name} has ${found}, on others ${known}`)
+    // A member that joins has asked the others for the membership, and replays the log that leads there.
+    if (!node.isReady) return
+    const idsOf = (isLearner: boolean): bigint[] =>
+      cluster.members().flatMap((member) => (member.isLearner === isLearner ? member.id : []))
+    const listed = describe(idsOf(false), idsOf(true))
+    if (found !== listed)
+      throw new HistoryError(
+        `after entry ${index} Raft on ${node.name} has ${found}, its membership ${listed}`,
+      )
+  }
+
+  /** All members, which have applied the same entries, list the same members. */
+  compare(): void {
+    const cluster = this.#cluster
+    const members = cluster.members()
+    if (members.some(({ id }) => cluster.removedIds.has(id)))
+      throw new HistoryError('a removed member is back')
+    for (const member of members) {
+      const own = cluster.nodeOf(member)?.parts.cluster.members() ?? []
+      if (!isDeepStrictEqual(own.map(published), members.map(published)))
+        throw new HistoryError(`${member.name} knows ${showMembers(own)}, others ${showMembers(members)}`)
+    }
+  }
+
+  /** What a member has stored of the membership, for its next start and for those who get its state, is what it knows. */
+  async checkStored(node: Node): Promise<void> {
+    const { process, name, parts } = node
+    const known = (): string[] =>
+      parts.cluster
+        .members()
+        .map(({ id }) => hexOfId(id))
+        .sort()
+    const before = known()
+    await parts.backend.commit()
+    if (process?.isAlive !== true || !isDeepStrictEqual(known(), before)) return
+    const stored = process.look((_, backend) =>
+      backend.durableRows('members').map(([key]) => Buffer.from(key).toString()),
+    )
+    if (!isDeepStrictEqual(stored.sort(), before))
+      throw new HistoryError(
+        `${name} has stored the members ${stored.join(' ')}, and knows ${before.join(' ')}`,
+      )
+  }
+}
+
+function describe(voters: readonly bigint[], learners: readonly bigint[]): string {
+  const listed = (ids: readonly bigint[]): string => ids.map(hexOfId).sort().join(' ')
+  return `voters [${listed(voters)}] and learners [${listed(learners)}]`
+}
+
+/** The name that a founder has in the log is not in snapshots, until that member has published it. */
+function published(member: ClusterMember): ClusterMember {
+  return member.clientUrls.length > 0 ? member : { ...member, name: '' }
+}
+
+function showMembers(members: readonly ClusterMember[]): string {
+  return members
+    .map(({ name, peerUrls, isLearner }) => `${name} ${peerUrls.join()}${isLearner ? ' learner' : ''}`)
+    .join('; ')
+}

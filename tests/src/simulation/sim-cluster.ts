@@ -1,0 +1,376 @@
+/** Runs the code of real members on simulated computers and a simulated network. */
+import type { Backend, BufferedBackendOptions } from '@etcd-ts/backend'
+import { Counters, type Logger, Member, type MemberPorts, silentLogger } from '@etcd-ts/server'
+import {
+  HistoryError,
+  SeededRandom,
+  SimClock,
+  type SimEnd,
+  type SimFaults,
+  SimHost,
+  type SimProcess,
+  type SimTime,
+  hexOfId,
+  simImporter,
+} from '@etcd-ts/testkit'
+import { RunningMember, checkStorage, configOf } from './running-member.ts'
+import { type ClusterMember, Node } from './sim-node.ts'
+import { SimPeerNetwork, type StationPorts } from './sim-peer-network.ts'
+
+const DATA_DIR = '/data'
+const WAL_DIR = `${DATA_DIR}/member/wal`
+const STEP_MS = 10
+/** How many milliseconds pass for a process in one. */
+export const CLOCK_SPEED_MIN = 0.8
+export const CLOCK_SPEED_MAX = 1.2
+const HEARTBEAT_MS = 100
+/** What members have to find together again once nothing disturbs them. */
+const RECOVERY_MS_MAX = 60_000
+
+export interface ClusterOptions {
+  readonly members?: number
+  /** Instead of what the seed would choose. */
+  readonly flags?: readonly string[]
+  readonly plant?: ClusterPlant
+  /** How every process sees time. By chance unless told, clocks that are neither right nor alike. */
+  readonly time?: SimTime
+  readonly trace?: ((text: string) => void) | undefined
+  /** Replaces some of what each member is given. */
+  readonly ports?: (node: Node, process: SimProcess) => Partial<MemberPorts>
+  /** Is called with each member that has restored its state, before it applies anything. */
+  readonly opened?: (node: Node, running: RunningMember) => void
+  /** Is called every few milliseconds. @throws what has gone wrong */
+  readonly check?: () => void
+}
+
+/** Bugs, planted to see that the checks find them. */
+export interface ClusterPlant {
+  readonly faults?: SimFaults
+  /** Changes the backend that a member is given. */
+  readonly backend?: (backend: Backend) => void
+  /** Changes what a member is given. */
+  readonly ports?: (ports: MemberPorts, process: SimProcess) => MemberPorts
+}
+
+/** A cluster whose members can crash, be cut off and be replaced. A seed decides everything that the options do not. */
+export class SimCluster {
+  readonly clock = new SimClock()
+  readonly random: SeededRandom
+  readonly network: SimPeerNetwork
+  readonly counts = { crashes: 0, elections: 0 }
+  /** One line for each thing that happened. */
+  readonly journal: string[] = []
+  readonly nodes: Node[] = []
+  readonly founders: readonly Node[]
+  /** Ids of members whose removal was acknowledged. */
+  readonly removedIds = new Set<bigint>()
+  readonly #options: ClusterOptions
+  readonly #flags: readonly string[]
+  readonly #walSegmentBytes: number
+  readonly #leaders = new Map<number, string>()
+  #fault: unknown
+
+  constructor(seed: number, options: ClusterOptions = {}) {
+    const random = new SeededRandom(seed)
+    this.random = random
+    this.#options = options
+    this.network = new SimPeerNetwork(this.clock, random.fork())
+    this.#walSegmentBytes = random.pick([2000, 10_000, 64_000_000])
+    const electionMs = HEARTBEAT_MS * random.pick([5, 10])
+    this.#flags = [
+      `--data-dir=${DATA_DIR}`,
+      '--listen-peer-urls=http://0.0.0.0:2380',
+      `--heartbeat-interval=${HEARTBEAT_MS}`,
+      `--election-timeout=${electionMs}`,
+      `--snapshot-count=${random.between(5, 40)}`,
+      `--snapshot-catchup-entries=${random.between(1, 20)}`,
+      `--max-snapshots=${random.between(1, 5)}`,
+      `--max-wals=${random.between(1, 5)}`,
+      `--backend-batch-interval=${random.pick([1, 20, 100])}ms`,
+      `--backend-batch-limit=${random.pick([1, 10, 10_000])}`,
+      `--compaction-batch-limit=${random.pick([1, 5, 1000])}`,
+      `--pre-vote=${random.chance(0.7)}`,
+      `--strict-reconfig-check=${random.chance(0.7)}`,
+      ...(options.flags ?? []),
+    ]
+    const count = options.members ?? random.pick([3, 3, 3, 5])
+    this.founders = Array.from({ length: count }, () => this.addNode())
+  }
+
+  // ---- members ----
+
+  /** Adds a computer, on which nothing runs yet. */
+  addNode(): Node {
+    const node = new Node(`m${this.nodes.length + 1}`, new SimHost(this.random.fork(), { clock: this.clock }))
+    this.nodes.push(node)
+    return node
+  }
+
+  get up(): Node[] {
+    return this.nodes.filter(({ isUp }) => isUp)
+  }
+
+  /** Those that answer calls. */
+  get serving(): Node[] {
+    return this.nodes.filter(({ isUp, running }) => isUp && running?.isOver === false)
+  }
+
+  get leader(): Node | undefined {
+    const leaders = this.serving.filter((node) => node.loop.isLeader)
+    return leaders.sort((a, b) => b.loop.term - a.loop.term)[0]
+  }
+
+  /** The membership as the member knows it that has applied most. */
+  members(): readonly ClusterMember[] {
+    let newest: Node | undefined
+    for (const node of this.serving) {
+      if (newest === undefined || node.appliedIndex > newest.appliedIndex) newest = node
+    }
+    return newest?.running?.member.cluster.members() ?? []
+  }
+
+  nodeOf({ peerUrls }: ClusterMember): Node | undefined {
+    return this.nodes.find(({ peerUrl }) => peerUrls.includes(peerUrl))
+  }
+
+  /** Starts a member that is down; one that begins to be one joins the others. */
+  start(node: Node, faults?: SimFaults): void {
+    const { random } = this
+    this.note(`${node.name} starts`)
+    const plant = this.#options.plant?.faults
+    const process = node.host.start(
+      (call) => faults?.(call) ?? plant?.(call),
+      this.#options.time ?? {
+        speed: CLOCK_SPEED_MIN + (CLOCK_SPEED_MAX - CLOCK_SPEED_MIN) * random.fraction(),
+        wallOffsetMs: random.chance(0.2) ? random.between(-3_600_000, 3_600_000) : 0,
+      },
+    )
+    node.process = process
+    node.running = undefined
+    node.failure = undefined
+    node.isReady = false
+    node.starts++
+    process.onDeath(() => this.note(`${node.name} is dead`))
+    this.#run(node, process).catch((error: unknown) => {
+      if (process.isAlive) this.#stopped(node, process, error)
+    })
+  }
+
+  async #run(node: Node, process: SimProcess): Promise<void> {
+    const station = this.network.attach(node.address, process)
+    const ports = { ...this.#ports(node, process, station), ...this.#options.ports?.(node, process) }
+    const member = await Member.open(
+      configOf(this.#flagsOf(node)),
+      this.#options.plant?.ports?.(ports, process) ?? ports,
+    )
+    checkStorage(process, WAL_DIR)
+    if (this.removedIds.has(member.id) && !member.cluster.isRemoved(member.id)) {
+      this.note(`${node.name} does not know yet that it was removed`)
+    }
+    const running = new RunningMember(process, member)
+    node.running = running
+    this.#options.opened?.(node, running)
+    station.answers(member)
+    await member.run()
+    if (process.isAlive) node.isReady = true
+  }
+
+  #flagsOf(node: Node): string[] {
+    const listed = (nodes: readonly Node[]): string =>
+      nodes.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(',')
+    const isFounder = this.founders.includes(node)
+    const known = this.members().flatMap((member) => this.nodeOf(member) ?? [])
+    return [
+      ...this.#flags,
+      `--name=${node.name}`,
+      `--initial-advertise-peer-urls=${node.peerUrl}`,
+      `--advertise-client-urls=http://${node.name}:2379`,
+      `--initial-cluster-state=${isFounder ? 'new' : 'existing'}`,
+      `--initial-cluster=${listed(isFounder || !known.includes(node) ? this.founders : known)}`,
+    ]
+  }
+
+  #ports(node: Node, process: SimProcess, station: StationPorts): MemberPorts {
+    return {
+      disk: process.disk,
+      clock: process.clock,
+      longWork: process.longWork,
+      random: process.random,
+      logger: this.#logger(node),
+      metrics: new Counters(false),
+      walSegmentBytes: this.#walSegmentBytes,
+      openBackend: (options: BufferedBackendOptions) => {
+        const backend = process.openBackend(options)
+        this.#options.plant?.backend?.(backend)
+        return backend
+      },
+      importBackend: simImporter(process.disk),
+      openTransport: station.openTransport,
+      peerHttp: station.peerHttp,
+      removed: () => {
+        if (!process.isAlive) return
+        this.note(`${node.name} is told that it was removed`)
+        node.isRemoved = true
+        process.die()
+      },
+      fatal: (error) => {
+        if (process.isAlive) this.#stopped(node, process, error)
+      },
+    }
+  }
+
+  #logger(node: Node): Logger {
+    return {
+      ...silentLogger,
+      isEnabled: () => this.#options.trace !== undefined,
+      debug: (message) => this.#options.trace?.(`${node.name} ${message}`),
+      info: (message, fields) => {
+        if (message === 'became leader') this.#elected(node, Number(fields?.['term']))
+        if (message === 'applying snapshot') node.snapshotsReceived++
+        if (/snapshot|lead/.test(message)) this.note(`${node.name} ${message} ${JSON.stringify(fields)}`)
+      },
+      warn: (message, fields) => this.note(`${node.name} ${message} ${JSON.stringify(fields)}`),
+      error: (message, fields) => this.note(`${node.name} ${message} ${JSON.stringify(fields)}`),
+    }
+  }
+
+  #elected(node: Node, term: number): void {
+    this.counts.elections++
+    const known = this.#leaders.get(term)
+    if (known !== undefined && known !== node.name) {
+      this.fail(new HistoryError(`${known} and ${node.name} both lead in term ${term}`))
+    }
+    this.#leaders.set(term, node.name)
+  }
+
+  /** A member has given up by itself, which none may, unless a fault was injected; or its start was refused. */
+  #stopped(node: Node, process: SimProcess, error: unknown): void {
+    this.note(`${node.name} stops: ${String(error)}`)
+    node.failure = error
+    const isRefused = node.running === undefined && isRefusedStart(error)
+    process.die()
+    if (!isRefused) this.fail(new Error(`${node.name} has given up`, { cause: error }))
+  }
+
+  /** Ends the simulation with `error`, from code that nobody awaits. */
+  fail(error: unknown): void {
+    this.#fault ??= error
+  }
+
+  /** Ends the process, and removes what it held in memory. */
+  end(node: Node, how: SimEnd): void {
+    this.note(`${node.name}: ${how}`)
+    this.counts.crashes++
+    node.host.end(how)
+    node.process = undefined
+    node.running = undefined
+  }
+
+  note(text: string): void {
+    const line = `${this.clock.monotonicMs()} ${text}`
+    this.journal.push(line)
+    this.#options.trace?.(line)
+  }
+
+  /** Starts the first members. */
+  found(): void {
+    for (const node of this.founders) this.start(node)
+  }
+
+  /** Starts a member that is down, if it is to run: a founder, or one that was added and can be told so. */
+  restart(node: Node): void {
+    if (node.isUp || node.isRemoved) return
+    if (node.process !== undefined) this.end(node, this.random.chance(0.6) ? 'powerLoss' : 'kill')
+    const isListed = this.members().some((member) => this.nodeOf(member) === node)
+    if (this.founders.includes(node) || node.host.hasData || isListed) this.start(node)
+  }
+
+  // ---- time ----
+
+  /** Lets time pass. @throws what has gone wrong meanwhile */
+  async pass(ms: number): Promise<void> {
+    for (let passed = 0; passed < ms; passed += STEP_MS) {
+      await this.clock.advance(STEP_MS)
+      if (this.#fault !== undefined) throw this.#fault
+      this.#options.check?.()
+    }
+  }
+
+  /** Lets time pass until `isTrue`. */
+  async until(what: string, isTrue: () => boolean, msMax = RECOVERY_MS_MAX): Promise<void> {
+    const giveUpMs = this.clock.monotonicMs() + msMax
+    while (!isTrue()) {
+      if (this.clock.monotonicMs() > giveUpMs)
+        throw new HistoryError(`${what} did not come: ${this.describe()}`)
+      await this.pass(STEP_MS)
+    }
+  }
+
+  /** Lets time pass until `work` has ended. */
+  async settle<T>(what: string, work: Promise<T>): Promise<T> {
+    let outcome: { readonly value: T } | { readonly error: unknown } | undefined
+    work.then(
+      (value) => (outcome = { value }),
+      (error: unknown) => (outcome = { error }),
+    )
+    await this.until(what, () => outcome !== undefined)
+    if (outcome === undefined || 'error' in outcome) throw outcome?.error
+    return outcome.value
+  }
+
+  describe(): string {
+    return this.nodes
+      .map((node) => {
+        if (node.isRemoved) return `${node.name} removed`
+        if (!node.isUp) return `${node.name} down`
+        if (node.running === undefined) return `${node.name} starting`
+        const { leader, term, committedIndex, appliedIndex } = node.loop
+        return `${node.name} follows ${hexOfId(leader)} in term ${term}, committed ${committedIndex}, applied ${appliedIndex}`
+      })
+      .join('; ')
+  }
+
+  // ---- recovery ----
+
+  /** Nothing disturbs the cluster any more: starts who is down, and waits until all members have applied the same. */
+  async rejoin(): Promise<void> {
+    this.note('recovery')
+    this.network.heal()
+    this.network.setLinks({ delayMinMs: 0, delayMaxMs: 2 })
+    this.network.pieceDelayMsMax = 5
+    for (const { process } of this.nodes) {
+      if (process === undefined) continue
+      process.dieAtCall(Infinity)
+      process.turnMsMax = 0
+      process.resume()
+    }
+    let nextStartMs = 0
+    const startAll = (): void => {
+      if (this.clock.monotonicMs() < nextStartMs) return
+      nextStartMs = this.clock.monotonicMs() + 500
+      for (const node of this.nodes) this.restart(node)
+    }
+    await this.until('one state of all members', () => {
+      startAll()
+      return this.isOne()
+    })
+  }
+
+  /** Whether all members have joined and have applied the same, and somebody leads. */
+  isOne(): boolean {
+    const members = this.members()
+    const nodes = members.map((member) => this.nodeOf(member))
+    const { leader } = this
+    if (leader === undefined || members.length === 0) return false
+    const { committedIndex } = leader.loop
+    return nodes.every((node) => {
+      if (node?.isUp !== true || !node.isReady) return false
+      return node.appliedIndex === committedIndex && node.loop.leader !== 0n
+    })
+  }
+}
+
+/** Whether the error is one with which a member may refuse to join: the others do not answer, or know other members. */
+function isRefusedStart(error: unknown): boolean {
+  return error instanceof Error && error.name === 'ConfigError'
+}

@@ -1,0 +1,60 @@
+import type { Member } from '@etcd-ts/server'
+import type { SimHost, SimProcess } from '@etcd-ts/testkit'
+import { type RunningMember, consistentIndexOf } from './running-member.ts'
+
+/** A member as the membership lists it. */
+export type ClusterMember = ReturnType<Member['cluster']['members']>[number]
+
+/** A computer of a simulated cluster, and the member on it. */
+export class Node {
+  readonly name: string
+  readonly host: SimHost
+  process: SimProcess | undefined
+  running: RunningMember | undefined
+  starts = 0
+  /** Whether the member has joined the cluster since it was started. */
+  isReady = false
+  /** Set when the cluster has told it that it is a member no more. */
+  isRemoved = false
+  /** How often a snapshot has begun to replace its state. */
+  snapshotsReceived = 0
+  /** Why it has stopped though nobody ended it. */
+  failure: unknown
+
+  constructor(name: string, host: SimHost) {
+    this.name = name
+    this.host = host
+  }
+
+  get address(): string {
+    return `${this.name}:2380`
+  }
+
+  get peerUrl(): string {
+    return `http://${this.address}`
+  }
+
+  get isUp(): boolean {
+    return this.process?.isAlive === true
+  }
+
+  /** @throws when the member does not run */
+  get parts(): Member['parts'] {
+    if (this.running === undefined) throw new Error(`${this.name} does not run`)
+    return this.running.member.parts
+  }
+
+  get loop(): Member['parts']['loop'] {
+    return this.parts.loop
+  }
+
+  /** The index of the last entry that the member has applied. */
+  get appliedIndex(): number {
+    return this.loop.appliedIndex
+  }
+
+  /** The index of the last entry that its backend holds durably. */
+  get storedIndex(): number {
+    return this.process?.look((_, backend) => consistentIndexOf(backend)) ?? 0
+  }
+}

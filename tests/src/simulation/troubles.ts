@@ -1,0 +1,184 @@
+/** What goes wrong with a simulated cluster, and what operators do to it. */
+import { etcdserverpb } from '@etcd-ts/api'
+import { Code } from '@etcd-ts/grpc'
+import type { SimCluster } from './sim-cluster.ts'
+import type { Node } from './sim-node.ts'
+
+const { MemberAdd, MemberPromote, MemberRemove, MemberUpdate } = etcdserverpb.ClusterService
+const { MoveLeader } = etcdserverpb.MaintenanceService
+
+export const troubleFeatures = [
+  'crashes',
+  'partitions',
+  'lossyLinks',
+  'pauses',
+  'slowMembers',
+  'leaderMoves',
+  'membership',
+] as const
+type Trouble = (typeof troubleFeatures)[number]
+
+export interface DisturbOptions {
+  /** Which of `troubleFeatures` happen. */
+  readonly features?: ReadonlySet<string>
+  /** The longest time between two events. */
+  readonly paceMs?: number
+}
+
+const USUAL: ReadonlySet<Trouble> = new Set(['crashes', 'partitions', 'lossyLinks', 'pauses', 'leaderMoves'])
+const MEMBERS_MAX = 5
+
+/** Disturbs the cluster for `ms`. Its `rejoin` ends what is left of that. */
+export async function disturb(
+  cluster: SimCluster,
+  ms: number,
+  { features = USUAL, paceMs = 1500 }: DisturbOptions = {},
+): Promise<void> {
+  const { random, network, clock } = cluster
+  const isLossy = features.has('lossyLinks')
+  network.setLinks({
+    delayMinMs: 0,
+    delayMaxMs: random.pick([1, 5, paceMs / 40]),
+    lossProbability: isLossy ? random.pick([0, 0.01, 0.1]) : 0,
+    duplicateProbability: isLossy ? random.pick([0, 0.1]) : 0,
+  })
+  network.pieceDelayMsMax = random.pick([1, 20, paceMs / 5])
+  const weight = (feature: Trouble, choices: readonly number[]): number =>
+    features.has(feature) ? random.pick(choices) : 0
+  const events: [number, () => void][] = [
+    [weight('crashes', [1, 4]), () => crashSome(cluster)],
+    [weight('partitions', [1, 4]), () => cutSome(cluster)],
+    [weight('pauses', [1, 2]), () => pauseOne(cluster, paceMs)],
+    [weight('slowMembers', [2, 4]), () => slowDownOne(cluster)],
+    [weight('leaderMoves', [1]), () => moveLeader(cluster)],
+    [weight('membership', [4, 12]), () => changeMembers(cluster)],
+    [4, () => startSome(cluster)],
+    [3, () => network.heal()],
+  ]
+  const untilMs = clock.monotonicMs() + ms
+  while (clock.monotonicMs() < untilMs) {
+    await cluster.pass(random.between(paceMs / 30, paceMs))
+    random.weighted(events)()
+  }
+}
+
+function crashSome({ random, up }: SimCluster): void {
+  if (random.chance(0.08)) {
+    for (const node of up) node.process?.die()
+    return
+  }
+  const process = up.length === 0 ? undefined : random.pick(up).process
+  // Between two calls to the outside, or in the middle of one of the next.
+  if (random.chance(0.4)) process?.die()
+  else process?.dieAtCall(process.calls + random.between(1, 40))
+}
+
+function startSome(cluster: SimCluster): void {
+  for (const node of cluster.nodes) if (cluster.random.chance(0.7)) cluster.restart(node)
+}
+
+function cutSome(cluster: SimCluster): void {
+  const { random, network } = cluster
+  const addresses = cluster.nodes.map(({ address }) => address)
+  const leader = cluster.leader?.address
+  const alone = leader !== undefined && random.chance(0.4) ? leader : random.pick(addresses)
+  const others = addresses.filter((address) => address !== alone)
+  switch (random.below(4)) {
+    case 0:
+      cluster.note(`${alone} is cut off`)
+      network.partition([alone], others)
+      break
+    case 1:
+      cluster.note(`${alone} is not heard`)
+      for (const other of others) network.cut(alone, other)
+      break
+    case 2:
+      cluster.note(`${alone} does not hear`)
+      for (const other of others) network.cut(other, alone)
+      break
+    default: {
+      const half = addresses.filter(() => random.chance(0.5))
+      cluster.note(`${half.join(' ')} are cut off`)
+      network.partition(
+        half,
+        addresses.filter((address) => !half.includes(address)),
+      )
+    }
+  }
+}
+
+/** Pauses a member for longer than others wait for it, or nearly. Meanwhile its connections may break. */
+function pauseOne(cluster: SimCluster, paceMs: number): void {
+  const { random, leader, serving, network } = cluster
+  if (serving.length === 0) return
+  const { name, address, process } =
+    leader !== undefined && random.chance(0.4) ? leader : random.pick(serving)
+  cluster.note(`${name} is paused`)
+  process?.pause()
+  if (random.chance(0.5)) for (const other of cluster.nodes) network.cut(other.address, address)
+  cluster.clock.setTimer(random.between(100, 3 * paceMs), () => process?.resume())
+}
+
+/** Changes how long the turns of a member take. A slow member applies its entries long after they were committed. */
+function slowDownOne(cluster: SimCluster): void {
+  const { random, up } = cluster
+  if (up.length === 0) return
+  const { name, process } = random.pick(up)
+  if (process === undefined) return
+  process.turnMsMax = random.pick([0.2, 2, 10, 40])
+  cluster.note(`turns of ${name} take up to ${process.turnMsMax} ms`)
+}
+
+function moveLeader(cluster: SimCluster): void {
+  const { leader, random } = cluster
+  const members = cluster.members()
+  if (leader === undefined || members.length === 0) return
+  void operate(
+    cluster,
+    leader,
+    MoveLeader.path,
+    MoveLeader.request.encode({ targetID: random.pick(members).id }),
+  )
+}
+
+function changeMembers(cluster: SimCluster): void {
+  const { random, serving } = cluster
+  const members = cluster.members()
+  if (serving.length === 0 || members.length === 0) return
+  const node = random.pick(serving)
+  const learner = members.find(({ isLearner }) => isLearner)
+  const { id, peerUrls, isLearner } = random.pick(members)
+  const add = async (): Promise<void> => {
+    const added = cluster.addNode()
+    const request = MemberAdd.request.encode({ peerURLs: [added.peerUrl], isLearner: random.chance(0.7) })
+    if (await operate(cluster, node, MemberAdd.path, request)) cluster.restart(added)
+  }
+  const remove = async (): Promise<void> => {
+    const request = MemberRemove.request.encode({ ID: id })
+    if (await operate(cluster, node, MemberRemove.path, request)) cluster.removedIds.add(id)
+  }
+  const promote = (): Promise<boolean> =>
+    operate(cluster, node, MemberPromote.path, MemberPromote.request.encode({ ID: learner?.id }))
+  const update = (): Promise<boolean> =>
+    operate(
+      cluster,
+      node,
+      MemberUpdate.path,
+      MemberUpdate.request.encode({ ID: id, peerURLs: [...peerUrls] }),
+    )
+  // Of two, the one that stays may not know yet that it is alone when the other has gone.
+  const mayRemove = isLearner || members.filter((member) => !member.isLearner).length > 2
+  void random.weighted<() => Promise<unknown>>([
+    [members.length < MEMBERS_MAX ? 3 : 0, add],
+    [mayRemove ? 2 : 0, remove],
+    [learner !== undefined ? 6 : 0, promote],
+    [1, update],
+  ])()
+}
+
+/** A call of an operator. @returns whether it has succeeded */
+async function operate(cluster: SimCluster, node: Node, path: string, request: Uint8Array): Promise<boolean> {
+  const reply = await node.running?.call(path, request)
+  if (reply !== undefined) cluster.note(`${node.name} ${path} ${reply.status.code} ${reply.status.message}`)
+  return reply?.status.code === Code.Ok
+}
