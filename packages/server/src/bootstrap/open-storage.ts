@@ -16,6 +16,7 @@ import {
   hexId,
   openLog,
   removeAdopted,
+  receivedDatabaseName,
 } from '@etcd-ts/data-dir'
 import {
   type Clock,
@@ -33,7 +34,7 @@ import type { Counters } from '../metrics/index.ts'
 import { Cluster, type ClusterOptions } from '../membership/cluster.ts'
 import { restoreV2Snapshot } from '../membership/v2-snapshot.ts'
 import type { PeerHttp } from '../membership/peer-http.ts'
-import { receivedDatabaseName, removeReceivedDatabases } from '../snapshots/received-database.ts'
+import { removeReceivedDatabases } from '../snapshots/received-database.ts'
 import { wallNs } from '../v2/wall-ns.ts'
 import { decideStart } from './decide-start.ts'
 

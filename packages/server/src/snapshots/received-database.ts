@@ -3,11 +3,6 @@ import type { Disk } from '@etcd-ts/platform'
 
 const NAME = /^([0-9a-f]{16})\.snap\.db$/
 
-/** The file name of a received state, until it replaces the one in use. @param index of its snapshot */
-export function receivedDatabaseName(index: number): string {
-  return `${index.toString(16).padStart(16, '0')}.snap.db`
-}
-
 /** Removes received states, and their lock files. @param isWanted whether to keep the state of the snapshot at `index` */
 export function removeReceivedDatabases(
   disk: Disk,

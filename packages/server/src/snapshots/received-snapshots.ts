@@ -1,11 +1,10 @@
 import { join } from 'node:path'
 import type { BackendImporter } from '@etcd-ts/backend'
-import { writeFileFrom } from '@etcd-ts/data-dir'
+import { receivedDatabaseName, writeFileFrom } from '@etcd-ts/data-dir'
 import type { Disk } from '@etcd-ts/platform'
 import type { Message } from '@etcd-ts/raft'
 import type { SnapshotInbox } from '../peer/transport-options.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
-import { receivedDatabaseName } from './received-database.ts'
 
 export interface ReceivedSnapshotsParts {
   /** The folder of the `.snap` files and the states. */

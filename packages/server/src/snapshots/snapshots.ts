@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { raftpb } from '@etcd-ts/api'
 import type { Backend } from '@etcd-ts/backend'
-import { hexId } from '@etcd-ts/data-dir'
+import { hexId, receivedDatabaseName } from '@etcd-ts/data-dir'
 import type { Clock, Disk } from '@etcd-ts/platform'
 import { type Entry, type MemoryStorage, type Message, MessageType, type Snapshot } from '@etcd-ts/raft'
 import type { SnapshotStore, Wal } from '@etcd-ts/wal'
@@ -13,7 +13,7 @@ import type { RaftLoop } from '../raft/raft-loop.ts'
 import type { Tasks } from '../raft/tasks.ts'
 import { RecentLog } from './recent-log.ts'
 import { type StateParts, installState } from './install-state.ts'
-import { receivedDatabaseName, removeReceivedDatabases } from './received-database.ts'
+import { removeReceivedDatabases } from './received-database.ts'
 
 /** How many followers may receive the state at the same time. */
 const SENDING_MAX = 16
