@@ -54,7 +54,7 @@ export class Requesters {
 }
 
 /** Clients of gRPC send a bare token; HTTP has `Authorization: Bearer TOKEN`, and etcd takes it without the first word. */
-function tokenOf({ metadata }: Credentials): string | undefined {
+export function tokenOf({ metadata }: Credentials): string | undefined {
   const token = metadata.get('token') ?? metadata.get('authorization')
   return token?.startsWith('Bearer ') === true ? token.slice('Bearer '.length) : token
 }

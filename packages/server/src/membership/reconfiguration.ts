@@ -101,10 +101,11 @@ export class Reconfiguration {
   /**
    * Makes a learner a voter. Only the leader knows whether it is ready; other members ask it.
    *
+   * @param token the caller's, for a leader of etcd
    * @throws ApiError `memberNotFound`, `memberNotLearner`, `learnerNotReady`, `memberNotEnoughStarted`,
    * `timeoutWaitAppliedIndex`, `timeout`, `notLeader` when only the leader itself can be asked
    */
-  async promote(id: bigint): Promise<readonly Member[]> {
+  async promote(id: bigint, token?: string): Promise<readonly Member[]> {
     const { metrics } = this.#parts
     try {
       await this.#waitApplied()
@@ -117,7 +118,7 @@ export class Reconfiguration {
       metrics.server.learnerPromoteFailures.add(1, internalText(error))
       throw error
     }
-    return this.#forwardPromotion(id)
+    return this.#forwardPromotion(id, token)
   }
 
   async #promote(id: bigint): Promise<readonly Member[]> {
@@ -144,9 +145,13 @@ export class Reconfiguration {
   }
 
   /** Asks the leader, at each of its URLs in turn, until it answers or time is up. */
-  async #forwardPromotion(id: bigint): Promise<readonly Member[]> {
+  async #forwardPromotion(id: bigint, token: string | undefined): Promise<readonly Member[]> {
     const { authStore, clock, cluster, loop, memberId, peerHttp, requestTimeoutMs } = this.#parts
-    const headers = { 'X-Server-From': hexId(memberId), 'X-Etcd-Cluster-ID': hexId(cluster.id) }
+    const headers = {
+      'X-Server-From': hexId(memberId),
+      'X-Etcd-Cluster-ID': hexId(cluster.id),
+      ...(token === undefined ? {} : { Authorization: token }),
+    }
     const deadlineMs = clock.monotonicMs() + requestTimeoutMs
     const leftMs = (): number => deadlineMs - clock.monotonicMs()
     while (leftMs() > 0) {
@@ -156,7 +161,7 @@ export class Reconfiguration {
         try {
           const url = `${peerUrl}/members/promote/${id}`
           const response = await peerHttp.request({ url, method: 'POST', headers, timeoutMs: leftMs() })
-          // A leader that is etcd demands a user here. Ours accepts a member, which has checked the user itself.
+          // A leader of etcd needs a user's token, and ignores it before 3.5.28. Ours accepts a member, which has checked the user.
           if (response.status === 500 && authStore.isEnabled) throw new ApiError('notLeader')
           return promotionOf(response)
         } catch (error) {

@@ -1,6 +1,7 @@
 import { etcdserverpb } from '@etcd-ts/api'
 import type { Member } from '@etcd-ts/data-dir'
 import type { Method } from '@etcd-ts/grpc'
+import { tokenOf } from '../auth/requesters.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import type { Reconfiguration } from '../membership/reconfiguration.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
@@ -43,7 +44,9 @@ export function clusterService(parts: ClusterParts): [path: string, method: Meth
     unaryAsync(service.MemberUpdate, async (request) =>
       answer(await reconfiguration.update(request.ID, request.peerURLs)),
     ),
-    unaryAsync(service.MemberPromote, async (request) => answer(await reconfiguration.promote(request.ID))),
+    unaryAsync(service.MemberPromote, async ({ ID }, call) =>
+      answer(await reconfiguration.promote(ID, tokenOf(call))),
+    ),
     unaryAsync(service.MemberList, async (request) => {
       if (request.linearizable) await loop.catchUp()
       return answer(cluster.members())
