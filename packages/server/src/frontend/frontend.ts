@@ -65,6 +65,8 @@ export async function openListeners(
   const opened: Listener[] = []
   const clientTls = clientsUseTls(config) ? clientListenerTls(config, source) : undefined
   const peerTls = peerListenerTls(config, source)
+  const { listenPeerUrls, listenClientUrls, listenClientHttpUrls, listenMetricsUrls } = config
+  const others = [...listenPeerUrls, ...listenClientUrls, ...listenClientHttpUrls, ...listenMetricsUrls]
   const openAll = async (
     urls: readonly EndpointUrl[],
     tls: typeof clientTls,
@@ -75,7 +77,7 @@ export async function openListeners(
       // One address may be listed as http and as https: the plain listener then serves both.
       const twin = urls.find((other) => other.host === url.host && isSecure(other) !== isSecure(url))
       if (twin !== undefined && isSecure(url)) continue
-      const listener = await Listener.open(url, tls, { ...options, alsoTls: twin !== undefined })
+      const listener = await Listener.open(url, tls, { ...options, others, alsoTls: twin !== undefined })
       opened.push(listener)
       listeners.push(listener)
     }

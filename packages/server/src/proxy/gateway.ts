@@ -1,5 +1,7 @@
 import { type Socket, connect, createServer } from 'node:net'
 import { type Clock, systemRandom } from '@etcd-ts/platform'
+import type { EndpointUrl } from '../config/index.ts'
+import { bind } from '../listen/bind.ts'
 import type { Logger } from '../log/index.ts'
 import type { ProxyEndpoint } from './endpoints.ts'
 
@@ -32,13 +34,9 @@ export class Gateway {
   }
 
   /** Listens on an address, until the process ends. @throws Error if it cannot be bound */
-  async listen({ hostname, port }: { readonly hostname: string; readonly port: number }): Promise<void> {
+  async listen(url: EndpointUrl): Promise<void> {
     // Half-open, because a client may end its side before it has the answer.
-    const server = createServer({ allowHalfOpen: true }, (client) => void this.#serve(client))
-    await new Promise<void>((resolve, reject) => {
-      server.once('error', reject)
-      server.listen({ host: hostname, port }, resolve)
-    })
+    await bind(url, () => createServer({ allowHalfOpen: true }, (client) => void this.#serve(client)))
     this.#options.logger.info('ready to proxy client requests', {
       endpoints: this.#targets.map(({ address }) => address),
     })
