@@ -32,8 +32,17 @@ export interface BadEscape {
 export function unescape(text: string): string | BadEscape {
   const bad = /%(?![0-9a-fA-F]{2}).{0,2}/s.exec(text)
   if (bad !== null) return { badEscape: bad[0] }
-  const bytes = text.replace(/%(..)/g, (_, hex: string) => String.fromCharCode(parseInt(hex, 16)))
-  return textOf(Buffer.from(bytes, 'latin1'))
+  // In place: `replace` would hold a hundred bytes for each escape, and a form can have millions.
+  const bytes = Buffer.from(text, 'latin1')
+  let length = 0
+  for (let at = 0; at < bytes.length; at++) {
+    if (text[at] !== '%') bytes[length++] = bytes[at]!
+    else {
+      bytes[length++] = parseInt(text.slice(at + 1, at + 3), 16)
+      at += 2
+    }
+  }
+  return textOf(bytes.subarray(0, length))
 }
 
 /** `path` without empty and dotted parts; a slash at its end stays. */
