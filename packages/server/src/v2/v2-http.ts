@@ -15,6 +15,7 @@ import { Stats, type StatsParts } from './stats.ts'
 import { V2Audit } from './v2-audit.ts'
 import { V2Gate, type V2GateParts } from './v2-gate.ts'
 import type { V2Parts } from './v2-parts.ts'
+import { V2Quota } from './v2-quota.ts'
 
 /** The parts of a member behind the v2 API. */
 export interface V2HttpParts extends V2Parts, MembersParts, StatsParts {
@@ -59,7 +60,8 @@ export class V2Http<Gate extends Pick<V2Gate, 'admits'> = V2Gate> {
   }
 
   /** The v2 API of a member, with its own users and roles. @param trustsCertificates `--client-cert-auth` */
-  static of(parts: V2HttpParts & V2GateParts, trustsCertificates: boolean): V2Http {
+  static of(given: V2HttpParts & V2GateParts, trustsCertificates: boolean): V2Http {
+    const parts = { ...given, proposer: new V2Quota(given.cluster.v2, given.proposer) }
     const store = new V2AuthStore(parts)
     const audit = parts.audit && new V2Audit(parts.audit)
     const guard = new V2AuthGuard(store, trustsCertificates, audit)

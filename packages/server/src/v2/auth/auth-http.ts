@@ -1,5 +1,6 @@
 import { JsonError, formatJson } from '@etcd-ts/api'
 import { hexId } from '@etcd-ts/data-dir'
+import { V2Code, V2Error } from '@etcd-ts/v2store'
 import type { HttpRequest, HttpResponse } from '../../http/messages.ts'
 import { refusesMethod } from '../../http/answer.ts'
 import { collectBody } from '../../http/whole-body.ts'
@@ -190,6 +191,8 @@ export class V2AuthHttp {
 
 function answerFailure(response: HttpResponse, error: unknown): void {
   if (error instanceof V2AuthError) answerMessage(response, error.status, error.message)
+  else if (error instanceof V2Error && error.code === V2Code.storeFull)
+    answerMessage(response, 400, `${error.message}: ${error.cause}`)
   else answerMessage(response, 500, 'Internal Server Error')
 }
 
