@@ -9,9 +9,9 @@ import { checkRow, signInCallers } from '../auth/check-row.ts'
 import { callers, rows as permissionRows } from '../auth/matrix.ts'
 import { type Address, type Wire, grpcWire, httpSender, jsonWire, webSocketWire } from '../auth/wires.ts'
 import { type CallRow, callRows } from './calls.ts'
-import { pairwise } from './pairwise.ts'
+import { type Factor, cases, factors } from './cases.ts'
 import { type RouteRow, clientRouteRows, peerRouteRows } from './routes.ts'
-import { World, factors } from './world.ts'
+import { World } from './world.ts'
 
 const NOT_FOR_LEARNERS = /rpc not supported for learner$/
 /** The one method of the service table that members do not serve. */
@@ -34,8 +34,17 @@ void test('every method and every route has its rows', () => {
     assert.deepEqual(new Set(rows.map(({ route }) => route)), new Set(routes.map(({ path }) => path)))
 })
 
-// A learner rejects most calls, so two other features have not met there.
-const cases = pairwise(factors, ({ role }, names) => role !== 'learner' || names.includes('role'))
+void test('every two values of different features meet in a case', () => {
+  const names = Object.keys(factors) as Factor[]
+  for (const [i, first] of names.entries()) {
+    for (const second of names.slice(i + 1)) {
+      // A learner rejects most calls, so two other features have not met there.
+      const counted = cases.filter(({ role }) => role !== 'learner' || first === 'role' || second === 'role')
+      const met = new Set(counted.map((features) => `${features[first]} ${features[second]}`))
+      assert.equal(met.size, factors[first].length * factors[second].length, `${first} and ${second}`)
+    }
+  }
+})
 
 for (const features of inCi ? cases : cases.slice(0, 2)) {
   const title = Object.entries(features).map(([name, value]) => `${name} ${value}`)
@@ -81,10 +90,13 @@ async function checkRejections(world: World, wiresOf: (method: ServiceMethod) =>
     (await world.admin.call(etcdserverpb.AuthService.AuthStatus, {})).authRevision,
   ]
   const before = await stateOf()
-  for (const row of permissionRows) {
+  for (const [i, row] of permissionRows.entries()) {
     const { method, may } = row
     if (!target.isVoter && !isServedByLearners(row)) continue
-    const rejected = callers.filter((caller) => !may.includes(caller))
+    // auth-matrix.test.ts has all callers. Here it is the anonymous one, and the others in turn.
+    const others = callers.filter((caller) => caller !== 'nobody' && !may.includes(caller))
+    if (others.length === 0) continue
+    const rejected = ['nobody', others[i % others.length]!] as const
     for (const wire of wiresOf(method)) {
       const isOwnOfProxy = method === etcdserverpb.ClusterService.MemberList && wire.name === 'gRPC'
       if (isOwnOfProxy && features.proxy === 'grpc-proxy') continue

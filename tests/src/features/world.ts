@@ -16,17 +16,7 @@ import { QUICK_PASSWORDS, addUser, signIn } from '../auth/users.ts'
 import type { Address } from '../auth/wires.ts'
 import { localhost, nameless } from '../common/certificates.ts'
 import { startProxy } from '../common/proxies.ts'
-import type { CaseOf } from './pairwise.ts'
-
-export const factors = {
-  audit: ['on', 'off'],
-  auth: ['simple', 'off', 'jwt'],
-  tls: ['processes', 'off', 'member'],
-  proxy: ['grpc-proxy', 'off', 'gateway'],
-  role: ['follower', 'leader', 'learner'],
-} as const
-
-export type Features = CaseOf<typeof factors>
+import type { Features } from './cases.ts'
 
 export interface AuditLine {
   readonly user?: string
