@@ -95,6 +95,35 @@ for (const address of ['127.0.0.1', '::1']) {
   })
 }
 
+void test('localhost can be listed beside one of its addresses', { skip }, async (t) => {
+  const host = await makeHost(t)
+  await startMember(
+    host,
+    '--listen-client-urls=http://localhost:2379,http://127.0.0.1:2379',
+    '--advertise-client-urls=http://localhost:2379',
+    '--listen-peer-urls=http://localhost:2380,http://[::1]:2380',
+    '--listen-metrics-urls=http://localhost:2381,http://0.0.0.0:2381',
+  )
+  await assertServes(host, BOTH, '2379/health', '2380/version', '2381/metrics')
+})
+
+void test('proxies listen on every address of a name, and find a member on any', { skip }, async (t) => {
+  const host = await makeHost(t)
+  await startMember(
+    host,
+    '--listen-client-urls=http://127.0.0.1:2379',
+    '--advertise-client-urls=http://localhost:2379',
+  )
+  for (const [command, port, ready] of [
+    ['gateway', 23790, /ready to proxy/],
+    ['grpc-proxy', 23791, /started gRPC proxy/],
+  ] as const) {
+    const flags = ['--endpoints=localhost:2379', `--listen-addr=localhost:${port}`]
+    await host.start('etcd', command, 'start', ...flags).log.waitFor(ready, WAIT)
+    await assertServes(host, BOTH, `${port}/health`)
+  }
+})
+
 void test('when no address of a name can be reached, the error says why', { skip }, async (t) => {
   const host = await makeHost(t)
   const refused = /dial tcp \S+:2379: connect: connection refused/
