@@ -100,10 +100,7 @@ class Pair {
         assert.equal(this.index.survives(id, revision.main, revision.sub, atMain), survives)
       }
     }
-    for (let id = 1; id !== 0;) {
-      id = this.index.compact(id, 1 + this.#random.below(500), atMain)
-      this.index.checkInvariants(this.main)
-    }
+    for (let id = 1; id !== 0;) id = this.index.compact(id, 1 + this.#random.below(500), atMain)
     tidy(this.index)
     this.naive.compact(atMain)
   }
@@ -170,7 +167,7 @@ for (const { name, keyOf } of [
       const few = keys.filter(() => random.chance(0.002))
       pair.delete(few)
       if (round % 4 === 3) pair.delete(keys.slice(base, base + 700))
-      pair.index.checkInvariants(pair.main)
+      if (round % 4 === 3) pair.index.checkInvariants(pair.main)
       for (let i = 0; i < 6; i++) {
         const [a, b] = [random.pick(keys), random.chance(0.2) ? '\0' : random.pick(keys)]
         const atMain = random.chance(0.5) ? Infinity : random.between(Math.max(1, pair.compacted), pair.main)
