@@ -85,7 +85,7 @@ void test('the size follows random changes as `growth` predicts, and equals that
     const path = `/1/top/${Array.from({ length: 1 + below(3) }, () => 'n'.repeat(1 + below(4))).join('/')}`
     const expirationNs = below(5) === 0 ? 10n ** 18n : undefined
     const options = {
-      value: 'v'.repeat(below(50)),
+      value: 'v中'[below(2)]!.repeat(below(50)),
       dir: below(4) === 0,
       unique: below(9) === 0,
       expirationNs,
@@ -112,6 +112,14 @@ void test('the size follows random changes as `growth` predicts, and equals that
   }
   store.delete('/1/top', { dir: true, recursive: true })
   assert.equal(store.sizeBytes, empty)
+})
+
+void test('a value that is not Latin-1 counts two bytes a character', () => {
+  const store = openStore()
+  assert.equal(
+    store.growth('/1/a', { value: `中${LARGE}` }) - store.growth('/1/a', { value: '' }),
+    2 * MIB + 2,
+  )
 })
 
 void test('a deep key counts with the size that it has in a snapshot', () => {

@@ -18,3 +18,12 @@ void test('writes that wait for the log count against the limit until they end',
     await Promise.allSettled(accepted)
   }
 })
+
+void test('a value is rejected if its escaped form is too large for the heap', async () => {
+  const proposer = { v2: <Result>() => Promise.resolve(undefined as Result) }
+  const quota = new V2Quota(new V2Store({ nowNs: () => 0n }), proposer, 1_000_000)
+  await quota.v2({ Method: 'PUT', Path: '/1/a', Val: 'v'.repeat(200_000) })
+  await assert.rejects(quota.v2({ Method: 'PUT', Path: '/1/a', Val: '<'.repeat(50_000) }), {
+    reason: 'requestTooLarge',
+  })
+})

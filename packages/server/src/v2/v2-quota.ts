@@ -1,10 +1,10 @@
 import { getHeapStatistics } from 'node:v8'
-import { ApiError, type etcdserverpb } from '@etcd-ts/api'
+import { ApiError, type etcdserverpb, formatJson } from '@etcd-ts/api'
 import { V2Code, V2Error, type V2Store } from '@etcd-ts/v2store'
 import type { Proposer } from '../raft/proposer.ts'
 
 const MIB = 1024 * 1024
-/** The rest of the heap is for text that takes two bytes a character, the history, a snapshot in progress, and the v3 API. */
+/** The rest of the heap is for the history, the old nodes of a snapshot in progress, requests, responses and the v3 API. */
 const HEAP_SHARE = 1 / 4
 
 /**
@@ -35,13 +35,14 @@ export class V2Quota implements Pick<Proposer, 'v2'> {
   /**
    * Does the same as `Proposer.v2`. A write that does not enlarge the store is accepted however large that is.
    *
-   * @throws V2Error `storeFull`, ApiError `tooManyRequests` (as rejections): the request was not proposed
+   * @throws V2Error `storeFull`, ApiError `requestTooLarge` or `tooManyRequests` (as rejections): the request was not proposed
    */
   v2<Result>(request: etcdserverpb.RequestInit): Promise<Result> {
     const { Path: path = '', Val: value = '', PrevValue: prevValue = '' } = request
     const growthBytes = this.#growthOf(request)
     if (growthBytes > 0 && this.#store.sizeBytes + this.#growthBytes + growthBytes > this.#limitBytes)
       return Promise.reject(this.#full())
+    if (isLongerInJson(value, this.#limitBytes / 4)) return Promise.reject(new ApiError('requestTooLarge'))
     const waitingBytes = path.length + value.length + prevValue.length
     if (this.#waitingBytes > 0 && this.#waitingBytes + waitingBytes > this.#limitBytes / 2)
       return Promise.reject(new ApiError('tooManyRequests'))
@@ -67,4 +68,13 @@ export class V2Quota implements Pick<Proposer, 'v2'> {
       'delete v2 keys, or give all members more with NODE_OPTIONS=--max-old-space-size=MIB'
     return new V2Error(V2Code.storeFull, cause, this.#store.index)
   }
+}
+
+/** Whether `text` may take more than `bytes` in a response or a snapshot, where a character can grow to `\u003c`. */
+function isLongerInJson(text: string, bytes: number): boolean {
+  if (6 * text.length <= bytes) return false
+  let length = 0
+  for (let at = 0; at < text.length && length <= bytes; at += 65_536)
+    length += formatJson(text.slice(at, at + 65_536)).length
+  return length > bytes
 }
