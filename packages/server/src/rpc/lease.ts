@@ -5,6 +5,7 @@ import type { Lease, Lessor } from '@etcd-ts/lease'
 import type { LongWork, Steps } from '@etcd-ts/platform'
 import type { Access } from '../auth/access.ts'
 import type { LeaseLife } from '../lease/leader-leases.ts'
+import { checkLeaseRoom } from '../lease/lease-room.ts'
 import type { LeaseRouter } from '../lease/lease-router.ts'
 import { LEASE_GRANT_COST } from '../quota/quota.ts'
 import type { SpaceAlarm } from '../quota/space-alarm.ts'
@@ -107,6 +108,7 @@ export function leaseService(parts: LeaseParts): [path: string, method: Method][
   return [
     unaryAsync(service.LeaseGrant, async ({ ID, TTL }, call) => {
       spaceAlarm.checkRoom(LEASE_GRANT_COST)
+      checkLeaseRoom(parts.lessor.size)
       const leaseGrant = { ID: ID === 0n ? freeId() : ID, TTL }
       const { result, revision } = await proposer.proposed<Lease>({ leaseGrant }, requesters.of(call))
       return { header: fullHeader(parts, revision), ID: result.id, TTL: BigInt(result.ttl) }

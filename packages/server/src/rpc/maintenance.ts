@@ -47,6 +47,7 @@ export function maintenanceService(parts: MaintenanceParts): [path: string, meth
     unaryAsync(service.Alarm, async (request, call) => {
       const requester = requesters.of(call)
       if (request.action !== etcdserverpb.AlarmAction.GET) authStore.checkRoot(requester)
+      alarms.checkRoom(request)
       const { result, revision } = await proposer.alarm(request, requester)
       return { header: fullHeader(parts, revision), alarms: result }
     }),
