@@ -51,7 +51,7 @@ void test(`transactions change what their words say (seed ${firstSeed})`, async 
     }
     await new Promise((resolve, reject) => {
       const words = [...programWords, `--endpoints=${endpoint}`, 'txn']
-      execFile(program, words, (error) => (error ? reject(error as Error) : resolve(undefined))).stdin?.end(
+      execFile(program, words, (error) => (error ? reject(error) : resolve(undefined))).stdin?.end(
         `\n${lines}\n\n`,
       )
     })
