@@ -322,13 +322,14 @@ void describe('a compaction', () => {
 
   void test('in the turn of a change leaves its previous pair to synced watchers', async (context) => {
     const { store, clock, receiver, watch, put } = await open(context)
+    put('a')
     watch('a', { wants: Wants.prevKv })
-    put('a', 'a')
+    put('a')
     const compacted = store.compact(3n)
     await store.hashKv(0n) // time for it to begin
     clock.turn()
     await compacted
-    assert.deepEqual(receiver.got, ['a@2 a@3<a2'])
+    assert.deepEqual(receiver.got, ['a@3<a2'])
   })
 
   void test('waits for a client that reads again within the grace period, and for no new watcher', async (context) => {
