@@ -21,7 +21,7 @@ export {
   type Imported,
 } from './bbolt/import.ts'
 export { isBbolt } from './bbolt/format.ts'
-export { importBbolt } from './bbolt/import-thread.ts'
+export { importBbolt } from './lmdb-import.ts'
 export { BboltEditor } from './bbolt/editor.ts'
 export { BboltReader } from './bbolt/reader.ts'
 export { type Bucket, bucketNames } from './buckets.ts'

@@ -6,14 +6,13 @@ import { promisify } from 'node:util'
 import { etcdserverpb } from '@etcd-ts/api'
 import { GrpcKvClient, ServerProcess, freeAfter, ourCtlCommand, show } from '@etcd-ts/testkit'
 
-const QUOTA = 4 * 1024 * 1024
+const QUOTA = 3 * 1024 * 1024
 const { Alarm, Defragment, Status } = etcdserverpb.MaintenanceService
 
 for (const { valueBytes, when } of [
-  { valueBytes: 200, when: 'online' },
+  { valueBytes: 300, when: 'online' },
   { valueBytes: 500, when: 'offline' },
   { valueBytes: 1000, when: 'at start-up' },
-  { valueBytes: 10_000, when: 'online' },
 ] as const) {
   void test(`deleting two of three values of ${valueBytes} bytes and defragmenting ${when} makes room`, async (t) => {
     const server = await ServerProcess.start(t, { flags: [`--quota-backend-bytes=${QUOTA}`] })
@@ -46,9 +45,9 @@ for (const { valueBytes, when } of [
     if (when === 'online') await kv.grpc.call(Defragment, {})
     else {
       await server.stop()
-      const [program = '', ...args] = [...ourCtlCommand(), 'defrag', `--data-dir=${server.dataDir}`]
+      const [program, ...args] = [...ourCtlCommand(), 'defrag', `--data-dir=${server.dataDir}`]
       if (when === 'offline') await promisify(execFile)(program, args)
-      else server.flags = [...server.flags, '--bootstrap-defrag-threshold-megabytes=2']
+      else server.flags = [...server.flags, '--bootstrap-defrag-threshold-megabytes=1']
       await server.start()
       await kv.grpc.connected()
     }

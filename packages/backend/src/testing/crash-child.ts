@@ -6,7 +6,7 @@
 import { appendFileSync, rmSync, writeFileSync } from 'node:fs'
 import { systemClock } from '@etcd-ts/platform'
 import type { DefragmentStep } from '../backend.ts'
-import { importBbolt } from '../bbolt/import-thread.ts'
+import { importBbolt } from '../lmdb-import.ts'
 import { openLmdbBackend } from '../lmdb-backend.ts'
 import { AT, WINDOW, rowKey, rowValue, stepOf } from './crash-state.ts'
 

@@ -2,7 +2,7 @@
 import { systemClock } from '@etcd-ts/platform'
 // oxlint-disable-next-line no-restricted-imports -- a test, of LMDB's own I/O
 import { appendFileSync, writeFileSync } from 'node:fs'
-import { importBbolt } from '../bbolt/import-thread.ts'
+import { importBbolt } from '../lmdb-import.ts'
 import { CloserThread } from '../closer-thread.ts'
 import { openLmdbBackend } from '../lmdb-backend.ts'
 

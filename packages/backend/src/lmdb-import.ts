@@ -2,10 +2,10 @@ import { basename, dirname, join } from 'node:path'
 // oxlint-disable-next-line no-restricted-imports -- LMDB does its own I/O, past any Disk that could be given to it
 import { renameSync, rmSync } from 'node:fs'
 import { messageOf } from '@etcd-ts/platform'
-import { BackendError } from '../error.ts'
-import { lockFileOf, syncPath } from '../lmdb-file.ts'
-import { rewriteRows } from '../rewrite-thread.ts'
-import type { ImportOptions, Imported } from './import.ts'
+import { BackendError } from './error.ts'
+import { lockFileOf, syncPath } from './lmdb-file.ts'
+import { rewriteRows } from './rewrite-thread.ts'
+import type { ImportOptions, Imported } from './bbolt/import.ts'
 
 /** The page size of the operating system, which LMDB gives a new file. */
 const PAGE_BYTES = process.platform === 'darwin' && process.arch === 'arm64' ? 16_384 : 4096
