@@ -4,13 +4,14 @@ import { text } from 'node:stream/consumers'
 import { test } from 'node:test'
 import { type ServiceMethod, etcdserverpb, healthpb, services } from '@etcd-ts/api'
 import { clientRoutes, methodNeeds, peerRoutes } from '@etcd-ts/server'
-import { inCi } from '@etcd-ts/testkit'
+import { type Scope, count, inCi } from '@etcd-ts/testkit'
 import { checkRow, signInCallers } from '../auth/check-row.ts'
 import { callers, rows as permissionRows } from '../auth/matrix.ts'
 import { type Address, type Wire, grpcWire, httpSender, jsonWire, webSocketWire } from '../auth/wires.ts'
 import { type CallRow, callRows } from './calls.ts'
-import { type Factor, cases, factors } from './cases.ts'
+import { type Factor, type Features, cases, factors } from './cases.ts'
 import { type RouteRow, clientRouteRows, peerRouteRows } from './routes.ts'
+import { TwoMembers } from './two-members.ts'
 import { World } from './world.ts'
 
 const NOT_FOR_LEARNERS = /rpc not supported for learner$/
@@ -39,45 +40,62 @@ void test('every two values of different features meet in a case', () => {
   for (const [i, first] of names.entries()) {
     for (const second of names.slice(i + 1)) {
       // A learner rejects most calls, so two other features have not met there.
-      const counted = cases.filter(({ role }) => role !== 'learner' || first === 'role' || second === 'role')
+      const counted = Object.values(cases)
+        .flat()
+        .filter(({ role }) => role !== 'learner' || first === 'role' || second === 'role')
       const met = new Set(counted.map((features) => `${features[first]} ${features[second]}`))
+      // The gRPC proxy has no JSON gateway.
+      if (first === 'proxy' && second === 'wire') met.add('grpc-proxy JSON')
       assert.equal(met.size, factors[first].length * factors[second].length, `${first} and ${second}`)
     }
   }
 })
 
-for (const features of inCi ? cases : cases.slice(0, 2)) {
-  const title = Object.entries(features).map(([name, value]) => `${name} ${value}`)
-  void test(`every call and route works with ${title.join(', ')}`, { timeout: 600_000 }, async (t) => {
-    const world = await World.start(t, features)
-    const { grpcAddress, httpAddress, target } = world.parts
-    const [grpc, json] = [grpcWire(t, grpcAddress), jsonWire(t, httpAddress)]
-    const webSocket = webSocketWire(httpAddress)
-    // Clients use WebSockets for streams.
-    const wiresOf = (method: ServiceMethod): Wire[] =>
-      [grpc, json, ...(method.serverStreaming ? [webSocket] : [])].filter((wire) => wire.has(method))
+/** With 2, each case makes its calls by both gRPC and JSON. */
+const wiresPerCase = count('ETCD_TS_MATRIX_WIRES', { ci: 1, local: 1 })
 
-    if (world.hasAuth) await checkRejections(world, wiresOf)
-    for (const row of callRows) {
-      for (const wire of wiresOf(row.method)) {
-        await checkCall(world, row, wire).catch((cause: unknown) => {
-          throw new Error(`${row.method.path} by ${wire.name}: ${String(cause)}`, { cause })
-        })
-      }
-    }
-    assert.match((await grpc.call(UNSERVED, {})).error, /^12 unknown method/)
-    await checkRoutes(world, clientRouteRows, httpAddress)
-    await checkRoutes(world, peerRouteRows, { endpoint: new URL(target.peerUrl).host })
-    if (features.proxy === 'grpc-proxy') {
-      const rows = clientRouteRows.filter(({ route }) => route === '/metrics' || route === '/health')
-      // The health of the proxy is that of a linearizable read.
-      await checkRoutes(
-        world,
-        rows.map((row) => (row.route === '/health' ? { ...row, atLearner: /^503 / } : row)),
-        grpcAddress,
-      )
+for (const [tokens, all] of Object.entries(inCi ? cases : { simple: cases.simple.slice(0, 3) })) {
+  void test(`every call and route works in a cluster with ${tokens} tokens`, async (t) => {
+    const members = await TwoMembers.start(t, tokens, all[0]!.audit)
+    for (const features of all) {
+      const title = Object.entries(features).map(([name, value]) => `${name} ${value}`)
+      await t.test(title.join(', '), { timeout: 600_000 }, (t) => checkCase(t, members, features))
     }
   })
+}
+
+async function checkCase(scope: Scope, members: TwoMembers, features: Features): Promise<void> {
+  const world = await World.start(scope, members, features)
+  const { grpcAddress, httpAddress, target } = world.parts
+  const [grpc, json] = [grpcWire(scope, grpcAddress), jsonWire(scope, httpAddress)]
+  const webSocket = webSocketWire(httpAddress)
+  const wiresOf = (method: ServiceMethod): Wire[] => {
+    if (!json.has(method)) return [grpc]
+    const ofGateway = method.serverStreaming ? [json, webSocket] : [json]
+    if (wiresPerCase > 1) return [grpc, ...ofGateway]
+    return features.wire === 'gRPC' ? [grpc] : ofGateway
+  }
+
+  if (world.hasAuth) await checkRejections(world, wiresOf)
+  for (const row of callRows) {
+    for (const wire of wiresOf(row.method)) {
+      await checkCall(world, row, wire).catch((cause: unknown) => {
+        throw new Error(`${row.method.path} by ${wire.name}: ${String(cause)}`, { cause })
+      })
+    }
+  }
+  assert.match((await grpc.call(UNSERVED, {})).error, /^12 unknown method/)
+  await checkRoutes(world, clientRouteRows, httpAddress)
+  await checkRoutes(world, peerRouteRows, { endpoint: new URL(target.peerUrl).host })
+  if (features.proxy === 'grpc-proxy') {
+    const rows = clientRouteRows.filter(({ route }) => route === '/metrics' || route === '/health')
+    // The health of the proxy is that of a linearizable read.
+    await checkRoutes(
+      world,
+      rows.map((row) => (row.route === '/health' ? { ...row, atLearner: /^503 / } : row)),
+      grpcAddress,
+    )
+  }
 }
 
 /** Whoever lacks a permission is rejected, changes nothing, and is in the audit file. */

@@ -36,6 +36,7 @@ export const clientRouteRows: readonly RouteRow[] = [
     withAuth: CLOSED,
   },
   { route: '/v2/keys', method: 'GET', path: '/v2/keys/a', response: /^200 .*"value":"b"/, withAuth: CLOSED },
+  { route: '/v2/keys', method: 'DELETE', path: '/v2/keys/a', response: /^200 /, withAuth: CLOSED },
   {
     route: '/v2/auth',
     method: 'GET',
