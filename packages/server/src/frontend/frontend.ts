@@ -129,7 +129,8 @@ export class Frontend {
     this.#peerGrpc = grpcServer(member.services, config, answerBudget)
     for (const listener of Object.values(listeners).flat() as Listener[]) {
       listener.onRejected = (error, client) =>
-        logger.warn('rejected connection', {
+        // A TCP probe closes its connection before the handshake.
+        logger[error === 'EOF' ? 'debug' : 'warn']('rejected connection', {
           'remote-addr': textOfAddress(client),
           subject: client.subject,
           error,
