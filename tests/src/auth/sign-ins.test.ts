@@ -4,9 +4,9 @@ import { connect } from 'node:net'
 import { test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
 import { GrpcClient } from '@etcd-ts/grpc'
-import { count, freeAfter } from '@etcd-ts/testkit'
+import { ClusterProcess, count, freeAfter } from '@etcd-ts/testkit'
 import { startPatientCluster } from '../common/cluster-faults.ts'
-import { addUser, enableAuth } from './users.ts'
+import { QUICK_PASSWORDS, addUser, enableAuth, signIn } from './users.ts'
 
 const { Authenticate } = etcdserverpb.AuthService
 const { Put } = etcdserverpb.KVService
@@ -55,3 +55,11 @@ void test(
     assert.equal((await leader.status()).raftTerm, raftTerm)
   },
 )
+
+void test('a request that is too large does not wait for a password check', async (t) => {
+  const cluster = await ClusterProcess.start(t, { size: 1, flags: [QUICK_PASSWORDS] })
+  const { grpc } = cluster.members[0]!
+  await enableAuth(grpc)
+  await assert.rejects(signIn(grpc, 'root', 'x'.repeat(1000)), /authentication failed/)
+  await assert.rejects(signIn(grpc, 'root', 'x'.repeat(20_000)), /request is too large/)
+})
