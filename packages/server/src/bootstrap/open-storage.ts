@@ -1,4 +1,5 @@
 import { join } from 'node:path'
+import { raftpb } from '@etcd-ts/api'
 import {
   type Backend,
   type BackendImporter,
@@ -25,7 +26,7 @@ import {
   type Disk,
   makeDurableDirectory,
 } from '@etcd-ts/platform'
-import { type ConfState, MemoryStorage } from '@etcd-ts/raft'
+import { type ConfState, EntryType, MemoryStorage, NO_LIMIT } from '@etcd-ts/raft'
 import { SnapshotStore, Wal, type WalOptions } from '@etcd-ts/wal'
 import { BACKEND_PENDING_BYTES_MAX } from '../quota/space-alarm.ts'
 import { ConfigError, type ServerConfig, systemFault } from '../config/index.ts'
@@ -338,7 +339,7 @@ function checkMatch(
       `the backend (${paths.db}) ends at entry ${index}, before the snapshot at ${opened.snapshotIndex}: it does not belong to this log`,
     )
   }
-  if (!isRestored(opened, consistent)) checkSameMember(backend, opened.memberId, paths)
+  if (!isRestored(opened, consistent)) checkSameCluster(backend, opened.memberId, log, paths)
   // Entries are applied after they are durable in the log, so a log that ends earlier is incomplete.
   if (index > log.lastIndex()) {
     throw new Error(
@@ -347,14 +348,28 @@ function checkMatch(
   }
 }
 
-/** Refuses a log of another member or cluster. The backend knows the members since the first entries. */
-function checkSameMember(backend: Backend, memberId: bigint, paths: DataPaths): void {
-  const id = Buffer.from(hexId(memberId))
-  const knowsOthers = backend.range('members').length > 0
-  const knowsUs = backend.get('members', id) !== undefined || backend.get('members_removed', id) !== undefined
-  if (knowsOthers && !knowsUs) {
-    throw new Error(
-      `the log in ${paths.wal} belongs to member ${hexId(memberId)}, which the backend (${paths.db}) does not know: they come from different clusters`,
-    )
+/**
+ * Rejects a log of another cluster. The backend knows this member, unless the member has joined and stopped before it applied its
+ * own addition: then it knows earlier members of the same log.
+ */
+function checkSameCluster(backend: Backend, memberId: bigint, log: MemoryStorage, paths: DataPaths): void {
+  const isKnown = (id: bigint): boolean => {
+    const key = Buffer.from(hexId(id))
+    return backend.get('members', key) !== undefined || backend.get('members_removed', key) !== undefined
   }
+  if (backend.range('members').length === 0 || isKnown(memberId) || memberIdsIn(log).some(isKnown)) return
+  throw new Error(
+    `the log in ${paths.wal} belongs to member ${hexId(memberId)}, which the backend (${paths.db}) does not know: they come from different clusters`,
+  )
+}
+
+/** The members that the snapshot and the membership changes of a log name. */
+function memberIdsIn(log: MemoryStorage): bigint[] {
+  const { voters, learners } = log.snapshot().metadata.confState
+  const entries =
+    log.lastIndex() < log.firstIndex() ? [] : log.entries(log.firstIndex(), log.lastIndex() + 1, NO_LIMIT)
+  const changed = entries
+    .filter(({ type }) => type === EntryType.EntryConfChange)
+    .map(({ data = new Uint8Array() }) => raftpb.ConfChange.decode(data).nodeId)
+  return [...voters, ...learners, ...changed]
 }
