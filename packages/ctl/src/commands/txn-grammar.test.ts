@@ -94,3 +94,11 @@ for (const { line, words } of [
 void test('a quoted word with a bad escape is refused', () => {
   assert.throws(() => splitWords('get "a\\q"'), { message: 'invalid syntax', code: 3 })
 })
+
+void test('a quote that is never closed is an error', () => {
+  assert.throws(() => splitWords("del '/my key"), {
+    message: "missing closing quote (') in: del '/my key",
+    code: 3,
+  })
+  assert.throws(() => splitWords('del "/my key'), /missing closing quote/)
+})

@@ -90,7 +90,7 @@ function readQuoted(text: string): { readonly value: string; readonly rest: stri
   return quoted && { value: quoted.value, rest: start.slice(quoted.end) }
 }
 
-const WORD = /"(?:[^"\\]|\\.)*"|'[^']*'|[^'"\t\n\f\r ][^\t\n\f\r ]*/g
+const WORD = /"(?:[^"\\]|\\.)*"|'[^']*'|[^'"\t\n\f\r ][^\t\n\f\r ]*|['"]/g
 
 /**
  * Splits an operation into words. A double-quoted word can contain Go's escapes; a single-quoted word is taken as it is.
@@ -99,6 +99,8 @@ const WORD = /"(?:[^"\\]|\\.)*"|'[^']*'|[^'"\t\n\f\r ][^\t\n\f\r ]*/g
  */
 export function splitWords(line: string): string[] {
   return (line.match(WORD) ?? []).map((word) => {
+    // etcd skips it, and so takes `del '/my key` for the range from `/my` to `key`.
+    if (word === "'" || word === '"') throw invalid(`missing closing quote (${word}) in: ${line}`)
     if (word.startsWith("'")) return word.slice(1, -1)
     if (!word.startsWith('"')) return word
     const quoted = unquotePrefix(word)
