@@ -1,27 +1,35 @@
 import type { Backend, RowEditor } from '@etcd-ts/backend'
-import { MvccStore } from '@etcd-ts/mvcc'
+import { MvccStore, type MvccStoreOptions, revisionOf } from '@etcd-ts/mvcc'
 import { systemClock, systemRandom } from '@etcd-ts/platform'
+
+/** The row of `meta` with the newest compaction that is complete. */
+const FINISHED_ROW = Buffer.from('finishedCompactRev')
 
 /**
  * Compacts the history in a copy of a database, as a member would, and resolves when the rows are removed.
  *
- * @param revision at most the newest. Nothing happens if the history is compacted that far already
+ * @param revision at most the newest. If a compaction that far has begun, it is completed
  * @returns the leases that keys are attached to, whether the database has them or not
  * @throws DamagedRowsError, BackendError
  */
 export async function compactRows(backend: Backend, revision: number): Promise<ReadonlySet<bigint>> {
   await backend.commit()
   const attached = new Set<bigint>()
+  let events!: Pick<MvccStoreOptions, 'onCompacted' | 'onFailed'>
+  const resumed = new Promise((onCompacted, onFailed) => (events = { onCompacted, onFailed }))
+  resumed.catch(() => undefined) // `compact` rejects, too
+  const finished = backend.get('meta', FINISHED_ROW)
   const store = await MvccStore.open({
+    ...events,
     backend,
     clock: systemClock,
     random: systemRandom,
     leases: { has: () => true, attach: (id) => void attached.add(id), detach: () => undefined },
     compactionPauseMs: 0,
-    onFailed: () => undefined, // `compact` rejects
   })
   try {
     if (revision > Math.max(0, store.compactedRevision)) await store.compact(BigInt(revision))
+    else if (store.compactedRevision > (finished === undefined ? -1 : revisionOf(finished))) await resumed
   } finally {
     await store.close()
   }
