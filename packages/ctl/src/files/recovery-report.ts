@@ -1,3 +1,4 @@
+import { shellWord } from '@etcd-ts/api'
 import { type Member, type RecoveryPlan, SKIPPED_REVISIONS, type Survey, hexId } from '@etcd-ts/data-dir'
 import { type Format, display } from '../output/display.ts'
 import { fieldLine } from '../output/fields.ts'
@@ -101,16 +102,16 @@ function stepsOf(cluster: NewCluster): string[] {
   const { dataDir, name, peerUrls, clientUrls, others } = cluster
   const steps = [
     `Create ${dataDir}, a new cluster with the vote of ${name} alone. Its revisions are ${SKIPPED_REVISIONS} higher, so that clients notice.`,
-    `Start ${name} with its usual flags, but with --data-dir=${dataDir} ${identityFlags(name, peerUrls)}`,
+    `Start ${name} with its usual flags, but with --data-dir=${shellWord(dataDir)} ${identityFlags(name, peerUrls)}`,
   ]
   if (others.length === 0) return steps
   const names = new Intl.ListFormat('en').format(others.map(nameOf))
   const [endpoint] = clientUrls
-  const etcdctl = endpoint === undefined ? 'etcdctl' : `etcdctl --endpoints=${endpoint}`
+  const etcdctl = endpoint === undefined ? 'etcdctl' : `etcdctl --endpoints=${shellWord(endpoint)}`
   return [
     ...steps,
     `Start ${names} with their usual flags, but with empty data directories and with\n` +
-      `     --become-voter --initial-cluster-state=existing --initial-cluster=${initialCluster(cluster)}\n` +
+      `     --become-voter --initial-cluster-state=existing --initial-cluster=${shellWord(initialCluster(cluster))}\n` +
       others
         .map((other) => `   and ${nameOf(other)} with ${identityFlags(nameOf(other), other.peerUrls)}\n`)
         .join('') +
@@ -121,7 +122,7 @@ function stepsOf(cluster: NewCluster): string[] {
 
 /** A member's usual flags need not have these: with a data directory it starts without them. */
 function identityFlags(name: string, peerUrls: readonly string[]): string {
-  return `--name=${name} --initial-advertise-peer-urls=${peerUrls.join(',')}`
+  return `--name=${shellWord(name)} --initial-advertise-peer-urls=${shellWord(peerUrls.join(','))}`
 }
 
 function nameOf({ id, name }: Member): string {
