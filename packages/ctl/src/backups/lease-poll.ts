@@ -60,8 +60,7 @@ export class LeasePoll {
 
   async #list(): Promise<{ granted: bigint[]; endedLeases: bigint[] }> {
     const { client, writer, timeoutMs, signal } = this.#keeping
-    // The snapshot that is still to come has the leases.
-    if (!writer.isComplete || this.#pollsToSkip-- > 0) return { granted: [], endedLeases: [] }
+    if (this.#pollsToSkip-- > 0) return { granted: [], endedLeases: [] }
     // Those that are saved during the request may be newer than its response.
     const saved = new Set(writer.leases)
     const { leases } = await client.lease.list({ timeoutMs, signal })
@@ -69,7 +68,8 @@ export class LeasePoll {
     const granted = leases.map(({ ID }) => ID).filter((id) => !saved.delete(id))
     // A member that lags lists too few. The leader knows.
     for (const { id } of await this.#request([...saved])) saved.delete(id)
-    return { granted, endedLeases: [...saved] }
+    // A snapshot that is still to come has the leases.
+    return { granted: writer.isComplete ? granted : [], endedLeases: [...saved] }
   }
 
   /** Returns those of the leases that exist. */
