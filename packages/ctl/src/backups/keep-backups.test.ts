@@ -1,0 +1,149 @@
+// `testdata/older-backups` was written by `snapshot save --every` when it saved neither compactions nor the ends of leases:
+//
+//   revision 2   put before      after a lease of 7200 s was granted; the snapshot follows
+//            3   put alive       with a lease of 700 s
+//            4   delete before   the backup is stopped
+//            5   put known       with the lease of 7200 s
+//            6   put unknown     with a new lease of 500 s
+//         7, 8   these two leases are revoked
+//            9   put last        the backup is started again
+import assert from 'node:assert/strict'
+import {
+  cpSync,
+  mkdirSync,
+  readFileSync,
+  readdirSync,
+  renameSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs'
+import { join } from 'node:path'
+import { type TestContext, test } from 'node:test'
+import { fileURLToPath } from 'node:url'
+import type { Client } from '@etcd-ts/client'
+import { eventually, freeAfter } from '@etcd-ts/testkit'
+import { MemoryIo } from '../testing/memory-io.ts'
+import { stateOf } from '../testing/store-model.ts'
+import { type RunningMember, WAIT_MS, Workbench, etcdutl, etcdutlWell } from '../testing/workbench.ts'
+import { keepBackups } from './keep-backups.ts'
+
+const older = fileURLToPath(new URL('../../testdata/older-backups', import.meta.url))
+/** What the member had at revision 9. */
+const HASH = 1307008408
+
+async function restore(
+  t: TestContext,
+  ...args: readonly string[]
+): Promise<RunningMember & { stderr: string }> {
+  const bench = new Workbench(t)
+  const dataDir = bench.path('restored')
+  const { stderr } = await etcdutlWell(
+    'snapshot',
+    'restore',
+    ...args,
+    `--data-dir=${dataDir}`,
+    ...(await bench.restoreFlags()),
+  )
+  return { ...(await bench.start({ dataDir })), stderr }
+}
+
+/** Keeps backups, without further snapshots if the directory has one. */
+function keep(
+  t: TestContext,
+  client: Client,
+  folder: string,
+): { io: MemoryIo; saved: (revision: number) => Promise<unknown> } {
+  const io = new MemoryIo()
+  const stop = new AbortController()
+  const times = { timeoutMs: WAIT_MS, everyMs: Date.now() - 1, keepMs: Infinity }
+  const done = keepBackups({ ...times, client, folder, metricsFile: '', io, signal: stop.signal })
+  freeAfter(t, () => {
+    stop.abort()
+    return done
+  })
+  const has = async (revision: number): Promise<true | undefined> =>
+    (await etcdutl('snapshot', 'status', folder)).stdout.includes(` to ${revision} `) || undefined
+  return {
+    io,
+    saved: (revision) =>
+      Promise.race([done, eventually(`revision ${revision}`, WAIT_MS, () => has(revision))]),
+  }
+}
+
+function copyOfOlder(t: TestContext): string {
+  const folder = new Workbench(t).path('backups')
+  cpSync(older, folder, { recursive: true })
+  return folder
+}
+
+void test('backups of the older form restore the whole history, and the backup continues in them', async (t) => {
+  const folder = copyOfOlder(t)
+  const { client, endpoint } = await restore(t, folder)
+  const { hash, header } = await client.maintenance.hashKv(endpoint, 0n)
+  assert.equal(hash, HASH)
+  // The id of a cluster depends on its ports.
+  for (const name of readdirSync(folder).filter((name) => name.endsWith('.changes'))) {
+    const bytes = readFileSync(join(folder, name))
+    bytes.writeBigUInt64LE(header!.clusterId, 8)
+    writeFileSync(join(folder, name), bytes)
+  }
+
+  const { io, saved } = keep(t, client, folder)
+  await client.kv.put({ key: Buffer.from('new') })
+  await saved(10)
+  assert.equal(io.stdout + io.stderr, '')
+  const { keys } = await stateOf((await restore(t, folder)).client)
+  assert.deepEqual([...keys.keys()], ['alive', 'last', 'new'])
+})
+
+void test('leases in backups of the older form keep their TTL, and one whose TTL is unknown is named', async (t) => {
+  const { client, stderr } = await restore(t, older, '--rev=6')
+  const { keys, leases } = await stateOf(client)
+  const ttls = Object.fromEntries([...keys].map(([key, { lease }]) => [key, leases.get(lease)]))
+  assert.deepEqual(ttls, { alive: 700n, known: 7200n, unknown: 3600n })
+  assert.match(stderr, /"level":"warn".*"leases":\["0adea2b093c86210"\]/)
+})
+
+void test('a restore warns of changes that it cannot reach', async (t) => {
+  const folder = copyOfOlder(t)
+  truncateSync(join(folder, '20261226T042009.271Z-2.changes'), 30)
+  const { stderr } = await restore(t, folder)
+  assert.match(stderr, /"level":"warn".*"first-missing-revision":3,"last-saved-revision":9/)
+})
+
+void test('a start completes an interrupted move of the earlier history', async (t) => {
+  const folder = copyOfOlder(t)
+  const snapshot = '20261226T042008.845Z-2.db'
+  mkdirSync(join(folder, 'history.unfinished'))
+  renameSync(join(folder, snapshot), join(folder, 'history.unfinished', snapshot))
+  const bench = new Workbench(t)
+  await keep(t, (await bench.start({ dataDir: bench.path('data') })).client, folder).saved(1)
+  const [earlier = ''] = readdirSync(folder).filter((name) => name.startsWith('history'))
+  assert.deepEqual(readdirSync(join(folder, earlier)), readdirSync(older))
+  const { stderr } = await etcdutl(
+    'snapshot',
+    'restore',
+    folder,
+    '--rev=5',
+    `--data-dir=${bench.path('none')}`,
+    ...(await bench.restoreFlags()),
+  )
+  assert.ok(stderr.includes(`before the cluster was restored are in ${folder}/${earlier}`), stderr)
+})
+
+void test('an alarm of the snapshot does not come back with later writes', async (t) => {
+  const bench = new Workbench(t)
+  const dataDir = bench.path('data')
+  const put = { key: Buffer.from('key') }
+  await bench.withMember({ dataDir, quotaBackendBytes: 1 }, ({ client }) =>
+    assert.rejects(client.kv.put(put), /space exceeded/),
+  )
+  const { client } = await bench.start({ dataDir })
+  const folder = bench.path('backups')
+  const { saved } = keep(t, client, folder)
+  await saved(1)
+  assert.equal((await client.maintenance.disarmAll()).alarms.length, 1)
+  await client.kv.put(put)
+  await saved(2)
+  await (await restore(t, folder)).client.kv.put(put)
+})

@@ -1,0 +1,438 @@
+/**
+ * One random history of a member under a continuous backup, with outages of the backup and restores of the cluster. Afterwards,
+ * states from the backups are compared with the model.
+ *
+ * The history has epochs. Each ends when the backup has caught up and polled, so that it knows the whole state.
+ */
+import assert from 'node:assert/strict'
+import { existsSync, readFileSync, readdirSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { Client } from '@etcd-ts/client'
+import { ClientLink, type Scope, SeededRandom, eventually, freeAfter, trace } from '@etcd-ts/testkit'
+import { keepBackups } from '../backups/keep-backups.ts'
+import { BackupReader, type Restored } from './backup-reader.ts'
+import { MemoryIo } from './memory-io.ts'
+import { EMPTY, type State, type Write, Writes, difference, stateOf } from './store-model.ts'
+import { type RunningMember, WAIT_MS, Workbench, etcdutl, etcdutlWell } from './workbench.ts'
+
+/** What happens in the epochs of each history, in a random order: whether the backup is stopped or cut off, and the cluster restored. */
+const EPOCHS = [
+  { outage: 'none', restoreChance: 0 },
+  { outage: 'stop', restoreChance: 0.3 },
+  { outage: 'network', restoreChance: 0 },
+  { outage: 'network', restoreChance: 1 },
+] as const
+const REVISIONS_PER_EPOCH = 6
+const UNKNOWN_TTL = 3600n
+/** What the pages of a new file may take beyond those of the cluster. */
+const SIZE_SLACK_BYTES = 64 * 1024
+const NEW_HISTORY = /a new history starts/
+const GAP = /compacted before they could be saved/
+
+interface Epoch {
+  /** From the state before its first write on. */
+  readonly states: State[]
+  /** The cluster's compaction in each of them. */
+  readonly compactions: number[]
+  /** Counts the restores of the cluster. */
+  readonly history: number
+  /** Whether the backup must have all of it. */
+  isSaved: boolean
+  /** A time at which the cluster and the backup had the last state. */
+  endMs?: number
+}
+
+export async function runBackupHistory(scope: Scope, seed: number): Promise<void> {
+  const run = new BackupRun(scope, seed)
+  await run.live()
+  await run.check()
+}
+
+class BackupRun {
+  readonly #random: SeededRandom
+  readonly #bench: Workbench
+  readonly #writes: Writes
+  readonly #reader: BackupReader
+  readonly #beganMs = Date.now()
+  readonly #metricsFile: string
+  readonly #io = new MemoryIo()
+  readonly #epochs: Epoch[] = []
+  /** The last one is in use. */
+  readonly #folders: string[]
+  #clientUrl = ''
+  #peerUrl = ''
+  #restoreFlags: readonly string[] = []
+  #member!: RunningMember
+  #link!: ClientLink
+  #keeper: { stop(): Promise<void>; failure?: Error } | undefined
+  #sizeBytesMax = 0
+
+  constructor(scope: Scope, seed: number) {
+    this.#random = new SeededRandom(seed)
+    this.#bench = new Workbench(scope)
+    this.#writes = new Writes(this.#random.fork())
+    this.#reader = new BackupReader(this.#bench)
+    this.#metricsFile = this.#bench.path('metrics')
+    this.#folders = [this.#bench.path('backups')]
+  }
+
+  get #epoch(): Epoch {
+    return this.#epochs.at(-1)!
+  }
+
+  get #state(): State {
+    return this.#epoch.states.at(-1)!
+  }
+
+  get #folder(): string {
+    return this.#folders.at(-1)!
+  }
+
+  // ---- the history
+
+  async live(): Promise<void> {
+    const bench = this.#bench
+    const random = this.#random
+    this.#clientUrl = await bench.url()
+    this.#peerUrl = await bench.url()
+    this.#restoreFlags = await bench.restoreFlags(this.#peerUrl)
+    await this.#startMember(bench.path('data'))
+    this.#link = await ClientLink.start(bench.scope, Number(new URL(this.#clientUrl).port))
+    freeAfter(bench.scope, () => this.#keeper?.stop())
+    this.#epochs.push({ states: [EMPTY], compactions: [0], history: 0, isSaved: false })
+    await this.#writeSome(0.2)
+    await this.#catchUp()
+    for (const left = [...EPOCHS]; left.length > 0;) {
+      const logFrom = this.#io.stderr.length
+      const { outage, restoreChance } = left.splice(random.below(left.length), 1)[0]!
+      const isRestore = random.chance(restoreChance)
+      trace?.(`outage: ${outage}`)
+      if (outage === 'stop') await this.#stopKeeper()
+      if (outage === 'network') {
+        this.#link.stall()
+        this.#link.cut()
+      }
+      if (isRestore) await this.#restoreCluster(logFrom)
+      else {
+        const epoch = this.#epoch
+        await this.#writeSome(outage === 'none' ? 1 : 0.25)
+        await this.#catchUp()
+        const log = this.#io.stderr.slice(logFrom)
+        assert.ok(
+          !NEW_HISTORY.test(log),
+          'the backup reports a new history, but the cluster was not restored',
+        )
+        epoch.isSaved = !GAP.test(log)
+        const mayHaveGap = epoch.compactions.at(-1)! >= epoch.states[0]!.revision
+        assert.ok(epoch.isSaved || mayHaveGap, 'the backup reports a gap, but no change was compacted')
+      }
+    }
+    await this.#stopKeeper()
+  }
+
+  async #startMember(dataDir: string): Promise<void> {
+    const urls = { listenClientUrls: [this.#clientUrl], listenPeerUrls: [this.#peerUrl] }
+    this.#member = await this.#bench.start({ dataDir, ...urls })
+  }
+
+  /** @param compactionChance that there are any compactions, which can hide other faults behind a gap */
+  async #writeSome(compactionChance: number): Promise<void> {
+    const random = this.#random
+    const weight = random.chance(compactionChance) ? 3 : 0
+    for (let i = random.between(6, 16); i > 0; i--) {
+      const kind = random.weighted([
+        [30, 'small'],
+        [1, 'large'],
+        [weight, 'compact'],
+        [weight, 'churn'],
+      ] as const)
+      if (kind === 'compact') await this.#compact(random.between(1, this.#state.revision))
+      else if (kind !== 'churn') await this.#write(this.#writes[kind](this.#state))
+      else {
+        for (let round = 0; round < 12; round++) {
+          await this.#write(this.#writes.bulky(this.#state))
+          if (round % 2 === 1) await this.#compact(this.#state.revision)
+        }
+      }
+    }
+  }
+
+  async #write(write: Write): Promise<void> {
+    trace?.(`${write.name}: revision ${write.after.revision}`)
+    await write.send(this.#member.client)
+    this.#note(write.after, this.#epoch.compactions.at(-1)!)
+  }
+
+  async #compact(revision: number): Promise<void> {
+    if (revision <= this.#epoch.compactions.at(-1)!) return
+    trace?.(`compact ${revision}`)
+    await this.#member.client.kv.compact({ revision: BigInt(revision), physical: true })
+    this.#note(this.#state, revision)
+  }
+
+  #note(state: State, compacted: number): void {
+    this.#epoch.states.push(state)
+    this.#epoch.compactions.push(compacted)
+  }
+
+  /** Restores the cluster from the backups, which do not see it until it has a history of its own. */
+  async #restoreCluster(logFrom: number): Promise<void> {
+    const random = this.#random
+    const old = this.#state
+    await this.#member.close()
+    const { firstRevision } = await statusOf(this.#folder)
+    const dataDir = this.#bench.path('data')
+    const bump = random.chance(0.15) ? 1000 : 0
+    const flags = [
+      `--data-dir=${dataDir}`,
+      ...this.#restoreFlags,
+      ...(random.chance(0.2) ? [`--initial-cluster-token=${this.#epochs.length}`] : []),
+      ...(bump > 0 ? [`--bump-revision=${bump}`, '--mark-compacted'] : []),
+    ]
+    const revision = random.between(Math.max(firstRevision, old.revision - 4), old.revision)
+    const { code } = await etcdutl('snapshot', 'restore', this.#folder, `--rev=${revision}`, ...flags)
+    if (code !== 0) await etcdutlWell('snapshot', 'restore', this.#folder, ...flags)
+    await this.#startMember(dataDir)
+    const { state, compacted } = await this.#read(this.#member)
+    trace?.(`restored revision ${state.revision}, of ${old.revision}`)
+    const epoch = {
+      states: [state],
+      compactions: [compacted],
+      history: this.#epoch.history + 1,
+      isSaved: false,
+    }
+    this.#epochs.push(epoch)
+    await this.#writeSome(0.2)
+    const wasRefused = await this.#catchUp(true)
+    const log = this.#io.stderr.slice(logFrom)
+    const again = epoch.states.find((each) => each.revision === old.revision)
+    const isSame = bump === 0 && again !== undefined && difference(again.keys, old.keys) === undefined
+    const isCompacted = epoch.compactions.at(-1)! >= old.revision && GAP.test(log)
+    assert.ok(
+      isSame || isCompacted || wasRefused || NEW_HISTORY.test(log),
+      `the cluster went back from revision ${old.revision} to ${state.revision}, and the backup does not say so`,
+    )
+  }
+
+  #startKeeper(): void {
+    const client = Client.create({ endpoints: [this.#link.endpoint] })
+    const stop = new AbortController()
+    const done = keepBackups({
+      client,
+      timeoutMs: WAIT_MS,
+      folder: this.#folder,
+      // Another snapshot is then soon due.
+      everyMs: this.#epochs.length > 1 && this.#random.chance(0.3) ? Date.now() - this.#beganMs : 3_600_000,
+      keepMs: Infinity,
+      pollEveryMs: 60,
+      metricsFile: this.#metricsFile,
+      io: this.#io,
+      signal: stop.signal,
+    }).catch((error: Error) => (keeper.failure = error))
+    const keeper: { stop(): Promise<void>; failure?: Error } = {
+      async stop() {
+        stop.abort()
+        await done
+        client.close()
+      },
+    }
+    this.#keeper = keeper
+  }
+
+  async #stopKeeper(): Promise<void> {
+    await this.#keeper?.stop()
+    assert.ifError(this.#keeper?.failure)
+    this.#keeper = undefined
+  }
+
+  /** Ends the outage and the epoch. @returns whether the backup has refused its directory, so that another one is in use now */
+  async #catchUp(mayRefuse = false): Promise<boolean> {
+    const isStart = this.#keeper === undefined
+    if (isStart) this.#startKeeper()
+    this.#link.heal()
+    try {
+      // The first poll may have begun before the snapshot.
+      await this.#polled()
+      await this.#polled()
+    } catch (error) {
+      if (!isStart || !mayRefuse || !/before it was restored/.test(String(error))) throw error
+      await this.#keeper?.stop()
+      this.#keeper = undefined
+      this.#folders.push(this.#bench.path('backups'))
+      await this.#catchUp()
+      return true
+    }
+    const epoch = this.#epoch
+    epoch.endMs = Date.now()
+    await this.#polled()
+    const { revision } = await statusOf(this.#folder)
+    assert.equal(
+      revision,
+      this.#state.revision,
+      `status reports revision ${revision} of ${this.#state.revision}`,
+    )
+    const { dbSize } = await this.#member.client.maintenance.status(this.#member.endpoint)
+    this.#sizeBytesMax = Math.max(this.#sizeBytesMax, dbSize)
+    const { states, compactions, history } = epoch
+    this.#epochs.push({
+      states: states.slice(-1),
+      compactions: compactions.slice(-1),
+      history,
+      isSaved: false,
+    })
+    return false
+  }
+
+  /** Resolves when the backup reports that it has everything up to now. */
+  async #polled(): Promise<void> {
+    const nowMs = Date.now()
+    await eventually('the backup to catch up', WAIT_MS, () => {
+      assert.ifError(this.#keeper?.failure)
+      const text = existsSync(this.#metricsFile) ? readFileSync(this.#metricsFile, 'utf8') : ''
+      const seconds = Number(/^etcd_backup_restorable_timestamp_seconds (\S+)$/m.exec(text)?.[1])
+      return Promise.resolve(seconds * 1000 > nowMs + 1 || undefined)
+    })
+  }
+
+  // ---- the comparison
+
+  async check(): Promise<void> {
+    const random = this.#random
+    const ended = this.#epochs.filter(({ endMs }) => endMs !== undefined)
+    const dataDir = this.#bench.path('restored')
+    const { stderr } = await etcdutlWell(
+      'snapshot',
+      'restore',
+      this.#folder,
+      `--data-dir=${dataDir}`,
+      ...this.#restoreFlags,
+    )
+    const newest = await this.#bench.withMember({ dataDir }, (member) => this.#read(member))
+    this.#assertAtEnd({ ...newest, stderr }, ended.at(-1)!, 'the newest backup')
+
+    for (const [i, epoch] of ended.entries()) {
+      const found = await this.#readAll({ timeMs: epoch.endMs! })
+      assert.equal(found.length, 1, `${found.length} directories have the end of epoch ${i}`)
+      this.#assertAtEnd(found[0]!, epoch, `the backup at the end of epoch ${i}`)
+      const revisions = Array.from({ length: REVISIONS_PER_EPOCH }, () => random.pick(epoch.states).revision)
+      for (const revision of new Set(revisions)) await this.#checkRevision(epoch, revision)
+    }
+    await this.#checkCorruption()
+  }
+
+  /** With a corrupt file of changes, the newest backup is still a state of the cluster, at the revision that `status` reports. */
+  async #checkCorruption(): Promise<void> {
+    const name = this.#random.pick(readdirSync(this.#folder).filter((name) => name.endsWith('.changes')))
+    const bytes = readFileSync(join(this.#folder, name))
+    bytes[this.#random.below(bytes.length)]! ^= 0xff
+    writeFileSync(join(this.#folder, name), bytes)
+    const { state } = (await this.#reader.read(this.#folder, {}))!
+    const { revision } = await statusOf(this.#folder)
+    const isKnown = this.#epochs.some(({ states }) =>
+      states.some((each) => each.revision === revision && difference(state.keys, each.keys) === undefined),
+    )
+    assert.ok(
+      isKnown && state.revision === revision,
+      `after corruption, revision ${revision} is of no history`,
+    )
+  }
+
+  #assertAtEnd(restored: Restored, epoch: Epoch, what: string): void {
+    const { state, compacted } = restored
+    const model = epoch.states.at(-1)!
+    assert.equal(
+      state.revision,
+      model.revision,
+      `${what} has revision ${state.revision}, not ${model.revision}`,
+    )
+    const used = new Set([...model.keys.values()].map(({ lease }) => lease))
+    // Nothing tells the backup that the id of a lease without keys was granted again.
+    const isVague = (id: bigint): boolean => !used.has(id) && this.#writes.ttls.get(id)!.length > 1
+    const known = (leases: State['leases']): Map<bigint, unknown> =>
+      new Map([...leases].map(([id, ttl]) => [id, isVague(id) || ttl]))
+    const fault = difference(state.keys, model.keys) ?? difference(known(state.leases), known(model.leases))
+    assert.ok(fault === undefined, `${what}: ${fault}`)
+    this.#assertFits(restored, what)
+    const expected = epoch.compactions.at(-1)!
+    // A compaction at revision 1 changes nothing.
+    assert.equal(
+      Math.max(compacted, 1),
+      Math.max(expected, 1),
+      `${what} is compacted at ${compacted}, not ${expected}`,
+    )
+  }
+
+  #assertFits({ sizeBytes }: Restored, what: string): void {
+    const limit = this.#sizeBytesMax
+    assert.ok(
+      sizeBytes <= limit + SIZE_SLACK_BYTES,
+      `${what} has ${sizeBytes} bytes, the cluster at most ${limit}`,
+    )
+  }
+
+  /** Whatever a directory returns for a revision is the state of one history; that of `epoch` must be there if it was saved. */
+  async #checkRevision(epoch: Epoch, revision: number): Promise<void> {
+    const what = `revision ${revision}`
+    const epochs = this.#epochs.filter(({ states }) => states.some((state) => state.revision === revision))
+    const stateIn = ({ states }: Epoch): State => states.find((state) => state.revision === revision)!
+    let isFound = false
+    for (const restored of await this.#readAll({ revision })) {
+      const { state } = restored
+      assert.equal(state.revision, revision, `${what} comes back as ${state.revision}`)
+      const alike = epochs.filter((each) => difference(state.keys, stateIn(each).keys) === undefined)
+      assert.ok(alike.length > 0, `${what} is of no history: ${difference(state.keys, stateIn(epoch).keys)}`)
+      isFound ||= alike.includes(epoch)
+      this.#assertLeases(restored, alike, what)
+      if (!alike.every(({ isSaved }) => isSaved)) continue
+      this.#assertFits(restored, what)
+      const least = Math.min(...alike.map((each) => each.compactions[each.states.indexOf(stateIn(each))]!))
+      const most = Math.max(...alike.map(({ compactions }) => compactions.at(-1)!))
+      const compacted = Math.max(restored.compacted, 1)
+      const text = `${what} is compacted at ${compacted}, the cluster between ${least} and ${most}`
+      assert.ok(compacted >= least && compacted <= Math.max(most, 1), text)
+    }
+    assert.ok(isFound || !epoch.isSaved, `${what} is missing, and the backup has not reported a gap`)
+  }
+
+  /** Leases with keys are exact. Those without are as they were at some time of the epochs that have the revision. */
+  #assertLeases({ state, stderr }: Restored, epochs: readonly Epoch[], what: string): void {
+    const states = epochs.flatMap((epoch) => epoch.states)
+    const used = [...state.keys.values()].map(({ lease }) => lease).filter((id) => id !== 0n)
+    const lasting = [...states[0]!.leases.keys()].filter((id) => states.every(({ leases }) => leases.has(id)))
+    for (const id of [...used, ...lasting]) assert.ok(state.leases.has(id), `${what} lacks lease ${id}`)
+    for (const [id, ttl] of state.leases) {
+      const having = states.filter(({ leases }) => leases.has(id))
+      assert.ok(having.length > 0, `${what} has lease ${id}, which did not exist`)
+      const ttls = this.#writes.ttls.get(id)!
+      const isNamed = stderr.includes(`"${id.toString(16).padStart(16, '0')}"`)
+      if (isNamed) {
+        const wasPolled = ttls.length === 1 && epochs.every(({ states }) => states[0]!.leases.has(id))
+        assert.ok(ttl === UNKNOWN_TTL && !wasPolled, `${what}: lease ${id} is reported as unknown`)
+      } else {
+        const isRight = ttls.includes(ttl) || having.some(({ leases }) => leases.get(id) === ttl)
+        assert.ok(isRight, `${what}: lease ${id} of ${ttls.join(' or ')} s comes back with ${ttl} s`)
+      }
+    }
+  }
+
+  async #readAll(target: { revision?: number; timeMs?: number }): Promise<Restored[]> {
+    const directories = this.#folders.flatMap((folder) => [
+      folder,
+      ...readdirSync(folder).flatMap((name) => (name.startsWith('history-') ? join(folder, name) : [])),
+    ])
+    const found = []
+    for (const directory of directories) found.push(await this.#reader.read(directory, target))
+    return found.filter((restored) => restored !== undefined)
+  }
+
+  async #read({ client, endpoint }: RunningMember): Promise<Omit<Restored, 'stderr'>> {
+    const { dbSize } = await client.maintenance.status(endpoint)
+    const { compactRevision } = await client.maintenance.hashKv(endpoint, 0n)
+    return { state: await stateOf(client), sizeBytes: dbSize, compacted: Math.max(compactRevision, 0) }
+  }
+}
+
+async function statusOf(folder: string): Promise<{ revision: number; firstRevision: number }> {
+  const { stdout } = await etcdutlWell('snapshot', 'status', folder, '-w', 'json')
+  return JSON.parse(stdout) as { revision: number; firstRevision: number }
+}
