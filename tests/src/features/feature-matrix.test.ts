@@ -123,10 +123,8 @@ async function checkRejections(world: World, wiresOf: (method: ServiceMethod) =>
       const users = world
         .newAuditLines()
         ?.filter(({ result }) => result !== 'ok')
-        .map(({ user }) => user)
-      const expected = rejected.map((caller) =>
-        caller === 'nobody' || caller === 'forger' ? undefined : caller,
-      )
+        .map(({ user = '' }) => user)
+      const expected = rejected.map((caller) => (caller === 'nobody' || caller === 'forger' ? '' : caller))
       if (users !== undefined)
         assert.deepEqual(users.toSorted(), expected.toSorted(), `audit of ${method.path} by ${wire.name}`)
     }
