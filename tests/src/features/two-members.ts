@@ -1,5 +1,5 @@
 // The cluster that several cases of the feature matrix share.
-import { readFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { etcdserverpb } from '@etcd-ts/api'
 import { type ClusterMember, ClusterProcess, type Scope, makeTempDir, reservePort } from '@etcd-ts/testkit'
@@ -65,7 +65,7 @@ export class TwoMembers {
   static async start(scope: Scope, tokens: string, auditAtLearner: Features['audit']): Promise<TwoMembers> {
     const jwt = `--auth-token=jwt,sign-method=HS256,priv-key=${nameless.keyFile},ttl=1h`
     const flags = [...FLAGS, tokens === 'jwt' ? jwt : '--auth-token-ttl=3600']
-    const cluster = await ClusterProcess.create(scope, { size: 1, flags })
+    const cluster = await ClusterProcess.create(scope, { size: 1, flags, env: withoutOptimizer(scope) })
     const auditPath = join(makeTempDir(scope, 'audit'), 'audit.json')
     const flagsFor = (isAudited: boolean): string[] => (isAudited ? [`--audit-file=${auditPath}`] : [])
     const first = await startListening(scope, cluster.members[0]!, flagsFor(auditAtLearner === 'off'))
@@ -106,6 +106,14 @@ export class TwoMembers {
     const lines = bytes.toString().split('\n').slice(0, -1)
     return lines.map((line) => JSON.parse(line) as AuditLine)
   }
+}
+
+/** These members run each function too seldom to repay optimizing it, which would take a quarter of their CPU time. */
+function withoutOptimizer(scope: Scope): Record<string, string> {
+  const preload = join(makeTempDir(scope, 'preload'), 'no-optimizer.cjs')
+  // Not before the program is loaded: its cached code is valid only for the usual flags.
+  writeFileSync(preload, "setImmediate(() => require('node:v8').setFlagsFromString('--no-turbofan'))")
+  return { NODE_OPTIONS: `--require ${JSON.stringify(preload)}` }
 }
 
 async function startListening(
