@@ -107,6 +107,12 @@ void test('localhost can be listed beside one of its addresses', { skip }, async
   await assertServes(host, BOTH, '2379/health', '2380/version', '2381/metrics')
 })
 
+void test('link-local and IPv4-mapped addresses of localhost do not stop a member', { skip }, async (t) => {
+  const host = await makeHost(t, `${V4}${V6}fe80::1 localhost\n::ffff:127.0.0.1 localhost\n`)
+  await startMember(host)
+  await assertServes(host, BOTH, '2379/health')
+})
+
 void test('proxies listen on every address of a name, and find a member on any', { skip }, async (t) => {
   const host = await makeHost(t)
   await startMember(

@@ -10,8 +10,14 @@ const BACKLOG = 4096
 /** How often the system may choose a port that is in use at another address of the same name. */
 const PORT_CHOICES_MAX = 10
 
-/** Errors for an address that the machine does not have, such as ::1 where IPv6 is off. */
-const ABSENT: ReadonlySet<string> = new Set(['EADDRNOTAVAIL', 'EAFNOSUPPORT', 'EPROTONOSUPPORT'])
+/**
+ * Errors for an address that the machine does not have, such as ::1 where IPv6 is off. EINVAL is for a link-local address, which
+ * `lookup` returns without its interface.
+ */
+const ABSENT: ReadonlySet<string> = new Set(['EADDRNOTAVAIL', 'EAFNOSUPPORT', 'EPROTONOSUPPORT', 'EINVAL'])
+
+/** The prefix that makes an IPv6 address another spelling of an IPv4 address. */
+const IPV4_MAPPED = /^::ffff:(?=\d+\.)/
 
 const REASONS: Readonly<Record<string, string>> = {
   EADDRINUSE: 'bind: address already in use',
@@ -57,7 +63,7 @@ async function addressesOf(
   others: readonly EndpointUrl[],
 ): Promise<string[]> {
   if (hostname === '' || isIP(hostname) !== 0) return [hostname]
-  const found = (await lookup(hostname, { all: true })).map(({ address }) => address)
+  const found = (await lookup(hostname, { all: true })).map(({ address }) => address.replace(IPV4_MAPPED, ''))
   // etcdctl dials this address by default, and some resolvers return only the first matching line of the hosts file.
   const addresses = [...new Set(hostname === 'localhost' ? ['127.0.0.1', ...found] : found)]
   const taken = others.filter((other) => port !== 0 && other.port === port).map((other) => other.hostname)
