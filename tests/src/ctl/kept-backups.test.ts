@@ -1,6 +1,6 @@
 // `etcdctl snapshot save --every`: a folder of backups, and what can be restored from it.
 import assert from 'node:assert/strict'
-import { readdirSync, renameSync, writeFileSync } from 'node:fs'
+import { existsSync, readdirSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
@@ -143,6 +143,18 @@ for (const { title, program, skip } of [
     assert.equal(await second.end('SIGTERM'), 0, second.stderr)
   })
 }
+
+void test('snapshots and compactions cause no warnings', async (t) => {
+  const world = await World.start(t)
+  await world.put('a', '1')
+  await world.client.call(KVService.Compact, { revision: BigInt(await world.put('a', '2')) })
+  const metrics = join(makeTempDir(t, 'metrics'), 'etcd.prom')
+  const keeper = world.keep(`--metrics-file=${metrics}`, '--command-timeout=60s', '--dial-timeout=60s')
+  await keeper.printed('Snapshot saved at')
+  await eventually('the first poll', SOON_MS, () => Promise.resolve(existsSync(metrics) || undefined))
+  assert.equal(await keeper.end('SIGTERM'), 0)
+  assert.equal(keeper.stderr, '')
+})
 
 void test('a member that is away, or that is a learner, leaves the snapshot to the next one', async (t) => {
   const cluster = await ClusterProcess.start(t, { size: 1 })

@@ -89,7 +89,8 @@ async function keep(invocation: Invocation, folder: string): Promise<void> {
   }
   const { keepBackups } = await import('../../backups/keep-backups.ts')
   const session = await openSession(invocation)
-  const client = await session.connect()
+  // Some requests are meant to fail, such as reads that look for the last compaction. The backup logs real failures itself.
+  const client = await session.connect(session.endpoints, { warns: false })
   try {
     await keepBackups({
       client,
