@@ -170,6 +170,13 @@ void test('a single member goes on where a newer release has stopped', async (co
   assert.equal(world.cluster.version, '3.7.0')
 })
 
+void test('so does a member that forces a new cluster, before it has applied the removals', async (context) => {
+  const world = await World.open(context, { serverVersion: '3.5.33', isForcedNew: true })
+  three(world)
+  world.put('/0/version', '3.7.0')
+  assert.equal(world.cluster.version, '3.7.0')
+})
+
 void test('a downgrade is kept in the backend, and rules out members of another release', async (context) => {
   const world = await World.open(context)
   world.propose({ downgradeInfoSet: { enabled: true, ver: '3.4.0' } })

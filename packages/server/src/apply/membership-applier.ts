@@ -24,6 +24,8 @@ export interface MembershipApplierParts {
   readonly backend: Backend
   /** This program's own release, `X.Y.Z`. */
   readonly serverVersion: string
+  /** Whether this start has made the log end with the removal of all other members. */
+  readonly isForcedNew: boolean
   readonly versionGate: Pick<VersionGate, 'set'>
   /** The connections to the other members. A restart repeats the changes since the snapshot. */
   readonly transport: Pick<PeerTransport, 'addPeer' | 'updatePeer' | 'removePeer'>
@@ -153,7 +155,7 @@ export class MembershipApplier {
 
   /** A member of a release that the cluster's version excludes must stop, before it does harm. */
   #checkVersions(clusterVersion: string | undefined): void {
-    const { cluster, serverVersion } = this.#parts
+    const { cluster, serverVersion, isForcedNew } = this.#parts
     const own = knownVersion(serverVersion)
     const { enabled, targetVersion } = cluster.downgrade
     if (enabled && targetVersion !== '') {
@@ -165,7 +167,7 @@ export class MembershipApplier {
     const determined = clusterVersion === undefined ? undefined : parseVersion(clusterVersion)
     if (determined === undefined || compareMinors(own, determined) >= 0) return
     // A single member of a newer release, taken over: nobody else can need that version, and the leader lowers it.
-    if (cluster.members().length === 1) return
+    if (cluster.members().length === 1 || isForcedNew) return
     throw new Error(
       `invalid downgrade; server version is lower than determined cluster version (current-server-version ${serverVersion}, determined-cluster-version ${shortVersion(clusterVersion ?? '')})`,
     )

@@ -113,7 +113,8 @@ export function assembleParts(world: MemberPorts, restored: RestoredState) {
   const spaceAlarm = new SpaceAlarm({ ...member, quota })
   const duties = { leaseExpiry, versionMonitor, versionGate, spaceAlarm }
   const slowApplies = new SlowApplies({ ...member, sizeOf: answerSize })
-  const applier = new Applier({ ...member, ...duties, alarms, quota, slowApplies })
+  const isForcedNew = config.forceNewCluster && storage.isRestart
+  const applier = new Applier({ ...member, ...duties, alarms, quota, slowApplies, isForcedNew })
   const watches = new WatchHub({ ...member, onFailed: (error) => tasks.fail(error) })
   const state = { ...member, versionGate, alarms, applier, watches }
   const snapshots = new Snapshots(state)

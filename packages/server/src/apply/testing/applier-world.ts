@@ -63,6 +63,7 @@ export class World {
     store: MvccStore,
     cluster: Cluster,
     serverVersion: string,
+    isForcedNew: boolean,
   ) {
     this.backend = backend
     this.lessor = lessor
@@ -78,6 +79,7 @@ export class World {
       memberId: 1n,
       cluster,
       serverVersion,
+      isForcedNew,
       store,
       lessor,
       backend,
@@ -112,7 +114,12 @@ export class World {
 
   static async open(
     context: TestContext,
-    options: { serverVersion?: string; cluster?: Cluster; prepare?: (backend: Backend) => void } = {},
+    options: {
+      serverVersion?: string
+      isForcedNew?: boolean
+      cluster?: Cluster
+      prepare?: (backend: Backend) => void
+    } = {},
   ): Promise<World> {
     const folder = makeTempDir(context, 'applier')
     const backend = openLmdbBackend({ path: join(folder, 'db'), clock: systemClock, onWriteFailed: rethrow })
@@ -135,6 +142,7 @@ export class World {
       store,
       options.cluster ?? new Cluster(7n),
       options.serverVersion ?? '3.5.33',
+      options.isForcedNew ?? false,
     )
   }
 
