@@ -12,6 +12,11 @@ import type { Turns } from './turns.ts'
 const REMEMBERED_HASHES_MAX = 10
 /** How often a compaction looks whether the reads that it waits for have ended. */
 const LOOK_AGAIN_MS = 10
+/**
+ * A compaction waits for watchers for this long after its request at most. If they cannot keep up with the writes, each
+ * compaction would otherwise wait longer than the last, until the database is full.
+ */
+export const WATCHER_WAIT_MS_MAX = 60_000
 
 /** The compactions of a store, which run in the background, one after the other. */
 export class Compactions {
@@ -29,7 +34,7 @@ export class Compactions {
   #hashes: HashKvResult[] = []
   /** Revisions below this one cannot be read; -1 before the first compaction. */
   revision = -1
-  /** The newest compaction that has begun to remove rows, or -1. It is below `revision` while compactions wait for readers. */
+  /** No read of the history may begin below this revision, or -1. It is below `revision` while compactions wait for readers. */
   retainedRevision = -1
 
   constructor(options: MvccStoreOptions, turns: Turns, longReads: LongReads) {
@@ -89,11 +94,15 @@ export class Compactions {
     const { clock, compactionBatchRows, compactionPauseMs } = this.#options
     const signal = this.#signal
     const rows = this.#rows
+    const overdueMs = clock.monotonicMs() + WATCHER_WAIT_MS_MAX
     const done = this.#last.then(async () => {
-      while (this.#longReads.hasAnyBelow(revision))
-        if (!(await clock.sleep(LOOK_AGAIN_MS, signal))) throw new CompactionStopped()
-      if (signal.aborted) throw new CompactionStopped()
-      this.retainedRevision = revision
+      for (;;) {
+        if (signal.aborted) throw new CompactionStopped()
+        const isHeld = this.#longReads.hasAnyBelow(revision)
+        if (!isHeld || clock.monotonicMs() >= overdueMs) this.retainedRevision = revision
+        if (!isHeld) break
+        await clock.sleep(LOOK_AGAIN_MS, signal)
+      }
       const startedMs = clock.monotonicMs()
       const { hash, removedRows, indexPauseMs } = await compactRows(rows, revision, previous, this.#turns, {
         clock,

@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { mvccpb } from '@etcd-ts/api'
-import type { Scope } from '@etcd-ts/testkit'
+import { systemClock } from '@etcd-ts/platform'
+import { type Scope, eventually } from '@etcd-ts/testkit'
 import type { MvccStore } from '../store.ts'
 import { TestStore, bytes, deleteRequest, putOp, putRequest, txnRequest } from '../testing/test-store.ts'
+import { WATCHER_WAIT_MS_MAX } from '../compactions.ts'
 import { type WatchBatch, Wants } from './event.ts'
 import { TurnClock, eventsOf } from '../testing/watches.ts'
 import { GRACE_MS, WatchHub } from './watch-hub.ts'
@@ -58,8 +60,8 @@ interface Fixture {
 }
 
 async function open(scope: Scope): Promise<Fixture> {
-  const { store } = await TestStore.open(scope)
   const clock = new TurnClock()
+  const { store } = await TestStore.open(scope, { clock: { ...systemClock, monotonicMs: () => clock.nowMs } })
   const onFailed = (error: unknown): never => {
     throw error
   }
@@ -357,6 +359,33 @@ void describe('a compaction', () => {
       assert.deepEqual(receiver.got, i === 0 ? ['a@2'] : ['a@2', 'compacted 4'])
     }
     await compacted
+  })
+
+  void test('waits for a limited time for a watcher that cannot keep up with the writes', async (context) => {
+    const { store, hub, clock, receiver, watch, put } = await open(context)
+    watch('a')
+    receiver.room = 1
+    for (let i = 0; i < 20_000; i++) {
+      put('a')
+      if (i === 0) clock.turn()
+    }
+    clock.turn()
+    receiver.room = Infinity
+    hub.resume(receiver)
+    clock.turn()
+    const { revision } = store
+    const compacted = store.compact(BigInt(revision))
+    await store.hashKv(0n)
+    assert.equal(store.retainedRevision, -1)
+    clock.nowMs += WATCHER_WAIT_MS_MAX
+    await eventually(
+      'the end of the wait',
+      10_000,
+      async () => store.retainedRevision === revision || undefined,
+    )
+    while (clock.turn());
+    await compacted
+    assert.equal(receiver.got.at(-1), `compacted ${revision}`)
   })
 })
 

@@ -44,7 +44,8 @@ export const GRACE_MS = 3000
  * replaced. They take turns, and each step reads a piece of history for all watchers that need it.
  *
  * In etcd, a synced watcher has its events queued when they happen, where no compaction can take them. So here compactions do not
- * remove the history of a watcher that was synced until it has caught up, or its receiver has been full for `GRACE_MS`.
+ * remove the history of a watcher that was synced until it has caught up, its receiver has been full for `GRACE_MS`, or
+ * they have waited for `WATCHER_WAIT_MS_MAX`.
  */
 export class WatchHub {
   readonly #store: MvccStore
@@ -87,7 +88,10 @@ export class WatchHub {
     this.#turnTime = new TurnTime(options.clock)
     this.#onFailed = (error) => options.onFailed(error)
     this.#held = new HeldWatchers(options.clock)
-    this.#releaseHistory = options.store.holdHistory(() => this.#oldestOwed() - 1) // `prev_kv` is one revision older
+    // `prev_kv` is one revision older than its event.
+    this.#releaseHistory = options.store.holdHistory(() =>
+      Math.max(this.#oldestOwed() - 1, options.store.retainedRevision),
+    )
   }
 
   /**
