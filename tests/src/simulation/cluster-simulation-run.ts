@@ -22,7 +22,9 @@ import { SimWatchers } from './sim-watchers.ts'
 import { disturb } from './troubles.ts'
 
 /** Histories are short and dense, so that many seeds can be tried. */
-const TROUBLE_MS = [600, 1000, 2000]
+const TROUBLE_MS = [600, 1000]
+/** For leases to expire in the middle of it, and for one membership change to follow another. */
+const LONG_TROUBLE_MS = 2000
 const TROUBLE_PACE_MS = 150
 const BURSTS = 35
 const BURST_CALLS_MAX = 6
@@ -86,7 +88,8 @@ export class ClusterSimulation {
     const isCurrent = (node: Node): boolean => node.parts.cluster.version !== FIRST_VERSION
     await cluster.until('a cluster', () => cluster.isOne() && cluster.nodes.every(isCurrent))
     if (features.has('auth')) for (const call of authSetup) await this.#insist(cluster.founders[0]!, call)
-    const ms = this.#random.pick(TROUBLE_MS)
+    const ms =
+      features.has('leases') || features.has('membership') ? LONG_TROUBLE_MS : this.#random.pick(TROUBLE_MS)
     const using = this.#useFor(ms)
     await disturb(cluster, ms, { features, paceMs: TROUBLE_PACE_MS })
     await cluster.settle('the last call', using)
