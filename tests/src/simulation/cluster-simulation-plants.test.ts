@@ -5,28 +5,29 @@ import { MessageType, newMessage } from '@etcd-ts/raft'
 import { type SimIoCall, skipLong } from '@etcd-ts/testkit'
 import { ClusterSimulation } from './cluster-simulation-run.ts'
 import type { ClusterPlant } from './sim-cluster.ts'
+import type { Feature } from './features.ts'
 import { between, lies, moved, puts, unasked } from './plants.ts'
 
 const SEEDS_MAX = 100
 
 const isSyncOf = (path: RegExp) => (call: SimIoCall) => call.operation === 'datasync' && path.test(call.path)
 
-for (const { name, plant, seed: first = 1, options = {} } of [
+for (const { name, plant, seed: first = 1, features, options = {} } of [
   {
     name: 'disks that never sync the log',
-    seed: 2,
+    features: ['crashes'],
     options: { skip: skipLong },
     plant: () => ({ faults: lies(isSyncOf(/wal/)) }),
   },
   {
     name: 'disks that skip one sync of the log in ten',
-    seed: 2,
+    features: ['crashes'],
     options: { skip: skipLong },
     plant: () => ({ faults: lies(isSyncOf(/wal/), 10) }),
   },
   {
     name: 'disks that never make the names of snapshots durable',
-    seed: 35,
+    features: ['crashes', 'snapshots', 'longTroubles'],
     options: { skip: skipLong },
     plant: () => ({
       faults: lies((call) => call.operation === 'syncDirectory' && call.path.endsWith('snap')),
@@ -50,13 +51,13 @@ for (const { name, plant, seed: first = 1, options = {} } of [
   },
   {
     name: 'leaders that read without asking whether they lead',
-    seed: 17,
+    features: ['partitions', 'longTroubles'],
     options: { skip: skipLong },
     plant: unasked,
   },
   {
     name: 'members whose vote counts before they have cast it',
-    seed: 4,
+    features: ['partitions', 'longTroubles'],
     options: { skip: skipLong },
     plant: () =>
       between((message, receive) => {
@@ -103,12 +104,14 @@ for (const { name, plant, seed: first = 1, options = {} } of [
   readonly plant: () => ClusterPlant
   /** The seed to begin with: one that has found it. */
   readonly seed?: number
+  /** Those that can show it. Default: what each seed chooses. */
+  readonly features?: readonly Feature[]
   readonly options?: TestOptions
 }[]) {
   void test(`found: ${name}`, options, async (t) => {
     for (let seed = first; seed < first + SEEDS_MAX; seed++) {
       try {
-        await new ClusterSimulation(seed, { plant: plant() }).survive()
+        await new ClusterSimulation(seed, { plant: plant(), features }).survive()
       } catch (error) {
         const cause = error instanceof Error && error.cause instanceof Error ? `: ${error.cause.message}` : ''
         t.diagnostic(`with seed ${seed}: ${`${String(error)}${cause}`.slice(0, 300)}`)

@@ -13,7 +13,7 @@ import {
 } from '@etcd-ts/testkit'
 import { CheckedMember } from './checked-member.ts'
 import { ExpiryCheck } from './expiry-check.ts'
-import { type Feature, chooseFeatures, optionsFor } from './features.ts'
+import { type Feature, chooseFeatures, lengthFor, optionsFor } from './features.ts'
 import { MembershipCheck } from './membership-check.ts'
 import type { RunningMember } from './running-member.ts'
 import { CLOCK_SPEED_MAX, type ClusterOptions, SimCluster } from './sim-cluster.ts'
@@ -21,12 +21,6 @@ import type { Node } from './sim-node.ts'
 import { SimWatchers } from './sim-watchers.ts'
 import { disturb } from './troubles.ts'
 
-/** Histories are short and dense, so that many seeds can be tried. */
-const TROUBLE_MS = [600, 1000]
-/** For leases to expire in the middle of it, and for one membership change to follow another. */
-const LONG_TROUBLE_MS = 2000
-const TROUBLE_PACE_MS = 150
-const BURSTS = 35
 const BURST_CALLS_MAX = 6
 const FIRST_VERSION = '3.0.0'
 /** How often a call is repeated that has to succeed. */
@@ -34,7 +28,7 @@ const TRIES_MAX = 100
 
 export interface SimulationOptions extends Pick<ClusterOptions, 'members' | 'flags' | 'plant' | 'trace'> {
   /** Instead of those that the seed would choose. */
-  readonly features?: readonly Feature[]
+  readonly features?: readonly Feature[] | undefined
 }
 
 export class ClusterSimulation {
@@ -88,10 +82,9 @@ export class ClusterSimulation {
     const isCurrent = (node: Node): boolean => node.parts.cluster.version !== FIRST_VERSION
     await cluster.until('a cluster', () => cluster.isOne() && cluster.nodes.every(isCurrent))
     if (features.has('auth')) for (const call of authSetup) await this.#insist(cluster.founders[0]!, call)
-    const ms =
-      features.has('leases') || features.has('membership') ? LONG_TROUBLE_MS : this.#random.pick(TROUBLE_MS)
-    const using = this.#useFor(ms)
-    await disturb(cluster, ms, { features, paceMs: TROUBLE_PACE_MS })
+    const { ms, paceMs, bursts } = lengthFor(features, this.#random)
+    const using = this.#useFor(ms, bursts)
+    await disturb(cluster, ms, { features, paceMs })
     await cluster.settle('the last call', using)
     await this.recover()
   }
@@ -127,7 +120,7 @@ export class ClusterSimulation {
     this.#membership.compare()
     const nodes = this.#memberNodes()
     const reads = nodes.flatMap((node) => [
-      this.#checked.get(node)?.readAll(),
+      this.#checked.get(node)!.readAll(),
       this.#membership.checkStored(node),
     ])
     await cluster.settle('the state of all members', Promise.all(reads))
@@ -174,11 +167,11 @@ export class ClusterSimulation {
   // ---- clients ----
 
   /** Makes calls in bursts, and waits for none of them. Calls of a burst mostly go to one member, as a pipeline does. */
-  async #useFor(ms: number): Promise<void> {
+  async #useFor(ms: number, bursts: number): Promise<void> {
     const { cluster, history, features } = this
     const random = this.#random
-    for (let burst = 0; burst < BURSTS; burst++) {
-      await cluster.clock.sleep(random.below(random.chance(0.33) ? 5 : (3 * ms) / BURSTS))
+    for (let burst = 0; burst < bursts; burst++) {
+      await cluster.clock.sleep(random.below(random.chance(0.33) ? 5 : (3 * ms) / bursts))
       const { serving } = cluster
       if (serving.length === 0) continue
       let node = random.pick(serving)

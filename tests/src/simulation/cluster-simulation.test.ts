@@ -39,7 +39,7 @@ void test(`${tried.length} clusters in trouble give the responses of the model`,
       process.stdout.write(`${messagesOf(error).join('\n  ')}\n`)
     }
   }
-  context.diagnostic(JSON.stringify(Object.fromEntries([...total].sort())))
+  context.diagnostic(JSON.stringify(Object.fromEntries([...total].sort(([a], [b]) => a.localeCompare(b)))))
   assert.ok(failed.length === 0, `${failed.length} of ${tried.length} seeds fail: ${failed.join(',')}`)
 })
 

@@ -18,6 +18,8 @@ export const allFeatures = [
   'collidingIds',
   /** The key index checks its invariants after each entry and every few milliseconds, not only at the end. */
   'indexChecks',
+  /** Each trouble lasts for several election timeouts. */
+  'longTroubles',
   /** At the end, every call has to be answered, if only by its timeout. */
   'timeouts',
 ] as const
@@ -30,6 +32,7 @@ const CHANCES: Partial<Record<Feature, number>> = {
   compactions: 0.7,
   quota: 0.2,
   collidingIds: 0.2,
+  longTroubles: 0.15,
   indexChecks: 0.1,
   timeouts: 0.1,
 }
@@ -38,6 +41,17 @@ const HEARTBEAT_MS = 40
 
 export function chooseFeatures(random: SeededRandom): Feature[] {
   return allFeatures.filter((feature) => random.chance(CHANCES[feature] ?? 0.5))
+}
+
+/** How long the trouble lasts, the longest time between its events, and the bursts of calls in it. Most histories are short and dense. */
+export function lengthFor(
+  features: ReadonlySet<Feature>,
+  random: SeededRandom,
+): { ms: number; paceMs: number; bursts: number } {
+  if (features.has('longTroubles')) return { ms: 6000, paceMs: 700, bursts: 70 }
+  // Leases have to expire in the middle of it, and one membership change has to follow another.
+  const needsTime = features.has('leases') || features.has('membership')
+  return { ms: needsTime ? 2000 : random.pick([600, 1000]), paceMs: 150, bursts: 35 }
 }
 
 /** The flags and ports of members for these features. */
@@ -49,7 +63,11 @@ export function optionsFor(features: ReadonlySet<Feature>, random: SeededRandom)
     `--strict-reconfig-check=${random.chance(0.1)}`,
     '--client-cert-auth',
   ]
-  if (features.has('snapshots')) flags.push(`--snapshot-catchup-entries=${random.between(1, 5)}`)
+  if (features.has('snapshots'))
+    flags.push(
+      `--snapshot-count=${random.between(3, 15)}`,
+      `--snapshot-catchup-entries=${random.between(1, 3)}`,
+    )
   else flags.push('--snapshot-count=100000')
   if (features.has('quota')) flags.push(`--quota-backend-bytes=${random.between(36, 60) * 1024}`)
   if (features.has('collidingIds')) flags.push(`--initial-cluster-token=${collidingToken()}`)

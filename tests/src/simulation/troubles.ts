@@ -13,6 +13,7 @@ export const troubleFeatures = [
   'lossyLinks',
   'pauses',
   'slowMembers',
+  'slowEntries',
   'leaderMoves',
   'membership',
 ] as const
@@ -50,6 +51,7 @@ export async function disturb(
     [weight('partitions', [1, 4]), () => cutSome(cluster)],
     [weight('pauses', [1, 2]), () => pauseOne(cluster, paceMs)],
     [weight('slowMembers', [2, 4]), () => slowDownOne(cluster)],
+    [weight('slowEntries', [1, 3]), () => holdEntries(cluster, paceMs)],
     [weight('leaderMoves', [1]), () => moveLeader(cluster)],
     [weight('membership', [4, 12]), () => changeMembers(cluster)],
     [4, () => startSome(cluster)],
@@ -127,6 +129,22 @@ function slowDownOne(cluster: SimCluster): void {
   if (process === undefined) return
   process.turnMsMax = random.pick([0.2, 2, 10, 40])
   cluster.note(`turns of ${name} take up to ${process.turnMsMax} ms`)
+}
+
+/** Keeps a member from applying entries, as a very large one does. Meanwhile it may lose touch with the others for a while. */
+function holdEntries(cluster: SimCluster, paceMs: number): void {
+  const { random, serving, network, clock } = cluster
+  const ready = serving.filter(({ isReady }) => isReady)
+  if (ready.length === 0) return
+  const { name, address, loop, parts } = random.pick(ready)
+  const holdMs = random.between(paceMs, 10 * paceMs)
+  cluster.note(`${name} applies nothing for ${holdMs} ms`)
+  void loop.betweenEntries(async () => void (await parts.clock.sleep(holdMs)))
+  if (random.chance(0.5)) return
+  clock.setTimer(random.below(holdMs / 2), () => {
+    for (const other of cluster.nodes) network.cut(other.address, address)
+  })
+  clock.setTimer(holdMs * 0.8, () => network.heal())
 }
 
 function moveLeader(cluster: SimCluster): void {

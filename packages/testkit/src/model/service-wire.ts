@@ -148,7 +148,7 @@ export function requestText(call: ServiceCall): string | undefined {
 }
 
 function codecOf(kind: ServiceCall['kind']): Codec<unknown, unknown> {
-  return methods[kind].request as Codec<unknown, unknown>
+  return methods[kind].request
 }
 
 function textOf(kind: ServiceCall['kind'], request: unknown): string {
