@@ -12,7 +12,20 @@ const SEEDS_MAX = 100
 
 const isSyncOf = (path: RegExp) => (call: SimIoCall) => call.operation === 'datasync' && path.test(call.path)
 
-for (const { name, plant, seed: first = 1, features, options = {} } of [
+/** A follower loses power just after it has installed a snapshot. By chance, that takes hundreds of seeds. */
+async function crashAfterSnapshot(simulation: ClusterSimulation): Promise<void> {
+  const { cluster } = simulation
+  cluster.found()
+  await cluster.until('a cluster', () => cluster.isOne())
+  const follower = cluster.nodes.find((node) => node !== cluster.leader)!
+  for (const { address } of cluster.nodes) cluster.network.cut(address, follower.address)
+  await simulation.write(20)
+  await cluster.rejoin()
+  cluster.end(follower, 'powerLoss')
+  await simulation.recover()
+}
+
+for (const { name, plant, features, run, options = {} } of [
   {
     name: 'disks that never sync the log',
     features: ['crashes'],
@@ -27,7 +40,8 @@ for (const { name, plant, seed: first = 1, features, options = {} } of [
   },
   {
     name: 'disks that never make the names of snapshots durable',
-    features: ['crashes', 'snapshots', 'longTroubles'],
+    features: ['snapshots'],
+    run: crashAfterSnapshot,
     options: { skip: skipLong },
     plant: () => ({
       faults: lies((call) => call.operation === 'syncDirectory' && call.path.endsWith('snap')),
@@ -102,16 +116,17 @@ for (const { name, plant, seed: first = 1, features, options = {} } of [
 ] as {
   readonly name: string
   readonly plant: () => ClusterPlant
-  /** The seed to begin with: one that has found it. */
-  readonly seed?: number
   /** Those that can show it. Default: what each seed chooses. */
   readonly features?: readonly Feature[]
+  /** Default: `survive`. */
+  readonly run?: (simulation: ClusterSimulation) => Promise<void>
   readonly options?: TestOptions
 }[]) {
   void test(`found: ${name}`, options, async (t) => {
-    for (let seed = first; seed < first + SEEDS_MAX; seed++) {
+    for (let seed = 1; seed <= SEEDS_MAX; seed++) {
       try {
-        await new ClusterSimulation(seed, { plant: plant(), features }).survive()
+        const simulation = new ClusterSimulation(seed, { plant: plant(), features })
+        await (run?.(simulation) ?? simulation.survive())
       } catch (error) {
         const cause = error instanceof Error && error.cause instanceof Error ? `: ${error.cause.message}` : ''
         t.diagnostic(`with seed ${seed}: ${`${String(error)}${cause}`.slice(0, 300)}`)

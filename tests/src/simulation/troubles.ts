@@ -137,14 +137,14 @@ function holdEntries(cluster: SimCluster, paceMs: number): void {
   const ready = serving.filter(({ isReady }) => isReady)
   if (ready.length === 0) return
   const { name, address, loop, parts } = random.pick(ready)
-  const holdMs = random.between(paceMs, 10 * paceMs)
+  const holdMs = random.between(2 * paceMs, 12 * paceMs)
   cluster.note(`${name} applies nothing for ${holdMs} ms`)
   void loop.betweenEntries(async () => void (await parts.clock.sleep(holdMs)))
   if (random.chance(0.5)) return
   clock.setTimer(random.below(holdMs / 2), () => {
     for (const other of cluster.nodes) network.cut(other.address, address)
   })
-  clock.setTimer(holdMs * 0.8, () => network.heal())
+  clock.setTimer(holdMs * 0.7, () => network.heal())
 }
 
 function moveLeader(cluster: SimCluster): void {
@@ -166,11 +166,6 @@ function changeMembers(cluster: SimCluster): void {
   const node = random.pick(serving)
   const learner = members.find(({ isLearner }) => isLearner)
   const { id, peerUrls, isLearner } = random.pick(members)
-  const add = async (): Promise<void> => {
-    const added = cluster.addNode()
-    const request = MemberAdd.request.encode({ peerURLs: [added.peerUrl], isLearner: random.chance(0.7) })
-    if (await operate(cluster, node, MemberAdd.path, request)) cluster.restart(added)
-  }
   const remove = async (): Promise<void> => {
     const request = MemberRemove.request.encode({ ID: id })
     if (await operate(cluster, node, MemberRemove.path, request)) cluster.removedIds.add(id)
@@ -187,11 +182,26 @@ function changeMembers(cluster: SimCluster): void {
   // Of two, the one that stays may not know yet that it is alone when the other has gone.
   const mayRemove = isLearner || members.filter((member) => !member.isLearner).length > 2
   void random.weighted<() => Promise<unknown>>([
-    [members.length < MEMBERS_MAX ? 3 : 0, add],
+    [members.length < MEMBERS_MAX ? 3 : 0, () => addMember(cluster, node)],
     [mayRemove ? 2 : 0, remove],
     [learner !== undefined ? 6 : 0, promote],
     [1, update],
   ])()
+}
+
+/** Adds a member and starts it. Most learners are promoted as soon as they have caught up. */
+async function addMember(cluster: SimCluster, node: Node): Promise<void> {
+  const { random, clock } = cluster
+  const added = cluster.addNode()
+  const isLearner = random.chance(0.7)
+  const request = MemberAdd.request.encode({ peerURLs: [added.peerUrl], isLearner })
+  if (!(await operate(cluster, node, MemberAdd.path, request))) return
+  cluster.restart(added)
+  for (let tries = isLearner ? random.pick([0, 6, 6]) : 0; tries > 0; tries--) {
+    await clock.sleep(50)
+    const ID = added.running?.member.id
+    if (await operate(cluster, node, MemberPromote.path, MemberPromote.request.encode({ ID }))) return
+  }
 }
 
 /** A call of an operator. @returns whether it has succeeded */

@@ -72,7 +72,7 @@ export class ServiceGenerator {
       [weight('compactions', 6), () => this.#compaction(state)],
       [weight('streams', 6), () => this.#rangeStream(state)],
       [weight('bulk', 5), () => this.#bulk(state)],
-      [weight('leases', 14), () => this.#leaseCall(state)],
+      [weight('leases', 18), () => this.#leaseCall(state)],
       [weight('alarms', 1), () => this.#alarm()],
       [weight('maintenance', 3), () => this.#maintenance()],
       [weight('auth', 8), () => this.#authCall()],
@@ -147,6 +147,8 @@ export class ServiceGenerator {
     const ttlSeconds = random.pick([1, 1, 1, 2, 3600])
     return random.weighted<ServiceCall>([
       [leaseIds.length < 4 ? 8 : 2, { kind: 'leaseGrant', id: random.chance(0.5) ? 0n : anyId, ttlSeconds }],
+      // Most other keys are soon written again, without the lease.
+      [5, { kind: 'put', key: `e/${id}`, lease: id }],
       [3, { kind: 'leaseRevoke', id }],
       [2, { kind: 'leaseTimeToLive', id }],
       [1, { kind: 'leaseLeases' }],
