@@ -111,7 +111,10 @@ void test('what is left of a cluster becomes a new one, in which the others are 
   const [, common, ...lines] = report.steps[2]!.split('\n')
   const joined = others.map(async (other) => {
     const flags = [...flagsIn(common), ...flagsIn(lines.find((line) => line.includes(`and ${other.name} `)))]
-    const server = await ServerProcess.start(t, { ...usual(other), flags })
+    const server = await ServerProcess.create(t, { ...usual(other), flags })
+    // With a log that is still empty, a member knows of the leader only the URL that it advertises.
+    server.spawn()
+    await server.log.waitFor(/starting local member/, { timeoutMs: 120_000 })
     await server.kill()
     await server.start()
     return server

@@ -369,6 +369,11 @@ class RecoveryRun {
 
     const joiner = this.#hosts.find(({ name }) => name === report.newCluster.others[0])
     if (first === undefined || joiner === undefined) return
+    assert.deepEqual(
+      options.initialAdvertisePeerUrls,
+      [first.peerUrl],
+      `${first.name} advertises a URL that is not its own`,
+    )
     const [, common = '', ...lines] = report.steps[2]!.split('\n')
     const flags = common + (lines.find((line) => line.includes(`and ${joiner.name} `)) ?? '')
     const { name, peerUrl } = joiner
