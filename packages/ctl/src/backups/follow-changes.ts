@@ -18,7 +18,7 @@ const POLL_EVERY_MS = 1000
  *
  * @throws CompactedError when some changes are gone; a file system error
  */
-export async function followCluster(outer: Keeping, watcher: Watcher, clusterId: bigint): Promise<void> {
+export async function followCluster(outer: Keeping, watcher: Watcher): Promise<void> {
   const end = new AbortController()
   const abort = (): void => end.abort()
   if (outer.signal.aborted) return
@@ -27,7 +27,7 @@ export async function followCluster(outer: Keeping, watcher: Watcher, clusterId:
   const leases = new LeasePoll(keeping)
   const tasks = [
     followChanges(keeping, watcher, leases),
-    settleChanges(keeping, clusterId, leases),
+    settleChanges(keeping, leases),
     saveSnapshots(keeping),
   ]
   try {
@@ -42,7 +42,8 @@ export async function followCluster(outer: Keeping, watcher: Watcher, clusterId:
 }
 
 async function followChanges(keeping: Keeping, watcher: Watcher, leases: LeasePoll): Promise<void> {
-  for await (const { events } of watcher) {
+  for await (const { header, events } of watcher) {
+    if (header?.clusterId !== keeping.clusterId) return
     if (events.length === 0) continue
     const granted = await leases.newOnes(events)
     await whenRoom(keeping, () => keeping.writer.write(events, granted))
@@ -50,8 +51,8 @@ async function followChanges(keeping: Keeping, watcher: Watcher, leases: LeasePo
 }
 
 /** Polls for what no watch reports, makes the changes durable, and notes up to which moment they are complete. */
-async function settleChanges(keeping: Keeping, clusterId: bigint, leases: LeasePoll): Promise<void> {
-  const { writer, backups, metricsFile, pollEveryMs = POLL_EVERY_MS, io, signal } = keeping
+async function settleChanges(keeping: Keeping, leases: LeasePoll): Promise<void> {
+  const { clusterId, writer, backups, metricsFile, pollEveryMs = POLL_EVERY_MS, io, signal } = keeping
   const compactions = new CompactionPoll(keeping)
   while (await systemClock.sleep(pollEveryMs, signal)) {
     const askedMs = Date.now()

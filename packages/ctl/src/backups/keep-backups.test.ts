@@ -20,7 +20,7 @@ import {
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
-import type { Client } from '@etcd-ts/client'
+import { Client } from '@etcd-ts/client'
 import { eventually, freeAfter } from '@etcd-ts/testkit'
 import { MemoryIo } from '../testing/memory-io.ts'
 import { stateOf } from '../testing/store-model.ts'
@@ -146,4 +146,26 @@ void test('an alarm of the snapshot does not come back with later writes', async
   await client.kv.put(put)
   await saved(2)
   await (await restore(t, folder)).client.kv.put(put)
+})
+
+void test('a member of the old cluster that still runs adds nothing to the backups, and does not hold them up', async (t) => {
+  const bench = new Workbench(t)
+  const old = await bench.start({ dataDir: bench.path('old'), strictReconfigCheck: false })
+  for (const key of ['a', 'b', 'c']) await old.client.kv.put({ key: Buffer.from(key) })
+  await old.client.cluster.memberAdd({ peerURLs: [await bench.url()] })
+  await eventually('the loss of the quorum', WAIT_MS, async () => {
+    const { leader } = await old.client.maintenance.status(old.endpoint)
+    return leader === 0n || undefined
+  })
+  const live = await bench.start({ dataDir: bench.path('live') })
+  const client = Client.create({ endpoints: [old.endpoint, live.endpoint] })
+  freeAfter(t, () => client.close())
+  const folder = bench.path('backups')
+  const { io, saved } = keep(t, client, folder)
+  await saved(1)
+  await live.client.kv.put({ key: Buffer.from('new') })
+  await saved(2)
+  assert.match(io.stderr, /the member belongs to another cluster/)
+  const { keys } = await stateOf((await restore(t, folder)).client)
+  assert.deepEqual([...keys.keys()], ['new'])
 })

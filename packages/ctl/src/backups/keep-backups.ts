@@ -101,7 +101,7 @@ async function keepDuringWatch(backups: Backups, start: Start, options: KeepOpti
   const { clusterId } = start
   const request = { key: ZERO, rangeEnd: ZERO, startRevision: BigInt(start.revision + 1) }
   // A watcher that resumes by itself would not notice that another history has taken the place of the old one.
-  const watcher = client.watch(request, { noGap: true, resume: false, signal })
+  const watcher = client.watch(request, { noGap: true, resume: false, requireLeader: true, signal })
   try {
     // The stream comes first, so that it cannot lead to a cluster that was restored after the comparison.
     await watcher.created
@@ -112,7 +112,7 @@ async function keepDuringWatch(backups: Backups, start: Start, options: KeepOpti
     if (history !== 'same') return { history, saved: start }
     const writer = await whenRoom(options, () => BackupWriter.begin(backups, start, start.isComplete))
     try {
-      await followCluster({ ...options, backups, writer }, watcher, clusterId)
+      await followCluster({ ...options, clusterId, backups, writer }, watcher)
       return { clusterId, revision: writer.revision, isComplete: writer.isComplete }
     } catch (error) {
       if (!(error instanceof CompactedError)) throw error

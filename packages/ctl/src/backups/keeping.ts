@@ -1,6 +1,6 @@
 /** What the tasks of a continuous backup share. */
 import { ApiError } from '@etcd-ts/api'
-import type { Client } from '@etcd-ts/client'
+import type { CallOptions, Client } from '@etcd-ts/client'
 import type { BackupWriter, Backups, Position } from '@etcd-ts/data-dir'
 import { errorCode, systemClock } from '@etcd-ts/platform'
 import { logLine } from '../connection/environment.ts'
@@ -30,23 +30,27 @@ export interface KeepOptions {
 
 /** The same while one watch stream lasts. */
 export interface Keeping extends KeepOptions {
+  /** Of the cluster whose history the backups have. */
+  readonly clusterId: bigint
   readonly backups: Backups
   readonly writer: BackupWriter
 }
 
+/** For a short request to any member. One without a leader rejects it at once, so that it goes to the next. */
+export function callOptions({ timeoutMs, signal }: KeepOptions): CallOptions {
+  return { timeoutMs, signal, requireLeader: true }
+}
+
 /** Returns where the cluster is now, by a linearizable read. */
-export async function newest({ client, timeoutMs, signal }: KeepOptions): Promise<Position> {
-  const { header } = await client.kv.range(ANY_KEY, { timeoutMs, signal })
+export async function newest(options: KeepOptions): Promise<Position> {
+  const { header } = await options.client.kv.range(ANY_KEY, callOptions(options))
   return { clusterId: header?.clusterId ?? 0n, revision: header?.revision ?? 0 }
 }
 
 /** Whether the cluster has compacted at a revision after `revision`, which is at least 1. */
-export async function isCompacted(
-  { client, timeoutMs, signal }: KeepOptions,
-  revision: number,
-): Promise<boolean> {
+export async function isCompacted(options: KeepOptions, revision: number): Promise<boolean> {
   try {
-    await client.kv.range({ ...ANY_KEY, revision: BigInt(revision) }, { timeoutMs, signal })
+    await options.client.kv.range({ ...ANY_KEY, revision: BigInt(revision) }, callOptions(options))
     return false
   } catch (error) {
     if (error instanceof ApiError && error.reason === 'compacted') return true

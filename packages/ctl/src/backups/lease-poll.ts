@@ -1,6 +1,6 @@
 import type { mvccpb } from '@etcd-ts/api'
 import type { PolledLease, PolledState } from '@etcd-ts/data-dir'
-import type { Keeping } from './keeping.ts'
+import { type Keeping, callOptions } from './keeping.ts'
 
 const CONCURRENT_REQUESTS = 100
 /** With more leases than this, only some polls list them, so that the member sends about this many ids a poll. */
@@ -59,11 +59,11 @@ export class LeasePoll {
   }
 
   async #list(): Promise<{ granted: bigint[]; endedLeases: bigint[] }> {
-    const { client, writer, timeoutMs, signal } = this.#keeping
+    const { client, writer } = this.#keeping
     if (this.#pollsToSkip-- > 0) return { granted: [], endedLeases: [] }
     // Those that are saved during the request may be newer than its response.
     const saved = new Set(writer.leases)
-    const { leases } = await client.lease.list({ timeoutMs, signal })
+    const { leases } = await client.lease.list(callOptions(this.#keeping))
     this.#pollsToSkip = Math.floor(leases.length / LISTED_PER_POLL)
     const granted = leases.map(({ ID }) => ID).filter((id) => !saved.delete(id))
     // A member that lags lists too few. The leader knows.
@@ -74,12 +74,12 @@ export class LeasePoll {
 
   /** Returns those of the leases that exist. */
   async #request(ids: readonly bigint[]): Promise<PolledLease[]> {
-    const { client, timeoutMs, signal } = this.#keeping
+    const { client } = this.#keeping
     const leases: PolledLease[] = []
     const waiting = ids.values()
     const work = async (): Promise<void> => {
       for (const id of waiting) {
-        const { grantedTTL: ttl } = await client.lease.timeToLive({ ID: id }, { timeoutMs, signal })
+        const { grantedTTL: ttl } = await client.lease.timeToLive({ ID: id }, callOptions(this.#keeping))
         if (ttl > 0n) leases.push({ id, ttl })
       }
     }

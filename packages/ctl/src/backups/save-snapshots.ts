@@ -44,7 +44,9 @@ async function saveSnapshot(keeping: Keeping, endpoint: string): Promise<string>
   const { client, backups, writer, timeoutMs, signal } = keeping
   const { store } = backups
   // A stream would wait for a member that does not answer. A learner does not tell the hash that proves a snapshot.
-  const { isLearner } = await client.maintenance.status(endpoint, { timeoutMs, signal })
+  const { header, isLearner } = await client.maintenance.status(endpoint, { timeoutMs, signal })
+  // After a restore, a member of the old cluster may still run.
+  if (header?.clusterId !== keeping.clusterId) throw new Error('the member belongs to another cluster')
   if (isLearner) throw new ApiError('notSupportedForLearner')
   try {
     systemDisk.makeDirectory(store.drafts)
