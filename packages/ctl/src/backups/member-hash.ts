@@ -21,6 +21,7 @@ export async function hashOfMember(
   const failure = async (): Promise<never> => {
     for (;;) {
       await systemClock.sleep(RETRY_MS, signal)
+      signal.throwIfAborted()
       await client.maintenance.status(endpoint, { timeoutMs, signal })
     }
   }

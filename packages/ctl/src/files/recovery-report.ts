@@ -116,7 +116,10 @@ function stepsOf(cluster: NewCluster): string[] {
         .map((other) => `   and ${nameOf(other)} with ${identityFlags(nameOf(other), other.peerUrls)}\n`)
         .join('') +
       `   They vote as soon as they have all data. Etcd's own server has no --become-voter; there, type\n` +
-      `     ${etcdctl} member promote --all`,
+      `     ${etcdctl} member promote --all` +
+      (others.length > 1
+        ? `\n   From 3.6 on, etcd's own members need --max-learners=${others.length} until then.`
+        : ''),
   ]
 }
 
