@@ -55,7 +55,7 @@ export async function disturb(
     [weight('leaderMoves', [1]), () => moveLeader(cluster)],
     [weight('membership', [4, 12]), () => changeMembers(cluster)],
     [4, () => startSome(cluster)],
-    [3, () => network.heal()],
+    [features.has('partitions') || features.has('pauses') ? 3 : 0, () => network.heal()],
   ]
   const untilMs = clock.monotonicMs() + ms
   while (clock.monotonicMs() < untilMs) {
@@ -140,11 +140,11 @@ function holdEntries(cluster: SimCluster, paceMs: number): void {
   const holdMs = random.between(2 * paceMs, 12 * paceMs)
   cluster.note(`${name} applies nothing for ${holdMs} ms`)
   void loop.betweenEntries(async () => void (await parts.clock.sleep(holdMs)))
-  if (random.chance(0.5)) return
-  clock.setTimer(random.below(holdMs / 2), () => {
+  if (random.chance(0.25)) return
+  clock.setTimer(random.below(holdMs / 3), () => {
     for (const other of cluster.nodes) network.cut(other.address, address)
   })
-  clock.setTimer(holdMs * 0.7, () => network.heal())
+  clock.setTimer(holdMs * 0.6, () => network.heal())
 }
 
 function moveLeader(cluster: SimCluster): void {
