@@ -131,6 +131,11 @@ export class RaftLoop {
     return this.#applyQueue.isBusy
   }
 
+  /** Whether a received snapshot waits for entries that are being applied. */
+  get holdsSnapshot(): boolean {
+    return this.#heldSnapshot !== undefined
+  }
+
   /** The committed entries of `[from, to]`, which may not be applied yet. */
   committedEntries(from: number, to: number): Entry[] {
     return this.#node.raft.log.slice(from, to + 1, NO_LIMIT)

@@ -12,7 +12,7 @@ export interface ReceivedSnapshotsParts {
   readonly disk: Disk
   /** Turns the bbolt file of a snapshot into a data file of the backend. */
   readonly importBackend: BackendImporter
-  readonly loop: RaftLoop
+  readonly loop: Pick<RaftLoop, 'appliedIndex' | 'holdsSnapshot' | 'receive'>
 }
 
 /** A member's database, as a file beside the one in use. */
@@ -50,7 +50,8 @@ export class ReceivedSnapshots implements SnapshotInbox {
   }
 
   /**
-   * Stores the database that comes with a `MsgSnap`, and hands the message to Raft.
+   * Stores the database that comes with a `MsgSnap`, and hands the message to Raft. Both are dropped while an earlier
+   * snapshot waits for Raft: the leader sends another if that one is not enough.
    *
    * @throws Error when the transfer breaks off, or the file is damaged or of another snapshot; the file is removed
    */
@@ -59,6 +60,8 @@ export class ReceivedSnapshots implements SnapshotInbox {
     const { index = 0, term = 0 } = message.snapshot?.metadata ?? {}
     const asked = this.#asked?.id === message.from ? this.#asked : undefined
     if (this.#isReceiving) throw new Error('another snapshot is being received')
+    // The leader sends one after the other until Raft has taken the first. Each would leave a copy of the database on the disk.
+    if (asked === undefined && loop.holdsSnapshot) return
     this.#isReceiving = true
     try {
       const path = join(folder, receivedDatabaseName(index))

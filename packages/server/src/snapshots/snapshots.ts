@@ -100,6 +100,8 @@ export class Snapshots implements SnapshotKeeper {
     const { backend, snapshotStore, wal, log, logger, applier, clock, cluster } = this.#parts
     const { confState } = applier
     const { bytesWritten } = wal
+    // Raft ignores a received snapshot if the log has caught up meanwhile, and its database stays behind.
+    removeReceivedDatabases(this.#parts.disk, this.#parts.snapshotFolder, (other) => other > index)
     const data = await encodeV2Snapshot(cluster.v2.image(), clock)
     // The snapshot refers to the backend's state, which must therefore be on the disk first.
     await backend.commit()
