@@ -41,9 +41,11 @@ export function connectMany(session: Session, count: number): Promise<Client[]> 
 export async function refuseUsedPrefix(client: Client, prefix: string): Promise<void> {
   const { kvs } = await client.kv.range({ ...rangeOf(prefix), limit: 1n })
   if (kvs.length === 0) return
+  // An empty prefix stays unquoted, as in etcd: a pasted hint must not delete every key.
+  const word = prefix === '' ? '' : `${prefix.startsWith('-') ? '-- ' : ''}${shellWord(prefix)}`
   throw new ExitError(
     ExitCode.InvalidInput,
-    `prefix ${quote(prefix)} has keys. Delete with etcdctl del --prefix ${prefix.startsWith('-') ? '-- ' : ''}${shellWord(prefix)} first`,
+    `prefix ${quote(prefix)} has keys. Delete with etcdctl del --prefix ${word} first`,
   )
 }
 
