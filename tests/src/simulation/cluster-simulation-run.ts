@@ -67,6 +67,7 @@ export class ClusterSimulation {
       clock,
       clockSpeedMax: CLOCK_SPEED_MAX,
       hasQuota: this.features.has('quota'),
+      isVersion34: this.features.has('version34'),
     })
     this.#generator = new ServiceGenerator(random.fork(), this.features)
     this.#watchers = new SimWatchers(this.cluster, this.history)

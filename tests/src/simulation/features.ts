@@ -22,6 +22,8 @@ export const allFeatures = [
   'longTroubles',
   /** At the end, every call has to be answered, if only by its timeout. */
   'timeouts',
+  /** The cluster has the version 3.4, and must apply entries as that release does. Never with `auth`. */
+  'version34',
 ] as const
 export type Feature = (typeof allFeatures)[number]
 
@@ -40,7 +42,8 @@ const CHANCES: Partial<Record<Feature, number>> = {
 const HEARTBEAT_MS = 40
 
 export function chooseFeatures(random: SeededRandom): Feature[] {
-  return allFeatures.filter((feature) => random.chance(CHANCES[feature] ?? 0.5))
+  const chosen = allFeatures.filter((feature) => random.chance(CHANCES[feature] ?? 0.5))
+  return chosen.filter((feature) => feature !== 'version34' || !chosen.includes('auth'))
 }
 
 /** How long the trouble lasts, the longest time between its events, and the bursts of calls in it. Most histories are short and dense. */
@@ -69,6 +72,7 @@ export function optionsFor(features: ReadonlySet<Feature>, random: SeededRandom)
       `--snapshot-catchup-entries=${random.between(1, 3)}`,
     )
   else flags.push('--snapshot-count=100000')
+  if (features.has('version34')) flags.push('--cluster-version-max=3.4')
   if (features.has('quota')) flags.push(`--quota-backend-bytes=${random.between(36, 60) * 1024}`)
   if (features.has('collidingIds')) flags.push(`--initial-cluster-token=${collidingToken()}`)
   const slices = features.has('finestSlices')

@@ -39,9 +39,14 @@ export class CommittedLog {
   /** By index. They are never changed, and an entry without effect shares that of the one before. */
   readonly #states = [new ServiceModel()]
   readonly #callOf: (text: string) => ServiceCall | undefined
+  readonly #isVersion34: boolean
 
-  /** @param callOf finds a call that a client has made by its `requestText` */
-  constructor(callOf: (text: string) => ServiceCall | undefined) {
+  /**
+   * @param callOf finds a call that a client has made by its `requestText`
+   * @param isVersion34 whether entries are applied as by etcd 3.4
+   */
+  constructor(callOf: (text: string) => ServiceCall | undefined, isVersion34: boolean) {
+    this.#isVersion34 = isVersion34
     this.#callOf = callOf
   }
 
@@ -81,7 +86,7 @@ export class CommittedLog {
     const call = request.call ?? this.#callOf(text)
     if (call === undefined) throw new HistoryError(`nobody has asked for entry ${index}: ${show(text)}`)
     const after = before.clone()
-    const answer = after.call(call, requester)
+    const answer = after.call(call, requester, !this.#isVersion34)
     this.steps.push({ index, appliedMs: nowMs, text, call, requester, answer })
     if (answer.kind !== 'error') this.#states[index] = after
     if (after.kv.revision > before.kv.revision) this.revisions.push(newestRevision(after.kv))

@@ -18,6 +18,8 @@ export interface LogHistoryOptions {
   readonly clockSpeedMax?: number
   /** Whether members can exceed their quota. The model has no sizes: a member may then raise an alarm or reject a write at any time. */
   readonly hasQuota?: boolean
+  /** Whether the cluster has the version 3.4. The model does not know its more lenient checks of permissions. */
+  readonly isVersion34?: boolean
 }
 
 /** What a member holds after an entry, as far as that is cheap to find out. Ids are sorted. */
@@ -65,7 +67,7 @@ const TURNED_AWAY: readonly (ErrorReason | undefined)[] = [
  * Every method throws `HistoryError` for what breaks these rules.
  */
 export class LogHistory {
-  readonly log = new CommittedLog((text) => this.#calls.get(text))
+  readonly log: CommittedLog
   readonly #options: LogHistoryOptions
   readonly #calls = new Map<string, ServiceCall>()
   /** Writes that may have taken effect without a response that says so, in the order of their beginning. */
@@ -77,6 +79,7 @@ export class LogHistory {
 
   constructor(options: LogHistoryOptions) {
     this.#options = options
+    this.log = new CommittedLog((text) => this.#calls.get(text), options.isVersion34 ?? false)
   }
 
   /** The newest state, for a generator of calls. */

@@ -35,17 +35,21 @@ export class ServiceModel {
     return clone
   }
 
-  /** Answers a call and changes the state accordingly. Only KV calls, revocations and auth calls are checked for permissions. */
-  call(call: ServiceCall, requester: Requester): ServiceAnswer {
+  /**
+   * Answers a call and changes the state accordingly. Only KV calls, revocations and auth calls are checked for permissions.
+   *
+   * @param countsNested false lets the puts of nested txns pass a NOSPACE alarm, as etcd 3.4 does
+   */
+  call(call: ServiceCall, requester: Requester, countsNested = true): ServiceAnswer {
     switch (call.kind) {
       case 'range':
       case 'put':
       case 'deleteRange':
       case 'txn':
       case 'compact':
-        return this.#callKv(call, requester)
+        return this.#callKv(call, requester, countsNested)
       case 'rangeStream':
-        return this.#callKv(call.range, requester)
+        return this.#callKv(call.range, requester, countsNested)
       case 'leaseGrant':
       case 'leaseRevoke':
       case 'leaseTimeToLive':
@@ -70,12 +74,12 @@ export class ServiceModel {
     return { kind: 'header', revision: this.kv.revision }
   }
 
-  #callKv(call: KvCall, requester: Requester): ServiceAnswer {
+  #callKv(call: KvCall, requester: Requester, countsNested: boolean): ServiceAnswer {
     if (call.kind === 'compact') return this.kv.call(call)
     return (
       this.kv.validate(call) ??
       this.#denial(call, requester) ??
-      (this.alarms.size > 0 && costsSpace(call) ? noSpace : this.kv.call(call))
+      (this.alarms.size > 0 && costsSpace(call, countsNested) ? noSpace : this.kv.call(call))
     )
   }
 
@@ -144,9 +148,11 @@ export class ServiceModel {
 }
 
 /** Whether the NOSPACE alarm rejects a call. */
-export function costsSpace(call: ServiceCall | TxnOperation): boolean {
-  if (call.kind === 'txn') return call.success.some(costsSpace) || call.failure.some(costsSpace)
-  return call.kind === 'put' || call.kind === 'leaseGrant'
+export function costsSpace(call: ServiceCall | TxnOperation, countsNested = true): boolean {
+  if (call.kind !== 'txn') return call.kind === 'put' || call.kind === 'leaseGrant'
+  return [...call.success, ...call.failure].some(
+    (inner) => (countsNested || inner.kind !== 'txn') && costsSpace(inner),
+  )
 }
 
 function firstError<Item>(
