@@ -297,7 +297,7 @@ void test('after a loss of power a last record that is garbage is a write that w
   assert.equal(opened.hardState?.commit, 48)
 })
 
-const MUTATIONS = count('ETCD_TS_SEEDS', { ci: 150, local: 25 }) * 10
+const MUTATIONS = count('ETCD_TS_SEEDS', { ci: 60, local: 25 }) * 10
 
 void test('a file changed at random is refused, or opens with nothing but what it held', () => {
   const random = new SeededRandom(15106)

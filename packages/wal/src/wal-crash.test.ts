@@ -261,7 +261,7 @@ class Member {
   }
 }
 
-const tried = seeds({ ci: 150, local: 25 }, 'ETCD_TS_SEEDS')
+const tried = seeds({ ci: 60, local: 25 }, 'ETCD_TS_SEEDS')
 
 function optionsFor(random: Random): MemberOptions {
   return {

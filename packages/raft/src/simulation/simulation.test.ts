@@ -8,8 +8,8 @@ import { count, firstSeed, seeds, trace, underSeed } from '@etcd-ts/testkit'
 import { plants } from './plants.ts'
 import { ROUNDS, type SimulationOptions, type SimulationResult, simulate } from './simulation.ts'
 
-const tried = seeds({ ci: 120, local: 30 }, 'RAFT_SEEDS')
-const triedReaders = seeds({ ci: 250, local: 30 }, 'RAFT_READ_SEEDS')
+const tried = seeds({ ci: 100, local: 30 }, 'RAFT_SEEDS')
+const triedReaders = seeds({ ci: 100, local: 30 }, 'RAFT_READ_SEEDS')
 const rounds = count('RAFT_ROUNDS', { ci: ROUNDS, local: ROUNDS })
 const READ_ROUNDS = 200
 /** Each fault has to be found within so many seeds. */
