@@ -269,3 +269,17 @@ void test('the same seed and calls give the same disk', async () => {
       .join()
   assert.equal(await run(), await run())
 })
+
+void test('a sync that ends after a later one does not undo it', async () => {
+  for (let seed = 1; seed <= 20; seed++) {
+    const disk = new SimDisk()
+    const file = disk.open('/file', 'create')
+    disk.syncDirectoryNow('/')
+    file.writeAt(bytes('old'), 0)
+    const slow = file.datasync()
+    file.writeAt(bytes('new'), 3)
+    file.datasyncNow()
+    await slow
+    assert.equal(textOf(disk.crash(new SeededRandom(seed)), '/file'), 'oldnew')
+  }
+})

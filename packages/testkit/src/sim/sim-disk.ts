@@ -72,6 +72,8 @@ class SimInode {
   bytes = new Uint8Array(0)
   size = 0
   durableSize = 0
+  /** The value of `changes` that the newest completed sync has covered. */
+  durableChanges = 0
   permissions: number
   /** Sectors written since they were synced. */
   readonly dirty = new Map<number, DirtySector>()
@@ -558,6 +560,9 @@ function captureState(inode: SimInode): FileState {
 }
 
 function makeStateDurable(inode: SimInode, state: FileState): void {
+  // A sync that a later one has overtaken takes nothing back.
+  if (state.changes < inode.durableChanges) return
+  inode.durableChanges = state.changes
   inode.durableSize = state.size
   for (const [sector, bytes] of state.sectors) {
     const dirty = inode.dirty.get(sector)
