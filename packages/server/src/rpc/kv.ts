@@ -115,6 +115,7 @@ export function kvService(parts: KvParts): [path: string, method: Method][] {
       loop
         .catchUp()
         .then(() => {
+          access.txn(requesters.of(call), request)
           alarms.checkWrite(txnCost(request))
           proposeTxn(call, sent)
         })
