@@ -4,6 +4,9 @@ export { OutputLog } from './processes/output-log.ts'
 export { reservePort, reservePortBlock, reservePorts } from './processes/ports.ts'
 export {
   type ServerProgram,
+  findEtcd37,
+  findEtcdctl37,
+  findGoProgram,
   findProgram,
   ourCtlCommand,
   ourServer,

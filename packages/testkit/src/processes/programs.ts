@@ -58,6 +58,23 @@ export function builtGoClient(): string | undefined {
   return existsSync(path) ? path : undefined
 }
 
+/** The etcd 3.7 that `.ci/run` has built, or undefined. Where releases of etcd differ, this one is right. */
+export function findEtcd37(): ServerProgram | undefined {
+  const path = findGoProgram('etcd')
+  return path === undefined ? undefined : realServerAt(path, 'etcd 3.7')
+}
+
+/** The path of the etcdctl 3.7 that `.ci/run` has built, or undefined. */
+export function findEtcdctl37(): string | undefined {
+  return findGoProgram('etcdctl')
+}
+
+/** The path of the program that `.ci/run` has built from the directory `name` of tests/etcd-3.7, or undefined. */
+export function findGoProgram(name: string): string | undefined {
+  const path = join(repositoryRoot, 'tests', 'etcd-3.7', 'bin', name)
+  return existsSync(path) ? path : undefined
+}
+
 function realServerAt(path: string, title: string): ServerProgram {
   return {
     title,
