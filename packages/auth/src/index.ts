@@ -1,5 +1,5 @@
 export { AuthStore, ROOT, type Requester } from './auth-store.ts'
 export { checkPermission } from './key-ranges.ts'
 export { compareNames } from './names.ts'
-export { Passwords } from './passwords.ts'
+export { PASSWORD_BYTES_MAX, Passwords } from './passwords.ts'
 export type { Client } from './turns.ts'

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { ApiError } from '@etcd-ts/api'
+import { hashSync } from 'bcrypt'
 import { Passwords } from './passwords.ts'
 
 void test('a password fits its hash, and no other one', async () => {
@@ -30,6 +31,25 @@ void test('a user that there is not is refused after the same work', async () =>
 
 void test('what is no hash fits nothing', async () => {
   assert.equal(await new Passwords().check('secret', 'no hash'), false)
+})
+
+void test('a long password that an earlier build hashed uncut is still accepted', async () => {
+  const password = 'long password '.repeat(19)
+  const hash = hashSync(password, '$2a$04$N9qo8uLOickgx2ZMRZoMye')
+  assert.equal(await new Passwords().check(password, hash), true)
+  assert.equal(await new Passwords().check(`L${password.slice(1)}`, hash), false)
+})
+
+void test('a hash with a cost that bcrypt does not have matches nothing', async () => {
+  const hash = await new Passwords(4).hash('secret')
+  for (const cost of ['00', '99'])
+    assert.equal(
+      await new Passwords().check(
+        'secret',
+        hash.replace('$04$', () => `$${cost}$`),
+      ),
+      false,
+    )
 })
 
 void test('many clients that sign in with the same password at once need one check', async () => {

@@ -1,6 +1,6 @@
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto'
 import { ApiError } from '@etcd-ts/api'
-import { compare, genSalt, genSaltSync, hash, hashSync } from 'bcrypt'
+import { genSalt, genSaltSync, hash, hashSync } from 'bcrypt'
 import { type Client, Turns } from './turns.ts'
 
 const COST = 10
@@ -12,6 +12,32 @@ const KNOWN_MAX = 1000
 const SHARING_MAX = 10_000
 /** The hash of no password: checking it makes a wrong name take as long as a wrong password. */
 const NOBODYS_HASH = '$2a$10$N9qo8uLOickgx2ZMRZoMyeIjZAgcfl7p92ldGxad68LJZdL17lhWy'
+/** Bcrypt ignores the bytes of a password beyond these. */
+export const PASSWORD_BYTES_MAX = 72
+/** Cost with salt, and digest. Go ignores the version (`$2a$`, `$2b$`, `$2y$` of PHP and htpasswd) and what follows the digest. */
+const HASH_PARTS = /^\$2[a-z]?\$(\d\d\$[./\w]{22})([./\w]{31})/
+/** From this length on, the library's `$2a$` counts a password's bytes modulo 256, unlike Go's. */
+const WRAPPING_BYTES = 255
+
+const significant = (password: string): Buffer => Buffer.from(password).subarray(0, PASSWORD_BYTES_MAX)
+
+/** Whether Go's bcrypt accepts the password, or an earlier build hashed it without cutting it short. */
+async function compare(password: string, passwordHash: string): Promise<boolean> {
+  const [, salt, digest = ''] = HASH_PARTS.exec(passwordHash) ?? []
+  if (salt === undefined) return false
+  const matches = async (input: Buffer | string): Promise<boolean> => {
+    // The library rejects a cost or salt that bcrypt does not have.
+    const computed = await hash(input, `$2a$${salt}`).catch(() => undefined)
+    return (
+      computed !== undefined &&
+      timingSafeEqual(Buffer.from(computed.slice(-digest.length)), Buffer.from(digest))
+    )
+  }
+  return (
+    (await matches(significant(password))) ||
+    (Buffer.byteLength(password) >= WRAPPING_BYTES && matches(password))
+  )
+}
 
 /** For passwords that this member is to know, whoever waits. */
 const NO_CLIENT: Client = { address: '', isWaiting: () => true }
@@ -51,13 +77,15 @@ export class Passwords {
   }
 
   async hash(password: string): Promise<string> {
-    const hashed = this.#turns.take(NO_CLIENT, async () => hash(password, await genSalt(this.#cost, 'a')))
+    const hashed = this.#turns.take(NO_CLIENT, async () =>
+      hash(significant(password), await genSalt(this.#cost, 'a')),
+    )
     return (await hashed)!
   }
 
   /** Hashes a password at once, on this thread: for log entries, which cannot wait. */
   hashNow(password: string): string {
-    return hashSync(password, genSaltSync(this.#cost, 'a'))
+    return hashSync(significant(password), genSaltSync(this.#cost, 'a'))
   }
 
   /**

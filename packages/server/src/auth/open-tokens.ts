@@ -21,7 +21,10 @@ export function openTokens(parts: OpenTokensParts): Tokens {
   if (authToken.kind === 'simple')
     return new SimpleTokens({ ...parts, ttlSeconds, tokenPath: join(parts.memberFolder, 'tokens') })
   if (authToken.kind === 'none') return new NoTokens()
-  return new JwtTokens({ ...parts, ...authToken, ...keysOf(authToken, parts.disk) })
+  const keys = keysOf(authToken, parts.disk)
+  if (keys.signingKey !== undefined && authToken.ttlMs < TTL_MS_MIN)
+    throw new Error('--auth-token: ttl must be at least 1s, or tokens expire as they are issued')
+  return new JwtTokens({ ...parts, ...authToken, ...keys })
 }
 
 /** Nobody signs in: only client certificates say who asks. */
@@ -46,11 +49,28 @@ const keyTypes: Readonly<Record<string, string>> = {
   ES256: 'ec prime256v1',
   ES384: 'ec secp384r1',
   ES512: 'ec secp521r1',
+  EdDSA: 'ed25519',
 }
+
+/** RFC 7518 requires this size, and the library signs with no smaller key. */
+const RSA_BITS_MIN = 2048
+/** A token's expiry is rounded down to a whole second. */
+const TTL_MS_MIN = 1000
 
 function typeOf({ asymmetricKeyType, asymmetricKeyDetails }: KeyObject): string | undefined {
   const curve = asymmetricKeyDetails?.namedCurve
   return curve === undefined ? asymmetricKeyType : `${asymmetricKeyType} ${curve}`
+}
+
+/** @throws Error if the method cannot use the key */
+function checkKey(key: KeyObject, signMethod: string): void {
+  const needed = keyTypes[signMethod]
+  if (typeOf(key) !== needed)
+    throw new Error(`found a key of the type ${typeOf(key)}, but ${signMethod} needs ${needed}`)
+  if (key.symmetricKeySize === 0) throw new Error('the file is empty')
+  const bits = key.asymmetricKeyDetails?.modulusLength ?? RSA_BITS_MIN
+  if (bits < RSA_BITS_MIN)
+    throw new Error(`the key has ${bits} bits, but ${signMethod} needs at least ${RSA_BITS_MIN}`)
 }
 
 function keysOf(
@@ -60,9 +80,8 @@ function keysOf(
   const read = (option: string, path: string, parse: (file: Uint8Array) => KeyObject): KeyObject => {
     try {
       const key = parse(disk.readFile(path))
-      const needed = keyTypes[signMethod]
-      if (typeOf(key) === needed) return key
-      throw new Error(`found a key of the type ${typeOf(key)}, but ${signMethod} needs ${needed}`)
+      checkKey(key, signMethod)
+      return key
     } catch (error) {
       throw new Error(`--auth-token ${option}=${path}: ${systemFault(error)}`, { cause: error })
     }
@@ -78,5 +97,7 @@ function keysOf(
     publicKeyFile === ''
       ? createPublicKey(signingKey as KeyObject)
       : read('pub-key', publicKeyFile, (file) => createPublicKey(decodeText(file)))
+  if (signingKey !== undefined && !createPublicKey(signingKey).equals(verifyingKey))
+    throw new Error(`--auth-token: pub-key=${publicKeyFile} does not match priv-key=${privateKeyFile}`)
   return { signingKey, verifyingKey }
 }

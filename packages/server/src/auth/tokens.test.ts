@@ -89,16 +89,23 @@ function signed(
 const pem = { type: 'pkcs8', format: 'pem' } as const
 const rsa = generateKeyPairSync('rsa', { modulusLength: 2048 })
 const ec = (namedCurve: string) => generateKeyPairSync('ec', { namedCurve })
-const curves = { ES256: ec('P-256'), ES384: ec('P-384'), ES512: ec('P-521') } as const
+const curves = {
+  ES256: ec('P-256'),
+  ES384: ec('P-384'),
+  ES512: ec('P-521'),
+  EdDSA: generateKeyPairSync('ed25519'),
+} as const
 
 async function holder(tokens: Tokens, token: string): Promise<string | undefined> {
   await tokens.learn(token)
   return tokens.holderOf(token)?.user
 }
 
-for (const method of ['RS', 'PS', 'HS', 'ES'].flatMap((kind) =>
+const sizedMethods = ['RS', 'PS', 'HS', 'ES'].flatMap((kind) =>
   [256, 384, 512].map((bits) => `${kind}${bits}`),
-))
+)
+
+for (const method of [...sizedMethods, 'EdDSA'])
   void test(`tokens signed by ${method}`, async (t) => {
     const pair = curves[method as keyof typeof curves] ?? rsa
     const key = method.startsWith('HS')
@@ -167,6 +174,15 @@ void test('a key that the method cannot use is named at the start', (t) => {
   )
   assert.throws(() => signed(t, 'RS256', { 'priv-key': 'no key' }), /--auth-token priv-key=/)
   assert.throws(() => signed(t, 'HS256', {}), /HS256 needs a key/)
+  assert.throws(() => signed(t, 'HS256', { 'priv-key': '' }), /priv-key: the file is empty/)
+  const small = generateKeyPairSync('rsa', { modulusLength: 1024 }).privateKey.export(pem)
+  assert.throws(() => signed(t, 'PS256', { 'priv-key': small }), /1024 bits, but PS256 needs at least 2048/)
+  const another = ec('P-256').publicKey.export({ type: 'spki', format: 'pem' })
+  assert.throws(
+    () => signed(t, 'ES256', { 'priv-key': ofEc, 'pub-key': another }),
+    /pub-key=.* does not match priv-key=/,
+  )
+  assert.throws(() => signed(t, 'ES256,ttl=0s', { 'priv-key': ofEc }), /ttl must be at least 1s/)
 })
 
 void test('long tokens and names of changed users do not pile up', async (t) => {

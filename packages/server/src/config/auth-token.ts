@@ -14,7 +14,7 @@ export type AuthToken =
       readonly ttlMs: number
     }
 
-const SIGN_METHODS = /^(?:RS|PS|ES|HS)(?:256|384|512)$/
+const SIGN_METHODS = /^(?:(?:RS|PS|ES|HS)(?:256|384|512)|EdDSA)$/
 const JWT_TTL_MS = 5 * 60 * 1000
 
 /**
@@ -41,12 +41,12 @@ export function parseAuthToken(text: string): AuthToken {
     signMethod,
     publicKeyFile: options.get('pub-key') ?? '',
     privateKeyFile: options.get('priv-key') ?? '',
-    ttlMs: readTtl(options.get('ttl'), invalid),
+    ttlMs: readTtl(options.get('ttl') ?? '', invalid),
   }
 }
 
-function readTtl(text: string | undefined, invalid: ConfigError): number {
-  if (text === undefined) return JWT_TTL_MS
+function readTtl(text: string, invalid: ConfigError): number {
+  if (text === '') return JWT_TTL_MS
   try {
     return Number(parseDuration(text)) / 1e6
   } catch {

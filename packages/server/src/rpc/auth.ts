@@ -1,5 +1,5 @@
 import { ApiError, etcdserverpb } from '@etcd-ts/api'
-import { type AuthStore, type Passwords, checkPermission } from '@etcd-ts/auth'
+import { type AuthStore, PASSWORD_BYTES_MAX, type Passwords, checkPermission } from '@etcd-ts/auth'
 import type { CallContext, Method, UnaryCall } from '@etcd-ts/grpc'
 import { addressOf } from '../auth/address.ts'
 import type { Requesters } from '../auth/requesters.ts'
@@ -21,9 +21,6 @@ export interface AuthParts extends HeaderSource {
   readonly loop: Pick<RaftLoop, 'term' | 'catchUp'>
   readonly proposer: Pick<Proposer, 'proposed'>
 }
-
-/** Bcrypt looks at no more bytes of a password. */
-const PASSWORD_BYTES_MAX = 72
 
 interface Answer {
   readonly header: etcdserverpb.ResponseHeader
@@ -71,9 +68,11 @@ export function authService(parts: AuthParts): [path: string, method: Method][] 
       const hashed = options?.noPassword === true ? {} : await hashFor(parts, password)
       return change(call, { authUserAdd: { name, options, ...hashed } })
     }),
-    unaryAsync(service.UserChangePassword, async ({ name, password }, call) => {
+    unaryAsync(service.UserChangePassword, async ({ name, password, hashedPassword }, call) => {
       await checked(call)
-      return change(call, { authUserChangePassword: { name, ...(await hashFor(parts, password)) } })
+      const isHashed = password === '' && hashedPassword !== ''
+      const hashed = isHashed ? givenHash(parts, hashedPassword) : await hashFor(parts, password)
+      return change(call, { authUserChangePassword: { name, ...hashed } })
     }),
     unaryAsync(service.UserDelete, (authUserDelete, call) => change(call, { authUserDelete })),
     unaryAsync(service.UserGrantRole, (authUserGrantRole, call) => change(call, { authUserGrantRole })),
@@ -153,4 +152,14 @@ async function hashFor(
     password: isBefore35(cluster.version) ? password : '',
     hashedPassword: Buffer.from(hash).toString('base64'),
   }
+}
+
+/** The same for a hash that the client has made, in base64. Members must not be able to read it in different ways. */
+function givenHash({ cluster }: AuthParts, hashedPassword: string): { hashedPassword: string } {
+  if (isBefore35(cluster.version))
+    throw new Error('auth: hashedPassword needs the cluster version 3.5 or later; send the password instead')
+  const joined = hashedPassword.replaceAll(/[\r\n]/g, '')
+  if (Buffer.from(joined, 'base64').toString('base64') !== joined)
+    throw new Error('auth: hashedPassword must be a bcrypt hash encoded in base64')
+  return { hashedPassword }
 }
