@@ -4,14 +4,14 @@
 #   docker run -p 2379:2379 -v etcd-data:/var/lib/etcd etcd-ts
 #
 # compose.yaml runs three members. tests/src/deployment/docker.test.ts runs the steps of this file.
-FROM node:20-slim AS build
+FROM node:24-slim AS build
 WORKDIR /src
 COPY . .
 RUN npm ci --ignore-scripts --no-audit --no-fund \
  && npm run build \
  && npm ci --omit=dev --workspaces=false --ignore-scripts --no-audit --no-fund
 
-FROM node:20-slim
+FROM node:24-slim
 ENV NODE_ENV=production
 COPY --from=build /src/package.json /src/LICENSE /opt/etcd/
 COPY --from=build /src/node_modules /opt/etcd/node_modules

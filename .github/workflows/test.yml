@@ -1,0 +1,31 @@
+# The README's test command on each supported Node and operating system. Tests that need real etcd or a browser are skipped unless the
+# runner has them; `.ci/run` installs those on Debian.
+name: test
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+
+permissions:
+  contents: read
+
+jobs:
+  test:
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [ubuntu-latest, macos-latest]
+        node: [20, 22, 24]
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v5
+        with:
+          node-version: ${{ matrix.node }}
+          cache: npm
+      # GitHub sets CI=true, which would select the long cases and make a missing program a failure.
+      - run: CI=false npm test
