@@ -1,8 +1,22 @@
 // Loads a program that the build has put into one file, with the code that V8 compiled for it in an earlier run: compiling takes
 // half of the time of a short command. Node finds this file through links to the programs, too.
+const { checkNode, loadAddon } = require('./system.js')
+checkNode()
 const { readFileSync, readdirSync, renameSync, writeFileSync } = require('node:fs')
 const paths = require('node:path')
 const { Script } = require('node:vm')
+
+/** Like `load`, for a program that has the process to itself. */
+exports.loadMain = function loadMain(name) {
+  process.on('uncaughtException', (error) => {
+    if (error && error.code === 'ERR_UNSUPPORTED_SYSTEM') {
+      console.error(error.message)
+      process.exit(1)
+    }
+    require('../dist/stack-trace.js').exitWithTrace(error)
+  })
+  return exports.load(name)
+}
 
 /** @returns what the program exports */
 exports.load = function load(name) {
@@ -94,7 +108,7 @@ function requireFrom(path) {
   return (name) => {
     if (name.startsWith('node:')) return require(name)
     if (name.startsWith('./')) return exports.load(paths.basename(name, '.js'))
-    return require('node:module').createRequire(path)(name)
+    return loadAddon(name, require('node:module').createRequire(path))
   }
 }
 

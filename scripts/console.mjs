@@ -12,19 +12,21 @@ const PLACES = ['dist/console', 'packages/server/dist/http/console']
  * Builds the console, and has members serve it.
  *
  * @param options `isWanted`: without it, members have no console
+ * @returns the paths of the files that are bundled
  */
 export async function publishConsole(root, { isWanted }) {
   const places = PLACES.map((place) => join(root, place))
   const folder = join(root, 'packages', 'console')
   if (!isWanted || !existsSync(join(folder, 'build.mjs'))) {
     for (const place of places) rmSync(place, { recursive: true, force: true })
-    return
+    return []
   }
   const { buildConsole } = await import(pathToFileURL(join(folder, 'build.mjs')).href)
-  await buildConsole()
+  const inputs = await buildConsole()
   const site = join(folder, 'dist', 'site')
   const names = readdirSync(site)
   for (const place of places) publish(site, names, place)
+  return inputs
 }
 
 /** Compressing takes a while, and a file whose name has its hash never changes. */

@@ -14,6 +14,8 @@ const server = {
   'closer-worker': 'backend/dist/closer-worker.js',
   'rewrite-worker': 'backend/dist/rewrite-worker.js',
   'export-worker': 'backend/dist/bbolt/export-worker.js',
+  // Loaded by any program after an uncaught error.
+  'stack-trace': 'platform/dist/stack-trace.js',
 }
 
 const commandLines = {
@@ -31,15 +33,19 @@ const webClient = {
   'client/web': 'client/dist/web/index.js',
 }
 
-/** Builds the programs of the checkout `root`, unless they are up to date, and what they import as `etcd-ts`. */
+/**
+ * Builds the programs of the checkout `root`, unless they are up to date, and what they import as `etcd-ts`.
+ *
+ * @returns the paths of the files that are bundled
+ */
 export async function bundlePrograms(root) {
   const { build, stop } = await import('esbuild')
-  const changed = await Promise.all([
+  const programs = await Promise.all([
     bundle(build, root, server),
     bundle(build, root, commandLines, { plugins: [ownFiles, loadedWhenCalled, lightClock] }),
   ])
   // People read this file in their debugger, and bundle it for other places than Node.
-  const readable = { minifyWhitespace: false, banner: {}, define: {} }
+  const readable = { minifyWhitespace: false, sourcemap: false, banner: {}, define: {} }
   await bundle(build, root, client, readable)
   const forBrowsers = {
     platform: 'browser',
@@ -50,7 +56,8 @@ export async function bundlePrograms(root) {
   await bundle(build, root, webClient, { ...readable, ...forBrowsers })
   // Its process would live as long as this one, which may go on as a member.
   await stop()
-  if (changed.includes(true)) await runOnce(root)
+  if (programs.some(({ isChanged }) => isChanged)) await runOnce(root)
+  return programs.flatMap(({ inputs }) => inputs)
 }
 
 /**
@@ -102,11 +109,11 @@ const lightClock = {
  * Puts each entry with what it imports into one file below `dist`.
  *
  * @param entries paths below `packages` by the name of the file
- * @returns whether a file is another than before
+ * @returns `isChanged`: whether a file differs from the last build's; `inputs`: the paths of the files that are bundled
  */
 async function bundle(build, root, entries, options = {}) {
   const outdir = join(root, 'dist')
-  const { outputFiles } = await build({
+  const { outputFiles, metafile } = await build({
     entryPoints: Object.fromEntries(
       Object.entries(entries).map(([name, path]) => [name, join(root, 'packages', path)]),
     ),
@@ -122,7 +129,10 @@ async function bundle(build, root, entries, options = {}) {
     supported: { 'dynamic-import': false },
     minifySyntax: true,
     minifyWhitespace: true,
+    sourcemap: 'linked',
+    sourcesContent: false,
     logLevel: 'error',
+    metafile: true,
     write: false,
     ...options,
   })
@@ -135,7 +145,7 @@ async function bundle(build, root, entries, options = {}) {
     mkdirSync(dirname(path), { recursive: true })
     writeFileSync(path, contents)
   }
-  return changed.length > 0
+  return { isChanged: changed.length > 0, inputs: Object.keys(metafile.inputs) }
 }
 
 /** Has the programs answer a call, and with it keep their compiled code for all later runs (bin/program.js). */

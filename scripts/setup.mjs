@@ -4,6 +4,7 @@ import { spawnSync } from 'node:child_process'
 import { existsSync, readdirSync, rmSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
+import { writeNotices } from './notices.mjs'
 
 export const root = dirname(dirname(fileURLToPath(import.meta.url)))
 
@@ -62,9 +63,9 @@ export async function setup(options = {}) {
   const title = isFirst ? 'Building (the first time, up to a minute) ...' : 'Building ...'
   run(title, process.execPath, [join(root, 'node_modules', 'typescript', 'bin', 'tsc'), '-b'])
   const { publishConsole } = await import('./console.mjs')
-  await publishConsole(root, { isWanted: !options.withoutConsole })
+  const ofConsole = await publishConsole(root, { isWanted: !options.withoutConsole })
   const { bundlePrograms } = await import('./programs.mjs')
-  await bundlePrograms(root)
+  writeNotices(root, [...ofConsole, ...(await bundlePrograms(root))])
 }
 
 if (import.meta.url === pathToFileURL(process.argv[1] ?? '').href)

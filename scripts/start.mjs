@@ -1,8 +1,9 @@
 // `npm start [-- FLAGS]`: install what is missing, build, and run a member in this very process.
+import { createRequire } from 'node:module'
 import { setup } from './setup.mjs'
 
 await setup()
-const { runServer } = await import('@etcd-ts/server')
+const { runServer } = createRequire(import.meta.url)('../bin/program.js').loadMain('server')
 await runServer(process.argv.slice(2), process.env, {
   onReady(addresses, consoleUrl) {
     process.stdout.write(

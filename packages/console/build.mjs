@@ -8,9 +8,13 @@ import { build } from 'esbuild'
 const folder = dirname(fileURLToPath(import.meta.url))
 const site = join(folder, 'dist', 'site')
 
-/** Builds the site. What `tsc -b` makes of the packages below the console has to be there. */
+/**
+ * Builds the site. What `tsc -b` makes of the packages below the console has to be there.
+ *
+ * @returns the paths of the files that are bundled
+ */
 export async function buildConsole() {
-  const { outputFiles } = await build({
+  const { outputFiles, metafile } = await build({
     entryPoints: {
       console: join(folder, 'src', 'main.tsx'),
       style: join(folder, 'src', 'style', 'main.css'),
@@ -30,6 +34,7 @@ export async function buildConsole() {
     minify: true,
     legalComments: 'none',
     logLevel: 'error',
+    metafile: true,
     write: false,
   })
   const nameOf = (start) => basename(outputFiles.find(({ path }) => basename(path).startsWith(start)).path)
@@ -43,6 +48,7 @@ export async function buildConsole() {
   writeFileSync(join(site, 'index.html'), page)
   // Last, so that a page that is being loaded finds what it names.
   for (const name of readdirSync(site)) if (!names.has(name)) rmSync(join(site, name))
+  return Object.keys(metafile.inputs)
 }
 
 if (import.meta.url === pathToFileURL(process.argv[1] ?? '').href) await buildConsole()

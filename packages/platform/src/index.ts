@@ -20,6 +20,7 @@ export { type Random, systemRandom } from './random.ts'
 export { SimClock } from './sim-clock.ts'
 export { SortedMap } from './sorted-map.ts'
 export { SortedRuns } from './sorted-runs.ts'
+export { exitWithTrace, withSourcePositions } from './stack-trace.ts'
 export { TextError, decodeText, encodingOf } from './text.ts'
 export {
   TlsFileError,

@@ -80,10 +80,14 @@ void test('the packages hold what they need and nothing else', () => {
     existsSync(consoleFolder) ? readdirSync(consoleFolder).toSorted() : [],
   )
   assert.deepEqual(
-    paths(whole).filter((path) => !console.test(path)),
+    paths(whole).filter((path) => !console.test(path) && !/^(docs|examples)\/|\.js\.map$/.test(path)),
     [
+      'ARCHITECTURE.md',
+      'CHANGELOG.md',
+      'CONTRIBUTING.md',
       'LICENSE',
       'README.md',
+      'SECURITY.md',
       'bin/embedded.js',
       'bin/etcd',
       'bin/etcd-test-cluster',
@@ -91,6 +95,8 @@ void test('the packages hold what they need and nothing else', () => {
       'bin/etcdutl',
       'bin/package.json',
       'bin/program.js',
+      'bin/system.js',
+      'dist/THIRD-PARTY-NOTICES.txt',
       'dist/client/index.d.ts',
       'dist/client/index.js',
       'dist/client/web.d.mts',
@@ -106,6 +112,7 @@ void test('the packages hold what they need and nothing else', () => {
       'dist/rewrite-worker.js',
       'dist/server.d.ts',
       'dist/server.js',
+      'dist/stack-trace.js',
       'dist/tls-process.js',
       'package.json',
     ],
@@ -121,14 +128,31 @@ void test('the packages hold what they need and nothing else', () => {
   ])
 })
 
-void test("the client's page links to nothing that its package lacks", () => {
-  const page = readFileSync(join(repositoryRoot, 'dist', 'client', 'README.md'), 'utf8')
-  const files = new Set(client.files.map(({ path }) => path))
-  const links = [...page.matchAll(/\]\(([^)]+)\)/g)].map(([, link = '']) => link)
-  assert.deepEqual(
-    links.filter((link) => !/^[a-z]+:/.test(link) && !files.has(link)),
-    [],
-  )
+void test('the README of each package links to nothing that the package lacks', () => {
+  for (const [directory, { files }] of [
+    ['.', whole],
+    ['dist/client', client],
+  ] as const) {
+    const page = readFileSync(join(repositoryRoot, directory, 'README.md'), 'utf8')
+    const links = [...page.matchAll(/\]\(([^)#]+)/g)].map(([, link = '']) => link)
+    const isPacked = (link: string): boolean => files.some(({ path }) => `${path}/`.startsWith(`${link}/`))
+    assert.deepEqual(
+      links.filter((link) => !/^[a-z]+:/.test(link) && !isPacked(link)),
+      [],
+    )
+  }
+})
+
+void test('each bundle has its source map, and each package in it a licence notice', () => {
+  const dist = join(project, 'node_modules', 'etcd-ts', 'dist')
+  const notices = readFileSync(join(dist, 'THIRD-PARTY-NOTICES.txt'), 'utf8')
+  const maps = readdirSync(dist)
+    .filter((name) => name.endsWith('.js'))
+    .map((name) => readFileSync(join(dist, `${name}.map`), 'utf8'))
+  const bundled = new Set(maps.flatMap((map) => map.match(/(?<=node_modules\/)(?:@[^/]+\/)?[^/]+/g) ?? []))
+  assert.ok(bundled.has('ws'))
+  if (!withoutPages) bundled.add('preact')
+  for (const name of bundled) assert.match(notices, new RegExp(`^${name} \\d+\\.\\d+.*\\n\\n.`, 'm'))
 })
 
 void test('the installed member serves the console', { skip: withoutPages }, async () => {

@@ -1,5 +1,5 @@
 import { pino } from 'pino'
-import { type Clock, messageOf } from '@etcd-ts/platform'
+import { type Clock, messageOf, withSourcePositions } from '@etcd-ts/platform'
 import type { LogLevel, LogSettings } from '../config/log-settings.ts'
 import type { Note } from '../config/notes.ts'
 import { asConsole } from './console-format.ts'
@@ -150,7 +150,8 @@ class PinoLogger implements RootLogger {
 
   #writeLast(level: 'panic' | 'fatal', message: string, fields: LogFields = {}): void {
     const error = Object.values(fields).find((value) => value instanceof Error)
-    this.#write(level, message, error?.stack === undefined ? fields : { ...fields, stacktrace: error.stack })
+    const trace = error?.stack === undefined ? {} : { stacktrace: withSourcePositions(error.stack) }
+    this.#write(level, message, { ...fields, ...trace })
     this.#sink.flush()
   }
 }

@@ -6,7 +6,7 @@
  */
 import { Socket } from 'node:net'
 import type { PeerCertificate, TLSSocket } from 'node:tls'
-import { systemClock } from '@etcd-ts/platform'
+import { exitWithTrace, systemClock } from '@etcd-ts/platform'
 import { type RejectedClient, TlsGate } from '../listen/tls-gate.ts'
 import type { ListenerTls } from '../listen/tls.ts'
 import { CREDIT_BYTES, CREDIT_STEP_BYTES, FrameKind, FramePipe } from './frame-pipe.ts'
@@ -17,6 +17,8 @@ import type { HandOver, Refusal } from './tls-processes.ts'
 const PIPE = 3
 /** Time for clients to take the last answers when the member has ended. */
 const LINGER_MS = 1000
+
+process.on('uncaughtException', exitWithTrace)
 
 const relays = new Map<number, Relay>()
 let lastId = 0

@@ -1,0 +1,42 @@
+// Tells a user whose system is not supported (docs/systems.md) what is missing. Old releases of Node must be able to parse this file.
+
+const NODE_MIN = 20
+const GLIBC_MIN = '2.34'
+
+exports.checkNode = function checkNode() {
+  if (parseInt(process.versions.node, 10) >= NODE_MIN) return
+  console.error(
+    'etcd-ts needs Node ' + NODE_MIN + ' or later; ' + process.execPath + ' is ' + process.version,
+  )
+  process.exit(1)
+}
+
+/**
+ * Loads a package with a native addon.
+ *
+ * @throws Error with the code `ERR_UNSUPPORTED_SYSTEM`, whose message names this system, the supported ones and the cause
+ */
+exports.loadAddon = function loadAddon(name, requirePackage) {
+  try {
+    // The addons are built for it, but the log relies on syncing directories and on renaming open files.
+    if (process.platform === 'win32') throw new Error('Windows is not supported; use WSL 2 or a container')
+    return requirePackage(name)
+  } catch (cause) {
+    const lines = [
+      'etcd-ts cannot load the package ' +
+        name +
+        ' on ' +
+        describeSystem() +
+        ': ' +
+        cause.message.split('\n')[0],
+      'It needs Linux with glibc ' + GLIBC_MIN + ' or later or with musl, or macOS, on x64 or arm64.',
+      'On such a system, install etcd-ts again on this machine, with its optional dependencies.',
+    ]
+    throw Object.assign(new Error(lines.join('\n'), { cause }), { code: 'ERR_UNSUPPORTED_SYSTEM' })
+  }
+}
+
+function describeSystem() {
+  const glibc = process.report.getReport().header.glibcVersionRuntime
+  return process.platform + ' ' + process.arch + (glibc ? ' with glibc ' + glibc : '')
+}

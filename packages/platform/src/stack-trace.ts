@@ -1,0 +1,43 @@
+/**
+ * Stack traces that name source files. The programs are bundles with a source map beside each. Node's own support would parse the
+ * map at every start, so it is read here, and only when a trace is printed.
+ */
+import { readFileSync, writeSync } from 'node:fs'
+import { SourceMap, type SourceMapPayload } from 'node:module'
+import { inspect } from 'node:util'
+
+/** File, line and column at the end of a frame. */
+const POSITION = /(?<=^ +at (?:async )?(?:[^(\n]*\()?)(\/.*\.js):(\d+):(\d+)/gm
+
+/** Replaces the positions in bundles with those in the source, such as `packages/wal/src/wal.ts:12:5`. Others stay as they are. */
+export function withSourcePositions(trace: string): string {
+  const maps = new Map<string, SourceMap | undefined>()
+  return trace.replaceAll(POSITION, (position, file: string, line: string, column: string) => {
+    if (!maps.has(file)) maps.set(file, sourceMapOf(file))
+    const entry = maps.get(file)?.findEntry(Number(line) - 1, Number(column) - 1)
+    if (entry === undefined || !('originalSource' in entry)) return position
+    const source = entry.originalSource.replace(/^(?:\.\.\/)+/, '')
+    return `${source}:${entry.originalLine + 1}:${entry.originalColumn + 1}`
+  })
+}
+
+function sourceMapOf(file: string): SourceMap | undefined {
+  try {
+    return new SourceMap(JSON.parse(readFileSync(`${file}.map`, 'utf8')) as SourceMapPayload)
+  } catch {
+    // The original error matters more than a missing map.
+    return undefined
+  }
+}
+
+/**
+ * A program's handler for uncaught errors: prints the trace with source positions, and exits with the code 1. Node would print the
+ * line that threw, which in a bundle is most of the program.
+ */
+export function exitWithTrace(error: unknown): never {
+  try {
+    writeSync(2, `${withSourcePositions(inspect(error))}\n`)
+  } finally {
+    process.exit(1)
+  }
+}

@@ -1,0 +1,49 @@
+// What the built programs print when they cannot run, and when they crash.
+import assert from 'node:assert/strict'
+import { spawnSync } from 'node:child_process'
+import { cpSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { type TestContext, test } from 'node:test'
+import { makeTempDir, repositoryRoot } from '@etcd-ts/testkit'
+
+/** Runs a program after a script that changes its surroundings. */
+function runAfter(t: TestContext, script: string, program: string, ...args: readonly string[]) {
+  const preload = join(makeTempDir(t), 'preload.cjs')
+  writeFileSync(preload, script)
+  return spawnSync(process.execPath, ['-r', preload, join(repositoryRoot, 'bin', program), ...args], {
+    encoding: 'utf8',
+  })
+}
+
+void test('an uncaught error names the source file and line', (t) => {
+  const script = "process.stdout.write = () => { throw new Error('planted') }"
+  const { status, stderr } = runAfter(t, script, 'etcd', '--version')
+  assert.equal(status, 1)
+  const [, file = '', line] =
+    /^Error: planted\n.*\n +at .*?(packages\/server\/src\/\S+\.ts):(\d+):\d+/.exec(stderr) ?? []
+  assert.ok(file !== '' && stderr.length < 5000, stderr.slice(0, 5000))
+  const source = readFileSync(join(repositoryRoot, file), 'utf8').split('\n')
+  assert.match(source[Number(line) - 1] ?? '', /process\.stdout\.write/)
+})
+
+void test('every program names the Node that it needs', (t) => {
+  const script = "Object.defineProperty(process.versions, 'node', { value: '18.20.0' })"
+  for (const program of ['etcd', 'etcdctl', 'etcdutl', 'etcd-test-cluster']) {
+    const { status, stderr } = runAfter(t, script, program, '--help')
+    assert.match(stderr, /^etcd-ts needs Node 20 or later; .*\n$/)
+    assert.equal(status, 1)
+  }
+})
+
+void test('a member without a native addon for its system names the supported systems', (t) => {
+  const installed = makeTempDir(t)
+  const filter = (path: string): boolean =>
+    !/console|\.compiled-|\.map$/.test(path.slice(repositoryRoot.length))
+  for (const name of ['bin', 'dist'])
+    cpSync(join(repositoryRoot, name), join(installed, name), { recursive: true, filter })
+  const options = { cwd: installed, encoding: 'utf8', timeout: 60_000 } as const
+  const { status, stderr } = spawnSync(process.execPath, [join('bin', 'etcd')], options)
+  assert.match(stderr, /etcd-ts cannot load the package \S+ on \w+ \w+.*Cannot find module/)
+  assert.match(stderr, /glibc 2\.34 or later or with musl, or macOS/)
+  assert.equal(status, 1)
+})
