@@ -5,6 +5,8 @@ import { availableParallelism, tmpdir } from 'node:os'
 import { basename, join, relative } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { root, setup, workspaceFolders } from './setup.mjs'
+import { Report } from './testing/report.mjs'
+import { runJobs } from './testing/schedule.mjs'
 import { runTestProcess } from './testing/test-process.mjs'
 
 function testFilesIn(folder) {
@@ -55,46 +57,22 @@ function modulesOf(files, hasOwnProcess, first) {
   })
 }
 
-const SLOWEST_SHOWN = 10
-const ERROR_LINES_REPEATED = 12
 /** Files that share a process. More of them would leave one processor idle at the end. */
 const FILES_EACH = 5
-/** How long the tests of each file took, in milliseconds. */
-const durations = new Map()
-const counts = { passed: 0, failed: 0, skipped: 0 }
-/** File, name and the beginning of the error of each test that failed. Logs are often cut to their end, where these are repeated. */
-const failures = []
+const report = new Report()
 
-/** Prints and counts the results of the process that ran the files of `group`. */
-function record(group, results) {
-  let shown
-  for (const { name, suites = [], file, ms, outcome } of results) {
+/** Runs a module of `modulesOf`, and reports its results. */
+async function runModule(phase, { path, group }) {
+  const sources = group.map(sourceOf)
+  const sourceOfTest = (file) =>
     // A test that a helper declares names the helper's file.
-    const path = file?.startsWith('file:') ? fileURLToPath(file) : file
-    const source = (path === undefined || group.length === 1 ? group : [path]).map(sourceOf).join(', ')
-    durations.set(source, (durations.get(source) ?? 0) + ms)
-    if (outcome === undefined) continue
-    if (source !== shown) process.stdout.write(`${source}\n`)
-    shown = source
-    const { kind, text } = outcome
-    counts[kind]++
-    if (kind === 'skipped') process.stdout.write(`  skipped: ${name}${text && ` (${text})`}\n`)
-    if (kind === 'failed') {
-      const title = [...suites, name].join(' > ')
-      const lines = text.split('\n').map((line) => `    ${line}\n`)
-      failures.push(`${source}: ${title}\n${lines.slice(0, ERROR_LINES_REPEATED).join('')}`)
-      process.stdout.write(`  FAILED: ${title}\n${lines.join('')}`)
-    }
-  }
-}
-
-/** Runs `modules` in their order, `concurrency` of them at a time. */
-async function runModules(modules, concurrency) {
-  const waiting = modules.values()
-  const work = async () => {
-    for (const { path, group } of waiting) record(group, await runTestProcess(path, fileSeconds * 1000))
-  }
-  await Promise.all(Array.from({ length: concurrency }, work))
+    file === undefined || group.length === 1
+      ? sources.join(', ')
+      : sourceOf(file.startsWith('file:') ? fileURLToPath(file) : file)
+  const startMs = performance.now()
+  const { results, cpuMs } = await runTestProcess(path, fileSeconds * 1000)
+  const named = results.map((result) => ({ ...result, source: sourceOfTest(result.file) }))
+  report.add({ phase, sources, startMs, endMs: performance.now(), cpuMs, results: named })
 }
 
 await setup()
@@ -124,27 +102,33 @@ for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => p
 // Who names files may be on a long search for faults.
 const fileSeconds = Number(process.env.ETCD_TS_FILE_SECONDS ?? (patterns.length === 0 ? 1800 : 0))
 
-/** Runs those of the files that `isPart` chooses; `first` is a module that each process loads before `node:test`. */
-function runPart(isPart, concurrency, first) {
+/**
+ * The jobs for those of the files that `isPart` chooses.
+ *
+ * @param first a module that each process loads before `node:test`
+ */
+function jobsOf(phase, isPart, concurrency, first) {
   const part = files.filter(isPart)
   const inOrder = [...part.filter(isLong), ...part.filter((file) => !isLong(file))]
   // In CI, files with long cases do not share a process.
   const hasOwnProcess = (file) => inCi && (isSimulation(file) || isAcross(file))
-  return runModules(modulesOf(inOrder, hasOwnProcess, first), concurrency)
-}
-
-async function runInRealTime() {
-  // One more than there are processors: files that start servers mostly wait for them.
-  await runPart((file) => !isSimulation(file) && !isCluster(file), processors + 1)
-  await runPart(isCluster, inCi ? processors : processors + 1)
+  return modulesOf(inOrder, hasOwnProcess, first).map((module) => ({
+    concurrency,
+    run: () => runModule(phase, module),
+  }))
 }
 
 const simulationProcess = new URL('testing/simulation-process.mjs', import.meta.url).href
-await Promise.all([runInRealTime(), runPart(isSimulation, processors, simulationProcess)])
-process.stdout.write(`${files.length} files in ${(performance.now() / 1000).toFixed(0)} s; the slowest:\n`)
-for (const [source, ms] of [...durations].sort((a, b) => b[1] - a[1]).slice(0, SLOWEST_SHOWN))
-  process.stdout.write(`${(ms / 1000).toFixed(1).padStart(7)} s  ${source}\n`)
-for (const failure of failures) process.stdout.write(`FAILED ${failure}`)
-const { passed, failed, skipped } = counts
-process.stdout.write(`${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ''}\n`)
-process.exitCode = failed > 0 || passed === 0 ? 1 : 0
+await Promise.all([
+  runJobs([
+    // One more than there are processors: files that start servers mostly wait for them.
+    ...jobsOf(
+      'packages and single members',
+      (file) => !isSimulation(file) && !isCluster(file),
+      processors + 1,
+    ),
+    ...jobsOf('clusters', isCluster, inCi ? processors : processors + 1),
+  ]),
+  runJobs(jobsOf('simulations, at a low priority', isSimulation, processors, simulationProcess)),
+])
+process.exitCode = report.finish() ? 0 : 1

@@ -1,5 +1,5 @@
 // A reporter for `node:test`, which tells `test-process.mjs` what happens: a line of JSON for each test that begins or ends.
-import { appendFileSync } from 'node:fs'
+import { appendFileSync, existsSync, readFileSync } from 'node:fs'
 import { Transform } from 'node:stream'
 import { inspect } from 'node:util'
 
@@ -17,19 +17,27 @@ function outcomeOf({ skip, details: { type, error } }) {
 // Synchronously, because the process may be killed at any moment.
 const report = (event) => appendFileSync(`${process.argv[1]}.events`, `${JSON.stringify(event)}\n`)
 
+/** CPU time of this process and of the programs that it has waited for, in milliseconds. Only Linux tells the latter. */
+function cpuMs() {
+  const STAT = '/proc/self/stat'
+  if (!existsSync(STAT)) return (process.cpuUsage().user + process.cpuUsage().system) / 1000
+  // utime, stime, cutime and cstime, in hundredths of a second.
+  const times = readFileSync(STAT, 'latin1').split(') ').at(-1).split(' ').slice(11, 15)
+  return times.reduce((sum, time) => sum + 10 * Number(time), 0)
+}
+process.on('exit', () => report({ cpuMs: cpuMs() }))
+
 /** The test whose results are being told, and those around it. Results come in the order of the source, whatever runs at once. */
 const path = []
 
 export default new Transform({
   writableObjectMode: true,
   transform({ type, data }, _encoding, done) {
-    const { file, name, nesting, details, message } = data ?? {}
+    const { file, name, nesting, message } = data ?? {}
     if (type === 'test:dequeue') report({ begins: name })
     if (type === 'test:start') path[nesting] = name
-    if (type === 'test:pass' || type === 'test:fail') {
-      const ms = nesting === 0 ? details.duration_ms : 0
-      report({ ends: name, suites: path.slice(0, nesting), file, ms, outcome: outcomeOf(data) })
-    }
+    if (type === 'test:pass' || type === 'test:fail')
+      report({ ends: name, suites: path.slice(0, nesting), file, outcome: outcomeOf(data) })
     // That is how `node:test` tells of an error that came after its test had ended.
     const isLateError = type === 'test:diagnostic' && /^(Error|Warning): /.test(message)
     done(null, isLateError ? `${message}\n` : undefined)

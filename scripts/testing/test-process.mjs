@@ -32,9 +32,9 @@ function commandsIn(id) {
  *
  * @param module path in a temporary folder: a file with the events is written beside it
  * @param limitMs the process is killed after this time; 0: never
- * @returns `{ name, suites, file, ms, outcome }` for each test and suite. `suites` names those around it. `outcome` is `{ kind, text }`
- *   with the kind `passed`, `failed` or `skipped`; what only sums up others has none. A process that crashes or does not end is one
- *   more failure, without suites and file.
+ * @returns `{ results, cpuMs }`. `results` has `{ name, suites, file, outcome }` for each test and suite. `suites` names those around
+ *   it. `outcome` is `{ kind, text }` with the kind `passed`, `failed` or `skipped`; what only sums up others has none. A process
+ *   that crashes or does not end is one more failure, without suites and file, and its `cpuMs` is 0.
  */
 export async function runTestProcess(module, limitMs) {
   writeFileSync(`${module}.events`, '')
@@ -58,9 +58,9 @@ export async function runTestProcess(module, limitMs) {
   clearTimeout(timer)
   killGroup(child.pid)
 
-  const { results, unfinished } = readEvents(`${module}.events`)
+  const { results, unfinished, cpuMs } = readEvents(`${module}.events`)
   const hasFailure = results.some(({ outcome }) => outcome?.kind === 'failed')
-  if (unfinished.length === 0 && (code === 0 || (code === 1 && hasFailure))) return results
+  if (unfinished.length === 0 && (code === 0 || (code === 1 && hasFailure))) return { results, cpuMs }
   const name =
     left === undefined
       ? `the process ended with ${signal ?? `exit code ${code}`}`
@@ -69,19 +69,21 @@ export async function runTestProcess(module, limitMs) {
     ...unfinished.map((test) => `unfinished: ${test}`),
     ...(left ?? []).map((command) => `killed: ${command}`),
   ]
-  return [...results, { name, ms: 0, outcome: { kind: 'failed', text: lines.join('\n') } }]
+  return { results: [...results, { name, outcome: { kind: 'failed', text: lines.join('\n') } }], cpuMs }
 }
 
 function readEvents(path) {
   const results = []
   const unfinished = new Set()
+  let cpuMs = 0
   for (const line of readFileSync(path, 'utf8').split('\n').slice(0, -1)) {
     const { begins, ends, ...result } = JSON.parse(line)
     if (begins !== undefined) unfinished.add(begins)
+    else if (ends === undefined) cpuMs = result.cpuMs
     else {
       unfinished.delete(ends)
       results.push({ name: ends, ...result })
     }
   }
-  return { results, unfinished: [...unfinished] }
+  return { results, unfinished: [...unfinished], cpuMs }
 }

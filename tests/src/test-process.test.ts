@@ -16,13 +16,13 @@ interface Result {
 
 const script = pathToFileURL(join(repositoryRoot, 'scripts', 'testing', 'test-process.mjs'))
 const { runTestProcess } = (await import(script.href)) as {
-  runTestProcess: (module: string, limitMs: number) => Promise<Result[]>
+  runTestProcess: (module: string, limitMs: number) => Promise<{ results: Result[] }>
 }
 
 async function outcomesOf(t: TestContext, source: string, limitMs = 0): Promise<string[]> {
   const module = join(makeTempDir(t), 'module.mjs')
   writeFileSync(module, `import { after, suite, test } from 'node:test'\n${source}`)
-  const results = await runTestProcess(module, limitMs)
+  const { results } = await runTestProcess(module, limitMs)
   return results.flatMap(({ name, suites = [], outcome }) =>
     outcome === undefined ? [] : `${outcome.kind}: ${[...suites, name].join('/')}`,
   )

@@ -1,0 +1,74 @@
+// What `npm test` prints: failures as they come, and at the end where the time went and what was skipped.
+const COSTLIEST_SHOWN = 15
+const ERROR_LINES_REPEATED = 12
+
+const print = (line) => process.stdout.write(`${line}\n`)
+const seconds = (ms) => (ms / 1000).toFixed(0).padStart(6)
+const sum = (values) => values.reduce((total, value) => total + value, 0)
+
+/** Collects the results of all processes. */
+export class Report {
+  #passed = 0
+  /** File, name and the beginning of the error of each test that failed. Logs are often cut to their end, where these are repeated. */
+  #failures = []
+  /** The number of skipped tests by reason. */
+  #skipped = new Map()
+  #processes = []
+
+  /**
+   * Prints and counts what one process has done.
+   *
+   * @param run `{ phase, sources, startMs, endMs, cpuMs, results }`: `sources` are its files, the times count from the start of the
+   *   runner, and `results` are those of `runTestProcess`, each with its `source`
+   */
+  add({ results, ...run }) {
+    this.#processes.push(run)
+    print(`${seconds(run.endMs - run.startMs)} s ${seconds(run.cpuMs)} s CPU  ${run.sources.join(' ')}`)
+    for (const { name, suites = [], source, outcome: { kind, text } = {} } of results) {
+      if (kind === 'passed') this.#passed++
+      if (kind === 'skipped') this.#skipped.set(text || name, (this.#skipped.get(text || name) ?? 0) + 1)
+      if (kind !== 'failed') continue
+      const lines = [
+        `FAILED ${source}: ${[...suites, name].join(' > ')}`,
+        ...text.replace(/^/gm, '    ').split('\n'),
+      ]
+      print(lines.join('\n'))
+      this.#failures.push(lines.slice(0, 1 + ERROR_LINES_REPEATED).join('\n'))
+    }
+  }
+
+  /** Prints the summary, which ends with `N passed, M failed`. @returns whether tests ran and all of them passed */
+  finish() {
+    this.#printTimes()
+    for (const [reason, count] of this.#skipped) print(`${count} skipped: ${reason}`)
+    this.#failures.forEach(print)
+    const skipped = sum([...this.#skipped.values()])
+    print(
+      `${this.#passed} passed, ${this.#failures.length} failed${skipped > 0 ? `, ${skipped} skipped` : ''}`,
+    )
+    return this.#passed > 0 && this.#failures.length === 0
+  }
+
+  #printTimes() {
+    // The lines of a few processes are summary enough.
+    if (this.#processes.length <= COSTLIEST_SHOWN) return
+    const wallMs = ({ startMs, endMs }) => endMs - startMs
+    const costliest = (cost) =>
+      this.#processes.toSorted((a, b) => cost(b) - cost(a)).slice(0, COSTLIEST_SHOWN)
+    print('\nThe processes that took the most CPU time or wall time, in seconds:\n  wall    CPU')
+    for (const run of new Set([...costliest(({ cpuMs }) => cpuMs), ...costliest(wallMs)]))
+      print(`${seconds(wallMs(run))} ${seconds(run.cpuMs)}  ${run.sources.join(' ')}`)
+    print('\nThe phases, in seconds:\n  from  until    CPU  files')
+    for (const phase of new Set(this.#processes.map((run) => run.phase))) {
+      const runs = this.#processes.filter((run) => run.phase === phase)
+      const times = [
+        Math.min(...runs.map(({ startMs }) => startMs)),
+        Math.max(...runs.map(({ endMs }) => endMs)),
+        sum(runs.map(({ cpuMs }) => cpuMs)),
+      ]
+      const files = String(runs.flatMap(({ sources }) => sources).length).padStart(6)
+      print(`${times.map(seconds).join(' ')} ${files}  ${phase}`)
+    }
+    print('')
+  }
+}
