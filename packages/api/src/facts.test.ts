@@ -26,8 +26,10 @@ import {
 const root = path.resolve(fileURLToPath(import.meta.url), '../../../..')
 const shared = path.resolve(process.env['ETCD_TS_SHARED'] ?? path.join(root, '../shared'))
 const facts = path.join(shared, 'facts')
-const absent =
-  existsSync(facts) || process.env['CI'] === 'true' ? false : `no facts in ${shared}: set ETCD_TS_SHARED`
+// The text of the testkit's `skipWithoutShared`, which this package cannot import.
+const absent = existsSync(shared)
+  ? false
+  : 'the recordings of etcd are not part of the repository; ETCD_TS_SHARED names their directory'
 
 function load<Shape>(name: string): Shape {
   return JSON.parse(readFileSync(path.join(facts, name), 'utf8')) as Shape

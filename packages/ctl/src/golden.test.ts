@@ -1,11 +1,11 @@
 /**
  * Recorded calls of real etcdctl that fail before a member is asked: wrong flags, arguments, files, variables.
- * Those that need members are replayed by `scripts/replay-golden.mjs`.
+ * Those that need members are replayed by tests/src/ctl/golden.test.ts.
  */
 import assert from 'node:assert/strict'
-import { existsSync, readFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
-import { fileURLToPath } from 'node:url'
+import { sharedFolder, skipWithoutShared } from '@etcd-ts/testkit'
 import { find } from './cli/command.ts'
 import { root } from './commands/root.ts'
 import { run } from './main.ts'
@@ -62,7 +62,7 @@ async function isOurs(args: readonly string[], { stderr }: Step): Promise<boolea
 }
 
 async function offlineSteps(family: string): Promise<Step[]> {
-  const lines = readFileSync(`${folder}/${family}.jsonl`, 'utf8').trim().split('\n')
+  const lines = readFileSync(`${sharedFolder}/golden/${family}.jsonl`, 'utf8').trim().split('\n')
   const steps = lines.map((line) => JSON.parse(line) as Step)
   const kept: Step[] = []
   for (const step of steps) {
@@ -74,16 +74,8 @@ async function offlineSteps(family: string): Promise<Step[]> {
   return kept
 }
 
-const shared = process.env['ETCD_TS_SHARED'] ?? fileURLToPath(new URL('../../../../shared', import.meta.url))
-const folder = `${shared}/golden`
-
 for (const family of FAMILIES) {
-  void test(`recorded failures: ${family}`, async (t) => {
-    if (!existsSync(folder)) {
-      assert.notEqual(process.env['CI'], 'true', `no recordings in ${folder}`)
-      t.skip(`no recordings in ${folder}`)
-      return
-    }
+  void test(`recorded failures: ${family}`, { skip: skipWithoutShared }, async (t) => {
     for (const step of await offlineSteps(family)) {
       const name = `${step.case} step ${step.step}: ${step.cmd!.join(' ')}`
       await t.test(name, async () => {

@@ -17,6 +17,7 @@ export {
   repositoryRoot,
   sharedFolder,
   skipWithout,
+  skipWithoutShared,
 } from './processes/programs.ts'
 export { ManualScope, type Scope, freeAfter } from './base/scope.ts'
 export { SeededRandom } from './base/seeded-random.ts'

@@ -1,14 +1,12 @@
-// Recorded calls of real etcdctl and etcd, repeated with our programs in the place of one or both. CI repeats
-// all families with one of our programs beside the real other one; and with both of ours and authentication on, those to which it
-// makes no difference.
+// Recorded calls of real etcdctl and etcd, repeated with our programs in the place of one or both. `golden-plan.ts` says which
+// case runs with which pair of programs.
 import assert from 'node:assert/strict'
-import { execFile } from 'node:child_process'
+import { execFile, execFileSync } from 'node:child_process'
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, suite, test } from 'node:test'
 import {
   findProgram,
-  inCi,
   makeTempDir,
   ourCtlCommand,
   ourServer,
@@ -16,22 +14,14 @@ import {
   reservePortBlock,
   sharedFolder,
   skipWithout,
+  skipWithoutShared,
 } from '@etcd-ts/testkit'
-import {
-  type Pair,
-  adapted,
-  expectedDifferences,
-  families,
-  familiesWithoutCtl,
-  recordedIn,
-  signedInFamilies,
-  usualFamilies,
-} from './golden-differences.ts'
-import { type Case, type SignedIn, type Step, afterUsers, canHaveUsers, signedIn } from './golden-users.ts'
+import { type Pair, adapted, expectedDifferences, recordedIn } from './golden-differences.ts'
+import { type Repetition, chosenFamilies, repetitionsOf } from './golden-plan.ts'
+import { type Case, type Step, afterUsers, signedIn } from './golden-users.ts'
 
-const asked = process.env['ETCD_TS_GOLDEN']
-const shared = sharedFolder()
-const python = findProgram('python3')
+const golden = join(sharedFolder, 'golden')
+const python = findPython()
 const real = { etcd: findProgram('etcd'), etcdctl: findProgram('etcdctl') }
 
 const ours = { etcd: quote(ourServer().command), etcdctl: quote(ourCtlCommand()) }
@@ -43,6 +33,18 @@ const pairs: Record<Pair, { etcd: string | undefined; etcdctl: string | undefine
 
 /** What prepares the cases, if it is there: it starts in a third of the time of ours. */
 const preparing = real.etcdctl ?? ours.etcdctl
+
+/** The interpreter itself: what PATH has may be a script of a version manager, which takes longer to start than Python. */
+function findPython(): string | undefined {
+  const path = findProgram('python3')
+  return path && execFileSync(path, ['-c', 'import sys; print(sys.executable)'], { encoding: 'utf8' }).trim()
+}
+
+function linesOf(path: string): string[] {
+  return readFileSync(path, 'utf8')
+    .split('\n')
+    .filter((text) => text !== '')
+}
 
 function quote(words: readonly string[]): string {
   return words.map((word) => `'${word.replaceAll("'", "'\\''")}'`).join(' ')
@@ -127,31 +129,17 @@ function adapt(pair: Pair, { id, setup = [], steps, ...rest }: Case): string {
   return JSON.stringify({ id, ...rest, ...timed }).replaceAll(/(?<=--command-timeout=)\d+ms/g, '4s')
 }
 
-interface Repetition {
-  readonly family: string
-  readonly pair: Pair
-  /** Undefined without authentication. */
-  readonly user?: SignedIn
-}
-
 /** Copies cases and their recorded answers to folders for the tools. */
 function selectFamily(
   t: TestContext,
-  golden: string,
-  { family, pair, user }: Repetition,
+  { family, pair, user, cases: chosen }: Repetition,
 ): { cases: string; recorded: string; count: number } {
   const folder = makeTempDir(t, 'golden')
   const cases = join(folder, 'cases')
   const recorded = join(folder, 'recorded')
   const name = `${family}.jsonl`
-  const linesOf = (path: string): string[] =>
-    readFileSync(path, 'utf8')
-      .split('\n')
-      .filter((text) => text !== '')
   mkdirSync(cases)
   mkdirSync(recorded)
-  const all = linesOf(join(golden, 'cases', name)).map((text) => JSON.parse(text) as Case)
-  const chosen = user === undefined ? all : all.filter(canHaveUsers)
   const ids = new Set(chosen.map(({ id }) => id))
   const edited = chosen.map((original) =>
     adapt(pair, user === undefined ? original : signedIn(user, original)),
@@ -166,8 +154,7 @@ function selectFamily(
 
 async function compareFamily(t: TestContext, repetition: Repetition): Promise<void> {
   const { pair } = repetition
-  const golden = join(shared ?? '', 'golden')
-  const { cases, recorded, count } = selectFamily(t, golden, repetition)
+  const { cases, recorded, count } = selectFamily(t, repetition)
   const out = makeTempDir(t, 'golden-ours')
   const base = await reservePortBlock(t)
   const etcdutl = quote(ourUtlCommand())
@@ -202,41 +189,18 @@ async function compareFamily(t: TestContext, repetition: Repetition): Promise<vo
   assert.equal(unexpected.length, 0, `${log}\n${unexpected.map(([, text]) => text).join('\n')}`)
 }
 
-const asRecorded = families.flatMap((family) =>
-  (Object.keys(pairs) as Pair[])
-    .filter((pair) => pair === 'our etcdctl, our etcd' || !familiesWithoutCtl.includes(family))
-    .map((pair): Repetition => ({ family, pair })),
-)
-const withUsers = Object.entries(signedInFamilies).map(([family, user]): Repetition => ({
-  family,
-  pair: 'our etcdctl, our etcd',
-  user,
-}))
-
-function isRun({ family, pair, user }: Repetition): boolean {
-  if (asked !== undefined) return asked === 'all' || asked.split(',').includes(family)
-  if (user !== undefined) return inCi
-  if (pair !== 'our etcdctl, our etcd') return inCi
-  return (inCi ? familiesWithoutCtl : usualFamilies).includes(family)
-}
+const skip = skipWithoutShared || (skipWithout(python, 'python3') ?? false)
 
 // The recorder often waits for servers, so several run side by side.
-void suite('recorded answers', { concurrency: 4 }, () => {
-  for (const repetition of [...asRecorded, ...withUsers].filter(isRun)) {
-    const { family, pair, user } = repetition
-    const missing =
-      skipWithout(shared, 'the folder of recorded calls (ETCD_TS_SHARED)') ??
-      skipWithout(python, 'python3') ??
-      skipWithout(pairs[pair].etcd, 'real etcd') ??
-      skipWithout(pairs[pair].etcdctl, 'real etcdctl')
-    const options = { skip: missing ?? false, timeout: 600_000 }
-    const name = `${family}: ${pair}${user === undefined ? '' : `, user ${user}`}`
-    void test(name, options, (t) => compareFamily(t, repetition))
+void suite('recorded answers', { concurrency: 4, skip }, () => {
+  for (const family of chosenFamilies) {
+    const cases = linesOf(join(golden, 'cases', `${family}.jsonl`)).map((text) => JSON.parse(text) as Case)
+    for (const repetition of repetitionsOf(family, cases)) {
+      const { pair, user } = repetition
+      const name = `${family}: ${pair}${user === undefined ? '' : `, user ${user}`}`
+      const missing =
+        skipWithout(pairs[pair].etcd, 'real etcd') ?? skipWithout(pairs[pair].etcdctl, 'real etcdctl')
+      void test(name, { skip: missing ?? false, timeout: 600_000 }, (t) => compareFamily(t, repetition))
+    }
   }
-  if (asked === undefined && !inCi)
-    void test(
-      'all families, and those with real programs',
-      { skip: 'run with ETCD_TS_GOLDEN=all' },
-      () => undefined,
-    )
 })

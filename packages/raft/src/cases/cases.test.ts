@@ -4,15 +4,12 @@ import { test } from 'node:test'
 import { caseFolder, reasonToSkip } from './folder.ts'
 import { caseFilesIn, runCaseFile } from './run-cases.ts'
 
-const folder = caseFolder()
-const reason = reasonToSkip(folder)
-
-if (reason !== undefined) void test('data-driven cases', { skip: reason }, () => {})
+if (reasonToSkip !== false) void test('data-driven cases', { skip: reasonToSkip }, () => {})
 else {
-  const paths = caseFilesIn(folder)
+  const paths = caseFilesIn(caseFolder)
   void test('there are data-driven cases', () => assert.ok(paths.length > 0))
   for (const path of paths) {
-    void test(relative(folder, path), () => {
+    void test(relative(caseFolder, path), () => {
       assert.equal(runCaseFile(path).failures.join('\n'), '')
     })
   }

@@ -1,19 +1,11 @@
-// oxlint-disable-next-line no-restricted-imports -- test code: it looks for the case files
-import { existsSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { fileURLToPath } from 'node:url'
+import { repositoryRoot, sharedFolder, skipWithoutShared } from '@etcd-ts/testkit'
 
-/** The folder of the case files: `$RAFT_TESTDATA`, or `raft-testdata` among the shared test material. */
-export function caseFolder(): string {
-  const repository = fileURLToPath(new URL('../../../..', import.meta.url))
-  const { RAFT_TESTDATA, ETCD_TS_SHARED } = process.env
-  return RAFT_TESTDATA !== undefined
-    ? resolve(repository, RAFT_TESTDATA)
-    : join(resolve(repository, ETCD_TS_SHARED ?? '../shared'), 'raft-testdata')
-}
+const chosen = process.env['RAFT_TESTDATA']
 
-/** Why the cases cannot be run, or undefined if they can. On CI they have to be there. */
-export function reasonToSkip(folder: string): string | undefined {
-  if (existsSync(folder) || process.env['CI'] === 'true') return undefined
-  return `no case files in ${folder}: set RAFT_TESTDATA`
-}
+/** The directory of the case files: `$RAFT_TESTDATA`, or `raft-testdata` among the recordings of etcd. */
+export const caseFolder =
+  chosen === undefined ? join(sharedFolder, 'raft-testdata') : resolve(repositoryRoot, chosen)
+
+/** Why the cases cannot be run, or false if they can. */
+export const reasonToSkip = chosen === undefined && skipWithoutShared

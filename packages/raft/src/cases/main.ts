@@ -4,14 +4,12 @@ import { relative } from 'node:path'
 import { caseFolder, reasonToSkip } from './folder.ts'
 import { caseFilesIn, runCaseFile } from './run-cases.ts'
 
-const folder = caseFolder()
-const reason = reasonToSkip(folder)
 const patterns = process.argv.slice(2)
 let passed = 0
 let failed = 0
-if (reason === undefined) {
-  for (const path of caseFilesIn(folder)) {
-    const name = relative(folder, path) || path
+if (reasonToSkip === false) {
+  for (const path of caseFilesIn(caseFolder)) {
+    const name = relative(caseFolder, path) || path
     if (patterns.length > 0 && !patterns.some((pattern) => name.includes(pattern))) continue
     const { count, failures } = runCaseFile(path)
     if (failures.length === 0) {
@@ -24,7 +22,7 @@ if (reason === undefined) {
     }
   }
 } else {
-  process.stdout.write(`skipped: ${reason}\n`)
+  process.stdout.write(`skipped: ${reasonToSkip}\n`)
 }
 process.stdout.write(`${passed} passed, ${failed} failed\n`)
-process.exitCode = failed > 0 || (reason === undefined && passed === 0) ? 1 : 0
+process.exitCode = failed > 0 || (reasonToSkip === false && passed === 0) ? 1 : 0

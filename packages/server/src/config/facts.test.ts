@@ -1,19 +1,13 @@
 import assert from 'node:assert/strict'
-import { existsSync, readFileSync } from 'node:fs'
-import { join, resolve } from 'node:path'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { describe, test } from 'node:test'
-import { fileURLToPath } from 'node:url'
 import { parseBool, parseDuration } from '@etcd-ts/api'
+import { sharedFolder as shared, skipWithoutShared as skip } from '@etcd-ts/testkit'
 import { variableOf } from './environment.ts'
 import { flagTable, ignoredFlags, ownFlags } from './flag-table.ts'
 import type { FlagRow } from './flag-types.ts'
 import { parseServerArguments, type ServerArguments } from './server-arguments.ts'
-
-// What was recorded of etcd itself is not part of the repository.
-const root = resolve(fileURLToPath(import.meta.url), '../../../../..')
-const shared = resolve(process.env['ETCD_TS_SHARED'] ?? join(root, '../shared'))
-const skip =
-  existsSync(shared) || process.env['CI'] === 'true' ? false : `no facts in ${shared}: set ETCD_TS_SHARED`
 
 interface FlagFacts {
   readonly name: string

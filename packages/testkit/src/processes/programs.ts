@@ -98,11 +98,13 @@ export function findProgram(name: string): string | undefined {
   return undefined
 }
 
-/** The folder of recorded facts beside the repository, or the one ETCD_TS_SHARED names; undefined when absent. */
-export function sharedFolder(): string | undefined {
-  const path = process.env['ETCD_TS_SHARED'] ?? join(repositoryRoot, '..', 'shared')
-  return existsSync(path) ? path : undefined
-}
+/** The directory with recordings of etcd: the one that ETCD_TS_SHARED names, or `shared` beside the repository. */
+export const sharedFolder = resolve(repositoryRoot, process.env['ETCD_TS_SHARED'] ?? '../shared')
+
+/** The `skip` option of a test that reads `sharedFolder`. No clone has it, so it may be missing with CI=true, too. */
+export const skipWithoutShared = existsSync(sharedFolder)
+  ? false
+  : 'the recordings of etcd are not part of the repository; ETCD_TS_SHARED names their directory'
 
 /**
  * The `skip` option of a test that needs a program or file from outside: undefined if that is present, else the reason, which

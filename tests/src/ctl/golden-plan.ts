@@ -1,0 +1,67 @@
+// Which recorded cases are repeated with which pair of programs.
+import { inCi } from '@etcd-ts/testkit'
+import {
+  type Pair,
+  expectedDifferences,
+  families,
+  familiesWithoutCtl,
+  signedInFamilies,
+  usualFamilies,
+} from './golden-differences.ts'
+import { type Case, type SignedIn, canHaveUsers } from './golden-users.ts'
+
+/** Cases of one family that one pair of programs repeats. */
+export interface Repetition {
+  readonly family: string
+  readonly pair: Pair
+  /** Undefined without authentication. */
+  readonly user?: SignedIn
+  readonly cases: readonly Case[]
+}
+
+const OURS: Pair = 'our etcdctl, our etcd'
+const MIXED: readonly Pair[] = ['our etcdctl, real etcd', 'real etcdctl, our etcd']
+
+const asked = process.env['ETCD_TS_GOLDEN']
+const isQuick = asked === undefined && !inCi
+
+/** The families that this run repeats. */
+export const chosenFamilies = isQuick
+  ? usualFamilies
+  : families.filter((family) => asked === undefined || asked === 'all' || asked.split(',').includes(family))
+
+/** Whether some step of a case is compared for one pair and not for another. */
+function dependsOnPair({ id }: Case): boolean {
+  return expectedDifferences.some(
+    ({ pairs, steps }) => pairs !== undefined && steps.some((step) => step.split(' ')[0] === id),
+  )
+}
+
+/**
+ * The pairs that repeat a case without authentication.
+ *
+ * In CI each case runs with our etcdctl and with our server, in as few runs as possible. Two of our programs could share a mistake,
+ * so each of them also meets the real other one: in every family, over TLS, and in every case that runs twice anyway.
+ *
+ * @param index of the case in its family
+ */
+function pairsOf(family: string, recorded: Case, index: number): readonly Pair[] {
+  if (isQuick || familiesWithoutCtl.includes(family)) return [OURS]
+  if (!inCi) return [OURS, ...MIXED]
+  if (index === 0 || recorded.server?.tls === true || dependsOnPair(recorded)) return MIXED
+  const runsWithUser = family in signedInFamilies && canHaveUsers(recorded)
+  return runsWithUser ? [MIXED[index % MIXED.length]!] : [OURS]
+}
+
+/** @param cases all cases of the family */
+export function repetitionsOf(family: string, cases: readonly Case[]): Repetition[] {
+  const repetitions: Repetition[] = [OURS, ...MIXED].map((pair) => ({
+    family,
+    pair,
+    cases: cases.filter((recorded, index) => pairsOf(family, recorded, index).includes(pair)),
+  }))
+  const user = signedInFamilies[family]
+  if (user !== undefined && !isQuick)
+    repetitions.push({ family, pair: OURS, user, cases: cases.filter(canHaveUsers) })
+  return repetitions.filter((repetition) => repetition.cases.length > 0)
+}
