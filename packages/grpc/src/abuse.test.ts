@@ -20,7 +20,7 @@ import { startServer, type TestServer } from './testing/test-server.ts'
 let server: TestServer
 
 before(async () => {
-  server = await startServer({ limits: { goAwayLingerMs: 50, sweepIntervalMs: 20 } })
+  server = await startServer({ limits: { goAwayLingerMs: 50, sweepIntervalMs: 20, rapidResetsMax: 1000 } })
 })
 
 after(() => server.stop())
@@ -83,6 +83,16 @@ const floods: Flood[] = [
     name: 'empty DATA',
     first: headers(1, ECHO),
     frames: () => data(1, EMPTY),
+  },
+  {
+    name: 'DATA with one byte of a long message',
+    first: Buffer.concat([headers(1, ECHO), data(1, Buffer.of(0, 0, 0x10, 0, 0))]),
+    frames: () => data(1, Buffer.of(0)),
+  },
+  {
+    name: 'calls that provoke a reset by the server',
+    frames: (id) =>
+      Buffer.concat([headers(id, '/test.Test/Hang'), frame(FrameType.WindowUpdate, 0, id, uint32(0))]),
   },
   {
     name: 'DATA that is all padding',

@@ -53,8 +53,9 @@ export abstract class MessageStream extends Stream implements WindowApplicant {
   protected wantsMessages = true
   #partial: PartialMessage | undefined = undefined
   #paused = false
-  /** Bytes that arrived while paused... */
-  #held: Buffer[] | undefined = undefined
+  /** Bytes that arrived while paused, in one buffer so that small frames take no more memory than their bytes... */
+  #held: Buffer | undefined = undefined
+  #heldBytes = 0
   /** ...and whether the end did. */
   #endOwed = false
 
@@ -100,15 +101,9 @@ export abstract class MessageStream extends Stream implements WindowApplicant {
     if (paused === this.#paused) return
     this.#paused = paused
     if (paused) return
-    const held = this.#held ?? []
-    this.#held = undefined
-    for (const chunk of held) this.connection.assemblyBytes -= chunk.length
-    for (const chunk of held) {
-      if (!this.wantsMessages) return
-      // The receiver of a message may pause again.
-      if (this.#paused) this.#hold(chunk, 0, chunk.length)
-      else this.#read(chunk, 0, chunk.length)
-    }
+    const held = this.#takeHeld()
+    if (held !== undefined) this.#read(held, 0, held.length)
+    // The receiver of a message may pause again.
     if (this.#paused || !this.wantsMessages) return
     if (this.#endOwed) this.onRemoteEnd()
     else if (!this.remoteClosed) this.returnWindow()
@@ -116,8 +111,21 @@ export abstract class MessageStream extends Stream implements WindowApplicant {
 
   #hold(bytes: Buffer, start: number, end: number): void {
     if (!this.connection.store(this, end - start)) return
-    this.#held ??= []
-    this.#held.push(Buffer.from(bytes.subarray(start, end)))
+    const needed = this.#heldBytes + end - start
+    if (this.#held === undefined || this.#held.length < needed) {
+      const grown = Buffer.allocUnsafe(Math.max(needed, 2 * this.#heldBytes))
+      this.#held?.copy(grown, 0, 0, this.#heldBytes)
+      this.#held = grown
+    }
+    this.#heldBytes += bytes.copy(this.#held, this.#heldBytes, start, end)
+  }
+
+  #takeHeld(): Buffer | undefined {
+    const held = this.#held?.subarray(0, this.#heldBytes)
+    this.connection.assemblyBytes -= this.#heldBytes
+    this.#held = undefined
+    this.#heldBytes = 0
+    return held
   }
 
   #read(bytes: Buffer, start: number, end: number): void {
@@ -163,6 +171,10 @@ export abstract class MessageStream extends Stream implements WindowApplicant {
       this.connection.assembly.apply(this)
     }
     return at + count
+  }
+
+  override get isInsideMessage(): boolean {
+    return this.#partial !== undefined && !this.#paused
   }
 
   get wantedWindow(): number {
@@ -231,10 +243,7 @@ export abstract class MessageStream extends Stream implements WindowApplicant {
   /** Drops all stored bytes: the call has ended. */
   protected dropMessages(): void {
     this.wantsMessages = false
-    if (this.#held !== undefined) {
-      for (const chunk of this.#held) this.connection.assemblyBytes -= chunk.length
-      this.#held = undefined
-    }
+    this.#takeHeld()
     this.#dropPartial()
   }
 }

@@ -19,7 +19,7 @@ import { FloodGuard } from './flood-guard.ts'
 import { ErrorCode, errorCodeName } from './frames.ts'
 import { IdRing } from './id-ring.ts'
 import { isTls } from './is-tls.ts'
-import { FloodCost, type Limits } from './limits.ts'
+import { FloodCost, FloodCredit, type Limits } from './limits.ts'
 import { type KeepaliveProbe, Liveness } from './liveness.ts'
 import { Output } from './output.ts'
 import { Sender } from './sender.ts'
@@ -59,6 +59,8 @@ export abstract class Connection<S extends Stream = Stream> implements Swept {
   protected receiveWindow: number
   /** ...and the bytes taken off it that have not been given back yet. */
   protected owedWindow = 0
+  /** When the frames that are being handled were read. */
+  protected readAtMs = 0
   /** The stream of the newest DATA or HEADERS frame. */
   #lastStream: S | undefined
   #lingerUntilMs = 0
@@ -92,8 +94,8 @@ export abstract class Connection<S extends Stream = Stream> implements Swept {
   protected abstract readonly withholdsWindow: boolean
 
   /** Charges the peer; closes the connection and returns false when it cannot pay. */
-  protected charge(cost: number): boolean {
-    if (this.guard.spend(cost)) return true
+  protected charge(cost: number, balance = this.guard.frames): boolean {
+    if (balance.spend(cost)) return true
     this.fail(ErrorCode.EnhanceYourCalm, 'too many frames without work')
     return false
   }
@@ -129,6 +131,7 @@ export abstract class Connection<S extends Stream = Stream> implements Swept {
   // ---- streams
 
   protected addStream(stream: S): void {
+    stream.openedAtMs = this.readAtMs
     this.streams.add(stream.id, stream)
     this.#lastStream = stream
   }
@@ -162,13 +165,18 @@ export abstract class Connection<S extends Stream = Stream> implements Swept {
 
   /** Ends a stream because of an error of the peer. */
   resetStream(stream: Stream, code: number): void {
-    this.cancelStream(stream, code)
+    this.#reset(stream, code)
     stream.onReset(code, false)
     this.charge(FloodCost.streamError)
   }
 
   /** Ends a stream that we no longer need. */
   cancelStream(stream: Stream, code: number): void {
+    this.guard.frames.earn(FloodCredit.earlyEnd)
+    this.#reset(stream, code)
+  }
+
+  #reset(stream: Stream, code: number): void {
     if (this.streams.get(stream.id) === undefined) return
     this.writeReset(stream.id, code)
     this.closeStream(stream)

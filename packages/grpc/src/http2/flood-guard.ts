@@ -1,33 +1,54 @@
-import { FLOOD_CREDIT_PER_ANSWER, FLOOD_CREDIT_PER_EARLY_END, type Limits } from './limits.ts'
+import { FloodCredit, type Limits } from './limits.ts'
 
 /**
  * Bounds the frames that cost a peer nothing and us something: resets, pings, settings, empty frames. Each peer has a
- * balance of credits. Such frames are paid from it; time, and the answers that the peer takes, fill it up again. A
- * peer that has spent its balance is flooding.
+ * balance of credits. Such frames are paid from it; time, its calls and our responses fill it up again. A peer that has
+ * spent its balance is flooding.
  */
 export class FloodGuard {
-  readonly #creditMax: number
-  readonly #creditPerSecond: number
-  #credit: number
-  #refilledAtMs = performance.now()
+  readonly frames: Balance
+  /** Counts calls that are cancelled as soon as they arrive. It is separate, so that opening a call cannot pay for its reset. */
+  readonly rapidResets: Balance
   /** Frames of answers sent so far. */
   answerFrames = 0
 
   constructor(limits: Limits) {
-    this.#creditMax = limits.floodCreditMax
-    this.#creditPerSecond = limits.floodCreditPerSecond
-    this.#credit = limits.floodCreditMax
+    // All streams may end at the same moment, and what the peer sends in return arrives only after the last of them.
+    const creditPerStream = FloodCredit.call + FloodCredit.responseFrame + FloodCredit.earlyEnd
+    const earnedMax = limits.floodCreditMax + limits.streamsMax * creditPerStream
+    this.frames = new Balance(limits.floodCreditMax, limits.floodCreditPerSecond, earnedMax)
+    this.rapidResets = new Balance(limits.rapidResetsMax, limits.rapidResetsPerSecond, limits.rapidResetsMax)
   }
 
   /** Called for every frame of an answer. */
   earn(): void {
     this.answerFrames++
-    if (this.#credit < this.#creditMax) this.#credit += FLOOD_CREDIT_PER_ANSWER
+    this.frames.earn(FloodCredit.responseFrame)
+    this.rapidResets.earn(1)
+  }
+}
+
+/** A token bucket. */
+export class Balance {
+  readonly #refillMax: number
+  readonly #perSecond: number
+  readonly #earnedMax: number
+  #credit: number
+  #refilledAtMs = performance.now()
+
+  /**
+   * @param refillMax the credit at the start, and the most that time restores
+   * @param earnedMax the most that `earn` accumulates
+   */
+  constructor(refillMax: number, perSecond: number, earnedMax: number) {
+    this.#refillMax = refillMax
+    this.#perSecond = perSecond
+    this.#earnedMax = earnedMax
+    this.#credit = refillMax
   }
 
-  /** Called when a stream ends before the peer has finished its half. The peer pays nothing for what it sends until it knows. */
-  forgive(): void {
-    if (this.#credit < this.#creditMax) this.#credit += FLOOD_CREDIT_PER_EARLY_END
+  earn(credit: number): void {
+    if (this.#credit < this.#earnedMax) this.#credit += credit
   }
 
   /** Returns false when the peer cannot pay `cost`. */
@@ -38,8 +59,8 @@ export class FloodGuard {
 
   #refill(): boolean {
     const nowMs = performance.now()
-    const earned = ((nowMs - this.#refilledAtMs) / 1000) * this.#creditPerSecond
-    this.#credit = Math.min(this.#creditMax, this.#credit + Math.floor(earned))
+    const earned = ((nowMs - this.#refilledAtMs) / 1000) * this.#perSecond
+    this.#credit = Math.min(this.#refillMax, this.#credit + Math.floor(earned))
     this.#refilledAtMs = nowMs
     return this.#credit >= 0
   }

@@ -25,8 +25,9 @@ import {
 } from './frames.ts'
 import { HeaderAssembler } from './header-assembler.ts'
 import { HpackError } from './hpack/decoder.ts'
-import { FloodCost, type Limits, TINY_DATA_BYTES } from './limits.ts'
+import { FloodCost, type Limits, RAPID_RESET_MS, TINY_DATA_BYTES } from './limits.ts'
 import type { KeepaliveProbe } from './liveness.ts'
+import { MESSAGE_PREFIX_BYTES } from './sender.ts'
 import type { Stream } from './stream.ts'
 
 const PRIORITY_BYTES = 5
@@ -99,6 +100,7 @@ export abstract class FramedConnection<S extends Stream = Stream> extends Connec
   #onBytes(chunk: Buffer): void {
     if (this.closed) return
     this.liveness.heard = true
+    this.readAtMs = Math.floor(performance.now())
     this.#reader.push(chunk)
     // Only a server pauses: two ends that both wait for the other to read would wait for ever.
     if (this.#isServer && this.output.backlogBytes > this.limits.socketBacklogBytesMax) this.#pauseReading()
@@ -191,7 +193,7 @@ export abstract class FramedConnection<S extends Stream = Stream> extends Connec
       start++
     }
     const stream = this.findStream(streamId)
-    if (stream === undefined) return this.#onDataWithoutStream(streamId)
+    if (stream === undefined) return this.#onDataWithoutStream(streamId, end - start)
     if (stream.remoteClosed) return this.resetStream(stream, ErrorCode.StreamClosed)
     if (length > stream.receiveWindow) return this.resetStream(stream, ErrorCode.FlowControlError)
     stream.receiveWindow -= length
@@ -209,13 +211,16 @@ export abstract class FramedConnection<S extends Stream = Stream> extends Connec
     if (endStream) {
       stream.onRemoteEnd()
       if (stream.localClosed) this.removeStream(stream)
-    } else if (length < TINY_DATA_BYTES) this.charge(FloodCost.tinyData)
+    } else if (length < TINY_DATA_BYTES && stream.isInsideMessage) this.charge(FloodCost.tinyData)
   }
 
-  #onDataWithoutStream(streamId: number): void {
+  #onDataWithoutStream(streamId: number, payloadBytes: number): void {
     if (this.isIdle(streamId)) return this.fail(ErrorCode.ProtocolError, 'DATA on an idle stream')
-    if (!this.charge(FloodCost.closedStreamFrame) || this.resetIds.has(streamId)) return
-    this.writeReset(streamId, ErrorCode.StreamClosed)
+    const isViolation = this.endedIds.has(streamId) && !this.resetIds.has(streamId)
+    // A whole window of messages may be under way when we reset a stream. Dropping them is less work than serving them.
+    if (!isViolation && payloadBytes >= MESSAGE_PREFIX_BYTES) return
+    if (this.charge(FloodCost.closedStreamFrame) && isViolation)
+      this.writeReset(streamId, ErrorCode.StreamClosed)
   }
 
   #onWindowUpdate(buffer: Buffer, start: number, end: number, streamId: number): void {
@@ -314,11 +319,11 @@ export abstract class FramedConnection<S extends Stream = Stream> extends Connec
       else this.charge(FloodCost.closedStreamFrame)
       return
     }
-    const early = !stream.answered
+    const isRapid = this.#isServer && !stream.answered && this.readAtMs - stream.openedAtMs < RAPID_RESET_MS
     this.endedIds.add(streamId)
     this.closeStream(stream)
     stream.onReset(readUint32(buffer, start), true)
-    if (early && this.#isServer) this.charge(FloodCost.earlyReset)
+    if (isRapid) this.charge(1, this.guard.rapidResets)
   }
 
   #onSettingsFrame(buffer: Buffer, start: number, end: number, flags: number, streamId: number): void {

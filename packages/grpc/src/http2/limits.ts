@@ -22,7 +22,8 @@ export interface Limits {
   readonly connectionWindowBytes: number
   /**
    * Parts of unfinished messages that one connection may hold; the stream that crosses it is reset. A server allows
-   * at least four messages of the largest size.
+   * at least four messages of the largest size. grpc-go sends the frames of its calls in turn, so each of its concurrent
+   * large requests holds up to `streamWindowBytes`.
    */
   readonly assemblyBytesMax: number
   /**
@@ -51,6 +52,13 @@ export interface Limits {
   readonly floodCreditMax: number
   /** ...and what comes back per second. */
   readonly floodCreditPerSecond: number
+  /**
+   * Calls that a client may cancel as soon as they arrive (CVE-2023-44487), in one burst. After a pause of the server or the
+   * network, every call that has timed out in the meantime looks like that. As many as a client may open anyway...
+   */
+  readonly rapidResetsMax: number
+  /** ...and per second after that, besides one for each frame of a response. */
+  readonly rapidResetsPerSecond: number
   /** Silence after which the kernel probes the peer's machine, so that a vanished peer is noticed without pings. */
   readonly tcpKeepAliveMs: number
   /** Time for our last GOAWAY to reach the peer before the socket is destroyed. */
@@ -67,7 +75,7 @@ export const defaultLimits: Limits = {
   streamsMax: 100_000,
   streamWindowBytes: 256 * 1024,
   connectionWindowBytes: 4 * 1024 * 1024,
-  assemblyBytesMax: 64 * 1024 * 1024,
+  assemblyBytesMax: 256 * 1024 * 1024,
   grantBytesMax: 16 * 1024 * 1024,
   streamHighWaterBytes: 256 * 1024,
   streamLowWaterBytes: 64 * 1024,
@@ -78,6 +86,8 @@ export const defaultLimits: Limits = {
   shortageTimeoutMs: 5_000,
   floodCreditMax: 10_000,
   floodCreditPerSecond: 1_000,
+  rapidResetsMax: 100_000,
+  rapidResetsPerSecond: 1_000,
   tcpKeepAliveMs: 30_000,
   goAwayLingerMs: 1_000,
   sweepIntervalMs: 1_000,
@@ -96,10 +106,7 @@ export const clientLimits: Limits = {
   sweepIntervalMs: 250,
 }
 
-/**
- * The price of frames in the flood guard's credits. One credit is about the work of one small frame. Honest peers
- * earn FLOOD_CREDIT_PER_ANSWER with every answer frame that they take.
- */
+/** The price of frames in the flood guard's credits. One credit is about the work of one small frame. */
 export const FloodCost = {
   windowUpdate: 1,
   priority: 2,
@@ -109,8 +116,6 @@ export const FloodCost = {
   tinyData: 1,
   continuation: 10,
   closedStreamFrame: 5,
-  /** A stream that its client opens and resets before it is answered (CVE-2023-44487). */
-  earlyReset: 10,
   /** A stream that was reset for an error of the peer. */
   streamError: 10,
   /** A stream beyond SETTINGS_MAX_CONCURRENT_STREAMS: clients open many before they have read our SETTINGS. */
@@ -118,11 +123,18 @@ export const FloodCost = {
   settings: 100,
 } as const
 
-/** Credits that come back for every frame that carries an answer. */
-export const FLOOD_CREDIT_PER_ANSWER = 10
+/** What a peer earns, so that the frames that belong to its calls are paid for, even while none of them gets a response. */
+export const FloodCredit = {
+  /** A call that a client opens: gRPC's C core (Python, C++, Ruby) sends window updates with it. Less than a `streamError`. */
+  call: 4 * FloodCost.windowUpdate,
+  /** A frame of a response. */
+  responseFrame: 10,
+  /** A stream that we end early: the peer's message, end of stream and reset may be under way. */
+  earlyEnd: 3 * FloodCost.closedStreamFrame,
+} as const
 
-/** Credits for a stream that ends early: its client's message, end of stream and reset may be under way. */
-export const FLOOD_CREDIT_PER_EARLY_END = 3 * FloodCost.closedStreamFrame
+/** A call that has waited this long for its response is free to cancel: the server is slow, or has no quorum. */
+export const RAPID_RESET_MS = 10
 
 /** DATA payloads below this size that complete no message are charged as `tinyData`. */
 export const TINY_DATA_BYTES = 256

@@ -40,12 +40,19 @@ export abstract class Stream {
   queued = false
   /** Bytes of `content-length` still to come, or -1 when none was announced. */
   contentLeft = -1
+  /** In a server: when its request was read, in whole milliseconds of `performance.now`. */
+  openedAtMs = 0
 
   constructor(connection: Connection, id: number, sendWindow: number, receiveWindow: number) {
     this.connection = connection
     this.id = id
     this.sendWindow = sendWindow
     this.receiveWindow = receiveWindow
+  }
+
+  /** Whether the DATA so far is of no use without more. */
+  get isInsideMessage(): boolean {
+    return true
   }
 
   /** Gives back the window of bytes that have been read, in large steps. */

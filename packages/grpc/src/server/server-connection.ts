@@ -7,7 +7,7 @@ import { FramedConnection } from '../http2/framed-connection.ts'
 import { ErrorCode, Setting, STREAM_ID_MAX } from '../http2/frames.ts'
 import { DECODER_TABLE_BYTES, HpackDecoder } from '../http2/hpack/decoder.ts'
 import { isPseudo } from '../http2/hpack/header-field.ts'
-import { FloodCost, type Limits, PING_STRIKES_MAX } from '../http2/limits.ts'
+import { FloodCost, FloodCredit, type Limits, PING_STRIKES_MAX } from '../http2/limits.ts'
 import type { KeepaliveProbe } from '../http2/liveness.ts'
 import type { Stream } from '../http2/stream.ts'
 import { HttpStream } from './http-stream.ts'
@@ -149,6 +149,7 @@ export class ServerConnection extends FramedConnection<ServerStream | HttpStream
 
   #begin(stream: ServerStream | HttpStream, endStream: boolean): void {
     this.host.openStreams++
+    this.guard.frames.earn(FloodCredit.call)
     stream.remoteClosed = endStream
     this.addStream(stream)
   }
@@ -175,7 +176,7 @@ export class ServerConnection extends FramedConnection<ServerStream | HttpStream
 
   /** Asks the client of a finished call to stop sending its request. */
   #endEarly(streamId: number): void {
-    this.guard.forgive()
+    this.guard.frames.earn(FloodCredit.earlyEnd)
     this.writeReset(streamId, ErrorCode.NoError)
   }
 
@@ -254,7 +255,6 @@ export class ServerConnection extends FramedConnection<ServerStream | HttpStream
       return
     }
     stream.abandon()
-    this.charge(FloodCost.streamError)
     this.onOutputDrained()
   }
 
