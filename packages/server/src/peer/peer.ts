@@ -3,6 +3,7 @@ import type { ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import { type Message, MessageType } from '@etcd-ts/raft'
 import { AppendDecoder, AppendEncoder, messageSizeBound } from './append-stream.ts'
+import { Backoff } from './backoff.ts'
 import { StreamReader, type StreamType, streamTitles } from './stream-reader.ts'
 import { MessageDecoder, MessageEncoder } from './message-stream.ts'
 import { StreamWriter } from './stream-writer.ts'
@@ -30,6 +31,7 @@ export class Peer {
   readonly #picker: UrlPicker
   readonly #pipeline: Pipeline
   readonly #readers: readonly StreamReader[]
+  readonly #snapshotBackoff: Backoff
   #prober: Prober
   #appends: StreamWriter | undefined
   #messages: StreamWriter | undefined
@@ -42,6 +44,7 @@ export class Peer {
     this.id = id
     this.#context = context
     this.#picker = new UrlPicker(urls)
+    this.#snapshotBackoff = new Backoff(context.clock)
     this.metrics = context.metricsOf(id)
     this.metrics.known = true
     this.status = new PeerStatus(hexId(id), context.clock, context.logger, this.metrics)
@@ -75,6 +78,13 @@ export class Peer {
     this.#picker.update(urls)
     this.#prober.stop()
     this.#prober = this.#newProber()
+    this.#resetBackoff()
+  }
+
+  #resetBackoff(): void {
+    for (const reader of this.#readers) reader.resetBackoff()
+    this.#pipeline.resetBackoff()
+    this.#snapshotBackoff.reset()
   }
 
   send(message: Message): void {
@@ -150,12 +160,27 @@ export class Peer {
     if (type === 'msgappv2') this.#appends = stream
     else this.#messages = stream
     previous?.close()
+    // A member that starts, or gets its network back, asks for its streams first of all.
+    this.#resetBackoff()
     this.status.activate()
     logger.info('established TCP streaming connection with remote peer', fields)
   }
 
   /** @returns whether the other member has the snapshot; the database is closed in any case */
   async sendSnapshot(message: Message, database: SnapshotBody): Promise<boolean> {
+    const backoff = this.#snapshotBackoff
+    backoff.attempt()
+    if (await this.#postSnapshot(message, database)) {
+      backoff.reset()
+      return true
+    }
+    backoff.failed()
+    // Raft asks for the next snapshot one heartbeat after it learns of the failure.
+    if (backoff.waitMs > 0) await this.#context.clock.sleep(backoff.waitMs, this.#givenUp.signal)
+    return false
+  }
+
+  async #postSnapshot(message: Message, database: SnapshotBody): Promise<boolean> {
     const { local, tls, limits, clock, logger } = this.#context
     const address = this.#picker.pick()
     const fields = {

@@ -4,6 +4,7 @@ import type { Clock } from '@etcd-ts/platform'
 import { raftpb } from '@etcd-ts/api'
 import { type Message, MessageType } from '@etcd-ts/raft'
 import type { PeerMetrics } from '../metrics/index.ts'
+import { Backoff } from './backoff.ts'
 import { isFromCluster, type LocalIdentity, requestHeaders } from './compatibility.ts'
 import { Deadline } from './deadline.ts'
 import { BAD_CERTIFICATE, peerErrorText, saysBadCertificate } from './dial-error.ts'
@@ -41,10 +42,14 @@ interface Post {
   readonly sizeBound: number
 }
 
-/** Posts messages one by one, a few at a time, to a member without a stream. */
+/**
+ * Posts messages one by one, a few at a time, to a member without a stream. While posts fail, only one is tried now and then;
+ * the others fail without a connection.
+ */
 export class Pipeline {
   readonly #options: PipelineOptions
   readonly #agents = new Map<PeerAddress, PipelineAgent>()
+  readonly #backoff: Backoff
   #queue: Post[] = []
   #queuedBytes = 0
   readonly #posting = new Set<ClientRequest>()
@@ -52,6 +57,12 @@ export class Pipeline {
 
   constructor(options: PipelineOptions) {
     this.#options = options
+    this.#backoff = new Backoff(options.clock)
+  }
+
+  /** Tries the next message at once: the other member can probably be reached again. */
+  resetBackoff(): void {
+    this.#backoff.reset()
   }
 
   /** @returns false when the message was dropped because too much waits already */
@@ -79,11 +90,20 @@ export class Pipeline {
       if (post === undefined) return
       this.#queuedBytes -= post.sizeBound
       if (address === undefined) this.#options.onUnreachable()
+      else if (this.#backoff.waitMs > 0) this.#reportFailure(post.message)
       else this.#post(post.message, address)
     }
   }
 
+  #reportFailure({ type }: Message): void {
+    const { metrics, onUnreachable } = this.#options
+    metrics.sentFailures++
+    if (type === MessageType.MsgApp) metrics.appends.failures++
+    onUnreachable()
+  }
+
   #post(message: Message, address: PeerAddress): void {
+    this.#backoff.attempt()
     const body = raftpb.Message.encode(message)
     const isAppend = message.type === MessageType.MsgApp
     const { local, clock, metrics, status } = this.#options
@@ -110,14 +130,14 @@ export class Pipeline {
       if (error === undefined) {
         metrics.sentBytes += body.length
         if (isAppend) metrics.appends.succeeded(clock.monotonicMs() - startMs)
+        this.#backoff.reset()
         status?.activate()
       } else {
         request.destroy()
         this.#options.picker.failed(address)
         status?.deactivate('post to peer', peerErrorText(error))
-        metrics.sentFailures++
-        if (isAppend) metrics.appends.failures++
-        this.#options.onUnreachable()
+        this.#backoff.failed()
+        this.#reportFailure(message)
       }
       this.#postNext()
     }

@@ -4,6 +4,7 @@ import type { Socket } from 'node:net'
 import type { Clock, Timer } from '@etcd-ts/platform'
 import type { Logger } from '../log/index.ts'
 import type { PeerMetrics } from '../metrics/index.ts'
+import { Backoff, PAUSE_MAX_MS } from './backoff.ts'
 import { isFromCluster, type LocalIdentity, requestHeaders, supportsStreams } from './compatibility.ts'
 import { Deadline } from './deadline.ts'
 import { BAD_CERTIFICATE, isRefusal, peerErrorText, saysBadCertificate } from './dial-error.ts'
@@ -14,15 +15,15 @@ import type { PeerTls } from './peer-tls.ts'
 import { readShortBody } from './short-body.ts'
 import type { UrlPicker } from './url-picker.ts'
 
-const REDIAL_MS = 100
+const REDIAL_MIN_MS = 100
 
 /** The error of a stream that the other member has ended. */
 const END = new Error('EOF')
 
 interface Attempt {
   isOver: boolean
-  /** Whether the other member has begun to send. */
-  established: boolean
+  /** When the other member began to send, if it has. */
+  establishedMs: number | undefined
 }
 
 /** `msgappv2` carries appends alone, `message` everything else. */
@@ -67,14 +68,24 @@ export class StreamReader {
   isRefused = false
   readonly #options: StreamReaderOptions
   #socket: Socket | undefined
+  readonly #backoff: Backoff
+  /** Set between two attempts. */
   #timer: Timer | undefined
-  #lastDialMs = -Infinity
   #isStopped = false
   #lastFault = ''
 
   constructor(options: StreamReaderOptions) {
     this.#options = options
+    this.#backoff = new Backoff(options.clock, REDIAL_MIN_MS)
     this.#dial()
+  }
+
+  /** Cuts a long pause short: the other member can probably be reached again. */
+  resetBackoff(): void {
+    this.#backoff.reset()
+    if (this.#timer === undefined) return
+    this.#timer.cancel()
+    this.#dialLater()
   }
 
   stop(): void {
@@ -85,14 +96,13 @@ export class StreamReader {
 
   #dialLater(): void {
     if (this.#isStopped) return
-    const { clock } = this.#options
-    const delayMs = Math.max(0, this.#lastDialMs + REDIAL_MS - clock.monotonicMs())
-    this.#timer = clock.setTimer(delayMs, () => this.#dial())
+    this.#timer = this.#options.clock.setTimer(this.#backoff.waitMs, () => this.#dial())
   }
 
   #dial(): void {
     const { type, local, remoteId, picker, tls, limits, clock } = this.#options
-    this.#lastDialMs = clock.monotonicMs()
+    this.#timer = undefined
+    this.#backoff.attempt()
     const address = picker.pick()
     if (address === undefined) {
       this.#dialLater()
@@ -110,7 +120,7 @@ export class StreamReader {
   /** Follows one attempt to its end, and then makes the next one. */
   #follow(request: ClientRequest, address: PeerAddress): void {
     const { clock, picker } = this.#options
-    const attempt: Attempt = { isOver: false, established: false }
+    const attempt: Attempt = { isOver: false, establishedMs: undefined }
     let deadline: Deadline | undefined
     const fail = (error: unknown): void => {
       if (attempt.isOver) return
@@ -119,8 +129,13 @@ export class StreamReader {
       request.destroy()
       this.#socket?.destroy()
       if (this.#isStopped) return
+      const { establishedMs } = attempt
+      // A stream that breaks at once is no better than none.
+      if (establishedMs !== undefined && clock.monotonicMs() - establishedMs >= PAUSE_MAX_MS)
+        this.#backoff.reset()
+      else this.#backoff.failed()
       this.#dialLater()
-      if (attempt.established) {
+      if (establishedMs !== undefined) {
         this.#reportLoss(error)
         return
       }
@@ -167,9 +182,9 @@ export class StreamReader {
     alive: () => void,
     fail: (error: unknown) => void,
   ): void {
-    const { status, metrics, logger, newDecoder } = this.#options
+    const { status, metrics, logger, clock, newDecoder } = this.#options
     const decoder = newDecoder()
-    attempt.established = true
+    attempt.establishedMs = clock.monotonicMs()
     this.isRefused = false
     this.#lastFault = ''
     status.activate()

@@ -2,6 +2,8 @@ import { Agent, type ClientRequest, request as httpRequest } from 'node:http'
 import type { Socket } from 'node:net'
 import { type Clock, systemClock } from '@etcd-ts/platform'
 import { readBody } from '../http/whole-body.ts'
+import { Backoff } from './backoff.ts'
+import { saysBadCertificate } from './dial-error.ts'
 import {
   type DialLimits,
   HANDSHAKE_TIMEOUT_MS,
@@ -33,7 +35,7 @@ export function systemPeerHttp(
       { connectTimeoutMs: timeoutMs, handshakeTimeoutMs: Math.min(timeoutMs, HANDSHAKE_TIMEOUT_MS), dialled },
       clock,
     )
-  const kept = new KeptConnections(dial)
+  const kept = new KeptConnections(dial, clock)
   return { request: (request) => exchange(request, dial, kept, clock) }
 }
 
@@ -44,15 +46,19 @@ interface Target {
   readonly address: PeerAddress
   readonly path: string
   readonly agent?: Agent
+  /** Thousands of lease renewals may be retried at a time, and each would open a connection. */
+  readonly backoff?: Backoff
 }
 
 /** Connections that are kept for the next request to the same URL. */
 class KeptConnections {
   readonly #targets = new Map<string, Target>()
   readonly #dial: Dial
+  readonly #clock: Clock
 
-  constructor(dial: Dial) {
+  constructor(dial: Dial, clock: Clock) {
     this.#dial = dial
+    this.#clock = clock
   }
 
   targetOf(url: string): Target | undefined {
@@ -70,7 +76,7 @@ class KeptConnections {
     const agent = new Agent({ keepAlive: true, maxSockets: KEPT_CONNECTIONS_MAX, timeout: KEPT_IDLE_MS })
     // With an agent, the agent opens the connections.
     Object.assign(agent, { createConnection: () => this.#dial(split.address, DIAL_TIMEOUT_MS) })
-    const target = { ...split, agent }
+    const target = { ...split, agent, backoff: new Backoff(this.#clock) }
     this.#targets.set(url, target)
     return target
   }
@@ -86,7 +92,10 @@ function exchange(
   const { answerBytesMax = ANSWER_BYTES_MAX } = request
   const target: Target | undefined = keepsConnection ? kept.targetOf(url) : splitPeerUrl(url)
   if (target === undefined) return Promise.reject(new Error(`not a URL of a member: ${url}`))
-  const { address, path, agent } = target
+  const { address, path, agent, backoff } = target
+  if (backoff !== undefined && backoff.waitMs > 0)
+    return Promise.reject(new Error(`${method} ${url}: not sent, because the last requests have failed`))
+  backoff?.attempt()
   return new Promise((resolve, reject) => {
     const outgoing: ClientRequest = httpRequest({
       method,
@@ -100,6 +109,7 @@ function exchange(
     const fail = (error: Error): void => {
       timer.cancel()
       outgoing.destroy()
+      backoff?.failed()
       reject(error)
     }
     outgoing.once('error', fail)
@@ -107,6 +117,9 @@ function exchange(
       readBody(response, answerBytesMax).then((answer) => {
         timer.cancel()
         if (!keepsConnection) outgoing.destroy()
+        // Only a rejection has this status; the headers of other responses need not be parsed.
+        if (response.statusCode === 401 && saysBadCertificate(response.headers)) backoff?.failed()
+        else backoff?.reset()
         resolve({
           status: response.statusCode ?? 0,
           get headers() {
