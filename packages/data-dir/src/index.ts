@@ -29,6 +29,7 @@ export {
   parseUrlList,
   socketPath,
   splitHostPort,
+  unescapeZone,
   withHost,
 } from './initial-cluster/urls.ts'
 export { checkDuplicates, verifyExisting, verifyNew } from './initial-cluster/verify-cluster.ts'

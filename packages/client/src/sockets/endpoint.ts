@@ -23,7 +23,8 @@ export function parseEndpoint(text: string): Endpoint {
   return {
     text,
     tls: scheme === undefined ? undefined : scheme === 'https',
-    host: bracketed ?? plain ?? address,
+    // In a URL, the percent sign before the zone of an IPv6 address is escaped.
+    host: (scheme === undefined ? bracketed : bracketed?.replace('%25', '%')) ?? plain ?? address,
     port: Number(port ?? 0),
     path: undefined,
   }

@@ -105,7 +105,10 @@ function send({ method, url, headers, body }: HttpRequest, options: TransportOpt
 
 function addressOf({ host }: HttpUrl, isTls: boolean): { host: string; port: number } {
   const [, bracketed, plain, port = ''] = /^(?:\[([^\]]*)\]|([^:]*))(?::(\d*))?$/.exec(host) ?? []
-  return { host: bracketed ?? plain ?? host, port: port === '' ? (isTls ? 443 : 80) : Number(port) }
+  return {
+    host: bracketed?.replace('%25', '%') ?? plain ?? host,
+    port: port === '' ? (isTls ? 443 : 80) : Number(port),
+  }
 }
 
 /** The answer as soon as its head is there. */

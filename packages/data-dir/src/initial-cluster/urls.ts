@@ -132,5 +132,10 @@ function splitPort(host: string): { hostname: string; port: number } {
   const split = splitHostPort(host)
   return split === undefined
     ? { hostname: host, port: 0 }
-    : { hostname: split.host, port: Number(split.port) }
+    : { hostname: unescapeZone(split.host), port: Number(split.port) }
+}
+
+/** The host of a URL as sockets take it: `fe80::1%25eth0` is `fe80::1%eth0` (RFC 6874). */
+export function unescapeZone(host: string): string {
+  return host.replace('%25', '%')
 }

@@ -1,8 +1,14 @@
 import type { Server as HttpServer } from 'node:http'
 import type { Socket } from 'node:net'
-import { type AnswerBudget, GrpcServer, type GrpcServerOptions, type ServiceTable } from '@etcd-ts/grpc'
+import {
+  type AnswerBudget,
+  GrpcServer,
+  type GrpcServerOptions,
+  type ServiceTable,
+  isTls,
+} from '@etcd-ts/grpc'
 import { type EndpointUrl, type ServerConfig, clientsUseTls, isSecure, isUnix } from '../config/index.ts'
-import { answerNotFound } from '../http/answer.ts'
+import { answerError, answerNotFound } from '../http/answer.ts'
 import {
   type ClientHttpParts,
   clientHttpHandler,
@@ -18,6 +24,7 @@ import { JsonGateway } from '../http/json-gateway.ts'
 import type { HttpHandler, HttpRequest, HttpResponse } from '../http/messages.ts'
 import { PlainServer } from '../http/plain-server.ts'
 import { expiryMs } from '../listen/certificate-expiry.ts'
+import { ConnectionLimit } from '../listen/connection-limit.ts'
 import { Listener, type ListenerOptions } from '../listen/listener.ts'
 import type { Address, TlsHelpers } from '../listen/tls-gate.ts'
 import { clientListenerTls, peerListenerTls } from '../listen/tls.ts'
@@ -83,11 +90,12 @@ export async function openListeners(
     }
     return listeners
   }
+  const limit = new ConnectionLimit()
   try {
     return {
       peer: await openAll(config.listenPeerUrls, peerTls),
-      client: await openAll(config.listenClientUrls, clientTls, { helpers }),
-      clientHttp: await openAll(config.listenClientHttpUrls, clientTls, { helpers }),
+      client: await openAll(config.listenClientUrls, clientTls, { helpers, limit }),
+      clientHttp: await openAll(config.listenClientHttpUrls, clientTls, { helpers, limit }),
       metrics: await openAll(config.listenMetricsUrls, clientTls, { helpers }),
     }
   } catch (error) {
@@ -226,12 +234,9 @@ export class Frontend {
     const splitClient = config.listenClientHttpUrls.length === 0
     const listeners = this.#listeners
     const grpc = openGrpc(member.services, splitClient ? handle : undefined)
-    for (const listener of listeners.client) {
-      listener.serve((socket) => {
-        if (splitClient) split(listener, socket, grpc, serveHttp)
-        else grpc.handle(socket)
-      })
-    }
+    const serveOthers = splitClient ? serveHttp : this.#grpcOnly(grpc)
+    for (const listener of listeners.client)
+      listener.serve((socket) => split(listener, socket, grpc, serveOthers))
     const pages = openGrpc(NO_SERVICES, handle)
     for (const listener of listeners.clientHttp)
       listener.serve((socket) => split(listener, socket, pages, serveHttp))
@@ -241,6 +246,17 @@ export class Frontend {
         split(listener, socket, metricsPages, (connection) => serveByNode(metricsHttp, connection)),
       )
     this.#logReady()
+  }
+
+  /** For connections without HTTP/2 to an address that serves nothing but gRPC. */
+  #grpcOnly(grpc: GrpcServer): (socket: Socket) => void {
+    const http = createHttpServer((_, response) =>
+      answerError(response, 415, 'this address serves only gRPC; use one of --listen-client-http-urls'),
+    )
+    this.#clientServers.push(http)
+    // A TLS client that has named no protocol can only mean gRPC here.
+    return (socket) =>
+      isTls(socket) && !socket.alpnProtocol ? grpc.handle(socket) : serveByNode(http, socket)
   }
 
   #watchV2(gate: V2Gate): void {

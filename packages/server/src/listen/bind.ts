@@ -1,7 +1,9 @@
 /** Binds the addresses that a URL stands for. */
 import { lookup } from 'node:dns/promises'
 import { once } from 'node:events'
-import { type AddressInfo, type Server, isIP, isIPv4 } from 'node:net'
+// oxlint-disable-next-line no-restricted-imports -- socket files, not files of the member
+import { lstatSync, rmSync } from 'node:fs'
+import { type AddressInfo, type ListenOptions, type Server, connect, isIP } from 'node:net'
 import { type EndpointUrl, isUnix, socketPath } from '../config/index.ts'
 
 /** Number of connections that the system holds until this process accepts them. */
@@ -19,6 +21,9 @@ const ABSENT: ReadonlySet<string> = new Set(['EADDRNOTAVAIL', 'EAFNOSUPPORT', 'E
 /** The prefix that makes an IPv6 address another spelling of an IPv4 address. */
 const IPV4_MAPPED = /^::ffff:(?=\d+\.)/
 
+/** The spellings of "every address of this machine". */
+const WILDCARD = /^(?:[0:]*|0\.0\.0\.0)$/
+
 const REASONS: Readonly<Record<string, string>> = {
   EADDRINUSE: 'bind: address already in use',
   EADDRNOTAVAIL: 'bind: cannot assign requested address',
@@ -30,8 +35,11 @@ const REASONS: Readonly<Record<string, string>> = {
  * Listens on `url`. A host name is bound at each of its addresses that the machine has, with the same port, because clients differ
  * in which one they try. If one of them is in use, none is bound: the clients would be split between two programs.
  *
+ * `0.0.0.0`, `::` and an empty host all stand for IPv4 and IPv6, as in Go. Each gets its own socket: a dual-stack socket would report
+ * IPv4 clients as `::ffff:a.b.c.d`.
+ *
  * @param create makes the server for one address
- * @param others the URLs that the same program listens on; a host name leaves their addresses to them
+ * @param others the URLs that the same program listens on; a host name or wildcard leaves their addresses to them
  * @returns at least one server
  * @throws Error with etcd's text: `listen tcp HOST:PORT: bind: address already in use`
  */
@@ -41,7 +49,7 @@ export async function bind(
   others: readonly EndpointUrl[] = [],
 ): Promise<Server[]> {
   try {
-    if (isUnix(url)) return [await listen(create(), { path: socketPath(url) })]
+    if (isUnix(url)) return [await bindSocketFile(socketPath(url), create)]
     const addresses = await addressesOf(url, others)
     for (let choices = 1; ; choices++) {
       try {
@@ -62,13 +70,19 @@ async function addressesOf(
   { hostname, port }: EndpointUrl,
   others: readonly EndpointUrl[],
 ): Promise<string[]> {
-  if (hostname === '' || isIP(hostname) !== 0) return [hostname]
+  const taken = others.filter((other) => port !== 0 && other.port === port).map((other) => other.hostname)
+  const host = hostname.replace(IPV4_MAPPED, '')
+  if (WILDCARD.test(host)) {
+    const [own, other] = isIP(host) === 6 ? ['::', '0.0.0.0'] : ['0.0.0.0', '::']
+    return taken.some((name) => isIP(name) !== isIP(own)) ? [own] : [own, other]
+  }
+  if (isIP(host) !== 0) return [host]
   const found = (await lookup(hostname, { all: true })).map(({ address }) => address.replace(IPV4_MAPPED, ''))
   // etcdctl dials this address by default, and some resolvers return only the first matching line of the hosts file.
   const addresses = [...new Set(hostname === 'localhost' ? ['127.0.0.1', ...found] : found)]
-  const taken = others.filter((other) => port !== 0 && other.port === port).map((other) => other.hostname)
   const left = addresses.filter(
-    (address) => !taken.includes(address) && !(isIPv4(address) && taken.includes('0.0.0.0')),
+    (address) =>
+      !taken.some((name) => name === address || (WILDCARD.test(name) && isIP(name) === isIP(address))),
   )
   return left.length > 0 ? left : addresses
 }
@@ -78,7 +92,7 @@ async function bindAll(addresses: readonly string[], port: number, create: () =>
   let absent: unknown
   for (const host of addresses) {
     try {
-      const server = await listen(create(), { host, port })
+      const server = await listen(create(), { host, port, ipv6Only: isIP(host) === 6 })
       port = (server.address() as AddressInfo).port
       servers.push(server)
     } catch (error) {
@@ -93,10 +107,28 @@ async function bindAll(addresses: readonly string[], port: number, create: () =>
   return servers
 }
 
-async function listen(
-  server: Server,
-  at: { path: string } | { host: string; port: number },
-): Promise<Server> {
+/** Replaces the socket file of a process that was killed. etcd removes whatever is there, even a socket in use. */
+async function bindSocketFile(path: string, create: () => Server): Promise<Server> {
+  const found = lstatSync(path, { throwIfNoEntry: false })
+  if (found?.isSocket() === false)
+    throw new Error('bind: the path exists and is not a socket; remove it or choose another path')
+  if (found !== undefined && (await isAbandoned(path))) rmSync(path, { force: true })
+  return listen(create(), { path })
+}
+
+async function isAbandoned(path: string): Promise<boolean> {
+  const probe = connect(path)
+  try {
+    await once(probe, 'connect')
+    return false
+  } catch (error) {
+    return codeOf(error) === 'ECONNREFUSED'
+  } finally {
+    probe.destroy()
+  }
+}
+
+async function listen(server: Server, at: ListenOptions): Promise<Server> {
   await once(server.listen({ ...at, backlog: BACKLOG }), 'listening')
   // A connection that cannot be accepted, for lack of file descriptors, must not end the process.
   return server.on('error', () => undefined)

@@ -1,6 +1,7 @@
 import { type Server, type Socket, createServer } from 'node:net'
 import { type EndpointUrl, isSecure, isUnix, socketPath, withHost } from '../config/index.ts'
 import { bind } from './bind.ts'
+import type { ConnectionLimit } from './connection-limit.ts'
 import {
   type CurrentTls,
   type RejectedClient,
@@ -10,15 +11,17 @@ import {
 } from './tls-gate.ts'
 
 /** Idle time after which the system checks whether the other end still exists. */
-const KEEPALIVE_MS = 30_000
+export const KEEPALIVE_MS = 30_000
 
 export interface ListenerOptions {
   /** Whether an http address also accepts TLS. Default: false. */
   readonly alsoTls?: boolean
   /** Do the TLS of https and unixs. Default: this process does. */
   readonly helpers?: TlsHelpers | undefined
-  /** The URLs that the same program listens on; a host name leaves their addresses to them. Default: none. */
+  /** The URLs that the same program listens on; a host name or wildcard leaves their addresses to them. Default: none. */
   readonly others?: readonly EndpointUrl[]
+  /** Connections beyond it are closed at once. Those that `helpers` take do not count. Default: none. */
+  readonly limit?: ConnectionLimit
 }
 
 /**
@@ -32,7 +35,7 @@ export class Listener {
   /** One for each address of the URL's host, all with the same port. */
   #servers: readonly Server[] = []
   readonly #tls: Pick<TlsGate, 'take'> | undefined
-  /** Called for connections that are refused because of TLS, with Go's text. */
+  /** Called for connections that are refused: because of TLS, with Go's text, or because of `limit`. */
   onRejected: (error: string, client: RejectedClient) => void = () => undefined
   /** Called when a connection has come, whether or not it will be accepted. */
   onArrived: () => void = () => undefined
@@ -68,7 +71,11 @@ export class Listener {
     }
     const listener = new Listener(url, tls, options)
     const isRelayed = options.helpers !== undefined && isSecure(url)
-    listener.#servers = await bind(url, () => listener.#createServer(isRelayed), options.others)
+    listener.#servers = await bind(
+      url,
+      () => listener.#createServer(isRelayed, isRelayed ? undefined : options.limit),
+      options.others,
+    )
     return listener
   }
 
@@ -79,10 +86,7 @@ export class Listener {
 
   /** The bound `HOST:PORT`, with the real port instead of port 0. */
   get address(): string {
-    const address = this.#servers[0]?.address()
-    return typeof address === 'object' && address !== null
-      ? `${this.url.hostname}:${address.port}`
-      : socketPath(this.url)
+    return isUnix(this.url) ? socketPath(this.url) : this.boundUrl.host
   }
 
   /** The URL as bound, with the port that the system chose for port 0. */
@@ -108,7 +112,7 @@ export class Listener {
     this.#waiting = []
   }
 
-  #createServer(isRelayed: boolean): Server {
+  #createServer(isRelayed: boolean, limit: ConnectionLimit | undefined): Server {
     const options = {
       // A client of HTTP/1.1 may close its side before it has the answer.
       allowHalfOpen: true,
@@ -120,7 +124,11 @@ export class Listener {
     }
     return createServer(options, (socket) => {
       this.onArrived()
-      if (isSecure(this.url)) this.startTls(socket)
+      const fault = limit?.admit(socket)
+      if (fault !== undefined) {
+        this.onRejected(fault, socket)
+        socket.destroy()
+      } else if (isSecure(this.url)) this.startTls(socket)
       else this.#accept(socket)
     })
   }

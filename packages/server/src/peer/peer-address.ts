@@ -1,7 +1,7 @@
 import { type Socket, connect as connectTcp, isIP } from 'node:net'
 import { type ConnectionOptions, connect as connectTls } from 'node:tls'
 import type { Clock } from '@etcd-ts/platform'
-import { splitHostPort } from '@etcd-ts/data-dir'
+import { splitHostPort, unescapeZone } from '@etcd-ts/data-dir'
 import { type PeerTls, hostFault, identityFault } from './peer-tls.ts'
 
 /** The address of another member: one of its peer URLs, parsed. */
@@ -47,7 +47,7 @@ export function splitPeerUrl(
   const split = splitHostPort(authority)
   const port = Number(split?.port === '' ? NaN : split?.port)
   if (split === undefined || !Number.isInteger(port) || port < 0 || port > 65_535) return undefined
-  return { address: { ...base, socketFile: undefined, host: split.host, port }, path }
+  return { address: { ...base, socketFile: undefined, host: unescapeZone(split.host), port }, path }
 }
 
 /**

@@ -1,6 +1,6 @@
 import type { SrvRecord } from 'node:dns'
 import { Resolver } from 'node:dns/promises'
-import { splitHostPort } from '@etcd-ts/data-dir'
+import { splitHostPort, unescapeZone } from '@etcd-ts/data-dir'
 import { messageOf } from '@etcd-ts/platform'
 import type { ProxyValues } from '../config/index.ts'
 
@@ -58,5 +58,12 @@ function fromRecord({ name, port, priority, weight }: SrvRecord, isSecure: boole
 function endpointAt(text: string): ProxyEndpoint {
   const address = text.replace(/^\w+:\/\//, '')
   const { host, port } = splitHostPort(address) ?? { host: address, port: '0' }
-  return { address, hostname: host, port: Number(port), url: text, priority: 0, weight: 0 }
+  return {
+    address,
+    hostname: address === text ? host : unescapeZone(host),
+    port: Number(port),
+    url: text,
+    priority: 0,
+    weight: 0,
+  }
 }

@@ -2,8 +2,12 @@ import { type Socket, connect, createServer } from 'node:net'
 import { type Clock, systemRandom } from '@etcd-ts/platform'
 import type { EndpointUrl } from '../config/index.ts'
 import { bind } from '../listen/bind.ts'
+import { KEEPALIVE_MS } from '../listen/listener.ts'
 import type { Logger } from '../log/index.ts'
 import type { ProxyEndpoint } from './endpoints.ts'
+
+/** Without a limit, the system waits two minutes for a host that does not respond. */
+const DIAL_TIMEOUT_MS = 30_000
 
 /** A member that the gateway forwards to. */
 interface Target extends ProxyEndpoint {
@@ -49,10 +53,16 @@ export class Gateway {
       const target = this.#pick()
       if (target === undefined) break
       try {
-        const member = await dial(target)
-        join(client, member)
+        const member = await dial(target, this.#options.clock)
+        if (client.destroyed) member.destroy()
+        else join(client, member)
         return
       } catch (error) {
+        // The gateway's own shortage says nothing about the member.
+        if (isOutOfDescriptors(error)) {
+          this.#options.logger.warn('rejected connection', { error })
+          break
+        }
         target.isActive = false
         const { logger, retryDelayMs } = this.#options
         const interval = `${retryDelayMs / 1000}s`
@@ -78,7 +88,7 @@ export class Gateway {
     const { clock, retryDelayMs, logger } = this.#options
     clock.setTimer(retryDelayMs, () => {
       for (const target of this.#targets.filter(({ isActive }) => !isActive)) {
-        dial(target).then(
+        dial(target, clock).then(
           (socket) => {
             socket.destroy()
             target.isActive = true
@@ -96,11 +106,21 @@ export class Gateway {
   }
 }
 
-function dial({ hostname, port }: ProxyEndpoint): Promise<Socket> {
+function isOutOfDescriptors(error: unknown): boolean {
+  const { code } = error as NodeJS.ErrnoException
+  return code === 'EMFILE' || code === 'ENFILE'
+}
+
+function dial({ address, hostname, port }: ProxyEndpoint, clock: Clock): Promise<Socket> {
   return new Promise((resolve, reject) => {
     const socket = connect({ host: hostname, port, allowHalfOpen: true })
+    const timer = clock.setTimer(DIAL_TIMEOUT_MS, () =>
+      socket.destroy(new Error(`dial tcp ${address}: i/o timeout`)),
+    )
     socket.once('error', reject)
+    socket.once('close', () => timer.cancel())
     socket.once('connect', () => {
+      timer.cancel()
       socket.removeListener('error', reject)
       resolve(socket)
     })
@@ -114,6 +134,7 @@ function join(client: Socket, member: Socket): void {
     [member, client],
   ] as const) {
     from.setNoDelay(true)
+    from.setKeepAlive(true, KEEPALIVE_MS)
     from.on('error', () => to.destroy())
     from.on('close', () => to.destroySoon())
     from.pipe(to)

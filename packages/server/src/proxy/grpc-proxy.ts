@@ -3,6 +3,7 @@ import { errorReason, etcdserverpb } from '@etcd-ts/api'
 import { TransportClient, type TlsOptions } from '@etcd-ts/client'
 import { SocketTransport } from '@etcd-ts/client/sockets'
 import {
+  type ClientKeepalive,
   GrpcError,
   GrpcServer,
   type Method,
@@ -32,6 +33,9 @@ import { registeredProxies, stayRegistered } from './registration.ts'
 const WITHOUT_EFFECT = ['enable-pprof', 'endpoints-auto-sync-interval', 'experimental-leasing-prefix']
 const DIAL_TIMEOUT_MS = 5000
 const HEALTH_TIMEOUT_MS = 1000
+/** As in grpc-go. Members disconnect a client that pings much more often. */
+const PING_INTERVAL_MIN_MS = 10_000
+const PING_TIMEOUT_MS = 20_000
 const { RangeRequest, MemberListResponse, ClusterService, KVService } = etcdserverpb
 
 /**
@@ -56,6 +60,7 @@ export async function startGrpcProxy(
       clock: systemClock,
       timeoutMs: DIAL_TIMEOUT_MS,
       grpc: {
+        ...memberKeepalive(flags),
         maxSendMessageBytes: flags.number('max-send-bytes'),
         maxRecvMessageBytes: flags.number('max-recv-bytes'),
       },
@@ -71,16 +76,17 @@ export async function startGrpcProxy(
     listenerTls,
   )
   const handle = pagesOf(endpoints, tls, members)
+  const onRequest = http2Handler(handle, new HttpDate(systemClock))
   const grpc = new GrpcServer({
     services,
     maxRecvMessageBytes: flags.number('max-recv-bytes'),
     maxConcurrentStreams: flags.number('max-concurrent-streams'),
     keepalive: {
       minTimeMs: flags.milliseconds('grpc-keepalive-min-time'),
-      intervalMs: flags.milliseconds('grpc-keepalive-interval'),
-      timeoutMs: flags.milliseconds('grpc-keepalive-timeout'),
+      intervalMs: positiveMs(flags, 'grpc-keepalive-interval') ?? Infinity,
+      timeoutMs: positiveMs(flags, 'grpc-keepalive-timeout') ?? PING_TIMEOUT_MS,
     },
-    onRequest: http2Handler(handle, new HttpDate(systemClock)),
+    onRequest,
   })
   const http = createHttpServer(handle)
   listener.serve((socket) => split(listener, socket, grpc, (plain) => serveByNode(http, plain)))
@@ -88,9 +94,28 @@ export async function startGrpcProxy(
   const metricsUrl = flags.text('metrics-addr')
   if (metricsUrl !== '') {
     const pages = await Listener.open(parseUrl(metricsUrl), listenerTls)
-    pages.serve((socket) => serveByNode(http, socket))
+    const http2 = new GrpcServer({ services: new Map(), onRequest })
+    pages.serve((socket) => split(pages, socket, http2, (plain) => serveByNode(http, plain)))
   }
   logger.info('started gRPC proxy', { address })
+}
+
+/** Pings that find out when a member has disappeared without closing its connection. */
+function memberKeepalive(flags: ProxyValues): { keepalive?: ClientKeepalive } {
+  const intervalMs = positiveMs(flags, 'dial-keepalive-time')
+  if (intervalMs === undefined) return {}
+  return {
+    keepalive: {
+      intervalMs: Math.max(intervalMs, PING_INTERVAL_MIN_MS),
+      timeoutMs: positiveMs(flags, 'dial-keepalive-timeout') ?? PING_TIMEOUT_MS,
+      permitWithoutStream: flags.isOn('permit-without-stream'),
+    },
+  }
+}
+
+function positiveMs(flags: ProxyValues, name: string): number | undefined {
+  const ms = flags.milliseconds(name)
+  return ms > 0 ? ms : undefined
 }
 
 /** Every method of a member. A list of members has the proxies instead, so that clients stay with them. */

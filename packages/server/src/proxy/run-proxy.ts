@@ -5,6 +5,9 @@ import { endpointsOf } from './endpoints.ts'
 import { Gateway } from './gateway.ts'
 import { startGrpcProxy } from './grpc-proxy.ts'
 
+/** What etcd makes of `--retry-delay=0`. */
+const UNSET_RETRY_DELAY_MS = 5 * 60_000
+
 /** Runs `etcd gateway start` or `etcd grpc-proxy start` until a signal ends the process. */
 export async function runProxy({ command, flags }: ProxyArguments): Promise<void> {
   const level = command === 'grpc-proxy' && flags.isOn('debug') ? 'debug' : 'info'
@@ -13,7 +16,7 @@ export async function runProxy({ command, flags }: ProxyArguments): Promise<void
     const endpoints = await endpointsOf(flags)
     if (command === 'grpc-proxy') await startGrpcProxy(flags, endpoints, logger)
     else {
-      const retryDelayMs = flags.milliseconds('retry-delay')
+      const retryDelayMs = flags.milliseconds('retry-delay') || UNSET_RETRY_DELAY_MS
       const gateway = new Gateway({ endpoints, retryDelayMs, clock: systemClock, logger })
       await gateway.listen(parseUrl(`http://${flags.text('listen-addr')}`))
     }
