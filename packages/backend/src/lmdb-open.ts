@@ -89,7 +89,7 @@ export class LmdbFile implements StoreReader {
   }
 
   /**
-   * Rewrites a few pages so that the list of free pages is not empty. With an empty list the library (3.5.6) crashes in a
+   * Rewrites a few pages so that the list of free pages is not empty. With an empty list the library (3.5.9) crashes in a
    * commit that frees more pages than fit into one entry of the list: it looks for free pages in the very entry that it is
    * about to write. Only new files, and copies that earlier versions made, have an empty list.
    *
