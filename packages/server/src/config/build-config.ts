@@ -94,7 +94,7 @@ export function buildConfig(values: FlagValues, addresses: Addresses): ServerCon
     cors: values.get('cors'),
     hostWhitelist: values.get('host-whitelist'),
     authToken: parseAuthToken(values.get('auth-token')),
-    authTokenTtlSeconds: values.get('auth-token-ttl'),
+    authTokenTtlSeconds: values.get('auth-token-ttl') || 300,
     bcryptCost: values.get('bcrypt-cost'),
     enableV2: values.get('enable-v2'),
     isV2Requested: values.isGiven('enable-v2') && values.get('enable-v2'),

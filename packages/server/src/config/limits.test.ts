@@ -18,6 +18,7 @@ const v3 = (name: keyof ServerConfig['discovery']['v3']) => (config: ServerConfi
 for (const { flag, value = '0', read, result } of [
   { flag: 'snapshot-count', read: (config) => config.snapshotCount, result: 100_000 },
   { flag: 'snapshot-catchup-entries', read: (config) => config.snapshotCatchupEntries, result: 5_000 },
+  { flag: 'auth-token-ttl', read: (config) => config.authTokenTtlSeconds, result: 300 },
   { flag: 'max-snapshots', read: (config) => config.maxSnapshots, result: 0 },
   { flag: 'quota-backend-bytes', read: (config) => config.quotaBackendBytes, result: 2 ** 31 },
   { flag: 'quota-backend-bytes', value: '-1', read: (config) => config.quotaBackendBytes, result: -1 },
