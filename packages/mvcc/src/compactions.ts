@@ -56,7 +56,12 @@ export class Compactions {
 
   /** Continues a compaction that was interrupted. */
   resume(): void {
-    if (this.#scheduled > this.#finished) void this.#runLater(this.#scheduled, this.#finished, false)
+    if (!this.isDone) void this.#runLater(this.#scheduled, this.#finished, false)
+  }
+
+  /** Whether the last compaction has finished. */
+  get isDone(): boolean {
+    return this.#scheduled <= this.#finished
   }
 
   /** The hashes of the last ten compactions since the start, oldest first. */

@@ -52,6 +52,7 @@ class NaiveIndex {
 function tidy(index: KeyIndex): void {
   for (let place: number | undefined = 0; place !== undefined;) place = index.tidy(place)
   index.checkInvariants()
+  index.order.checkFill()
 }
 
 /** Puts, deletes and compacts the same in both, and compares them over and over. */
@@ -250,7 +251,7 @@ void test('tidying joins small leaves up to the last page', () => {
   assert.equal(index.order.count(index.order.leaf), 70)
 })
 
-void test('tidying goes on past a leaf that is deleted as a whole, and leaves it as it is', () => {
+void test('tidying also joins a leaf that is deleted as a whole, whose deletion keeps its keys', () => {
   const index = new KeyIndex(new SeededRandom(1).bytes(8))
   const { order } = index
   const keys = Array.from({ length: 1280 }, (_, i) => bytes(String(100_000 + i)))
@@ -261,7 +262,7 @@ void test('tidying goes on past a leaf that is deleted as a whole, and leaves it
   tidy(index)
   const counts: number[] = []
   for (order.seek(bytes(''), 0, 0); order.leaf >= 0; order.next()) counts.push(order.count(order.leaf))
-  assert.deepEqual(counts, [4, 2, 14])
+  assert.deepEqual(counts, [20])
   assert.deepEqual(
     index.deletedBy(index.deletions.firstUnwritten(4)!),
     [256, 320].map((i) => index.find(keys[i]!)),
@@ -292,6 +293,14 @@ for (const { rule, damage } of [
     assert.throws(() => index.checkInvariants(9), { message: new RegExp(rule) })
   })
 }
+
+void test('descending keys after a full leaf do not get a leaf each', () => {
+  const index = new KeyIndex(new SeededRandom(1).bytes(8))
+  for (let i = 0; i < 128; i++) index.put(index.add(bytes(`a/${1000 + i}`)), 1, i, 1, 1)
+  for (let i = 0; i < 1000; i++) index.put(index.add(bytes(`b/${9999 - i}`)), 2, i, 2, 1)
+  index.checkInvariants()
+  index.order.checkFill()
+})
 
 void test('memory of removed keys is given back or used again', () => {
   const index = new KeyIndex(new SeededRandom(1).bytes(8))

@@ -378,7 +378,7 @@ export class KeyIndex {
 
   /** Joins the leaves of one page that removals left small. @returns the place to go on from, or undefined when all are done */
   tidy(place: number): number | undefined {
-    return this.order.tidy(place, this.deletions)
+    return this.order.tidy(place, (leaf) => this.#completeDeletion(leaf))
   }
 
   /**

@@ -20,6 +20,7 @@ const LEAVES_AT_FIRST = 512
 const PAGES_AT_FIRST = 64
 /** Neighbours that hold no more than this together become one node. */
 const MERGED_ENTRIES_MAX = 96
+const HALF_NODE = NODE_ENTRIES / 2
 const NUMBER_FIELDS = [MAIN, CREATED, VERSION] as const
 
 export class KeyOrder {
@@ -222,9 +223,9 @@ export class KeyOrder {
     if (!this.#goBehindLast(bytes, start, length)) this.#descend(bytes, start, length)
     let { leaf, slot } = this
     if (this.#leaves.count(leaf) === NODE_ENTRIES) {
-      // Keys that only grow fill their leaves.
-      const isLast = slot === NODE_ENTRIES
-      const kept = isLast ? NODE_ENTRIES : NODE_ENTRIES / 2
+      // Ascending keys fill their leaves. Descending ones all arrive at the end of this leaf, and must not get a leaf each.
+      const isLast = slot === NODE_ENTRIES && !this.#isNextLeafSmall()
+      const kept = isLast ? NODE_ENTRIES : HALF_NODE
       const right = this.#newLeaf(this.#pageOf[leaf]!)
       if (!isLast) this.#moveTail(leaf, kept, right)
       this.#newest[right] = this.#newest[leaf]!
@@ -238,6 +239,13 @@ export class KeyOrder {
     this.#table.setWord(id, LEAF, leaf)
     // Of all leaves only the very first is ever given a key below its first.
     if (slot === 0 && leaf === this.leaf) this.#firstChanged(0, 0, key)
+  }
+
+  /** Whether the leaf that `#descend` found is followed, in its page, by one that is less than half full. */
+  #isNextLeafSmall(): boolean {
+    const page = this.#root[this.#place]!
+    const slot = this.#leafSlot + 1
+    return slot < this.#pages.count(page) && this.count(this.#pages.value(page, slot)) < HALF_NODE
   }
 
   #newLeaf(page: number): number {
@@ -286,7 +294,7 @@ export class KeyOrder {
     let page = this.#root[this.#place]!
     let slot = this.#leafSlot + 1
     if (this.#pages.count(page) === NODE_ENTRIES) {
-      const kept = slot === NODE_ENTRIES ? NODE_ENTRIES - 1 : NODE_ENTRIES / 2
+      const kept = slot === NODE_ENTRIES ? NODE_ENTRIES - 1 : HALF_NODE
       const right = this.#newPage()
       this.#movePageTail(page, kept, right)
       this.#addToRoot(this.#place + 1, right)
@@ -412,20 +420,21 @@ export class KeyOrder {
   /**
    * Joins the leaves of a page that have become small, and the page with the next one.
    *
-   * @param deletions the leaves that are noted there stay as they are
+   * @param prepare is called with each leaf before it is joined
    * @returns the place of the page to go on with, which may be the same; undefined when all are done
    */
-  tidy(place: number, deletions: LeafDeletions): number | undefined {
+  tidy(place: number, prepare: (leaf: number) => void): number | undefined {
     if (place >= this.#rootCount) return undefined
     const page = this.#root[place]!
     for (let slot = 0; slot + 1 < this.#pages.count(page);) {
       const left = this.#pages.value(page, slot)
       const right = this.#pages.value(page, slot + 1)
-      const isNoted = deletions.notedFor(left) !== undefined || deletions.notedFor(right) !== undefined
-      if (isNoted || this.#leaves.count(left) + this.#leaves.count(right) > MERGED_ENTRIES_MAX) {
+      if (this.#leaves.count(left) + this.#leaves.count(right) > MERGED_ENTRIES_MAX) {
         slot++
         continue
       }
+      prepare(left)
+      prepare(right)
       this.#moveTail(right, 0, left)
       this.#newest[left] = Math.max(this.#newest[left]!, this.#newest[right]!)
       this.#leaves.drop(right)
@@ -481,6 +490,23 @@ export class KeyOrder {
     }
     this.#leaves.checkInvariants(leaves)
     return { keys, liveKeys }
+  }
+
+  /**
+   * Asserts that two neighbouring leaves of a page together fill more than half a leaf, which bounds the memory for each key. That
+   * holds except from `remove` to the end of the following `tidy`.
+   */
+  checkFill(): void {
+    for (const page of this.#root.subarray(0, this.#rootCount)) {
+      for (let slot = 1; slot < this.#pages.count(page); slot++) {
+        const [left, right] = [this.#pages.value(page, slot - 1), this.#pages.value(page, slot)]
+        invariant(
+          this.count(left) + this.count(right) > HALF_NODE,
+          'no two small leaves are neighbours',
+          left,
+        )
+      }
+    }
   }
 
   /** @param deletedAt the revision that has deleted the whole leaf, if its records do not say so yet */

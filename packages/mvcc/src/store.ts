@@ -194,6 +194,7 @@ export class MvccStore {
    */
   checkInvariants(): void {
     this.#rows.index.checkInvariants(this.#revision + 1) // a change in steps has the next revision
+    if (this.#compactions.isDone) this.#rows.index.order.checkFill()
   }
 
   /**
