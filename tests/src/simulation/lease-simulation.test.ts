@@ -103,3 +103,12 @@ void test('a renewed lease has its whole time again, under the next leader too',
   const left = (await simulation.withLeader((node) => simulation.timeToLive(node, leaseId))) ?? NaN
   assert.ok(left > TTL_S - CHANGE_S_MAX, `${left} s are left`)
 })
+
+void test('a follower with a lease that the leader lacks reports that there is none', async () => {
+  const simulation = new LeaseSimulation(firstSeed, {})
+  const { cluster } = simulation
+  await simulation.start()
+  const follower = cluster.nodes.find((node) => node !== cluster.leader)!
+  follower.parts.lessor.grant(5n, 100n)
+  assert.equal(await cluster.settle('a response', simulation.timeToLive(follower, 5n)), -1)
+})

@@ -61,19 +61,25 @@ function* leases(call: UnaryCall, parts: LeaseParts): Steps<Uint8Array[]> {
   })
 }
 
-/** Asks the leader about a lease. One that does not exist has the TTL -1. */
+/**
+ * Asks the leader about a lease. One that does not exist has the TTL -1.
+ *
+ * @param disputed the lease that this member had after the leader's last response
+ */
 async function lifeOf(
   request: etcdserverpb.LeaseTimeToLiveRequest,
   call: UnaryCall,
   parts: LeaseParts,
+  disputed?: Lease,
 ): Promise<LeaseLife> {
   const { leaseRouter, lessor, loop, store } = parts
   const life = await leaseRouter.timeToLive(request, call)
   if (life !== undefined && life.revision > 0) return life
   // The leader has named no revision, and this member's own may be older than what it has reported.
   await loop.catchUp()
-  const isGrantedSince = life === undefined && lessor.has(request.ID)
-  if (isGrantedSince) return lifeOf(request, call, parts)
+  // It may have been granted since. If the leader denies the same lease twice, their data differs, and the leader decides.
+  const own = life === undefined ? lessor.find(request.ID) : undefined
+  if (own !== undefined && own !== disputed) return lifeOf(request, call, parts, own)
   return { ID: request.ID, TTL: -1n, grantedTTL: 0n, keys: [], ...life, revision: store.revision }
 }
 
