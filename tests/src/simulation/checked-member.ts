@@ -12,9 +12,13 @@ import {
   encodeServiceCall,
   servicePath,
   show,
+  sortedAlarms,
   sortedIds,
 } from '@etcd-ts/testkit'
 import type { Reply, RunningMember } from './running-member.ts'
+
+/** Takes a call to a member, and its response back. @returns undefined when the member dies or stops first */
+export type Send = (running: RunningMember, call: ServiceCall, user: string) => Promise<Reply | undefined>
 
 /** One run of a member, from its start to its end. */
 export class CheckedMember {
@@ -71,16 +75,16 @@ export class CheckedMember {
       revision: store.revision,
       compactRevision: store.compactedRevision,
       leases: sortedIds(lessor.list().map(({ id }) => id)),
-      alarms: sortedIds(alarms.list().map(({ memberID }) => memberID)),
+      alarms: sortedAlarms(alarms.list().map(({ alarm, memberID }) => ({ type: alarm, memberId: memberID }))),
       isAuthEnabled: authStore.isEnabled,
       authRevision: authStore.revision,
     })
   }
 
   /** Makes a call and checks the response. @returns undefined when the member dies or stops first @throws HistoryError */
-  async call(call: ServiceCall, user = 'root'): Promise<ServiceAnswer | undefined> {
+  async call(call: ServiceCall, user = 'root', send?: Send): Promise<ServiceAnswer | undefined> {
     const answered = this.#history.begin(call, user, this.index)
-    const answer = await ask(this.running, call, user)
+    const answer = await ask(this.running, call, user, send)
     try {
       if (answer !== undefined) answered(answer)
     } catch (error) {
@@ -113,11 +117,9 @@ export async function ask(
   running: RunningMember,
   call: ServiceCall,
   user = 'root',
+  send = sendDirectly,
 ): Promise<ServiceAnswer | undefined> {
-  const [path, request] = [servicePath(call), encodeServiceCall(call)]
-  const reply = await (call.kind === 'rangeStream'
-    ? readStream(running, path, request, user)
-    : running.call(path, request, user))
+  const reply = await send(running, call, user)
   if (reply === undefined) return undefined
   const { status, bytes, isLate } = reply
   if (status.code !== Code.Ok) return { kind: 'error', code: status.code, message: status.message }
@@ -125,7 +127,13 @@ export async function ask(
   return decodeServiceResult(call, bytes)
 }
 
-/** Reads all messages of a stream, one after the other. */
+const sendDirectly: Send = (running, call, user) => {
+  const [path, request] = [servicePath(call), encodeServiceCall(call)]
+  const isStream = call.kind === 'rangeStream' || call.kind === 'leaseKeepAlive'
+  return isStream ? readStream(running, path, request, user) : running.call(path, request, user)
+}
+
+/** Sends one request, and reads all messages of the stream, one after the other. */
 function readStream(
   running: RunningMember,
   path: string,
@@ -138,7 +146,9 @@ function readStream(
       const isNothing = status === undefined || running.isOver || running.hasGivenUp
       resolve(isNothing ? undefined : { status, bytes: Buffer.concat(messages), isLate: false })
     }
-    running.open(path, (message) => messages.push(message), ended, user).send(request)
+    const stream = running.open(path, (message) => messages.push(message), ended, user)
+    stream.send(request)
+    stream.halfClose()
   })
 }
 

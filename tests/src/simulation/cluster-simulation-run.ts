@@ -1,6 +1,8 @@
 /** The simulation with everything on: clients call all services of a cluster in trouble, and one model checks all of it. */
 import { type Entry, EntryType } from '@etcd-ts/raft'
 import {
+  AlarmAction,
+  AlarmType,
   HistoryError,
   LogHistory,
   SeededRandom,
@@ -11,7 +13,7 @@ import {
   requestText,
   show,
 } from '@etcd-ts/testkit'
-import { CheckedMember } from './checked-member.ts'
+import { CheckedMember, type Send } from './checked-member.ts'
 import { ExpiryCheck } from './expiry-check.ts'
 import { type Feature, chooseFeatures, lengthFor, optionsFor } from './features.ts'
 import { MembershipCheck } from './membership-check.ts'
@@ -19,6 +21,7 @@ import type { RunningMember } from './running-member.ts'
 import { CLOCK_SPEED_MAX, type ClusterOptions, SimCluster } from './sim-cluster.ts'
 import type { Node } from './sim-node.ts'
 import { SimWatchers } from './sim-watchers.ts'
+import { throughClient } from './through-client.ts'
 import { disturb } from './troubles.ts'
 
 const BURST_CALLS_MAX = 6
@@ -72,7 +75,7 @@ export class ClusterSimulation {
     this.#generator = new ServiceGenerator(random.fork(), this.features)
     this.#watchers = new SimWatchers(this.cluster, this.history)
     this.#membership = new MembershipCheck(this.cluster)
-    this.#expiry = new ExpiryCheck(this.cluster)
+    this.#expiry = new ExpiryCheck(this.cluster, this.history)
   }
 
   /** Starts the cluster, uses it while it is in trouble, lets it recover, and checks everything. @throws HistoryError */
@@ -107,9 +110,14 @@ export class ClusterSimulation {
   async recover(): Promise<void> {
     const { cluster, history } = this
     await cluster.rejoin()
-    if (this.features.has('timeouts'))
+    // Every call has to end by itself, and not only when an operator disarms an alarm.
+    if (this.features.has('timeouts') || this.features.has('corruptAlarms'))
       await cluster.until('a response to each call', () => this.#waitingCalls === 0)
-    // A delete, because an alarm rejects puts.
+    for (const alarm of history.state.alarms.filter(({ type }) => type === AlarmType.corrupt)) {
+      for (const node of this.#memberNodes())
+        await this.#insist(node, { kind: 'alarm', action: AlarmAction.deactivate, ...alarm })
+    }
+    // A delete, because NOSPACE rejects puts.
     for (const node of this.#memberNodes()) await this.#insist(node, { kind: 'deleteRange', key: node.name })
     const isShort = (ttlSeconds: number): boolean => ttlSeconds <= 1
     await cluster.until(
@@ -181,7 +189,10 @@ export class ClusterSimulation {
         if (random.chance(0.4)) node = random.pick(serving)
         const call = this.#generator.next(history.state)
         if (features.has('collidingIds') && !this.#isUnique(call)) continue
-        this.#call(node, call, this.#generator.userFor(call)).catch((error: unknown) => cluster.fail(error))
+        const send = features.has('client') && random.chance(0.5) ? throughClient(cluster, call) : undefined
+        this.#call(node, call, this.#generator.userFor(call), send).catch((error: unknown) =>
+          cluster.fail(error),
+        )
       }
     }
   }
@@ -194,10 +205,10 @@ export class ClusterSimulation {
     return this.#requests.size < this.#requests.add(text).size
   }
 
-  async #call(node: Node, call: ServiceCall, user?: string): Promise<ServiceAnswer | undefined> {
+  async #call(node: Node, call: ServiceCall, user?: string, send?: Send): Promise<ServiceAnswer | undefined> {
     this.#trace?.(`${this.cluster.clock.monotonicMs()} ${node.name} is asked ${show(call)}`)
     this.#waitingCalls++
-    const answer = await this.#checked.get(node)?.call(call, user)
+    const answer = await this.#checked.get(node)?.call(call, user, send)
     this.#waitingCalls--
     if (answer === undefined) return undefined
     this.#count(answer.kind === 'error' ? answer.message : call.kind)

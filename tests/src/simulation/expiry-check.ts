@@ -1,5 +1,6 @@
 /** Checks that the leader of a simulated cluster does not leave expired leases alone. */
-import { HistoryError } from '@etcd-ts/testkit'
+import { errorReason } from '@etcd-ts/api'
+import { HistoryError, type LogHistory } from '@etcd-ts/testkit'
 import type { SimCluster } from './sim-cluster.ts'
 
 /** The leader looks for expired leases every 500 ms. This allows for two rounds and a slow clock. */
@@ -7,12 +8,14 @@ const IDLE_MS_MAX = 1500
 
 export class ExpiryCheck {
   readonly #cluster: SimCluster
+  readonly #history: LogHistory
   /** For how long each lease has been expired while its leader had nothing else to do. A new term starts anew. */
   #idleMs = new Map<object, number>()
   #term = 0
   #checkedMs = 0
 
-  constructor(cluster: SimCluster) {
+  constructor(cluster: SimCluster, history: LogHistory) {
+    this.#history = history
     this.#cluster = cluster
   }
 
@@ -31,10 +34,21 @@ export class ExpiryCheck {
       if (lessor.remainingMs(lease) > 0) continue
       const idleMs = (this.#idleMs.get(lease) ?? 0) + passedMs
       this.#idleMs.set(lease, idleMs)
-      if (idleMs > IDLE_MS_MAX)
+      if (idleMs > IDLE_MS_MAX && !this.#wasRejected(lease.id))
         throw new HistoryError(
           `lease ${lease.id} has expired, and ${leader.name} has led for ${idleMs} ms without revoking it`,
         )
     }
+  }
+
+  /** Whether a CORRUPT alarm has rejected a revocation. As in etcd, the leader tries again only after its request timeout. */
+  #wasRejected(id: bigint): boolean {
+    return this.#history.log.steps.some(
+      ({ call, answer }) =>
+        call.kind === 'leaseRevoke' &&
+        call.id === id &&
+        answer.kind === 'error' &&
+        errorReason(answer.message) === 'corrupt',
+    )
   }
 }

@@ -8,6 +8,8 @@ export const allFeatures = [
   ...callFeatures,
   ...troubleFeatures,
   'watchers',
+  /** Half of the KV calls go through this project's client, with its retries. */
+  'client',
   /** The log is cut so often that a follower which falls behind needs a snapshot. */
   'snapshots',
   /** A few dozen writes fill the quota. */
@@ -33,9 +35,12 @@ const CHANCES: Partial<Record<Feature, number>> = {
   snapshots: 0.7,
   compactions: 0.7,
   quota: 0.2,
+  corruptAlarms: 0.15,
+  renewals: 0.7,
   collidingIds: 0.2,
   longTroubles: 0.15,
   indexChecks: 0.1,
+  manyKeys: 0.05,
   timeouts: 0.1,
 }
 

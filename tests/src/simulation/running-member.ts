@@ -17,6 +17,7 @@ export interface Reply {
 /** A stream that a caller has opened. */
 export interface OpenStream {
   send(message: Uint8Array): void
+  halfClose(): void
   /** Stops reading, or goes on. */
   pause(paused: boolean): void
   cancel(): void
@@ -129,6 +130,7 @@ export class RunningMember {
     if (this.isOver) give()
     return {
       send: (message) => whenOpen((stream) => void stream.write(message)),
+      halfClose: () => whenOpen((stream) => stream.halfClose()),
       pause: (paused) => whenOpen((stream) => stream.pause(paused)),
       cancel: () => {
         this.#waiting.delete(give)

@@ -35,6 +35,7 @@ class Story {
 
 const putOf = (key: string): etcdserverpb.InternalRaftRequestInit => ({ put: { key: toBytes(key) } })
 const putAt = (revision: number): ServiceAnswer => ({ kind: 'put', revision, prevKv: undefined })
+const renewed: ServiceAnswer = { kind: 'lease', revision: 1, id: 5n, ttlSeconds: 1, keys: [] }
 const emptyAt = (revision: number): ServiceAnswer => ({
   kind: 'range',
   revision,
@@ -150,6 +151,27 @@ const cases: { name: string; fault?: RegExp; tell: (story: Story) => void | Prom
       story.grant()
       await story.clock.advance(999)
       story.apply({ leaseRevoke: { ID: 5n } })
+    },
+  },
+  {
+    name: 'a lease expires less than its TTL after a renewal',
+    fault: /leaseRevoke/,
+    async tell(story) {
+      story.grant()
+      await story.clock.advance(500)
+      story.begin({ kind: 'leaseKeepAlive', id: 5n })(renewed)
+      await story.clock.advance(999)
+      story.apply({ leaseRevoke: { ID: 5n } })
+    },
+  },
+  {
+    name: 'a lease is renewed after it has expired',
+    fault: /leaseKeepAlive.* was answered/,
+    async tell(story) {
+      story.grant()
+      await story.clock.advance(1000)
+      story.apply({ leaseRevoke: { ID: 5n } })
+      story.begin({ kind: 'leaseKeepAlive', id: 5n })(renewed)
     },
   },
 ]

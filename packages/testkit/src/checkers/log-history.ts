@@ -7,7 +7,14 @@ import { isReadOnly } from '../model/kv-model.ts'
 import type { KvError } from '../model/kv-types.ts'
 import type { ServiceState } from '../model/service-generator.ts'
 import { type ServiceModel, costsSpace } from '../model/service-model.ts'
-import { AlarmAction, type ServiceAnswer, type ServiceCall, sortedIds } from '../model/service-types.ts'
+import {
+  type Alarm,
+  AlarmAction,
+  AlarmType,
+  type ServiceAnswer,
+  type ServiceCall,
+  sortedIds,
+} from '../model/service-types.ts'
 import { requestText } from '../model/service-wire.ts'
 import { CommittedLog, type LogEntry, type Step } from './committed-log.ts'
 import { HistoryError } from './history-error.ts'
@@ -22,12 +29,12 @@ export interface LogHistoryOptions {
   readonly isVersion34?: boolean
 }
 
-/** What a member holds after an entry, as far as that is cheap to find out. Ids are sorted. */
+/** What a member holds after an entry, as far as that is cheap to find out. Lists are sorted. */
 export interface AppliedState {
   readonly revision: number
   readonly compactRevision: number
   readonly leases: readonly bigint[]
-  readonly alarms: readonly bigint[]
+  readonly alarms: readonly Alarm[]
   readonly isAuthEnabled: boolean
   readonly authRevision: number
 }
@@ -41,6 +48,14 @@ interface Begun {
   /** The last entry that any member had applied when it began, and the last one that its member had. */
   readonly clusterIndex: number
   readonly memberIndex: number
+  readonly beganMs: number
+}
+
+/** A renewal that has succeeded, at some moment of its call. */
+interface Renewal extends Pick<Begun, 'clusterIndex' | 'beganMs'> {
+  readonly id: bigint
+  /** The last entry that any member had applied when it ended. */
+  readonly endIndex: number
 }
 
 /** gRPC codes that leave open whether a call has taken effect: cancelled, deadline exceeded, unavailable. */
@@ -62,7 +77,8 @@ const TURNED_AWAY: readonly (ErrorReason | undefined)[] = [
  * - the response to a read is the model's in a state that was the newest at some moment of the call; for a serializable one,
  *   in a state that is not older than that of its member;
  * - an error that is definite is the model's in one of these two ways, and its call has written nothing;
- * - each entry that has an effect belongs to a call of its own, unless it expires a lease whose TTL is over or reports a quota.
+ * - each entry that has an effect belongs to a call of its own, unless it expires a lease whose TTL is over, counted from
+ *   its grant and from each successful renewal, or reports a quota.
  *
  * Every method throws `HistoryError` for what breaks these rules.
  */
@@ -76,6 +92,7 @@ export class LogHistory {
   readonly #claimed = new Set<Step>()
   /** The last definite error for each `requestText`. */
   readonly #errors = new Map<string, KvError>()
+  readonly #renewals: Renewal[] = []
 
   constructor(options: LogHistoryOptions) {
     this.#options = options
@@ -89,7 +106,7 @@ export class LogHistory {
       revision: kv.revision,
       compactRevision: kv.compactRevision,
       leaseIds: [...ttls.keys()],
-      alarms: [...alarms],
+      alarms,
     }
   }
 
@@ -105,7 +122,7 @@ export class LogHistory {
       revision: kv.revision,
       compactRevision: kv.compactRevision,
       leases: sortedIds(ttls.keys()),
-      alarms: sortedIds(alarms),
+      alarms,
       isAuthEnabled: auth.isEnabled,
       authRevision: auth.revision,
     }
@@ -124,7 +141,8 @@ export class LogHistory {
    */
   begin(call: ServiceCall, user: string, memberIndex: number): (answer: ServiceAnswer) => void {
     const text = call.kind === 'txn' && isReadOnly(call) ? undefined : requestText(call)
-    const begun: Begun = { call, user, text, clusterIndex: this.log.lastIndex, memberIndex }
+    const beganMs = this.#options.clock.monotonicMs()
+    const begun: Begun = { call, user, text, clusterIndex: this.log.lastIndex, memberIndex, beganMs }
     if (text !== undefined) {
       this.#calls.set(text, call)
       this.#open.add(begun)
@@ -150,13 +168,21 @@ export class LogHistory {
 
   #isByMember({ call, index, appliedMs }: Step): boolean {
     const { hasQuota = false, clockSpeedMax = 1 } = this.#options
-    if (call.kind === 'alarm') return hasQuota && call.action === AlarmAction.activate
+    if (call.kind === 'alarm')
+      return hasQuota && call.action === AlarmAction.activate && call.type === AlarmType.noSpace
     if (call.kind !== 'leaseRevoke') return false
-    const grant = this.log.steps.findLast(
-      (step) => step.index < index && step.answer.kind === 'lease' && step.answer.id === call.id,
+    const grants = this.log.steps.filter(({ answer }) => answer.kind === 'lease' && answer.id === call.id)
+    const grant = grants.findLast((step) => step.index < index)
+    if (grant === undefined) return false
+    // A renewal that overlaps another grant of the same id may have been for that lease.
+    const nextGrantIndex = grants.find((step) => step.index > index)?.index ?? Infinity
+    const renewals = this.#renewals.filter(
+      ({ id, clusterIndex, endIndex }) =>
+        id === call.id && clusterIndex >= grant.index && endIndex < nextGrantIndex,
     )
+    const sinceMs = Math.max(grant.appliedMs, ...renewals.map(({ beganMs }) => beganMs))
     const ttlMs = 1000 * (this.log.stateAt(index - 1).ttls.get(call.id) ?? 0)
-    return grant !== undefined && (appliedMs - grant.appliedMs) * clockSpeedMax >= ttlMs
+    return (appliedMs - sinceMs) * clockSpeedMax >= ttlMs
   }
 
   #answered(begun: Begun, answer: ServiceAnswer): void {
@@ -173,6 +199,10 @@ export class LogHistory {
       }
     }
     this.#open.delete(begun)
+    if (call.kind === 'leaseKeepAlive' && answer.kind === 'lease') {
+      this.#checkRenewal(begun, answer)
+      return
+    }
     // The earliest step that fits is the one that calls which end later can best do without.
     const steps = text === undefined ? [] : this.#stepsOf(begun)
     const own = steps.find((step) => isSame(call, answer, step.answer))
@@ -183,6 +213,18 @@ export class LogHistory {
         `${show(call)} was answered ${show(answer)}; ${expected.join(', ') || 'it has no entry of its own'}`,
       )
     } else this.#checkWithoutEntry(begun, answer)
+  }
+
+  /** The TTL is linearizable. The header is that of the member, so it may be old. */
+  #checkRenewal(begun: Begun, answer: ServiceAnswer & { kind: 'lease' }): void {
+    const { call, clusterIndex, memberIndex, beganMs } = begun
+    const { id, ttlSeconds, revision } = answer
+    const hasTtl = this.log.statesFrom(clusterIndex).some(({ ttls }) => (ttls.get(id) ?? 0) === ttlSeconds)
+    const hasRevision = this.log.statesFrom(memberIndex).some(({ kv }) => kv.revision === revision)
+    const endIndex = this.log.lastIndex
+    if (!isDeepStrictEqual(call, { kind: 'leaseKeepAlive', id }) || !hasTtl || !hasRevision)
+      fail(`${show(call)} was answered ${show(answer)} during entries ${clusterIndex} to ${endIndex}`)
+    if (ttlSeconds > 0) this.#renewals.push({ id, clusterIndex, beganMs, endIndex })
   }
 
   #stepsOf(begun: Begun): Step[] {

@@ -2,7 +2,9 @@ import type { SeededRandom } from '../base/seeded-random.ts'
 import { KvGenerator, type KvState } from './kv-generator.ts'
 import { type KvCall, type PutCall, prefixEnd } from './kv-types.ts'
 import {
+  type Alarm,
   AlarmAction,
+  AlarmType,
   type AuthCall,
   type KeySpan,
   PermissionType,
@@ -14,8 +16,12 @@ export const callFeatures = [
   'compactions',
   'streams',
   'bulk',
+  /** Bulk writes are larger and more frequent, so that the key index has several leaves. */
+  'manyKeys',
   'leases',
+  'renewals',
   'alarms',
+  'corruptAlarms',
   'maintenance',
   'auth',
 ] as const
@@ -24,8 +30,7 @@ export type CallFeature = (typeof callFeatures)[number]
 /** What the generator has to know about the cluster. */
 export interface ServiceState extends KvState {
   readonly leaseIds: readonly bigint[]
-  /** The members that have an alarm. */
-  readonly alarms: readonly bigint[]
+  readonly alarms: readonly Alarm[]
 }
 
 const ROOT = 'root'
@@ -71,12 +76,18 @@ export class ServiceGenerator {
       [70, () => this.#kvCall(state)],
       [weight('compactions', 6), () => this.#compaction(state)],
       [weight('streams', 6), () => this.#rangeStream(state)],
-      [weight('bulk', 5), () => this.#bulk(state)],
+      [weight('bulk', 5) + weight('manyKeys', 15), () => this.#bulk(state)],
       [weight('leases', 18), () => this.#leaseCall(state)],
-      [weight('alarms', 1), () => this.#alarm()],
+      [state.leaseIds.length > 0 ? weight('renewals', 8) : 0, () => this.#renewal(state)],
+      [weight('alarms', 1), () => this.#alarm(AlarmType.noSpace)],
+      [weight('corruptAlarms', 3), () => this.#alarm(AlarmType.corrupt)],
       [weight('maintenance', 3), () => this.#maintenance()],
       [weight('auth', 8), () => this.#authCall()],
-      [state.alarms.length * 8, () => this.#disarm(state)],
+      // Some CORRUPT alarms have to outlast a lease.
+      ...state.alarms.map((alarm): [number, () => ServiceCall] => [
+        alarm.type === AlarmType.corrupt ? 1 : 8,
+        () => ({ kind: 'alarm', action: AlarmAction.deactivate, ...alarm }),
+      ]),
     ])()
   }
 
@@ -126,6 +137,7 @@ export class ServiceGenerator {
       return { kind: 'deleteRange', key: prefix, rangeEnd: prefixEnd(prefix), prevKv: random.chance(0.3) }
     const lease = leaseIds.length > 0 && random.chance(0.5) ? random.pick(leaseIds) : 0n
     const first = random.below(100)
+    const length = random.between(10, this.#features.has('manyKeys') ? 128 : 40)
     const put = (_: unknown, i: number): PutCall => ({
       kind: 'put',
       key: `${prefix}${first + i}`,
@@ -135,7 +147,7 @@ export class ServiceGenerator {
     return {
       kind: 'txn',
       compare: [],
-      success: Array.from({ length: random.between(10, 40) }, put),
+      success: Array.from({ length }, put),
       failure: [],
     }
   }
@@ -155,17 +167,22 @@ export class ServiceGenerator {
     ])
   }
 
-  #alarm(): ServiceCall {
+  #renewal({ leaseIds }: ServiceState): ServiceCall {
+    const random = this.#random
+    return {
+      kind: 'leaseKeepAlive',
+      id: random.chance(0.9) ? random.pick(leaseIds) : BigInt(random.between(2, 6)),
+    }
+  }
+
+  #alarm(type: number): ServiceCall {
     const random = this.#random
     return {
       kind: 'alarm',
       action: random.pick(Object.values(AlarmAction)),
+      type,
       memberId: BigInt(random.between(1, 2)),
     }
-  }
-
-  #disarm({ alarms }: ServiceState): ServiceCall {
-    return { kind: 'alarm', action: AlarmAction.deactivate, memberId: this.#random.pick(alarms) }
   }
 
   #maintenance(): ServiceCall {

@@ -1,19 +1,24 @@
 import { AuthModel, type Requester } from './auth-model.ts'
-import { KvModel, leaseNotFound, refusal } from './kv-model.ts'
+import { KvModel, isReadOnly, leaseNotFound, refusal } from './kv-model.ts'
 import type { KvCall, KvError, TxnOperation } from './kv-types.ts'
 import {
+  type Alarm,
   AlarmAction,
   type AlarmCall,
+  AlarmType,
   type LeaseServiceCall,
   type ServiceAnswer,
   type ServiceCall,
+  sortedAlarms,
   sortedIds,
 } from './service-types.ts'
 
 const ResourceExhausted = 8
 const FailedPrecondition = 9
+const DataLoss = 15
 
 const noSpace = refusal(ResourceExhausted, 'mvcc: database space exceeded')
+const corrupt = refusal(DataLoss, 'corrupt cluster')
 const leaseExists = refusal(FailedPrecondition, 'lease already exists')
 
 /** A model of the replicated state of a member: `KvModel` with leases, alarms and permissions around it. It has no clock. */
@@ -22,8 +27,8 @@ export class ServiceModel {
   auth = new AuthModel()
   /** The TTL of each lease in seconds. */
   ttls = new Map<bigint, number>()
-  /** The members that have a NOSPACE alarm. */
-  alarms = new Set<bigint>()
+  /** Sorted. */
+  alarms: readonly Alarm[] = []
 
   /** A model in the same state. Calls of one do not change the other. */
   clone(): ServiceModel {
@@ -31,7 +36,7 @@ export class ServiceModel {
     clone.kv = this.kv.clone()
     clone.auth = this.auth.clone()
     clone.ttls = new Map(this.ttls)
-    clone.alarms = new Set(this.alarms)
+    clone.alarms = this.alarms
     return clone
   }
 
@@ -52,6 +57,7 @@ export class ServiceModel {
         return this.#callKv(call.range, requester, countsNested)
       case 'leaseGrant':
       case 'leaseRevoke':
+      case 'leaseKeepAlive':
       case 'leaseTimeToLive':
       case 'leaseLeases':
         return this.#callLease(call, requester)
@@ -75,12 +81,21 @@ export class ServiceModel {
   }
 
   #callKv(call: KvCall, requester: Requester, countsNested: boolean): ServiceAnswer {
-    if (call.kind === 'compact') return this.kv.call(call)
+    if (call.kind === 'compact') return this.#alarmError(call) ?? this.kv.call(call)
+    const isRead = call.kind === 'range' || (call.kind === 'txn' && isReadOnly(call))
     return (
       this.kv.validate(call) ??
       this.#denial(call, requester) ??
-      (this.alarms.size > 0 && costsSpace(call, countsNested) ? noSpace : this.kv.call(call))
+      (isRead ? undefined : this.#alarmError(call, countsNested)) ??
+      this.kv.call(call)
     )
+  }
+
+  /** CORRUPT rejects all writes, NOSPACE those that cost space. */
+  #alarmError(write: ServiceCall, countsNested = true): KvError | undefined {
+    if (this.#membersWith(AlarmType.corrupt).length > 0) return corrupt
+    const isFull = this.#membersWith(AlarmType.noSpace).length > 0
+    return isFull && costsSpace(write, countsNested) ? noSpace : undefined
   }
 
   /** A txn needs the permissions for both branches. */
@@ -113,37 +128,44 @@ export class ServiceModel {
     switch (call.kind) {
       case 'leaseGrant': {
         const { id, ttlSeconds } = call
-        if (this.alarms.size > 0) return noSpace
-        if (ttls.has(id)) return leaseExists
+        const error = this.#alarmError(call) ?? (ttls.has(id) ? leaseExists : undefined)
+        if (error !== undefined) return error
         ttls.set(id, ttlSeconds)
         kv.leases.add(id)
         return { kind: 'lease', revision, id, ttlSeconds, keys: [] }
       }
       case 'leaseRevoke': {
-        const error = ttls.has(call.id) ? this.#leaseDenial(call.id, requester) : leaseNotFound
+        const error = this.#leaseDenial(call.id, requester) ?? this.#alarmError(call)
         if (error !== undefined) return error
-        ttls.delete(call.id)
+        if (!ttls.delete(call.id)) return leaseNotFound
         kv.revoke(call.id)
         return this.#header()
       }
+      case 'leaseKeepAlive':
       case 'leaseTimeToLive':
         return {
           kind: 'lease',
           revision,
           id: call.id,
           ttlSeconds: ttls.get(call.id) ?? 0,
-          keys: kv.keysOf(call.id),
+          keys: call.kind === 'leaseKeepAlive' ? [] : kv.keysOf(call.id),
         }
       case 'leaseLeases':
         return { kind: 'ids', revision, ids: sortedIds(ttls.keys()) }
     }
   }
 
-  #alarm({ action, memberId }: AlarmCall): bigint[] {
-    if (action === AlarmAction.get) return sortedIds(this.alarms)
-    if (action === AlarmAction.deactivate) return this.alarms.delete(memberId) ? [memberId] : []
-    this.alarms.add(memberId)
+  #alarm({ action, type, memberId }: AlarmCall): bigint[] {
+    if (action === AlarmAction.get) return this.#membersWith(type)
+    const others = this.alarms.filter((alarm) => alarm.type !== type || alarm.memberId !== memberId)
+    if (action === AlarmAction.activate) others.push({ type, memberId })
+    else if (others.length === this.alarms.length) return []
+    this.alarms = sortedAlarms(others)
     return [memberId]
+  }
+
+  #membersWith(type: number): bigint[] {
+    return this.alarms.flatMap((alarm) => (alarm.type === type ? alarm.memberId : []))
   }
 }
 

@@ -19,18 +19,24 @@ export type AuthCall =
 export type LeaseServiceCall =
   /** With id 0, the member chooses one. */
   | { readonly kind: 'leaseGrant'; readonly id: bigint; readonly ttlSeconds: number }
-  | { readonly kind: 'leaseRevoke'; readonly id: bigint }
-  | { readonly kind: 'leaseTimeToLive'; readonly id: bigint }
+  | { readonly kind: 'leaseRevoke' | 'leaseKeepAlive' | 'leaseTimeToLive'; readonly id: bigint }
   | { readonly kind: 'leaseLeases' }
 
 /** Numbers of `AlarmRequest.AlarmAction`. */
 export const AlarmAction = { get: 0, activate: 1, deactivate: 2 } as const
 
-/** A request about the NOSPACE alarm of a member. */
-export interface AlarmCall {
+/** Numbers of `AlarmType`. */
+export const AlarmType = { noSpace: 1, corrupt: 2 } as const
+
+export interface Alarm {
+  readonly type: number
+  readonly memberId: bigint
+}
+
+/** A request about an alarm. The action `get` lists all alarms of that type. */
+export interface AlarmCall extends Alarm {
   readonly kind: 'alarm'
   readonly action: number
-  readonly memberId: bigint
 }
 
 export type ServiceCall =
@@ -63,6 +69,10 @@ export type ServiceResult =
     }
 
 export type ServiceAnswer = ServiceResult | KvError
+
+export function sortedAlarms(alarms: readonly Alarm[]): Alarm[] {
+  return alarms.toSorted((a, b) => a.type - b.type || (a.memberId < b.memberId ? -1 : 1))
+}
 
 export function sortedIds(ids: Iterable<bigint>): bigint[] {
   return [...ids].sort((a, b) => (a < b ? -1 : 1))

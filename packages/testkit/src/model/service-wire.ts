@@ -11,6 +11,7 @@ const methods = {
   rangeStream: KVService.RangeStream,
   leaseGrant: LeaseService.LeaseGrant,
   leaseRevoke: LeaseService.LeaseRevoke,
+  leaseKeepAlive: LeaseService.LeaseKeepAlive,
   leaseTimeToLive: LeaseService.LeaseTimeToLive,
   leaseLeases: LeaseService.LeaseLeases,
   authEnable: AuthService.AuthEnable,
@@ -65,7 +66,8 @@ export function encodeServiceCall(call: ServiceCall): Uint8Array {
     case 'leaseGrant':
       return methods.leaseGrant.request.encode({ ID: call.id, TTL: BigInt(call.ttlSeconds) })
     case 'leaseRevoke':
-      return methods.leaseRevoke.request.encode({ ID: call.id })
+    case 'leaseKeepAlive':
+      return methods[call.kind].request.encode({ ID: call.id })
     case 'leaseTimeToLive':
       return methods.leaseTimeToLive.request.encode({ ID: call.id, keys: true })
     case 'userAdd':
@@ -86,7 +88,7 @@ export function encodeServiceCall(call: ServiceCall): Uint8Array {
       return methods.alarm.request.encode({
         action: call.action as etcdserverpb.AlarmAction,
         memberID: call.memberId,
-        alarm: etcdserverpb.AlarmType.NOSPACE,
+        alarm: call.type as etcdserverpb.AlarmType,
       })
     default:
       return new Uint8Array()
@@ -111,8 +113,9 @@ export function decodeServiceResult(call: ServiceCall, bytes: Uint8Array): Servi
       const { rangeResponse } = methods.rangeStream.response.decode(bytes)
       return rangeResult(rangeResponse ?? etcdserverpb.RangeResponse.create({}))
     }
-    case 'leaseGrant': {
-      const { header, ID, TTL } = methods.leaseGrant.response.decode(bytes)
+    case 'leaseGrant':
+    case 'leaseKeepAlive': {
+      const { header, ID, TTL } = methods[call.kind].response.decode(bytes)
       return { kind: 'lease', revision: header?.revision ?? 0, id: ID, ttlSeconds: Number(TTL), keys: [] }
     }
     case 'leaseTimeToLive': {
@@ -202,5 +205,5 @@ function ownCall({
   if (leaseGrant !== undefined)
     return { kind: 'leaseGrant', id: leaseGrant.ID, ttlSeconds: Number(leaseGrant.TTL) }
   if (leaseRevoke !== undefined) return { kind: 'leaseRevoke', id: leaseRevoke.ID }
-  return alarm && { kind: 'alarm', action: alarm.action, memberId: alarm.memberID }
+  return alarm && { kind: 'alarm', action: alarm.action, type: alarm.alarm, memberId: alarm.memberID }
 }
