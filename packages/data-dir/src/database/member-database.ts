@@ -1,13 +1,14 @@
 /** Finds the database that a member would use when it starts, which after a crash need not be the file `db`. Changes nothing. */
 import { dirname, join, resolve } from 'node:path'
 import { decodeProposal, raftpb } from '@etcd-ts/api'
-import { BboltEditor, checkDataFile, checkPages, openDataFile, readConsistentIndex } from '@etcd-ts/backend'
+import { readConsistentIndex } from '@etcd-ts/backend'
 import { systemDisk } from '@etcd-ts/platform'
 import { isMemberRunning } from '../lock-member.ts'
 import { lastEntryOf, readLog, salvageLog } from '../log/stored-log.ts'
 import { type DataPaths, dataPaths } from '../paths.ts'
 import { convertedOf } from './adopt-database.ts'
 import { formatOf } from './copy-database.ts'
+import { withBboltFile, withDataFile } from './read-database.ts'
 
 /** The file name of a received database, until it replaces the one in use. @param index of its snapshot */
 export function receivedDatabaseName(index: number): string {
@@ -70,20 +71,6 @@ function isRequest({ type, data }: raftpb.Entry): boolean {
 }
 
 async function consistentIndexOf(path: string): Promise<number> {
-  if (formatOf(path) === 'etcd') {
-    const file = systemDisk.open(path, 'read')
-    try {
-      return readConsistentIndex(new BboltEditor(file)).index
-    } finally {
-      file.close()
-    }
-  }
-  checkDataFile(path)
-  checkPages(path)
-  const file = openDataFile(path, { isUnused: true })
-  try {
-    return readConsistentIndex(file).index
-  } finally {
-    await file.close()
-  }
+  if (formatOf(path) === 'etcd') return withBboltFile(path, readConsistentIndex).index
+  return (await withDataFile(path, readConsistentIndex)).index
 }

@@ -1,18 +1,12 @@
 import { raftpb } from '@etcd-ts/api'
-import {
-  BboltEditor,
-  type RowReader,
-  checkDataFile,
-  checkPages,
-  openDataFile,
-  readConsistentIndex,
-} from '@etcd-ts/backend'
+import { type RowReader, readConsistentIndex } from '@etcd-ts/backend'
 import { DamagedRowsError, hashStoredHistory } from '@etcd-ts/mvcc'
 import { messageOf, systemClock, systemDisk, systemRandom } from '@etcd-ts/platform'
 import { SnapshotStore, Wal } from '@etcd-ts/wal'
 import { formatOf } from '../database/copy-database.ts'
 import { inspectDatabase } from '../database/inspect-database.ts'
 import { memberDatabase } from '../database/member-database.ts'
+import { withBboltFile, withDataFile } from '../database/read-database.ts'
 import { checkStopped } from '../lock-member.ts'
 import { type LogPlace, type SalvagedLog, lastEntryOf, pointOf, salvageLog } from '../log/stored-log.ts'
 import { type Member, parseMember } from '../members/member.ts'
@@ -152,22 +146,14 @@ async function surveyDatabase(path: string): Promise<SurveyedDatabase> {
       // The cause says where.
       throw error instanceof Error && error.cause !== undefined ? error.cause : error
     })
-    const file = systemDisk.open(path, 'read')
-    try {
-      return describe(new BboltEditor(file), revision)
-    } finally {
-      file.close()
-    }
+    return withBboltFile(path, (rows) => describe(rows, revision))
   }
-  checkDataFile(path)
-  checkPages(path)
-  const file = openDataFile(path, { isUnused: true })
   try {
-    const { revision } = await hashStoredHistory(file, 0n, { clock: systemClock, random: systemRandom })
-    return describe(file, revision)
+    return await withDataFile(path, async (rows) => {
+      const { revision } = await hashStoredHistory(rows, 0n, { clock: systemClock, random: systemRandom })
+      return describe(rows, revision)
+    })
   } catch (error) {
     throw error instanceof DamagedRowsError ? new Error(`${path} is damaged: ${error.message}`) : error
-  } finally {
-    await file.close()
   }
 }

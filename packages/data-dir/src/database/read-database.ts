@@ -1,0 +1,28 @@
+/** Opens the database of a stopped member for as long as a function reads it. */
+import { BboltEditor, type DataFile, checkDataFile, checkPages, openDataFile } from '@etcd-ts/backend'
+import { systemDisk } from '@etcd-ts/platform'
+
+/** For etcd's format. @throws BackendError, a file system error */
+export function withBboltFile<Result>(path: string, read: (rows: BboltEditor) => Result): Result {
+  const file = systemDisk.open(path, 'read')
+  try {
+    return read(new BboltEditor(file))
+  } finally {
+    file.close()
+  }
+}
+
+/** For our own format. The pages are checked first, because LMDB crashes on damaged ones. @throws BackendError, a file system error */
+export async function withDataFile<Result>(
+  path: string,
+  read: (rows: DataFile) => Result | Promise<Result>,
+): Promise<Result> {
+  checkDataFile(path)
+  checkPages(path)
+  const file = openDataFile(path, { isUnused: true })
+  try {
+    return await read(file)
+  } finally {
+    await file.close()
+  }
+}
