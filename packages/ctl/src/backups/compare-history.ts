@@ -3,11 +3,12 @@
  * revision, and even the same last change. Only the hash of the history tells.
  */
 import { rm } from 'node:fs/promises'
-import { ApiError } from '@etcd-ts/api'
+import { ApiError, type mvccpb } from '@etcd-ts/api'
+import { CompactedError } from '@etcd-ts/client'
 import { type Backups, type MemberHash, type Position, checkDigest, hashRestored } from '@etcd-ts/data-dir'
 import { logLine } from '../connection/environment.ts'
 import { fileErrorText } from '../process/file-error.ts'
-import { type KeepOptions, isCompacted, newest } from './keeping.ts'
+import { type KeepOptions, isCompacted, newest, watchAfter } from './keeping.ts'
 import { hashOfMember } from './member-hash.ts'
 
 export type History =
@@ -37,11 +38,47 @@ export async function compareHistory(
   // The member that responds has applied all compactions. Others may lag, so one with the same hash is enough.
   const now = await newest(options)
   if (contradicts(now, saved)) return 'different'
+  const compareAt = (revision: number, unsaved: readonly mvccpb.Event[]): Promise<History> =>
+    compareMembers(options, backups, { revision, newestRevision: now.revision, unsaved })
+  const history = await compareAt(saved.revision, [])
+  if (history !== 'compacted' || now.revision === saved.revision) return history
+  // A compaction exactly at the saved revision hides its hash but none of the later changes, so the next revision can tell.
+  const next = await changesAfter(options, saved.revision)
+  return next === undefined ? 'compacted' : compareAt(saved.revision + 1, next)
+}
+
+/** What is compared. */
+interface Point {
+  readonly revision: number
+  /** That of the cluster. */
+  readonly newestRevision: number
+  /** The changes that lead from the backups to `revision`. */
+  readonly unsaved: readonly mvccpb.Event[]
+}
+
+/** The first changes after `revision`, in whole revisions. The cluster must have some. @returns undefined if they are compacted */
+async function changesAfter(
+  options: KeepOptions,
+  revision: number,
+): Promise<readonly mvccpb.Event[] | undefined> {
+  const watcher = watchAfter(options, revision)
+  try {
+    for await (const { events } of watcher) if (events.length > 0) return events
+    throw new Error('the watch has ended')
+  } catch (error) {
+    if (error instanceof CompactedError) return undefined
+    throw error
+  } finally {
+    watcher.cancel()
+  }
+}
+
+async function compareMembers(options: KeepOptions, backups: Backups, point: Point): Promise<History> {
   let history: History | undefined
   let failure: unknown
   for (const endpoint of options.client.endpoints) {
     try {
-      const found = await compareMember(options, backups, endpoint, saved.revision, now.revision)
+      const found = await compareMember(options, backups, endpoint, point)
       if (found !== 'different') return found
       history = found
     } catch (error) {
@@ -57,8 +94,7 @@ async function compareMember(
   options: KeepOptions,
   backups: Backups,
   endpoint: string,
-  revision: number,
-  newestRevision: number,
+  { revision, newestRevision, unsaved }: Point,
 ): Promise<History> {
   // At the revision of a compaction, etcd 3.4 responds only if it is asked for the newest.
   let member = newestRevision === revision ? await hashOfMember(options, endpoint, 0) : undefined
@@ -69,7 +105,7 @@ async function compareMember(
     if (error instanceof ApiError && error.reason === 'compacted') return 'compacted'
     throw error
   }
-  const hash = await hashOfBackups(options, backups, member)
+  const hash = await hashOfBackups(options, backups, member, unsaved)
   if (hash === undefined) return 'unreadable'
   if (hash === member.hash) return 'same'
   // For the revision of a compaction, members return the hash that the compaction took, which covers other rows.
@@ -80,12 +116,13 @@ async function hashOfBackups(
   { io }: KeepOptions,
   backups: Backups,
   member: MemberHash,
+  unsaved: readonly mvccpb.Event[],
 ): Promise<number | undefined> {
   const { name } = backups.snapshots.at(-1)!
   try {
     const path = await backups.store.fetch(name)
     checkDigest(path)
-    return (await hashRestored(backups, path, member)).hash
+    return (await hashRestored(backups, path, member, unsaved)).hash
   } catch (error) {
     const fields = { snapshot: name, error: fileErrorText(error) }
     logLine(io, 'error', 'the newest backup cannot be restored; a new snapshot follows', fields)

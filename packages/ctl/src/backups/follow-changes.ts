@@ -9,14 +9,15 @@ import { contradicts } from './compare-history.ts'
 import { type Keeping, newest, whenRoom } from './keeping.ts'
 import { LeasePoll } from './lease-poll.ts'
 import { writeMetrics } from './metrics-file.ts'
+import { OtherClusterError, checkCluster } from './one-cluster.ts'
 import { saveSnapshots } from './save-snapshots.ts'
 
 const POLL_EVERY_MS = 1000
 
 /**
- * Saves changes and snapshots until the stream of `watcher` breaks, another cluster responds, or the signal aborts.
+ * Saves changes and snapshots until the stream of `watcher` breaks, the revision goes back, or the signal aborts.
  *
- * @throws CompactedError when some changes are gone; a file system error
+ * @throws CompactedError when some changes are gone; OtherClusterError; a file system error
  */
 export async function followCluster(outer: Keeping, watcher: Watcher): Promise<void> {
   const end = new AbortController()
@@ -43,7 +44,7 @@ export async function followCluster(outer: Keeping, watcher: Watcher): Promise<v
 
 async function followChanges(keeping: Keeping, watcher: Watcher, leases: LeasePoll): Promise<void> {
   for await (const { header, events } of watcher) {
-    if (header?.clusterId !== keeping.clusterId) return
+    checkCluster(keeping, header)
     if (events.length === 0) continue
     const granted = await leases.newOnes(events)
     await whenRoom(keeping, () => keeping.writer.write(events, granted))
@@ -60,12 +61,16 @@ async function settleChanges(keeping: Keeping, leases: LeasePoll): Promise<void>
     let polled: PolledState
     try {
       const before = await newest(keeping)
+      checkCluster(keeping, before)
       if (contradicts(before, saved)) return
       polled = { ...(await leases.poll()), compaction: await compactions.poll(before.revision) }
       // What was polled belongs behind all revisions that the cluster had by then.
-      await writer.reached((await newest(keeping)).revision)
+      const after = await newest(keeping)
+      checkCluster(keeping, after)
+      await writer.reached(after.revision)
     } catch (error) {
       if (signal.aborted) return
+      if (error instanceof OtherClusterError) throw error
       logLine(io, 'warn', 'no member tells the newest revision', { error: callErrorText(error) })
       continue
     }

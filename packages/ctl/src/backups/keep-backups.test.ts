@@ -52,19 +52,21 @@ function keep(
   t: TestContext,
   client: Client,
   folder: string,
-): { io: MemoryIo; saved: (revision: number) => Promise<unknown> } {
+): { io: MemoryIo; saved: (revision: number) => Promise<unknown>; stop: () => Promise<void> } {
   const io = new MemoryIo()
   const stop = new AbortController()
   const times = { timeoutMs: WAIT_MS, everyMs: Date.now() - 1, keepMs: Infinity }
   const done = keepBackups({ ...times, client, folder, metricsFile: '', io, signal: stop.signal })
-  freeAfter(t, () => {
+  const end = (): Promise<void> => {
     stop.abort()
     return done
-  })
+  }
+  freeAfter(t, end)
   const has = async (revision: number): Promise<true | undefined> =>
     (await etcdutl('snapshot', 'status', folder)).stdout.includes(` to ${revision} `) || undefined
   return {
     io,
+    stop: end,
     saved: (revision) =>
       Promise.race([done, eventually(`revision ${revision}`, WAIT_MS, () => has(revision))]),
   }
@@ -168,4 +170,44 @@ void test('a member of the old cluster that still runs adds nothing to the backu
   assert.match(io.stderr, /the member belongs to another cluster/)
   const { keys } = await stateOf((await restore(t, folder)).client)
   assert.deepEqual([...keys.keys()], ['new'])
+})
+
+void test('a compaction exactly at the last saved revision leaves no gap', async (t) => {
+  const bench = new Workbench(t)
+  const { client } = await bench.start({ dataDir: bench.path('data') })
+  const put = (key: string): Promise<unknown> => client.kv.put({ key: Buffer.from(key) })
+  for (const key of ['a', 'a']) await put(key)
+  await client.kv.compact({ revision: 3n, physical: true })
+  const folder = bench.path('backups')
+  const first = keep(t, client, folder)
+  await first.saved(3)
+  await first.stop()
+  for (const key of ['b', 'c']) await put(key)
+  const { io, saved } = keep(t, client, folder)
+  await saved(5)
+  assert.equal(io.stdout + io.stderr, '')
+})
+
+void test('while the endpoints lead to two clusters, the backup pauses and keeps its history', async (t) => {
+  const bench = new Workbench(t)
+  const own = await bench.start({ dataDir: bench.path('own') })
+  const otherUrl = await bench.url()
+  const client = Client.create({ endpoints: [own.endpoint, otherUrl] })
+  freeAfter(t, () => client.close())
+  const folder = bench.path('backups')
+  const { io, saved } = keep(t, client, folder)
+  await saved(1)
+  const other = await bench.start({
+    dataDir: bench.path('other'),
+    listenClientUrls: [otherUrl],
+    strictReconfigCheck: false,
+  })
+  await eventually('an error', WAIT_MS, () => Promise.resolve(io.stderr.includes('"error"') || undefined))
+  assert.match(io.stderr, /the backup is paused.*the endpoints belong to several clusters/)
+  await own.client.kv.put({ key: Buffer.from('new') })
+  // It loses its quorum.
+  await other.client.cluster.memberAdd({ peerURLs: [await bench.url()] })
+  await saved(2)
+  assert.doesNotMatch(io.stderr, /a new history starts/)
+  assert.equal(io.stdout.match(/Snapshot saved/g)?.length, 1)
 })

@@ -6,10 +6,8 @@ import { callErrorText } from '../connection/call-error.ts'
 import { logLine } from '../connection/environment.ts'
 import { type History, compareHistory, contradicts } from './compare-history.ts'
 import { followCluster } from './follow-changes.ts'
-import { type KeepOptions, RETRY_MS, newest, whenRoom } from './keeping.ts'
-
-/** As a key: the first possible one. As the end of a range: no end. */
-const ZERO = Buffer.of(0)
+import { type KeepOptions, RETRY_MS, newest, watchAfter, whenRoom } from './keeping.ts'
+import { OtherClusterError, severalClusters, untilOneCluster } from './one-cluster.ts'
 
 /** Where a watch begins. */
 interface Start extends Position {
@@ -19,9 +17,10 @@ interface Start extends Position {
 
 /** Why the changes after a position cannot be saved. */
 interface Break {
-  readonly history: Exclude<History, 'same'>
+  /** `doubtful`: another cluster has responded, which may or may not have replaced this one. */
+  readonly history: Exclude<History, 'same'> | 'doubtful'
   /** Up to where they are. */
-  readonly saved: Position
+  readonly saved: Start
 }
 
 /**
@@ -30,7 +29,7 @@ interface Break {
  *
  * If the cluster is restored or replaced meanwhile, the backups of its old history move to a directory of their own.
  *
- * @throws Error if the folder has backups of another history from the start; a file system error
+ * @throws Error if, from the start, the folder has backups of another history or several clusters respond; a file system error
  */
 export async function keepBackups(options: KeepOptions): Promise<void> {
   const { folder, signal } = options
@@ -64,7 +63,14 @@ async function keepIn(backups: Backups, options: KeepOptions): Promise<void> {
     const fields = { 'last-saved': end.saved.revision }
     if (end.history === 'different' && isFirst) {
       const others = 'of another cluster, or of this one before it was restored'
-      throw new Error(`${folder} has backups ${others}: choose an empty folder`)
+      throw new Error(
+        (await severalClusters(options)) ?? `${folder} has backups ${others}: choose an empty folder`,
+      )
+    }
+    // What another cluster has said is no reason to give up the history of this one.
+    if ((await untilOneCluster(options)) || end.history === 'doubtful') {
+      start = end.saved
+      continue
     }
     if (end.history === 'different') {
       const moved = { ...fields, 'earlier-backups': await whenRoom(options, () => backups.setAside()) }
@@ -97,11 +103,8 @@ async function firstStart(backups: Backups, now: Position): Promise<Start> {
 
 /** Saves the changes after `start` for as long as one watch stream lasts. @returns where the next one begins, or why none can */
 async function keepDuringWatch(backups: Backups, start: Start, options: KeepOptions): Promise<Start | Break> {
-  const { client, signal } = options
   const { clusterId } = start
-  const request = { key: ZERO, rangeEnd: ZERO, startRevision: BigInt(start.revision + 1) }
-  // A watcher that resumes by itself would not notice that another history has taken the place of the old one.
-  const watcher = client.watch(request, { noGap: true, resume: false, requireLeader: true, signal })
+  const watcher = watchAfter(options, start.revision)
   try {
     // The stream comes first, so that it cannot lead to a cluster that was restored after the comparison.
     await watcher.created
@@ -111,12 +114,14 @@ async function keepDuringWatch(backups: Backups, start: Start, options: KeepOpti
     })
     if (history !== 'same') return { history, saved: start }
     const writer = await whenRoom(options, () => BackupWriter.begin(backups, start, start.isComplete))
+    const saved = (): Start => ({ clusterId, revision: writer.revision, isComplete: writer.isComplete })
     try {
       await followCluster({ ...options, clusterId, backups, writer }, watcher)
-      return { clusterId, revision: writer.revision, isComplete: writer.isComplete }
+      return saved()
     } catch (error) {
-      if (!(error instanceof CompactedError)) throw error
-      return { history: 'compacted', saved: { clusterId, revision: writer.revision } }
+      if (error instanceof CompactedError) return { history: 'compacted', saved: saved() }
+      if (error instanceof OtherClusterError) return { history: 'doubtful', saved: saved() }
+      throw error
     } finally {
       await writer.close()
     }

@@ -1,6 +1,6 @@
 /** What the tasks of a continuous backup share. */
 import { ApiError } from '@etcd-ts/api'
-import type { CallOptions, Client } from '@etcd-ts/client'
+import type { CallOptions, Client, Watcher } from '@etcd-ts/client'
 import type { BackupWriter, Backups, Position } from '@etcd-ts/data-dir'
 import { errorCode, systemClock } from '@etcd-ts/platform'
 import { logLine } from '../connection/environment.ts'
@@ -8,8 +8,10 @@ import { fileErrorText } from '../process/file-error.ts'
 import type { Io } from '../process/io.ts'
 
 export const RETRY_MS = 1000
+/** As a key: the first possible one. As the end of a range: no end. */
+const ZERO = Buffer.of(0)
 /** Any key will do to learn about revisions. */
-const ANY_KEY = { key: Buffer.of(0), countOnly: true }
+const ANY_KEY = { key: ZERO, countOnly: true }
 
 export interface KeepOptions {
   readonly client: Client
@@ -45,6 +47,15 @@ export function callOptions({ timeoutMs, signal }: KeepOptions): CallOptions {
 export async function newest(options: KeepOptions): Promise<Position> {
   const { header } = await options.client.kv.range(ANY_KEY, callOptions(options))
   return { clusterId: header?.clusterId ?? 0n, revision: header?.revision ?? 0 }
+}
+
+/**
+ * Watches all changes after `revision`, for as long as one stream lasts. A watcher that resumes by itself would not notice that
+ * another history has taken the place of the old one.
+ */
+export function watchAfter({ client, signal }: KeepOptions, revision: number): Watcher {
+  const request = { key: ZERO, rangeEnd: ZERO, startRevision: BigInt(revision + 1) }
+  return client.watch(request, { noGap: true, resume: false, requireLeader: true, signal })
 }
 
 /** Whether the cluster has compacted at a revision after `revision`, which is at least 1. */

@@ -1,6 +1,7 @@
 import type { mvccpb } from '@etcd-ts/api'
 import type { PolledLease, PolledState } from '@etcd-ts/data-dir'
 import { type Keeping, callOptions } from './keeping.ts'
+import { checkCluster } from './one-cluster.ts'
 
 const CONCURRENT_REQUESTS = 100
 /** With more leases than this, only some polls list them, so that the member sends about this many ids a poll. */
@@ -42,7 +43,7 @@ export class LeasePoll {
     }
   }
 
-  /** Returns how the leases of the cluster differ from those of the backups. @throws ApiError, RpcError */
+  /** Returns how the leases of the cluster differ from those of the backups. @throws ApiError, RpcError, OtherClusterError */
   async poll(): Promise<Pick<PolledState, 'leases' | 'endedLeases'>> {
     for (const id of this.#used) this.#polled.add(id)
     this.#used.clear()
@@ -63,7 +64,8 @@ export class LeasePoll {
     if (this.#pollsToSkip-- > 0) return { granted: [], endedLeases: [] }
     // Those that are saved during the request may be newer than its response.
     const saved = new Set(writer.leases)
-    const { leases } = await client.lease.list(callOptions(this.#keeping))
+    const { header, leases } = await client.lease.list(callOptions(this.#keeping))
+    checkCluster(this.#keeping, header)
     this.#pollsToSkip = Math.floor(leases.length / LISTED_PER_POLL)
     const granted = leases.map(({ ID }) => ID).filter((id) => !saved.delete(id))
     // A member that lags lists too few. The leader knows.
@@ -79,7 +81,11 @@ export class LeasePoll {
     const waiting = ids.values()
     const work = async (): Promise<void> => {
       for (const id of waiting) {
-        const { grantedTTL: ttl } = await client.lease.timeToLive({ ID: id }, callOptions(this.#keeping))
+        const { header, grantedTTL: ttl } = await client.lease.timeToLive(
+          { ID: id },
+          callOptions(this.#keeping),
+        )
+        checkCluster(this.#keeping, header)
         if (ttl > 0n) leases.push({ id, ttl })
       }
     }

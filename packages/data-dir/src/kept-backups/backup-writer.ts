@@ -1,9 +1,8 @@
 import type { mvccpb } from '@etcd-ts/api'
-import { rowOfChange } from '@etcd-ts/mvcc'
 import { type BackupFile, type Backups, type Position, backupName } from './backups.ts'
 import { type ChangeRow, ChangeWriter } from './change-file.ts'
 import { type PolledLease, type PolledState, rowOfLease, rowsOfPoll } from './polled-rows.ts'
-import { type MemberHash, hashRestored, restoredLeases } from './replay-changes.ts'
+import { type MemberHash, hashRestored, restoredLeases, rowsOfEvents } from './replay-changes.ts'
 
 interface Awaited {
   readonly revision: number
@@ -98,17 +97,8 @@ export class BackupWriter {
    * @throws a file system error; the same call can be repeated then
    */
   write(events: readonly mvccpb.Event[], leases: readonly PolledLease[]): void {
-    const rows = leases.map(rowOfLease)
-    let revision = 0
-    let place = 0
-    for (const { type, kv } of events) {
-      if (kv === undefined) continue
-      place = kv.modRevision === revision ? place + 1 : 0
-      revision = kv.modRevision
-      const [key, value] = rowOfChange(type, kv, place)
-      rows.push({ bucket: 'key', key, value })
-    }
-    this.#append(revision, rows)
+    const revision = events.at(-1)?.kv?.modRevision ?? 0
+    this.#append(revision, [...leases.map(rowOfLease), ...rowsOfEvents(events)])
     for (const { id } of leases) this.#leases.add(id)
     this.#revision = revision
     this.#awaited = this.#awaited?.filter((awaited) => {

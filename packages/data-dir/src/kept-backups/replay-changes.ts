@@ -1,9 +1,9 @@
 /** Adds the saved changes to a copy of a snapshot. */
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { leasepb } from '@etcd-ts/api'
+import { leasepb, type mvccpb } from '@etcd-ts/api'
 import { type Backend, BboltReader } from '@etcd-ts/backend'
-import { type HashKvResult, hashStoredHistory, revisionOf, storeRevision } from '@etcd-ts/mvcc'
+import { type HashKvResult, hashStoredHistory, revisionOf, rowOfChange, storeRevision } from '@etcd-ts/mvcc'
 import { systemClock, systemDisk, systemRandom } from '@etcd-ts/platform'
 import { compactRows, removeAlarms } from '../database/compact-rows.ts'
 import { copyDatabase } from '../database/copy-database.ts'
@@ -56,6 +56,21 @@ export async function replayChanges(
   }
   // The cluster has accepted writes since the snapshot.
   if (point.revision > from) removeAlarms(copy)
+}
+
+/** The rows of the bucket `key` for events: whole revisions, in their order. */
+export function rowsOfEvents(events: readonly mvccpb.Event[]): ChangeRow[] {
+  const rows: ChangeRow[] = []
+  let revision = 0
+  let place = 0
+  for (const { type, kv } of events) {
+    if (kv === undefined) continue
+    place = kv.modRevision === revision ? place + 1 : 0
+    revision = kv.modRevision
+    const [key, value] = rowOfChange(type, kv, place)
+    rows.push({ bucket: 'key', key, value })
+  }
+  return rows
 }
 
 /** Adds the changes of keys after revision `from`, up to revision `to`. */
@@ -151,12 +166,14 @@ export async function restoredLeases(backups: Backups, snapshot: BackupFile): Pr
  * Restores a snapshot and the changes since among the drafts, and computes the hash that `member` has if its history is the same.
  *
  * @param snapshot its path
+ * @param unsaved the changes that follow those in the backups, in whole revisions
  * @throws ApiError `futureRevision`, `compacted`; BackendError, DamagedRowsError, a file system error
  */
 export async function hashRestored(
   backups: Backups,
   snapshot: string,
   member: MemberHash,
+  unsaved: readonly mvccpb.Event[] = [],
 ): Promise<{ readonly hash: number; readonly snapshotRevision: number }> {
   const target = join(backups.store.drafts, 'restored')
   const result = { hash: 0, snapshotRevision: 0 }
@@ -166,6 +183,7 @@ export async function hashRestored(
       await addKeys(copy, rows, from, member.revision)
       if (revision >= member.revision) break
     }
+    await addKeys(copy, rowsOfEvents(unsaved), from, member.revision)
     await copy.commit()
     const ports = { clock: systemClock, random: systemRandom }
     result.hash = (await hashStoredHistory(copy, BigInt(member.revision), ports, member.compactRevision)).hash
