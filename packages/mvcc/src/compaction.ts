@@ -26,6 +26,8 @@ export interface CompactionOptions {
   readonly batchRows: number
   readonly pauseMs: number
   readonly signal: AbortSignal
+  /** Is called with the time that each turn has taken. */
+  onStep(tookMs: number): void
 }
 
 /** A compaction stopped because its rows were replaced or the store is closing; it goes on with what comes then. */
@@ -107,6 +109,7 @@ export async function compactRows(
     for (const key of removed) backend.delete('key', key)
     removedRows += removed.length
     removed.length = 0
+    options.onStep(clock.monotonicMs() - beganMs)
     return { beganMs, seen }
   }
 

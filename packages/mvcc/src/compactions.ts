@@ -114,6 +114,7 @@ export class Compactions {
         batchRows: compactionBatchRows ?? COMPACTION_BATCH_ROWS,
         pauseMs: compactionPauseMs ?? COMPACTION_PAUSE_MS,
         signal,
+        onStep: (tookMs) => this.#options.onCompactionStep?.(tookMs),
       })
       if (rows !== this.#rows) throw new CompactionStopped()
       this.#finished = revision

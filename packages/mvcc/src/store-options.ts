@@ -1,6 +1,7 @@
 import type { Backend } from '@etcd-ts/backend'
 import type { Clock, Random } from '@etcd-ts/platform'
 import type { LeaseIndex } from './lease-index.ts'
+import type { OperationCounts } from './operation-counts.ts'
 
 export interface MvccStoreOptions {
   /** Holds the rows. The store does not close it. */
@@ -17,6 +18,12 @@ export interface MvccStoreOptions {
   readonly rowsPerStep?: number
   /** Memory for rows that were written or read recently. */
   readonly cacheBytes?: number
+  /** Where the store counts its operations. */
+  readonly counts?: OperationCounts
+  /** Is called with the time that a hash of the whole backend, or of the history, has taken. */
+  onHashed?(of: 'backend' | 'history', tookMs: number): void
+  /** Is called with the time for which a step of a compaction has held up other work. */
+  onCompactionStep?(tookMs: number): void
   /** Is called when a compaction is complete. */
   onCompacted?(compaction: Compacted): void
   /** Is called when a compaction has failed. That only happens if an invariant is broken, so the member must stop. */

@@ -16,6 +16,7 @@ import { type KeyRange, deletedRange, lateRead, readDeletedPairs } from './late-
 import { estimateBytes, hasChanged, hasMore, isLarge } from './leaf-ranges.ts'
 import { type LeaseIndex, noLeases } from './lease-index.ts'
 import { type HistoryHold, LongReads } from './long-reads.ts'
+import { type OperationCounts, countDelete, countPut, noOperations } from './operation-counts.ts'
 import type { PackedPairs } from './packed-pairs.ts'
 import { askedRevision, readPacked, readRange, readSmallRange } from './range.ts'
 import { limitOf } from './range-steps.ts'
@@ -49,6 +50,7 @@ export class MvccStore {
   readonly #leases: LeaseIndex
   readonly #options: MvccStoreOptions
   readonly #rowsPerStep: number
+  readonly #counts: OperationCounts
   readonly #turns = new Turns()
   readonly #longReads = new LongReads()
   readonly #compactions: Compactions
@@ -81,6 +83,7 @@ export class MvccStore {
     this.#leases = options.leases ?? noLeases
     this.#options = options
     this.#rowsPerStep = options.rowsPerStep ?? ROWS_PER_STEP
+    this.#counts = options.counts ?? noOperations()
     this.#compactions = new Compactions(options, this.#turns, this.#longReads)
     this.#adopt(index, restored)
     this.#compactions.resume()
@@ -143,7 +146,7 @@ export class MvccStore {
 
   #adopt(index: KeyIndex, restored: Restored): void {
     this.#rows = new Rows(this.#backend, index, this.#options.cacheBytes ?? CACHE_BYTES)
-    this.#txn = new WriteTxn(this.#rows, this.#leases, this.#rowsPerStep, this.#clock, {
+    this.#txn = new WriteTxn(this.#rows, this.#leases, this.#rowsPerStep, this.#clock, this.#counts, {
       ended: this.#end,
       written: () => this.#manyChanges?.readable(),
     })
@@ -255,6 +258,7 @@ export class MvccStore {
   put(request: etcdserverpb.PutRequest): PutResult {
     const txn = this.#begin()
     const result = txn.put(request)
+    countPut(this.#counts, request)
     this.#end(txn)
     return result
   }
@@ -270,6 +274,7 @@ export class MvccStore {
    */
   *deleteRangeInSteps(request: etcdserverpb.DeleteRangeRequest): Steps<DeleteRangeResult> {
     const txn = this.#begin()
+    countDelete(this.#counts, request)
     if (!request.prevKv || !this.isLarge(request)) return yield* txn.run(txn.deleteRange(request))
     const before = this.#revision
     const result = yield* txn.run(txn.deleteRange({ ...request, prevKv: false }))
@@ -330,6 +335,7 @@ export class MvccStore {
       current: this.#revision,
       compacted: this.compactedRevision,
       rowsPerStep: this.#rowsPerStep,
+      counts: this.#counts,
     }
   }
 
@@ -405,12 +411,21 @@ export class MvccStore {
 
   #hashHistory(asked: bigint): Promise<HashKvResult> {
     const view = { current: this.#revision, compacted: this.compactedRevision }
-    return hashHistory(this.#rows, asked, view, this.#clock, this.#present.signal)
+    return this.#timed('history', () =>
+      hashHistory(this.#rows, asked, view, this.#clock, this.#present.signal),
+    )
   }
 
   /** Computes the hash of everything in the backend. Members with the same keys may have different ones. */
   hash(): Promise<number> {
-    return hashBackend(this.#backend, this.#clock)
+    return this.#timed('backend', () => hashBackend(this.#backend, this.#clock))
+  }
+
+  async #timed<Hash>(of: 'backend' | 'history', compute: () => Promise<Hash>): Promise<Hash> {
+    const beganMs = this.#clock.monotonicMs()
+    const hash = await compute()
+    this.#options.onHashed?.(of, this.#clock.monotonicMs() - beganMs)
+    return hash
   }
 
   /** Keeps compactions from removing the history that `hold` needs, until the returned function is called. */
@@ -459,6 +474,7 @@ export class MvccStore {
     reader.read(kv)
     if ((!deleted && reader.createRevision === revision) || revision - 1 < this.retainedRevision)
       return undefined
+    this.#counts.ranges++
     const { index } = this.#rows
     const id = index.find(kv.subarray(reader.keyAt, reader.keyAt + reader.keyLength))
     if (id === 0 || !index.findLiveAt(id, revision - 1)) return undefined

@@ -3,6 +3,7 @@ import type { Steps } from '@etcd-ts/platform'
 import { type KeyRange, type Reading, deletedRange, mayChange, readDeletedPairs } from './late-reads.ts'
 import { isLarge } from './leaf-ranges.ts'
 import type { LeaseIndex } from './lease-index.ts'
+import type { OperationCounts } from './operation-counts.ts'
 import { readRangeInSteps } from './range.ts'
 import type { OperationResult, TxnResult } from './results.ts'
 import type { Rows } from './rows.ts'
@@ -11,6 +12,8 @@ import type { WriteTxn } from './write-txn.ts'
 /** Which branch of a txn runs, and of each txn nested in that branch, in order. */
 export interface Path {
   readonly succeeded: boolean
+  /** How many of its own compares were evaluated. */
+  readonly compares: number
   readonly operations: readonly etcdserverpb.RequestOp[]
   readonly nested: readonly Path[]
 }
@@ -22,6 +25,7 @@ export interface TxnView {
   readonly current: number
   readonly compacted: number
   readonly rowsPerStep: number
+  readonly counts: OperationCounts
 }
 
 /** A response that is completed after the txn. */

@@ -2,6 +2,7 @@ import { ApiError, type etcdserverpb } from '@etcd-ts/api'
 import type { Steps } from '@etcd-ts/platform'
 import { holdsForKey, holdsForRange } from './compares.ts'
 import { type Reading, covers } from './late-reads.ts'
+import { checksOf, countOperations, countRanges } from './operation-counts.ts'
 import { readRangeInSteps } from './range.ts'
 import type { OperationResult, TxnResult } from './results.ts'
 import { type Path, TxnRun, type TxnView, rangeError } from './txn-run.ts'
@@ -19,7 +20,9 @@ function isRange({ request }: etcdserverpb.RequestOp): boolean {
 /** Evaluates all compares on the way through `request`; nested ones too see the state before the txn. */
 function* choosePath(request: etcdserverpb.TxnRequest, view: TxnView): Steps<Path> {
   let succeeded = true
+  let compares = 0
   for (const compare of request.compare) {
+    compares++
     succeeded =
       compare.rangeEnd.length === 0 ? holdsForKey(compare, view) : yield* holdsForRange(compare, view)
     if (!succeeded) break
@@ -30,7 +33,7 @@ function* choosePath(request: etcdserverpb.TxnRequest, view: TxnView): Steps<Pat
     const inner = operations[i]!.request
     if (inner?.case === 'requestTxn') nested.push(yield* choosePath(inner.value, view))
   }
-  return { succeeded, operations, nested }
+  return { succeeded, compares, operations, nested }
 }
 
 function checkPuts({ operations, nested }: Path, view: TxnView): void {
@@ -84,6 +87,7 @@ export function* readTxn(request: etcdserverpb.TxnRequest, view: TxnView): Steps
   const { rows, current, compacted, rowsPerStep } = view
   const path = yield* choosePath(request, view)
   checkRanges(path, view, 0)
+  countRanges(view.counts, path.compares + path.operations.length)
   const responses: OperationResult[] = []
   for (const operation of path.operations) {
     if (operation.request?.case !== 'requestRange') throw new Error('a txn that only reads has a write in it')
@@ -118,9 +122,11 @@ export function* writeTxn(
   readsLater: boolean,
 ): Steps<WrittenTxn> {
   const path = yield* choosePath(request, view)
+  countRanges(view.counts, checksOf(path))
   checkPuts(path, view)
   checkRanges(path, view, 1)
   checkKept(path, [])
+  countOperations(view.counts, path)
   const run = new TxnRun(path, txn, view, readsLater)
   const result = yield* run.write()
   return { result, rangeError: run.rangeError, unread: run.unread(result) }

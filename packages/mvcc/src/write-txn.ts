@@ -4,6 +4,7 @@ import type { Clock, Steps } from '@etcd-ts/platform'
 import { KeyValueReader, deletedKeyValue } from './key-value.ts'
 import { type LeafLeases, STEPS_AT_ONCE, deleteLeaves, hasMore } from './leaf-ranges.ts'
 import type { LeaseIndex } from './lease-index.ts'
+import type { OperationCounts } from './operation-counts.ts'
 import { readRangeInSteps } from './range.ts'
 import { PREV_KVS_TAG, PackedPairs } from './packed-pairs.ts'
 import type { Change, DeleteRangeResult, Pairs, PutResult, RangeResult } from './results.ts'
@@ -30,6 +31,7 @@ export class WriteTxn {
   readonly #rowsPerStep: number
   readonly #clock: Clock
   readonly #listener: TxnListener
+  readonly #counts: OperationCounts
   #base = 0
   #compacted = -1
   /** Keys written and deleted so far; the sub-revision of the next one. */
@@ -43,7 +45,15 @@ export class WriteTxn {
   /** Whether some rows are written only after the transaction has ended. */
   #hasLateRows = false
 
-  constructor(rows: Rows, leases: LeaseIndex, rowsPerStep: number, clock: Clock, listener: TxnListener) {
+  constructor(
+    rows: Rows,
+    leases: LeaseIndex,
+    rowsPerStep: number,
+    clock: Clock,
+    counts: OperationCounts,
+    listener: TxnListener,
+  ) {
+    this.#counts = counts
     this.#rows = rows
     this.#leases = leases
     this.#rowsPerStep = rowsPerStep
@@ -138,6 +148,7 @@ export class WriteTxn {
     const created = isLive ? index.createdOf(id) : main
     const version = isLive ? index.versionOf(id) + 1 : 1
     const slot = this.#rows.put(id, key, main, this.changed++, created, version, value, lease)
+    this.#counts.putBytes += key.length + value.length
     if (table.hasLease(id)) this.#detach(id, key)
     if (lease !== 0n && this.#leases.has(lease)) {
       this.#leases.attach(lease, key)

@@ -9,6 +9,7 @@ import { type ParsedSnapshot, parseSnapshot } from './snapshot-parse.ts'
 import { Tree, type TreeNode, newDirectory, treeBytes } from './tree.ts'
 import { V2Code, V2Error } from './v2-error.ts'
 import type { V2Action, V2Event, V2Node, V2Reading } from './v2-event.ts'
+import { V2Activity } from './v2-activity.ts'
 import { COUNTERS, type Operation, type V2Stats, newStats } from './v2-stats.ts'
 import { type V2WatchOptions, V2Watcher, WatcherHub } from './watcher-hub.ts'
 
@@ -55,6 +56,7 @@ const EXPIRATION_MIN_NS = 946_684_800_000_000_000n
  * the way.
  */
 export class V2Store {
+  readonly activity = new V2Activity()
   readonly #nowNs: () => bigint
   readonly #hub = new WatcherHub()
   #expirations = new Expirations()
@@ -103,7 +105,7 @@ export class V2Store {
    * @param options `sorted` sorts each level by the bytes of the keys; otherwise the oldest come first
    */
   get(path: string, { recursive, sorted }: { recursive: boolean; sorted: boolean }): V2Event {
-    return this.#counted('gets', () => {
+    return this.#counted(recursive ? 'getRecursive' : 'get', () => {
       const names = namesOf(path)
       const node = showTree(pathOf(names), this.#find(names), { recursive, sorted, nowNs: this.#nowNs() })
       return { action: 'get', node, index: this.#index }
@@ -121,7 +123,7 @@ export class V2Store {
     { recursive, sorted }: { recursive: boolean; sorted: boolean },
     prefix: string,
   ): V2Reading {
-    return this.#counted('gets', () => {
+    return this.#counted(recursive ? 'getRecursive' : 'get', () => {
       const names = namesOf(path)
       const options = { recursive, sorted, nowNs: this.#nowNs() }
       const node = listNode(pathOf(names), this.#find(names), options)
@@ -153,6 +155,8 @@ export class V2Store {
   #countedNodeAt(path: string): TreeNode | undefined {
     const node = this.#nodeAt(path)
     this.#stats[node === undefined ? 'getsFail' : 'getsSuccess']++
+    this.activity.actions.get.total++
+    if (node === undefined) this.activity.actions.get.failed++
     return node
   }
 
@@ -175,7 +179,7 @@ export class V2Store {
    * @throws V2Error `notFile` on a directory, `rootReadOnly`; with `refresh` `keyNotFound`
    */
   set(path: string, { dir = false, value, expirationNs, refresh = false }: V2SetOptions): V2Event {
-    return this.#counted('sets', () => {
+    return this.#counted('set', () => {
       const names = namesOf(path)
       const before = refresh ? this.#find(names) : this.#lookUp(names)
       const kept = refresh && before !== undefined ? before.value : value
@@ -251,6 +255,7 @@ export class V2Store {
       const names = namesOf(next.path)
       this.#remove('expire', names, this.#find(names))
       this.#stats.expireCount++
+      this.activity.expires++
     }
   }
 
@@ -260,6 +265,7 @@ export class V2Store {
    * @throws V2Error `eventIndexCleared` when the history does not reach back to `sinceIndex`
    */
   watch(path: string, options: V2WatchOptions): V2Watcher {
+    this.activity.watchRequests++
     const storeIndex = this.#index
     const sinceIndex = options.sinceIndex === 0 ? storeIndex + 1 : options.sinceIndex
     const { recursive } = options
@@ -314,13 +320,18 @@ export class V2Store {
     }
   }
 
-  #counted<Result>(operation: Operation, run: () => Result): Result {
+  #counted<Result>(action: keyof V2Activity['actions'], run: () => Result): Result {
+    const operation =
+      action === 'get' || action === 'getRecursive' ? 'gets' : action === 'set' ? 'sets' : action
+    const counts = this.activity.actions[action]
+    counts.total++
     try {
       const result = run()
       this.#stats[COUNTERS[operation].done]++
       return result
     } catch (error) {
       this.#stats[COUNTERS[operation].refused]++
+      counts.failed++
       throw error
     }
   }

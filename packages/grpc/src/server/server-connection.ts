@@ -29,6 +29,7 @@ export interface ServerHost {
   readonly pingPolicy: PingPolicy
   /** Takes the requests that are not gRPC's. */
   readonly onRequest: ((stream: HttpStream) => void) | undefined
+  readonly onCallEnded: ((path: string, tookMs: number) => void) | undefined
   readonly answerBudget: AnswerBudget
   receivedBytes: number
   sentBytes: number

@@ -37,6 +37,7 @@ export class ServerStream extends MessageStream implements UnaryCall, StreamCall
   deadlineSlot = -1
 
   readonly #entry: MethodEntry
+  readonly #startedMs: number
   #headers: Pair[] | undefined = undefined
   #trailers: Pair[] | undefined = undefined
 
@@ -49,6 +50,7 @@ export class ServerStream extends MessageStream implements UnaryCall, StreamCall
       connection.host.receiveBytesMax,
     )
     this.#entry = entry
+    this.#startedMs = connection.host.onCallEnded === undefined ? 0 : performance.now()
     this.path = head.path
     this.metadata = head.metadata
     this.encoding = head.encoding
@@ -266,6 +268,7 @@ export class ServerStream extends MessageStream implements UnaryCall, StreamCall
     this.onCancel = undefined
     this.connection.host.deadlines.remove(this)
     this.#entry.countEnd(code)
+    this.connection.host.onCallEnded?.(this.#entry.path, performance.now() - this.#startedMs)
     this.dropMessages()
   }
 

@@ -40,6 +40,8 @@ export interface GrpcServerOptions {
   readonly onRequest?: ((stream: HttpStream) => void) | undefined
   /** The memory for answers that wait for their clients; several servers may share it. Default: without a bound. */
   readonly answerBudget?: AnswerBudget
+  /** Is called at the end of each call with the time since its start. Without it, calls are not timed. */
+  readonly onCallEnded?: ((path: string, tookMs: number) => void) | undefined
   /** Replaces single limits. */
   readonly limits?: Partial<Limits>
 }
@@ -64,6 +66,7 @@ class Host implements ServerHost {
   readonly probe: KeepaliveProbe
   readonly pingPolicy: PingPolicy
   readonly onRequest: ((stream: HttpStream) => void) | undefined
+  readonly onCallEnded: GrpcServerOptions['onCallEnded']
   readonly answerBudget: AnswerBudget
   receivedBytes = 0
   sentBytes = 0
@@ -91,6 +94,7 @@ class Host implements ServerHost {
       permitWithoutStream: keepalive.permitWithoutStream ?? false,
     }
     this.onRequest = options.onRequest
+    this.onCallEnded = options.onCallEnded
     this.answerBudget = options.answerBudget ?? new AnswerBudget(Infinity)
     this.forget = forget
   }

@@ -277,7 +277,8 @@ void test('the time that each operation takes to apply is counted by its name an
   world.put('/1/k', 'v')
   world.put('/1/missing', 'v', { PrevExist: true })
   world.confChange(ConfChangeAddNode, 1n, added(1n))
-  const counts = world.metrics.server.applies().map(({ labels: { version, op, success }, seconds }) => {
+  const applies = world.metrics.requests.allApplies().flatMap((seconds) => seconds.children())
+  const counts = applies.map(({ labels: { version, op, success }, histogram: seconds }) => {
     assert.ok(seconds.sum > 0)
     return `${version} ${op} ${success}: ${seconds.counts.reduce((sum, count) => sum + count)}`
   })

@@ -13,7 +13,7 @@ import type { Logger } from '../log/index.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import type { ClusterVersionMonitor } from '../membership/cluster-version.ts'
 import { isBefore35 } from '../membership/version.ts'
-import type { AppliedOperation } from '../metrics/index.ts'
+import { type AppliedOperation, operationName } from '../metrics/index.ts'
 import type { EntryApplier } from '../raft/driven-parts.ts'
 import { type EntryParts, changesOnlyBackend, isPut, partsOf, requesterOf } from '../raft/entry-codec.ts'
 import type { Proposals } from '../raft/proposals.ts'
@@ -133,7 +133,7 @@ export class Applier implements EntryApplier {
     const isRefused = this.#outcome instanceof Error
     // etcd counts this one as a success.
     const isCompacted = this.#outcome instanceof ApiError && this.#outcome.reason === 'compacted'
-    this.#parts.metrics.server.applySeconds(operation, !isRefused || isCompacted).observe(tookMs / 1000)
+    this.#parts.metrics.requests.applying(operation).observe(!isRefused || isCompacted, tookMs)
   }
 
   /** @returns what is left to do */
@@ -259,10 +259,8 @@ export class Applier implements EntryApplier {
   }
 
   #put(put: etcdserverpb.PutRequest, requester: Requester | undefined): PutResult {
-    const { access, store, metrics } = this.#parts
+    const { access, store } = this.#parts
     access.put(requester, put)
-    metrics.mvcc.puts++
-    metrics.mvcc.putBytes += put.key.length + put.value.length
     this.#checkSpace(putCost(put))
     return store.put(put)
   }
@@ -273,14 +271,12 @@ export class Applier implements EntryApplier {
   ): Steps<DeleteRangeResult> {
     this.#parts.access.deleteRange(requester, request)
     this.#parts.alarms.checkWrite(0)
-    this.#parts.metrics.mvcc.deletes++
     return this.#parts.store.deleteRangeInSteps(request)
   }
 
   *#txn(request: etcdserverpb.TxnRequest, requester: Requester | undefined): Steps<TxnResult> {
-    const { access, store, cluster, alarms, metrics } = this.#parts
+    const { access, store, cluster, alarms } = this.#parts
     access.appliedTxn(requester, request)
-    metrics.mvcc.txns++
     // Rejecting what members of 3.4 apply would make the data differ.
     this.#checkSpace(txnCost(request, !(alarms.noSpace && isBefore35(cluster.version))))
     return yield* store.txnInSteps(request, true)
@@ -293,8 +289,9 @@ export class Applier implements EntryApplier {
 
   #compact(request: etcdserverpb.CompactionRequest): CompactionResult {
     this.#parts.alarms.checkWrite(0)
-    const { store } = this.#parts
+    const { store, metrics } = this.#parts
     const done = store.compact(request.revision)
+    metrics.mvcc.ranges++ // etcd reads a key to learn the revision
     return { revision: store.revision, done }
   }
 
@@ -344,14 +341,6 @@ export class Applier implements EntryApplier {
     if (isNew) this.#membership.storeConfState(this.confState)
     proposals.resolve(requestId, cluster.members())
   }
-}
-
-/** The request's own field, as etcd's metrics write it: `LeaseGrant` for `leaseGrant`. */
-function operationName(request: etcdserverpb.InternalRaftRequest): string {
-  const isOperation = ([name, value]: [string, unknown]): boolean =>
-    name !== 'header' && typeof value === 'object'
-  const [name = 'unknown'] = Object.entries(request).find(isOperation) ?? []
-  return name.charAt(0).toUpperCase() + name.slice(1)
 }
 
 /** Whether a request has effects in memory, too, which a restart repeats. */

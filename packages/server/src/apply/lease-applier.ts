@@ -40,9 +40,12 @@ export class LeaseApplier {
     const { access, lessor, alarms, metrics } = this.#parts
     access.writeLease(requester, leaseId)
     alarms.checkWrite(0)
+    const keyCount = lessor.find(leaseId)?.keyCount ?? 0
     yield* this.#deleteKeysOf(leaseId)
     lessor.revoke(leaseId)
     metrics.lease.revoked++
+    metrics.mvcc.deletes += keyCount
+    if (keyCount > 1) metrics.mvcc.txns++
   }
 
   /**

@@ -28,6 +28,15 @@ export function isFeature(name: string): name is FeatureName {
   return Object.hasOwn(defaults, name)
 }
 
+/** Lists the features with their stage, `ALPHA` or `BETA`. */
+export function describeFeatures(features: Features): { name: string; stage: string; isEnabled: boolean }[] {
+  return featureNames.map((name) => ({
+    name,
+    stage: beta.has(name) ? 'BETA' : 'ALPHA',
+    isEnabled: features[name],
+  }))
+}
+
 /** All features, as requested or by default. */
 export function resolveFeatures(asked: FeatureGates): Features {
   const features: Record<FeatureName, boolean> = { ...defaults }

@@ -3,7 +3,7 @@ export type { AutoCompaction } from './auto-compaction.ts'
 export { opensslCiphers } from './cipher-suites.ts'
 export { detectDefaultHost, type ReadFile } from './default-host.ts'
 export { ConfigError, systemFault } from './errors.ts'
-export type { Features, FeatureName } from './feature-gates.ts'
+export { describeFeatures, type Features, type FeatureName } from './feature-gates.ts'
 export {
   defaultLogSettings,
   isLogFile,

@@ -13,10 +13,12 @@ import type {
   StreamedRequest,
   StreamedResponse,
 } from '../http/messages.ts'
+import { answerMetrics } from '../http/metrics-page.ts'
 import { type RequestTarget, answerBadTarget, parseTarget, redirectsToClean } from '../http/target.ts'
 import { asksForWebSocket, rejectWebSocket, serveWithoutUpgrade } from '../http/upgrade.ts'
 import { handleVersion } from '../http/version.ts'
 import type { Cluster } from '../membership/cluster.ts'
+import type { MetricsPage } from '../metrics/index.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import type { V2Http } from '../v2/v2-http.ts'
 import { debugVars } from '../member/debug-vars.ts'
@@ -30,7 +32,7 @@ export interface ClientHttpParts {
     readonly cluster: Pick<Cluster, 'members' | 'version'>
     readonly loop: Pick<RaftLoop, 'status'>
   }
-  readonly metrics: () => Promise<{ readonly contentType: string; readonly body: string }>
+  readonly metrics: () => Promise<MetricsPage>
   /** Answers `/v3/...`; undefined when a flag has turned it off. */
   readonly gateway: Pick<JsonGateway, 'handle' | 'upgrade'> | undefined
   /** Whether there is a console below `/ui/`. */
@@ -49,11 +51,10 @@ export interface ClientHttpParts {
 export async function handleMetrics(
   metrics: ClientHttpParts['metrics'],
   request: HttpRequest,
-  response: HttpResponse,
+  response: StreamedResponse,
 ): Promise<boolean> {
   if (targetOf(request).pathname !== '/metrics') return false
-  const { contentType, body } = await metrics()
-  answer(response, contentType, body)
+  answerMetrics(request, response, await metrics())
   return true
 }
 

@@ -1,12 +1,6 @@
 import type { Server as HttpServer } from 'node:http'
 import type { Socket } from 'node:net'
-import {
-  type AnswerBudget,
-  GrpcServer,
-  type GrpcServerOptions,
-  type ServiceTable,
-  isTls,
-} from '@etcd-ts/grpc'
+import { GrpcServer, type GrpcServerOptions, type ServiceTable, isTls } from '@etcd-ts/grpc'
 import { type EndpointUrl, type ServerConfig, clientsUseTls, isSecure, isUnix } from '../config/index.ts'
 import { answerError, answerNotFound } from '../http/answer.ts'
 import {
@@ -21,7 +15,7 @@ import { handleHealth } from '../http/health.ts'
 import { HttpDate } from '../http/http-date.ts'
 import { http2Handler } from '../http/http2-messages.ts'
 import { JsonGateway } from '../http/json-gateway.ts'
-import type { HttpHandler, HttpRequest, HttpResponse } from '../http/messages.ts'
+import type { HttpHandler, HttpRequest, StreamedResponse } from '../http/messages.ts'
 import { PlainServer } from '../http/plain-server.ts'
 import { expiryMs } from '../listen/certificate-expiry.ts'
 import { ConnectionLimit } from '../listen/connection-limit.ts'
@@ -30,7 +24,6 @@ import type { Address, TlsHelpers } from '../listen/tls-gate.ts'
 import { clientListenerTls, peerListenerTls } from '../listen/tls.ts'
 import type { TlsSource } from '../listen/tls-source.ts'
 import type { Member } from '../member/member.ts'
-import { fillFromGrpc } from '../member/fill-metrics.ts'
 import type { ServerMetrics } from '../metrics/index.ts'
 import { messageBytesMax } from '../rpc/message-size.ts'
 import type { V2Gate } from '../v2/v2-gate.ts'
@@ -130,11 +123,11 @@ export class Frontend {
   #peerServer: HttpServer | undefined
 
   constructor(listeners: Listeners, member: Member, metrics: ServerMetrics, source: TlsSource) {
-    const { config, logger, answerBudget } = member.parts
+    const { logger } = member.parts
     this.#listeners = listeners
     this.#member = member
     this.#metrics = metrics
-    this.#peerGrpc = grpcServer(member.services, config, answerBudget)
+    this.#peerGrpc = grpcServer(member.services, member)
     for (const listener of Object.values(listeners).flat() as Listener[]) {
       listener.onRejected = (error, client) =>
         // A TCP probe closes its connection before the handshake.
@@ -147,7 +140,7 @@ export class Frontend {
     metrics.beforeRender = () => {
       member.fillMetrics()
       metrics.server.v2State = this.#v2Gate?.state ?? ''
-      fillFromGrpc(metrics, [...this.#clientGrpc, this.#peerGrpc])
+      metrics.grpc.collect([...this.#clientGrpc, this.#peerGrpc].map(({ stats }) => stats))
       metrics.server.certificates = source.certificateFiles().map((file) => {
         return { flag: file.flag, file: file.path, expirySeconds: expiryMs(file) / 1000 }
       })
@@ -187,7 +180,7 @@ export class Frontend {
   /** Answers clients from now on, and logs the addresses. */
   serveClients(): void {
     const member = this.#member
-    const { config, logger, answerBudget, longWork } = member.parts
+    const { config, logger, longWork } = member.parts
     const onError = (error: unknown): void =>
       logger.error('failed to answer an HTTP request', { error: String(error) })
     if (config.enableGrpcGateway) {
@@ -195,6 +188,7 @@ export class Frontend {
         maxConcurrentCalls: config.maxConcurrentStreams,
         maxRequestMessageBytes: messageBytesMax(config),
         longWork,
+        metrics: this.#metrics.grpc,
       })
     }
     const render = (): ReturnType<ServerMetrics['render']> => this.#metrics.render()
@@ -227,7 +221,7 @@ export class Frontend {
 
     const date = new HttpDate(member.parts.clock)
     const openGrpc = (services: ServiceTable, handle?: HttpHandler): GrpcServer => {
-      const server = grpcServer(services, config, answerBudget, handle && http2Handler(handle, date))
+      const server = grpcServer(services, member, handle && http2Handler(handle, date))
       this.#clientGrpc.push(server)
       return server
     }
@@ -317,14 +311,15 @@ export class Frontend {
 
 function grpcServer(
   services: ServiceTable,
-  config: ServerConfig,
-  answerBudget: AnswerBudget,
+  member: Member,
   onRequest?: GrpcServerOptions['onRequest'],
 ): GrpcServer {
+  const { config, answerBudget, metrics } = member.parts
   return new GrpcServer({
     services,
     answerBudget,
     onRequest,
+    onCallEnded: metrics.grpc.onCallEnded,
     maxRecvMessageBytes: messageBytesMax(config),
     maxConcurrentStreams: config.maxConcurrentStreams,
     keepalive: {
@@ -340,7 +335,7 @@ async function answerMetricsListener(
   member: Member,
   metrics: ServerMetrics['render'],
   request: HttpRequest,
-  response: HttpResponse,
+  response: StreamedResponse,
 ): Promise<void> {
   if (await handleMetrics(metrics, request, response)) return
   if (await handleHealth(member.parts, request, response)) return

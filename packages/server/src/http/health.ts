@@ -1,7 +1,9 @@
 import { etcdserverpb } from '@etcd-ts/api'
 import type { MvccStore } from '@etcd-ts/mvcc'
+import type { Clock } from '@etcd-ts/platform'
 import { type Alarms, alarmName } from '../apply/alarms.ts'
 import type { Cluster } from '../membership/cluster.ts'
+import type { Counters } from '../metrics/index.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import { answer, answerError, answerNotFound, refusesMethod, targetOf } from './answer.ts'
 import type { HttpRequest, HttpResponse } from './messages.ts'
@@ -13,6 +15,8 @@ export interface HealthParts {
   readonly loop: Pick<RaftLoop, 'leader' | 'catchUp'>
   readonly store: Pick<MvccStore, 'range'>
   readonly alarms: Pick<Alarms, 'list'>
+  readonly clock: Clock
+  readonly metrics: Counters
 }
 
 const firstKey = etcdserverpb.RangeRequest.create({
@@ -27,13 +31,23 @@ function activeAlarms({ alarms }: HealthParts): string[] {
   return alarms.list().map((alarm) => alarmName(alarm.alarm))
 }
 
-/** Reads a key. @throws ApiError when that fails */
+/** Reads a key. As in etcd, that counts as a Range request. @throws ApiError when that fails */
 async function read(
-  { cluster, loop, store }: HealthParts,
+  { cluster, loop, store, clock, metrics }: HealthParts,
   { serializable }: { readonly serializable: boolean },
 ): Promise<void> {
-  if (!serializable) await loop.catchUp()
-  store.range(firstKey)
+  const arrivedMs = clock.monotonicMs()
+  let success = false
+  try {
+    if (!serializable) await loop.catchUp()
+    const beganMs = clock.monotonicMs()
+    store.range(firstKey)
+    success = true
+    metrics.mvcc.ranges++
+    metrics.requests.rangeReads.observe(true, clock.monotonicMs() - beganMs)
+  } finally {
+    metrics.requests.ranges.observe(success, clock.monotonicMs() - arrivedMs)
+  }
   // With the v2 API on, etcd reads its root, which shows in the API's statistics.
   if (!serializable) cluster.v2.fileAt('/')
 }
@@ -61,6 +75,7 @@ async function unhealthyReason(parts: HealthParts, query: URLSearchParams): Prom
 async function answerHealth(parts: HealthParts, request: HttpRequest, response: HttpResponse): Promise<void> {
   if (refusesMethod(request, response, ['GET'])) return
   const reason = await unhealthyReason(parts, targetOf(request).searchParams)
+  parts.metrics.server[reason === undefined ? 'healthSuccesses' : 'healthFailures']++
   if (reason === undefined) answer(response, TEXT, '{"health":"true","reason":""}')
   else answerError(response, 503, JSON.stringify({ health: 'false', reason }))
 }
@@ -84,8 +99,16 @@ const probes: Readonly<Record<string, readonly string[]>> = {
   '/readyz': ['data_corruption', 'serializable_read', 'linearizable_read', 'non_learner'],
 }
 
+/** @param probe `/livez` or `/readyz` */
+function countCheck({ metrics }: HealthParts, probe: string, name: string, success: boolean): void {
+  const type = probe.slice(1)
+  metrics.server.healthcheck.set(Number(success), type, name)
+  metrics.server.healthchecks.add(1, type, name, success ? 'success' : 'error')
+}
+
 async function answerProbe(
   parts: HealthParts,
+  probe: string,
   names: readonly string[],
   request: HttpRequest,
   response: HttpResponse,
@@ -97,8 +120,10 @@ async function answerProbe(
     try {
       await checks[name]?.(parts)
       lines.push(`[+]${name} ok\n`)
+      countCheck(parts, probe, name, true)
     } catch (error) {
       failed = true
+      countCheck(parts, probe, name, false)
       lines.push(`[-]${name} failed: ${textOf(error)}\n`)
     }
   }
@@ -129,6 +154,7 @@ export async function handleHealth(
       const excluded = searchParams.getAll('exclude')
       await answerProbe(
         parts,
+        probe,
         names.filter((name) => !excluded.includes(name)),
         request,
         response,
@@ -137,7 +163,7 @@ export async function handleHealth(
     }
     if (pathname.startsWith(`${probe}/`)) {
       const name = pathname.slice(probe.length + 1)
-      if (names.includes(name)) await answerProbe(parts, [name], request, response)
+      if (names.includes(name)) await answerProbe(parts, probe, [name], request, response)
       else answerNotFound(response)
       return true
     }

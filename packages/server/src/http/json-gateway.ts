@@ -13,6 +13,7 @@ import type { IncomingMessage } from 'node:http'
 import { JsonError, type JsonValue, type ServiceMethod, errorTable, gatewayMethods } from '@etcd-ts/api'
 import { Code, type ServiceTable, type Status } from '@etcd-ts/grpc'
 import { type Clock, LongWork, systemClock } from '@etcd-ts/platform'
+import type { GrpcMetrics } from '../metrics/index.ts'
 import { answerError, targetOf } from './answer.ts'
 import { CallSlots } from './call-slots.ts'
 import type { Exchange, ExchangeLimits } from './exchange.ts'
@@ -36,6 +37,8 @@ export interface GatewayOptions {
   readonly clock?: Clock
   /** Turns large messages into JSON. Default: one of its own */
   readonly longWork?: LongWork
+  /** Counts the calls. */
+  readonly metrics?: GrpcMetrics
 }
 
 const REQUEST_MESSAGE_BYTES_MAX_DEFAULT = 2 * 1024 * 1024
@@ -62,6 +65,7 @@ export class JsonGateway {
   readonly #slots: CallSlots
   readonly #clock: Clock
   readonly #longWork: LongWork
+  readonly #metrics: GrpcMetrics | undefined
   readonly #webSockets: GatewayWebSockets
 
   constructor(services: ServiceTable, options: GatewayOptions) {
@@ -75,6 +79,7 @@ export class JsonGateway {
     this.#slots = new CallSlots(options.maxConcurrentCalls, CALLS_WAITING_MAX)
     this.#clock = options.clock ?? systemClock
     this.#longWork = options.longWork ?? new LongWork(this.#clock)
+    this.#metrics = options.metrics
     this.#webSockets = new GatewayWebSockets(this.#limits)
   }
 
@@ -116,7 +121,13 @@ export class JsonGateway {
     try {
       const timeoutMs = timeoutOf(exchange.head)
       const metadata = metadataOf(exchange.head)
-      const options = { metadata, timeoutMs, clock: this.#clock, longWork: this.#longWork }
+      const options = {
+        metadata,
+        timeoutMs,
+        clock: this.#clock,
+        longWork: this.#longWork,
+        metrics: this.#metrics,
+      }
       answer = new GatewayAnswer(method, exchange, options)
     } catch (error) {
       if (!(error instanceof RefusedHeaderError)) throw error

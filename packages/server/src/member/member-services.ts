@@ -3,6 +3,7 @@ import { audited } from '../audit/audited-methods.ts'
 import { clientsOf } from '../concurrency/caller.ts'
 import { electionService } from '../concurrency/election.ts'
 import { lockService } from '../concurrency/lock.ts'
+import { countingClients } from '../metrics/index.ts'
 import { authService } from '../rpc/auth.ts'
 import { authorized } from '../rpc/authorization.ts'
 import { clusterService } from '../rpc/cluster.ts'
@@ -30,5 +31,5 @@ export function memberServices(parts: MemberParts): ServiceTable {
     ...healthService(),
   ]
   const services: ServiceTable = new Map(audited(guarded(authorized(methods, parts), parts), parts.audit))
-  return services
+  return countingClients(services, parts.metrics.server.clientRequests)
 }

@@ -29,6 +29,10 @@ export function openStore(config: ServerConfig, parts: StoreParts): Promise<Mvcc
     rowsPerStep: longWork.rowsPerStep,
     compactionBatchRows: config.compactionBatchLimit,
     compactionPauseMs: config.compactionSleepIntervalMs,
+    counts: metrics.mvcc,
+    onHashed: (of, tookMs) =>
+      (of === 'backend' ? metrics.mvcc.hashSeconds : metrics.mvcc.hashRevSeconds).observe(tookMs / 1000),
+    onCompactionStep: (tookMs) => metrics.mvcc.compactionPauseMs.observe(tookMs),
     onFailed: (error) => tasks.fail(error),
     onCompacted: ({ revision, tookMs, removedRows, indexPauseMs }) => {
       metrics.mvcc.lastCompactionSeconds = clock.wallMs() / 1000

@@ -25,6 +25,7 @@ import { VersionGate } from '../membership/version-gate.ts'
 import { Quota } from '../quota/quota.ts'
 import { SpaceAlarm } from '../quota/space-alarm.ts'
 import { newRawNode } from '../raft/new-raw-node.ts'
+import { proposalObserver } from '../raft/proposal-observer.ts'
 import { Proposals } from '../raft/proposals.ts'
 import { Proposer } from '../raft/proposer.ts'
 import { RaftLoop } from '../raft/raft-loop.ts'
@@ -65,7 +66,7 @@ export function assembleParts(world: MemberPorts, restored: RestoredState) {
     storage.memberId,
     world.firstRequestCounter ?? world.random.below(FIRST_COUNTER_LIMIT),
   )
-  const proposals = new Proposals()
+  const proposals = new Proposals(proposalObserver(ground))
   const loop = new RaftLoop({ ...ground, node, requestIds, proposals })
   const proposer = new Proposer({ ...ground, loop, requestIds, proposals })
 

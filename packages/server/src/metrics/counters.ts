@@ -1,7 +1,9 @@
+import { V2Activity } from '@etcd-ts/v2store'
 import { AppendLatency, RequestRate } from './append-traffic.ts'
 import { GrpcMetrics } from './grpc-metrics.ts'
 import { exponentialBounds, Histogram } from './histogram.ts'
 import { LabelledValues } from './labelled-values.ts'
+import { RequestMetrics } from './request-metrics.ts'
 
 const fastSeconds = (): Histogram => new Histogram(exponentialBounds(0.001, 2, 14))
 const hashSeconds = (): Histogram => new Histogram(exponentialBounds(0.01, 2, 15))
@@ -14,21 +16,15 @@ const hashSeconds = (): Histogram => new Histogram(exponentialBounds(0.01, 2, 15
  */
 export class Counters {
   readonly server = new MemberMetrics()
+  readonly requests = new RequestMetrics()
   readonly mvcc = new MvccMetrics()
   readonly disk = new DiskMetrics()
   readonly snap = new SnapMetrics()
   readonly lease = new LeaseMetrics()
   readonly auth = { revision: 1 }
-  readonly v2store = new V2StoreMetrics()
+  readonly v2store = { activity: new V2Activity(), watchers: 0 }
   readonly network = new NetworkMetrics()
   readonly grpc: GrpcMetrics
-  readonly grpcProxy = {
-    cacheHits: 0,
-    cacheKeys: 0,
-    cacheMisses: 0,
-    eventsCoalesced: 0,
-    watchersCoalesced: 0,
-  }
   readonly scrapes = { inFlight: 0, total: new LabelledValues(['code']) }
   /** Called before the fields are read. */
   beforeRender: () => void = () => undefined
@@ -52,8 +48,7 @@ class MemberMetrics {
   proposalsApplied = 0
   proposalsPending = 0
   proposalsFailed = 0
-  readIndexesFailed = 0
-  readIndexesSlow = 0
+  readonly readIndexes = { failed: 0, slow: 0 }
   appliesSlow = 0
   heartbeatSendFailures = 0
   leasesExpired = 0
@@ -65,6 +60,10 @@ class MemberMetrics {
   quotaBackendBytes = 0
   /** The files with certificates that are in use, and the Unix time at which the first certificate of each expires. */
   certificates: readonly { flag: string; file: string; expirySeconds: number }[] = []
+  /** The active alarms; ids are hexadecimal. */
+  alarms: readonly { memberId: string; type: string }[] = []
+  /** The feature gates; a stage is `ALPHA` or `BETA`. */
+  features: readonly { name: string; stage: string; isEnabled: boolean }[] = []
   /** What v3 authentication means for the v2 API. */
   v2State = ''
   /** By kind of call (`unary`, `stream`) and the version of the API that the client says it has. */
@@ -73,36 +72,6 @@ class MemberMetrics {
   readonly healthcheck = new LabelledValues(['type', 'name'])
   /** By kind, name and outcome (`success`, `error`). */
   readonly healthchecks = new LabelledValues(['type', 'name', 'status'])
-  /** By name: no operation of one API is called like one of the other. */
-  readonly #applied = new Map<string, ApplyMetrics>()
-  readonly #refused = new Map<string, ApplyMetrics>()
-
-  /** Seconds that operations of this kind took to apply. */
-  applySeconds({ version, name }: AppliedOperation, success: boolean): Histogram {
-    const applies = success ? this.#applied : this.#refused
-    let apply = applies.get(name)
-    if (apply === undefined) {
-      const labels = { version, op: name, success: String(success) }
-      apply = { labels, seconds: new Histogram(exponentialBounds(0.0001, 2, 20)) }
-      applies.set(name, apply)
-    }
-    return apply.seconds
-  }
-
-  applies(): readonly ApplyMetrics[] {
-    return [...this.#applied.values(), ...this.#refused.values()]
-  }
-}
-
-/** What an entry of the log asks for: `Put` or `LeaseGrant` of API 3, `PUT` or `QGET` of API 2. */
-export interface AppliedOperation {
-  readonly version: 'v2' | 'v3'
-  readonly name: string
-}
-
-interface ApplyMetrics {
-  readonly labels: Readonly<Record<string, string>>
-  readonly seconds: Histogram
 }
 
 class MvccMetrics {
@@ -119,7 +88,6 @@ class MvccMetrics {
   /** Of all pairs put, keys and values. */
   putBytes = 0
   events = 0
-  pendingEvents = 0
   watchers = 0
   slowWatchers = 0
   watchStreams = 0
@@ -138,12 +106,10 @@ class DiskMetrics {
   readonly walWriteSeconds = fastSeconds()
   walBytes = 0
   readonly backendCommitSeconds = fastSeconds()
-  readonly backendCommitRebalanceSeconds = fastSeconds()
-  readonly backendCommitSpillSeconds = fastSeconds()
-  readonly backendCommitWriteSeconds = fastSeconds()
   readonly backendDefragSeconds = new Histogram(exponentialBounds(0.1, 2, 13))
   readonly backendSnapshotSeconds = new Histogram(exponentialBounds(0.01, 2, 17))
-  defragInFlight = false
+  /** Requests that defragment the store, or wait for that. */
+  defragmentations = 0
 }
 
 class SnapMetrics {
@@ -161,21 +127,7 @@ class LeaseMetrics {
   readonly ttlSeconds = new Histogram(exponentialBounds(1, 2, 24))
 }
 
-class V2StoreMetrics {
-  readonly reads = new LabelledValues(['action'])
-  readonly readsFailed = new LabelledValues(['action'])
-  readonly writes = new LabelledValues(['action'])
-  readonly writesFailed = new LabelledValues(['action'])
-  expires = 0
-  watchRequests = 0
-  watchers = 0
-}
-
 class NetworkMetrics {
-  clientReceivedBytes = 0
-  clientSentBytes = 0
-  /** By kind (`send`, `receive`) and API (`watch`, `lease-keepalive`). */
-  readonly streamFailures = new LabelledValues(['Type', 'API'])
   /** Appends of raft, from and to all members; shown by the v2 API alone. */
   readonly appendsReceived = new RequestRate()
   readonly appendsSent = new RequestRate()

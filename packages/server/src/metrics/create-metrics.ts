@@ -1,14 +1,20 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { type Metric, Registry } from 'prom-client'
-import { familiesOf } from './families.ts'
+import { familiesOf, proxyFamilies } from './families.ts'
 import type { Family, Sample } from './family.ts'
 import { processMetrics } from './process-metrics.ts'
 import { Counters } from './counters.ts'
 
+/** Metrics in Prometheus' text format. */
+export interface MetricsPage {
+  readonly contentType: string
+  readonly body: string
+}
+
 /** The fields to count in, and the page that shows them. */
 export interface ServerMetrics extends Counters {
-  /** The answer to `GET /metrics`, in Prometheus' text format. */
-  render(): Promise<{ readonly contentType: string; readonly body: string }>
+  /** The response to `GET /metrics`. */
+  render(): Promise<MetricsPage>
 }
 
 /**
@@ -18,13 +24,21 @@ export interface ServerMetrics extends Counters {
  */
 export function createMetrics(options: { readonly extensive?: boolean } = {}): ServerMetrics {
   const { extensive = false } = options
-  const metrics = new Counters(extensive)
+  return withPage(new Counters(extensive), familiesOf(extensive))
+}
+
+/** Starts counting for a gRPC proxy. Its page shows only its calls and its process. */
+export function createProxyMetrics(): ServerMetrics {
+  return withPage(new Counters(false), proxyFamilies)
+}
+
+function withPage(metrics: Counters, families: readonly Family[]): ServerMetrics {
   const registry = new Registry()
-  for (const family of familiesOf(extensive)) register(registry, family, metrics)
+  for (const family of families) register(registry, family, metrics)
   return Object.assign(metrics, { render: () => render(metrics, registry) })
 }
 
-async function render(metrics: Counters, registry: Registry): Promise<{ contentType: string; body: string }> {
+async function render(metrics: Counters, registry: Registry): Promise<MetricsPage> {
   for (const metric of processMetrics()) registry.registerMetric(metric)
   metrics.beforeRender()
   metrics.scrapes.inFlight++

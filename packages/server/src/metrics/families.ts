@@ -1,17 +1,12 @@
 /** All metrics by name, type and text of the help. It is one table, and long because etcd has so many. */
 import { COMPAT_VERSION } from '@etcd-ts/api'
+import type { V2Activity } from '@etcd-ts/v2store'
 import { RUNTIME_VERSION } from '../config/version.ts'
 import { counter, gauge, histogram, histograms, info, labelled, type Family, type Sample } from './family.ts'
 import type { Labels } from './labelled-values.ts'
 import type { PeerMetrics, Counters } from './counters.ts'
 
-const server: readonly Family[] = [
-  info(
-    'etcd_cluster_version',
-    'The version that the cluster has agreed on, as a label of the value 1.',
-    'cluster_version',
-    (m) => m.server.clusterVersion,
-  ),
+const program: readonly Family[] = [
   info(
     'etcd_server_version',
     'The version that this member behaves as, as a label of the value 1.',
@@ -23,6 +18,15 @@ const server: readonly Family[] = [
     'The runtime of this member, as a label of the value 1.',
     'server_go_version',
     () => RUNTIME_VERSION,
+  ),
+]
+
+const server: readonly Family[] = [
+  info(
+    'etcd_cluster_version',
+    'The version that the cluster has agreed on, as a label of the value 1.',
+    'cluster_version',
+    (m) => m.server.clusterVersion,
   ),
   info(
     'etcd_server_id',
@@ -60,13 +64,13 @@ const server: readonly Family[] = [
   ),
   counter(
     'etcd_server_read_indexes_failed_total',
-    'Rounds for linearizable reads that failed.',
-    (m) => m.server.readIndexesFailed,
+    'Rounds for linearizable reads that a change of the leader interrupted.',
+    (m) => m.server.readIndexes.failed,
   ),
   counter(
     'etcd_server_slow_read_indexes_total',
     'Rounds for linearizable reads that were overtaken or timed out.',
-    (m) => m.server.readIndexesSlow,
+    (m) => m.server.readIndexes.slow,
   ),
   counter(
     'etcd_server_slow_apply_total',
@@ -133,7 +137,27 @@ const server: readonly Family[] = [
     (m) => m.server.clientRequests.samples(),
   ),
   histograms('etcd_server_apply_duration_seconds', 'Time that operations took to apply.', (m) =>
-    m.server.applies().map(({ labels, seconds }) => ({ labels, histogram: seconds })),
+    m.requests.allApplies().flatMap((seconds) => seconds.children()),
+  ),
+  histograms('etcd_server_range_duration_seconds', 'Time to read a range from the store.', (m) =>
+    m.requests.rangeReads.children(),
+  ),
+  histograms(
+    'etcd_server_request_duration_seconds',
+    'Time from the arrival of a request to its result.',
+    (m) => m.requests.allTypes().flatMap((seconds) => seconds.children()),
+  ),
+  labelled('gauge', 'etcd_server_feature_enabled', '1 if a feature gate is on, else 0.', (m) =>
+    m.server.features.map(({ name, stage, isEnabled }) => ({
+      labels: { name, stage },
+      value: Number(isEnabled),
+    })),
+  ),
+  labelled('gauge', 'etcd_debugging_server_alarms', '1 for each active alarm of a member.', (m) =>
+    m.server.alarms.map(({ memberId, type }) => ({
+      labels: { alarm_type: type, server_id: memberId },
+      value: 1,
+    })),
   ),
   counter(
     'etcd_debugging_server_lease_expired_total',
@@ -144,12 +168,16 @@ const server: readonly Family[] = [
 ]
 
 const mvcc: readonly Family[] = [
-  counter('etcd_mvcc_range_total', 'Ranges read on this member.', (m) => m.mvcc.ranges),
+  counter(
+    'etcd_mvcc_range_total',
+    'Ranges read on this member, with compares and previous values.',
+    (m) => m.mvcc.ranges,
+  ),
   counter('etcd_mvcc_put_total', 'Puts applied on this member.', (m) => m.mvcc.puts),
   counter('etcd_mvcc_delete_total', 'Deletions applied on this member.', (m) => m.mvcc.deletes),
   counter(
     'etcd_mvcc_txn_total',
-    'Transactions of several operations applied on this member.',
+    'Store transactions of several operations on this member.',
     (m) => m.mvcc.txns,
   ),
   gauge('etcd_mvcc_db_total_size_in_bytes', 'Size of the store on disk.', (m) => m.mvcc.dbBytes),
@@ -160,7 +188,7 @@ const mvcc: readonly Family[] = [
   ),
   gauge(
     'etcd_mvcc_db_open_read_transactions',
-    'Snapshots of the store that are being read.',
+    'Snapshots of the store that are being sent to clients or members.',
     (m) => m.mvcc.dbOpenReadTransactions,
   ),
   histogram('etcd_mvcc_hash_duration_seconds', 'Time to hash the whole store.', (m) => m.mvcc.hashSeconds),
@@ -195,11 +223,6 @@ const mvcc: readonly Family[] = [
     (m) => m.mvcc.putBytes,
   ),
   counter('etcd_debugging_mvcc_events_total', 'Events sent to watchers.', (m) => m.mvcc.events),
-  gauge(
-    'etcd_debugging_mvcc_pending_events_total',
-    'Events that wait to be sent.',
-    (m) => m.mvcc.pendingEvents,
-  ),
   gauge('etcd_debugging_mvcc_watch_stream_total', 'Open watch streams.', (m) => m.mvcc.watchStreams),
   gauge('etcd_debugging_mvcc_watcher_total', 'Watchers.', (m) => m.mvcc.watchers),
   gauge('etcd_debugging_mvcc_slow_watcher_total', 'Watchers that are behind.', (m) => m.mvcc.slowWatchers),
@@ -244,21 +267,6 @@ const disk: readonly Family[] = [
     (m) => m.disk.backendCommitSeconds,
   ),
   histogram(
-    'etcd_debugging_disk_backend_commit_rebalance_duration_seconds',
-    'Part of a commit in which pages are merged.',
-    (m) => m.disk.backendCommitRebalanceSeconds,
-  ),
-  histogram(
-    'etcd_debugging_disk_backend_commit_spill_duration_seconds',
-    'Part of a commit in which pages are laid out.',
-    (m) => m.disk.backendCommitSpillSeconds,
-  ),
-  histogram(
-    'etcd_debugging_disk_backend_commit_write_duration_seconds',
-    'Part of a commit in which pages are written.',
-    (m) => m.disk.backendCommitWriteSeconds,
-  ),
-  histogram(
     'etcd_disk_backend_defrag_duration_seconds',
     'Time to defragment the store.',
     (m) => m.disk.backendDefragSeconds,
@@ -271,7 +279,7 @@ const disk: readonly Family[] = [
   gauge(
     'etcd_disk_defrag_inflight',
     '1 while the store is being defragmented, else 0.',
-    (m) => m.disk.defragInFlight,
+    (m) => m.disk.defragmentations > 0,
   ),
   histogram('etcd_snap_fsync_duration_seconds', 'Time to sync a snapshot file.', (m) => m.snap.fsyncSeconds),
   histogram(
@@ -311,34 +319,41 @@ const leases: readonly Family[] = [
   ),
 ]
 
+/** One sample for each action of the v2 store that reads, or that writes. */
+function perAction({ actions }: V2Activity, kind: 'reads' | 'writes', count: 'total' | 'failed'): Sample[] {
+  return Object.entries(actions)
+    .filter(([, { isWrite }]) => isWrite === (kind === 'writes'))
+    .map(([action, counts]) => ({ labels: { action }, value: counts[count] }))
+}
+
 const v2store: readonly Family[] = [
   labelled('counter', 'etcd_debugging_store_reads_total', 'Reads of the v2 store by action.', (m) =>
-    m.v2store.reads.samples(),
+    perAction(m.v2store.activity, 'reads', 'total'),
   ),
   labelled(
     'counter',
     'etcd_debugging_store_reads_failed_total',
     'Failed reads of the v2 store by action.',
-    (m) => m.v2store.readsFailed.samples(),
+    (m) => perAction(m.v2store.activity, 'reads', 'failed'),
   ),
   labelled('counter', 'etcd_debugging_store_writes_total', 'Writes to the v2 store by action.', (m) =>
-    m.v2store.writes.samples(),
+    perAction(m.v2store.activity, 'writes', 'total'),
   ),
   labelled(
     'counter',
     'etcd_debugging_store_writes_failed_total',
     'Failed writes to the v2 store by action.',
-    (m) => m.v2store.writesFailed.samples(),
+    (m) => perAction(m.v2store.activity, 'writes', 'failed'),
   ),
   counter(
     'etcd_debugging_store_expires_total',
     'Keys of the v2 store that have expired.',
-    (m) => m.v2store.expires,
+    (m) => m.v2store.activity.expires,
   ),
   counter(
     'etcd_debugging_store_watch_requests_total',
     'Watches asked of the v2 store.',
-    (m) => m.v2store.watchRequests,
+    (m) => m.v2store.activity.watchRequests,
   ),
   gauge('etcd_debugging_store_watchers', 'Watchers of the v2 store.', (m) => m.v2store.watchers),
 ]
@@ -359,24 +374,14 @@ const pair =
   (id: string): Labels => ({ Local: metrics.server.id, Remote: id })
 
 const network: readonly Family[] = [
-  counter(
-    'etcd_network_client_grpc_received_bytes_total',
-    'Bytes received from gRPC clients.',
-    (m) => m.network.clientReceivedBytes,
-  ),
-  counter(
-    'etcd_network_client_grpc_sent_bytes_total',
-    'Bytes sent to gRPC clients.',
-    (m) => m.network.clientSentBytes,
-  ),
-  labelled('counter', 'etcd_network_server_stream_failures_total', 'Streams to clients that failed.', (m) =>
-    m.network.streamFailures.samples(),
-  ),
   labelled('gauge', 'etcd_network_active_peers', 'Connections with other members.', (m) =>
     perPeer(m, pair(m), (peer) => peer.active),
   ),
-  labelled('gauge', 'etcd_network_known_peers', '1 for each other member of the cluster.', (m) =>
-    perPeer(m, pair(m), (peer) => Number(peer.known)),
+  labelled(
+    'gauge',
+    'etcd_network_known_peers',
+    '1 for each member of the cluster, 0 once it is removed.',
+    (m) => [{ labels: pair(m)(m.server.id), value: 1 }, ...perPeer(m, pair(m), (peer) => Number(peer.known))],
   ),
   labelled(
     'counter',
@@ -435,14 +440,24 @@ const network: readonly Family[] = [
 ]
 
 const grpc: readonly Family[] = [
+  counter(
+    'etcd_network_client_grpc_received_bytes_total',
+    'Bytes received from gRPC clients.',
+    (m) => m.grpc.receivedBytes,
+  ),
+  counter(
+    'etcd_network_client_grpc_sent_bytes_total',
+    'Bytes sent to gRPC clients.',
+    (m) => m.grpc.sentBytes,
+  ),
   labelled('counter', 'grpc_server_started_total', 'Calls that were begun.', (m) =>
-    m.grpc.all().map(({ labels, started }) => ({ labels, value: started })),
+    m.grpc.all().map(({ labels, total }) => ({ labels, value: total.started })),
   ),
   labelled('counter', 'grpc_server_handled_total', 'Calls that have ended, by status code.', (m) =>
     m.grpc
       .all()
-      .flatMap(({ labelsByCode, handled }) =>
-        labelsByCode.map((labels, code) => ({ labels, value: handled[code] ?? 0 })),
+      .flatMap(({ labelsByCode, total }) =>
+        labelsByCode.map((labels, code) => ({ labels, value: total.handled[code] ?? 0 })),
       ),
   ),
   labelled('counter', 'grpc_server_msg_received_total', 'Messages received in calls.', (m) =>
@@ -456,34 +471,6 @@ const grpc: readonly Family[] = [
 const grpcExtensive: readonly Family[] = [
   histograms('grpc_server_handling_seconds', 'Time from the beginning to the end of calls.', (m) =>
     m.grpc.all().flatMap(({ labels, seconds }) => (seconds === null ? [] : [{ labels, histogram: seconds }])),
-  ),
-]
-
-const grpcProxy: readonly Family[] = [
-  gauge(
-    'etcd_grpc_proxy_cache_hits_total',
-    'Ranges that the proxy answered from its cache.',
-    (m) => m.grpcProxy.cacheHits,
-  ),
-  gauge(
-    'etcd_grpc_proxy_cache_keys_total',
-    'Ranges in the cache of the proxy.',
-    (m) => m.grpcProxy.cacheKeys,
-  ),
-  gauge(
-    'etcd_grpc_proxy_cache_misses_total',
-    'Ranges that the proxy had to ask for.',
-    (m) => m.grpcProxy.cacheMisses,
-  ),
-  counter(
-    'etcd_grpc_proxy_events_coalescing_total',
-    'Events that the proxy sent on to several watchers.',
-    (m) => m.grpcProxy.eventsCoalesced,
-  ),
-  gauge(
-    'etcd_grpc_proxy_watchers_coalescing_total',
-    'Watchers that share one with others.',
-    (m) => m.grpcProxy.watchersCoalesced,
   ),
 ]
 
@@ -501,9 +488,13 @@ const scrapes: readonly Family[] = [
   ),
 ]
 
+/** The families of a gRPC proxy, which has no store and no peers. */
+export const proxyFamilies: readonly Family[] = [...program, ...grpc, ...scrapes]
+
 /** Every family of the member's own, with etcd's names, types and labels. */
 export function familiesOf(extensive: boolean): readonly Family[] {
   return [
+    ...program,
     ...server,
     ...mvcc,
     ...disk,
@@ -512,7 +503,6 @@ export function familiesOf(extensive: boolean): readonly Family[] {
     ...network,
     ...grpc,
     ...(extensive ? grpcExtensive : []),
-    ...grpcProxy,
     ...scrapes,
   ]
 }

@@ -61,12 +61,17 @@ export function histograms(
   }
 }
 
+/** Writes a bound as Go does. Queries across members of both programs join their buckets by this text. */
+function boundText(bound: number): string {
+  return bound < 1e6 ? String(bound) : bound.toExponential().replace(/\+(\d)$/, '+0$1')
+}
+
 function parts(name: string, labels: Labels, { bounds, counts, sum }: Histogram): Sample[] {
   const samples: Sample[] = []
   let count = 0
   for (const [index, own] of counts.entries()) {
     count += own
-    const le = index < bounds.length ? String(bounds[index]) : '+Inf'
+    const le = index < bounds.length ? boundText(bounds[index]!) : '+Inf'
     samples.push({ metricName: `${name}_bucket`, labels: { le, ...labels }, value: count })
   }
   samples.push(

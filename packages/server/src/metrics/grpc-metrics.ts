@@ -1,4 +1,5 @@
 import { services } from '@etcd-ts/api'
+import type { GrpcServerStats, MethodStats } from '@etcd-ts/grpc'
 import { Histogram } from './histogram.ts'
 import type { Labels } from './labelled-values.ts'
 
@@ -26,18 +27,45 @@ export const codeNames = [
 const UNKNOWN_CODE = 2
 const HANDLING_BOUNDS_SECONDS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10]
 
-/** The counters of one gRPC method. The fields may be counted up directly. */
-export class GrpcMethodMetrics {
-  readonly labels: Labels
-  /** The labels with `grpc_code` for each code, as `handled` has them. */
-  readonly labelsByCode: readonly Labels[]
+/** Counts the calls of one method. */
+class CallCounts {
   started = 0
   messagesReceived = 0
   messagesSent = 0
   /** By status code. */
-  readonly handled = new Float64Array(codeNames.length)
+  readonly handled = codeNames.map(() => 0)
+
+  get ended(): number {
+    return this.handled.reduce((sum, count) => sum + count)
+  }
+
+  add(other: Omit<MethodStats, 'path' | 'kind'>): void {
+    this.started += other.started
+    this.messagesReceived += other.messagesReceived
+    this.messagesSent += other.messagesSent
+    for (const [code, count] of other.handled.entries()) this.handled[code]! += count
+  }
+}
+
+/** Is told what happens in a call that no gRPC server carries. */
+export interface CallObserver {
+  received(sizeBytes: number): void
+  sent(sizeBytes: number): void
+  ended(code: number, tookMs: number): void
+}
+
+/** The counters of one gRPC method. As an observer it counts the calls of the JSON gateway. */
+class GrpcMethodMetrics implements CallObserver {
+  readonly labels: Labels
+  /** The labels with `grpc_code` for each code, as `handled` has them. */
+  readonly labelsByCode: readonly Labels[]
   /** Only with `--metrics extensive`. */
   readonly seconds: Histogram | null
+  readonly gateway = new CallCounts()
+  gatewayReceivedBytes = 0
+  gatewaySentBytes = 0
+  /** Of the gateway and all gRPC servers, when they were last collected. */
+  total = new CallCounts()
 
   constructor(service: string, method: string, type: string, extensive: boolean) {
     this.labels = { grpc_method: method, grpc_service: service, grpc_type: type }
@@ -45,43 +73,73 @@ export class GrpcMethodMetrics {
     this.seconds = extensive ? new Histogram(HANDLING_BOUNDS_SECONDS) : null
   }
 
-  /** A call has ended. */
-  ended(code: number, seconds: number): void {
-    const known = code < codeNames.length ? code : UNKNOWN_CODE
-    this.handled[known] = (this.handled[known] ?? 0) + 1
-    this.seconds?.observe(seconds)
+  /** As in etcd, the end of a client's stream counts as a message. */
+  get messagesReceived(): number {
+    return this.total.messagesReceived + (this.labels['grpc_type'] === 'bidi_stream' ? this.total.ended : 0)
+  }
+
+  /** As in etcd, the error of a unary call counts as its response. */
+  get messagesSent(): number {
+    return this.labels['grpc_type'] === 'unary' ? this.total.ended : this.total.messagesSent
+  }
+
+  received(sizeBytes: number): void {
+    this.gateway.messagesReceived++
+    this.gatewayReceivedBytes += sizeBytes
+  }
+
+  sent(sizeBytes: number): void {
+    this.gateway.messagesSent++
+    this.gatewaySentBytes += sizeBytes
+  }
+
+  ended(code: number, tookMs: number): void {
+    this.gateway.handled[code < codeNames.length ? code : UNKNOWN_CODE]!++
+    this.seconds?.observe(tookMs / 1000)
   }
 }
-
-/** Services whose methods etcd shows only once they have been called. */
-const shownLater = new Set(['v3lockpb.Lock', 'v3electionpb.Election'])
 
 /** The counters of all gRPC methods. */
 export class GrpcMetrics {
   readonly #methods = new Map<string, GrpcMethodMetrics>()
-  readonly #extensive: boolean
+  /** The option of that name for gRPC servers; undefined unless calls are to be timed. */
+  readonly onCallEnded: ((path: string, tookMs: number) => void) | undefined
+  /** Of all messages, when they were last collected. */
+  receivedBytes = 0
+  sentBytes = 0
 
   constructor(extensive: boolean) {
-    this.#extensive = extensive
     for (const [service, methods] of Object.entries(services)) {
-      if (shownLater.has(service)) continue
-      for (const { path } of Object.values(methods)) this.method(path)
+      for (const [name, { path }] of Object.entries(methods))
+        this.#methods.set(path, new GrpcMethodMetrics(service, name, typeOf(service, name), extensive))
     }
+    this.onCallEnded = extensive
+      ? (path, tookMs) => this.#methods.get(path)?.seconds?.observe(tookMs / 1000)
+      : undefined
   }
 
   /**
-   * The counters of a method, made when asked for the first time: keep them beside its handler.
+   * Counts the start of a call through the JSON gateway. etcd's gateway is a gRPC client, so its calls count like all others.
    *
-   * @param path `/package.Service/Method` of a method that this program serves
+   * @param path `/package.Service/Method`
    */
-  method(path: string): GrpcMethodMetrics {
-    let metrics = this.#methods.get(path)
-    if (metrics === undefined) {
-      const [, service = '', method = ''] = path.split('/')
-      metrics = new GrpcMethodMetrics(service, method, typeOf(service, method), this.#extensive)
-      this.#methods.set(path, metrics)
+  gatewayCallStarted(path: string): CallObserver | undefined {
+    const method = this.#methods.get(path)
+    if (method !== undefined) method.gateway.started++
+    return method
+  }
+
+  /** Adds up the counts of the gateway and of the gRPC servers, whose package does not know the metrics. */
+  collect(servers: readonly GrpcServerStats[]): void {
+    this.receivedBytes = servers.reduce((sum, { receivedBytes }) => sum + receivedBytes, 0)
+    this.sentBytes = servers.reduce((sum, { sentBytes }) => sum + sentBytes, 0)
+    for (const [path, method] of this.#methods) {
+      this.receivedBytes += method.gatewayReceivedBytes
+      this.sentBytes += method.gatewaySentBytes
+      method.total = new CallCounts()
+      method.total.add(method.gateway)
+      for (const counts of servers.flatMap(({ methods }) => methods.get(path) ?? [])) method.total.add(counts)
     }
-    return metrics
   }
 
   all(): readonly GrpcMethodMetrics[] {

@@ -1,6 +1,6 @@
 // oxlint-disable-next-line no-restricted-imports -- facts about the process, not files of the member
 import { readFileSync } from 'node:fs'
-import { collectDefaultMetrics, Gauge, type Metric, Registry } from 'prom-client'
+import { collectDefaultMetrics, Counter, Gauge, type Metric, Registry } from 'prom-client'
 
 /** The largest 64-bit number, which stands for "no limit". */
 const UNLIMITED = 2 ** 64
@@ -30,6 +30,9 @@ function startProcessMetrics(): Registry {
   max.set(limit)
   mirror(registry, 'os_fd_used', 'File descriptors in use.', 'process_open_fds')
   mirror(registry, 'os_fd_limit', 'File descriptors that the process may have.', 'process_max_fds')
+  if (!readProcessFile('net/netstat').includes('IpExt:')) return registry
+  traffic(registry, 'process_network_receive_bytes_total', 'Bytes received', 'InOctets')
+  traffic(registry, 'process_network_transmit_bytes_total', 'Bytes sent', 'OutOctets')
   return registry
 }
 
@@ -47,13 +50,31 @@ function mirror(registry: Registry, name: string, help: string, source: string):
   registry.registerMetric(second)
 }
 
-function readAddressSpaceLimit(): number | undefined {
-  let limits: string
+/** Shows a column of Linux's IP statistics, which are a line of names and a line of numbers. */
+function traffic(registry: Registry, name: string, help: string, column: string): void {
+  const counter = new Counter({
+    name,
+    help: `${help} in the network namespace of the process.`,
+    registers: [],
+    collect() {
+      const lines = readProcessFile('net/netstat').match(/^IpExt:.*$/gm) ?? []
+      const [names = [], values = []] = lines.map((line) => line.split(' '))
+      this.reset()
+      this.inc(Number(values[names.indexOf(column)] ?? 0))
+    },
+  })
+  registry.registerMetric(counter)
+}
+
+function readProcessFile(name: string): string {
   try {
-    limits = readFileSync('/proc/self/limits', 'utf8')
+    return readFileSync(`/proc/self/${name}`, 'utf8')
   } catch {
-    return undefined // this system has no such file
+    return '' // this system has no such file
   }
-  const soft = /^Max address space +(\S+)/m.exec(limits)?.[1]
+}
+
+function readAddressSpaceLimit(): number | undefined {
+  const soft = /^Max address space +(\S+)/m.exec(readProcessFile('limits'))?.[1]
   return soft === undefined ? undefined : soft === 'unlimited' ? UNLIMITED : Number(soft)
 }

@@ -18,9 +18,10 @@ import { answer, answerError, answerNotFound, targetOf } from '../http/answer.ts
 import { HttpDate } from '../http/http-date.ts'
 import { http2Handler } from '../http/http2-messages.ts'
 import type { HttpHandler, HttpResponse } from '../http/messages.ts'
+import { answerMetrics } from '../http/metrics-page.ts'
 import { Listener } from '../listen/listener.ts'
 import type { Logger } from '../log/index.ts'
-import { createMetrics } from '../metrics/index.ts'
+import { type ServerMetrics, createProxyMetrics } from '../metrics/index.ts'
 import { LocalTransport } from '../rpc/local-transport.ts'
 import { statusOf } from '../rpc/respond.ts'
 import type { ProxyEndpoint } from './endpoints.ts'
@@ -75,7 +76,9 @@ export async function startGrpcProxy(
     parseUrl(`${listenerTls ? 'https' : 'http'}://${address}`),
     listenerTls,
   )
-  const handle = pagesOf(endpoints, tls, members)
+  const metrics = createProxyMetrics()
+  metrics.beforeRender = () => metrics.grpc.collect([grpc.stats])
+  const handle = pagesOf(endpoints, tls, members, metrics)
   const onRequest = http2Handler(handle, new HttpDate(systemClock))
   const grpc = new GrpcServer({
     services,
@@ -154,8 +157,12 @@ function readInOrder(rewritings: Map<string, Rewriting>): void {
 }
 
 /** The pages of the proxy itself are below `/proxy`; the others are a member's. */
-function pagesOf(endpoints: readonly ProxyEndpoint[], tls: TlsOptions, members: Transport): HttpHandler {
-  const metrics = createMetrics()
+function pagesOf(
+  endpoints: readonly ProxyEndpoint[],
+  tls: TlsOptions,
+  members: Transport,
+  metrics: ServerMetrics,
+): HttpHandler {
   const answerHealth = async (response: HttpResponse): Promise<void> => {
     try {
       const request = RangeRequest.encode({ key: Buffer.from('health'), countOnly: true })
@@ -174,10 +181,8 @@ function pagesOf(endpoints: readonly ProxyEndpoint[], tls: TlsOptions, members: 
     const answerPage = async (): Promise<void> => {
       if (pathname === '/health' || pathname === '/proxy/health') return answerHealth(response)
       if (pathname !== '/metrics' && pathname !== '/proxy/metrics') return answerNotFound(response)
-      const { contentType, body } = await (pathname === '/metrics'
-        ? pageOfMember(pathname, endpoints, tls)
-        : metrics.render())
-      answer(response, contentType, body)
+      const page = await (pathname === '/metrics' ? pageOfMember(pathname, endpoints, tls) : metrics.render())
+      answerMetrics(request, response, page)
     }
     answerPage().catch((error: unknown) => answerError(response, 500, messageOf(error)))
   }

@@ -1,6 +1,7 @@
 import type { Clock } from '@etcd-ts/platform'
 import type { HardState, MemoryStorage, Message, Snapshot } from '@etcd-ts/raft'
 import type { Wal } from '@etcd-ts/wal'
+import type { Counters } from '../metrics/index.ts'
 
 /**
  * Writes entries and hard state for Raft: into the log in memory, and into the WAL.
@@ -11,15 +12,17 @@ export class LogWriter {
   readonly #log: MemoryStorage
   readonly #wal: Wal
   readonly #clock: Clock
+  readonly #metrics: Counters
   #isCommitUnsaved = false
   /** The number of syncs under way, and the time at which one last began or ended. */
   #syncs = 0
   #syncProgressMs = 0
 
-  constructor(log: MemoryStorage, wal: Wal, clock: Clock) {
+  constructor(log: MemoryStorage, wal: Wal, clock: Clock, metrics: Counters) {
     this.#log = log
     this.#wal = wal
     this.#clock = clock
+    this.#metrics = metrics
   }
 
   /** Writes the entries and the hard state of a `MsgStorageAppend`; `sync` makes them durable. */
@@ -35,7 +38,9 @@ export class LogWriter {
       return
     }
     const isChanged = hardState !== undefined || this.#isCommitUnsaved
+    const beganMs = this.#clock.monotonicMs()
     this.#wal.append(isChanged ? this.#log.initialState().hardState : undefined, message.entries)
+    this.#metrics.disk.walWriteSeconds.observe((this.#clock.monotonicMs() - beganMs) / 1000)
     this.#isCommitUnsaved = false
   }
 

@@ -24,7 +24,7 @@ export class LostProposals {
   applied(term: number): void {
     if (this.#requestIds.length === 0 || term <= this.#term) return
     // The leader may have passed them on after all: their callers are not told that nothing has happened.
-    for (const id of this.#requestIds) this.#proposals.reject(id, new ApiError('timeoutDueToLeaderFail'))
+    for (const id of this.#requestIds) this.#proposals.fail(id, new ApiError('timeoutDueToLeaderFail'))
     this.#requestIds = []
   }
 }

@@ -15,6 +15,9 @@ export interface Waiter<Result = unknown> {
   failed(error: unknown): void
 }
 
+/** Is told of each proposal whose wait ends, before its caller is. */
+export type ProposalObserver = (waiter: Waiter, isApplied: boolean) => void
+
 /** How many calls may wait for their entries, and how many bytes these may have. Beyond either, calls are refused. */
 const WAITING_MAX = 50_000
 const WAITING_BYTES_MAX = 256 * 1024 * 1024
@@ -26,7 +29,12 @@ const WAITING_BYTES_MAX = 256 * 1024 * 1024
  */
 export class Proposals {
   readonly #waiting = new AscendingMap<Waiter>()
+  readonly #observe: ProposalObserver | undefined
   #bytes = 0
+
+  constructor(observe?: ProposalObserver) {
+    this.#observe = observe
+  }
 
   get size(): number {
     return this.#waiting.size
@@ -61,11 +69,17 @@ export class Proposals {
 
   /** Gives a caller the result of applying its entry. Ids without a caller are ignored. */
   resolve(requestId: number, result: unknown): void {
-    this.#take(requestId)?.applied(result)
+    this.#take(requestId, true)?.applied(result)
   }
 
+  /** Gives a caller the error that applying its entry has led to. */
   reject(requestId: number, error: unknown): void {
-    this.#take(requestId)?.failed(error)
+    this.#take(requestId, true)?.failed(error)
+  }
+
+  /** Ends the wait of a caller whose entry has not been applied. */
+  fail(requestId: number, error: unknown): void {
+    this.#take(requestId, false)?.failed(error)
   }
 
   /** The request of a proposal if its caller has kept it. */
@@ -83,18 +97,19 @@ export class Proposals {
     for (let id = this.#waiting.firstId; id !== undefined; id = this.#waiting.firstId) {
       const { deadlineMs } = this.#waiting.get(id)!
       if (deadlineMs > nowMs) return
-      this.reject(id, error(deadlineMs))
+      this.fail(id, error(deadlineMs))
     }
   }
 
   rejectAll(error: unknown): void {
-    for (const requestId of this.#waiting.ids()) this.reject(requestId, error)
+    for (const requestId of this.#waiting.ids()) this.fail(requestId, error)
   }
 
-  #take(requestId: number): Waiter | undefined {
+  #take(requestId: number, isApplied: boolean): Waiter | undefined {
     const waiter = requestId < 0 ? undefined : this.#waiting.take(requestId)
     if (waiter === undefined) return undefined
     this.#bytes -= waiter.entry!.length
+    this.#observe?.(waiter, isApplied)
     return waiter
   }
 }

@@ -83,11 +83,11 @@ export class RaftLoop {
   #heldSnapshot: Message | undefined
 
   constructor(options: RaftLoopOptions) {
-    const { node, log, wal, clock, requestIds, proposals } = options
+    const { node, log, wal, clock, requestIds, proposals, metrics } = options
     this.#options = options
     this.#node = node
-    this.#writer = new LogWriter(log, wal, clock)
-    this.#reads = new ReadIndex(requestIds)
+    this.#writer = new LogWriter(log, wal, clock, metrics)
+    this.#reads = new ReadIndex(requestIds, metrics.server.readIndexes)
     this.#queue = new ProposalQueue(node, proposals, clock, options.electionTimeoutMs)
     this.#appliedIndex = options.snapshotIndex
   }
@@ -225,7 +225,7 @@ export class RaftLoop {
   proposeInTerm(requestId: number, entry: Entry, term: number): void {
     this.#input(() => {
       if (this.leadsIn(term) && this.#node.proposeEntries([entry]) === undefined) return
-      this.#options.proposals.reject(requestId, new ApiError('leaderChanged'))
+      this.#options.proposals.fail(requestId, new ApiError('leaderChanged'))
     })
   }
 
@@ -311,8 +311,13 @@ export class RaftLoop {
   }
 
   #armTick(): void {
-    this.#tickTimer = this.#options.clock.setTimer(this.#options.heartbeatMs, () => {
+    const { clock, heartbeatMs, metrics } = this.#options
+    const armedMs = clock.monotonicMs()
+    this.#tickTimer = clock.setTimer(heartbeatMs, () => {
       if (this.#isStopped) return
+      // A leader's tick sends a heartbeat to each other member. As in etcd, they are late after twice their interval.
+      if (this.#isLeader && clock.monotonicMs() - armedMs > 2 * heartbeatMs)
+        metrics.server.heartbeatSendFailures += this.#node.raft.tracker.progress.size - 1
       this.#node.tick()
       if (this.#isLeader) leaveStalledDisk(this.#node, this.#writer, this.#options)
       this.#armTick()

@@ -21,6 +21,14 @@ interface Round {
   readonly reads: PendingRead[]
 }
 
+/** Where rounds that go wrong are counted. */
+export interface RoundCounts {
+  /** The leader has changed before it confirmed them. */
+  failed: number
+  /** They were confirmed after the next try had begun, or all their reads have timed out. */
+  slow: number
+}
+
 /** A round that got no answer (no leader, a lost message) is asked again after this long. */
 const RETRY_MS = 500
 
@@ -37,8 +45,10 @@ export class ReadIndex {
   /** Rounds that Raft has confirmed at `index`, which apply has not reached yet; by ascending index. */
   #confirmed: { readonly index: number; reads: PendingRead[] }[] = []
   readonly #requestIds: RequestIds
+  readonly #counts: RoundCounts
 
-  constructor(requestIds: RequestIds) {
+  constructor(requestIds: RequestIds, counts: RoundCounts = { failed: 0, slow: 0 }) {
+    this.#counts = counts
     this.#requestIds = requestIds
   }
 
@@ -69,7 +79,10 @@ export class ReadIndex {
   /** Raft vouches that everything committed before the round of `context` started lies at or below `index`. */
   confirm(context: Uint8Array, index: number, appliedIndex: number): void {
     // The answer to an earlier try of the same round has another id.
-    if (this.#round === undefined || this.#requestIdOf(context) !== this.#round.requestId) return
+    if (this.#round === undefined || this.#requestIdOf(context) !== this.#round.requestId) {
+      this.#counts.slow++
+      return
+    }
     const { reads } = this.#round
     this.#round = undefined
     if (appliedIndex >= index) for (const read of reads) read.ready()
@@ -99,12 +112,18 @@ export class ReadIndex {
   /** Fails the reads whose deadline has passed. @param error makes the error for a deadline */
   expire(nowMs: number, error: (deadlineMs: number) => ApiError): void {
     const expired = this.#take((read) => read.deadlineMs <= nowMs)
+    if (this.#round?.reads.length === 0) {
+      this.#round = undefined
+      this.#counts.slow++
+    }
     for (const read of expired) read.failed(error(read.deadlineMs))
   }
 
   /** The old leader will not answer any more: asks the new one at once. */
   leaderChanged(): void {
-    if (this.#round !== undefined) this.#round.startedMs = -Infinity
+    if (this.#round === undefined) return
+    this.#round.startedMs = -Infinity
+    this.#counts.failed++
   }
 
   rejectAll(error: unknown): void {

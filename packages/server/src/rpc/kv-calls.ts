@@ -8,10 +8,11 @@ import {
   type TxnResult,
   unnestRanges,
 } from '@etcd-ts/mvcc'
-import type { LongWork, Steps } from '@etcd-ts/platform'
+import type { Clock, LongWork, Steps } from '@etcd-ts/platform'
 import type { CompactionResult } from '../apply/applier.ts'
 import type { Access } from '../auth/access.ts'
 import type { Requesters } from '../auth/requesters.ts'
+import type { Counters } from '../metrics/index.ts'
 import type { Waiter } from '../raft/proposals.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import type { PendingRead } from '../raft/read-index.ts'
@@ -28,6 +29,9 @@ export interface Answering {
   readonly longWork: LongWork
   readonly writer: ResponseWriter
   readonly ranges: RangeAnswers
+  readonly clock: Clock
+  readonly metrics: Counters
+  readonly requestTimeoutMs: number
 }
 
 abstract class LateCall<Request> {
@@ -128,14 +132,16 @@ export class CompactionCall extends WriteCall<CompactionResult, etcdserverpb.Com
   }
 }
 
+const CALLER_GONE = new ApiError('canceled')
+
 /** A range or read-only txn that waits for its read index. */
 abstract class ReadCall<Request> extends LateCall<Request> implements PendingRead {
   protected abstract answer(): void
 
   ready(): void {
-    if (this.ended) return
     try {
-      this.answer()
+      if (this.ended) this.failed(CALLER_GONE)
+      else this.answer()
     } catch (error) {
       this.failed(error)
     }
@@ -145,7 +151,16 @@ abstract class ReadCall<Request> extends LateCall<Request> implements PendingRea
 export class RangeCall extends ReadCall<etcdserverpb.RangeRequest> {
   protected override answer(): void {
     const { ranges } = this.parts
-    if (!ranges.answerAtOnce(this.call, this.request)) ranges.answerInSteps(this.call, this.request)
+    const { call, request, arrivedMs } = this
+    if (!ranges.answerAtOnce(call, request, arrivedMs)) ranges.answerInSteps(call, request, arrivedMs)
+  }
+
+  override failed(error: unknown): void {
+    this.parts.ranges.fail(this.call, error, this.arrivedMs)
+  }
+
+  private get arrivedMs(): number {
+    return this.deadlineMs - this.parts.requestTimeoutMs
   }
 }
 
@@ -155,20 +170,39 @@ export class ReadTxnCall extends ReadCall<etcdserverpb.TxnRequest> {
     const { call } = this
     const asked = rangesOf(this.request)
     const write = (result: TxnResult): void => writer.txn(result, loop.term)
-    this.#checkRights()
+    const beganMs = this.parts.clock.monotonicMs()
+    try {
+      this.#checkRights()
+    } catch (error) {
+      this.#count(false, beganMs)
+      throw error
+    }
     if (!ranges.areSmall(call, asked)) {
-      ranges.answerLater(call, asked, this.#readLater(), write)
+      ranges.answerLater(call, asked, this.#read(beganMs, true), write)
       return
     }
-    finish(call, longWork, this.parts.store.txnInSteps(this.request), (result) => {
+    finish(call, longWork, this.#read(beganMs, false), (result) => {
       write(result)
       void writer.respondTo(call)
     })
   }
 
-  *#readLater(): Steps<TxnResult> {
-    this.#checkRights() // they may have changed while the call waited
-    return yield* this.parts.store.txnInSteps(this.request)
+  *#read(beganMs: number, hasWaited: boolean): Steps<TxnResult> {
+    let success = false
+    try {
+      if (hasWaited) this.#checkRights() // they may have changed meanwhile
+      const result = yield* this.parts.store.txnInSteps(this.request)
+      success = true
+      return result
+    } finally {
+      this.#count(success, beganMs)
+    }
+  }
+
+  /** As in etcd, the wait for the read index is left out. */
+  #count(success: boolean, beganMs: number): void {
+    const { clock, metrics } = this.parts
+    metrics.requests.ofType('ReadonlyTxn').observe(success, clock.monotonicMs() - beganMs)
   }
 
   #checkRights(): void {

@@ -16,7 +16,6 @@ import { hasOnlyNestedPuts, putCost, txnCost } from '../quota/quota.ts'
 import type { SpaceAlarm } from '../quota/space-alarm.ts'
 import type { ServerConfig } from '../config/index.ts'
 import type { Cluster } from '../membership/cluster.ts'
-import type { Counters } from '../metrics/index.ts'
 import { ProposalField, type SentRequest } from '../raft/entry-codec.ts'
 import type { Proposer } from '../raft/proposer.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
@@ -46,7 +45,7 @@ export interface KvParts extends RangeParts {
   readonly alarms: Alarms
   readonly spaceAlarm: SpaceAlarm
   readonly config: Pick<ServerConfig, 'maxTxnOps' | 'maxRequestBytes'>
-  readonly metrics: Counters
+  readonly requestTimeoutMs: number
 }
 
 function isSerializable(txn: etcdserverpb.TxnRequest): boolean {
@@ -58,15 +57,25 @@ function isSerializable(txn: etcdserverpb.TxnRequest): boolean {
 /** The KV service: Range, RangeStream, Put, DeleteRange, Txn, Compact. */
 export function kvService(parts: KvParts): [path: string, method: Method][] {
   const { memberId, cluster, store, access, requesters, loop, longWork } = parts
-  const { proposer, alarms, spaceAlarm, config, metrics } = parts
+  const { proposer, alarms, spaceAlarm, config, clock, metrics, requestTimeoutMs } = parts
   const writer = new ResponseWriter(cluster.id, memberId)
   const ranges = new RangeAnswers(parts, writer)
-  const answering: Answering = { store, access, requesters, loop, longWork, writer, ranges }
+  const answering: Answering = {
+    store,
+    access,
+    requesters,
+    loop,
+    longWork,
+    writer,
+    ranges,
+    clock,
+    metrics,
+    requestTimeoutMs,
+  }
 
   const range = unary((call, bytes) => {
     const request = etcdserverpb.RangeRequest.decode(bytes)
     checkRange(request)
-    metrics.mvcc.ranges++
     if (request.serializable && ranges.answerAtOnce(call, request)) return
     // The request's bytes are gone when it is answered later.
     const kept = etcdserverpb.RangeRequest.decode(Buffer.from(bytes))

@@ -11,6 +11,7 @@ import {
   type UnaryMethod,
 } from '@etcd-ts/grpc'
 import type { Clock, Timer } from '@etcd-ts/platform'
+import type { CallObserver, GrpcMetrics } from '../metrics/index.ts'
 
 /** A timer cannot wait longer; a deadline beyond that is none. */
 const TIMER_MS_MAX = 2 ** 31 - 1
@@ -57,6 +58,8 @@ export interface LocalCallOptions {
   /** Milliseconds that the call may take; undefined for any time. */
   readonly timeoutMs: number | undefined
   readonly clock: Clock
+  /** Counts the call. Those that a member makes for itself have none. */
+  readonly metrics?: GrpcMetrics | undefined
 }
 
 /** A call of a service by a caller in the same process: what the service sees, and the caller's side of it. */
@@ -79,17 +82,22 @@ export class LocalCall implements UnaryCall, StreamCall, AnswerReader {
   readonly #deadlineMs: number | undefined
   readonly #timer: Timer | undefined
   readonly #held: Uint8Array[] = []
+  readonly #metrics: GrpcMetrics | undefined
+  /** Set once the service has the call. */
+  #observer: CallObserver | undefined
+  #startedMs = 0
   #started = false
   #halfClosed = false
   #paused = false
   #ended = false
 
-  constructor(caller: LocalCaller, { path, metadata, socket, timeoutMs, clock }: LocalCallOptions) {
+  constructor(caller: LocalCaller, { path, metadata, socket, timeoutMs, clock, metrics }: LocalCallOptions) {
     this.path = path
     this.metadata = metadata
     this.socket = socket
     this.#caller = caller
     this.#clock = clock
+    this.#metrics = metrics
     if (timeoutMs === undefined || timeoutMs > TIMER_MS_MAX) return
     this.#deadlineMs = clock.monotonicMs() + timeoutMs
     this.#timer = clock.setTimer(timeoutMs, () => this.#expire())
@@ -135,14 +143,15 @@ export class LocalCall implements UnaryCall, StreamCall, AnswerReader {
 
   respond(bytes: Uint8Array, start = 0, end = bytes.length): void {
     if (this.#ended) return
-    this.#caller.onMessage(bytes.subarray(start, end))
+    this.write(bytes, start, end)
     this.#end({ code: Code.Ok, message: '' }, true)
   }
 
   async respondInPieces(pieces: readonly Uint8Array[]): Promise<void> {
     if (this.#caller.onPieces === undefined) this.respond(Buffer.concat(pieces))
     else if (!this.#ended) {
-      this.#close()
+      this.#observer?.sent(lengthOf(pieces))
+      this.#close(Code.Ok)
       await this.#caller.onPieces(pieces)
     }
   }
@@ -152,12 +161,15 @@ export class LocalCall implements UnaryCall, StreamCall, AnswerReader {
   }
 
   write(bytes: Uint8Array, start = 0, end = bytes.length): boolean {
-    return this.#ended || this.#caller.onMessage(bytes.subarray(start, end))
+    if (this.#ended) return true
+    this.#observer?.sent(end - start)
+    return this.#caller.onMessage(bytes.subarray(start, end))
   }
 
   writeInPieces(pieces: readonly Uint8Array[]): boolean {
     if (this.#ended) return true
     if (this.#caller.onMessageInPieces === undefined) return this.write(Buffer.concat(pieces))
+    this.#observer?.sent(lengthOf(pieces))
     this.#caller.onMessageInPieces(pieces)
     return false
   }
@@ -185,6 +197,8 @@ export class LocalCall implements UnaryCall, StreamCall, AnswerReader {
   /** Hands a unary call and its request to the method. */
   startUnary(method: UnaryMethod, request: Uint8Array): void {
     if (this.#ended) return
+    this.#countStart()
+    this.#observer?.received(request.length)
     this.#guard(() => method.handle(this, request))
   }
 
@@ -192,6 +206,7 @@ export class LocalCall implements UnaryCall, StreamCall, AnswerReader {
   startStream(method: StreamMethod): void {
     if (this.#ended) return
     this.#started = true
+    this.#countStart()
     this.#guard(() => method.handle(this))
     this.#deliverHeld()
     if (!this.paused) this.#caller.onResume()
@@ -222,14 +237,20 @@ export class LocalCall implements UnaryCall, StreamCall, AnswerReader {
   /** Ends the call because its caller is gone. */
   cancel(reason: CancelReason): void {
     if (this.#ended) return
-    this.#close()
+    this.#close(Code.Cancelled)
     this.onCancel?.(reason)
+  }
+
+  #countStart(): void {
+    this.#observer = this.#metrics?.gatewayCallStarted(this.path)
+    this.#startedMs = this.#clock.monotonicMs()
   }
 
   #deliverHeld(): void {
     while (!this.paused && !this.#ended) {
       const message = this.#held.shift()
       if (message !== undefined) {
+        this.#observer?.received(message.length)
         this.#guard(() => this.onMessage?.(message))
       } else {
         if (this.#halfClosed) {
@@ -258,13 +279,18 @@ export class LocalCall implements UnaryCall, StreamCall, AnswerReader {
 
   #end(status: Status, byService: boolean): void {
     if (this.#ended) return
-    this.#close()
+    this.#close(status.code)
     this.#caller.onEnd(status, byService)
   }
 
-  #close(): void {
+  #close(code: number): void {
+    this.#observer?.ended(code, this.#clock.monotonicMs() - this.#startedMs)
     this.#ended = true
     this.#timer?.cancel()
     this.#held.length = 0
   }
+}
+
+function lengthOf(pieces: readonly Uint8Array[]): number {
+  return pieces.reduce((sum, { length }) => sum + length, 0)
 }

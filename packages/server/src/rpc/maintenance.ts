@@ -11,6 +11,7 @@ import type { Logger } from '../log/index.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import type { Downgrades } from '../membership/downgrade.ts'
 import type { LeaderTransfer } from '../membership/leader-transfer.ts'
+import type { Counters } from '../metrics/index.ts'
 import type { Proposer } from '../raft/proposer.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import { type HeaderSource, fullHeader } from './header.ts'
@@ -31,6 +32,7 @@ export interface MaintenanceParts extends HeaderSource {
   readonly downgrades: Downgrades
   readonly leaderTransfer: LeaderTransfer
   readonly logger: Logger
+  readonly metrics: Counters
 }
 
 /** An alarm in the text form of its message, as `Status.errors` shows it. */
@@ -41,7 +43,7 @@ function alarmText(alarm: etcdserverpb.AlarmMember): string {
 /** The Maintenance service. */
 export function maintenanceService(parts: MaintenanceParts): [path: string, method: Method][] {
   const { memberId, cluster, loop, proposer, store, backend, alarms, authStore, requesters } = parts
-  const { downgrades, leaderTransfer, logger } = parts
+  const { downgrades, leaderTransfer, logger, clock, metrics } = parts
   const service = etcdserverpb.MaintenanceService
   return [
     unaryAsync(service.Alarm, async (request, call) => {
@@ -72,7 +74,10 @@ export function maintenanceService(parts: MaintenanceParts): [path: string, meth
     unaryAsync(service.Defragment, async () => {
       logger.info('starting defragment', { 'local-member-id': hexId(memberId) })
       const before = backend.size()
-      await backend.defragment()
+      const beganMs = clock.monotonicMs()
+      metrics.disk.defragmentations++
+      await backend.defragment().finally(() => metrics.disk.defragmentations--)
+      metrics.disk.backendDefragSeconds.observe((clock.monotonicMs() - beganMs) / 1000)
       logger.info('finished defragment', {
         'local-member-id': hexId(memberId),
         'current-db-size-bytes': backend.size(),

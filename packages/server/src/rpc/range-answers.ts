@@ -1,10 +1,11 @@
-import { etcdserverpb } from '@etcd-ts/api'
+import { ApiError, etcdserverpb } from '@etcd-ts/api'
 import type { AuthStore } from '@etcd-ts/auth'
 import { type AnswerBudget, type CallContext, Code, type Status, type UnaryCall } from '@etcd-ts/grpc'
 import type { LateRead, MvccStore } from '@etcd-ts/mvcc'
-import type { LongWork, Steps } from '@etcd-ts/platform'
+import type { Clock, LongWork, Steps } from '@etcd-ts/platform'
 import type { SlowApplies } from '../apply/slow-applies.ts'
 import type { Requesters } from '../auth/requesters.ts'
+import type { Counters } from '../metrics/index.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import { statusOf } from './respond.ts'
 import type { ResponseWriter } from './response-writer.ts'
@@ -31,7 +32,9 @@ export interface RangeParts {
   readonly loop: Pick<RaftLoop, 'term'>
   readonly longWork: LongWork
   readonly answerBudget: AnswerBudget
-  readonly slowApplies: Pick<SlowApplies, 'begin' | 'read'>
+  readonly slowApplies: Pick<SlowApplies, 'read'>
+  readonly clock: Clock
+  readonly metrics: Counters
 }
 
 /** @throws ApiError when the caller may not read the range */
@@ -58,29 +61,64 @@ export class RangeAnswers {
   }
 
   /**
+   * Ends a Range call with its response or its error.
+   *
+   * @param arrivedMs monotonic time at which the request arrived; default: now
    * @returns false, without an answer, when that should be done in steps
-   * @throws ApiError `futureRevision`, `compacted`, or when the caller may not read the range
    */
-  answerAtOnce(call: UnaryCall, request: etcdserverpb.RangeRequest): boolean {
-    const { store, loop, longWork, answerBudget } = this.#parts
-    checkRights(call, request, this.#parts)
-    if (!answerBudget.allowsMore(call.reader)) return false
-    const result = store.smallRange(request, longWork.rowsAtOnce)
-    if (result === undefined) return false
-    const writer = this.#writer
-    writer.range(result, loop.term)
-    call.respond(writer.bytes, 0, writer.length)
+  answerAtOnce(call: UnaryCall, request: etcdserverpb.RangeRequest, arrivedMs?: number): boolean {
+    const { store, loop, longWork, answerBudget, clock } = this.#parts
+    const beganMs = clock.monotonicMs()
+    try {
+      checkRights(call, request, this.#parts)
+      if (!answerBudget.allowsMore(call.reader)) return false
+      const result = store.smallRange(request, longWork.rowsAtOnce)
+      if (result === undefined) return false
+      const writer = this.#writer
+      writer.range(result, loop.term)
+      call.respond(writer.bytes, 0, writer.length)
+      this.#count(true, arrivedMs ?? beganMs, beganMs)
+    } catch (error) {
+      this.fail(call, error, arrivedMs ?? beganMs, beganMs)
+    }
     return true
   }
 
   /** @param request is kept until the answer is made */
-  answerInSteps(call: UnaryCall, request: etcdserverpb.RangeRequest): void {
-    this.#answerInSteps(call, request).catch((error: unknown) => call.fail(statusOf(error)))
+  answerInSteps(call: UnaryCall, request: etcdserverpb.RangeRequest, arrivedMs?: number): void {
+    const beganMs = this.#parts.clock.monotonicMs()
+    this.#answerInSteps(call, request, beganMs).then(
+      (isAnswered) => this.#count(isAnswered, arrivedMs ?? beganMs, beganMs),
+      (error: unknown) => this.fail(call, error, arrivedMs ?? beganMs, beganMs),
+    )
   }
 
-  async #answerInSteps(call: UnaryCall, request: etcdserverpb.RangeRequest): Promise<void> {
+  /** Ends a Range call with an error. @param beganMs when its wait for the read index ended, if it has */
+  fail(call: UnaryCall, error: unknown, arrivedMs: number, beganMs?: number): void {
+    const isOfStore =
+      error instanceof ApiError && (error.reason === 'compacted' || error.reason === 'futureRevision')
+    this.#count(false, arrivedMs, isOfStore ? beganMs : undefined)
+    call.fail(statusOf(error))
+  }
+
+  /** @param readMs when the store began to read; undefined if it was not asked */
+  #count(success: boolean, arrivedMs: number, readMs: number | undefined): void {
+    const { clock, metrics } = this.#parts
+    const nowMs = clock.monotonicMs()
+    metrics.requests.ranges.observe(success, nowMs - arrivedMs)
+    if (readMs === undefined) return
+    metrics.mvcc.ranges++
+    metrics.requests.rangeReads.observe(success, nowMs - readMs)
+  }
+
+  /** @returns false if the caller has left, or there was no memory */
+  async #answerInSteps(
+    call: UnaryCall,
+    request: etcdserverpb.RangeRequest,
+    beganMs: number,
+  ): Promise<boolean> {
     const { store, loop, slowApplies } = this.#parts
-    const beganMs = slowApplies.begin()
+    let isAnswered = false
     const isWanted = (): boolean => !call.ended
     const name = Buffer.from(etcdserverpb.RangeRequest.encode(request)).toString('latin1')
     const bytes = await this.#sizes.run(name, () => this.#sizeOf([request]), isWanted)
@@ -92,8 +130,10 @@ export class RangeAnswers {
       checkRights(call, request, this.#parts)
       slowApplies.read(beganMs, request, result)
       this.#writer.range(result, loop.term)
+      isAnswered = true
       await this.#writer.respondTo(call)
     })
+    return isAnswered
   }
 
   /** Whether an answer with these ranges may be made without a reservation. */

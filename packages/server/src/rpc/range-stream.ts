@@ -45,7 +45,7 @@ async function answer(
   parts: RangeStreamParts,
   writer: ResponseWriter,
 ): Promise<void> {
-  const { store, loop, longWork, config } = parts
+  const { store, loop, longWork, config, clock, metrics } = parts
   checkRange(request)
   const refusal = refusalOf(request)
   if (refusal !== undefined) {
@@ -60,7 +60,19 @@ async function answer(
     checkRights(call, request, parts)
     revision ??= store.revision
     const pinned = request.revision > 0n ? request.revision : BigInt(revision)
-    return yield* store.rangeInSteps({ ...request, ...part, revision: pinned }, part.countOnly === true)
+    const beganMs = clock.monotonicMs()
+    let success = false
+    try {
+      const result = yield* store.rangeInSteps(
+        { ...request, ...part, revision: pinned },
+        part.countOnly === true,
+      )
+      success = true
+      return result
+    } finally {
+      metrics.mvcc.ranges++
+      metrics.requests.rangeReads.observe(success, clock.monotonicMs() - beganMs)
+    }
   }
   let { key } = request
   let left = request.limit > 0n ? Number(request.limit) : Infinity

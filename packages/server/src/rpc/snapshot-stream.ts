@@ -1,8 +1,7 @@
 import { createHash } from 'node:crypto'
 import { etcdserverpb } from '@etcd-ts/api'
-import type { Backend } from '@etcd-ts/backend'
 import { Code, type StreamCall } from '@etcd-ts/grpc'
-import type { Clock } from '@etcd-ts/platform'
+import { type ExportParts, measuredExport } from '../metrics/index.ts'
 import { statusOf } from './respond.ts'
 
 /**
@@ -11,18 +10,13 @@ import { statusOf } from './respond.ts'
  */
 const REST_PER_WORK = 9
 
-export interface SnapshotParts {
-  readonly backend: Pick<Backend, 'exportBbolt'>
-  readonly clock: Clock
-}
-
 /**
  * Answers a Snapshot call with the state of this moment: a database file of etcd in pieces, and then its SHA-256. Whoever writes
  * them to a file one after another has what `etcdctl snapshot save` makes.
  *
  * The pieces are made at the pace of the client. Writes continue meanwhile, and are not among them.
  */
-export function answerSnapshot(call: StreamCall, parts: SnapshotParts): void {
+export function answerSnapshot(call: StreamCall, parts: ExportParts): void {
   call.onMessage = () => {
     call.onMessage = undefined
     void send(call, parts).catch((error: unknown) => call.end(statusOf(error)))
@@ -32,11 +26,12 @@ export function answerSnapshot(call: StreamCall, parts: SnapshotParts): void {
   }
 }
 
-async function send(call: StreamCall, { backend, clock }: SnapshotParts): Promise<void> {
+async function send(call: StreamCall, parts: ExportParts): Promise<void> {
+  const { clock } = parts
   let wake = (): void => undefined
   call.onDrain = () => wake()
   call.onCancel = () => wake()
-  const database = await backend.exportBbolt({ givesWay: true, lendsPieces: true })
+  const database = await measuredExport(parts, { givesWay: true, lendsPieces: true })
   try {
     const digest = createHash('sha256')
     let remainingBytes = database.sizeBytes

@@ -5,9 +5,10 @@ import { test } from 'node:test'
 import { raftpb } from '@etcd-ts/api'
 import type { Imported } from '@etcd-ts/backend'
 import { receivedDatabaseName } from '@etcd-ts/data-dir'
-import { systemDisk } from '@etcd-ts/platform'
+import { systemClock, systemDisk } from '@etcd-ts/platform'
 import { MessageType, emptyConfState } from '@etcd-ts/raft'
 import { makeTempDir } from '@etcd-ts/testkit'
+import { Counters } from '../metrics/index.ts'
 import { ReceivedSnapshots } from './received-snapshots.ts'
 
 void test('no further database is stored while a snapshot waits for a slow entry', async (t) => {
@@ -17,6 +18,8 @@ void test('no further database is stored while a snapshot waits for a slow entry
   const inbox = new ReceivedSnapshots({
     snapshotFolder,
     disk: systemDisk,
+    clock: systemClock,
+    metrics: new Counters(false),
     loop,
     importBackend({ source, target }) {
       renameSync(source, target)

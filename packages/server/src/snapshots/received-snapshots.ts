@@ -1,8 +1,9 @@
 import { join } from 'node:path'
 import type { BackendImporter } from '@etcd-ts/backend'
 import { receivedDatabaseName, writeFileFrom } from '@etcd-ts/data-dir'
-import type { Disk } from '@etcd-ts/platform'
+import type { Clock, Disk } from '@etcd-ts/platform'
 import type { Message } from '@etcd-ts/raft'
+import type { Counters } from '../metrics/index.ts'
 import type { SnapshotInbox } from '../peer/transport-options.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 
@@ -10,6 +11,8 @@ export interface ReceivedSnapshotsParts {
   /** The folder of the `.snap` files and the states. */
   readonly snapshotFolder: string
   readonly disk: Disk
+  readonly clock: Clock
+  readonly metrics: Counters
   /** Turns the bbolt file of a snapshot into a data file of the backend. */
   readonly importBackend: BackendImporter
   readonly loop: Pick<RaftLoop, 'appliedIndex' | 'holdsSnapshot' | 'receive'>
@@ -77,12 +80,20 @@ export class ReceivedSnapshots implements SnapshotInbox {
   }
 
   async #store(index: number, database: AsyncIterable<Uint8Array>): Promise<void> {
-    const { snapshotFolder: folder, disk, importBackend } = this.#parts
+    const { snapshotFolder: folder, disk, importBackend, clock, metrics } = this.#parts
     const path = join(folder, receivedDatabaseName(index))
     const draft = join(folder, `tmp.${receivedDatabaseName(index)}`)
+    const beganMs = clock.monotonicMs()
+    let receivedMs = beganMs
+    async function* chunks(): AsyncGenerator<Uint8Array> {
+      yield* database
+      receivedMs = clock.monotonicMs()
+    }
     try {
-      await writeFileFrom(disk, draft, database)
+      await writeFileFrom(disk, draft, chunks())
+      metrics.snap.dbFsyncSeconds.observe((clock.monotonicMs() - receivedMs) / 1000)
       const { consistentIndex } = await importBackend({ source: draft, target: path })
+      metrics.snap.dbSaveSeconds.observe((clock.monotonicMs() - beganMs) / 1000)
       if (consistentIndex === index) return
       disk.unlink(path)
       throw new Error(`the database ends at entry ${consistentIndex}, but its snapshot is of entry ${index}`)

@@ -8,6 +8,7 @@ import type { SnapshotStore, Wal } from '@etcd-ts/wal'
 import type { ServerConfig } from '../config/index.ts'
 import type { Logger } from '../log/index.ts'
 import { encodeV2Snapshot } from '../membership/v2-snapshot.ts'
+import { type Counters, measuredExport } from '../metrics/index.ts'
 import type { SnapshotKeeper } from '../raft/driven-parts.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import type { Tasks } from '../raft/tasks.ts'
@@ -36,6 +37,7 @@ export interface SnapshotsParts extends StateParts {
   readonly tasks: Tasks
   readonly clock: Clock
   readonly logger: Logger
+  readonly metrics: Counters
   /** Index of the newest snapshot, 0 for none. */
   readonly snapshotIndex: number
   readonly config: Pick<ServerConfig, 'snapshotCount' | 'snapshotCatchupEntries'>
@@ -97,15 +99,17 @@ export class Snapshots implements SnapshotKeeper {
 
   /** Writes a snapshot of everything up to an entry, so that the log before it can be cut. */
   async #take({ index, term }: Entry): Promise<void> {
-    const { backend, snapshotStore, wal, log, logger, applier, clock, cluster } = this.#parts
+    const { backend, wal, log, logger, applier, clock, cluster } = this.#parts
     const { confState } = applier
     const { bytesWritten } = wal
     // Raft ignores a received snapshot if the log has caught up meanwhile, and its database stays behind.
     removeReceivedDatabases(this.#parts.disk, this.#parts.snapshotFolder, (other) => other > index)
+    const beganMs = clock.monotonicMs()
     const data = await encodeV2Snapshot(cluster.v2.image(), clock)
+    const encodingMs = clock.monotonicMs() - beganMs
     // The snapshot refers to the backend's state, which must therefore be on the disk first.
     await backend.commit()
-    await snapshotStore.save({ data, metadata: { confState, index, term } })
+    await this.#saveFile({ data, metadata: { confState, index, term } }, encodingMs)
     // The commit index goes with it: the log confirms only snapshots of committed entries.
     wal.append(log.initialState().hardState, [], { index, term, confState })
     await wal.sync()
@@ -117,6 +121,16 @@ export class Snapshots implements SnapshotKeeper {
     if (!this.#mayCutLog()) return
     const compactIndex = index - this.#parts.config.snapshotCatchupEntries
     if (compactIndex >= log.firstIndex()) log.compact(compactIndex)
+  }
+
+  async #saveFile(snapshot: raftpb.SnapshotInit, encodingMs: number): Promise<void> {
+    const { snapshotStore, clock, metrics } = this.#parts
+    const beganMs = clock.monotonicMs()
+    await snapshotStore.save(snapshot)
+    const writingMs = clock.monotonicMs() - beganMs
+    metrics.snap.saveMarshallingSeconds.observe(encodingMs / 1000)
+    metrics.snap.fsyncSeconds.observe(writingMs / 1000)
+    metrics.snap.saveSeconds.observe((encodingMs + writingMs) / 1000)
   }
 
   /** Whether no follower continues behind a state that it has just been sent. */
@@ -150,13 +164,13 @@ export class Snapshots implements SnapshotKeeper {
   }
 
   async #sendState(message: Message): Promise<boolean> {
-    const { applier, backend, cluster, clock, logger, transport } = this.#parts
+    const { applier, cluster, clock, logger, transport } = this.#parts
     const { confState, consistentIndex: index, consistentTerm: term } = applier
     try {
       // Both show the state of this moment, although writing them takes a while.
       const [data, database] = await Promise.all([
         encodeV2Snapshot(cluster.v2.image(), clock),
-        backend.exportBbolt({ lendsPieces: true }),
+        measuredExport(this.#parts, { lendsPieces: true }),
       ])
       const snapshot: Snapshot = { data, metadata: { confState, index, term } }
       return await transport.sendSnapshot({ ...message, snapshot }, database)
@@ -169,18 +183,20 @@ export class Snapshots implements SnapshotKeeper {
   /** Makes the file of a received snapshot durable. */
   async save({ data, metadata }: Snapshot): Promise<void> {
     await this.#taking
-    await this.#parts.snapshotStore.save({ ...(data === undefined ? {} : { data }), metadata })
+    await this.#saveFile({ ...(data === undefined ? {} : { data }), metadata }, 0)
   }
 
   /** Replaces this member's state by that of a received snapshot, which the log holds already. */
   async install(snapshot: Snapshot): Promise<void> {
-    const { snapshotFolder, disk, logger, wal, memberId, loop } = this.#parts
+    const { snapshotFolder, disk, logger, wal, memberId, loop, metrics } = this.#parts
     const { index } = snapshot.metadata
     logger.info('applying snapshot', {
       'current-applied-index': loop.appliedIndex,
       'incoming-leader-snapshot-index': index,
     })
+    metrics.server.snapshotApplyInProgress = true
     await installState(this.#parts, join(snapshotFolder, receivedDatabaseName(index)), snapshot)
+    metrics.server.snapshotApplyInProgress = false
     this.#index = index
     wal.releaseTo(index)
     // Older ones may be left, if Raft has not taken their snapshots.

@@ -1,0 +1,31 @@
+import type { Backend, BboltExport } from '@etcd-ts/backend'
+import type { Clock } from '@etcd-ts/platform'
+import type { Counters } from './counters.ts'
+
+export interface ExportParts {
+  readonly backend: Pick<Backend, 'exportBbolt'>
+  readonly clock: Clock
+  readonly metrics: Counters
+}
+
+/** Does what `Backend.exportBbolt` does. The export counts as an open read transaction, and is timed, until `close` is called. */
+export async function measuredExport(
+  { backend, clock, metrics }: ExportParts,
+  options: Parameters<Backend['exportBbolt']>[0],
+): Promise<BboltExport> {
+  const beganMs = clock.monotonicMs()
+  const database = await backend.exportBbolt(options)
+  let isOpen = true
+  metrics.mvcc.dbOpenReadTransactions++
+  return {
+    sizeBytes: database.sizeBytes,
+    chunks: () => database.chunks(),
+    close() {
+      database.close()
+      if (!isOpen) return
+      isOpen = false
+      metrics.mvcc.dbOpenReadTransactions--
+      metrics.disk.backendSnapshotSeconds.observe((clock.monotonicMs() - beganMs) / 1000)
+    },
+  }
+}
