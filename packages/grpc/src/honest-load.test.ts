@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { MetadataList } from './call/metadata.ts'
 import { ErrorCode, FrameType } from './http2/frames.ts'
 import { RAPID_RESET_MS } from './http2/limits.ts'
 import { data, frame, headers, message, RawPeer, uint32 } from './testing/raw-peer.ts'
@@ -97,4 +98,12 @@ void test('a client may receive thousands of small watch events, and cancel whil
   assert.equal(events, COUNT)
   await client.unary('/test.Test/Echo', request)
   assert.equal(server.sockets.length, 1)
+})
+
+void test('a client may send metadata that is larger than a frame', async (t) => {
+  const server = await startServer({ limits: { ...limits, floodCreditMax: 5 } })
+  t.after(() => server.stop())
+  const metadata = new MetadataList()
+  metadata.add('baggage', '~'.repeat(40_000))
+  await server.client().unary('/test.Test/Echo', request, { metadata })
 })

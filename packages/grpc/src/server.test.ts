@@ -449,10 +449,10 @@ const answers: AnswerRow[] = [
   },
   {
     name: 'a header list beyond the limit',
-    pairs: [...replaced(), ...Array.from({ length: 500 }, (_, i) => [`x-${i}`, 'y'] as [string, string])],
+    pairs: [...replaced(), ...Array.from({ length: 2000 }, () => ['x', 'y'] as [string, string])],
     send: message('hello'),
     status: '8',
-    text: 'request header list larger than max (19176 vs. 16384)',
+    text: 'request header list larger than max (68286 vs. 65536)',
   },
 ]
 

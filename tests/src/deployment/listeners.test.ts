@@ -75,7 +75,15 @@ void test('every wildcard address serves IPv4 and IPv6, even with bindv6only', {
   const [member] = await Promise.all([
     start(host, ...flags, '--audit-file=audit.log', '--enable-v2'),
     start(host, 'gateway', 'start', '--listen-addr=0.0.0.0:23790', '--endpoints=http://[fe80::1%25lo]:2379'),
-    start(host, 'grpc-proxy', 'start', '--listen-addr=0.0.0.0:23791', '--metrics-addr=http://:23792'),
+    start(
+      host,
+      'grpc-proxy',
+      'start',
+      '--listen-addr=0.0.0.0:23791',
+      '--metrics-addr=http://:23792',
+      '--dial-keepalive-time=30s',
+      '--permit-without-stream',
+    ),
   ])
   const ports = [2379, 2380, 2381, 2382, 4001, 23790, 23791, 23792]
   const places = ports.map((port) => `${port}/${port === 2380 ? 'version' : 'health'}`)
@@ -91,6 +99,22 @@ void test('every wildcard address serves IPv4 and IPv6, even with bindv6only', {
     assert.match(audited, /"127\.0\.0\.1"/)
     await host.run('curl', 'http://127.0.0.1:4002')
     assert.match(await member.log.waitFor(/rejected connection/, WAIT), /"127\.0\.0\.1:\d+"/)
+  })
+
+  await t.test('a new member reaches a link-local peer URL by its zone', async () => {
+    const cluster = 'default=http://[fe80::1%25lo]:2380,new=http://localhost:22380'
+    const { stderr } = await host.run(
+      'etcd',
+      '--name=new',
+      `--initial-cluster=${cluster}`,
+      '--initial-cluster-state=existing',
+      '--listen-peer-urls=http://localhost:22380',
+      '--initial-advertise-peer-urls=http://localhost:22380',
+      '--listen-client-urls=http://localhost:0',
+      '--advertise-client-urls=http://localhost:0',
+    )
+    // It has fetched the list of members, which does not have it.
+    assert.match(stderr, /member count is unequal/)
   })
 
   await t.test('etcdctl reaches a link-local address by its zone', async () => {

@@ -269,11 +269,12 @@ export abstract class FramedConnection<S extends Stream = Stream> extends Connec
 
   #onContinuation(buffer: Buffer, start: number, end: number, flags: number): void {
     const headers = this.#headers
-    if (!this.charge(FloodCost.continuation)) return
+    const isLast = (flags & Flag.EndHeaders) !== 0
+    if (!isLast && end - start < FRAME_PAYLOAD_MAX && !this.charge(FloodCost.continuation)) return
     if (!headers.admits(end - start))
       return this.fail(ErrorCode.EnhanceYourCalm, 'header block too large or in too many frames')
     headers.append(buffer, start, end)
-    if ((flags & Flag.EndHeaders) === 0) return
+    if (!isLast) return
     const { streamId, length, endStream, selfDependent } = headers
     this.#onBlock(streamId, headers.finish(), 0, length, endStream, selfDependent)
   }

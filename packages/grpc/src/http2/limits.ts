@@ -69,7 +69,7 @@ export interface Limits {
 
 export const defaultLimits: Limits = {
   handshakeTimeoutMs: 10_000,
-  headerListBytesMax: 16 * 1024,
+  headerListBytesMax: 64 * 1024,
   headerBlockBytesMax: 256 * 1024,
   continuationsMax: 32,
   streamsMax: 100_000,
@@ -99,7 +99,6 @@ export const defaultLimits: Limits = {
  */
 export const clientLimits: Limits = {
   ...defaultLimits,
-  headerListBytesMax: 64 * 1024,
   streamWindowBytes: 4 * 1024 * 1024,
   connectionWindowBytes: 16 * 1024 * 1024,
   assemblyBytesMax: Infinity,
@@ -114,6 +113,7 @@ export const FloodCost = {
   ping: 5,
   emptyData: 10,
   tinyData: 1,
+  /** One that is neither full nor the last of its block. */
   continuation: 10,
   closedStreamFrame: 5,
   /** A stream that was reset for an error of the peer. */
