@@ -10,6 +10,7 @@ import { join } from 'node:path'
 import { Client } from '@etcd-ts/client'
 import { ClientLink, type Scope, SeededRandom, eventually, freeAfter, trace } from '@etcd-ts/testkit'
 import { keepBackups } from '../backups/keep-backups.ts'
+import { run } from '../main.ts'
 import { BackupReader, type Restored } from './backup-reader.ts'
 import { MemoryIo } from './memory-io.ts'
 import { EMPTY, type State, type Write, Writes, difference, stateOf } from './store-model.ts'
@@ -26,6 +27,8 @@ const REVISIONS_PER_EPOCH = 6
 const UNKNOWN_TTL = 3600n
 /** What the pages of a new file may take beyond those of the cluster. */
 const SIZE_SLACK_BYTES = 64 * 1024
+/** The two formats fill their pages differently. */
+const DEFRAGMENTED_RATIO_MAX = 1.25
 const NEW_HISTORY = /a new history starts/
 const GAP = /compacted before they could be saved/
 
@@ -66,6 +69,8 @@ class BackupRun {
   #link!: ClientLink
   #keeper: { stop(): Promise<void>; failure?: Error } | undefined
   #sizeBytesMax = 0
+  /** Of a database without keys, which depends on the page size of the system. */
+  #emptyBytes = 0
 
   constructor(scope: Scope, seed: number) {
     this.#random = new SeededRandom(seed)
@@ -97,6 +102,7 @@ class BackupRun {
     this.#peerUrl = await bench.url()
     this.#restoreFlags = await bench.restoreFlags(this.#peerUrl)
     await this.#startMember(bench.path('data'))
+    this.#emptyBytes = await this.#noteSize()
     this.#link = await ClientLink.start(bench.scope, Number(new URL(this.#clientUrl).port))
     freeAfter(bench.scope, () => this.#keeper?.stop())
     this.#epochs.push({ states: [EMPTY], compactions: [0], history: 0, isSaved: false })
@@ -123,7 +129,7 @@ class BackupRun {
           'the backup reports a new history, but the cluster was not restored',
         )
         epoch.isSaved = !GAP.test(log)
-        const mayHaveGap = epoch.compactions.at(-1)! >= epoch.states[0]!.revision
+        const mayHaveGap = epoch.compactions.at(-1)! > epoch.states[0]!.revision
         assert.ok(epoch.isSaved || mayHaveGap, 'the backup reports a gap, but no change was compacted')
       }
     }
@@ -145,8 +151,12 @@ class BackupRun {
         [1, 'large'],
         [weight, 'compact'],
         [weight, 'churn'],
+        [weight, 'cleanUp'],
+        [1, 'defragment'],
       ] as const)
       if (kind === 'compact') await this.#compact(random.between(1, this.#state.revision))
+      else if (kind === 'defragment') await this.#defragment()
+      else if (kind === 'cleanUp') await this.#cleanUp()
       else if (kind !== 'churn') await this.#write(this.#writes[kind](this.#state))
       else {
         for (let round = 0; round < 12; round++) {
@@ -159,8 +169,59 @@ class BackupRun {
 
   async #write(write: Write): Promise<void> {
     trace?.(`${write.name}: revision ${write.after.revision}`)
-    await write.send(this.#member.client)
+    if (write.operations?.length === 1 && this.#random.chance(0.3)) await this.#type(write.operations)
+    else await write.send(this.#member.client)
     this.#note(write.after, this.#epoch.compactions.at(-1)!)
+  }
+
+  /** Makes a write with `etcdctl txn`, with each word quoted in any way that it allows. */
+  async #type(operations: readonly (readonly string[])[]): Promise<void> {
+    const quoted = (word: string): string =>
+      this.#random.pick([
+        JSON.stringify(word),
+        ...(word.includes("'") ? [] : [`'${word}'`]),
+        ...(/[ '"]/.test(word) ? [] : [word]),
+      ])
+    const lines = operations.map((words) => words.map(quoted).join(' '))
+    const io = new MemoryIo({}, `\n${lines.join('\n')}\n\n\n`)
+    const flags = [
+      `--endpoints=${this.#member.endpoint}`,
+      `--command-timeout=${WAIT_MS}ms`,
+      `--dial-timeout=${WAIT_MS}ms`,
+    ]
+    assert.equal(
+      await run([...flags, 'txn'], io),
+      0,
+      `etcdctl txn fails for ${lines.join('; ')}: ${io.stderr}`,
+    )
+  }
+
+  /** The database grows, and an operator makes room as the manual says. */
+  async #cleanUp(): Promise<void> {
+    await this.#write(this.#writes.rows(this.#state))
+    await this.#write(this.#writes.thinOut(this.#state))
+    await this.#compact(this.#state.revision)
+    await this.#defragment()
+  }
+
+  /** Whatever has happened before, the database is then hardly larger than its rows, which a snapshot has without gaps. */
+  async #defragment(): Promise<void> {
+    const { client, endpoint } = this.#member
+    await this.#noteSize()
+    await client.maintenance.defragment(endpoint)
+    const sizeBytes = await this.#noteSize()
+    let rowBytes = 0
+    for await (const { length } of client.maintenance.snapshot(endpoint)) rowBytes += length
+    const text = `defragmented to ${sizeBytes} bytes; a snapshot has ${rowBytes}`
+    trace?.(text)
+    assert.ok(sizeBytes <= DEFRAGMENTED_RATIO_MAX * rowBytes + this.#emptyBytes + SIZE_SLACK_BYTES, text)
+  }
+
+  /** @returns the size of the member's database */
+  async #noteSize(): Promise<number> {
+    const { dbSize } = await this.#member.client.maintenance.status(this.#member.endpoint)
+    this.#sizeBytesMax = Math.max(this.#sizeBytesMax, dbSize)
+    return dbSize
   }
 
   async #compact(revision: number): Promise<void> {
@@ -271,8 +332,7 @@ class BackupRun {
       this.#state.revision,
       `status reports revision ${revision} of ${this.#state.revision}`,
     )
-    const { dbSize } = await this.#member.client.maintenance.status(this.#member.endpoint)
-    this.#sizeBytesMax = Math.max(this.#sizeBytesMax, dbSize)
+    await this.#noteSize()
     const { states, compactions, history } = epoch
     this.#epochs.push({
       states: states.slice(-1),

@@ -31,6 +31,8 @@ export const EMPTY: State = { revision: 1, keys: new Map(), leases: new Map() }
 export interface Write {
   readonly name: string
   readonly after: State
+  /** The words of each operation for `etcdctl txn`, if that can make the request. */
+  readonly operations?: readonly (readonly string[])[]
   send(client: Client): Promise<unknown>
 }
 
@@ -91,9 +93,9 @@ export class Writes {
     const random = this.#random
     const leases = [...state.leases.keys()]
     const lease = this.#someLease(state)
-    const key = `k/${random.below(6)}`
+    const key = `k/${random.pick(['0', '1', '2', '0 1', '"2"', '3'])}`
     return random.weighted<() => Write>([
-      [6, () => put(state, [key], `v${random.below(3)}`, lease)],
+      [6, () => put(state, [key], random.pick(['v', 'v 1', "v'2"]), lease)],
       [1, () => put(state, [key, `t/${random.below(3)}`], 'txn', lease)],
       [2, () => remove(state, key)],
       [2, () => this.#grant(state)],
@@ -111,6 +113,26 @@ export class Writes {
     return first.lease !== 0n && this.#random.chance(0.5)
       ? revoke(state, first.lease)
       : remove(state, 'many/')
+  }
+
+  /** Writes keys that fill many pages of the database. */
+  rows(state: State): Write {
+    const keys = Array.from({ length: 600 }, (_, i) => `rows/${i}`)
+    return put(state, keys, 'row'.padEnd(this.#random.between(500, 900), '.'), 0n)
+  }
+
+  /** Deletes most keys, chosen at random. */
+  thinOut(state: State): Write {
+    const share = this.#random.pick([0.6, 0.7, 0.9])
+    const names = new Set([...state.keys.keys()].filter(() => this.#random.chance(share)))
+    const success = [...names].map((name) => ({
+      request: { case: 'requestDeleteRange' as const, value: { key: Buffer.from(name) } },
+    }))
+    return {
+      name: `delete ${names.size} keys`,
+      after: without(state, (name) => names.has(name)),
+      send: (client) => client.kv.txn({ success }),
+    }
   }
 
   /** Makes the history much larger than the keys. */
@@ -148,6 +170,7 @@ function put(state: State, names: readonly string[], text: string, lease: bigint
   return {
     name: `put ${names.length} from ${names[0]} with lease ${lease}`,
     after: { ...state, revision, keys },
+    operations: names.map((name) => ['put', `--lease=${lease.toString(16)}`, name, text]),
     send: (client) => client.kv.txn({ success }),
   }
 }
@@ -162,6 +185,7 @@ function remove(state: State, prefix: string): Write {
   return {
     name: `delete ${prefix}`,
     after: without(state, (name) => name.startsWith(prefix)),
+    operations: [['del', prefix, '--prefix']],
     send: (client) => client.kv.deleteRange({ key, rangeEnd: prefixEnd(key) }),
   }
 }
