@@ -3,7 +3,9 @@ import { createRequire } from 'node:module'
 import { setup } from './setup.mjs'
 
 await setup()
-const { runServer } = createRequire(import.meta.url)('../bin/program.js').loadMain('server')
+const require = createRequire(import.meta.url)
+require('../bin/process-name.js').nameProcess('etcd')
+const { runServer } = require('../bin/program.js').loadMain('server')
 await runServer(process.argv.slice(2), process.env, {
   onReady(addresses, consoleUrl) {
     process.stdout.write(

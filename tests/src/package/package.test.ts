@@ -94,6 +94,7 @@ void test('the packages hold what they need and nothing else', () => {
       'bin/etcdctl',
       'bin/etcdutl',
       'bin/package.json',
+      'bin/process-name.js',
       'bin/program.js',
       'bin/system.js',
       'dist/THIRD-PARTY-NOTICES.txt',
