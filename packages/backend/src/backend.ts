@@ -161,6 +161,11 @@ export interface Backend extends RowReader {
    * @param limit a rough estimate will do if it is below this, and takes less time
    */
   sizeProjected(limit?: number): number
+  /**
+   * Returns the `size` up to which the backend should get new data, given the address space of the process. Some way beyond it,
+   * commits fail. A defragmentation or an installation may change it.
+   */
+  capacity(): number
   /** Returns how many written bytes are not durable yet. */
   pendingBytes(): number
   /** Resolves when `pendingBytes` is within the limit that the backend was opened with. */

@@ -278,6 +278,10 @@ export class BufferedBackend implements Backend {
     return size + Math.max(0, needed - free)
   }
 
+  capacity(): number {
+    return this.#store.capacity?.() ?? Infinity
+  }
+
   pendingBytes(): number {
     return this.#waitingBytes + this.#current.bytes
   }

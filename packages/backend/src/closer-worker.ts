@@ -3,11 +3,11 @@
  */
 import { once } from 'node:events'
 import { parentPort } from 'node:worker_threads'
-import { LmdbFile } from './lmdb-open.ts'
+import { LmdbFile, SHARED_MAP } from './lmdb-open.ts'
 import { lmdbTask, outsideLmdb } from './lmdb-thread.ts'
 
 const port = parentPort!
-const file = new LmdbFile(lmdbTask<string>(), { readOnly: true })
+const file = new LmdbFile(lmdbTask<string>(), { readOnly: true, mapBytes: SHARED_MAP })
 // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a thread, not a window
 port.postMessage('open')
 void outsideLmdb(once(port, 'message'))

@@ -4,6 +4,7 @@
  * - `foreignFile`: the file has another format, or another version of it
  * - `damagedFile`: the file has the right format, but is incomplete or contradicts itself
  * - `openFailed`: the data file could not be opened for another reason, which is the `cause`
+ * - `noAddressSpace`: the process has too little address space to map the data file
  * - `keyTooLong`, `emptyKey`: a backend does not accept a row with this key
  * - `writeFailed`: a commit failed; no later write will ever be durable, and the member has to stop
  * - `transferFailed`: an export or import failed for another reason, which is the `cause`
@@ -15,6 +16,7 @@ export type BackendErrorReason =
   | 'foreignFile'
   | 'damagedFile'
   | 'openFailed'
+  | 'noAddressSpace'
   | 'keyTooLong'
   | 'emptyKey'
   | 'writeFailed'

@@ -20,6 +20,7 @@ import {
   closeSync,
   existsSync,
   fstatSync,
+  fsync,
   fsyncSync,
   openSync,
   readSync,
@@ -28,9 +29,8 @@ import {
   statfsSync,
   writeFileSync,
 } from 'node:fs'
-// oxlint-disable-next-line no-restricted-imports -- as above
-import { open } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
+import { promisify } from 'node:util'
 import { errorCode } from '@etcd-ts/platform'
 import { BackendError } from './error.ts'
 
@@ -38,17 +38,10 @@ const BBOLT_MAGIC = 0xed0cdaed
 const BBOLT_MAGIC_AT = 16
 const LMDB_MAGIC = 0xbeefc0de
 const LMDB_VERSION = 2
-const HEAD_KIND = 8
-/** MDB_NOSUBDIR, and MDB_INTEGERKEY for the table of free pages. */
-const FILE_FLAGS = 0x4008
-const KIND_AT = 18
 const MAGIC_AT = 24
 const VERSION_AT = 28
 const PAGE_SIZE_AT = 48
-const FLAGS_AT = 52
-const FREE_ROOT_AT = 88
 const ROOT_AT = 136
-const LAST_PAGE_AT = 144
 const TRANSACTION_AT = 152
 const HEAD_BYTES = 160
 const NO_PAGE = 0xffff_ffff_ffff_ffffn
@@ -57,6 +50,8 @@ const PAGE_BYTES_MAX = 65_536
 /** Somewhat more than LMDB would make it. */
 const LOCK_BYTES = 16_384
 export const FILE_MODE = 0o600
+/** Rows take less than this many times their length in pages. */
+export const PAGE_OVERHEAD_MAX = 3
 
 /** Returns the path of LMDB's lock file for the data file at `path`. */
 export function lockFileOf(path: string): string {
@@ -81,31 +76,7 @@ export function reserveLockFile(path: string): void {
 }
 
 /**
- * Creates a data file without rows. LMDB would write the same two pages, but the library ends the process if the disk has no room
- * for them.
- *
- * @throws a file system error
- */
-export function createDataFile(path: string, pageSize: number): void {
-  const heads = Buffer.alloc(2 * pageSize)
-  for (const page of [0, 1]) {
-    const head = heads.subarray(page * pageSize)
-    head.writeBigUInt64LE(BigInt(page))
-    head.writeUInt16LE(HEAD_KIND, KIND_AT)
-    head.writeUInt32LE(LMDB_MAGIC, MAGIC_AT)
-    head.writeUInt32LE(LMDB_VERSION, VERSION_AT)
-    head.writeUInt32LE(pageSize, PAGE_SIZE_AT)
-    head.writeUInt16LE(FILE_FLAGS, FLAGS_AT)
-    head.writeBigUInt64LE(NO_PAGE, FREE_ROOT_AT)
-    head.writeBigUInt64LE(NO_PAGE, ROOT_AT)
-    head.writeBigUInt64LE(1n, LAST_PAGE_AT)
-  }
-  writeFileSync(path, heads, { flag: 'wx', mode: FILE_MODE })
-}
-
-/**
- * Checks that the data file at `path` can grow by `bytes`. A copy that filled the disk would stop the member beside it, and the
- * library damages its own memory when it describes a failed write.
+ * Checks that the data file at `path` can grow by `bytes`. A copy that filled the disk would stop the member beside it.
  *
  * @throws an error with the code `ENOSPC`
  */
@@ -207,11 +178,12 @@ export function checkDataFile(path: string): void {
 
 /** Makes the content of a file, or the names in a folder, durable. */
 export async function syncPath(path: string): Promise<void> {
-  const handle = await open(path, 'r')
+  // Not with a FileHandle: Yarn's Plug'n'Play replaces that class with one that cannot sync.
+  const file = openSync(path, 'r')
   try {
-    await handle.sync()
+    await promisify(fsync)(file)
   } finally {
-    await handle.close()
+    closeSync(file)
   }
 }
 

@@ -7,16 +7,13 @@ import { lockFileOf, syncPath } from './lmdb-file.ts'
 import { rewriteRows } from './rewrite-thread.ts'
 import type { ImportOptions, Imported } from './bbolt/import.ts'
 
-/** The page size of the operating system, which LMDB gives a new file. */
-const PAGE_BYTES = process.platform === 'darwin' && process.arch === 'arm64' ? 16_384 : 4096
-
 /** Imports a bbolt file into an LMDB file, on a thread of its own. See `BackendImporter`. */
 export async function importBbolt(options: ImportOptions): Promise<Imported> {
   const { source, target } = options
   const temporary = join(dirname(target), `tmp.import.${basename(target)}`)
   removeFile(temporary)
   try {
-    const task = { source, format: 'bbolt', target: temporary, pageSize: PAGE_BYTES } as const
+    const task = { source, format: 'bbolt', target: temporary } as const
     const imported = await rewriteRows(task, options)
     rmSync(lockFileOf(temporary), { force: true })
     renameSync(temporary, target)

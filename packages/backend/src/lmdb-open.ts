@@ -4,12 +4,11 @@ import type { CloserThread } from './closer-thread.ts'
 import { type Bucket, bucketIndex, bucketNames } from './buckets.ts'
 import { leafDensity } from './lmdb-density.ts'
 import { FILE_MODE, reserveLockFile } from './lmdb-file.ts'
+import { noAddressSpace } from './lmdb-map.ts'
 import { PagedRows } from './lmdb-rows.ts'
 import { type Table, keyEncoder } from './lmdb-writing.ts'
 import type { StoreReader, StoreSnapshot } from './row-store.ts'
 
-/** Address space for the file. It cannot grow while the file is open, and costs nothing until the file needs it. */
-const MAP_BYTES = 2 ** 40
 /** Number of pages that describe the file itself. */
 const META_PAGES = 2
 
@@ -27,7 +26,6 @@ const encoder = {
 
 const rootOptions = {
   noSubdir: true,
-  mapSize: MAP_BYTES,
   maxDbs: bucketNames.length + 1,
   // Without it a commit's promise means that it is durable, and a start after a crash finds the newest durable commit.
   overlappingSync: false,
@@ -62,7 +60,12 @@ function pagesOf(stats: Stats): number {
   return stats.treeBranchPageCount + stats.treeLeafPageCount + stats.overflowPages
 }
 
+/** For a file that another thread of this process has open. LMDB then uses that thread's map. */
+export const SHARED_MAP = 0
+
 export interface LmdbFileOptions {
+  /** A result of `chooseMapBytes`, or SHARED_MAP. */
+  readonly mapBytes: number
   /** Commits do not wait for the disk. */
   readonly noSync?: boolean
   /** The file must exist, and can only be read. */
@@ -73,6 +76,7 @@ export interface LmdbFileOptions {
 export class LmdbFile implements StoreReader {
   readonly root: RootDatabase<Uint8Array, Uint8Array>
   readonly tables: readonly Table[]
+  readonly mapBytes: number
   /** Where the file is. Who renames it sets the new path. */
   path: string
   /** How many snapshots still read from it. */
@@ -81,10 +85,11 @@ export class LmdbFile implements StoreReader {
   #closer: CloserThread | undefined
 
   /** @param options with `noSync` the caller has to sync the file */
-  constructor(path: string, options: LmdbFileOptions = {}) {
+  constructor(path: string, { mapBytes, ...options }: LmdbFileOptions) {
     this.path = path
+    this.mapBytes = mapBytes
     reserveLockFile(path)
-    this.root = open<Uint8Array, Uint8Array>(path, { ...rootOptions, ...options })
+    this.root = open<Uint8Array, Uint8Array>(path, { ...rootOptions, ...options, mapSize: mapBytes })
     this.tables = bucketNames.map((name) => this.root.openDB<Uint8Array, Uint8Array>(name, tableOptions))
   }
 
@@ -136,8 +141,9 @@ export class LmdbFile implements StoreReader {
     }
   }
 
-  pageSize(): number {
-    return (this.root.getStats() as FileStats).pageSize
+  /** @throws BackendError `noAddressSpace` if the map does not hold a file of `sizeBytes` */
+  checkFits(sizeBytes: number): void {
+    if (sizeBytes >= this.mapBytes) throw noAddressSpace(this.path, sizeBytes + 1 - this.mapBytes)
   }
 
   size(): number {

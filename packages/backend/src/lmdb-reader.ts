@@ -5,6 +5,7 @@ import { join, resolve } from 'node:path'
 import type { RowReader } from './backend.ts'
 import { BackendError } from './error.ts'
 import { checkDataFile, lockFileOf } from './lmdb-file.ts'
+import { chooseMapBytes } from './lmdb-map.ts'
 import { LmdbFile } from './lmdb-open.ts'
 import { readerOf } from './reading.ts'
 import { withoutUnfinished } from './unfinished-change.ts'
@@ -23,12 +24,14 @@ export interface DataFileOptions {
 /**
  * Opens the data file at `path`, and leaves it and its folder as they are.
  *
- * @throws BackendError `bboltFile`, `foreignFile`, `damagedFile`, `openFailed`
+ * @throws BackendError `bboltFile`, `foreignFile`, `damagedFile`, `noAddressSpace`, `openFailed`
  */
 export function openDataFile(path: string, { isUnused = false }: DataFileOptions = {}): DataFile {
   checkDataFile(path)
+  const fileBytes = statSync(path).size
   // LMDB would crash, because it cannot write the pages that a new file begins with.
-  if (statSync(path).size === 0) throw new BackendError('damagedFile', `${path} is empty`)
+  if (fileBytes === 0) throw new BackendError('damagedFile', `${path} is empty`)
+  const mapBytes = chooseMapBytes(path, { fileBytes, wantedBytes: 0, leavesRoomForCopy: false })
   // LMDB writes a lock file beside the name by which it knows the file.
   const folder = isUnused ? mkdtempSync(join(tmpdir(), 'etcd-ts-')) : undefined
   const name = folder === undefined ? path : join(folder, 'db')
@@ -40,7 +43,7 @@ export function openDataFile(path: string, { isUnused = false }: DataFileOptions
   }
   let file: LmdbFile
   try {
-    file = new LmdbFile(name, { readOnly: true })
+    file = new LmdbFile(name, { readOnly: true, mapBytes })
   } catch (cause) {
     removeTraces()
     throw new BackendError('openFailed', `cannot open ${path}: ${String(cause)}`, { cause })

@@ -1,5 +1,5 @@
 // oxlint-disable-next-line no-restricted-imports -- LMDB does its own I/O, past any Disk that could be given to it
-import { existsSync, renameSync, rmSync } from 'node:fs'
+import { existsSync, renameSync, rmSync, statSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { messageOf } from '@etcd-ts/platform'
 import type { DefragmentStep, ExportOptions, RowCursor, RowVisitor } from './backend.ts'
@@ -7,9 +7,11 @@ import type { Bucket } from './buckets.ts'
 import { CloserThread } from './closer-thread.ts'
 import { ExportThread } from './bbolt/export-thread.ts'
 import { BackendError } from './error.ts'
+import { capacityOf, chooseMapBytes } from './lmdb-map.ts'
 import { LmdbFile } from './lmdb-open.ts'
 import { RowWriter } from './lmdb-writing.ts'
 import {
+  PAGE_OVERHEAD_MAX,
   checkDataFile,
   lockFileOf,
   removeStrayLocks,
@@ -22,6 +24,18 @@ import { rewriteRows } from './rewrite-thread.ts'
 import type { RowBatch } from './row-batch.ts'
 import type { PinnedExport, RowStore, StoreReplacement, StoreSnapshot } from './row-store.ts'
 
+/** About the most that the pages of one row take beside its own bytes. */
+const PAGE_BYTES_PER_ROW = 8 * 1024
+/** For the roots and the list of free pages. */
+const COMMIT_BYTES = 4 * 1024 * 1024
+
+export interface LmdbStoreOptions {
+  /** False for data that need not survive a loss of power: commits do not wait for the disk. Default: true */
+  readonly isSynced?: boolean
+  /** The size that the file should be able to reach if address space is short. Default: as much as possible */
+  readonly quotaBytes?: number
+}
+
 /**
  * Keeps the rows of a backend in an LMDB file, with a table for each bucket.
  *
@@ -31,6 +45,7 @@ import type { PinnedExport, RowStore, StoreReplacement, StoreSnapshot } from './
 export class LmdbStore implements RowStore {
   readonly #path: string
   readonly #isSynced: boolean
+  readonly #quotaBytes: number
   #file: LmdbFile
   /** Sizes of the file since the last commit, once somebody has asked for them. */
   #size: number | undefined
@@ -40,13 +55,39 @@ export class LmdbStore implements RowStore {
   readonly #exports = new Set<ExportThread>()
 
   /** @throws BackendError when there is a file at `path` that cannot be opened */
-  constructor(path: string, isSynced = true) {
+  constructor(path: string, { isSynced = true, quotaBytes = Infinity }: LmdbStoreOptions = {}) {
     this.#path = path
     this.#isSynced = isSynced
-    this.#file = openFile(path, isSynced, () => {
+    this.#quotaBytes = quotaBytes
+    this.#file = this.#open(path, () => {
       removeTemporaryFiles(path)
       removeStrayLocks(path)
     })
+  }
+
+  /** @throws BackendError */
+  #open(path: string, prepare: () => void = () => undefined): LmdbFile {
+    try {
+      prepare()
+      checkDataFile(path)
+      const file = this.#map(path)
+      if (file.seedFreeList() && this.#isSynced) syncPathNow(path)
+      return file
+    } catch (cause) {
+      if (cause instanceof BackendError) throw cause
+      const reason = isDamage(cause) ? 'damagedFile' : 'openFailed'
+      throw new BackendError(reason, `cannot open ${path}: ${String(cause)}`, { cause })
+    }
+  }
+
+  /** Opens the store's own file, or one that will replace it. */
+  #map(path: string): LmdbFile {
+    const mapBytes = chooseMapBytes(path, {
+      fileBytes: statSync(path, { throwIfNoEntry: false })?.size ?? 0,
+      wantedBytes: this.#quotaBytes,
+      leavesRoomForCopy: path === this.#path,
+    })
+    return new LmdbFile(path, { noSync: !this.#isSynced, mapBytes })
   }
 
   peek(bucket: Bucket, key: Uint8Array): Uint8Array | undefined {
@@ -66,6 +107,7 @@ export class LmdbStore implements RowStore {
   }
 
   async commit(batch: RowBatch): Promise<void> {
+    this.#file.checkFits(sizeAfter(batch, this.size()))
     const { tables } = this.#file
     // The library puts all writes of a turn into one transaction, and returns the same promise for all of them.
     let done: Promise<boolean> | undefined
@@ -85,6 +127,10 @@ export class LmdbStore implements RowStore {
 
   size(): number {
     return (this.#size ??= this.#file.size())
+  }
+
+  capacity(): number {
+    return capacityOf(this.#file.mapBytes)
   }
 
   sizeInUse(): number {
@@ -111,12 +157,11 @@ export class LmdbStore implements RowStore {
     let closer: CloserThread | undefined
     try {
       removeTemporaryFiles(this.#path)
-      const pageSize = this.#file.pageSize()
-      await rewriteRows({ source: this.#path, format: 'lmdb', target: temporary, pageSize })
+      await rewriteRows({ source: this.#path, format: 'lmdb', target: temporary })
       onStep('copied')
       await syncPath(temporary)
       onStep('synced')
-      next = new LmdbFile(temporary, { noSync: !this.#isSynced })
+      next = this.#map(temporary)
       if (next.rowCount() !== this.#file.rowCount())
         throw new BackendError('damagedFile', `${this.#path} is damaged: its pages do not hold all its rows`)
       onStep('opened')
@@ -143,7 +188,7 @@ export class LmdbStore implements RowStore {
 
   openReplacement(path: string): LmdbReplacement {
     if (!existsSync(path)) throw new BackendError('openFailed', `the data file ${path} does not exist`)
-    return new LmdbReplacement(path, openFile(path, this.#isSynced))
+    return new LmdbReplacement(path, this.#open(path))
   }
 
   async install(replacement: LmdbReplacement, swapped: () => void): Promise<void> {
@@ -225,19 +270,11 @@ class LmdbReplacement implements StoreReplacement {
   }
 }
 
-/** @throws BackendError */
-function openFile(path: string, isSynced: boolean, prepare: () => void = () => undefined): LmdbFile {
-  try {
-    prepare()
-    checkDataFile(path)
-    const file = new LmdbFile(path, { noSync: !isSynced })
-    if (file.seedFreeList() && isSynced) syncPathNow(path)
-    return file
-  } catch (cause) {
-    if (cause instanceof BackendError) throw cause
-    const reason = isDamage(cause) ? 'damagedFile' : 'openFailed'
-    throw new BackendError(reason, `cannot open ${path}: ${String(cause)}`, { cause })
-  }
+/** Estimates from above the size of a file after a commit, which adds the rows and copies each page that it changes. */
+function sizeAfter({ count, bytes }: RowBatch, sizeBytes: number): number {
+  const pageBytes = count * PAGE_BYTES_PER_ROW
+  const addedBytes = Math.min(PAGE_OVERHEAD_MAX * bytes, bytes + pageBytes)
+  return sizeBytes + addedBytes + Math.min(pageBytes, sizeBytes) + COMMIT_BYTES
 }
 
 /** Whether LMDB says that the file contradicts itself: MDB_PAGE_NOTFOUND to MDB_INVALID. */

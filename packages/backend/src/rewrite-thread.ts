@@ -9,8 +9,6 @@ export interface RewriteTask {
   readonly format: 'bbolt' | 'lmdb'
   /** Must not exist yet. */
   readonly target: string
-  /** Of the target, in bytes. */
-  readonly pageSize: number
 }
 
 /** Sent by the thread. */

@@ -10,7 +10,8 @@ import { toSent } from './bbolt/messages.ts'
 import type { BboltRow } from './bbolt/reader.ts'
 import { type Bucket, bucketIndex, bucketNames } from './buckets.ts'
 import { BackendError } from './error.ts'
-import { checkRoom, createDataFile } from './lmdb-file.ts'
+import { PAGE_OVERHEAD_MAX, checkRoom } from './lmdb-file.ts'
+import { chooseMapBytes } from './lmdb-map.ts'
 import { LmdbFile } from './lmdb-open.ts'
 import { PagedRows } from './lmdb-rows.ts'
 import { lmdbTask, outsideLmdb } from './lmdb-thread.ts'
@@ -19,8 +20,6 @@ import type { RewriteMessage, RewriteTask } from './rewrite-thread.ts'
 /** A transaction ends, and is synced, when it has this many rows or bytes: whoever else syncs on that disk waits for it. */
 const TRANSACTION_ROWS_MAX = 20_000
 const TRANSACTION_BYTES_MAX = 4 * 1024 * 1024
-/** Rows take less than this many times their length in pages. */
-const PAGE_OVERHEAD_MAX = 3
 /** Stays free on the disk. */
 const SPARE_BYTES = 1024 * 1024
 
@@ -28,7 +27,7 @@ const SPARE_BYTES = 1024 * 1024
 type Rows = Generator<readonly [Bucket, BboltRow]>
 
 const port = parentPort!
-const { source, format, target, pageSize } = lmdbTask<RewriteTask>()
+const { source, format, target } = lmdbTask<RewriteTask>()
 let isStopped = false
 port.once('message', () => (isStopped = true))
 
@@ -63,14 +62,16 @@ function* dataFileRows(): Rows {
 
 async function write(all: Rows, sourceBytes: number): Promise<void> {
   checkRoom(target, SPARE_BYTES)
-  createDataFile(target, pageSize)
-  const file = new LmdbFile(target, { noSync: true })
+  const wantedBytes = format === 'lmdb' ? sourceBytes : PAGE_OVERHEAD_MAX * sourceBytes
+  const mapBytes = chooseMapBytes(target, { fileBytes: 0, wantedBytes, leavesRoomForCopy: false })
+  const file = new LmdbFile(target, { noSync: true, mapBytes })
   const progress = { rows: 0, bytes: 0, sourceBytes }
   /** @returns whether there may be more rows */
   const appendSome = (): boolean => {
     let rows = 0
     let bytes = 0
     let hasMore = true
+    const sizeBytes = file.size()
     while (rows < TRANSACTION_ROWS_MAX && bytes < TRANSACTION_BYTES_MAX) {
       const next = all.next()
       if (next.done === true) {
@@ -78,9 +79,10 @@ async function write(all: Rows, sourceBytes: number): Promise<void> {
         break
       }
       const [bucket, { key, value }] = next.value
-      file.tables[bucketIndex[bucket]]!.putSync(key, value, { append: true })
       rows++
       bytes += key.length + value.length
+      file.checkFits(sizeBytes + PAGE_OVERHEAD_MAX * bytes + SPARE_BYTES)
+      file.tables[bucketIndex[bucket]]!.putSync(key, value, { append: true })
     }
     checkRoom(target, PAGE_OVERHEAD_MAX * bytes + SPARE_BYTES)
     progress.rows += rows

@@ -43,6 +43,8 @@ export interface RowStore extends StoreReader {
   snapshot(): StoreSnapshot
   /** Returns the size of the data file in bytes, up to the last page that was ever used. */
   size(): number
+  /** Returns the `size` up to which the store should get new data. Without this method there is no limit. */
+  capacity?(): number
   /** Returns `size` without the free pages. */
   sizeInUse(): number
   /** Estimates the unused bytes within the pages in use that `defragment` would free. Without this method there are none. */

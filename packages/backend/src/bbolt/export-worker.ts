@@ -5,7 +5,7 @@
 import { setImmediate } from 'node:timers/promises'
 import { parentPort } from 'node:worker_threads'
 import { ModestWork } from '@etcd-ts/platform'
-import { LmdbFile } from '../lmdb-open.ts'
+import { LmdbFile, SHARED_MAP } from '../lmdb-open.ts'
 import { lmdbTask, outsideLmdb } from '../lmdb-thread.ts'
 import { encodeBbolt, measureBbolt, sizeOf } from './encode.ts'
 import { type ExportMessage, type ExportRequest, type ExportTask, toSent } from './messages.ts'
@@ -21,7 +21,7 @@ function send(message: ExportMessage, transfer: ArrayBuffer[] = []): void {
 const eagerWork: Pick<ModestWork, 'step' | 'rest'> = { step: (run) => run(), rest: () => setImmediate() }
 
 async function run(): Promise<void> {
-  const file = new LmdbFile(path, { readOnly: true })
+  const file = new LmdbFile(path, { readOnly: true, mapBytes: SHARED_MAP })
   const view = file.snapshot()
   let isClosed = false
   let wanted = 0

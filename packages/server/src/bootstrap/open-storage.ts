@@ -209,6 +209,7 @@ function openDatabase(config: ServerConfig, ports: StoragePorts, path: string): 
   return ports.openBackend({
     path,
     isSynced: !config.unsafeNoFsync,
+    quotaBytes: config.quotaBackendBytes < 0 ? Infinity : config.quotaBackendBytes,
     clock: ports.clock,
     batchIntervalMs: config.backendBatchIntervalMs,
     batchLimit: config.backendBatchLimit,

@@ -20,7 +20,7 @@ void test('a txn costs its dearer branch, nested ones included', () => {
 
 void test('what would reach the limit is refused, what costs nothing never is', () => {
   let size = 1000
-  const quota = new Quota(2000, { sizeProjected: () => size })
+  const quota = new Quota(2000, { sizeProjected: () => size, capacity: () => Infinity })
   assert.equal(quota.allows(999), true)
   assert.equal(quota.allows(1000), false)
   size = 5000
@@ -29,5 +29,10 @@ void test('what would reach the limit is refused, what costs nothing never is', 
 })
 
 void test('a negative number means no limit', () => {
-  assert.equal(new Quota(-1, { sizeProjected: () => 2 ** 50 }).allows(1), true)
+  assert.equal(new Quota(-1, { sizeProjected: () => 2 ** 50, capacity: () => Infinity }).allows(1), true)
+})
+
+void test("the backend's capacity limits a larger quota", () => {
+  const quota = new Quota(-1, { sizeProjected: () => 1000, capacity: () => 2000 })
+  assert.deepEqual([quota.allows(999), quota.allows(1000)], [true, false])
 })

@@ -1,6 +1,9 @@
 import type { etcdserverpb } from '@etcd-ts/api'
 import type { Backend } from '@etcd-ts/backend'
+import type { Logger } from '../log/index.ts'
 
+/** A backend that can grow this far is worth no warning, whatever the quota. */
+const AMPLE_BYTES = 512 * 1024 ** 3
 /** What etcd counts for a key and its value, beside their bytes. */
 const KEY_VALUE_OVERHEAD_BYTES = 256
 /** What etcd counts for a lease. */
@@ -42,17 +45,28 @@ export function hasOnlyNestedPuts(txn: etcdserverpb.TxnRequest): boolean {
 export class Quota {
   /** Infinite when there is no limit. */
   readonly limitBytes: number
-  readonly #backend: Pick<Backend, 'sizeProjected'>
+  readonly #backend: Pick<Backend, 'sizeProjected' | 'capacity'>
 
   /** @param quotaBytes negative: no limit */
-  constructor(quotaBytes: number, backend: Pick<Backend, 'sizeProjected'>) {
+  constructor(quotaBytes: number, backend: Pick<Backend, 'sizeProjected' | 'capacity'>) {
     this.limitBytes = quotaBytes < 0 ? Infinity : quotaBytes
     this.#backend = backend
   }
 
+  /** Logs a warning if the backend cannot grow to the configured limit. */
+  warnIfUnreachable(logger: Logger): void {
+    const capacityBytes = this.#backend.capacity()
+    if (capacityBytes >= Math.min(this.limitBytes, AMPLE_BYTES)) return
+    logger.warn('not enough address space for the backend quota; NOSPACE is raised at a smaller size', {
+      'quota-size-bytes': Number.isFinite(this.limitBytes) ? this.limitBytes : -1,
+      'reachable-size-bytes': capacityBytes,
+      advice: 'raise the limit on virtual memory (ulimit -v, LimitAS), or lower --quota-backend-bytes',
+    })
+  }
+
   /** Whether a write of `cost` fits; one that costs nothing always does. */
   allows(cost: number): boolean {
-    const roomBytes = this.limitBytes - cost
+    const roomBytes = Math.min(this.limitBytes, this.#backend.capacity()) - cost
     return cost <= 0 || this.#backend.sizeProjected(roomBytes) < roomBytes
   }
 }

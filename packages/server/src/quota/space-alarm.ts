@@ -24,6 +24,7 @@ export class SpaceAlarm {
 
   constructor(parts: SpaceAlarmParts) {
     this.#parts = parts
+    parts.quota.warnIfUnreachable(parts.logger)
   }
 
   /** @throws ApiError `noSpace` when a write of that cost exceeds the quota, `tooManyRequests` when the disk is behind */
@@ -40,7 +41,8 @@ export class SpaceAlarm {
   raise(): void {
     if (this.#isBeingRaised) return
     this.#isBeingRaised = true
-    const { memberId, proposer, tasks, logger } = this.#parts
+    const { memberId, proposer, quota, tasks, logger } = this.#parts
+    quota.warnIfUnreachable(logger)
     const request = etcdserverpb.AlarmRequest.create({
       action: etcdserverpb.AlarmAction.ACTIVATE,
       memberID: memberId,

@@ -84,7 +84,7 @@ export class World {
       lessor,
       backend,
       alarms: this.alarms,
-      quota: new Quota(1_000_000, { sizeProjected: () => this.sizeBytes }),
+      quota: new Quota(1_000_000, { sizeProjected: () => this.sizeBytes, capacity: () => Infinity }),
       requestIds: this.requestIds,
       proposals: this.proposals,
       logger,

@@ -1,0 +1,58 @@
+/**
+ * Chooses how much address space an LMDB file gets. The map costs no memory, but the file must never outgrow it: the library would
+ * map it again under the feet of other threads, and it ends the process with a segmentation fault when a mapping fails.
+ */
+import { freeAddressSpace } from './address-space.ts'
+import { BackendError } from './error.ts'
+
+const MIB = 1024 * 1024
+const MAP_BYTES_MAX = 2 ** 40
+/** Left to Node, if possible, for its heap, its buffers and the threads that start later. */
+const RESERVED_BYTES = 1024 * MIB
+/** Always left to Node. It is enough beside a copy: Node has grown by then, and the original is unmapped soon. */
+const RESERVED_BYTES_MIN = 256 * MIB
+/** A file gets this part of the free address space without needing it. */
+const SPARE_SHARE = 1 / 8
+/** A file beyond its capacity still needs pages: for writes in flight, and for the deletions and compactions that shrink it. */
+const HEADROOM_BYTES = 64 * MIB
+const CAPACITY_SHARE = 0.75
+
+export interface MapNeeds {
+  /** The current size of the file. */
+  readonly fileBytes: number
+  /** The size that it should be able to reach. */
+  readonly wantedBytes: number
+  /** Whether a copy of the file must fit beside it later. False for the copy itself, and for what is only read. */
+  readonly leavesRoomForCopy: boolean
+}
+
+/**
+ * Returns the size of the map in bytes. Its `capacityOf` is less than `wantedBytes` if address space is short.
+ *
+ * @throws BackendError `noAddressSpace` if not even the file fits
+ */
+export function chooseMapBytes(path: string, needs: MapNeeds, freeBytes = freeAddressSpace()): number {
+  const { fileBytes, wantedBytes, leavesRoomForCopy } = needs
+  const leastBytes = fileBytes + 2 * HEADROOM_BYTES
+  const missingBytes = leastBytes + RESERVED_BYTES_MIN - freeBytes
+  if (missingBytes > 0) throw noAddressSpace(path, missingBytes)
+  const usableBytes = freeBytes - (leavesRoomForCopy ? RESERVED_BYTES : RESERVED_BYTES_MIN)
+  const neededBytes = Math.max(wantedBytes, fileBytes) / CAPACITY_SHARE + HEADROOM_BYTES
+  const grantedBytes = Math.min(neededBytes, leavesRoomForCopy ? usableBytes / 2 : usableBytes)
+  const bytes = Math.min(MAP_BYTES_MAX, Math.max(grantedBytes, SPARE_SHARE * usableBytes))
+  return Math.ceil(Math.max(bytes, leastBytes) / MIB) * MIB
+}
+
+/** Returns the size up to which a file with such a map should accept new data. */
+export function capacityOf(mapBytes: number): number {
+  return Math.floor((mapBytes - HEADROOM_BYTES) * CAPACITY_SHARE)
+}
+
+/** Makes the error for a file that needs at least `missingBytes` more address space. */
+export function noAddressSpace(path: string, missingBytes: number): BackendError {
+  return new BackendError(
+    'noAddressSpace',
+    `not enough address space to map ${path}: at least ${Math.ceil(missingBytes / MIB)} MiB more is needed; ` +
+      'raise the limit on virtual memory (ulimit -v, LimitAS)',
+  )
+}

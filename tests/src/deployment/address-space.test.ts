@@ -1,0 +1,76 @@
+// The programs under `ulimit -v`.
+import assert from 'node:assert/strict'
+import { execFile } from 'node:child_process'
+import { truncateSync } from 'node:fs'
+import { join } from 'node:path'
+import { describe, test } from 'node:test'
+import { promisify } from 'node:util'
+import { Etcd } from '@etcd-ts/client'
+import {
+  ServerProcess,
+  freeAfter,
+  makeTempDir,
+  ourCtlCommand,
+  ourServer,
+  ourUtlCommand,
+  repositoryRoot,
+} from '@etcd-ts/testkit'
+
+const GIB = 2 ** 30
+const SHORTAGE = /not enough address space for the backend quota/
+
+/** Glibc would otherwise reserve 64 MiB for each thread, up to a number that depends on the machine. */
+function limited(gib: number, command: readonly string[]): string[] {
+  return ['sh', '-c', `ulimit -v ${gib * 1024 * 1024} && MALLOC_ARENA_MAX=2 exec "$@"`, 'sh', ...command]
+}
+
+async function run([command, ...args]: readonly string[]): Promise<string> {
+  return (await promisify(execFile)(command!, args)).stdout
+}
+
+const limitedServer = (gib: number) => ({ ...ourServer(), command: limited(gib, ourServer().command) })
+
+void describe('with little address space', { skip: process.platform !== 'linux' }, () => {
+  void test('a member defragments and saves a snapshot, which etcdutl restores and defragments', async (t) => {
+    const server = await ServerProcess.start(t, { program: limitedServer(8) })
+    const etcdctl = (...args: string[]): Promise<string> =>
+      run([...ourCtlCommand(), '--endpoints', server.endpoint, '--command-timeout=60s', ...args])
+    const folder = makeTempDir(t)
+    const snapshot = join(folder, 'snapshot.db')
+    await etcdctl('put', 'key', 'value')
+    await etcdctl('defrag')
+    await etcdctl('snapshot', 'save', snapshot)
+    await server.stop()
+    assert.doesNotMatch(server.log.lines.join('\n'), SHORTAGE)
+    const etcdutl = (...args: string[]): Promise<string> => run(limited(4, [...ourUtlCommand(), ...args]))
+    await etcdutl('defrag', '--data-dir', server.dataDir)
+    await etcdutl('snapshot', 'status', join(server.dataDir, 'member', 'snap', 'db'))
+    const dataDir = join(folder, 'restored')
+    await etcdutl('snapshot', 'restore', snapshot, '--data-dir', dataDir)
+
+    const restored = await ServerProcess.start(t, { program: limitedServer(4), dataDir })
+    const etcd = new Etcd([restored.endpoint])
+    freeAfter(t, () => etcd.close())
+    assert.equal((await etcd.get('key')).value, 'value')
+    assert.match(restored.log.lines.join('\n'), SHORTAGE)
+    await restored.stop()
+
+    truncateSync(join(dataDir, 'member', 'snap', 'db'), 5 * GIB)
+    restored.spawn()
+    assert.equal((await restored.exit()).code, 1)
+    assert.match(
+      restored.log.tail(1),
+      /not enough address space to map .*db: at least \d+ MiB more.*ulimit -v/,
+    )
+  })
+
+  void test('a program runs a cluster of three', async () => {
+    const program = `
+      const { startCluster } = require(${JSON.stringify(join(repositoryRoot, 'bin', 'embedded.js'))})
+      startCluster({ members: 3 }).then(async (cluster) => {
+        console.log((await cluster.client().put('key', 'value')).revision)
+        await cluster.close()
+      })`
+    assert.equal(await run(limited(8, [process.execPath, '--eval', program])), '2\n')
+  })
+})
