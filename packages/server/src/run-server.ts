@@ -1,11 +1,12 @@
 import { type LongWorkOptions, decodeText, messageOf, systemClock, systemDisk } from '@etcd-ts/platform'
+import { describeStartFailure } from './bootstrap/start-failure.ts'
 import {
   type ServerConfig,
   defaultLogSettings,
   parseProxyArguments,
   parseServerArguments,
 } from './config/index.ts'
-import { type RootLogger, createLogger, writeNotes } from './log/index.ts'
+import { type LogFields, type RootLogger, createLogger, writeNotes } from './log/index.ts'
 import { type ServedMember, serveMember } from './frontend/serve-member.ts'
 import { runProxy } from './proxy/run-proxy.ts'
 import { tellSupervisor } from './supervisor.ts'
@@ -63,9 +64,14 @@ async function runMember(config: ServerConfig, logger: RootLogger, options: RunS
     logger.close()
     process.exit(code)
   }
-  const fail = (message: string, error: unknown): never => {
-    logger.fatal(message, { error: messageOf(error) })
+  const fail = (message: string, fields: LogFields): never => {
+    logger.fatal(message, fields)
     return exit(1)
+  }
+  const failToStart = (error: unknown): never => {
+    const { message, advice } = describeStartFailure(error)
+    // An Error is logged with its stack trace, which only an unforeseen one needs.
+    return fail(message, advice === undefined ? { error } : { error: messageOf(error), advice })
   }
   let member: ServedMember
   let isEnding = false
@@ -81,10 +87,10 @@ async function runMember(config: ServerConfig, logger: RootLogger, options: RunS
       logger,
       longWork: options.longWork,
       removed: () => void end(() => process.exit(0)),
-      fatal: (error) => fail('the member cannot continue', error),
+      fatal: (error) => fail('the member cannot continue', { error }),
     })
   } catch (error) {
-    return fail('discovery failed', error)
+    return failToStart(error)
   }
   const stop = (signal: NodeJS.Signals): void => {
     logger.info('received signal; shutting down', { signal })
@@ -100,7 +106,7 @@ async function runMember(config: ServerConfig, logger: RootLogger, options: RunS
   try {
     if (await member.ready) options.onReady?.(member.addresses, member.consoleUrl)
   } catch (error) {
-    fail('failed to start the member', error)
+    failToStart(error)
   }
 }
 

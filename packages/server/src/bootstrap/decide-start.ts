@@ -30,6 +30,7 @@ import { joinByV2Token } from './discovery/v2-discovery.ts'
 import { joinByV3Token } from './discovery/v3-discovery.ts'
 import { isCompatible } from './cluster-compatibility.ts'
 import { type RemoteCluster, askForMembers } from './remote-cluster.ts'
+import { during } from './start-failure.ts'
 
 /** The start of a member without a log. */
 export interface Start {
@@ -62,10 +63,11 @@ const EXISTING_CLUSTER_MS = 10_000
  * @throws ConfigError or Error with etcd's text if the member must not start
  */
 export async function decideStart(config: ServerConfig, ports: StartPorts): Promise<Start> {
-  const { cluster, token } = await configuredCluster(config, ports)
-  return config.initialClusterState === 'existing'
-    ? joinExisting(config, cluster, ports)
-    : beginNew(config, cluster, token, ports)
+  const joins = config.initialClusterState === 'existing'
+  return during(joins ? 'join' : 'newCluster', async () => {
+    const { cluster, token } = await configuredCluster(config, ports)
+    return joins ? joinExisting(config, cluster, ports) : beginNew(config, cluster, token, ports)
+  })
 }
 
 interface Configured {
@@ -83,7 +85,9 @@ async function configuredCluster(config: ServerConfig, ports: StartPorts): Promi
   const text =
     discovery.srvDomain === ''
       ? config.initialCluster
-      : await clusterFromRecords(config, ports.resolver ?? systemResolver, ports.logger)
+      : await during('discovery', () =>
+          clusterFromRecords(config, ports.resolver ?? systemResolver, ports.logger),
+        )
   return { cluster: parseInitialCluster(text), token: initialClusterToken }
 }
 
@@ -146,7 +150,7 @@ async function beginNew(
   )
   if (known !== undefined) refuseBootstrapped(self.id, known)
   if (!usesToken(config)) return startOf(self, members)
-  const found = await discoverCluster(config, cluster, self.id, ports)
+  const found = await during('discovery', () => discoverCluster(config, cluster, self.id, ports))
   return startOf(self, newMembers(found, token))
 }
 

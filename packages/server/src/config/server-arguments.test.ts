@@ -589,7 +589,11 @@ for (const { args, error } of [
     const result = parse({ args })
     assert.ok(result.kind === 'exit')
     assert.equal(result.code, 1)
-    assert.deepEqual(result.notes.at(-1), { level: 'fatal', message: 'discovery failed', fields: { error } })
+    assert.deepEqual(result.notes.at(-1), {
+      level: 'fatal',
+      message: 'invalid configuration',
+      fields: { error },
+    })
   })
 }
 

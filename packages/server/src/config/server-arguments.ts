@@ -142,7 +142,7 @@ function configure(
     return { kind: 'run', config, notes: [...notes, ...warnings] }
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error
-    return exit(1, { notes: [...notes, note('fatal', 'discovery failed', { error: error.message })] })
+    return exit(1, { notes: [...notes, note('fatal', 'invalid configuration', { error: error.message })] })
   }
 }
 

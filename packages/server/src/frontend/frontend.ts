@@ -1,6 +1,7 @@
 import type { Server as HttpServer } from 'node:http'
 import type { Socket } from 'node:net'
 import { GrpcServer, type GrpcServerOptions, type ServiceTable, isTls } from '@etcd-ts/grpc'
+import { during } from '../bootstrap/start-failure.ts'
 import { type EndpointUrl, type ServerConfig, clientsUseTls, isSecure, isUnix } from '../config/index.ts'
 import { answerError, answerNotFound } from '../http/answer.ts'
 import {
@@ -63,8 +64,8 @@ export async function openListeners(
   helpers: TlsHelpers | undefined,
 ): Promise<Listeners> {
   const opened: Listener[] = []
-  const clientTls = clientsUseTls(config) ? clientListenerTls(config, source) : undefined
-  const peerTls = peerListenerTls(config, source)
+  const clientTls = clientsUseTls(config) ? during('tls', () => clientListenerTls(config, source)) : undefined
+  const peerTls = during('tls', () => peerListenerTls(config, source))
   const { listenPeerUrls, listenClientUrls, listenClientHttpUrls, listenMetricsUrls } = config
   const others = [...listenPeerUrls, ...listenClientUrls, ...listenClientHttpUrls, ...listenMetricsUrls]
   const openAll = async (

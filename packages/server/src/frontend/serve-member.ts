@@ -17,6 +17,7 @@ import {
   platformName,
 } from '../config/index.ts'
 import { AuditFile } from '../audit/audit-file.ts'
+import { during } from '../bootstrap/start-failure.ts'
 import { withBoundPorts } from './bound-ports.ts'
 import { Frontend, closeListeners, openListeners } from './frontend.ts'
 import { watchCertificates } from '../listen/certificate-expiry.ts'
@@ -107,14 +108,16 @@ export async function serveMember(config: ServerConfig, host: MemberHost): Promi
   const disk = host.disk ?? new SystemDisk({ isSynced: !config.unsafeNoFsync })
   const system = { disk, clock, random: systemRandom, logger }
   const metrics = createMetrics({ extensive: config.extensiveMetrics })
-  const secured = withSelfSignedCertificates(config, system)
+  const secured = during('tls', () => withSelfSignedCertificates(config, system))
   const source = new TlsSource(disk, logger)
-  const tls = peerTlsOf(secured, source, config.discovery.srvDomain || undefined)
+  const tls = during('tls', () => peerTlsOf(secured, source, config.discovery.srvDomain || undefined))
   const processes = startTlsProcesses(secured, logger)
-  const listeners = await openListeners(secured, source, processes).catch(async (error: unknown) => {
-    await processes?.close()
-    throw error
-  })
+  const listeners = await during('listen', () => openListeners(secured, source, processes)).catch(
+    async (error: unknown) => {
+      await processes?.close()
+      throw error
+    },
+  )
   const longWork = new LongWork(clock, host.longWork)
   for (const listener of Object.values(listeners).flat() as Listener[]) {
     listener.onArrived = () => longWork.expectMore()
@@ -127,7 +130,7 @@ export async function serveMember(config: ServerConfig, host: MemberHost): Promi
   let auditFile: AuditFile | undefined
   let member: Member
   try {
-    if (config.auditFile !== '') auditFile = new AuditFile(config.auditFile, clock)
+    if (config.auditFile !== '') auditFile = during('audit', () => new AuditFile(config.auditFile, clock))
     const bound = withBoundPorts(config, listeners)
     const complete = (await network?.complete(bound)) ?? bound
     member = await Member.open(complete, {

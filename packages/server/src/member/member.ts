@@ -4,6 +4,7 @@ import { writeConsistentIndex } from '@etcd-ts/backend'
 import type { ServiceTable } from '@etcd-ts/grpc'
 import type { MvccStore } from '@etcd-ts/mvcc'
 import { openStorage } from '../bootstrap/open-storage.ts'
+import { during } from '../bootstrap/start-failure.ts'
 import { runAutoCompaction } from '../compactor/auto-compaction.ts'
 import type { ServerConfig } from '../config/index.ts'
 import { openLessor } from '../lease/open-lessor.ts'
@@ -77,10 +78,14 @@ export class Member {
    */
   static async open(config: ServerConfig, world: MemberPorts): Promise<Member> {
     const tasks = new Tasks(world.clock, (error) => world.fatal(error))
-    const storage = await openStorage(config, { ...world, writeFailed: (error) => tasks.fail(error) })
+    const storage = await during('storage', () =>
+      openStorage(config, { ...world, writeFailed: (error) => tasks.fail(error) }),
+    )
     try {
-      const lessor = openLessor(config, { ...world, backend: storage.backend })
-      const store = await openStore(config, { ...world, backend: storage.backend, lessor, tasks })
+      const lessor = during('storage', () => openLessor(config, { ...world, backend: storage.backend }))
+      const store = await during('storage', () =>
+        openStore(config, { ...world, backend: storage.backend, lessor, tasks }),
+      )
       return new Member(assembleParts(world, { config, storage, store, lessor, tasks }))
     } catch (error) {
       await storage.close()
@@ -94,7 +99,8 @@ export class Member {
     const { config, cluster, storage, tasks, loop, transport, versionGate } = parts
     const { signal } = tasks
     if (cluster.version !== undefined) versionGate.set(cluster.version)
-    if (config.features.InitialCorruptCheck && storage.isRestart) await parts.corruptionChecks.initialCheck()
+    if (config.features.InitialCorruptCheck && storage.isRestart)
+      await during('corruptionCheck', () => parts.corruptionChecks.initialCheck())
     for (const { id, peerUrls } of storage.remotes) transport.addRemote(id, peerUrls)
     for (const { id, peerUrls } of cluster.othersThan(this.id)) transport.addPeer(id, peerUrls)
     loop.start(parts)

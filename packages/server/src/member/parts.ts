@@ -11,6 +11,7 @@ import { Access } from '../auth/access.ts'
 import { openTokens } from '../auth/open-tokens.ts'
 import { Requesters } from '../auth/requesters.ts'
 import type { OpenStorage } from '../bootstrap/open-storage.ts'
+import { during } from '../bootstrap/start-failure.ts'
 import type { ServerConfig } from '../config/index.ts'
 import { CorruptionChecks } from '../corruption/corruption-checks.ts'
 import { LeaderLeases } from '../lease/leader-leases.ts'
@@ -79,7 +80,7 @@ export function assembleParts(world: MemberPorts, restored: RestoredState) {
   const authStore = new AuthStore(storage.backend)
   const passwords = new Passwords(config.bcryptCost)
   const access = new Access({ ...ground, authStore })
-  const tokens = openTokens({ ...ground, authStore, loop })
+  const tokens = during('tokens', () => openTokens({ ...ground, authStore, loop }))
   const requesters = new Requesters({ ...ground, authStore, tokens })
   const audit = world.auditFile && new Audit(world.auditFile, requesters)
   const auth = { authStore, passwords, access, tokens, requesters, audit }

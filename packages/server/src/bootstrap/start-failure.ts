@@ -1,0 +1,105 @@
+/** Names the cause of a failed start for the log, and says what to do about it. */
+import { BackendError } from '@etcd-ts/backend'
+import { DamagedRowsError } from '@etcd-ts/mvcc'
+import { errorCode } from '@etcd-ts/platform'
+import { WalError } from '@etcd-ts/wal'
+
+export interface StartFailure {
+  /** The constant text of the log line. */
+  readonly message: string
+  /** Undefined for an unforeseen error. */
+  readonly advice: string | undefined
+}
+
+/** The steps of a start, each with the advice for errors that have none of their own. */
+const steps = {
+  tls: {
+    message: 'failed to load the TLS configuration',
+    advice: 'check the file or flag that the error names',
+  },
+  listen: {
+    message: 'failed to listen',
+    advice: 'check --listen-client-urls, --listen-peer-urls and --listen-metrics-urls',
+  },
+  audit: { message: 'failed to open the audit file', advice: 'check --audit-file' },
+  storage: {
+    message: 'failed to open the data directory',
+    advice:
+      'check --data-dir and --wal-dir; if files are lost, replace the member or restore a snapshot (docs/operations.md)',
+  },
+  newCluster: {
+    message: 'failed to bootstrap the cluster',
+    advice:
+      'check that --name and --initial-advertise-peer-urls match this member in --initial-cluster; ' +
+      'a member that has lost its data must be removed and added again (etcdctl member remove, member add)',
+  },
+  join: {
+    message: 'failed to join the cluster',
+    advice:
+      'check that the peer URLs in --initial-cluster are reachable, and use the settings that "etcdctl member add" prints; ' +
+      'a member that has lost its data must be removed and added again',
+  },
+  discovery: {
+    message: 'discovery failed',
+    advice: 'check the --discovery flags; a discovery token can bootstrap only one cluster',
+  },
+  tokens: { message: 'failed to set up authentication tokens', advice: 'check --auth-token' },
+  corruptionCheck: {
+    message: 'initial corruption check failed',
+    advice: 'remove this member and add it again with an empty data directory',
+  },
+} as const satisfies Record<string, StartFailure>
+export type StartStep = keyof typeof steps
+
+const DAMAGE_ADVICE =
+  'keep a copy of the directory; replace the member if the cluster has a quorum, otherwise run "etcdutl recover" on it'
+
+/** By the code of a system error. */
+const systemAdvice: Readonly<Record<string, string>> = {
+  EADDRINUSE: 'stop the process that uses this address, or choose another one in the --listen-*-urls flags',
+  EADDRNOTAVAIL: 'use an address of this machine, or 0.0.0.0, in the --listen-*-urls flags',
+  EACCES: 'give the user that runs etcd permission for the path or port that the error names',
+  EROFS: 'mount the file system read-write, or choose another path',
+  ENOSPC: 'free some space on the disk',
+  EDQUOT: 'free some space, or raise the disk quota of the user that runs etcd',
+  EMFILE: 'raise the limit on open files (ulimit -n, LimitNOFILE)',
+}
+
+/** Kept beside the errors, so that programs that embed a member still catch them by their own classes. */
+const failedSteps = new WeakMap<Error, StartStep>()
+
+/** Runs a step of the start, and notes that step for an error that it throws or rejects with. Of nested steps the innermost counts. */
+export function during<T>(step: StartStep, work: () => T): T {
+  const note = (error: unknown): never => {
+    if (error instanceof Error && !failedSteps.has(error)) failedSteps.set(error, step)
+    throw error
+  }
+  try {
+    const result = work()
+    return result instanceof Promise ? (result.catch(note) as T) : result
+  } catch (error) {
+    return note(error)
+  }
+}
+
+/** Describes an error that ended the start of a member. */
+export function describeStartFailure(error: unknown): StartFailure {
+  const step = error instanceof Error ? failedSteps.get(error) : undefined
+  const { message, advice } =
+    step === undefined ? { message: 'failed to start the member', advice: undefined } : steps[step]
+  return { message, advice: adviceFor(error) ?? advice }
+}
+
+function adviceFor(error: unknown): string | undefined {
+  if (!(error instanceof Error)) return undefined
+  if (error instanceof BackendError && error.reason === 'noAddressSpace')
+    return 'raise the limit on virtual memory (ulimit -v, LimitAS)'
+  if (isDamage(error)) return DAMAGE_ADVICE
+  return systemAdvice[errorCode(error) ?? ''] ?? adviceFor(error.cause)
+}
+
+function isDamage(error: Error): boolean {
+  if (error instanceof WalError) return error.reason === 'damaged' || error.reason === 'missing'
+  if (error instanceof BackendError) return error.reason === 'damagedFile' || error.reason === 'foreignFile'
+  return error instanceof DamagedRowsError
+}
