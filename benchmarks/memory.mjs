@@ -109,7 +109,7 @@ await step('empty', () => setTimeout(1000))
 await step('fill', () => fillQuota(first))
 const counted = await etcdctl(first, 'get', '--prefix', '/', '--count-only', '-w', 'fields')
 const [, keys] = /"Count" : (\d+)/.exec(counted)
-console.log(`${keys} keys, database of ${Math.round(Number((await statusOf(first)).dbSize) / MIB)} MiB`)
+console.log(`${keys} keys, database of ${Math.round((await statusOf(first)).dbSize / MIB)} MiB`)
 await etcdctl(first, 'alarm', 'disarm')
 await first.stop()
 await step('restart', () => first.start('first'))
@@ -130,5 +130,5 @@ await etcdctl(first, 'member', 'add', 'second', '--learner', `--peer-urls=${seco
 await step('snapshot to a member', () =>
   second.start('second', `first=${first.peerUrl},second=${second.peerUrl}`),
 )
-console.log(`the second member has ${Math.round(Number((await statusOf(second)).dbSize) / MIB)} MiB`)
+console.log(`the second member has ${Math.round((await statusOf(second)).dbSize / MIB)} MiB`)
 process.exit()

@@ -10,7 +10,7 @@ const MAP_BYTES_MAX = 2 ** 40
 /** Left to Node, if possible, for its heap, its buffers and the threads that start later. */
 const RESERVED_BYTES = 1024 * MIB
 /** Always left to Node. It is enough beside a copy: Node has grown by then, and the original is unmapped soon. */
-const RESERVED_BYTES_MIN = 256 * MIB
+const RESERVED_BYTES_MIN = 384 * MIB
 /** A file gets this part of the free address space without needing it. */
 const SPARE_SHARE = 1 / 8
 /** A file beyond its capacity still needs pages: for writes in flight, and for the deletions and compactions that shrink it. */

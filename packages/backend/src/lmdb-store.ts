@@ -45,7 +45,8 @@ export interface LmdbStoreOptions {
 export class LmdbStore implements RowStore {
   readonly #path: string
   readonly #isSynced: boolean
-  readonly #quotaBytes: number
+  /** The size that each file should be able to reach: the quota, or what the first file got of it. */
+  readonly #wantedBytes: number
   #file: LmdbFile
   /** Sizes of the file since the last commit, once somebody has asked for them. */
   #size: number | undefined
@@ -58,11 +59,12 @@ export class LmdbStore implements RowStore {
   constructor(path: string, { isSynced = true, quotaBytes = Infinity }: LmdbStoreOptions = {}) {
     this.#path = path
     this.#isSynced = isSynced
-    this.#quotaBytes = quotaBytes
+    this.#wantedBytes = quotaBytes
     this.#file = this.#open(path, () => {
       removeTemporaryFiles(path)
       removeStrayLocks(path)
     })
+    this.#wantedBytes = Math.min(quotaBytes, this.capacity())
   }
 
   /** @throws BackendError */
@@ -84,7 +86,7 @@ export class LmdbStore implements RowStore {
   #map(path: string): LmdbFile {
     const mapBytes = chooseMapBytes(path, {
       fileBytes: statSync(path, { throwIfNoEntry: false })?.size ?? 0,
-      wantedBytes: this.#quotaBytes,
+      wantedBytes: this.#wantedBytes,
       leavesRoomForCopy: path === this.#path,
     })
     return new LmdbFile(path, { noSync: !this.#isSynced, mapBytes })

@@ -15,6 +15,9 @@ const IS_ENDING = 1
 /** How long the end of the process waits for a thread to leave the library. */
 const LEAVE_MS_MAX = 10_000
 
+/** V8 would reserve 128 MiB of address space or more for the compiled code of each thread. */
+const resourceLimits = { codeRangeSizeMb: 16 }
+
 /**
  * Starts a thread whose program uses LMDB. The thread gets its task with `lmdbTask()`.
  *
@@ -24,7 +27,7 @@ const LEAVE_MS_MAX = 10_000
 export function startLmdbThread(program: URL, name: string, task: unknown): Worker {
   const state = new Int32Array(new SharedArrayBuffer(2 * Int32Array.BYTES_PER_ELEMENT))
   const start: Start = { task, state }
-  const worker = new Worker(program, { name, workerData: start, execArgv: [] })
+  const worker = new Worker(program, { name, workerData: start, execArgv: [], resourceLimits })
   const leave = (): void => {
     Atomics.store(state, IS_ENDING, 1)
     // One wait is enough: the thread that ends it has left the library, and does not return there when IS_ENDING is set.
