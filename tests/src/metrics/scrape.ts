@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 
 const LABEL = String.raw`\w+="(?:[^"\\]|\\["\\n])*"`
+const LABELS = new RegExp(LABEL, 'g')
 const SAMPLE = new RegExp(String.raw`^(\w+)(?:\{((?:${LABEL},?)*)\})? (\S+)$`)
 
 /** One reading of `/metrics`. */
@@ -17,7 +18,7 @@ export class Scrape {
       if (family !== undefined) this.types.set(family, type!)
       if (line === '' || line.startsWith('#')) continue
       const [, name, labels = '', value] = SAMPLE.exec(line) ?? assert.fail(`invalid line: ${line}`)
-      const sorted = (labels.match(new RegExp(LABEL, 'g')) ?? []).toSorted().join(',')
+      const sorted = (labels.match(LABELS) ?? []).toSorted().join(',')
       const series = sorted === '' ? name! : `${name}{${sorted}}`
       assert.ok(!this.values.has(series), `${series} is there twice`)
       this.values.set(series, Number(value))

@@ -17,6 +17,8 @@ const { AuthService, ClusterService, KVService, LeaseService, MaintenanceService
 const { AlarmAction, AlarmType, CompareResult, CompareTarget } = etcdserverpb
 
 const WAIT_MS = 60_000
+/** A page of metrics takes tens of milliseconds to write and to parse. */
+const POLL_MS = 250
 const FLAGS = [
   '--metrics=extensive',
   '--snapshot-count=20',
@@ -57,11 +59,13 @@ class Monitor {
   until(
     member: ClusterMember,
     name: string,
-    { passes = (sum: number): boolean => sum > 0, provoke = (): Promise<unknown> => sleep(100) } = {},
+    { passes = (sum: number): boolean => sum > 0, provoke = (): Promise<unknown> => Promise.resolve() } = {},
   ): Promise<Scrape> {
     return eventually(`${name} of ${member.program.title}`, WAIT_MS, async () => {
       const [scrape] = await Promise.all([this.scrape(member), provoke()])
-      return passes(scrape.sum(name)) ? scrape : undefined
+      if (passes(scrape.sum(name))) return scrape
+      await sleep(POLL_MS)
+      return undefined
     })
   }
 
@@ -288,7 +292,7 @@ async function readSlowly(member: ClusterMember, monitor: Monitor): Promise<void
   await monitor.until(member, 'etcd_mvcc_db_open_read_transactions')
   snapshot.cancel()
   await monitor.until(member, 'etcd_disk_defrag_inflight', {
-    provoke: () => grpc.call(MaintenanceService.Defragment, {}),
+    provoke: () => Promise.all([1, 2, 3].map(() => grpc.call(MaintenanceService.Defragment, {}))),
   })
 }
 
@@ -325,7 +329,7 @@ async function loseQuorum(first: ClusterMember, second: ClusterMember, monitor: 
   const reads: Promise<unknown>[] = []
   const provoke = (): Promise<unknown> => {
     reads.push(first.grpc.call(KVService.Range, { key }).catch(() => undefined))
-    return sleep(100)
+    return Promise.resolve()
   }
   await Promise.all([
     monitor.until(first, 'etcd_server_read_indexes_failed_total', { provoke }),

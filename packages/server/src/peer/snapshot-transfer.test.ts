@@ -97,6 +97,7 @@ for (const { name, body } of [
     await b.changed.until(() => faults.length > 0)
     assert.ok(faults[0] instanceof Error, String(faults[0]))
     await b.untilLogged('failed to save incoming database snapshot')
+    assert.equal(a.metrics.network.peer('2').snapshotsSent.failures, 1)
     assert.equal(b.metrics.network.peer('1').snapshotsReceived.failures, 1)
   })
 }
