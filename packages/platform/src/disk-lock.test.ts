@@ -6,15 +6,19 @@ import {
   existsSync,
   mkdirSync,
   mkdtempSync,
+  readFileSync,
   readdirSync,
   rmSync,
+  statSync,
   utimesSync,
   writeFileSync,
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type TestContext } from 'node:test'
-import { lockDirectory, startByPs } from './disk-lock.ts'
+import { lockFile } from './disk-kernel-lock.ts'
+import { processName } from './disk-lock-legacy.ts'
+import { directoryHolder, lockDirectory } from './disk-lock.ts'
 import { DirectoryInUseError } from './disk.ts'
 
 const moduleUrl = JSON.stringify(new URL('./disk-lock.js', import.meta.url))
@@ -79,29 +83,56 @@ void test('a folder that this process holds is refused until it is released', (c
   lockDirectory(folder).release()
 })
 
-void test('marks of earlier runs of the machine, of reused process ids and of no known form are removed', (context) => {
+void test('a lock file counts by the lock alone, whichever machine or container its name tells of', (context) => {
   const folder = tempDir(context)
-  const lock = lockDirectory(folder)
-  const [own = ''] = readdirSync(folder)
-  lock.release()
-  const [, , start = '', boot = '', namespace = ''] = own.split('-')
-  writeFileSync(join(folder, `.lock-${process.pid}-${start}-otherboot-${namespace}`), '')
-  writeFileSync(join(folder, `.lock-${process.pid}-1-${boot}-${namespace}`), '')
-  writeFileSync(join(folder, '.lock-what'), '')
-  lockDirectory(folder)
-  assert.deepEqual(readdirSync(folder), [own])
+  const foreign = join(folder, '.lock-7-1-otherboot-1-abcdef')
+  writeFileSync(foreign, '')
+  utimesSync(foreign, 1e9, 1e9)
+  const lock = lockFile(foreign, { call: 'fcntl', isShared: false })
+  assert.equal(directoryHolder(folder), 'process 7')
+  assert.throws(() => lockDirectory(folder), new DirectoryInUseError(folder, 'process 7'))
+  lock?.release()
+  assert.equal(directoryHolder(folder), undefined)
+  lockDirectory(folder).release()
+  assert.deepEqual(readdirSync(folder), [])
 })
 
-void test('a holder in another pid namespace counts as long as it touches its mark', async (context) => {
+void test('marks of earlier runs of the machine, of reused process ids and of no known form are removed', (context) => {
   const folder = tempDir(context)
-  const lock = lockDirectory(folder)
-  const [own = ''] = readdirSync(folder)
-  lock.release()
-  const foreign = join(folder, own.replace(/-[^-]*$/, '-1').replace(/lock-\d+/, 'lock-999999'))
+  const [pid, start, boot, namespace] = processName().split('-')
+  for (const name of [`${pid}-${start}-otherboot-${namespace}`, `${pid}-1-${boot}-${namespace}`, 'what']) {
+    writeFileSync(join(folder, `.lock-${name}`), '')
+    utimesSync(join(folder, `.lock-${name}`), 1e9, 1e9)
+  }
+  lockDirectory(folder).release()
+  assert.deepEqual(readdirSync(folder), [])
+})
+
+const hasProc = existsSync('/proc/self/stat')
+
+void test('a paused process of an earlier release holds its directory, but no copy of it', { skip: !hasProc }, (context) => {
+  const folder = tempDir(context)
+  const mark = join(folder, `.lock-${processName(process.ppid)}`)
+  const write = (inode: () => number): void => {
+    writeFileSync(mark, '')
+    writeFileSync(mark, String(inode()))
+    utimesSync(mark, 1e9, 1e9)
+  }
+  write(() => statSync(mark).ino)
+  assert.throws(() => lockDirectory(folder), new DirectoryInUseError(folder, `process ${process.ppid}`))
+  write(() => 1)
+  lockDirectory(folder).release()
+})
+
+void test('an earlier release in another pid namespace counts as long as it touches its mark', async (context) => {
+  const folder = tempDir(context)
+  const foreign = join(folder, `.lock-999999-1-${processName().split('-')[2]}-1`)
   writeFileSync(foreign, '')
   const touchIt = `
     import { utimesSync } from 'node:fs'
-    setInterval(() => utimesSync(process.argv[1], new Date(), new Date()), 20)
+    const touch = () => utimesSync(process.argv[1], new Date(), new Date())
+    touch()
+    setInterval(touch, 20)
     console.log('touching')`
   const child = await runOther(context, touchIt, foreign)
   assert.throws(() => lockDirectory(folder), new DirectoryInUseError(folder, 'process 999999'))
@@ -113,35 +144,36 @@ void test('a holder in another pid namespace counts as long as it touches its ma
   assert.equal(existsSync(foreign), false)
 })
 
-void test(
-  'without /proc, ps tells when a process started',
-  { skip: startByPs(process.pid) === 'unknown' },
-  async () => {
-    assert.match(startByPs(process.pid) ?? '', /20\d\d/)
-    assert.equal(startByPs(process.pid), startByPs(process.pid))
-    const child = spawn(process.execPath, ['-e', ''], { stdio: 'ignore' })
-    await once(child, 'exit')
-    assert.equal(startByPs(child.pid ?? 0), undefined)
-  },
-)
+void test('an earlier release finds in the lock file what it goes by', { skip: !hasProc }, (context) => {
+  context.mock.timers.enable({ apis: ['setInterval'] })
+  const folder = tempDir(context)
+  const lock = lockDirectory(folder)
+  const [name = ''] = readdirSync(folder)
+  const mark = join(folder, name)
+  assert.match(name, new RegExp(`^\\.lock-${process.pid}-\\d+-[0-9a-f]{32}-\\d+-`))
+  assert.equal(readFileSync(mark, 'latin1'), String(statSync(mark).ino))
+  utimesSync(mark, 1e9, 1e9)
+  context.mock.timers.tick(1000)
+  assert.ok(statSync(mark).mtimeMs > 1e12)
+  lock.release()
+})
 
-const flock = spawnSync('flock', ['--version']).status === 0 && existsSync('/proc/locks')
-
 void test(
-  'a folder in which another program has locked a file is refused until it ends',
-  { skip: flock ? false : 'there is no flock here' },
+  'a file that another program has locked with flock(2) cannot be locked until that ends',
+  { skip: spawnSync('flock', ['--version']).status === 0 ? false : 'there is no flock here' },
   async (context) => {
-    const folder = tempDir(context)
-    mkdirSync(join(folder, 'snap'))
-    const file = join(folder, 'snap', 'db')
+    const file = join(tempDir(context), 'db')
     const child = spawn('flock', [file, 'sh', '-c', 'echo held; exec cat'], {
       stdio: ['pipe', 'pipe', 'inherit'],
     })
     context.after(() => child.kill('SIGKILL'))
     await once(child.stdout, 'data')
-    assert.throws(() => lockDirectory(folder), new DirectoryInUseError(folder, `process ${child.pid}`))
+    assert.equal(lockFile(file, { call: 'flock', isShared: true }), undefined)
     child.stdin.end()
     await once(child, 'exit')
-    lockDirectory(folder).release()
+    const lock = lockFile(file, { call: 'flock', isShared: true })
+    assert.equal(spawnSync('flock', ['--nonblock', file, 'true']).status, 1)
+    lock?.release()
+    assert.equal(spawnSync('flock', ['--nonblock', file, 'true']).status, 0)
   },
 )

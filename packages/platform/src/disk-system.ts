@@ -23,14 +23,17 @@ import {
 } from 'node:fs'
 import { uptime } from 'node:os'
 import { dirname } from 'node:path'
+import { lockFile } from './disk-kernel-lock.ts'
 import { lockDirectory } from './disk-lock.ts'
 import { SyncThread } from './disk-sync-thread.ts'
 import {
   type DirectoryLock,
   type Disk,
   type DiskFile,
+  type FileLockKind,
   type FileStat,
   type OpenMode,
+  errorCode,
   withPath,
 } from './disk.ts'
 
@@ -105,7 +108,12 @@ export class SystemDisk implements Disk {
     // Node's recursive mkdir never returns on a file system such as /proc, where nobody can make folders.
     const above = dirname(path)
     if (above !== path && !this.exists(above)) this.makeDirectory(above, permissions)
-    mkdirSync(path, { mode: permissions })
+    try {
+      mkdirSync(path, { mode: permissions })
+    } catch (error) {
+      // Members that start together may share a directory above theirs.
+      if (errorCode(error) !== 'EEXIST' || this.stat(path)?.kind !== 'directory') throw error
+    }
   }
 
   removeDirectory(path: string): void {
@@ -163,6 +171,10 @@ export class SystemDisk implements Disk {
 
   lockDirectory(path: string): DirectoryLock {
     return lockDirectory(path)
+  }
+
+  lockFile(path: string, kind: FileLockKind): DirectoryLock | undefined {
+    return lockFile(path, kind)
   }
 }
 

@@ -54,6 +54,23 @@ export interface Disk {
    * @throws DirectoryInUseError while another live process, or this one, holds it
    */
   lockDirectory(path: string): DirectoryLock
+  /**
+   * Takes the kernel's lock on an existing file, until `release` or until the process ends in any way. The lock stays with the
+   * file if that is renamed.
+   *
+   * @returns undefined while another process, or this one, has a conflicting lock
+   */
+  lockFile(path: string, kind: FileLockKind): DirectoryLock | undefined
+}
+
+export interface FileLockKind {
+  /**
+   * Linux has two kinds of locks that do not see each other: those of flock(2), and the open file description locks of fcntl(2).
+   * Where the second kind does not exist, as on macOS, it means the first.
+   */
+  readonly call: 'fcntl' | 'flock'
+  /** A shared lock conflicts only with an exclusive one, and needs no permission to write. */
+  readonly isShared: boolean
 }
 
 export type OpenMode = 'read' | 'write' | 'create' | 'replace'
@@ -86,7 +103,7 @@ export interface DiskFile {
 }
 
 export interface DirectoryLock {
-  /** Gives the folder up. A second call does nothing. */
+  /** Gives the directory or file up. A second call does nothing. */
   release(): void
 }
 

@@ -5,6 +5,7 @@ export {
   type DirectoryLock,
   type Disk,
   type DiskFile,
+  type FileLockKind,
   type FileStat,
   type OpenMode,
   errorCode,

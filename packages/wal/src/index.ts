@@ -1,5 +1,6 @@
 export type { Entry, HardState, SnapshotRecord } from './frame.ts'
 export type { SnapshotPoint } from './replay.ts'
 export { type OpenedWal, Wal, type WalOptions } from './wal.ts'
+export { WalLock } from './wal-lock.ts'
 export { SnapshotStore } from './snap/snapshot-store.ts'
 export { WalError, type WalErrorReason } from './wal-error.ts'

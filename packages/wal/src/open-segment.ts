@@ -3,13 +3,15 @@ import { join } from 'node:path'
 import { type Disk, type DiskFile, errorCode } from '@etcd-ts/platform'
 import type { ReplayedTail } from './replay.ts'
 import type { SegmentName } from './segment.ts'
+import type { WalLock } from './wal-lock.ts'
 
 /**
  * A segment grows by zeros in steps of this size, ahead of what is written: fdatasync then has no new length and no new
  * blocks to record in the file system's journal, which saves a third of its time (docs/performance.md has the figures).
  */
 const ZEROS = new Uint8Array(256 << 10)
-export const TMP_SUFFIX = '.tmp'
+/** The name of a segment that does not have its final one yet, here and in etcd. */
+export const TEMPORARY_NAME = /^\d+\.tmp$/
 const BROKEN_SUFFIX = '.broken'
 
 /** The folder of a log, and the size of its segments. */
@@ -18,6 +20,7 @@ export interface SegmentPlace {
   readonly dir: string
   /** A segment that has reached this size is full, and the next one begins. */
   readonly bytesMax: number
+  readonly lock: WalLock | undefined
 }
 
 /**
@@ -54,7 +57,17 @@ export class OpenSegment {
 
   /** Begins the next segment of a log, or the first one. */
   static next(place: SegmentPlace, name: SegmentName): OpenSegment {
-    const file = place.disk.open(join(place.dir, `${name.sequence}${TMP_SUFFIX}`), 'replace')
+    const { disk, dir, lock } = place
+    const path = join(dir, `${name.sequence}.tmp`)
+    // Until it is locked, a file of this name may belong to another process.
+    const file = disk.open(path, disk.exists(path) ? 'write' : 'create')
+    try {
+      lock?.add(name.sequence, path)
+      if (file.size() > 0) file.truncate(0)
+    } catch (error) {
+      file.close()
+      throw error
+    }
     return new OpenSegment(place, name, file, 'temporary')
   }
 
@@ -127,6 +140,7 @@ export class OpenSegment {
     this.#place.disk.rename(this.#file.path, path)
     this.#file.path = path
     this.#nameState = 'given'
+    this.#place.lock?.releaseBefore(this.name.sequence - 1)
   }
 }
 

@@ -1,12 +1,13 @@
-import { dirname, join } from 'node:path'
+import { join } from 'node:path'
 import type { raftpb } from '@etcd-ts/api'
 import { type Clock, type Disk, makeDurableDirectory } from '@etcd-ts/platform'
 import { checkAppend } from './check-append.ts'
 import { type Entry, FrameWriter, type HardState, type SnapshotRecord } from './frame.ts'
-import { OpenSegment, type SegmentPlace, TMP_SUFFIX } from './open-segment.ts'
+import { OpenSegment, type SegmentPlace, TEMPORARY_NAME } from './open-segment.ts'
 import { type SnapshotPoint, replay, replaySoundPart, validSnapshots } from './replay.ts'
 import { type SegmentName, listSegments, segmentName } from './segment.ts'
 import { WalError, diskFailure } from './wal-error.ts'
+import type { WalLock } from './wal-lock.ts'
 
 /** A segment that has reached this size is full, like in etcd. */
 const SEGMENT_BYTES = 64_000_000
@@ -18,6 +19,19 @@ export interface WalOptions {
   readonly segmentBytes?: number
   /** `observe` is called with the time that each fdatasync took. */
   readonly syncs?: { readonly clock: Clock; readonly observe: (durationMs: number) => void }
+  /** The lock on the directory, which the log moves to its new segments. The caller releases it. */
+  readonly lock?: WalLock
+}
+
+export interface NewWalOptions extends WalOptions {
+  /** An encoded `etcdserverpb.Metadata`, which says whose log it is. */
+  readonly metadata: Uint8Array
+  /** What the log contains from the moment that it exists. The entries begin at index 1; the snapshot is at the last one. */
+  readonly content?: {
+    readonly entries: readonly Entry[]
+    readonly hardState: HardState
+    readonly snapshot?: SnapshotRecord | undefined
+  }
 }
 
 /** What `Wal.open` found. */
@@ -97,47 +111,55 @@ export class Wal {
     this.#writer = found.writer
   }
 
-  /** Whether there is a log in the folder. */
+  /** Whether there is a log in the directory, even under a wrong name. Hidden files, such as those of macOS, do not count. */
   static exists(disk: Disk, dir: string): boolean {
-    return disk.stat(dir)?.kind === 'directory' && disk.list(dir).some((name) => name.endsWith('.wal'))
+    return disk.stat(dir)?.kind === 'directory' && disk.list(dir).some((name) => /^[^.].*\.wal$/.test(name))
   }
 
   /**
    * Makes a new log and any missing folders above it. It blocks until they are durable. A crash leaves a whole log or none.
    *
-   * @param options `metadata` is an encoded `etcdserverpb.Metadata`, which says whose log it is
+   * The directory itself is never renamed or replaced: it may be a mount point or a link, and contain other files.
+   *
    * @throws WalError `conflict` when there is a log already, `failed` when the disk refuses
    */
-  static create(disk: Disk, dir: string, options: WalOptions & { readonly metadata: Uint8Array }): Wal {
-    if (Wal.exists(disk, dir)) throw new WalError('conflict', `wal: ${dir} holds a log already`)
+  static create(disk: Disk, dir: string, options: NewWalOptions): Wal {
+    const checkNew = (): void => {
+      if (Wal.exists(disk, dir)) throw new WalError('conflict', `wal: ${dir} holds a log already`)
+    }
+    checkNew()
+    const { entries = [], hardState, snapshot } = options.content ?? {}
     const first = segmentName(0, 0)
     const writer = new FrameWriter(0)
     writer.crcRecord()
     writer.metadata(options.metadata)
     writer.snapshot({ index: 0, term: 0 })
-    const draftDir = dir + TMP_SUFFIX
+    for (const entry of entries) writer.entry(entry)
+    if (hardState !== undefined) writer.state(hardState.term, hardState.vote, hardState.commit)
+    if (snapshot !== undefined) writer.snapshot(snapshot)
     const place = placeOf(disk, dir, options)
     try {
-      makeDurableDirectory(disk, dirname(dir))
-      if (disk.exists(draftDir)) removeFilesAndFolder(disk, draftDir)
-      disk.makeDirectory(draftDir)
-      const draft = OpenSegment.next({ ...place, dir: draftDir }, first)
-      draft.write(writer.encoded)
-      draft.syncNow()
-      draft.close()
-      disk.rename(draftDir, dir)
-      disk.syncDirectoryNow(dirname(dir))
-      const end = { segment: first, offset: writer.length, isTorn: false }
+      makeDurableDirectory(disk, dir)
+      const tail = OpenSegment.next(place, first)
+      try {
+        // Another process may have been faster, but none can be from now on.
+        checkNew()
+        tail.write(writer.encoded)
+        tail.syncNow()
+      } catch (error) {
+        tail.close()
+        throw error
+      }
       return new Wal(place, options.syncs, {
         metadata: new Uint8Array(options.metadata),
-        state: undefined,
-        lastIndex: 0,
+        state: hardState,
+        lastIndex: entries.length,
         segments: [first],
-        tail: OpenSegment.last(place, end),
+        tail,
         writer,
       })
     } catch (error) {
-      throw diskFailure(`wal: cannot create ${dir}`, error)
+      throw error instanceof WalError ? error : diskFailure(`wal: cannot create ${dir}`, error)
     }
   }
 
@@ -148,12 +170,13 @@ export class Wal {
    * repaired; tail.ts tells the two apart.
    *
    * @param snapshot one of `snapshotsIn`, or index 0 and term 0 for the whole log
-   * @throws WalError `damaged`, `missing`, `conflict`, or `failed` when the disk refuses
+   * @throws WalError `damaged`, `missing`, `conflict`, or `failed` when the disk refuses; DirectoryInUseError
    */
   static open(disk: Disk, dir: string, snapshot: SnapshotPoint, options: WalOptions = {}): OpenedWal {
+    options.lock?.addNewest()
     const { metadata, hardState, entries, lastIndex, tail } = replay(disk, dir, snapshot)
     try {
-      for (const name of disk.list(dir)) if (name.endsWith(TMP_SUFFIX)) disk.unlink(join(dir, name))
+      for (const name of disk.list(dir)) if (TEMPORARY_NAME.test(name)) disk.unlink(join(dir, name))
       const place = placeOf(disk, dir, options)
       const last = OpenSegment.last(place, tail)
       // A process that was killed may have left writes and names that are only in the page cache.
@@ -298,6 +321,7 @@ export class Wal {
       if (this.#segments.length <= keep || next.index > this.#releasedIndex) return purged
       if (this.#full.some(({ name }) => name === oldest)) return purged
       try {
+        this.#place.lock?.releaseBefore(next.sequence)
         disk.unlink(join(dir, oldest.name))
         this.#segments.shift()
         purged.push(oldest.name)
@@ -480,11 +504,6 @@ export class Wal {
   }
 }
 
-function placeOf(disk: Disk, dir: string, { segmentBytes = SEGMENT_BYTES }: WalOptions): SegmentPlace {
-  return { disk, dir, bytesMax: segmentBytes }
-}
-
-function removeFilesAndFolder(disk: Disk, dir: string): void {
-  for (const name of disk.list(dir)) disk.unlink(join(dir, name))
-  disk.removeDirectory(dir)
+function placeOf(disk: Disk, dir: string, { segmentBytes = SEGMENT_BYTES, lock }: WalOptions): SegmentPlace {
+  return { disk, dir, bytesMax: segmentBytes, lock }
 }

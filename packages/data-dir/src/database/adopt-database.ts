@@ -1,5 +1,5 @@
 import { dirname } from 'node:path'
-import { type BackendImporter, isBbolt } from '@etcd-ts/backend'
+import { type BackendImporter, BboltEditor, isBbolt, readConsistentIndex } from '@etcd-ts/backend'
 import type { Clock, Disk } from '@etcd-ts/platform'
 import type { Reporter } from '../reporter.ts'
 
@@ -31,6 +31,24 @@ export async function adoptDatabase(path: string, ports: AdoptionPorts): Promise
   if (disk.exists(path) || !disk.exists(converted)) return
   disk.rename(converted, path)
   disk.syncDirectoryNow(dirname(path))
+}
+
+/**
+ * Removes the empty database that etcd leaves if its first start fails before it has a log.
+ *
+ * @returns false if there is a database of etcd with data, which stays
+ */
+export function removeUnusedDatabase(path: string, disk: Disk): boolean {
+  if (!isOfEtcd(disk, path)) return true
+  const file = disk.open(path, 'read')
+  try {
+    const rows = new BboltEditor(file)
+    if (readConsistentIndex(rows).index > 0 || rows.lastKey('key') !== undefined) return false
+  } finally {
+    file.close()
+  }
+  disk.unlink(path)
+  return true
 }
 
 /** Removes the database that `adoptDatabase` has kept, where it was only a copy of a snapshot. */
@@ -71,7 +89,8 @@ async function convert(source: string, target: string, ports: AdoptionPorts): Pr
   })
 }
 
-function isOfEtcd(disk: Disk, path: string): boolean {
+/** Whether there is a database in etcd's format at `path`. */
+export function isOfEtcd(disk: Disk, path: string): boolean {
   if (!disk.exists(path)) return false
   const file = disk.open(path, 'read')
   try {

@@ -10,19 +10,21 @@ import {
 import {
   type DataPaths,
   type Member,
+  type MemberLock,
   adoptDatabase,
   createLog,
   dataPaths,
   forceNewCluster,
   hexId,
+  lockDataDirectory,
   openLog,
   removeAdopted,
+  removeUnusedDatabase,
   receivedDatabaseName,
 } from '@etcd-ts/data-dir'
 import {
   type Clock,
   DirectoryInUseError,
-  type DirectoryLock,
   type Disk,
   makeDurableDirectory,
 } from '@etcd-ts/platform'
@@ -99,7 +101,7 @@ export async function openStorage(config: ServerConfig, ports: StoragePorts): Pr
     const reason = `mkdir ${config.dataDir}: ${systemFault(error)}`
     throw new ConfigError(`cannot access data directory: ${reason}`, { cause: error })
   }
-  const lock = await takeFolder(paths.member, ports)
+  const lock = await waitForLock(paths, ports)
   try {
     return await openLocked(config, ports, lock)
   } catch (error) {
@@ -112,19 +114,19 @@ export async function openStorage(config: ServerConfig, ports: StoragePorts): Pr
  * Like etcd, waits until another process releases the directory, because a restart may overlap with the previous run. A member of
  * this very process would be waited for in vain.
  */
-async function takeFolder(
-  path: string,
+async function waitForLock(
+  paths: DataPaths,
   { disk, clock, logger, giveUp }: StoragePorts,
-): Promise<DirectoryLock> {
+): Promise<MemberLock> {
   for (let isFirst = true; ; isFirst = false) {
     giveUp?.throwIfAborted()
     try {
-      return disk.lockDirectory(path)
+      return lockDataDirectory(disk, paths)
     } catch (error) {
       if (!(error instanceof DirectoryInUseError) || error.isOwn) throw error
       if (isFirst) {
         logger.warn('another process holds the data directory; waiting for it to exit', {
-          path,
+          path: error.path,
           error: error.message,
         })
       }
@@ -136,7 +138,7 @@ async function takeFolder(
 async function openLocked(
   config: ServerConfig,
   ports: StoragePorts,
-  lock: DirectoryLock,
+  lock: MemberLock,
 ): Promise<OpenStorage> {
   const { disk, clock, logger } = ports
   const paths = dataPaths(config.dataDir, config.walDir)
@@ -146,20 +148,19 @@ async function openLocked(
   const snapshots = new SnapshotStore(disk, paths.snap, clock)
   snapshots.removeTemporaries()
   if (hasLog) await adoptDatabase(paths.db, ports)
+  else if (!removeUnusedDatabase(paths.db, disk)) throw missingLog(paths)
+  lock.releaseDatabase()
   const backend = openDatabase(config, ports, paths.db)
   const log = new MemoryStorage()
   try {
     const { walFsyncSeconds } = ports.metrics.disk
     const walOptions: WalOptions = {
+      lock: lock.log,
       syncs: { clock, observe: (durationMs) => walFsyncSeconds.observe(durationMs / 1000) },
       ...(ports.walSegmentBytes === undefined ? {} : { segmentBytes: ports.walSegmentBytes }),
     }
     if (start !== undefined) {
-      if (readConsistentIndex(backend).index > 0) {
-        throw new Error(
-          `${paths.db} contains data, but there is no log in ${paths.wal}: one of them was moved or deleted`,
-        )
-      }
+      if (readConsistentIndex(backend).index > 0) throw missingLog(paths)
       const { memberId, clusterId, kind } = start
       const members = kind === 'new' ? start.members : []
       await createLog(disk, paths.wal, { memberId, clusterId, members }, walOptions)
@@ -203,6 +204,10 @@ async function openLocked(
     await backend.close()
     throw error
   }
+}
+
+function missingLog({ db, wal }: DataPaths): Error {
+  return new Error(`${db} contains data, but there is no log in ${wal}: one of them was moved or deleted`)
 }
 
 function openDatabase(config: ServerConfig, ports: StoragePorts, path: string): Backend {

@@ -5,6 +5,7 @@ import {
   type DirectoryLock,
   type Disk,
   type DiskFile,
+  type FileLockKind,
   type FileStat,
   type OpenMode,
   type Random,
@@ -108,6 +109,7 @@ interface SimMachine {
   usedBytes: number
   boot: number
   readonly locks: Map<string, SimDisk>
+  readonly fileLocks: Set<FileLockKind & { readonly file: SimInode; readonly holder: SimDisk }>
 }
 
 /**
@@ -158,6 +160,7 @@ export class SimDisk implements Disk {
   kill(): SimDisk {
     this.#isDead = true
     for (const [path, holder] of this.#machine.locks) if (holder === this) this.#machine.locks.delete(path)
+    for (const lock of this.#machine.fileLocks) if (lock.holder === this) this.#machine.fileLocks.delete(lock)
     return new SimDisk(this.#options, this.#machine)
   }
 
@@ -327,6 +330,17 @@ export class SimDisk implements Disk {
         if (this.#machine.locks.get(key) === this) this.#machine.locks.delete(key)
       },
     }
+  }
+
+  lockFile(path: string, { call, isShared }: FileLockKind): DirectoryLock | undefined {
+    this.#checkAlive()
+    const { fileLocks } = this.#machine
+    const lock = { call, isShared, file: this.#file(path), holder: this }
+    for (const other of fileLocks) {
+      if (other.file === lock.file && other.call === call && !(other.isShared && isShared)) return undefined
+    }
+    fileLocks.add(lock)
+    return { release: () => void fileLocks.delete(lock) }
   }
 
   #openFile(path: string, inode: SimInode): DiskFile {
@@ -505,7 +519,7 @@ export class SimDisk implements Disk {
 }
 
 function newMachine(): SimMachine {
-  return { root: new SimFolder(0o755), unsyncedNames: [], usedBytes: 0, boot: 0, locks: new Map() }
+  return { root: new SimFolder(0o755), unsyncedNames: [], usedBytes: 0, boot: 0, locks: new Map(), fileLocks: new Set() }
 }
 
 function partsOf(path: string): string[] {

@@ -1,0 +1,71 @@
+import { join } from 'node:path'
+import { DirectoryInUseError, type DirectoryLock, type Disk } from '@etcd-ts/platform'
+import { type SegmentName, listSegments } from './segment.ts'
+
+/**
+ * Keeps other processes from writing to a log, by the lock that etcd takes on each segment that it needs. Every writer needs the
+ * newest segment, so that one decides. The one before it is locked, too, for a process that has listed the directory just before
+ * a new segment began.
+ *
+ * Take it before anything else in a data directory changes, and pass it to `Wal.create` and `Wal.open`, which move it along.
+ */
+export class WalLock {
+  readonly #disk: Disk
+  readonly #dir: string
+  readonly #isShared: boolean
+  /** By sequence. */
+  readonly #held = new Map<number, DirectoryLock>()
+
+  /**
+   * @param dir need not exist, or contain a log
+   * @param options `isShared` is for a process that does not write to the log. Default: false
+   * @throws DirectoryInUseError
+   */
+  constructor(disk: Disk, dir: string, { isShared = false }: { readonly isShared?: boolean } = {}) {
+    this.#disk = disk
+    this.#dir = dir
+    this.#isShared = isShared
+    try {
+      this.addNewest()
+    } catch (error) {
+      this.release()
+      throw error
+    }
+  }
+
+  /** Locks the newest segments, also those that another process has created since. @throws DirectoryInUseError */
+  addNewest(): void {
+    const segments = this.#newest()
+    for (const { sequence, name } of segments) {
+      if (!this.#held.has(sequence)) this.add(sequence, join(this.#dir, name))
+    }
+    if (this.#newest().at(-1)?.name !== segments.at(-1)?.name) throw this.#inUse()
+  }
+
+  /** Locks a segment, under its final or its temporary name. @throws DirectoryInUseError */
+  add(sequence: number, path: string): void {
+    const lock = this.#disk.lockFile(path, { call: 'fcntl', isShared: this.#isShared })
+    if (lock === undefined) throw this.#inUse()
+    this.#held.set(sequence, lock)
+  }
+
+  releaseBefore(sequence: number): void {
+    for (const [held, lock] of this.#held) {
+      if (held >= sequence) continue
+      lock.release()
+      this.#held.delete(held)
+    }
+  }
+
+  release(): void {
+    this.releaseBefore(Infinity)
+  }
+
+  #newest(): SegmentName[] {
+    return this.#disk.stat(this.#dir)?.kind === 'directory' ? listSegments(this.#disk, this.#dir).slice(-2) : []
+  }
+
+  #inUse(): DirectoryInUseError {
+    return new DirectoryInUseError(this.#dir, 'another member')
+  }
+}
