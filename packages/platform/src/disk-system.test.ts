@@ -134,15 +134,6 @@ void test('the pieces of a write follow each other', (context) => {
   assert.deepEqual([...readFileSync(path)], [0, 0, 1, 2, 3])
 })
 
-void test('a file written since the machine started cannot have lost what was not synced', (context) => {
-  const disk = new SystemDisk()
-  const path = join(tempDir(context), 'file')
-  disk.writeFile(path, Uint8Array.of(1))
-  assert.equal(disk.mayHaveLostPower(path), false)
-  utimesSync(path, 1e9, 1e9)
-  assert.equal(disk.mayHaveLostPower(path), true)
-})
-
 void test('the worker is found beside the module, as a bundle must keep it', () => {
   assert.match(
     readFileSync(fileURLToPath(new URL('./disk-sync-worker.js', import.meta.url)), 'utf8'),

@@ -21,7 +21,6 @@ import {
   writeSync,
   writevSync,
 } from 'node:fs'
-import { uptime } from 'node:os'
 import { dirname } from 'node:path'
 import { lockFile } from './disk-kernel-lock.ts'
 import { lockDirectory } from './disk-lock.ts'
@@ -165,10 +164,6 @@ export class SystemDisk implements Disk {
     }
   }
 
-  mayHaveLostPower(path: string): boolean {
-    return statSync(path).mtimeMs <= bootMs()
-  }
-
   lockDirectory(path: string): DirectoryLock {
     return lockDirectory(path)
   }
@@ -269,16 +264,4 @@ class SystemFile implements DiskFile {
       throw withPath(error, this.path)
     }
   }
-}
-
-/** When the machine started, in milliseconds of wall time. */
-function bootMs(): number {
-  try {
-    // File times come from the same clock as this value, unlike the current time minus the uptime.
-    const line = /^btime (\d+)$/m.exec(readFileSync('/proc/stat', 'latin1'))
-    if (line !== null) return Number(line[1]) * 1000
-  } catch {
-    // Not Linux.
-  }
-  return Date.now() - uptime() * 1000
 }

@@ -44,11 +44,6 @@ export interface Disk {
   /** Does the same as `syncDirectory`, but blocks. */
   syncDirectoryNow(path: string): void
   /**
-   * Whether the machine has restarted since the file was last written. Only then can parts be missing that were written but
-   * not synced: when just the process ended, the file has everything that the process wrote.
-   */
-  mayHaveLostPower(path: string): boolean
-  /**
    * Reserves a folder for this process, until `release` or until the process ends in any way.
    *
    * @throws DirectoryInUseError while another live process, or this one, holds it

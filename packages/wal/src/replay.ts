@@ -233,10 +233,9 @@ function readSegment(
     crc: reader.crc,
     problem,
     lastIndex: sink.lastIndex,
-    // A segment was synced before the next one got its name.
-    mayHaveLostPower: isLast && files.disk.mayHaveLostPower(path),
   })
   if (verdict.kind === 'damaged') throw damaged(reader.end, verdict.evidence)
+  // A segment was synced before the next one got its name.
   if (verdict.kind === 'torn' && !isLast) throw damaged(reader.end, `${problem}, and segments follow`)
   if (reader.end === 0 || reader.crc === undefined) throw damaged(0, 'the segment has no records')
   return { segment, offset: reader.end, crc: reader.crc, isTorn: verdict.kind === 'torn' }

@@ -153,7 +153,7 @@ for (const { name, whole } of [
     for (const frame of frames.slice(0, -1)) {
       const disk = diskWith(whole)
       for (let i = 0; i < 8; i++) disk.damage(FIRST, frame.start + i, () => 0)
-      assertRefused(disk, frame.start, /a valid frame follows at offset/)
+      assertRefused(disk, frame.start, /bytes follow in its sector|had been committed/)
     }
   })
 
@@ -162,7 +162,7 @@ for (const { name, whole } of [
       const disk = diskWith(whole)
       for (let i = 0; i < 512; i++) disk.damage(FIRST, sector * 512 + i, () => 0)
       const hit = frames.find(({ end }) => end > sector * 512)!
-      assertRefused(disk, hit.start, /a valid frame follows at offset/)
+      assertRefused(disk, hit.start, /had been committed/)
     }
   })
 
@@ -170,7 +170,7 @@ for (const { name, whole } of [
     const { start } = frames.at(-1)!
     const zeroed = diskWith(whole)
     for (let i = 0; i < 8; i++) zeroed.damage(FIRST, start + i, () => 0)
-    assertRefused(zeroed, start, /the length is zero, but bytes follow up to offset/)
+    assertRefused(zeroed, start, /the length is zero, but bytes follow in its sector/)
     const longer = diskWith(whole)
     longer.damage(FIRST, start + 2, () => 1)
     assertRefused(longer, start, /the record is intact, its length is not/)
@@ -255,11 +255,6 @@ void test('a commit index beyond the last entry is refused: entries are missing'
   )
 })
 
-/** The log after a loss of power that left `content` where the rest was written but not all of it synced. */
-function afterPowerLoss(content: Uint8Array): SimDisk {
-  return diskWith(content).crash(new SeededRandom(1))
-}
-
 void test('after a loss of power a gap in what was not committed is a write that was cut off', () => {
   const disk = new SimDisk()
   const wal = Wal.create(disk, DIR, { metadata })
@@ -271,30 +266,25 @@ void test('after a loss of power a gap in what was not committed is a write that
   wal.append({ term: 2, vote: 1n, commit: 0 }, batch)
   const bytes = disk.readFile(FIRST)
   bytes.fill(0, 1024, 1536)
-  assertRefused(diskWith(bytes), framesOf(bytes).at(-1)!.end, /a valid frame follows/)
-  const opened = Wal.open(afterPowerLoss(bytes), DIR, START)
+  const repairs: unknown[] = []
+  const opened = Wal.open(diskWith(bytes), DIR, START, { onRepaired: (...where) => repairs.push(where) })
+  assert.deepEqual(repairs, [[FIRST, framesOf(bytes).at(-1)!.end]])
   assert.ok(opened.entries.length >= 2 && opened.entries.length < 15)
   assert.deepEqual(opened.hardState, { term: 1, vote: 1n, commit: 0 })
 })
 
-void test('after a loss of power a gap before what is known as committed is damage', () => {
-  const whole = fiftyEntries
-  const frames = framesOf(whole)
-  for (const frame of frames.slice(3, -6)) {
-    const bytes = whole.slice()
-    bytes.fill(0, frame.start, frame.start + 8)
-    assertRefused(afterPowerLoss(bytes), frame.start, /says that index \d+ had been committed/)
-  }
-})
-
-void test('after a loss of power a last record that is garbage is a write that was cut off', () => {
-  const whole = fiftyEntries
-  const bytes = whole.slice()
-  const { start } = framesOf(whole).at(-1)!
-  new SeededRandom(5).bytes(bytes.length - start).forEach((byte, i) => (bytes[start + i] = byte))
-  const opened = Wal.open(afterPowerLoss(bytes), DIR, START)
-  assert.equal(indexesIn(opened.entries), 50)
-  assert.equal(opened.hardState?.commit, 48)
+void test('a gap in a write of etcd that commits its own entries was cut off, unless another write follows', () => {
+  const writer = new FrameWriter(0)
+  writer.crcRecord()
+  writer.metadata(metadata)
+  writer.snapshot(START)
+  for (let index = 1; index <= 3; index++)
+    writer.entry({ type: 0, term: 1, index, data: new Uint8Array(600).fill(5) })
+  writer.state(1, 1n, 3)
+  const withGap = (): Uint8Array => Uint8Array.from(writer.encoded).fill(0, 512, 1024)
+  assert.equal(Wal.open(diskWith(withGap()), DIR, START).entries.length, 0)
+  writer.entry({ type: 0, term: 1, index: 4 })
+  assertRefused(diskWith(withGap()), framesOf(withGap()).at(-1)!.end, /says that index 3 had been committed/)
 })
 
 const MUTATIONS = count('ETCD_TS_SEEDS', { ci: 60, local: 25 }) * 10
@@ -318,7 +308,7 @@ void test('a file changed at random is refused, or opens with nothing but what i
       else if (fate === 3) bytes.copyWithin(at, random.below(bytes.length), random.below(bytes.length))
       else bytes = bytes.slice(0, Math.max(at, 1))
     }
-    const disk = n % 2 === 0 ? diskWith(bytes) : afterPowerLoss(bytes)
+    const disk = diskWith(bytes)
     let entries: raftpb.Entry[]
     try {
       ;({ entries } = Wal.open(disk, DIR, START))

@@ -2,16 +2,13 @@
  * Decides why the last frames of a log are not valid: because a write was cut off, or because of damage.
  *
  * A write that was cut off was never acknowledged, so the log can continue from the last valid frame. Damage may have hit
- * acknowledged entries. To cut them off would lose them silently, so the log must not be used. These rules decide:
+ * acknowledged entries. To cut them off would lose them, so the log must not be used. Only the bytes decide, because the disk may
+ * have moved to another machine since:
  *
- * - When a process ends, the file has every write that the process finished, and the first part of the one it was in. So no
- *   written bytes come after missing ones. It is damage if valid frames follow, if anything follows a length of zero, or if a
- *   record is intact except for its length.
- * - When a machine loses power, any of the unsynced sectors may survive. Valid frames after a gap then prove nothing by
- *   themselves. But they prove damage if one of them says that an entry in or after the gap was committed: the log writes a
- *   commit index only after it has synced the entries up to it (see `Wal.append`), and a sync covers everything before it.
- *
- * `Disk.mayHaveLostPower` tells which of the two rules applies.
+ * - A write that was cut off leaves a frame with a part that was never written: the file or its content ends early, or a sector
+ *   is still zero. A disk writes a sector whole or not at all, so any other invalid frame is damage, as it is for etcd.
+ * - After a loss of power any of the unsynced sectors may survive, so valid frames after a gap prove nothing by themselves. But
+ *   they prove damage if they show that the gap had been synced.
  */
 import { raftpb } from '@etcd-ts/api'
 import { FRAME_ALIGN, type FrameProblem, FrameReader, RecordType } from './frame.ts'
@@ -28,7 +25,6 @@ export interface Tail {
   readonly problem: FrameProblem
   /** Index of the last entry or snapshot before `offset`. */
   readonly lastIndex: number
-  readonly mayHaveLostPower: boolean
 }
 
 export type TailVerdict =
@@ -42,52 +38,50 @@ export function judgeTail(tail: Tail): TailVerdict {
   const { bytes, offset, problem } = tail
   const contentEnd = endOfContent(bytes, offset)
   if (contentEnd === offset && problem === 'zero length') return { kind: 'clean' }
-  const behind = framesBehind(tail, contentEnd)
-  if (tail.mayHaveLostPower) return judgeAfterPowerLoss(tail, behind)
-  if (behind.length > 0) return damaged(`a valid frame follows at offset ${behind[0]!.offset}`)
-  if (problem === 'zero length')
-    return damaged(`the length is zero, but bytes follow up to offset ${contentEnd}`)
-  const reader = new FrameReader(bytes, tail.crc)
-  reader.end = offset
-  if (reader.isLengthWrong()) return damaged('the record is intact, its length is not')
-  if (problem === 'incomplete' || isCutOff(tail, contentEnd)) return { kind: 'torn' }
-  return damaged(problem === 'wrong crc' ? 'crc mismatch' : 'malformed frame')
+  const evidence = faultOfFrame(tail, contentEnd) ?? proofOfSync(tail, contentEnd)
+  return evidence === undefined ? { kind: 'torn' } : { kind: 'damaged', evidence }
 }
 
-function damaged(evidence: string): TailVerdict {
-  return { kind: 'damaged', evidence }
-}
-
-function judgeAfterPowerLoss(tail: Tail, behind: readonly FrameBehind[]): TailVerdict {
-  // The entry after the last valid one was in or after the gap, if it was written at all.
-  let lowestBehind = tail.lastIndex + 1
-  for (const frame of behind) {
-    if (frame.entryIndex !== undefined) lowestBehind = Math.min(lowestBehind, frame.entryIndex)
-    if (frame.isLinked && frame.committed !== undefined && frame.committed >= lowestBehind) {
-      return damaged(
-        `the frame at offset ${frame.offset} says that index ${frame.committed} had been committed`,
-      )
-    }
+/** Says what is wrong with the invalid frame, unless it is only that a part was never written. */
+function faultOfFrame({ bytes, offset, crc, problem }: Tail, contentEnd: number): string | undefined {
+  if (problem === 'zero length') {
+    return isZeroToSectorEnd(bytes, offset) ? undefined : 'the length is zero, but bytes follow in its sector'
   }
-  return { kind: 'torn' }
-}
-
-/** Whether the content ends within the frame at `offset`, or one of the frame's sectors was never written. */
-function isCutOff({ bytes, offset }: Tail, contentEnd: number): boolean {
+  const reader = new FrameReader(bytes, crc)
+  reader.end = offset
+  if (reader.isLengthWrong()) return 'the record is intact, its length is not'
+  if (problem === 'incomplete') return undefined
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   const recordEnd = offset + FRAME_ALIGN + view.getUint32(offset, true)
-  if (contentEnd < recordEnd) return true
-  for (let at = offset + FRAME_ALIGN; at < recordEnd;) {
-    const next = Math.min(at - (at % SECTOR_BYTES) + SECTOR_BYTES, recordEnd)
-    if (isZero(bytes, at, next)) return true
-    at = next
+  if (contentEnd < recordEnd) return undefined
+  for (let at = offset + FRAME_ALIGN; at < recordEnd; at = sectorEnd(at)) {
+    if (isZeroToSectorEnd(bytes, at)) return undefined
   }
-  return false
+  return problem === 'wrong crc' ? 'crc mismatch' : 'malformed frame'
 }
 
-function isZero(bytes: Uint8Array, start: number, end: number): boolean {
-  for (let at = start; at < end; at++) if (bytes[at] !== 0) return false
-  return true
+/**
+ * Looks for a hard state that commits an entry in or after the gap, and that another frame follows. This log writes such a state
+ * only after the sync of the entry (see `Wal.append`). etcd may write both at once, but syncs before it writes more.
+ */
+function proofOfSync(tail: Tail, contentEnd: number): string | undefined {
+  // The entry after the last valid one was in or after the gap, if it was written at all.
+  let lowestBehind = tail.lastIndex + 1
+  for (const { offset, entryIndex, committed, isFollowed } of framesBehind(tail, contentEnd)) {
+    if (entryIndex !== undefined) lowestBehind = Math.min(lowestBehind, entryIndex)
+    if (isFollowed && committed !== undefined && committed >= lowestBehind) {
+      return `the frame at offset ${offset} says that index ${committed} had been committed`
+    }
+  }
+  return undefined
+}
+
+function sectorEnd(at: number): number {
+  return at - (at % SECTOR_BYTES) + SECTOR_BYTES
+}
+
+function isZeroToSectorEnd(bytes: Uint8Array, start: number): boolean {
+  return bytes.subarray(start, sectorEnd(start)).every((byte) => byte === 0)
 }
 
 /** A log ends with many zeros, which are compared as a whole: a loop over them takes longer than the rest of a start. */
@@ -104,8 +98,8 @@ function endOfContent(bytes: Uint8Array, from: number): number {
 
 interface FrameBehind {
   readonly offset: number
-  /** Whether its CRC fits that of the frame before or after it. */
-  isLinked: boolean
+  /** Whether another frame continues its CRC. */
+  isFollowed: boolean
   /** Index of the entry, if it holds one. */
   readonly entryIndex: number | undefined
   /** The commit index, if it holds a hard state. */
@@ -122,10 +116,7 @@ function framesBehind({ bytes, offset }: Tail, contentEnd: number): FrameBehind[
     let before: FrameBehind | undefined
     while (reader.next() === undefined) {
       const frame = describe(reader)
-      if (before !== undefined) {
-        before.isLinked = true
-        frame.isLinked = true
-      }
+      if (before !== undefined) before.isFollowed = true
       found.push(frame)
       before = frame
     }
@@ -144,5 +135,5 @@ function describe(reader: FrameReader): FrameBehind {
   } catch {
     // The frame is well-formed, but its content is not. It still proves that something was written.
   }
-  return { offset: reader.start, isLinked: false, entryIndex, committed }
+  return { offset: reader.start, isFollowed: false, entryIndex, committed }
 }

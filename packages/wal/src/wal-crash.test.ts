@@ -59,7 +59,6 @@ interface MemberOptions {
   readonly segmentBytes: number
   /** Whether entries may be committed before they are durable here, as in a cluster. */
   readonly isFollower: boolean
-  readonly garbage: boolean
   readonly operations: number
 }
 
@@ -104,8 +103,8 @@ class Member {
     }
   }
 
-  crash(): void {
-    this.disk = this.disk.crash(this.#random, { garbage: this.#options.garbage })
+  crash(options: { garbage?: boolean } = {}): void {
+    this.disk = this.disk.crash(this.#random, options)
   }
 
   kill(): void {
@@ -267,12 +266,11 @@ function optionsFor(random: Random): MemberOptions {
   return {
     segmentBytes: [1500, 4000, 20_000][random.below(3)]!,
     isFollower: random.below(2) === 0,
-    garbage: random.below(2) === 0,
     operations: 40,
   }
 }
 
-void test('a loss of power keeps everything acknowledged, whatever becomes of unsynced sectors', async () => {
+void test('a loss of power keeps everything acknowledged, whichever unsynced sectors are gone', async () => {
   for (const seed of tried) {
     await underSeed(seed, async () => {
       const random = new SeededRandom(seed)
@@ -293,10 +291,25 @@ void test('a loss of power keeps everything acknowledged, whatever becomes of un
   }
 })
 
+void test('a disk that does not write sectors whole leaves a log that is rejected, or has everything acknowledged', async () => {
+  for (const seed of tried) {
+    await underSeed(seed, async () => {
+      const random = new SeededRandom(seed)
+      const member = new Member(random, optionsFor(random))
+      member.disk.crashAtCall(random.between(1, 160))
+      await member.run()
+      member.crash({ garbage: true })
+      await member.run().catch((error: unknown) => {
+        if (!(error instanceof WalError) || error.reason !== 'damaged') throw error
+      })
+    })
+  }
+})
+
 for (const isFollower of [false, true]) {
   const who = isFollower ? 'a follower' : 'a single voter'
   void test(`${who} recovers from a crash, of itself or the machine, at every call to the disk`, async () => {
-    const options = { segmentBytes: 3000, isFollower, garbage: true, operations: 60 }
+    const options = { segmentBytes: 3000, isFollower, operations: 60 }
     const undisturbed = new Member(new SeededRandom(7), options)
     await undisturbed.run()
     for (let call = 1; call <= undisturbed.disk.calls; call++) {

@@ -21,6 +21,8 @@ export interface WalOptions {
   readonly syncs?: { readonly clock: Clock; readonly observe: (durationMs: number) => void }
   /** The lock on the directory, which the log moves to its new segments. The caller releases it. */
   readonly lock?: WalLock
+  /** Is told when `open` has removed a write that was cut off, and where the segment ends now. */
+  readonly onRepaired?: (path: string, offset: number) => void
 }
 
 export interface NewWalOptions extends WalOptions {
@@ -181,6 +183,7 @@ export class Wal {
       const last = OpenSegment.last(place, tail)
       // A process that was killed may have left writes and names that are only in the page cache.
       last.syncNow()
+      if (tail.isTorn) options.onRepaired?.(join(dir, tail.segment.name), tail.offset)
       disk.syncDirectoryNow(dir)
       makeDurableDirectory(disk, dir)
       const wal = new Wal(place, options.syncs, {

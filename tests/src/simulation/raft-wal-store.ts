@@ -208,7 +208,7 @@ export class WalStore implements MemberStore {
     } else if (random.chance(20)) {
       this.#disk = run.disk.kill()
     } else {
-      this.#disk = run.disk.crash(new SeededRandom(random.below(2 ** 32)), { garbage: random.chance(50) })
+      this.#disk = run.disk.crash(new SeededRandom(random.below(2 ** 32)))
     }
   }
 
@@ -325,9 +325,9 @@ function segmentsOf(disk: SimDisk): string[] {
   return disk.list(WAL_DIR).flatMap((name) => (name.endsWith('.wal') ? [`${WAL_DIR}/${name}`] : []))
 }
 
-/** Flips a bit of a frame that others follow, in a file all of which was synced or cannot have been lost. */
+/** Flips a bit of a frame that others follow. */
 function damage(disk: SimDisk, random: SimRandom): Damage | undefined {
-  const paths = segmentsOf(disk).filter((path) => !disk.mayHaveLostPower(path))
+  const paths = segmentsOf(disk)
   if (paths.length === 0) return undefined
   const path = random.pick(paths)
   const frames = framesOf(disk.readFile(path)).slice(0, -1)

@@ -156,6 +156,7 @@ async function openLocked(
     const { walFsyncSeconds } = ports.metrics.disk
     const walOptions: WalOptions = {
       lock: lock.log,
+      onRepaired: (path, offset) => logger.warn('repaired WAL; removed a write that was cut off', { path, offset }),
       syncs: { clock, observe: (durationMs) => walFsyncSeconds.observe(durationMs / 1000) },
       ...(ports.walSegmentBytes === undefined ? {} : { segmentBytes: ports.walSegmentBytes }),
     }

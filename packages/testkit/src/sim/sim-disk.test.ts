@@ -79,7 +79,6 @@ function diskSuite(name: string, open: (context: TestContext) => { disk: Disk; f
     disk.syncDirectoryNow(folder)
     await Promise.all([file.datasync(), disk.syncDirectory(folder)])
     await assert.rejects(disk.syncDirectory(join(folder, 'none')), hasCode('ENOENT'))
-    assert.equal(disk.mayHaveLostPower(join(folder, 'file')), false)
   })
 
   void test(`${name}: a folder is locked once`, (context) => {
@@ -89,6 +88,12 @@ function diskSuite(name: string, open: (context: TestContext) => { disk: Disk; f
     lock.release()
     lock.release()
     disk.lockDirectory(folder).release()
+    const path = join(folder, 'locked')
+    disk.writeFile(path, new Uint8Array())
+    const shared = [1, 2].map(() => disk.lockFile(path, { call: 'fcntl', isShared: true })!)
+    assert.equal(disk.lockFile(path, { call: 'fcntl', isShared: false }), undefined)
+    for (const taken of shared) taken.release()
+    disk.lockFile(path, { call: 'fcntl', isShared: false })!.release()
   })
 }
 
@@ -121,14 +126,13 @@ void test('what was synced survives every loss of power', async () => {
     file.writeAt(new Uint8Array(3000).fill(2), 3000)
   })
   for (const disk of disks) {
-    assert.equal(disk.mayHaveLostPower('/data/file'), true)
     const content = disk.readFile('/data/file')
     assert.ok(content.length >= 3000 && content.length <= 6000)
     assert.deepEqual(content.subarray(0, 3000), new Uint8Array(3000).fill(1))
   }
 })
 
-void test('sectors that were not synced are new, old or cut, in any mixture', async () => {
+void test('sectors that were not synced are new or old, in any mixture', async () => {
   const disks = await afterCrashes((disk) => {
     const file = disk.open('/data/file', 'create')
     file.writeAt(new Uint8Array(2048).fill(1), 0)
@@ -137,25 +141,19 @@ void test('sectors that were not synced are new, old or cut, in any mixture', as
     file.writeAt(new Uint8Array(2048).fill(2), 0)
   })
   const patterns = new Set<string>()
-  let cuts = 0
   for (const disk of disks) {
     const content = disk.readFile('/data/file')
     assert.equal(content.length, 2048)
     let pattern = ''
     for (let sector = 0; sector < 4; sector++) {
       const first = content[sector * 512]!
-      const last = content[sector * 512 + 511]!
-      if (first === last) pattern += first
-      else {
-        assert.deepEqual([first, last], [2, 1], 'a cut sector begins new and ends old')
-        cuts++
-      }
+      assert.equal(content[sector * 512 + 511], first)
+      pattern += first
     }
     patterns.add(pattern)
   }
   for (const pattern of ['1111', '2222', '2111', '1222', '2122', '1121'])
     assert.ok(patterns.has(pattern), pattern)
-  assert.ok(cuts > 10)
 })
 
 void test('what is written while a sync is under way is not covered by it', async () => {
@@ -199,7 +197,6 @@ void test('the end of a process loses nothing and ends what it had open', () => 
   assert.throws(() => file.writeAt(bytes('x'), 0), SimCrashError)
   assert.throws(() => disk.exists('/data'), SimCrashError)
   assert.equal(textOf(next, '/data/file'), 'abc')
-  assert.equal(next.mayHaveLostPower('/data/file'), false)
   next.lockDirectory('/data').release()
 })
 

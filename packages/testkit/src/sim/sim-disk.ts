@@ -59,7 +59,7 @@ export interface SimDiskOptions {
 }
 
 export interface SimCrashOptions {
-  /** Whether the bytes of a sector that were to change may be anything at all afterwards. */
+  /** Whether the disk fails to write sectors whole: the bytes that were to change may be partly new, or anything at all. */
   readonly garbage?: boolean
 }
 
@@ -79,7 +79,6 @@ class SimInode {
   /** Sectors written since they were synced. */
   readonly dirty = new Map<number, DirtySector>()
   changes = 0
-  writtenInBoot = 0
 
   constructor(permissions: number) {
     this.permissions = permissions
@@ -107,7 +106,6 @@ interface SimMachine {
   readonly root: SimFolder
   unsyncedNames: NameChange[]
   usedBytes: number
-  boot: number
   readonly locks: Map<string, SimDisk>
   readonly fileLocks: Set<FileLockKind & { readonly file: SimInode; readonly holder: SimDisk }>
 }
@@ -116,7 +114,7 @@ interface SimMachine {
  * A disk in memory that loses what a real one may lose.
  *
  * A write is volatile until the file is synced: at a crash of the machine each 512-byte sector written since holds the new
- * bytes, the old ones, the first part of the new ones, or (asked for) anything, in place of the bytes that were to change:
+ * bytes, the old ones, or (asked for) the first part of the new ones or anything, in place of the bytes that were to change:
  * those that stay the same are not in danger. A file's size is volatile as well, and names that were made, moved or removed
  * are until the folder is synced, each change on its own. The end of a process loses nothing.
  *
@@ -185,7 +183,6 @@ export class SimDisk implements Disk {
       }
     }
     visit(machine.root)
-    machine.boot++
     return this.kill()
   }
 
@@ -311,10 +308,6 @@ export class SimDisk implements Disk {
   syncDirectoryNow(path: string): void {
     const changes = this.#callSync('syncDirectory', path, () => this.#unsyncedNamesOf(path))
     if (!isLie(changes.fault)) this.#makeNamesDurable(changes.value)
-  }
-
-  mayHaveLostPower(path: string): boolean {
-    return this.#file(path).writtenInBoot < this.#machine.boot
   }
 
   lockDirectory(path: string): DirectoryLock {
@@ -499,7 +492,6 @@ export class SimDisk implements Disk {
     if (end > inode.size) this.#resize(inode, end)
     touch(inode, position, end)
     inode.bytes.set(bytes, position)
-    inode.writtenInBoot = this.#machine.boot
   }
 
   #resize(inode: SimInode, size: number): void {
@@ -514,12 +506,11 @@ export class SimDisk implements Disk {
     this.#machine.usedBytes += size - inode.size
     inode.size = size
     inode.changes++
-    inode.writtenInBoot = this.#machine.boot
   }
 }
 
 function newMachine(): SimMachine {
-  return { root: new SimFolder(0o755), unsyncedNames: [], usedBytes: 0, boot: 0, locks: new Map(), fileLocks: new Set() }
+  return { root: new SimFolder(0o755), unsyncedNames: [], usedBytes: 0, locks: new Map(), fileLocks: new Set() }
 }
 
 function partsOf(path: string): string[] {
@@ -602,7 +593,7 @@ function loseSectors(inode: SimInode, random: Random, garbage: boolean): void {
       const noise = random.bytes(place.length)
       for (let i = 0; i < place.length; i++) if (place[i] !== old[i]) place[i] = noise[i]!
     } else {
-      const cut = fate === 5 ? random.below(SECTOR_BYTES) : 0
+      const cut = garbage && fate === 5 ? random.below(SECTOR_BYTES) : 0
       place.set(old.subarray(cut, place.length), Math.min(cut, place.length))
     }
   })

@@ -80,7 +80,7 @@ export class SimHost {
     this.#disk =
       how === 'kill'
         ? this.#disk.kill()
-        : this.#disk.crash(this.#random, { garbage: this.#random.chance(0.5) })
+        : this.#disk.crash(this.#random)
     this.#backend = this.#backend.end(this.#random)
     this.#process = undefined
     this.note(how)
