@@ -1,17 +1,19 @@
 /**
  * One data directory, one process. There are three locks:
  *
- * - the directory `member`, against this project's members and tools;
- * - the newest segments of the log, against etcd, and against a member that only has the same `--wal-dir`;
+ * - the directory `member` and a `--wal-dir`, against this project's members and tools;
+ * - the newest segments of the log, against etcd, and whoever reaches the log by way of another data directory;
  * - a database in etcd's format, which is all that etcd's own tools lock, and all that shows etcd before it has a log, or to a
  *   tool that does not know its `--wal-dir`. etcd cannot open a database of this project.
  */
+import { join, resolve } from 'node:path'
 import {
   DirectoryInUseError,
   type DirectoryLock,
   type Disk,
   directoryHolder,
   errorCode,
+  makeDurableDirectory,
   systemDisk,
 } from '@etcd-ts/platform'
 import { WalLock } from '@etcd-ts/wal'
@@ -34,27 +36,28 @@ export interface MemberLock extends DirectoryLock {
 export function lockDataDirectory(
   disk: Disk,
   paths: DataPaths,
-  options: { readonly isShared?: boolean } = {},
+  { isShared = false }: { readonly isShared?: boolean } = {},
 ): MemberLock {
-  const directory = disk.lockDirectory(paths.member)
-  let database: DirectoryLock | undefined
+  const held: (DirectoryLock | undefined)[] = [disk.lockDirectory(paths.member)]
+  const release = (): void => held.toReversed().forEach((lock) => lock?.release())
   try {
-    database = lockDatabase(disk, paths)
-    const log = new WalLock(disk, paths.wal, options)
-    return {
-      log,
-      releaseDatabase: () => database?.release(),
-      release() {
-        database?.release()
-        log.release()
-        directory.release()
-      },
+    if (!isShared && hasOwnWalDir(paths)) {
+      makeDurableDirectory(disk, paths.wal)
+      held.push(disk.lockDirectory(paths.wal))
     }
+    const log = new WalLock(disk, paths.wal, { isShared })
+    held.push(log)
+    const database = lockDatabase(disk, paths)
+    held.push(database)
+    return { log, releaseDatabase: () => database?.release(), release }
   } catch (error) {
-    database?.release()
-    directory.release()
+    release()
     throw error
   }
+}
+
+function hasOwnWalDir({ member, wal }: DataPaths): boolean {
+  return ![member, join(member, 'wal')].some((path) => resolve(path) === resolve(wal))
 }
 
 /** A shared lock is enough: the file is only read and replaced, and those who write to it lock it exclusively. */

@@ -132,16 +132,19 @@ for (const { name, damage } of [
 }
 
 void test(
-  'a record of which only a part was written is dropped, and everything before it is there',
+  'a write of which the power failure has left only later sectors is dropped, and everything before it is there',
   { skip: skipUnlessOurs },
   async (t) => {
     const server = await writtenServer(t, 30)
     const { path, bytes, end } = newestWal(server)
-    // The length of a record of 200 bytes and the first 60 of them.
-    bytes.writeBigUInt64LE(200n, end)
-    bytes.fill(0x5a, end + 8, end + 68)
+    // The file is newer than the start of this machine, as on a volume that has just come from another one.
+    const surviving = Math.ceil(end / 512) * 512 + 512
+    bytes.writeBigUInt64LE(2000n, end)
+    bytes.copy(bytes, surviving, 0, recordOffsets(bytes, end)[3])
+    bytes.fill(0x5a, surviving + 512, surviving + 2048)
     writeFileSync(path, bytes)
     await server.start()
+    assert.match(server.linesOfThisRun().join('\n'), /repaired WAL/)
     const kv = await clientOf(t, server)
     await checkMany(kv, 30)
     await putMany(kv, 31)

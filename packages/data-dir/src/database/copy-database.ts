@@ -1,5 +1,5 @@
 import { constants } from 'node:fs'
-import { copyFile, rename, rm } from 'node:fs/promises'
+import { chmod, copyFile, rename, rm } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import {
   type Backend,
@@ -89,9 +89,15 @@ function canEdit(path: string): boolean {
   }
 }
 
+/** A copy gets the mode of its source, which may be read-only, or readable by everybody. */
+async function copyPrivately(source: string, target: string): Promise<void> {
+  await copyFile(source, target, constants.COPYFILE_FICLONE)
+  await chmod(target, 0o600)
+}
+
 /** Copies a bbolt file as it is, and then changes the copy. */
 async function copyBbolt(source: string, { target, change }: CopyOptions): Promise<void> {
-  await copyFile(source, target, constants.COPYFILE_FICLONE)
+  await copyPrivately(source, target)
   const file = systemDisk.open(target, 'write')
   try {
     const editor = new BboltEditor(file)
@@ -137,7 +143,7 @@ async function copyRows(
   if (source !== undefined && sourceFormat === 'etcd') await importBbolt({ ...options, source })
   else if (source !== undefined) {
     checkDataFile(source)
-    await copyFile(source, target)
+    await copyPrivately(source, target)
   }
   const backend = openLmdbBackend({
     path: target,

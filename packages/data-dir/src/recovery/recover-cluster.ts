@@ -1,6 +1,5 @@
 import { randomUUID } from 'node:crypto'
-import { rm } from 'node:fs/promises'
-import { resolve } from 'node:path'
+import { join } from 'node:path'
 import { etcdserverpb } from '@etcd-ts/api'
 import { storeRevision } from '@etcd-ts/mvcc'
 import { makeDurableDirectory, systemDisk } from '@etcd-ts/platform'
@@ -13,7 +12,8 @@ import { bootstrapMemberId } from '../members/ids.ts'
 import type { Member } from '../members/member.ts'
 import { type DataPaths, dataPaths } from '../paths.ts'
 import type { Reporter } from '../reporter.ts'
-import { refuseUsed, restoreSnapshot } from '../snapshot/restore-snapshot.ts'
+import { RECOVERY_DRAFT, fillNewDirectory } from '../snapshot/new-directory.ts'
+import { restoreMember } from '../snapshot/restore-snapshot.ts'
 import type { RecoveryPlan } from './plan.ts'
 
 /** More than any cluster has written since a client last heard of it. */
@@ -45,7 +45,6 @@ export interface RecoveryOptions {
  */
 export async function recoverCluster(options: RecoveryOptions): Promise<void> {
   const { plan, dataDir, name, peerUrls, others, applyLog, logger } = options
-  refuseUsed(dataDir)
   // Another token than before gives the members other ids, so that the old ones cannot take them for their own.
   const token = randomUUID()
   const id = bootstrapMemberId(peerUrls, token)
@@ -59,10 +58,9 @@ export async function recoverCluster(options: RecoveryOptions): Promise<void> {
       clientUrls: [],
     }
   })
-  const draft = dataPaths(`${resolve(dataDir)}.unfinished`)
+  const draft = dataPaths(join(dataDir, RECOVERY_DRAFT))
   const { log, database } = plan
-  try {
-    await rm(draft.dataDir, { recursive: true, force: true })
+  await fillNewDirectory(dataDir, async () => {
     makeDurableDirectory(systemDisk, draft.snap)
     const { path, applied } = database?.database ?? {}
     if (path !== undefined) await copyDatabase({ source: path, target: draft.db })
@@ -70,7 +68,7 @@ export async function recoverCluster(options: RecoveryOptions): Promise<void> {
     // What a member writes while it is copied would be half of something.
     for (const used of [log, database]) if (used !== undefined) checkStopped(used.paths)
     const v2Store = log === undefined ? newestV2Store(plan.from.paths) : await applyLog(draft.dataDir)
-    await restoreSnapshot({
+    await restoreMember({
       snapshot: draft.db,
       v2Store,
       format: formatOf(path ?? draft.db),
@@ -88,9 +86,7 @@ export async function recoverCluster(options: RecoveryOptions): Promise<void> {
       bumpRevision: SKIPPED_REVISIONS,
       logger,
     })
-  } finally {
-    await rm(draft.dataDir, { recursive: true, force: true })
-  }
+  })
 }
 
 /** The keys of API 2 as of the newest snapshot, where the log after it cannot be used. */

@@ -1,10 +1,10 @@
 import { rename, rm, stat } from 'node:fs/promises'
-import { join } from 'node:path'
+import { join, relative, sep } from 'node:path'
 import { quote } from '@etcd-ts/api'
 import { type RowEditor, writeConsistentIndex } from '@etcd-ts/backend'
 import { makeDurableDirectory, systemDisk } from '@etcd-ts/platform'
 import { V2Store } from '@etcd-ts/v2store'
-import { SnapshotStore } from '@etcd-ts/wal'
+import { SnapshotStore, Wal } from '@etcd-ts/wal'
 import { removeMembership } from '../backup/back-up-member.ts'
 import { type CopyOptions, type DatabaseFormat, copyDatabase } from '../database/copy-database.ts'
 import { createLog } from '../log/create-log.ts'
@@ -14,6 +14,7 @@ import { type Member, memberJson, raftAttributesJson } from '../members/member.t
 import { type DataPaths, dataPaths } from '../paths.ts'
 import type { Reporter } from '../reporter.ts'
 import { checkDigest } from './check-digest.ts'
+import { MEMBER_DRAFT, fillNewDirectory } from './new-directory.ts'
 
 export interface RestoreOptions {
   /** A file of `snapshot save`, or a database from a data directory. */
@@ -43,60 +44,51 @@ export interface RestoreOptions {
 
 /** The term of the first entries of a log. */
 const TERM = 1
-/** The folder for everything that is not complete yet. */
-const DRAFT = 'member.restoring'
 const REPORT_EVERY_MS = 1000
 
 /**
  * Creates the data directory of a member of a new cluster, with the keys of a snapshot. The servers of this project and of etcd
  * can start on it.
  *
- * The folder `member` gets its name when it is complete. After a failure nothing is left, and after a sudden end only a draft,
- * which the next attempt removes.
- *
  * @throws Error with etcd's text, BackendError
  */
 export async function restoreSnapshot(options: RestoreOptions): Promise<void> {
+  await fillNewDirectory(options.dataDir, () => restoreMember(options))
+}
+
+/** Does the work of `restoreSnapshot`, within `fillNewDirectory`. */
+export async function restoreMember(options: RestoreOptions): Promise<void> {
   const { snapshot, dataDir, walDir, skipHashCheck, logger } = options
   const target = dataPaths(dataDir, walDir)
-  const isNew = !systemDisk.exists(dataDir)
-  refuseUsed(dataDir)
   if (walDir !== '' && systemDisk.exists(walDir)) throw new Error(`wal-dir ${quote(walDir)} exists`)
   const places = { path: snapshot, 'data-dir': dataDir, 'wal-dir': target.wal, 'snap-dir': target.snap }
   logger.info('restoring snapshot', places)
   if (!skipHashCheck) checkDigest(snapshot)
   else if ((await stat(snapshot)).size === 0) throw new Error(`${snapshot} is empty`)
-  const member = join(dataDir, DRAFT)
+  const member = join(dataDir, MEMBER_DRAFT)
   const snap = join(member, 'snap')
-  const draft = { ...target, member, snap, db: join(snap, 'db') }
+  const walInMember = relative(target.member, target.wal)
+  const wal = walInMember.split(sep)[0] === '..' ? target.wal : join(member, walInMember)
+  const draft = { dataDir, member, wal, snap, db: join(snap, 'db') }
+  makeDurableDirectory(systemDisk, snap)
+  await fill(draft, options)
+  for (const { id, peerUrls } of options.members) {
+    logger.info('added member', {
+      'cluster-id': hexId(clusterIdOf(options.members.map((member) => member.id))),
+      'added-peer-id': hexId(id),
+      'added-peer-peer-urls': peerUrls,
+    })
+  }
+  if (Wal.exists(systemDisk, wal)) throw new Error(`a member has started on ${wal} during the restore`)
   try {
-    await rm(member, { recursive: true, force: true })
-    makeDurableDirectory(systemDisk, snap)
-    await fill(draft, options)
-    for (const { id, peerUrls } of options.members) {
-      logger.info('added member', {
-        'cluster-id': hexId(clusterIdOf(options.members.map((member) => member.id))),
-        'added-peer-id': hexId(id),
-        'added-peer-peer-urls': peerUrls,
-      })
-    }
-    await createMemberLog(walDir === '' ? join(member, 'wal') : walDir, draft, options)
+    await createMemberLog(draft, options)
     await rename(member, target.member)
     systemDisk.syncDirectoryNow(dataDir)
   } catch (error) {
-    await rm(isNew ? dataDir : member, { recursive: true, force: true })
-    if (walDir !== '') await rm(walDir, { recursive: true, force: true })
+    await rm(wal, { recursive: true, force: true })
     throw error
   }
   logger.info('restored snapshot', places)
-}
-
-/** @throws Error with etcd's text, unless `dataDir` is missing or empty */
-export function refuseUsed(dataDir: string): void {
-  const found = systemDisk.stat(dataDir)
-  if (found === undefined) return
-  if (found.kind === 'directory' && systemDisk.list(dataDir).every((name) => name === DRAFT)) return
-  throw new Error(`data-dir ${quote(dataDir)} not empty or could not be read`)
 }
 
 /** Copies the keys, and replaces the members of the old cluster by those of the new one. */
@@ -133,7 +125,7 @@ function replaceMembers(rows: RowEditor, members: readonly Member[]): void {
 }
 
 /** Creates a log with an entry for each member, and the snapshot that covers them. */
-async function createMemberLog(wal: string, { snap }: DataPaths, options: RestoreOptions): Promise<void> {
+async function createMemberLog({ wal, snap }: DataPaths, options: RestoreOptions): Promise<void> {
   const { memberId, members, v2Store } = options
   const point = { index: members.length, term: TERM, confState: confStateOf(members) }
   const store = new V2Store({ nowNs: () => 0n })

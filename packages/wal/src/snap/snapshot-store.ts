@@ -17,6 +17,8 @@ import { diskFailure } from '../wal-error.ts'
 
 const NAME = /^([0-9a-f]{16})-([0-9a-f]{16})\.snap$/
 const SUFFIXES = ['.snap', '.snap.db'] as const
+/** Other files, such as a copy `saved.snap`, must not take the place of those that are needed. */
+const NUMBERED = /^[0-9a-f]{16}[-.]/
 const BROKEN_SUFFIX = '.broken'
 const TMP_PREFIX = 'tmp'
 /** Like in etcd, the umask decides who may read the files. */
@@ -140,7 +142,7 @@ export class SnapshotStore {
     const names = this.#disk.list(this.#dir)
     const purged: string[] = []
     for (const suffix of SUFFIXES) {
-      const ofKind = names.filter((name) => name.endsWith(suffix))
+      const ofKind = names.filter((name) => name.endsWith(suffix) && NUMBERED.test(name))
       for (const name of ofKind.slice(0, Math.max(0, ofKind.length - keep))) {
         this.#disk.unlink(join(this.#dir, name))
         purged.push(name)
@@ -153,7 +155,8 @@ export class SnapshotStore {
   /** Deletes files that were left half-written. Call it at the start, before anything is saved. */
   removeTemporaries(): void {
     for (const name of this.#disk.list(this.#dir)) {
-      if (name.startsWith(TMP_PREFIX)) this.#disk.unlink(join(this.#dir, name))
+      const path = join(this.#dir, name)
+      if (name.startsWith(TMP_PREFIX) && this.#disk.stat(path)?.kind === 'file') this.#disk.unlink(path)
     }
   }
 
