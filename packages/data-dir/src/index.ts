@@ -1,5 +1,10 @@
 export { backUpMember, type BackupOptions } from './backup/back-up-member.ts'
-export { adoptDatabase, type AdoptionPorts, removeAdopted, removeUnusedDatabase } from './database/adopt-database.ts'
+export {
+  adoptDatabase,
+  type AdoptionPorts,
+  removeAdopted,
+  removeUnusedDatabase,
+} from './database/adopt-database.ts'
 export { type DatabaseFormat, formatOf, rewriteDatabase } from './database/copy-database.ts'
 export { defragmentDatabase } from './database/defragment.ts'
 export { type MigrationOptions, migrateDatabase } from './database/migrate-database.ts'
@@ -38,7 +43,13 @@ export { BackupWriter } from './kept-backups/backup-writer.ts'
 export { Backups, type Position } from './kept-backups/backups.ts'
 export type { PolledCompaction, PolledLease, PolledState } from './kept-backups/polled-rows.ts'
 export { type MemberHash, hashRestored, replayChanges } from './kept-backups/replay-changes.ts'
-export { type MemberLock, checkStopped, isMemberRunning, lockDataDirectory, lockMember } from './lock-member.ts'
+export {
+  type MemberLock,
+  checkStopped,
+  isMemberRunning,
+  lockDataDirectory,
+  lockMember,
+} from './lock-member.ts'
 export { type NewLog, createLog } from './log/create-log.ts'
 export { type ForcedLog, type LostCluster, forceNewCluster } from './log/force-new-cluster.ts'
 export { type StoredLog, openLog, readLog } from './log/stored-log.ts'

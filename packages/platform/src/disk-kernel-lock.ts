@@ -66,7 +66,7 @@ function callLibc(name: string, ...values: (number | Buffer)[]): number {
     retType: DataType.I32,
     paramsType: values.map((value) => (typeof value === 'number' ? DataType.I32 : DataType.U8Array)),
     paramsValue: values,
-    errno: true,
+    errno: true as const,
   })
   return value === 0 ? 0 : errnoCode
 }

@@ -2,7 +2,16 @@
  * Earlier releases neither take the kernel's lock nor look for it. They go by a mark: a file that names its process, contains its
  * own inode number, which a copy does not match, and is touched once a second for those who cannot look the process up.
  */
-import { closeSync, fstatSync, openSync, readFileSync, readlinkSync, statSync, utimesSync, writeSync } from 'node:fs'
+import {
+  closeSync,
+  fstatSync,
+  openSync,
+  readFileSync,
+  readlinkSync,
+  statSync,
+  utimesSync,
+  writeSync,
+} from 'node:fs'
 
 const TOUCH_EVERY_MS = 1000
 /** A mark that has not been touched for this long is abandoned. */

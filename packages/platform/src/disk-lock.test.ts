@@ -16,6 +16,7 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type TestContext } from 'node:test'
+import { setTimeout } from 'node:timers/promises'
 import { lockFile } from './disk-kernel-lock.ts'
 import { processName } from './disk-lock-legacy.ts'
 import { directoryHolder, lockDirectory } from './disk-lock.ts'
@@ -110,19 +111,23 @@ void test('marks of earlier runs of the machine, of reused process ids and of no
 
 const hasProc = existsSync('/proc/self/stat')
 
-void test('a paused process of an earlier release holds its directory, but no copy of it', { skip: !hasProc }, (context) => {
-  const folder = tempDir(context)
-  const mark = join(folder, `.lock-${processName(process.ppid)}`)
-  const write = (inode: () => number): void => {
-    writeFileSync(mark, '')
-    writeFileSync(mark, String(inode()))
-    utimesSync(mark, 1e9, 1e9)
-  }
-  write(() => statSync(mark).ino)
-  assert.throws(() => lockDirectory(folder), new DirectoryInUseError(folder, `process ${process.ppid}`))
-  write(() => 1)
-  lockDirectory(folder).release()
-})
+void test(
+  'a paused process of an earlier release holds its directory, but no copy of it',
+  { skip: !hasProc },
+  (context) => {
+    const folder = tempDir(context)
+    const mark = join(folder, `.lock-${processName(process.ppid)}`)
+    const write = (inode: () => number): void => {
+      writeFileSync(mark, '')
+      writeFileSync(mark, String(inode()))
+      utimesSync(mark, 1e9, 1e9)
+    }
+    write(() => statSync(mark).ino)
+    assert.throws(() => lockDirectory(folder), new DirectoryInUseError(folder, `process ${process.ppid}`))
+    write(() => 1)
+    lockDirectory(folder).release()
+  },
+)
 
 void test('an earlier release in another pid namespace counts as long as it touches its mark', async (context) => {
   const folder = tempDir(context)
@@ -144,19 +149,21 @@ void test('an earlier release in another pid namespace counts as long as it touc
   assert.equal(existsSync(foreign), false)
 })
 
-void test('an earlier release finds in the lock file what it goes by', { skip: !hasProc }, (context) => {
-  context.mock.timers.enable({ apis: ['setInterval'] })
-  const folder = tempDir(context)
-  const lock = lockDirectory(folder)
-  const [name = ''] = readdirSync(folder)
-  const mark = join(folder, name)
-  assert.match(name, new RegExp(`^\\.lock-${process.pid}-\\d+-[0-9a-f]{32}-\\d+-`))
-  assert.equal(readFileSync(mark, 'latin1'), String(statSync(mark).ino))
-  utimesSync(mark, 1e9, 1e9)
-  context.mock.timers.tick(1000)
-  assert.ok(statSync(mark).mtimeMs > 1e12)
-  lock.release()
-})
+void test(
+  'an earlier release finds in the lock file what it goes by',
+  { skip: !hasProc },
+  async (context) => {
+    const folder = tempDir(context)
+    const lock = lockDirectory(folder)
+    const [name = ''] = readdirSync(folder)
+    const mark = join(folder, name)
+    assert.match(name, new RegExp(`^\\.lock-${process.pid}-\\d+-[0-9a-f]{32}-\\d+-`))
+    assert.equal(readFileSync(mark, 'latin1'), String(statSync(mark).ino))
+    utimesSync(mark, 1e9, 1e9)
+    while (statSync(mark).mtimeMs === 1e12) await setTimeout(20, undefined, { signal: context.signal })
+    lock.release()
+  },
+)
 
 void test(
   'a file that another program has locked with flock(2) cannot be locked until that ends',

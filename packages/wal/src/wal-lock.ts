@@ -62,7 +62,9 @@ export class WalLock {
   }
 
   #newest(): SegmentName[] {
-    return this.#disk.stat(this.#dir)?.kind === 'directory' ? listSegments(this.#disk, this.#dir).slice(-2) : []
+    return this.#disk.stat(this.#dir)?.kind === 'directory'
+      ? listSegments(this.#disk, this.#dir).slice(-2)
+      : []
   }
 
   #inUse(): DirectoryInUseError {

@@ -33,7 +33,10 @@ void test(
     const theirs = await ServerProcess.start(t, { program: etcd!, flags })
     // It does not know the log, so only the lock on the database tells.
     const defrag = [...CONTAINER.slice(1), ...ourUtlCommand(), 'defrag', `--data-dir=${theirs.dataDir}`]
-    assert.match(spawnSync('unshare', defrag, { encoding: 'utf8' }).stderr, /is in use: stop the member first/)
+    assert.match(
+      spawnSync('unshare', defrag, { encoding: 'utf8' }).stderr,
+      /is in use: stop the member first/,
+    )
 
     const ours = await ServerProcess.create(t, { program: contained, dataDir: theirs.dataDir, flags })
     ours.spawn()
@@ -67,22 +70,26 @@ void test('a member waits for an etcd that has the same --wal-dir', { skip: skip
   await ours.log.waitFor(WAITING)
 })
 
-void test('a paused member keeps its directory from one in another container', { skip: skipContainers }, async (t) => {
-  const first = await ServerProcess.start(t)
-  first.pause()
-  while (!/\) T /.test(readFileSync(`/proc/${first.pid}/stat`, 'latin1'))) await new Promise(setImmediate)
-  // As if the pause had lasted for years.
-  const member = join(first.dataDir, 'member')
-  for (const name of readdirSync(member)) utimesSync(join(member, name), 1e9, 1e9)
-  const second = await ServerProcess.create(t, { program: contained, dataDir: first.dataDir })
-  second.spawn()
-  await second.log.waitFor(WAITING)
-  first.resume()
-  await putMany(await clientOf(t, first), 5)
-  await first.kill()
-  await second.log.waitFor(second.program.readyLine)
-  await checkMany(await clientOf(t, second), 5)
-})
+void test(
+  'a paused member keeps its directory from one in another container',
+  { skip: skipContainers },
+  async (t) => {
+    const first = await ServerProcess.start(t)
+    first.pause()
+    while (!/\) T /.test(readFileSync(`/proc/${first.pid}/stat`, 'latin1'))) await new Promise(setImmediate)
+    // As if the pause had lasted for years.
+    const member = join(first.dataDir, 'member')
+    for (const name of readdirSync(member)) utimesSync(join(member, name), 1e9, 1e9)
+    const second = await ServerProcess.create(t, { program: contained, dataDir: first.dataDir })
+    second.spawn()
+    await second.log.waitFor(WAITING)
+    first.resume()
+    await putMany(await clientOf(t, first), 5)
+    await first.kill()
+    await second.log.waitFor(second.program.readyLine)
+    await checkMany(await clientOf(t, second), 5)
+  },
+)
 
 void test('two members in one process share neither a data directory nor a --wal-dir', async (t) => {
   const [dataDir, walDir] = [makeTempDir(t), join(makeTempDir(t), 'wal')]

@@ -1,7 +1,16 @@
 // Directories are prepared, mounted and populated by others: installers, Kubernetes, file servers, an earlier etcd.
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
-import { chmodSync, existsSync, lstatSync, mkdirSync, readdirSync, statSync, symlinkSync, writeFileSync } from 'node:fs'
+import {
+  chmodSync,
+  existsSync,
+  lstatSync,
+  mkdirSync,
+  readdirSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { type MemberOptions, startMember } from '@etcd-ts/server'
@@ -19,7 +28,7 @@ import { checkMany, clientOf, putMany } from '../crash/written-server.ts'
 async function countStart(options: MemberOptions): Promise<number> {
   const member = await startMember({ ...options, snapshotCount: 1, maxSnapshots: 1 })
   try {
-    const count = Number((await member.client().get('starts')) ?? 0) + 1
+    const count = Number((await member.client().get('starts'))?.value ?? 0) + 1
     await member.client().put('starts', String(count))
     return count
   } finally {
@@ -30,7 +39,9 @@ async function countStart(options: MemberOptions): Promise<number> {
 void test('a member starts and restarts among the files of others, and leaves them', async (t) => {
   const dataDir = makeTempDir(t)
   const strays = ['.', 'member', 'member/wal', 'member/snap'].flatMap((name) => {
-    const directories = ['lost+found', '.snapshot', 'tmp', 'old.tmp'].map((stray) => join(dataDir, name, stray))
+    const directories = ['lost+found', '.snapshot', 'tmp', 'old.tmp'].map((stray) =>
+      join(dataDir, name, stray),
+    )
     const files = ['.DS_Store', '._0.wal', 'saved.snap'].map((stray) => join(dataDir, name, stray))
     for (const path of directories) mkdirSync(join(path, 'inside'), { recursive: true })
     for (const path of files) writeFileSync(path, 'stray')
@@ -53,14 +64,18 @@ void test('each directory may be a symbolic link, and stays one', async (t) => {
 
 const etcd = findEtcd37()
 
-void test('a member starts where the first start of etcd has failed', { skip: skipWithout(etcd, 'etcd 3.7') }, async (t) => {
-  const cluster = { initialCluster: 'other=http://127.0.0.1:1' }
-  const theirs = await ServerProcess.create(t, { program: etcd!, cluster })
-  theirs.spawn()
-  await theirs.exit()
-  assert.ok(existsSync(join(theirs.dataDir, 'member', 'snap', 'db')))
-  assert.equal(await countStart({ dataDir: theirs.dataDir }), 1)
-})
+void test(
+  'a member starts where the first start of etcd has failed',
+  { skip: skipWithout(etcd, 'etcd 3.7') },
+  async (t) => {
+    const cluster = { initialCluster: 'other=http://127.0.0.1:1' }
+    const theirs = await ServerProcess.create(t, { program: etcd!, cluster })
+    theirs.spawn()
+    await theirs.exit()
+    assert.ok(existsSync(join(theirs.dataDir, 'member', 'snap', 'db')))
+    assert.equal(await countStart({ dataDir: theirs.dataDir }), 1)
+  },
+)
 
 void test('a read-only snapshot is restored, with a --wal-dir that names the usual place', async (t) => {
   const [source, dataDir] = [makeTempDir(t), makeTempDir(t)]
@@ -70,7 +85,9 @@ void test('a read-only snapshot is restored, with a --wal-dir that names the usu
   const walDir = join(dataDir, 'member', 'wal')
   const [node = '', ...utl] = ourUtlCommand()
   const flags = ['--skip-hash-check', `--data-dir=${dataDir}`, `--wal-dir=${walDir}`]
-  const { status, stderr } = spawnSync(node, [...utl, 'snapshot', 'restore', snapshot, ...flags], { encoding: 'utf8' })
+  const { status, stderr } = spawnSync(node, [...utl, 'snapshot', 'restore', snapshot, ...flags], {
+    encoding: 'utf8',
+  })
   assert.equal(status, 0, stderr)
   assert.deepEqual(readdirSync(dataDir), ['member'])
   assert.equal(statSync(join(dataDir, 'member', 'snap', 'db')).mode & 0o777, 0o600)
@@ -90,7 +107,9 @@ void test(
     for (const name of ['snap', 'wal']) mkdirSync(join(volumes, name, 'lost+found'), 0o000)
     const steps = [
       `mount -t tmpfs none ${root}`,
-      ...Object.entries(mounts).map(([name, at]) => `mkdir -p ${root}/${at} && mount --bind ${volumes}/${name} ${root}/${at}`),
+      ...Object.entries(mounts).map(
+        ([name, at]) => `mkdir -p ${root}/${at} && mount --bind ${volumes}/${name} ${root}/${at}`,
+      ),
       `mount -o remount,bind,ro ${root}`,
       'exec unshare --map-user=1000680000 --map-group=1000680000 "$@"',
     ]
@@ -102,7 +121,9 @@ void test(
     await server.kill()
 
     const recover = ['recover', dataDir, walFlag, `--data-dir=${join(root, 'recovered')}`, '--yes']
-    const { status, stderr } = spawnSync('unshare', [...inPod, ...ourUtlCommand(), ...recover], { encoding: 'utf8' })
+    const { status, stderr } = spawnSync('unshare', [...inPod, ...ourUtlCommand(), ...recover], {
+      encoding: 'utf8',
+    })
     assert.equal(status, 0, stderr)
     assert.deepEqual(readdirSync(join(volumes, 'recovered')), ['member'])
 

@@ -22,12 +22,7 @@ import {
   removeUnusedDatabase,
   receivedDatabaseName,
 } from '@etcd-ts/data-dir'
-import {
-  type Clock,
-  DirectoryInUseError,
-  type Disk,
-  makeDurableDirectory,
-} from '@etcd-ts/platform'
+import { type Clock, DirectoryInUseError, type Disk, makeDurableDirectory } from '@etcd-ts/platform'
 import { type ConfState, EntryType, MemoryStorage, NO_LIMIT } from '@etcd-ts/raft'
 import { SnapshotStore, Wal, type WalOptions } from '@etcd-ts/wal'
 import { BACKEND_PENDING_BYTES_MAX } from '../quota/space-alarm.ts'
@@ -135,11 +130,7 @@ async function waitForLock(
   }
 }
 
-async function openLocked(
-  config: ServerConfig,
-  ports: StoragePorts,
-  lock: MemberLock,
-): Promise<OpenStorage> {
+async function openLocked(config: ServerConfig, ports: StoragePorts, lock: MemberLock): Promise<OpenStorage> {
   const { disk, clock, logger } = ports
   const paths = dataPaths(config.dataDir, config.walDir)
   const hasLog = Wal.exists(disk, paths.wal)
@@ -156,7 +147,8 @@ async function openLocked(
     const { walFsyncSeconds } = ports.metrics.disk
     const walOptions: WalOptions = {
       lock: lock.log,
-      onRepaired: (path, offset) => logger.warn('repaired WAL; removed a write that was cut off', { path, offset }),
+      onRepaired: (path, offset) =>
+        logger.warn('repaired WAL; removed a write that was cut off', { path, offset }),
       syncs: { clock, observe: (durationMs) => walFsyncSeconds.observe(durationMs / 1000) },
       ...(ports.walSegmentBytes === undefined ? {} : { segmentBytes: ports.walSegmentBytes }),
     }

@@ -510,7 +510,13 @@ export class SimDisk implements Disk {
 }
 
 function newMachine(): SimMachine {
-  return { root: new SimFolder(0o755), unsyncedNames: [], usedBytes: 0, locks: new Map(), fileLocks: new Set() }
+  return {
+    root: new SimFolder(0o755),
+    unsyncedNames: [],
+    usedBytes: 0,
+    locks: new Map(),
+    fileLocks: new Set(),
+  }
 }
 
 function partsOf(path: string): string[] {

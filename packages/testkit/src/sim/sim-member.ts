@@ -77,10 +77,7 @@ export class SimHost {
     const process = this.#process
     if (process === undefined) throw new Error('no process is running')
     process.die()
-    this.#disk =
-      how === 'kill'
-        ? this.#disk.kill()
-        : this.#disk.crash(this.#random)
+    this.#disk = how === 'kill' ? this.#disk.kill() : this.#disk.crash(this.#random)
     this.#backend = this.#backend.end(this.#random)
     this.#process = undefined
     this.note(how)
