@@ -82,7 +82,7 @@ void test(
       .tail()
       .split('\n')
       .find((line) => line.includes('"level":"fatal"'))
-    assert.ok(lastWords?.includes(`EISDIR: illegal operation on a directory, read '${segment}'`), lastWords)
+    assert.ok(lastWords?.includes(`EISDIR: illegal operation on a directory, open '${segment}'`), lastWords)
   },
 )
 
