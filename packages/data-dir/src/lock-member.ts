@@ -17,7 +17,7 @@ import {
   systemDisk,
 } from '@etcd-ts/platform'
 import { WalLock } from '@etcd-ts/wal'
-import { isOfEtcd } from './database/adopt-database.ts'
+import { isOfEtcd } from './is-of-etcd.ts'
 import type { DataPaths } from './paths.ts'
 
 export interface MemberLock extends DirectoryLock {

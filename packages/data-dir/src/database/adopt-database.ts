@@ -1,6 +1,7 @@
 import { dirname } from 'node:path'
-import { type BackendImporter, BboltEditor, isBbolt, readConsistentIndex } from '@etcd-ts/backend'
+import { type BackendImporter, BboltEditor, readConsistentIndex } from '@etcd-ts/backend'
 import type { Clock, Disk } from '@etcd-ts/platform'
+import { isOfEtcd } from '../is-of-etcd.ts'
 import type { Reporter } from '../reporter.ts'
 
 const PROGRESS_EVERY_MS = 5000
@@ -87,15 +88,4 @@ async function convert(source: string, target: string, ports: AdoptionPorts): Pr
     bytes,
     'consistent-index': consistentIndex,
   })
-}
-
-/** Whether there is a database in etcd's format at `path`. */
-export function isOfEtcd(disk: Disk, path: string): boolean {
-  if (!disk.exists(path)) return false
-  const file = disk.open(path, 'read')
-  try {
-    return isBbolt(file)
-  } finally {
-    file.close()
-  }
 }
