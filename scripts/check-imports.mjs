@@ -17,7 +17,7 @@ const allowed = {
   auth: ['api', 'backend'],
   v2store: ['api', 'platform'],
   'data-dir': ['api', 'platform', 'raft', 'wal', 'backend', 'mvcc', 'v2store'],
-  client: ['api', 'grpc'],
+  client: ['api', 'grpc', 'platform'],
   console: ['api', 'client'],
   ctl: ['api', 'grpc', 'client', 'data-dir', 'platform', 'server'],
   server: [

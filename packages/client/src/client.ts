@@ -4,7 +4,7 @@ import type { FailedAttempt } from './caller.ts'
 import { type Clock, defaultChance, defaultClock, TIMER_MS_MAX } from './clock.ts'
 import { refuseMisspelt } from './misspelt-option.ts'
 import type { BalancerOptions } from './sockets/balancer.ts'
-import type { TlsOptions } from './sockets/dial.ts'
+import { type TlsOptions, dialerOf } from './sockets/dial.ts'
 import { SocketTransport } from './sockets/socket-transport.ts'
 import type { Credentials } from './tokens.ts'
 import { TransportClient } from './transport-client.ts'
@@ -13,7 +13,7 @@ import { TransportClient } from './transport-client.ts'
 export interface ClientOptions {
   /** `host:port`, `http://host:port`, `https://host:port`, `unix://path`. */
   readonly endpoints: readonly string[]
-  /** Certificates; an empty object for those of public authorities. Default: TLS only for endpoints with `https`. */
+  /** Certificates; an empty object for the CAs of the system. Default: TLS only for endpoints with `https`. */
   readonly tls?: TlsOptions | undefined
   /** A user with a password: `{ name, password }`. Default: none. */
   readonly credentials?: Credentials | undefined
@@ -56,11 +56,17 @@ export class Client extends TransportClient {
     return client
   }
 
-  /** Makes a client at once; the first call authenticates the user. @throws Error without endpoints, TypeError for misspelt options */
+  /**
+   * Makes a client at once; the first call authenticates the user.
+   *
+   * @throws Error without endpoints or for a certificate or key that cannot be used, TypeError for misspelt options
+   */
   static create(options: ClientOptions): Client {
     refuseMisspelt(options)
     const { endpoints, clock = defaultClock, dialTimeoutMs = DIAL_TIMEOUT_MS, credentials } = options
     if (endpoints.length === 0) throw new Error('etcdclient: no available endpoints')
+    // Fails now, and not in each attempt to connect.
+    if (options.tls !== undefined) dialerOf(options.tls)
     const sockets = socketOptions(options, clock, dialTimeoutMs)
     const transports: SocketTransport[] = []
     const transportTo = (endpoints: readonly string[]): SocketTransport => {

@@ -4,6 +4,7 @@ import http from 'node:http'
 import net from 'node:net'
 import test, { after, before } from 'node:test'
 import tls from 'node:tls'
+import { TlsDialer } from '@etcd-ts/platform/tls'
 import { Code } from './call/status.ts'
 import { GrpcClient } from './client/client.ts'
 import { FrameType, PREFACE } from './http2/frames.ts'
@@ -157,7 +158,7 @@ void test('our client refuses a TLS server that does not choose HTTP/2', async (
 
 void test('our client refuses a certificate that it does not trust', async () => {
   const client = new GrpcClient({
-    connect: () => tls.connect({ port, host: '127.0.0.1', ALPNProtocols: ['h2'] }),
+    connect: () => new TlsDialer().connect({ port, host: '127.0.0.1' }, ['h2']),
     authority: 'localhost',
   })
   await assert.rejects(client.unary('/test.Test/Echo', Buffer.of()), {

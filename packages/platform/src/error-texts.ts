@@ -28,16 +28,5 @@ export const systemTexts: Readonly<Record<string, string>> = {
   ETIMEDOUT: 'connection timed out',
 }
 
-const UNKNOWN_AUTHORITY = 'x509: certificate signed by unknown authority'
-const OUT_OF_DATE = 'x509: certificate has expired or is not yet valid'
-
-/** The same for a certificate that is not accepted. */
-export const certificateTexts: Readonly<Record<string, string>> = {
-  UNABLE_TO_VERIFY_LEAF_SIGNATURE: UNKNOWN_AUTHORITY,
-  UNABLE_TO_GET_ISSUER_CERT: UNKNOWN_AUTHORITY,
-  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: UNKNOWN_AUTHORITY,
-  SELF_SIGNED_CERT_IN_CHAIN: UNKNOWN_AUTHORITY,
-  DEPTH_ZERO_SELF_SIGNED_CERT: UNKNOWN_AUTHORITY,
-  CERT_HAS_EXPIRED: OUT_OF_DATE,
-  CERT_NOT_YET_VALID: OUT_OF_DATE,
-}
+/** The `code` of the error for a certificate that is not accepted. Its message is in Go's words already. */
+export const CERTIFICATE_REJECTED = 'ERR_TLS_CERTIFICATE_REJECTED'

@@ -14,7 +14,7 @@ export {
 } from './disk.ts'
 export { directoryHolder } from './disk-lock.ts'
 export { SystemDisk, systemDisk } from './disk-system.ts'
-export { certificateTexts, messageOf, systemTexts } from './error-texts.ts'
+export { messageOf, systemTexts } from './error-texts.ts'
 export { LongWork, type LongWorkOptions, ROWS_PER_STEP, type Steps, allAtOnce } from './long-work.ts'
 export { ModestWork } from './priority.ts'
 export { type Random, systemRandom } from './random.ts'

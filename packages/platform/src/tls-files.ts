@@ -49,6 +49,7 @@ export function chainOf(
 /** By the labels of PEM blocks, without the kind of a key. */
 const contents: Readonly<Record<string, string>> = {
   CERTIFICATE: 'certificate',
+  'X509 CERTIFICATE': 'certificate',
   'PRIVATE KEY': 'private key',
   'X509 CRL': 'revocation list',
 }

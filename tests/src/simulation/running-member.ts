@@ -3,7 +3,13 @@ import type { Socket } from 'node:net'
 import { raftpb, walpb } from '@etcd-ts/api'
 import { Code, MetadataList, type Status, type StreamListener, type TransportStream } from '@etcd-ts/grpc'
 import type { Disk } from '@etcd-ts/platform'
-import { LocalTransport, type Member, type ServerConfig, parseServerArguments } from '@etcd-ts/server'
+import {
+  LocalTransport,
+  type Member,
+  type ServerConfig,
+  parseServerArguments,
+  setVerifiedNames,
+} from '@etcd-ts/server'
 import type { SimBackendFile, SimProcess } from '@etcd-ts/testkit'
 import { Wal } from '@etcd-ts/wal'
 
@@ -27,8 +33,9 @@ const OK: Status = { code: Code.Ok, message: '' }
 
 /** The connection of a client whose certificate names `user`. Members trust it with `--client-cert-auth`. */
 function connectionOf(user: string): Socket {
-  const socket = { encrypted: true, authorized: true, getPeerCertificate: () => ({ subject: { CN: user } }) }
-  return socket as unknown as Socket
+  const socket = { encrypted: true } as unknown as Socket
+  setVerifiedNames(socket, [user])
+  return socket
 }
 
 /** A member that runs. `call` resolves to undefined when the process dies or the member is stopped first. */

@@ -1,12 +1,12 @@
 /** Makes the sockets, plain or TLS. */
-import { connect as connectPlain, isIP, Socket } from 'node:net'
-import { connect as connectTls, type TLSSocket } from 'node:tls'
+import { connect as connectPlain, Socket } from 'node:net'
+import { TlsDialer } from '@etcd-ts/platform/tls'
 import type { Clock } from '../clock.ts'
 import type { Endpoint } from './endpoint.ts'
 
-/** TLS options. Certificates and keys are given as the content of their files (PEM). */
+/** TLS options. Certificates and keys are given as the content of their files (PEM or DER). */
 export interface TlsOptions {
-  /** Certificates of the authorities that may sign servers' certificates. Default: Node's list. */
+  /** The CAs, root or intermediate, that may sign servers' certificates. Default: those of the system and NODE_EXTRA_CA_CERTS. */
   readonly authorities?: string | Uint8Array | undefined
   /** The client's certificate, with `key`. */
   readonly certificate?: string | Uint8Array | undefined
@@ -32,6 +32,20 @@ export function isSecure(endpoint: Endpoint, tls: TlsOptions | undefined): boole
   return endpoint.tls ?? (tls !== undefined && tls.onlyOnRequest !== true)
 }
 
+/** Reading a bundle of CAs takes longer than a handshake, so it is done again only if the options have changed. */
+const dialers = new WeakMap<TlsOptions, { readonly values: readonly unknown[]; readonly dialer: TlsDialer }>()
+const DEFAULTS: TlsOptions = {}
+
+/** @throws Error if a certificate or key cannot be used */
+export function dialerOf(tls = DEFAULTS): TlsDialer {
+  const values = [tls.authorities, tls.certificate, tls.key, tls.serverName, tls.skipVerify]
+  const known = dialers.get(tls)
+  if (known?.values.every((value, index) => value === values[index])) return known.dialer
+  const dialer = new TlsDialer(tls)
+  dialers.set(tls, { values, dialer })
+  return dialer
+}
+
 /** A socket that is connecting to `endpoint`; it fails with an error when that takes too long. */
 export function dial(endpoint: Endpoint, { tls, timeoutMs, clock }: DialOptions): Socket {
   if (endpoint.path === undefined && endpoint.port === 0) {
@@ -39,7 +53,9 @@ export function dial(endpoint: Endpoint, { tls, timeoutMs, clock }: DialOptions)
     return new Socket().destroy(missing)
   }
   const secure = isSecure(endpoint, tls)
-  const socket = secure ? dialTls(endpoint, tls ?? {}) : connectPlain(addressOf(endpoint))
+  const socket = secure
+    ? dialerOf(tls).connect(addressOf(endpoint), ['h2'])
+    : connectPlain(addressOf(endpoint))
   const timer = clock.setTimer(timeoutMs, () => {
     socket.destroy(new Error(`dial tcp ${endpoint.host}:${endpoint.port}: i/o timeout`))
   })
@@ -51,18 +67,4 @@ export function dial(endpoint: Endpoint, { tls, timeoutMs, clock }: DialOptions)
 
 function addressOf({ host, port, path }: Endpoint): { path: string } | { host: string; port: number } {
   return path === undefined ? { host, port } : { path }
-}
-
-function dialTls(endpoint: Endpoint, tls: TlsOptions): TLSSocket {
-  const name = tls.serverName ?? (isIP(endpoint.host) === 0 ? endpoint.host : undefined)
-  return connectTls({
-    ...addressOf(endpoint),
-    ALPNProtocols: ['h2'],
-    minVersion: 'TLSv1.2',
-    rejectUnauthorized: tls.skipVerify !== true,
-    ...(name !== undefined && { servername: name }),
-    ...(tls.authorities && { ca: Buffer.from(tls.authorities) }),
-    ...(tls.certificate && { cert: Buffer.from(tls.certificate) }),
-    ...(tls.key && { key: Buffer.from(tls.key) }),
-  })
 }

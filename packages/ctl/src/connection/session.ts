@@ -6,7 +6,6 @@ import type { Invocation } from '../cli/command.ts'
 import type { FlagSet } from '../cli/flags.ts'
 import { applyEnvironment, logLine, variableOf, type EnvironmentOptions } from './environment.ts'
 import { ExitCode, ExitError, badArguments } from '../process/exit.ts'
-import type { Io } from '../process/io.ts'
 import { type Format, formatOf } from '../output/display.ts'
 
 /** A command's connection settings and output format. */
@@ -53,7 +52,7 @@ export async function openSession(invocation: Invocation, options?: EnvironmentO
   refuseEmptyFiles(flags)
   const credentials = await credentialsOf(invocation, 'Password: ')
   const format = formatOf(flags)
-  const tls = await withAuthorities(await readTls(flags), endpoints, io)
+  const tls = await readTls(flags)
   const timeoutMs = milliseconds(flags.integer('command-timeout'))
   const base: Omit<ClientOptions, 'endpoints' | 'tls' | 'credentials'> = {
     ...limitsOf(flags),
@@ -70,12 +69,11 @@ export async function openSession(invocation: Invocation, options?: EnvironmentO
     tls,
     async connect(chosen = endpoints, { access = { tls, credentials }, warns = true } = {}) {
       const { Client } = await import('@etcd-ts/client')
-      const chosenTls = await withAuthorities(access.tls, chosen, io)
       try {
         return await Client.connect({
           ...base,
           ...(!warns && { onRetry: undefined }),
-          ...(chosenTls && { tls: chosenTls }),
+          ...(access.tls && { tls: access.tls }),
           ...(access.credentials && { credentials: access.credentials }),
           endpoints: chosen,
         })
@@ -134,20 +132,6 @@ async function readTls(flags: FlagSet, prefix = ''): Promise<TlsOptions | undefi
     // Without a certificate, TLS is only used for endpoints that start with https.
     onlyOnRequest: plain,
   }
-}
-
-/** Adds the authorities of NODE_EXTRA_CA_CERTS where an endpoint is reached over TLS and `--cacert` names no others. */
-async function withAuthorities(
-  tls: TlsOptions | undefined,
-  endpoints: readonly string[],
-  io: Io,
-): Promise<TlsOptions | undefined> {
-  if (io.env['NODE_EXTRA_CA_CERTS'] === undefined || tls?.authorities !== undefined) return tls
-  const { isSecure, parseEndpoint } = await import('@etcd-ts/client')
-  if (!endpoints.some((endpoint) => isSecure(parseEndpoint(endpoint), tls))) return tls
-  const { nodeAuthorities } = await import('./node-authorities.ts')
-  const authorities = nodeAuthorities(io)
-  return authorities === undefined ? tls : { onlyOnRequest: true, ...tls, authorities }
 }
 
 /** Loaded when there are files, since most commands need no TLS. @throws ExitError */

@@ -1,7 +1,6 @@
 /** Turns the global flags and their variables into a client of the cluster. */
 import { milliseconds, quote } from '@etcd-ts/api'
 import { Client, NoEndpointsError, isConnectionError } from './client.ts'
-import { nodeAuthorities } from '../connection/node-authorities.ts'
 import { readAuthorities, readKeyPair } from '../connection/tls-files.ts'
 import type { Invocation } from './command.ts'
 import { totalTimeout } from './deadline.ts'
@@ -114,7 +113,7 @@ async function transportOf(call: Call): Promise<TransportOptions> {
   if ((cert === '') !== (key === '')) {
     throw new Error(`KeyFile and CertFile must both be present[key: ${key}, cert: ${cert}]`)
   }
-  const authorities = ca === '' ? nodeAuthorities(call.io) : readAuthorities(ca)
+  const authorities = ca === '' ? undefined : readAuthorities(ca)
   const { domain, insecure } = discoveryOf(call)
   const totalMs = milliseconds(call.globals.integer('total-timeout'))
   return {

@@ -1,6 +1,5 @@
-import { isIP } from 'node:net'
 import { alertText } from '@etcd-ts/grpc'
-import { certificateTexts, firstAttempt, systemTexts } from '@etcd-ts/platform/error-texts'
+import { firstAttempt, systemTexts } from '@etcd-ts/platform/error-texts'
 import { onNameServer } from '../connection/name-server.ts'
 
 export interface TransportErrorOptions extends ErrorOptions {
@@ -51,26 +50,7 @@ export function transportError(error: Error, ends: string | undefined): Transpor
   if (code === 'ECONNRESET') return new TransportError('EOF', { cause: error })
   const alert = alertText(first)
   if (alert !== undefined) return new TransportError(alert, { cause: error })
-  if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') {
-    return new TransportError(`x509: ${nameFault(first as AltNameError)}`, { cause: error })
-  }
   // Its code is EPROTO if the answer comes while the greeting is being written.
   if (first.message.includes('wrong version number')) return new TransportError(WITHOUT_TLS, { cause: error })
-  return new TransportError(certificateTexts[code] ?? text, { cause: error })
-}
-
-/** Node's error for a certificate of another host. */
-interface AltNameError extends Error {
-  readonly host: string
-  readonly cert: { readonly subjectaltname?: string }
-}
-
-function nameFault({ host, cert }: AltNameError): string {
-  const names = cert.subjectaltname?.split(', ') ?? []
-  const kind = isIP(host) === 0 ? 'DNS:' : 'IP Address:'
-  const own = names.filter((name) => name.startsWith(kind)).map((name) => name.slice(kind.length))
-  if (own.length > 0) return `certificate is valid for ${own.join(', ')}, not ${host}`
-  return isIP(host) === 0
-    ? `certificate is not valid for any names, but wanted to match ${host}`
-    : `cannot validate certificate for ${host} because it doesn't contain any IP SANs`
+  return new TransportError(text, { cause: error })
 }

@@ -12,6 +12,7 @@ function testdata(name: string): Buffer {
 }
 
 const CERTIFICATE = testdata('server.crt')
+const WHICH = '(certificate CN=etcd-ts test server, issued by CN=etcd-ts test server)'
 const KEY = testdata('server.key')
 
 /** A member with TLS that tells whether it was shown a certificate. */
@@ -49,7 +50,7 @@ void test('a member that insists on a certificate says so by an alert', async (t
 void test('a certificate of an authority that is not known', async (t) => {
   const port = await startMember(t)
   await assert.rejects(ask(`https://127.0.0.1:${port}`, { authorities: testdata('stranger.crt') }), {
-    message: 'x509: certificate signed by unknown authority',
+    message: `x509: certificate signed by unknown authority ${WHICH}`,
     isConnection: false,
   })
 })
@@ -60,7 +61,7 @@ void test('a variable of Node does not make every certificate good', async (t) =
   process.env[name] = '0'
   t.after(() => delete process.env[name])
   await assert.rejects(ask(`https://127.0.0.1:${port}`, { authorities: testdata('stranger.crt') }), {
-    message: 'x509: certificate signed by unknown authority',
+    message: `x509: certificate signed by unknown authority ${WHICH}`,
   })
 })
 
@@ -68,7 +69,7 @@ void test('a certificate of another name', async (t) => {
   const port = await startMember(t)
   const options = { authorities: CERTIFICATE, serverName: 'etcd.example' }
   await assert.rejects(ask(`https://127.0.0.1:${port}`, options), {
-    message: 'x509: certificate is valid for localhost, not etcd.example',
+    message: `x509: certificate is valid for localhost, not etcd.example ${WHICH}`,
     isConnection: false,
   })
 })
@@ -105,26 +106,6 @@ for (const { name, error, text, isConnection = true } of [
       message: 'write EPROTO 80:error:0A00010B:SSL routines:x:wrong version number:x.c:350:',
     },
     text: 'http: server gave HTTP response to HTTPS client',
-    isConnection: false,
-  },
-  {
-    name: 'no address of the kind that was asked',
-    error: {
-      code: 'ERR_TLS_CERT_ALTNAME_INVALID',
-      host: '127.0.0.1',
-      cert: { subjectaltname: 'DNS:a, DNS:b' },
-    },
-    text: "x509: cannot validate certificate for 127.0.0.1 because it doesn't contain any IP SANs",
-    isConnection: false,
-  },
-  {
-    name: 'another address',
-    error: {
-      code: 'ERR_TLS_CERT_ALTNAME_INVALID',
-      host: '127.0.0.1',
-      cert: { subjectaltname: 'IP Address:10.0.0.1, IP Address:10.0.0.2' },
-    },
-    text: 'x509: certificate is valid for 10.0.0.1, 10.0.0.2, not 127.0.0.1',
     isConnection: false,
   },
 ]) {

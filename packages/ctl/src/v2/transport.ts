@@ -9,6 +9,7 @@ import {
 import { request as requestTls } from 'node:https'
 import type { Socket } from 'node:net'
 import { unescape } from 'node:querystring'
+import { TlsDialer } from '@etcd-ts/platform/tls'
 import { TransportError, transportError } from './transport-error.ts'
 import { urlText, type HttpUrl } from './url.ts'
 
@@ -78,28 +79,22 @@ export async function roundTrip(request: HttpRequest, options: RoundTripOptions)
 
 function send({ method, url, headers, body }: HttpRequest, options: TransportOptions): ClientRequest {
   const isTls = url.scheme === 'https' || url.scheme === 'unixs'
+  const isUnix = url.scheme.startsWith('unix')
+  const address = addressOf(url, isTls)
   const target: RequestOptions = {
     method,
     path: `${url.path === '' ? '/' : url.path}${url.query === '' ? '' : `?${url.query}`}`,
     headers: { ...headers, ...(body !== undefined && { 'Content-Length': Buffer.byteLength(body) }) },
     ...(url.user !== '' && { auth: unescape(url.user.includes(':') ? url.user : `${url.user}:`) }),
-    // The next request finds a connection of its own, which cannot have been closed meanwhile.
-    agent: false,
-    ...(url.scheme.startsWith('unix') ? { socketPath: url.host } : addressOf(url, isTls)),
+    ...(isUnix ? { socketPath: url.host } : address),
   }
-  const { authorities, certificate, key, serverName } = options
+  // Each request has a connection of its own, which cannot have been closed since the last one.
   const sent = isTls
     ? requestTls({
         ...target,
-        minVersion: 'TLSv1.2',
-        // The default depends on a variable of Node.
-        rejectUnauthorized: true,
-        ...(serverName !== undefined && { servername: serverName }),
-        ...(authorities && { ca: authorities }),
-        ...(certificate && { cert: certificate }),
-        ...(key && { key }),
+        ...new TlsDialer(options).requestOptions(isUnix ? { path: url.host } : address),
       })
-    : requestPlain(target)
+    : requestPlain({ ...target, agent: false })
   return sent.end(body)
 }
 

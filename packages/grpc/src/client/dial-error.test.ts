@@ -20,7 +20,7 @@ for (const { name, error, text } of [
   },
   {
     name: 'an untrusted certificate',
-    error: { code: 'DEPTH_ZERO_SELF_SIGNED_CERT' },
+    error: { code: 'ERR_TLS_CERTIFICATE_REJECTED', message: 'x509: certificate signed by unknown authority' },
     text: 'connection error: desc = "transport: authentication handshake failed: tls: failed to verify certificate: x509: certificate signed by unknown authority"',
   },
   {

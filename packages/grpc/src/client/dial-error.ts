@@ -1,5 +1,5 @@
 /** Errors of sockets in the words of grpc-go, which etcd's users and their logs know. */
-import { certificateTexts, firstAttempt, systemTexts } from '@etcd-ts/platform/error-texts'
+import { CERTIFICATE_REJECTED, firstAttempt, systemTexts } from '@etcd-ts/platform/error-texts'
 import { handshakeErrorText } from './handshake-error.ts'
 
 interface SocketError extends Error {
@@ -14,8 +14,8 @@ interface SocketError extends Error {
 export function dialErrorMessage(failure: SocketError): string {
   const error: SocketError = firstAttempt(failure)
   const { code = '', syscall, address, port, hostname } = error
-  if (certificateTexts[code] !== undefined)
-    return handshakeFailed(`tls: failed to verify certificate: ${certificateTexts[code]}`)
+  if (code === CERTIFICATE_REJECTED)
+    return handshakeFailed(`tls: failed to verify certificate: ${error.message}`)
   // A handshake that fails while the greeting is being written has the code EPROTO.
   if (code.startsWith('ERR_TLS') || code.startsWith('ERR_SSL') || code === 'EPROTO')
     return handshakeFailed(handshakeErrorText(error) ?? error.message)

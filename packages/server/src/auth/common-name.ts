@@ -1,19 +1,19 @@
 import type { Socket } from 'node:net'
-import type { PeerCertificate, TLSSocket } from 'node:tls'
-import { isTls } from '@etcd-ts/grpc'
 
-/** By connection. Reading a certificate takes longer than most calls, and a connection that has closed has none. */
-const names = new WeakMap<TLSSocket, string>()
+/** By connection. Only a listener that has verified the client's certificate makes an entry. */
+const chains = new WeakMap<Socket, readonly string[]>()
 
-/** The common name in the certificate of a client, which an authority that this member trusts has signed; empty without one. */
+/** @param commonNames of the client's certificate, of its issuer, and so on up to the trusted CA */
+export function setVerifiedNames(socket: Socket, commonNames: readonly string[]): void {
+  chains.set(socket, commonNames)
+}
+
+/** What `setVerifiedNames` was given; empty for a client without a verified certificate. */
+export function verifiedNamesOf(socket: Socket | undefined): readonly string[] {
+  return (socket && chains.get(socket)) ?? []
+}
+
+/** The common name in the verified certificate of a client; empty without one. */
 export function commonNameOf(socket: Socket | undefined): string {
-  if (socket === undefined || !isTls(socket) || !socket.authorized) return ''
-  let name = names.get(socket)
-  if (name === undefined) {
-    const certificate: Partial<PeerCertificate> | null = socket.getPeerCertificate()
-    const commonName = certificate?.subject?.CN
-    name = typeof commonName === 'string' ? commonName : ''
-    names.set(socket, name)
-  }
-  return name
+  return verifiedNamesOf(socket)[0] ?? ''
 }

@@ -4,7 +4,8 @@ import { opensslCiphers } from './cipher-suites.ts'
 import { readFeatures } from './features.ts'
 import type { FlagValues } from './flag-values.ts'
 import { readLogSettings } from './log-settings.ts'
-import type { DiscoveryConfig, ServerConfig, TlsConfig, TlsVersion } from './server-config.ts'
+import type { DiscoveryConfig, ServerConfig, TlsConfig } from './server-config.ts'
+import { tlsVersions } from './tls-versions.ts'
 import type { EndpointUrl } from '@etcd-ts/data-dir'
 
 const QUOTA_BYTES_DEFAULT = 2 * 1024 * 1024 * 1024
@@ -31,8 +32,6 @@ export function buildConfig(values: FlagValues, addresses: Addresses): ServerCon
   const name = values.get('name')
   const quota = values.get('quota-backend-bytes')
   const progress = values.get('watch-progress-notify-interval')
-  const version = (text: string): TlsVersion => (text === 'TLS1.3' ? 'TLSv1.3' : 'TLSv1.2')
-  const tlsMax = values.get('tls-max-version')
   return {
     ...addresses,
     name,
@@ -89,8 +88,7 @@ export function buildConfig(values: FlagValues, addresses: Addresses): ServerCon
     selfSignedCertValidityYears: values.get('self-signed-cert-validity'),
     tlsProcesses: values.get('tls-processes'),
     tlsCiphers: opensslCiphers(values.get('cipher-suites')),
-    tlsMinVersion: version(values.get('tls-min-version')),
-    tlsMaxVersion: tlsMax === '' ? null : version(tlsMax),
+    ...tlsVersions(values.get('tls-min-version'), values.get('tls-max-version'), values.get('cipher-suites')),
     cors: values.get('cors'),
     hostWhitelist: values.get('host-whitelist'),
     authToken: parseAuthToken(values.get('auth-token')),

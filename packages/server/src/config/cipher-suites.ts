@@ -46,5 +46,7 @@ export function opensslCiphers(names: readonly string[]): readonly string[] {
     if (cipher === undefined) throw new ConfigError(`unexpected TLS cipher suite ${quote(name)}`)
     return cipher
   })
-  return ciphers.filter((cipher) => cipher !== null)
+  const available = ciphers.filter((cipher) => cipher !== null)
+  // An empty list would allow the default suites. One of TLS 1.3 leaves none for TLS 1.2.
+  return available.length === 0 && names.length > 0 ? ['TLS_AES_128_GCM_SHA256'] : available
 }

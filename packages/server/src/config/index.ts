@@ -36,4 +36,5 @@ export {
 } from '@etcd-ts/data-dir'
 export { type ProxyArguments, type ProxyValues, parseProxyArguments } from './subcommands.ts'
 export { clientsUseTls } from './tls-files.ts'
+export { tlsVersions } from './tls-versions.ts'
 export { BUILD_ID, MIN_CLUSTER_VERSION, platformName, RUNTIME_VERSION, versionText } from './version.ts'

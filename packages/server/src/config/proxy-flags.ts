@@ -78,6 +78,8 @@ const grpcProxyFlags: Readonly<Record<string, ProxyFlag>> = {
   'resolver-prefix': ['string', '', 'prefix of the key with which the proxy registers itself'],
   'resolver-ttl': ['int', '', 'lifetime of the registration, in seconds'],
   'self-signed-cert-validity': ['uint', '1', 'validity of generated certificates, in years'],
+  'tls-max-version': ['string', '', 'highest TLS version for clients: TLS1.2 or TLS1.3'],
+  'tls-min-version': ['string', '"TLS1.2"', 'lowest TLS version for clients: TLS1.2 or TLS1.3'],
   'trusted-ca-file': ['string', '', 'CA file that verifies client certificates'],
 }
 

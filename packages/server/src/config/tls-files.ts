@@ -14,6 +14,9 @@ export function checkTlsFiles(config: ServerConfig): readonly Note[] {
   if (makesCertificate && config.selfSignedCertValidityYears === 0)
     throw new ConfigError('selfSignedCertValidity is invalid,it should be greater than 0')
   checkPair(config.peerTls)
+  const { allowedCommonNames, allowedHostnames } = config.peerTls
+  if (partOf(config.peerTls) !== '' && allowedCommonNames.length > 0 && allowedHostnames.length > 0)
+    throw new ConfigError('--peer-cert-allowed-cn and --peer-cert-allowed-hostname are mutually exclusive')
   for (const url of config.listenPeerUrls) {
     if (isSecure(url) && !hasCertificate(config.peerTls)) {
       throw new ConfigError(`cannot listen on TLS for ${url.host}: KeyFile and CertFile are not presented`)

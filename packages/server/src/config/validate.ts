@@ -6,6 +6,7 @@ import { readFeatures } from './features.ts'
 import type { FlagValues } from './flag-values.ts'
 import { readLogSettings } from './log-settings.ts'
 import { isUnix, splitHostPort, type EndpointUrl } from '@etcd-ts/data-dir'
+import { tlsVersions } from './tls-versions.ts'
 
 export const ADVERTISE_CLIENT_URLS_REQUIRED =
   '--advertise-client-urls is required when --listen-client-urls is set explicitly'
@@ -37,7 +38,7 @@ export function validate(values: FlagValues, addresses: Addresses & { clientUrls
     throw new ConfigError(`--${name}compact-hash-check-time must be >0 (set to ${shown})`)
   }
   checkTracing(values)
-  checkTlsVersions(values)
+  tlsVersions(values.get('tls-min-version'), values.get('tls-max-version'), values.get('cipher-suites'))
   if (values.get('proxy') !== 'off')
     throw new ConfigError(`--proxy=${values.get('proxy')} is not supported by this release`)
   checkClusterVersionMax(values.get('cluster-version-max'))
@@ -117,20 +118,4 @@ function checkTracing(values: FlagValues): void {
 function checkClusterVersionMax(text: string): void {
   if (text !== '' && !/^3\.\d+$/.test(text))
     throw new ConfigError(`--cluster-version-max ${quote(text)} must be a version such as "3.4"`)
-}
-
-function checkTlsVersions(values: FlagValues): void {
-  const min = values.get('tls-min-version')
-  const max = values.get('tls-max-version')
-  for (const version of [min, max]) {
-    if (version !== '' && version !== 'TLS1.2' && version !== 'TLS1.3') {
-      throw new ConfigError(`unexpected TLS version ${quote(version)} (must be one of: TLS1.2, TLS1.3)`)
-    }
-  }
-  if (min === 'TLS1.3' && max === 'TLS1.2') {
-    throw new ConfigError(`min version (${min}) is greater than max version (${max})`)
-  }
-  if (min === 'TLS1.3' && values.get('cipher-suites').length > 0) {
-    throw new ConfigError('cipher suites cannot be configured when only TLS1.3 is enabled')
-  }
 }

@@ -1,22 +1,21 @@
 import { lookup, reverse } from 'node:dns/promises'
+import type { TLSSocket } from 'node:tls'
 import {
-  type DetailedPeerCertificate,
-  type PeerCertificate,
-  type TLSSocket,
-  checkServerIdentity,
-} from 'node:tls'
-import { certificateTexts } from '@etcd-ts/platform'
-import { type PeerIdentity, identityFault } from '../peer/peer-tls.ts'
-import { serialText } from './revoked-serials.ts'
+  type AllowedNames,
+  type Certificate,
+  CertificateError,
+  type TrustedCas,
+  canonicalIp,
+  hostMismatch,
+  verifyAllowedName,
+  verifyHandshake,
+} from '@etcd-ts/platform/tls'
 
-/** What a listener requires of a client after the TLS handshake. */
-export interface ClientCertificateRules {
-  /** Whether the client must present a certificate with a valid chain. */
-  readonly isRequired: boolean
-  /** In the form of `serialText`. */
-  readonly revokedSerials: ReadonlySet<string>
-  /** The names that certificates may have. */
-  readonly identity: PeerIdentity
+/** What a listener requires of the certificates of clients. Plain data, because it is sent to the TLS processes. */
+export interface ClientCertificateRules extends AllowedNames {
+  /** The trusted CAs in PEM; undefined: those of the system. */
+  readonly authorities: string | undefined
+  readonly revokedSerials: ReadonlySet<bigint>
   /** Whether a certificate with host names or addresses must contain the client's. */
   readonly checksAddress: boolean
 }
@@ -34,91 +33,56 @@ const systemResolver: NameResolver = {
   lookup: async (name) => (await lookup(name, { all: true })).map(({ address }) => address),
 }
 
-/** Why a connection is refused; undefined if it is accepted. */
-export async function connectionFault(
+/**
+ * Verifies the client of a connection whose handshake has just finished.
+ *
+ * @param cas made from `rules.authorities`
+ * @returns the common names of its chain, its own first
+ * @throws CertificateError
+ */
+export async function verifyClient(
   socket: TLSSocket,
   rules: ClientCertificateRules,
-  resolver: NameResolver = systemResolver,
-): Promise<Error | undefined> {
-  const certificate = presented(socket)
-  if (rules.isRequired) {
-    if (certificate === undefined) return new Error("tls: client didn't provide a certificate")
-    if (!socket.authorized) {
-      const code = String(socket.authorizationError)
-      return new Error(`tls: failed to verify client certificate: ${certificateTexts[code] ?? code}`)
-    }
-    const fault = identityFault(rules.identity, certificate)
-    if (fault !== undefined) return fault
+  cas: TrustedCas,
+): Promise<readonly string[]> {
+  const chain = verifyHandshake(socket, { cas, role: 'client', revokedSerials: rules.revokedSerials })
+  const [leaf] = chain
+  verifyAllowedName(leaf, rules)
+  if (rules.checksAddress) {
+    const mismatch = await addressMismatch(
+      leaf.altNames,
+      canonicalIp(socket.remoteAddress ?? ''),
+      systemResolver,
+    )
+    if (mismatch !== undefined) throw new CertificateError(mismatch, leaf)
   }
-  if (certificate === undefined) return undefined
-  for (const serial of serialsOf(certificate)) {
-    if (rules.revokedSerials.has(serialText(serial)))
-      return new Error(`transport: certificate serial ${serial} revoked`)
-  }
-  return rules.checksAddress
-    ? addressFault(certificate, plainAddress(socket.remoteAddress ?? ''), resolver)
-    : undefined
-}
-
-/** The subject of the certificate that a client has shown, like `O=etcd,CN=web`; undefined without one. */
-export function subjectOf(socket: TLSSocket): string | undefined {
-  const certificate = presented(socket)
-  if (certificate === undefined) return undefined
-  return Object.entries(certificate.subject)
-    .map(([name, value]) => `${name}=${String(value)}`)
-    .join()
-}
-
-function presented(socket: TLSSocket): DetailedPeerCertificate | undefined {
-  // The result is null after the connection has closed, and an empty object if there is no certificate.
-  const certificate: Partial<DetailedPeerCertificate> | null = socket.getPeerCertificate(true)
-  return certificate?.raw === undefined ? undefined : socket.getPeerCertificate(true)
-}
-
-function serialsOf(leaf: DetailedPeerCertificate): readonly string[] {
-  const seen = new Set<DetailedPeerCertificate>()
-  for (
-    let at: DetailedPeerCertificate | undefined = leaf;
-    at !== undefined && !seen.has(at);
-    at = at.issuerCertificate
-  )
-    seen.add(at)
-  return [...seen].map((certificate) => certificate.serialNumber)
+  return chain.map(({ subject }) => subject.commonName)
 }
 
 /**
- * Why a certificate does not belong to the host at `address`; undefined if it does, or if it contains no host. One of its names
- * must be a name of the address, or resolve to it.
+ * Why the names of a certificate do not belong to the host at `address`; undefined if they do, or if they contain no host. One of
+ * them must be the address or a name of it, or resolve to it.
  */
-export async function addressFault(
-  certificate: PeerCertificate,
+export async function addressMismatch(
+  names: Pick<Certificate['altNames'], 'dns' | 'ips'>,
   address: string,
   resolver: NameResolver,
-): Promise<Error | undefined> {
-  const entries = (certificate.subjectaltname ?? '').split(', ')
-  const dnsNames = entries
-    .filter((entry) => entry.startsWith('DNS:'))
-    .map((entry) => entry.slice('DNS:'.length))
-  const hasAddresses = entries.some((entry) => entry.startsWith('IP Address:'))
-  if (hasAddresses) {
-    const fault = checkServerIdentity(address, certificate)
-    if (fault === undefined || dnsNames.length === 0) return fault
+): Promise<string | undefined> {
+  const { dns: dnsNames, ips } = names
+  if (ips.length > 0) {
+    const mismatch = hostMismatch(names, address)
+    if (mismatch === undefined || dnsNames.length === 0) return mismatch
   }
   if (dnsNames.length === 0) return undefined
   const wildcards = dnsNames.filter((name) => name.startsWith('*.')).map((name) => name.slice(1))
-  const names = dnsNames.filter((name) => !name.startsWith('*.'))
+  const hosts = dnsNames.filter((name) => !name.startsWith('*.'))
   const known = await resolver.reverse(address).catch((): string[] => [])
   for (const name of known.map((text) => text.replace(/\.$/, ''))) {
-    if (names.includes(name) || wildcards.some((wildcard) => name.endsWith(wildcard))) return undefined
+    if (hosts.includes(name) || wildcards.some((wildcard) => name.endsWith(wildcard))) return undefined
   }
-  for (const name of names) {
+  for (const name of hosts) {
     const addresses = await resolver.lookup(name).catch((): string[] => [])
     if (addresses.includes(address)) return undefined
   }
-  return new Error(`tls: "${address}" does not match any of DNSNames ${JSON.stringify(dnsNames)}`)
-}
-
-/** Converts `::ffff:1.2.3.4`, from a socket for IPv6 and IPv4, into the usual form of an IPv4 address. */
-function plainAddress(address: string): string {
-  return address.replace(/^::ffff:(?=\d+\.)/, '')
+  return `tls: "${address}" does not match any of DNSNames ${JSON.stringify(dnsNames)}`
 }

@@ -1,6 +1,7 @@
 /** Reads the files of TLS. Errors name the flag and the file. */
 import type { X509Certificate } from 'node:crypto'
 import { type Disk, certificatesIn, chainOf, privateKeyIn } from '@etcd-ts/platform'
+import { TrustedCas, verifyUsable } from '@etcd-ts/platform/tls'
 import { systemFault } from '../config/index.ts'
 import { revokedSerials } from './revoked-serials.ts'
 
@@ -27,23 +28,27 @@ export class TlsFiles {
     this.#disk = disk
   }
 
-  /** A key and its chain in PEM, as `node:tls` takes them. @throws Error naming flag and file */
-  keyPair(certFile: NamedFile, keyFile: NamedFile): { readonly cert: string; readonly key: string } {
+  /** A key and its chain in PEM. @throws Error naming flag and file */
+  keyPair(certFile: NamedFile, keyFile: NamedFile): { readonly certificate: string; readonly key: string } {
     const certificates = this.#certificates(certFile)
     const key = this.#read(keyFile, privateKeyIn)
     const chain = chainOf(key, certificates)
     if (chain === undefined)
       throw new Error(`${nameOf(keyFile)} is not the key of a certificate in ${nameOf(certFile)}`)
-    return { cert: chain.join(''), key: key.export({ type: 'pkcs8', format: 'pem' }).toString() }
+    inFile(certFile, () => verifyUsable(chain[0]!.raw))
+    return { certificate: chain.join(''), key: key.export({ type: 'pkcs8', format: 'pem' }).toString() }
   }
 
-  /** The certificates of authorities in PEM. @throws Error naming flag and file */
-  authorities(file: NamedFile): string[] {
-    return this.#certificates(file).map(String)
+  /** The certificates of CAs in PEM; undefined if no file is named. @throws Error naming flag and file */
+  authorities(file: NamedFile): string | undefined {
+    if (file.path === '') return undefined
+    const pem = this.#certificates(file).join('')
+    inFile(file, () => TrustedCas.of(pem))
+    return pem
   }
 
-  /** Serial numbers as `serialText` writes them. @throws Error naming flag and file */
-  revokedSerials(file: NamedFile): ReadonlySet<string> {
+  /** @throws Error naming flag and file */
+  revokedSerials(file: NamedFile): ReadonlySet<bigint> {
     return this.#read(file, revokedSerials)
   }
 
@@ -65,13 +70,11 @@ export class TlsFiles {
 
   #read<Content>(file: NamedFile, parse: (bytes: Uint8Array) => Content): Content {
     this.#contents.set(file.path, undefined)
-    try {
+    return inFile(file, () => {
       const bytes = this.#disk.readFile(file.path)
       this.#contents.set(file.path, bytes)
       return parse(bytes)
-    } catch (error) {
-      throw new Error(`${nameOf(file)}: ${systemFault(error)}`, { cause: error })
-    }
+    })
   }
 
   #contentOf(path: string): Uint8Array | undefined {
@@ -80,6 +83,15 @@ export class TlsFiles {
     } catch {
       return undefined // `#read` tells why
     }
+  }
+}
+
+/** Adds flag and file to the errors of `action`. */
+function inFile<Result>(file: NamedFile, action: () => Result): Result {
+  try {
+    return action()
+  } catch (error) {
+    throw new Error(`${nameOf(file)}: ${systemFault(error)}`, { cause: error })
   }
 }
 

@@ -1,7 +1,10 @@
 import type { Socket } from 'node:net'
 import { type Server, type TLSSocket, createServer } from 'node:tls'
+import { messageOf } from '@etcd-ts/platform'
+import { CertificateError, TrustedCas } from '@etcd-ts/platform/tls'
+import { setVerifiedNames } from '../auth/common-name.ts'
 import { BAD_CERTIFICATE_HEADER, peerErrorText } from '../peer/dial-error.ts'
-import { connectionFault, subjectOf } from './client-certificate.ts'
+import { verifyClient } from './client-certificate.ts'
 import type { ListenerTls } from './tls.ts'
 
 /** Time for a refused client to read the reason. */
@@ -61,6 +64,8 @@ export class TlsGate {
   readonly #tls: CurrentTls
   readonly #outcome: TlsOutcome<TLSSocket>
   #used: ListenerTls
+  /** Those of `#used`, once a client has needed them. */
+  #cas: TrustedCas | undefined
 
   constructor(tls: CurrentTls, outcome: TlsOutcome<TLSSocket>) {
     this.#tls = tls
@@ -82,8 +87,11 @@ export class TlsGate {
   /** Takes a connection on which the client begins with the handshake. */
   take(socket: Socket): void {
     const { current } = this.#tls
-    if (current !== this.#used) this.#server.setSecureContext(current.options)
-    this.#used = current
+    if (current !== this.#used) {
+      this.#server.setSecureContext(current.options)
+      this.#used = current
+      this.#cas = undefined
+    }
     // Who closes his side before the end of the handshake has gone.
     socket.allowHalfOpen = false
     // Once it has been asked for, the socket keeps its client's address.
@@ -92,25 +100,41 @@ export class TlsGate {
   }
 
   async #judge(socket: TLSSocket): Promise<void> {
-    const { rules } = this.#used
     const giveUp = (): void => void socket.destroy()
     socket.on('error', giveUp)
     // Name servers may take their time.
     socket.setTimeout(HANDSHAKE_TIMEOUT_MS, giveUp)
-    const fault = await connectionFault(socket, rules)
+    const rejection = await this.#verify(socket)
     socket.setTimeout(0)
     socket.removeListener('timeout', giveUp)
     socket.removeListener('error', giveUp)
-    if (fault === undefined) {
+    if (rejection === undefined) {
       if (!socket.destroyed) this.#outcome.accepted(socket)
       return
     }
     const { remoteAddress, remotePort } = socket
-    this.#outcome.rejected(fault.message, { remoteAddress, remotePort, subject: subjectOf(socket) })
+    this.#outcome.rejected(rejection.error, { remoteAddress, remotePort, subject: rejection.subject })
     socket.on('error', giveUp)
     socket.on('end', giveUp)
     socket.setTimeout(REFUSAL_TIMEOUT_MS, giveUp)
     socket.end(socket.alpnProtocol === 'h2' ? HTTP2_REFUSAL : REFUSAL)
     socket.resume()
+  }
+
+  /** @returns undefined if the client is accepted */
+  async #verify(socket: TLSSocket): Promise<{ error: string; subject: string | undefined } | undefined> {
+    const { rules } = this.#used
+    if (rules === undefined) return undefined
+    try {
+      this.#cas ??= TrustedCas.of(rules.authorities)
+      setVerifiedNames(socket, await verifyClient(socket, rules, this.#cas))
+      return undefined
+    } catch (error) {
+      const subject = error instanceof CertificateError ? error.subject : undefined
+      return {
+        error: messageOf(error).replace(/^x509:/, 'tls: failed to verify client certificate: $&'),
+        subject,
+      }
+    }
   }
 }

@@ -7,9 +7,10 @@ import { connect as connectPlain } from 'node:net'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import test from 'node:test'
-import { type ConnectionOptions, type PeerCertificate, type TLSSocket, connect } from 'node:tls'
+import { type ConnectionOptions, type TLSSocket, connect } from 'node:tls'
 import { GrpcClient } from '@etcd-ts/grpc'
 import { systemClock, systemDisk, systemRandom } from '@etcd-ts/platform'
+import { TlsDialer } from '@etcd-ts/platform/tls'
 import { MessageType } from '@etcd-ts/raft'
 import {
   ServerProcess,
@@ -23,10 +24,9 @@ import {
 import { type TlsConfig, parseUrl } from '../config/index.ts'
 import { silentLogger } from '../log/index.ts'
 import { peerErrorText } from '../peer/dial-error.ts'
-import { hostFault, identityFault } from '../peer/peer-tls.ts'
 import { systemPeerHttp } from '../peer/system-peer-http.ts'
 import { TestMember, messageFrom } from '../peer/testing/test-member.ts'
-import { addressFault } from './client-certificate.ts'
+import { addressMismatch } from './client-certificate.ts'
 import { Listener } from './listener.ts'
 import { revokedSerials } from './revoked-serials.ts'
 import { withSelfSignedCertificates } from './self-signed.ts'
@@ -59,9 +59,12 @@ for (const { where, processes } of [
     await toldOf('tls: failed to verify client certificate')
     assert.match(
       await ask(url, configWith({ ...stranger, trustedCaFile: theirs.caFile })),
-      /self-signed certificate|unable to (verify|get)/,
+      /^x509: certificate signed by unknown authority \(certificate CN=a, issued by CN=ours\)$/,
     )
-    assert.match(await ask(url, undefined), /self-signed certificate|unable to (verify|get)/)
+    assert.match(
+      await ask(url, undefined),
+      /^x509: certificate signed by unknown authority \(certificate CN=a, issued by CN=ours\)$/,
+    )
     const separate = ours.issue('b', [])
     const split = { ...stranger, clientCertFile: separate.certFile, clientKeyFile: separate.keyFile }
     assert.equal(await ask(url, configWith({ ...split, trustedCaFile: ours.caFile })), '200 served')
@@ -72,16 +75,16 @@ void test('a server certificate has to be made out to the host that was dialled,
   const member = configWith({ ...authority.issue('127.0.0.1', ['other.example']), trustedCaFile: '' })
   const { url } = await serve(context, member)
   const client = { trustedCaFile: authority.caFile }
-  assert.match(
-    await ask(url, configWith(client)),
-    /does not match certificate's altnames|not in the cert's list/,
-  )
-  const tls = peerTlsOf(configWith(client), sourceOf())
-  assert.ok(tls !== undefined)
-  const named = systemPeerHttp({ ...tls, serverName: 'other.example' })
+  assert.match(await ask(url, configWith(client)), /doesn't contain any IP SANs/)
+  const named = systemPeerHttp({
+    current: new TlsDialer({ authorities: readFileSync(authority.caFile), serverName: 'other.example' }),
+  })
   assert.equal((await named.request({ url: `${url}/`, timeoutMs: 60_000 })).status, 200)
   const bare = configWith(authority.issue('127.0.0.1', []))
-  assert.match(await ask((await serve(context, bare)).url, configWith(client)), /not valid for any names/)
+  assert.match(
+    await ask((await serve(context, bare)).url, configWith(client)),
+    /relies on legacy Common Name field/,
+  )
 })
 
 for (const { name, rule } of [
@@ -99,9 +102,10 @@ for (const { name, rule } of [
     const { url, rejected } = await serve(context, good)
     assert.equal(await ask(url, configWith({ ...issue('fine'), ...rule })), '200 served')
     assert.equal(await ask(url, bad), '401 bad certificate')
-    assert.equal(rejected.at(-1), 'client certificate authentication failed')
+    const reason = /^client certificate authentication failed: the allowed .* are good.*\(certificate CN=bad,/
+    assert.match(rejected.at(-1) ?? '', reason)
     const other = await serve(context, bad)
-    assert.equal(await ask(other.url, good), 'client certificate authentication failed')
+    assert.match(await ask(other.url, good), reason)
   })
 }
 
@@ -132,10 +136,11 @@ void test('a refused certificate is told with its subject, and in the words of G
     configWith({ ...authority.issue('a', ['127.0.0.1']), trustedCaFile }),
   )
   const told: unknown[] = []
-  listener.onRejected = (error, { subject }) => told.push([error, subject])
+  listener.onRejected = (error, { subject }) => told.push([error.replace(/\d{4}-\S+Z/g, 'T'), subject])
   const old = authority.issue('old', [], -1000)
   assert.equal(await ask(url, configWith({ ...old, trustedCaFile })), '401 bad certificate')
-  const reason = 'x509: certificate has expired or is not yet valid'
+  const reason =
+    'x509: certificate has expired or is not yet valid: current time T is after T (certificate CN=old, issued by CN=ca)'
   assert.deepEqual(told, [[`tls: failed to verify client certificate: ${reason}`, 'CN=old']])
 })
 
@@ -149,9 +154,9 @@ void test('revoked certificates are refused', async (context) => {
   const { url, rejected } = await serve(context, configWith({ ...server, trustedCaFile, crlFile }))
   assert.equal(await ask(url, configWith({ ...good, trustedCaFile })), '200 served')
   assert.equal(await ask(url, configWith({ ...bad, trustedCaFile })), '401 bad certificate')
-  assert.match(rejected.at(-1) ?? '', /serial 0?[0-9A-F]+ revoked/)
+  assert.match(rejected.at(-1) ?? '', /serial [0-9a-f]+ revoked/)
 
-  assert.deepEqual(revokedSerials(readFileSync(crlFile)), new Set([bad.serial.toString(16), '63']))
+  assert.deepEqual(revokedSerials(readFileSync(crlFile)), new Set([BigInt(bad.serial), 99n]))
   assert.deepEqual(revokedSerials(readFileSync(authority.revoke([]))), new Set())
   const damaged = 'the revocation list is damaged, or neither in PEM nor in DER'
   for (const [wrong, message] of [
@@ -195,7 +200,7 @@ void test('revoked serials come from every list of a file, however it was saved'
     Buffer.from(`\ufeff${both}`),
     Buffer.from(`\ufeff${both}`, 'utf16le'),
   ])
-    assert.deepEqual(revokedSerials(file), new Set(['1', '2']))
+    assert.deepEqual(revokedSerials(file), new Set([1n, 2n]))
 })
 
 void test('a file of TLS that cannot be used is named with its flag', (context) => {
@@ -238,55 +243,55 @@ const resolver = {
     name === 'two.example' ? Promise.resolve(['10.0.0.9', '10.0.0.2']) : Promise.reject(new Error('none')),
 }
 
-for (const { name, subjectaltname, address, served } of [
-  { name: 'without names is served', subjectaltname: undefined, address: '10.0.0.1', served: true },
+for (const { name, dns = [], ips = [], address, served } of [
+  { name: 'without names is served', address: '10.0.0.1', served: true },
   {
     name: 'of that address is served',
-    subjectaltname: 'IP Address:10.0.0.1',
+    ips: [Buffer.of(10, 0, 0, 1)],
     address: '10.0.0.1',
     served: true,
   },
   {
     name: 'of another address is refused',
-    subjectaltname: 'IP Address:10.0.0.2',
+    ips: [Buffer.of(10, 0, 0, 2)],
     address: '10.0.0.1',
     served: false,
   },
   {
     name: 'of a name of the address is served',
-    subjectaltname: 'DNS:one.example',
+    dns: ['one.example'],
     address: '10.0.0.1',
     served: true,
   },
   {
     name: 'of names like one of the address is served',
-    subjectaltname: 'DNS:*.many.example',
+    dns: ['*.many.example'],
     address: '10.0.0.1',
     served: true,
   },
   {
     name: 'of a name with that address is served',
-    subjectaltname: 'DNS:two.example',
+    dns: ['two.example'],
     address: '10.0.0.2',
     served: true,
   },
   {
     name: 'of another name is refused',
-    subjectaltname: 'DNS:three.example',
+    dns: ['three.example'],
     address: '10.0.0.2',
     served: false,
   },
   {
     name: 'of another address but a right name is served',
-    subjectaltname: 'IP Address:1.1.1.1, DNS:two.example',
+    ips: [Buffer.of(1, 1, 1, 1)],
+    dns: ['two.example'],
     address: '10.0.0.2',
     served: true,
   },
 ]) {
   void test(`a client certificate ${name}`, async () => {
-    const certificate = { subject: {}, ...(subjectaltname === undefined ? {} : { subjectaltname }) }
-    const fault = await addressFault(certificate as unknown as PeerCertificate, address, resolver)
-    assert.equal(fault === undefined, served, fault?.message)
+    const mismatch = await addressMismatch({ dns, ips }, address, resolver)
+    assert.equal(mismatch === undefined, served, mismatch)
   })
 }
 
@@ -406,21 +411,6 @@ void test('a self-signed certificate for ever lasts until the end of the calenda
   const asked = { ...configWith({ auto: true }, dataDir), selfSignedCertValidityYears: 2 ** 64 }
   const { peerTls } = withSelfSignedCertificates(asked, ports)
   assert.equal(new X509Certificate(readFileSync(peerTls.certFile)).validTo, 'Dec 31 23:59:59 9999 GMT')
-})
-
-void test('the names of a certificate are judged as etcd judges them', () => {
-  const certificate = (subject: unknown, subjectaltname?: string): PeerCertificate =>
-    ({ subject, ...(subjectaltname === undefined ? {} : { subjectaltname }) }) as unknown as PeerCertificate
-  const identity = { allowedCommonNames: ['a'], allowedHostnames: [] }
-  assert.equal(identityFault(identity, certificate({ CN: 'a' })), undefined)
-  for (const subject of [{ CN: ['a', 'b'] }, { CN: 'A' }, {}, undefined]) {
-    assert.match(
-      identityFault(identity, certificate(subject))?.message ?? '',
-      /^client certificate authentication failed$/,
-    )
-  }
-  assert.equal(hostFault('a.b.example', certificate({ CN: 'x' }, 'DNS:*.b.example')), undefined)
-  assert.notEqual(hostFault('a.example', certificate({ CN: 'a.example' })), undefined)
 })
 
 void test('two members talk over TLS', async (context) => {

@@ -1,15 +1,17 @@
-import { constants } from 'node:crypto'
+import { constants, createPrivateKey } from 'node:crypto'
 import { type TlsOptions, createSecureContext } from 'node:tls'
+import { messageOf } from '@etcd-ts/platform'
+import { TlsDialer, protocolOptions } from '@etcd-ts/platform/tls'
 import type { ServerConfig, TlsConfig } from '../config/index.ts'
 import type { PeerTls } from '../peer/peer-tls.ts'
 import type { ClientCertificateRules } from './client-certificate.ts'
-import type { TlsFiles } from './tls-files.ts'
 import type { LiveSettings, TlsSource } from './tls-source.ts'
 
 /** The TLS options of a listener, and its rules for clients. */
 export interface ListenerTls {
   readonly options: TlsOptions
-  readonly rules: ClientCertificateRules
+  /** Undefined if clients need no certificate. */
+  readonly rules: ClientCertificateRules | undefined
 }
 
 /** The versions and ciphers that are allowed. */
@@ -58,21 +60,21 @@ export function peerTlsOf(config: ServerConfig, source: TlsSource, serverName?: 
       ? { flag: 'peer-key-file', path: tls.keyFile }
       : { flag: 'peer-client-key-file', path: tls.clientKeyFile }
   if (certFile.path === '' && tls.trustedCaFile === '' && serverName === undefined) return undefined
-  const settings = source.settings((files) => ({
-    secureContext: createSecureContext({
-      ...protocolOptions(config),
-      ...(certFile.path !== '' && keyFile.path !== '' && files.keyPair(certFile, keyFile)),
-      ...authorities('peer-trusted-ca-file', tls.trustedCaFile, files),
-    }),
-  }))
-  return {
-    get connection() {
-      return settings.current
-    },
-    ...(serverName === undefined || tls.trustedCaFile !== '' ? {} : { serverName }),
-    skipsVerification: tls.auto,
-    identity: { allowedCommonNames: tls.allowedCommonNames, allowedHostnames: tls.allowedHostnames },
-  }
+  return source.settings(
+    (files) =>
+      new TlsDialer({
+        tlsMinVersion: config.tlsMinVersion,
+        tlsMaxVersion: config.tlsMaxVersion,
+        tlsCiphers: config.tlsCiphers,
+        ...(certFile.path !== '' && keyFile.path !== '' && files.keyPair(certFile, keyFile)),
+        authorities: files.authorities({ flag: 'peer-trusted-ca-file', path: tls.trustedCaFile }),
+        serverName: tls.trustedCaFile === '' ? serverName : undefined,
+        // The same rule in both directions.
+        allowedNames: tls,
+        // With self-signed certificates, TLS only encrypts.
+        skipVerify: tls.auto,
+      }),
+  )
 }
 
 function listenerTls(
@@ -87,45 +89,34 @@ function listenerTls(
   const isRequired = tls.clientCertAuth || tls.trustedCaFile !== ''
   const { allowedCommonNames, allowedHostnames } = tls
   return source.settings((files) => {
-    const options = {
-      ...files.keyPair(
-        { flag: `${prefix}cert-file`, path: tls.certFile },
-        { flag: `${prefix}key-file`, path: tls.keyFile },
-      ),
-      ...protocolOptions(config),
-      ...authorities(`${prefix}trusted-ca-file`, tls.trustedCaFile, files),
+    const { certificate, key } = files.keyPair(
+      { flag: `${prefix}cert-file`, path: tls.certFile },
+      { flag: `${prefix}key-file`, path: tls.keyFile },
+    )
+    const authorities = files.authorities({ flag: `${prefix}trusted-ca-file`, path: tls.trustedCaFile })
+    const crlFile = { flag: `${side}-crl-file`, path: tls.crlFile }
+    const revokedSerials = tls.crlFile === '' ? new Set<bigint>() : files.revokedSerials(crlFile)
+    const protocol = protocolOptions(config, createPrivateKey(key).asymmetricKeyType)
+    const options: TlsOptions = {
+      ...protocol,
+      cert: certificate,
+      key,
+      // Tells clients which of their certificates to send.
+      ...(authorities !== undefined && { ca: authorities }),
       ALPNProtocols: side === 'peer' ? PEER_PROTOCOLS : CLIENT_PROTOCOLS,
       requestCert: isRequired,
-      // The listener applies its own rules, to report the reason.
+      // `TlsGate` applies the rules.
       rejectUnauthorized: false,
-      // A client that resumes a session does not show again who has signed its certificate, and that may be revoked.
-      ...(tls.crlFile !== '' && { secureOptions: constants.SSL_OP_NO_TICKET }),
+      // A client that resumes a session does not send its chain again, so it could not be verified.
+      ...(isRequired && { secureOptions: protocol.secureOptions! | constants.SSL_OP_NO_TICKET }),
     }
-    // Throws for a certificate or key that the runtime does not accept, such as a weak one.
-    createSecureContext(options)
-    return {
-      options,
-      rules: {
-        isRequired,
-        identity: { allowedCommonNames, allowedHostnames },
-        checksAddress,
-        revokedSerials:
-          tls.crlFile === ''
-            ? new Set<string>()
-            : files.revokedSerials({ flag: `${side}-crl-file`, path: tls.crlFile }),
-      },
+    try {
+      createSecureContext(options)
+    } catch (error) {
+      // Such as one that is signed with SHA-1.
+      throw new Error(`--${prefix}cert-file ${tls.certFile}: ${messageOf(error)}`, { cause: error })
     }
+    const rules = { authorities, revokedSerials, allowedCommonNames, allowedHostnames, checksAddress }
+    return { options, rules: isRequired ? rules : undefined }
   })
-}
-
-function protocolOptions(config: TlsVersions): Pick<TlsOptions, 'minVersion' | 'maxVersion' | 'ciphers'> {
-  return {
-    minVersion: config.tlsMinVersion,
-    ...(config.tlsMaxVersion === null ? {} : { maxVersion: config.tlsMaxVersion }),
-    ...(config.tlsCiphers.length === 0 ? {} : { ciphers: config.tlsCiphers.join(':') }),
-  }
-}
-
-function authorities(flag: string, path: string, files: TlsFiles): Pick<TlsOptions, 'ca'> {
-  return path === '' ? {} : { ca: files.authorities({ flag, path }) }
 }

@@ -1,8 +1,8 @@
-import { type Socket, connect as connectTcp, isIP } from 'node:net'
-import { type ConnectionOptions, connect as connectTls } from 'node:tls'
+import { type Socket, connect as connectTcp } from 'node:net'
 import type { Clock } from '@etcd-ts/platform'
+import { TlsDialer } from '@etcd-ts/platform/tls'
 import { splitHostPort, unescapeZone } from '@etcd-ts/data-dir'
-import { type PeerTls, hostFault, identityFault } from './peer-tls.ts'
+import type { PeerTls } from './peer-tls.ts'
 
 /** The address of another member: one of its peer URLs, parsed. */
 export interface PeerAddress {
@@ -64,9 +64,7 @@ export function dialPeer(
     address.socketFile === undefined
       ? { host: address.host, port: address.port }
       : { path: address.socketFile }
-  const socket = address.secure
-    ? connectTls({ ...target, ...secureOptions(address, tls) })
-    : connectTcp(target)
+  const socket = address.secure ? (tls?.current ?? new TlsDialer()).connect(target) : connectTcp(target)
   socket.setNoDelay(true)
   socket.setKeepAlive(true, KEEPALIVE_MS)
   const failAfter = (timeoutMs: number, fault: string, event: string): void => {
@@ -83,19 +81,4 @@ export function dialPeer(
   }
   limits.dialled?.(socket, address.url)
   return socket
-}
-
-function secureOptions(address: PeerAddress, tls: PeerTls | undefined): ConnectionOptions {
-  const expected = tls?.serverName ?? address.host
-  return {
-    ...tls?.connection,
-    // A server name is never an IP address: RFC 6066 section 3.
-    ...(isIP(expected) === 0 ? { servername: expected } : {}),
-    rejectUnauthorized: tls?.skipsVerification !== true,
-    checkServerIdentity: (_, certificate) =>
-      tls?.skipsVerification === true
-        ? undefined
-        : (hostFault(expected, certificate) ??
-          (tls === undefined ? undefined : identityFault(tls.identity, certificate))),
-  }
 }

@@ -2,6 +2,7 @@ import { type IncomingMessage, get as getPlain } from 'node:http'
 import { get as getSecure } from 'node:https'
 import { text } from 'node:stream/consumers'
 import { type TlsOptions, isSecure, parseEndpoint } from '@etcd-ts/client'
+import { TlsDialer } from '@etcd-ts/platform/tls'
 import type { ProxyEndpoint } from './endpoints.ts'
 
 const TIMEOUT_MS = 5000
@@ -16,22 +17,15 @@ export async function pageOfMember(
   endpoints: readonly ProxyEndpoint[],
   tls: TlsOptions,
 ): Promise<{ readonly contentType: string; readonly body: string }> {
-  const { authorities, certificate, key, skipVerify } = tls
   let fault: unknown
-  for (const { address, url } of endpoints) {
+  for (const { address, hostname, port, url } of endpoints) {
     try {
       const response = await new Promise<IncomingMessage>((resolve, reject) => {
         const signal = AbortSignal.timeout(TIMEOUT_MS)
         const request = isSecure(parseEndpoint(url), tls)
           ? getSecure(
               `https://${address}${path}`,
-              {
-                signal,
-                ...(authorities && { ca: Buffer.from(authorities) }),
-                ...(certificate && { cert: Buffer.from(certificate) }),
-                ...(key && { key: Buffer.from(key) }),
-                rejectUnauthorized: skipVerify !== true,
-              },
+              { signal, ...new TlsDialer(tls).requestOptions({ host: hostname, port }) },
               resolve,
             )
           : getPlain(`http://${address}${path}`, { signal }, resolve)

@@ -2,7 +2,14 @@
 import { X509Certificate } from 'node:crypto'
 import type { TlsOptions } from '@etcd-ts/client'
 import { systemClock, systemDisk, systemRandom } from '@etcd-ts/platform'
-import { type EndpointUrl, type ProxyValues, type TlsConfig, noTls, opensslCiphers } from '../config/index.ts'
+import {
+  type EndpointUrl,
+  type ProxyValues,
+  type TlsConfig,
+  noTls,
+  opensslCiphers,
+  tlsVersions,
+} from '../config/index.ts'
 import { selfSigned } from '../listen/self-signed.ts'
 import { type ListenerTls, clientListenerTls } from '../listen/tls.ts'
 import { TlsFiles } from '../listen/tls-files.ts'
@@ -14,16 +21,23 @@ export function memberTls(flags: ProxyValues): TlsOptions {
   const files = new TlsFiles(systemDisk)
   const file = (flag: string): { flag: string; path: string } => ({ flag, path: flags.text(flag) })
   const [authorities, certificate, key] = [file('cacert'), file('cert'), file('key')] as const
-  const hasPair = certificate.path !== '' && key.path !== ''
+  requireWith(flags, 'cert', 'key')
+  requireWith(flags, 'key', 'cert')
+  const hasPair = certificate.path !== ''
   const pair = hasPair ? files.keyPair(certificate, key) : undefined
-  if (pair !== undefined) rejectCommonName(pair.cert, certificate.path)
+  if (pair !== undefined) rejectCommonName(pair.certificate, certificate.path)
   return {
-    authorities: authorities.path === '' ? undefined : files.authorities(authorities).join(''),
-    certificate: pair?.cert,
-    key: pair?.key,
+    authorities: files.authorities(authorities),
+    ...pair,
     skipVerify: flags.isOn('insecure-skip-tls-verify'),
     onlyOnRequest: !hasPair && authorities.path === '',
   }
+}
+
+/** Without this, the proxy would silently do without TLS or without a certificate. */
+function requireWith(flags: ProxyValues, given: string, needed: string): void {
+  if (flags.text(given) !== '' && flags.text(needed) === '')
+    throw new Error(`--${given} needs --${needed} as well`)
 }
 
 /** A member with `--client-cert-auth` would take every client of the proxy that sends no token for the user of this name. */
@@ -48,6 +62,9 @@ export function proxyListenerTls(
   url: EndpointUrl,
   logger: Logger,
 ): LiveSettings<ListenerTls> | undefined {
+  requireWith(flags, 'cert-file', 'key-file')
+  requireWith(flags, 'key-file', 'cert-file')
+  requireWith(flags, 'trusted-ca-file', 'cert-file')
   const given: TlsConfig = {
     ...noTls,
     certFile: flags.text('cert-file'),
@@ -60,13 +77,13 @@ export function proxyListenerTls(
     dataDir: flags.text('data-dir'),
     selfSignedCertValidityYears: flags.number('self-signed-cert-validity'),
   }
+  const suites = flags.list('listen-cipher-suites')
   const ports = { disk: systemDisk, clock: systemClock, random: systemRandom, logger }
   return clientListenerTls(
     {
       clientTls: selfSigned(certificates, given, 'proxy', [url], ports),
-      tlsMinVersion: 'TLSv1.2',
-      tlsMaxVersion: null,
-      tlsCiphers: opensslCiphers(flags.list('listen-cipher-suites')),
+      ...tlsVersions(flags.text('tls-min-version'), flags.text('tls-max-version'), suites),
+      tlsCiphers: opensslCiphers(suites),
     },
     new TlsSource(systemDisk, logger),
   )

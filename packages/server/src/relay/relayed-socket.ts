@@ -1,13 +1,8 @@
+import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
-import type { PeerCertificate } from 'node:tls'
 import { type Timer, systemClock } from '@etcd-ts/platform'
+import { setVerifiedNames } from '../auth/common-name.ts'
 import { CREDIT_BYTES, CREDIT_STEP_BYTES, FrameKind, type FramePipe } from './frame-pipe.ts'
-
-/** A certificate as far as members read it, with that of its issuer. */
-export interface Subject {
-  readonly subject: PeerCertificate['subject']
-  readonly issuerCertificate?: Subject | undefined
-}
 
 /** What a member learns of a client that another process has let in. */
 export interface Arrival {
@@ -16,9 +11,8 @@ export interface Arrival {
   readonly remoteAddress: string | undefined
   readonly remotePort: number | undefined
   readonly alpnProtocol: string | false | null
-  /** Whether an authority that the member trusts has signed the client's certificate. */
-  readonly authorized: boolean
-  readonly certificate: Subject | undefined
+  /** As `verifiedNamesOf` returns them. */
+  readonly verifiedNames: readonly string[]
 }
 
 /**
@@ -30,8 +24,6 @@ export class RelayedSocket extends Duplex {
   readonly remoteAddress: string | undefined
   readonly remotePort: number | undefined
   readonly alpnProtocol: string | false | null
-  readonly authorized: boolean
-  readonly #certificate: Subject | undefined
   readonly #pipe: FramePipe
   readonly #id: number
   #credit = CREDIT_BYTES
@@ -53,12 +45,7 @@ export class RelayedSocket extends Duplex {
     this.remoteAddress = arrival.remoteAddress
     this.remotePort = arrival.remotePort
     this.alpnProtocol = arrival.alpnProtocol
-    this.authorized = arrival.authorized
-    this.#certificate = arrival.certificate
-  }
-
-  getPeerCertificate(): Subject | object {
-    return this.#certificate ?? {}
+    setVerifiedNames(this as unknown as Socket, arrival.verifiedNames)
   }
 
   get bytesWritten(): number {

@@ -5,12 +5,13 @@
  * The member loads this file by its address, so a bundle must keep it beside itself under this name.
  */
 import { Socket } from 'node:net'
-import type { PeerCertificate, TLSSocket } from 'node:tls'
+import type { TLSSocket } from 'node:tls'
 import { exitWithTrace, systemClock } from '@etcd-ts/platform'
+import { verifiedNamesOf } from '../auth/common-name.ts'
 import { type RejectedClient, TlsGate } from '../listen/tls-gate.ts'
 import type { ListenerTls } from '../listen/tls.ts'
 import { CREDIT_BYTES, CREDIT_STEP_BYTES, FrameKind, FramePipe } from './frame-pipe.ts'
-import type { Arrival, Subject } from './relayed-socket.ts'
+import type { Arrival } from './relayed-socket.ts'
 import type { HandOver, Refusal } from './tls-processes.ts'
 
 /** The descriptor of the pipe. */
@@ -36,9 +37,9 @@ class Relay {
 
   constructor(gate: number, socket: TLSSocket) {
     this.#socket = socket
-    const { remoteAddress, remotePort, alpnProtocol, authorized } = socket
-    const certificate = subjectsOf(socket.getPeerCertificate(true))
-    const arrival: Arrival = { gate, remoteAddress, remotePort, alpnProtocol, authorized, certificate }
+    const { remoteAddress, remotePort, alpnProtocol } = socket
+    const verifiedNames = verifiedNamesOf(socket)
+    const arrival: Arrival = { gate, remoteAddress, remotePort, alpnProtocol, verifiedNames }
     pipe.sendText(this.#id, FrameKind.Accepted, JSON.stringify(arrival))
     relays.set(this.#id, this)
     socket.on('data', (chunk: Buffer) => this.#onData(chunk))
@@ -84,18 +85,6 @@ class Relay {
   /** The member has ended. */
   end(): void {
     this.#socket.destroySoon()
-  }
-}
-
-/** The subjects of a certificate and of its issuers; the last one has issued itself. */
-function subjectsOf(certificate: Partial<PeerCertificate> | null): Subject | undefined {
-  if (certificate?.subject === undefined) return undefined
-  const { subject, issuerCertificate } = certificate as PeerCertificate & {
-    issuerCertificate?: PeerCertificate
-  }
-  return {
-    subject,
-    issuerCertificate: issuerCertificate === certificate ? undefined : subjectsOf(issuerCertificate ?? null),
   }
 }
 

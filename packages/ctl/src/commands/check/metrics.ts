@@ -1,6 +1,7 @@
 import { get as getPlain, type IncomingMessage } from 'node:http'
 import { get as getTls } from 'node:https'
 import { isSecure, parseEndpoint, type TlsOptions } from '@etcd-ts/client'
+import { TlsDialer } from '@etcd-ts/platform/tls'
 
 const METRIC = /^process_resident_memory_bytes (\S+)$/m
 
@@ -16,7 +17,13 @@ export async function residentBytes(
   try {
     const answer = await new Promise<IncomingMessage>((resolve, reject) => {
       const sent = isSecure(parsed, tls)
-        ? getTls({ ...request, ...tlsOf(tls) }, resolve)
+        ? getTls(
+            {
+              ...request,
+              ...new TlsDialer(tls).requestOptions(path === undefined ? { host, port } : { path }),
+            },
+            resolve,
+          )
         : getPlain(request, resolve)
       sent.on('error', reject)
     })
@@ -26,14 +33,5 @@ export async function residentBytes(
     return Number.isFinite(bytes) ? bytes : undefined
   } catch {
     return undefined // the caller says what that means
-  }
-}
-
-function tlsOf(tls: TlsOptions | undefined): object {
-  return {
-    rejectUnauthorized: tls?.skipVerify !== true,
-    ...(tls?.authorities && { ca: Buffer.from(tls.authorities) }),
-    ...(tls?.certificate && { cert: Buffer.from(tls.certificate) }),
-    ...(tls?.key && { key: Buffer.from(tls.key) }),
   }
 }

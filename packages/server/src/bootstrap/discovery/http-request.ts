@@ -1,8 +1,13 @@
-import { type ClientRequest, type IncomingMessage, request as requestHttp } from 'node:http'
+import {
+  type ClientRequest,
+  type IncomingMessage,
+  type RequestOptions,
+  request as requestHttp,
+} from 'node:http'
 import { request as requestHttps } from 'node:https'
 import type { Socket } from 'node:net'
-import { connect as connectTls } from 'node:tls'
 import type { Clock } from '@etcd-ts/platform'
+import { TlsDialer } from '@etcd-ts/platform/tls'
 import { readBody } from '../../http/whole-body.ts'
 
 /** An HTTP request to a server that is not a member of the cluster. */
@@ -31,8 +36,6 @@ export class ExchangeTimeoutError extends Error {
 
 const BODY_BYTES_MAX = 4 * 1024 * 1024
 const REDIRECTS_MAX = 10
-/** The default depends on a variable of Node. */
-const VERIFIED = { rejectUnauthorized: true }
 
 /**
  * Sends a request and follows redirects.
@@ -79,7 +82,7 @@ function exchangeOnce({ url, method, form, timeoutMs, proxy, clock }: Exchange):
     }
     const isSecure = url.protocol === 'https:'
     if (proxy === undefined) {
-      send((isSecure ? requestHttps : requestHttp)(url, { ...VERIFIED, method, agent: false }))
+      send((isSecure ? requestHttps : requestHttp)(url, { method, ...connectionTo(url) }))
     } else if (isSecure) {
       const tunnel = openTunnel(proxy, url)
       open.add(tunnel)
@@ -90,9 +93,12 @@ function exchangeOnce({ url, method, form, timeoutMs, proxy, clock }: Exchange):
           settle(new Error(`the proxy ${proxy.host} answers CONNECT with status ${statusCode}`))
           return
         }
-        const secured = connectTls({ ...VERIFIED, socket, servername: url.hostname })
-        secured.on('error', settle)
-        send(requestHttps(url, { method, agent: false, createConnection: () => secured }))
+        send(
+          requestHttps(url, {
+            method,
+            ...new TlsDialer().requestOptions({ host: hostOf(url).host, socket }),
+          }),
+        )
       })
       tunnel.end()
     } else {
@@ -113,13 +119,17 @@ function openTunnel(proxy: URL, url: URL): ClientRequest {
   const target = `${url.hostname}:${url.port === '' ? '443' : url.port}`
   const request = proxy.protocol === 'https:' ? requestHttps : requestHttp
   return request({
-    ...VERIFIED,
     ...hostOf(proxy),
+    ...connectionTo(proxy),
     method: 'CONNECT',
     path: target,
-    agent: false,
     headers: { Host: target, ...proxyHeaders(proxy) },
   })
+}
+
+/** A connection for one request. */
+function connectionTo(url: URL): RequestOptions {
+  return url.protocol === 'https:' ? new TlsDialer().requestOptions(hostOf(url)) : { agent: false }
 }
 
 function hostOf(url: URL): { host: string; port: number } {

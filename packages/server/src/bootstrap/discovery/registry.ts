@@ -1,8 +1,8 @@
-import { connect as connectTcp, isIP, type Socket } from 'node:net'
-import { connect as connectTls, type ConnectionOptions } from 'node:tls'
+import { connect as connectTcp, type Socket } from 'node:net'
 import { etcdserverpb, USER_AGENT } from '@etcd-ts/api'
 import { type CallOptions, Code, GrpcClient, GrpcError, MetadataList } from '@etcd-ts/grpc'
 import type { Clock, Disk } from '@etcd-ts/platform'
+import { TlsDialer } from '@etcd-ts/platform/tls'
 import { ConfigError, type DiscoveryConfig } from '../../config/index.ts'
 import { TlsFiles } from '../../listen/tls-files.ts'
 
@@ -171,7 +171,7 @@ function endpointOf(text: string): Endpoint {
 }
 
 /** Reads the TLS files, but only if an endpoint or the flags require TLS. */
-function tlsOf(config: RegistryConfig, disk: Pick<Disk, 'readFile'>): ConnectionOptions | undefined {
+function tlsOf(config: RegistryConfig, disk: Pick<Disk, 'readFile'>): TlsDialer | undefined {
   const isWanted =
     !config.insecureTransport || config.endpoints.some((endpoint) => /^(https|unixs):/.test(endpoint))
   if (!isWanted) return undefined
@@ -180,27 +180,22 @@ function tlsOf(config: RegistryConfig, disk: Pick<Disk, 'readFile'>): Connection
     throw new ConfigError(`KeyFile and CertFile must both be present[key: ${keyFile}, cert: ${certFile}]`)
   }
   const files = new TlsFiles(disk)
-  return {
-    rejectUnauthorized: !insecureSkipVerify,
-    ...(trustedCaFile !== '' && {
-      ca: files.authorities({ flag: 'discovery-cacert', path: trustedCaFile }),
-    }),
+  return new TlsDialer({
+    skipVerify: insecureSkipVerify,
+    authorities: files.authorities({ flag: 'discovery-cacert', path: trustedCaFile }),
     ...(certFile !== '' &&
       files.keyPair({ flag: 'discovery-cert', path: certFile }, { flag: 'discovery-key', path: keyFile })),
-  }
+  })
 }
 
 function dial(
   { target, text, secure }: Endpoint,
-  tls: ConnectionOptions | undefined,
+  tls: TlsDialer | undefined,
   { insecureTransport, dialTimeoutMs }: RegistryConfig,
   clock: Clock,
 ): Socket {
   const isSecure = secure ?? !insecureTransport
-  const name = 'host' in target && isIP(target.host) === 0 ? { servername: target.host } : {}
-  const socket = isSecure
-    ? connectTls({ ...target, ...tls, ...name, ALPNProtocols: ['h2'], minVersion: 'TLSv1.2' })
-    : connectTcp(target)
+  const socket = isSecure ? tls!.connect(target, ['h2']) : connectTcp(target)
   if (dialTimeoutMs === 0) return socket
   const timer = clock.setTimer(dialTimeoutMs, () => {
     socket.destroy(new Error(`dial ${text}: i/o timeout`))

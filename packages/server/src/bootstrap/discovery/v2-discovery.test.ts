@@ -271,6 +271,11 @@ void test('a proxy is asked for a tunnel to a service with TLS', async (context)
   assert.deepEqual(asked, ['discovery.test:443', 'discovery.test:443'])
   const errors = logger.lines.flatMap(({ fields: { error } }) => (typeof error === 'string' ? [error] : []))
   assert.match(errors[0] ?? '', /answers CONNECT with status 403$/)
+  assert.match(
+    errors[1] ?? '',
+    /before secure TLS connection|wrong version number/,
+    'the request goes through the tunnel',
+  )
   assert.equal(errors.length, 2)
 })
 

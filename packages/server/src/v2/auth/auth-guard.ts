@@ -1,6 +1,5 @@
-import type { DetailedPeerCertificate } from 'node:tls'
 import { ROOT } from '@etcd-ts/auth'
-import { isTls } from '@etcd-ts/grpc'
+import { verifiedNamesOf } from '../../auth/common-name.ts'
 import { parseBasic } from '../../auth/http-requester.ts'
 import type { HttpRequest } from '../../http/messages.ts'
 import type { V2Access, V2Guard } from '../guard.ts'
@@ -74,14 +73,10 @@ export class V2AuthGuard implements V2Guard {
 
   /** The first user who is named by a certificate in the client's chain. */
   #certificateUser({ socket }: HttpRequest): User | undefined {
-    if (!this.#trustsCertificates || !isTls(socket) || !socket.authorized) return undefined
-    let certificate: DetailedPeerCertificate | undefined = socket.getPeerCertificate(true)
-    const seen = new Set<DetailedPeerCertificate>()
-    while (certificate?.subject !== undefined && !seen.has(certificate)) {
-      const user = this.#store.user(String(certificate.subject.CN))
+    if (!this.#trustsCertificates) return undefined
+    for (const name of verifiedNamesOf(socket)) {
+      const user = this.#store.user(name)
       if (user !== undefined) return user
-      seen.add(certificate)
-      certificate = certificate.issuerCertificate
     }
     return undefined
   }

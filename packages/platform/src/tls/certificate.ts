@@ -1,0 +1,106 @@
+/**
+ * Reads an X.509 certificate (RFC 5280 section 4.1). Node's `X509Certificate` shows neither key usages nor constraints.
+ *
+ *     Certificate    ::= SEQUENCE { tbsCertificate, signatureAlgorithm, signature BIT STRING }
+ *     tbsCertificate ::= SEQUENCE { [0] version?, serial INTEGER, signatureAlgorithm, issuer, validity, subject,
+ *                                   subjectPublicKeyInfo, [1] issuerId?, [2] subjectId?, [3] extensions? }
+ */
+import { CERTIFICATE_REJECTED, messageOf } from '../error-texts.ts'
+import { DerReader, Tag, expectDer } from './der.ts'
+import { type DistinguishedName, readName } from './distinguished-name.ts'
+import { type Extensions, readExtensions } from './extensions.ts'
+import { PublicKey, type SignatureAlgorithm, readSignatureAlgorithm } from './signatures.ts'
+
+export interface Certificate extends Readonly<Extensions> {
+  /** All of it in DER. */
+  readonly bytes: Buffer
+  /** 1, 2 or 3. */
+  readonly version: number
+  readonly serial: bigint
+  readonly subject: DistinguishedName
+  readonly issuer: DistinguishedName
+  /** In milliseconds since the Unix epoch, both included. */
+  readonly validFromMs: number
+  readonly validToMs: number
+  readonly publicKey: PublicKey
+  /** The part that the issuer has signed. */
+  readonly signed: Buffer
+  /** Undefined for one that is not accepted. */
+  readonly signatureAlgorithm: SignatureAlgorithm | undefined
+  readonly signature: Buffer
+}
+
+/** Why a certificate is rejected: the cause, as far as possible in Go's words, and which certificate it is. */
+export class CertificateError extends Error {
+  override readonly name = 'CertificateError'
+  readonly code = CERTIFICATE_REJECTED
+  /** Of that certificate, like `O=etcd,CN=web`; undefined if there is none, or it cannot be read. */
+  readonly subject: string | undefined
+
+  constructor(cause: string, certificate?: Pick<Certificate, 'subject' | 'issuer'>) {
+    const which =
+      certificate &&
+      ` (certificate ${nameText(certificate.subject)}, issued by ${nameText(certificate.issuer)})`
+    // The names come from the other side, and may be printed on a terminal.
+    super(`${cause}${which ?? ''}`.replace(/\p{Cc}/gu, '?'))
+    this.subject = certificate?.subject.text
+  }
+}
+
+function nameText({ text }: DistinguishedName): string {
+  return text === '' ? 'an empty name' : text
+}
+
+/** @param bytes DER @throws CertificateError if the certificate is malformed */
+export function parseCertificate(bytes: Buffer): Certificate {
+  let names: Pick<Certificate, 'subject' | 'issuer'> | undefined
+  try {
+    const whole = new DerReader(bytes)
+    const parts = whole.enter()
+    const signed = parts.read(Tag.Sequence)
+    const fields = new DerReader(signed.content)
+    const version = fields.isNext(0xa0) ? fields.enter(0xa0).limit() + 1 : 1
+    const serial = fields.integer()
+    const algorithm = fields.read(Tag.Sequence).content
+    const issuer = readName(fields)
+    const validity = fields.enter()
+    names = { issuer, subject: readName(fields) }
+    if (serial < 0n) throw new Error('negative serial number')
+    expectDer(
+      version <= 3 && whole.nextTag === undefined && parts.read(Tag.Sequence).content.equals(algorithm),
+    )
+    const publicKey = new PublicKey(fields.read(Tag.Sequence).bytes)
+    fields.optional(0x81)
+    fields.optional(0x82)
+    const extensions =
+      version === 3 && fields.isNext(0xa3) ? fields.enter(0xa3).enter() : new DerReader(Buffer.alloc(0))
+    expectDer(version < 3 || fields.nextTag === undefined)
+    return {
+      ...readExtensions(extensions),
+      ...names,
+      bytes,
+      version,
+      serial,
+      validFromMs: validity.time(),
+      validToMs: validity.time(),
+      publicKey,
+      signed: signed.bytes,
+      signatureAlgorithm: readSignatureAlgorithm(new DerReader(algorithm)),
+      signature: parts.bits(),
+    }
+  } catch (error) {
+    throw new CertificateError(`x509: malformed certificate: ${messageOf(error)}`, names)
+  }
+}
+
+/** Whether subject and issuer are the same name, as in a root CA. */
+export function isSelfIssued({ subject, issuer }: Certificate): boolean {
+  return subject.id === issuer.id
+}
+
+/** @param bytes one's own certificate in DER @throws CertificateError if nobody accepts it, whichever CAs they trust */
+export function verifyUsable(bytes: Buffer): void {
+  const certificate = parseCertificate(bytes)
+  const { fault } = certificate.publicKey
+  if (fault !== undefined) throw new CertificateError(fault, certificate)
+}

@@ -1,0 +1,111 @@
+import type { RequestOptions } from 'node:https'
+import { type Socket, isIP } from 'node:net'
+import { type SecureContext, type TLSSocket, connect, createSecureContext } from 'node:tls'
+import { messageOf } from '../error-texts.ts'
+import { certificatesIn, chainOf, derIn, privateKeyIn } from '../tls-files.ts'
+import { verifyUsable } from './certificate.ts'
+import { type AllowedNames, verifyAllowedName, verifyHandshake, verifyHost } from './handshake.ts'
+import { type TlsProtocol, protocolOptions } from './protocol.ts'
+import { TrustedCas } from './trusted-cas.ts'
+
+/** Certificates and keys are the contents of their files, in PEM or DER. */
+export interface DialerOptions extends TlsProtocol {
+  /** The CAs that may sign the server's certificate. Default: those of the system. */
+  readonly authorities?: string | Uint8Array | undefined
+  /** The client's certificate and its intermediate CAs, with `key`. */
+  readonly certificate?: string | Uint8Array | undefined
+  readonly key?: string | Uint8Array | undefined
+  /** The name that the server's certificate must be valid for. Default: the host that is dialled. */
+  readonly serverName?: string | undefined
+  /** Names of which it must have one as well. */
+  readonly allowedNames?: AllowedNames | undefined
+  /** Accepts any certificate. */
+  readonly skipVerify?: boolean | undefined
+}
+
+/** A host and port, a unix socket, or a connection that leads to `host`. The host of a unix socket is `localhost`. */
+export type TlsTarget =
+  | { readonly host: string; readonly port: number }
+  | { readonly path: string }
+  | { readonly host: string; readonly socket: Socket }
+
+/** Opens TLS connections. Every program of this project does so here. */
+export class TlsDialer {
+  readonly #options: DialerOptions
+  readonly #context: SecureContext
+  readonly #cas: TrustedCas | undefined
+
+  /** @throws Error that names the option, if a certificate or key cannot be used */
+  constructor(options: DialerOptions = {}) {
+    const { authorities, certificate, key } = options
+    this.#options = options
+    this.#cas = authorities ? named('authorities', () => TrustedCas.of(authorities)) : undefined
+    if (!certificate !== !key) throw new Error('TLS: certificate and key must be given together')
+    this.#context = createSecureContext({
+      ...protocolOptions(options),
+      // OpenSSL completes the client's own chain from these. Without any, Node would load its whole list.
+      ca: authorities ? derIn(Buffer.from(authorities), 'certificate').map(pemOf) : [],
+      ...(certificate && key && keyPair(Buffer.from(certificate), Buffer.from(key))),
+    })
+  }
+
+  /**
+   * Data may be written to the socket at once. None of it leaves unless the server's certificate is accepted; otherwise the socket
+   * fails with a `CertificateError`.
+   *
+   * @param protocols for ALPN
+   */
+  connect(target: TlsTarget, protocols?: string[]): TLSSocket {
+    const { serverName, allowedNames, skipVerify } = this.#options
+    const name = serverName || ('host' in target && target.host) || 'localhost'
+    const socket = connect({
+      ...target,
+      secureContext: this.#context,
+      ...(protocols && { ALPNProtocols: protocols }),
+      // A server name is never an IP address: RFC 6066 section 3.
+      ...(isIP(name) === 0 && { servername: name }),
+      // Replaced by the verification below.
+      rejectUnauthorized: false,
+      checkServerIdentity: () => undefined,
+    })
+    if (skipVerify === true) return socket
+    // Node flushes waiting data after this event, so the verification must not wait for anything.
+    return socket.once('secureConnect', () => {
+      try {
+        const [leaf] = verifyHandshake(socket, { cas: this.#cas ?? TrustedCas.of(undefined), role: 'server' })
+        verifyHost(leaf, name)
+        if (allowedNames !== undefined) verifyAllowedName(leaf, allowedNames)
+      } catch (error) {
+        socket.destroy(error as Error)
+      }
+    })
+  }
+
+  /** The options with which a request of `node:https` uses a connection of its own to `target`. It must have no `agent`. */
+  requestOptions(target: TlsTarget): RequestOptions {
+    return { defaultPort: 443, createConnection: () => this.connect(target) }
+  }
+}
+
+function keyPair(certificateFile: Buffer, keyFile: Buffer): { cert: string; key: string } {
+  const key = named('key', () => privateKeyIn(keyFile))
+  return named('certificate', () => {
+    const chain = chainOf(key, certificatesIn(certificateFile))
+    if (chain === undefined) throw new Error('it does not belong to the key')
+    verifyUsable(chain[0]!.raw)
+    return { cert: chain.join(''), key: key.export({ type: 'pkcs8', format: 'pem' }).toString() }
+  })
+}
+
+function named<Result>(option: string, read: () => Result): Result {
+  try {
+    return read()
+  } catch (error) {
+    throw new Error(`TLS ${option}: ${messageOf(error)}`, { cause: error })
+  }
+}
+
+function pemOf(certificate: Buffer): string {
+  const lines = certificate.toString('base64').replace(/.{64}(?=.)/g, '$&\n')
+  return `-----BEGIN CERTIFICATE-----\n${lines}\n-----END CERTIFICATE-----\n`
+}

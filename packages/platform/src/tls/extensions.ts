@@ -1,0 +1,128 @@
+/** The extensions of a certificate that decide whether it is accepted (RFC 5280 section 4.2). */
+import { type DerReader, Tag, expectDer } from './der.ts'
+import { type GeneralNames, generalNames, hostOfUri, isDomain } from './general-names.ts'
+import { type NameConstraints, readNameConstraints } from './name-constraints.ts'
+
+export interface Extensions {
+  /** Undefined without basic constraints. */
+  isCa?: boolean
+  /** How many intermediate CAs may follow. */
+  pathLengthMax: number
+  /** False if key usages are listed, and signing certificates is not among them. No other key usage matters to Go. */
+  maySignCertificates: boolean
+  /** Extended key usages as object IDs; empty: any. */
+  purposes: readonly string[]
+  altNames: GeneralNames
+  nameConstraints?: NameConstraints
+  policies: readonly string[]
+  policyMappings: readonly (readonly [from: string, to: string])[]
+  /** After how many more certificates a policy is required, mappings end, and the wildcard policy ends. */
+  policyLimits: { required: number; mapping: number; wildcard: number }
+  /** The object ID of a critical extension that is not understood. */
+  unhandled?: string
+}
+
+/** @param list the extensions; empty for a certificate without any @throws Error if one is malformed */
+export function readExtensions(list: DerReader): Extensions {
+  const found: Extensions = {
+    pathLengthMax: Infinity,
+    maySignCertificates: true,
+    purposes: [],
+    altNames: generalNames([]),
+    policies: [],
+    policyMappings: [],
+    policyLimits: { required: Infinity, mapping: Infinity, wildcard: Infinity },
+  }
+  const seen = new Set<string>()
+  for (const extension of list.each(() => list.enter())) {
+    const id = extension.objectId()
+    if (seen.has(id)) throw new Error(`the extension ${id} occurs twice`)
+    seen.add(id)
+    const isCritical = extension.flag()
+    const isHandled = readExtension(id, extension.enter(Tag.OctetString), found)
+    if (isCritical && NEVER_CRITICAL.includes(id)) throw new Error(`the extension ${id} must not be critical`)
+    if (isCritical && !isHandled) found.unhandled = id
+  }
+  return found
+}
+
+const SUBJECT_KEY_ID = '2.5.29.14'
+const KEY_USAGE = '2.5.29.15'
+const SUBJECT_ALT_NAME = '2.5.29.17'
+const BASIC_CONSTRAINTS = '2.5.29.19'
+const NAME_CONSTRAINTS = '2.5.29.30'
+const CRL_DISTRIBUTION_POINTS = '2.5.29.31'
+const CERTIFICATE_POLICIES = '2.5.29.32'
+const POLICY_MAPPINGS = '2.5.29.33'
+const AUTHORITY_KEY_ID = '2.5.29.35'
+const POLICY_CONSTRAINTS = '2.5.29.36'
+const EXTENDED_KEY_USAGE = '2.5.29.37'
+const INHIBIT_ANY_POLICY = '2.5.29.54'
+const AUTHORITY_INFO_ACCESS = '1.3.6.1.5.5.7.1.1'
+const NEVER_CRITICAL = [SUBJECT_KEY_ID, AUTHORITY_KEY_ID, AUTHORITY_INFO_ACCESS]
+const KEY_CERT_SIGN = 0x04
+
+/** @returns whether all of the extension was understood */
+function readExtension(id: string, value: DerReader, found: Extensions): boolean {
+  switch (id) {
+    case KEY_USAGE: {
+      const [unusedBits = 8, first = 0, second = 0] = value.read(Tag.BitString).content
+      expectDer(unusedBits < 8)
+      found.maySignCertificates = (first === 0 && second < 0x80) || (first & KEY_CERT_SIGN) !== 0
+      return true
+    }
+    case BASIC_CONSTRAINTS: {
+      const fields = value.enter()
+      found.isCa = fields.flag()
+      found.pathLengthMax = fields.limit()
+      return true
+    }
+    case EXTENDED_KEY_USAGE:
+      found.purposes = value.enter().each((list) => list.objectId())
+      return true
+    case SUBJECT_ALT_NAME: {
+      const { ips, uris, knownCount } = (found.altNames = generalNames(
+        value.enter().each((list) => list.read()),
+      ))
+      if (!ips.every(({ length }) => length === 4 || length === 16) || !uris.map(hostOfUri).every(isDomain))
+        throw new Error('invalid subject alternative name')
+      return knownCount > 0
+    }
+    case NAME_CONSTRAINTS:
+      found.nameConstraints = readNameConstraints(value)
+      return !found.nameConstraints.hasUnknown
+    case CERTIFICATE_POLICIES:
+      found.policies = value.enter().each((list) => list.enter().objectId())
+      expectDer(new Set(found.policies).size === found.policies.length)
+      return true
+    case POLICY_MAPPINGS:
+      found.policyMappings = value.enter().each((list) => {
+        const pair = list.enter()
+        return [pair.objectId(), pair.objectId()] as const
+      })
+      return true
+    case POLICY_CONSTRAINTS: {
+      const fields = value.enter()
+      found.policyLimits.required = fields.limit(0x80)
+      found.policyLimits.mapping = fields.limit(0x81)
+      return true
+    }
+    case INHIBIT_ANY_POLICY:
+      expectDer(value.isNext(Tag.Integer))
+      found.policyLimits.wildcard = value.limit()
+      return true
+    // These only help to find other certificates and revocation lists.
+    case SUBJECT_KEY_ID:
+      value.read(Tag.OctetString)
+      return true
+    case AUTHORITY_KEY_ID:
+      value.enter()
+      return true
+    case AUTHORITY_INFO_ACCESS:
+    case CRL_DISTRIBUTION_POINTS:
+      value.enter().each((list) => list.enter())
+      return true
+    default:
+      return false
+  }
+}

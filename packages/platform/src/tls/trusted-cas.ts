@@ -1,0 +1,105 @@
+import { readFileSync, readdirSync, realpathSync, statSync } from 'node:fs'
+import { join } from 'node:path'
+import { rootCertificates } from 'node:tls'
+import { messageOf } from '../error-texts.ts'
+import { derIn } from '../tls-files.ts'
+import { type Certificate, parseCertificate } from './certificate.ts'
+
+/** The certificates at which a chain may end. Any certificate can be one: a root CA, an intermediate CA, or the leaf itself. */
+export class TrustedCas {
+  static #system: TrustedCas | undefined
+  /** What was left out, and why. It may explain an unknown CA. */
+  readonly omissions: string[] = []
+  readonly #bySubject = new Map<string, Certificate[]>()
+
+  /**
+   * @param file certificates in PEM or DER; undefined: those of the system, which are read once
+   * @throws Error if the file has no certificate that can be used
+   */
+  static of(file: string | Uint8Array | undefined): TrustedCas {
+    if (file === undefined) return (TrustedCas.#system ??= TrustedCas.#ofSystem(process.env))
+    const cas = new TrustedCas()
+    cas.omissions.push(...cas.#add(Buffer.from(file)))
+    if (cas.#bySubject.size === 0) throw new Error(cas.omissions[0])
+    return cas
+  }
+
+  /** What Go reads on Linux, and the file that Node's own variable adds. */
+  static #ofSystem({ SSL_CERT_FILE, SSL_CERT_DIR, NODE_EXTRA_CA_CERTS }: NodeJS.ProcessEnv): TrustedCas {
+    const cas = new TrustedCas()
+    const bundle = SSL_CERT_FILE || BUNDLES.find((path) => realFile(path) !== undefined)
+    const paths = [bundle ?? '', ...(SSL_CERT_DIR ? SSL_CERT_DIR.split(':') : DIRECTORIES).flatMap(pathsIn)]
+    for (const path of new Set(paths.map(realFile))) {
+      try {
+        const file = path === undefined ? undefined : readFileSync(path)
+        // A file in DER is not trusted by other programs that read these directories.
+        if (file?.includes('-----BEGIN ')) cas.#add(file)
+      } catch {
+        // These directories hold other files, too.
+      }
+    }
+    // Slim container images and Windows have none of the files.
+    if (cas.#bySubject.size === 0 && !SSL_CERT_FILE && !SSL_CERT_DIR)
+      cas.#add(Buffer.from(rootCertificates.join('\n')))
+    if (SSL_CERT_FILE && realFile(SSL_CERT_FILE) === undefined)
+      cas.omissions.push(`SSL_CERT_FILE ${SSL_CERT_FILE} is not a file`)
+    try {
+      if (NODE_EXTRA_CA_CERTS) cas.#add(readFileSync(NODE_EXTRA_CA_CERTS))
+    } catch (error) {
+      cas.omissions.push(`ignoring the certificates in NODE_EXTRA_CA_CERTS: ${messageOf(error)}`)
+    }
+    return cas
+  }
+
+  /** Those whose subject is the issuer of `certificate`. */
+  issuersOf({ issuer }: Certificate): readonly Certificate[] {
+    return this.#bySubject.get(issuer.id) ?? []
+  }
+
+  has({ subject, bytes }: Certificate): boolean {
+    return this.#bySubject.get(subject.id)?.some((ca) => ca.bytes.equals(bytes)) ?? false
+  }
+
+  /** @returns the errors of malformed certificates, which must not disable the rest of a bundle */
+  #add(file: Buffer): string[] {
+    const errors: string[] = []
+    for (const bytes of derIn(file, 'certificate')) {
+      try {
+        const ca = parseCertificate(bytes)
+        if (!this.has(ca))
+          this.#bySubject.set(ca.subject.id, [...(this.#bySubject.get(ca.subject.id) ?? []), ca])
+      } catch (error) {
+        errors.push(messageOf(error))
+      }
+    }
+    return errors
+  }
+}
+
+/** Where distributions keep their CAs. Only the first file that exists counts; macOS has the last. */
+const BUNDLES = [
+  '/etc/ssl/certs/ca-certificates.crt',
+  '/etc/pki/tls/certs/ca-bundle.crt',
+  '/etc/ssl/ca-bundle.pem',
+  '/etc/pki/tls/cacert.pem',
+  '/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem',
+  '/etc/ssl/cert.pem',
+]
+const DIRECTORIES = ['/etc/ssl/certs', '/etc/pki/tls/certs']
+
+function pathsIn(directory: string): string[] {
+  try {
+    return readdirSync(directory).map((name) => join(directory, name))
+  } catch {
+    return [] // each distribution has only one of them
+  }
+}
+
+/** Follows links, of which these directories have several to each file. Undefined for anything but a regular file. */
+function realFile(path: string): string | undefined {
+  try {
+    return statSync(path).isFile() ? realpathSync.native(path) : undefined
+  } catch {
+    return undefined
+  }
+}
