@@ -41,6 +41,9 @@ const [etcd, etcdctl] = [findEtcd37(), findEtcdctl37()]
 /** What only etcd accepts. docs/differences.md gives the reasons. */
 const REJECTED_CLIENTS = ['the trusted intermediate CA is revoked, and not sent']
 
+/** The first set-ups of `chainSetUps`. */
+const UNUSUAL_CHAINS = 36
+
 function assertSame(ours: Accepted, real: Accepted, exceptions: readonly string[] = []): void {
   const onlyIn = (a: Accepted, b: Accepted): string[] => [...a].filter((name) => !b.has(name))
   assert.ok(real.size > 0)
@@ -143,7 +146,7 @@ void describe('certificates', { skip: skipWithout(etcd && etcdctl, 'etcd 3.7'), 
     })
 
     // The other listeners share the verification, so the set-ups with unusual chains are enough to show that they use it.
-    const some = chains.slice(0, 36)
+    const some = chains.slice(0, UNUSUAL_CHAINS)
     const ofSome = new Set(some.map(({ name }) => name).filter((name) => expected.has(name)))
     for (const maxVersion of ['TLSv1.2', 'TLSv1.3'] as const)
       await t.test(`${maxVersion}, with the session of an earlier connection`, async () => {
@@ -196,7 +199,7 @@ void describe('certificates', { skip: skipWithout(etcd && etcdctl, 'etcd 3.7'), 
       assertSame(await acceptedByClient(setUps, host, run(ourCtlCommand(), args)), expected)
       if (setUps !== chains) return
 
-      const some = chains.slice(0, 36)
+      const some = chains.slice(0, UNUSUAL_CHAINS)
       const ofSome = new Set(some.map(({ name }) => name).filter((name) => expected.has(name)))
       await t.test('etcdctl for the v2 API', async () => {
         const list = (urls: string): string[] => [
@@ -233,7 +236,7 @@ void describe('certificates', { skip: skipWithout(etcd && etcdctl, 'etcd 3.7'), 
     })
 
   void test('members accept the certificates of the peers they dial that etcd accepts', async () => {
-    const some = [...chains.slice(0, 36), ...names.filter(({ name }) => /^(IP|CN)/.test(name))]
+    const some = [...chains.slice(0, UNUSUAL_CHAINS), ...names.filter(({ name }) => /^(IP|CN)/.test(name))]
     const acceptedBy = (program: ServerProgram): Promise<Accepted> =>
       acceptedByClient(some, '127.0.0.1', async (scope, urls) =>
         (await member(scope, program, [], urls)).spawn(),

@@ -243,6 +243,11 @@ const chains: Recipe[] = [
     },
   ],
   [
+    'two trusted CAs sign each other',
+    three,
+    ([leaf, a, b]) => ({ sent: [issue(leaf!, a!)], trusted: [issue(a!, b!), issue(b!, a!)] }),
+  ],
+  [
     'two untrusted CAs sign each other',
     three,
     ([leaf, a, b]) => ({ sent: [issue(leaf!, a!), issue(a!, b!), issue(b!, a!)], trusted: [] }),

@@ -2,7 +2,7 @@ import type { RequestOptions } from 'node:https'
 import { type Socket, isIP } from 'node:net'
 import { type SecureContext, type TLSSocket, connect, createSecureContext } from 'node:tls'
 import { messageOf } from '../error-texts.ts'
-import { certificatesIn, chainOf, derIn, privateKeyIn } from '../tls-files.ts'
+import { certificatesIn, chainOf, privateKeyIn } from '../tls-files.ts'
 import { verifyUsable } from './certificate.ts'
 import { type AllowedNames, verifyAllowedName, verifyHandshake, verifyHost } from './handshake.ts'
 import { type TlsProtocol, protocolOptions } from './protocol.ts'
@@ -44,7 +44,7 @@ export class TlsDialer {
     this.#context = createSecureContext({
       ...protocolOptions(options),
       // OpenSSL completes the client's own chain from these. Without any, Node would load its whole list.
-      ca: authorities ? derIn(Buffer.from(authorities), 'certificate').map(pemOf) : [],
+      ca: this.#cas?.forOpenSsl() ?? [],
       ...(certificate && key && keyPair(Buffer.from(certificate), Buffer.from(key))),
     })
   }
@@ -103,9 +103,4 @@ function named<Result>(option: string, read: () => Result): Result {
   } catch (error) {
     throw new Error(`TLS ${option}: ${messageOf(error)}`, { cause: error })
   }
-}
-
-function pemOf(certificate: Buffer): string {
-  const lines = certificate.toString('base64').replace(/.{64}(?=.)/g, '$&\n')
-  return `-----BEGIN CERTIFICATE-----\n${lines}\n-----END CERTIFICATE-----\n`
 }

@@ -1,6 +1,6 @@
 /** The extensions of a certificate that decide whether it is accepted (RFC 5280 section 4.2). */
 import { type DerReader, Tag, expectDer } from './der.ts'
-import { type GeneralNames, generalNames, hostOfUri, isDomain } from './general-names.ts'
+import { type GeneralNames, generalNames, isUri } from './general-names.ts'
 import { type NameConstraints, readNameConstraints } from './name-constraints.ts'
 
 export interface Extensions {
@@ -66,8 +66,9 @@ const KEY_CERT_SIGN = 0x04
 function readExtension(id: string, value: DerReader, found: Extensions): boolean {
   switch (id) {
     case KEY_USAGE: {
-      const [unusedBits = 8, first = 0, second = 0] = value.read(Tag.BitString).content
-      expectDer(unusedBits < 8)
+      const { content } = value.read(Tag.BitString)
+      const [unusedBits = 8, first = 0, second = 0] = content
+      expectDer(unusedBits < 8 && content.at(-1)! % 2 ** unusedBits === 0)
       found.maySignCertificates = (first === 0 && second < 0x80) || (first & KEY_CERT_SIGN) !== 0
       return true
     }
@@ -84,7 +85,7 @@ function readExtension(id: string, value: DerReader, found: Extensions): boolean
       const { ips, uris, knownCount } = (found.altNames = generalNames(
         value.enter().each((list) => list.read()),
       ))
-      if (!ips.every(({ length }) => length === 4 || length === 16) || !uris.map(hostOfUri).every(isDomain))
+      if (!ips.every(({ length }) => length === 4 || length === 16) || !uris.every(isUri))
         throw new Error('invalid subject alternative name')
       return knownCount > 0
     }
@@ -116,11 +117,21 @@ function readExtension(id: string, value: DerReader, found: Extensions): boolean
       value.read(Tag.OctetString)
       return true
     case AUTHORITY_KEY_ID:
-      value.enter()
+      value.enter().optional(0x80)
       return true
     case AUTHORITY_INFO_ACCESS:
+      for (const access of value.enter().each((list) => list.enter())) {
+        access.objectId()
+        access.optional(0x86)
+      }
+      return true
     case CRL_DISTRIBUTION_POINTS:
-      value.enter().each((list) => list.enter())
+      for (const point of value.enter().each((list) => list.enter()))
+        if (point.isNext(0xa0))
+          point
+            .enter(0xa0)
+            .enter(0xa0)
+            .each((names) => names.read())
       return true
     default:
       return false

@@ -36,10 +36,23 @@ export function isDomain(name: string): boolean {
   return name === '' || name.split('.').every((label) => /^[!-~]+$/.test(label))
 }
 
+function authorityOf(uri: string): string {
+  return /^(?:[a-z][a-z\d+.-]*:)?\/\/([^/?#]*)/i.exec(uri)?.[1] ?? ''
+}
+
 /** The host of a URI without its port; empty if it has none. */
 export function hostOfUri(uri: string): string {
-  const [, authority = ''] = /^(?:[a-z][a-z\d+.-]*:)?\/\/([^/?#]*)/i.exec(uri) ?? []
-  return authority.slice(authority.lastIndexOf('@') + 1).replace(/:\d*$/, '')
+  return authorityOf(uri).replace(/^.*@/, '').replace(/:\d*$/, '')
+}
+
+/** Whether it has no control character and no broken escape outside its query, and a well-formed user and host. */
+export function isUri(uri: string): boolean {
+  return (
+    !/\p{Cc}/u.test(uri) &&
+    !/%(?![\da-f]{2})/i.test(uri.replace(/\?[^#]*/, '')) &&
+    !/[ \\^`{|}]/.test(authorityOf(uri)) &&
+    isDomain(hostOfUri(uri))
+  )
 }
 
 /** The usual text of an address of 4 or 16 bytes. An IPv4 address within IPv6 has the text of IPv4. */

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { rootCertificates } from 'node:tls'
 import { messageOf } from '../error-texts.ts'
 import { derIn } from '../tls-files.ts'
-import { type Certificate, parseCertificate } from './certificate.ts'
+import { type Certificate, isSelfIssued, parseCertificate } from './certificate.ts'
 
 /** The certificates at which a chain may end. Any certificate can be one: a root CA, an intermediate CA, or the leaf itself. */
 export class TrustedCas {
@@ -60,6 +60,23 @@ export class TrustedCas {
     return this.#bySubject.get(subject.id)?.some((ca) => ca.bytes.equals(bytes)) ?? false
   }
 
+  /**
+   * The certificates in PEM, for the option `ca` of `node:tls`. Where CAs have signed each other, one of them is left out:
+   * `getPeerCertificate` would follow their issuers for ever.
+   */
+  forOpenSsl(): string[] {
+    const kept = new Set<Certificate>()
+    for (const ca of [...this.#bySubject.values()].flat()) {
+      const issuers = (child: Certificate): Certificate[] =>
+        this.issuersOf(child).filter((issuer) => issuer !== child && kept.has(issuer) && !isSelfSigned(child))
+      kept.add(ca)
+      const above = new Set(issuers(ca))
+      for (const issuer of above) for (const next of issuers(issuer)) above.add(next)
+      if (above.has(ca)) kept.delete(ca)
+    }
+    return [...kept].map(({ bytes }) => pemOf(bytes))
+  }
+
   /** @returns the errors of malformed certificates, which must not disable the rest of a bundle */
   #add(file: Buffer): string[] {
     const errors: string[] = []
@@ -74,6 +91,16 @@ export class TrustedCas {
     }
     return errors
   }
+}
+
+function isSelfSigned(ca: Certificate): boolean {
+  const { publicKey, signed, signatureAlgorithm: algorithm, signature } = ca
+  return isSelfIssued(ca) && algorithm !== undefined && publicKey.hasSigned(signed, algorithm, signature)
+}
+
+function pemOf(certificate: Buffer): string {
+  const lines = certificate.toString('base64').replace(/.{64}(?=.)/g, '$&\n')
+  return `-----BEGIN CERTIFICATE-----\n${lines}\n-----END CERTIFICATE-----\n`
 }
 
 /** Where distributions keep their CAs. Only the first file that exists counts; macOS has the last. */

@@ -1,7 +1,7 @@
 import { constants, createPrivateKey } from 'node:crypto'
 import { type TlsOptions, createSecureContext } from 'node:tls'
 import { messageOf } from '@etcd-ts/platform'
-import { TlsDialer, protocolOptions } from '@etcd-ts/platform/tls'
+import { TlsDialer, TrustedCas, protocolOptions } from '@etcd-ts/platform/tls'
 import type { ServerConfig, TlsConfig } from '../config/index.ts'
 import type { PeerTls } from '../peer/peer-tls.ts'
 import type { ClientCertificateRules } from './client-certificate.ts'
@@ -102,7 +102,7 @@ function listenerTls(
       cert: certificate,
       key,
       // Tells clients which of their certificates to send.
-      ...(authorities !== undefined && { ca: authorities }),
+      ...(authorities !== undefined && { ca: TrustedCas.of(authorities).forOpenSsl() }),
       ALPNProtocols: side === 'peer' ? PEER_PROTOCOLS : CLIENT_PROTOCOLS,
       requestCert: isRequired,
       // `TlsGate` applies the rules.
