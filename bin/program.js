@@ -107,8 +107,8 @@ function readIfThere(path) {
 function requireFrom(path) {
   return (name) => {
     if (name.startsWith('node:')) return require(name)
-    if (name.startsWith('./')) return exports.load(paths.basename(name, '.js'))
-    return loadAddon(name, require('node:module').createRequire(path))
+    if (/^\.\/[^/]+\.js$/.test(name)) return exports.load(paths.basename(name, '.js'))
+    return loadAddon(paths.basename(name), () => require('node:module').createRequire(path)(name))
   }
 }
 

@@ -2,7 +2,7 @@
 // (docs/decisions/0005-bundled-programs.md).
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 
@@ -25,6 +25,15 @@ const commandLines = {
   'data-dir': 'data-dir/dist/index.js',
 }
 
+/**
+ * Packages with native addons. They are bundled because they have install scripts, which they do not need, and for which pnpm fails
+ * an installation. Each is a directory of its own, where its loader finds the binaries.
+ */
+const addons = {
+  'addons/lmdb/index': '../node_modules/lmdb/node-index.js',
+  'addons/bcrypt/index': '../node_modules/bcrypt/bcrypt.js',
+}
+
 const client = {
   'client/index': 'client/dist/index.js',
 }
@@ -41,6 +50,7 @@ const webClient = {
 export async function bundlePrograms(root) {
   const { build, stop } = await import('esbuild')
   const programs = await Promise.all([
+    bundleAddons(build, root),
     bundle(build, root, server),
     bundle(build, root, commandLines, { plugins: [ownFiles, loadedWhenCalled, lightClock] }),
   ])
@@ -58,6 +68,43 @@ export async function bundlePrograms(root) {
   await stop()
   if (programs.some(({ isChanged }) => isChanged)) await runOnce(root)
   return programs.flatMap(({ inputs }) => inputs)
+}
+
+async function bundleAddons(build, root) {
+  const options = {
+    plugins: [withoutLmdbExtras],
+    external: ['bun:ffi'],
+    minifyWhitespace: false,
+    sourcemap: false,
+  }
+  const bundled = await bundle(build, root, addons, options)
+  const folder = join(root, 'dist', 'addons')
+  // By this name the loader finds @lmdb/lmdb-SYSTEM, which are optional dependencies in package.json.
+  writeFileSync(join(folder, 'lmdb', 'package.json'), '{"name":"lmdb"}\n')
+  // A binary that a running member has mapped is replaced only if it has changed.
+  const [from, to] = [join(root, 'node_modules'), folder].map((parent) => join(parent, 'bcrypt', 'prebuilds'))
+  const filter = (source, target) =>
+    !source.endsWith('.node') || !existsSync(target) || !readFileSync(source).equals(readFileSync(target))
+  cpSync(from, to, { recursive: true, filter })
+  return bundled
+}
+
+/** The backend stores plain bytes and uses neither lmdb's encoder nor its cache. */
+const withoutLmdbExtras = {
+  name: 'without-lmdb-extras',
+  setup({ onResolve, onLoad }) {
+    const namespace = 'unused'
+    onResolve({ filter: /^(msgpackr|weak-lru-cache)$/ }, ({ path }) => ({ path, namespace }))
+    onLoad({ filter: /.*/, namespace }, () => ({ contents: 'module.exports = {}' }))
+  },
+}
+
+/** Programs load the addons from their bundles. */
+const bundledAddons = {
+  name: 'bundled-addons',
+  setup({ onResolve }) {
+    onResolve({ filter: /^(lmdb|bcrypt)$/ }, ({ path }) => ({ path: `./addons/${path}`, external: true }))
+  },
 }
 
 /**
@@ -118,8 +165,6 @@ async function bundle(build, root, entries, options = {}) {
       Object.entries(entries).map(([name, path]) => [name, join(root, 'packages', path)]),
     ),
     outdir,
-    // They load files of their own at run time.
-    external: ['lmdb', 'bcrypt'],
     bundle: true,
     format: 'cjs',
     define: { 'import.meta.url': 'moduleUrl' },
@@ -135,6 +180,7 @@ async function bundle(build, root, entries, options = {}) {
     metafile: true,
     write: false,
     ...options,
+    plugins: [bundledAddons, ...(options.plugins ?? [])],
   })
   const changed = outputFiles.filter(
     ({ path, contents }) => !existsSync(path) || !readFileSync(path).equals(contents),

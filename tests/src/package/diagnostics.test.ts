@@ -43,7 +43,7 @@ void test('a member without a native addon for its system names the supported sy
     cpSync(join(repositoryRoot, name), join(installed, name), { recursive: true, filter })
   const options = { cwd: installed, encoding: 'utf8', timeout: 60_000 } as const
   const { status, stderr } = spawnSync(process.execPath, [join('bin', 'etcd')], options)
-  assert.match(stderr, /etcd-ts cannot load the package \S+ on \w+ \w+.*Cannot find module/)
+  assert.match(stderr, /etcd-ts cannot load the package \S+ on \w+ \w+.*No native build was found/)
   assert.match(stderr, /glibc 2\.34 or later or with musl, or macOS/)
   assert.equal(status, 1)
 })

@@ -50,6 +50,10 @@ function run(file: string, text: string, args: readonly string[] = []): string {
   return execFileSync(process.execPath, [file, ...args], { cwd: project, encoding: 'utf8' })
 }
 
+function readJson<Content>(...path: string[]): Content {
+  return JSON.parse(readFileSync(join(...path), 'utf8')) as Content
+}
+
 let whole: PackReport
 let client: PackReport
 let server: ServerProcess
@@ -80,7 +84,9 @@ void test('the packages hold what they need and nothing else', () => {
     existsSync(consoleFolder) ? readdirSync(consoleFolder).toSorted() : [],
   )
   assert.deepEqual(
-    paths(whole).filter((path) => !console.test(path) && !/^(docs|examples)\/|\.js\.map$/.test(path)),
+    paths(whole).filter(
+      (path) => !console.test(path) && !/^(docs|examples|dist\/addons)\/|\.js\.map$/.test(path),
+    ),
     [
       'ARCHITECTURE.md',
       'CHANGELOG.md',
@@ -176,6 +182,50 @@ void test('the client alone needs no other package and no script', () => {
   const manifest = JSON.parse(readFileSync(path, 'utf8')) as object
   for (const field of ['dependencies', 'optionalDependencies', 'peerDependencies', 'scripts'])
     assert.ok(!(field in manifest), field)
+})
+
+void test('no installed package has an install script, for which pnpm would fail', () => {
+  const { packages } = readJson<{ packages: Record<string, { hasInstallScript?: boolean }> }>(
+    project,
+    'package-lock.json',
+  )
+  assert.deepEqual(
+    Object.keys(packages).filter((name) => packages[name]!.hasInstallScript),
+    [],
+  )
+})
+
+void test('the binaries of lmdb have the exact version of the code that is bundled and tested', () => {
+  type Manifest = Record<'dependencies' | 'optionalDependencies', Record<string, string>> & {
+    version: string
+  }
+  const lmdb = readJson<Manifest>(repositoryRoot, 'node_modules', 'lmdb', 'package.json')
+  assert.equal(
+    readJson<Manifest>(repositoryRoot, 'packages', 'backend', 'package.json').dependencies['lmdb'],
+    lmdb.version,
+  )
+  assert.deepEqual(
+    readJson<Manifest>(repositoryRoot, 'package.json').optionalDependencies,
+    lmdb.optionalDependencies,
+  )
+})
+
+void test("a member defragments and hashes a password where a FileHandle cannot sync, as under Yarn's Plug'n'Play", () => {
+  const body = `
+    import { open } from 'node:fs/promises'
+    import { Client } from 'etcd-ts'
+    import { startMember } from 'etcd-ts/server'
+    const handle = await open('package.json')
+    const fail = () => { throw new Error('Method not implemented.') }
+    Object.assign(Object.getPrototypeOf(handle), { sync: fail, datasync: fail })
+    await handle.close()
+    const member = await startMember()
+    const client = await Client.connect({ endpoints: member.endpoints })
+    await client.maintenance.defragment(member.endpoints[0])
+    await client.auth.userAdd({ name: 'user', password: 'secret' })
+    client.close()
+    await member.close()`
+  assert.equal(run('defragment.mjs', body), '')
 })
 
 void test('npm has nothing to correct in a package that it publishes', () => {
