@@ -11,7 +11,7 @@ import { TestMember, listen, messageFrom, serveRaw } from './testing/test-member
 const REJECTION =
   'HTTP/1.1 401 Unauthorized\r\nX-Etcd-Tls-Alert: bad certificate\r\nContent-Length: 0\r\nConnection: close\r\n\r\n'
 const HEARTBEAT_MS = 100
-/** Long enough for the pauses to reach their maximum. */
+/** Long enough for the pauses to reach a second. */
 const OUTAGE_MS = 5000
 
 /** A clock that moves only while no connection is open, and a count of the connections. */
@@ -38,11 +38,11 @@ class Attempts {
     return this.count - before
   }
 
-  /** Asserts that `step` and the member's own timers end up opening about `perSecond` connections a second. */
-  async assertSettlesAt(perSecond: number, step?: () => void): Promise<void> {
-    await this.during(OUTAGE_MS, step)
-    const count = await this.during(2000, step)
-    assert.ok(count >= perSecond && count <= 2 * perSecond + 1, `${count} connections in two seconds`)
+  /** Asserts that `step` and the member's own timers end up opening `perPause` connections in `pauseMs`. */
+  async assertSettlesAt(perPause: number, pauseMs: number, step: () => void): Promise<void> {
+    await this.during(5 * pauseMs, step)
+    const count = await this.during(2 * pauseMs, step)
+    assert.ok(Math.abs(count - 2 * perPause) <= 1, `${count} connections in two pauses`)
   }
 }
 
@@ -54,21 +54,24 @@ void test('streams and posts to a member that rejects the certificate back off',
   const attempts = new Attempts()
   const a = await TestMember.start(t, 1n, { clock: attempts.clock, dialled: attempts.dialled })
   a.transport.addPeer(2n, [await serveRejections(t)])
-  await attempts.assertSettlesAt(3, () => a.transport.send([messageFrom(1n, 2n, MessageType.MsgHeartbeat)]))
+  // Two streams, a post and a probe.
+  await attempts.assertSettlesAt(4, 4000, () =>
+    a.transport.send([messageFrom(1n, 2n, MessageType.MsgHeartbeat)]),
+  )
   assert.ok(
     a.unreachable.length >= OUTAGE_MS / HEARTBEAT_MS,
     'Raft learns of the messages that were not tried',
   )
 })
 
-void test('snapshots to a member that rejects them back off', async (t) => {
+void test('streams and snapshots to a member that closes its connections back off', async (t) => {
   const attempts = new Attempts()
   const a = await TestMember.start(t, 1n, { clock: attempts.clock, dialled: attempts.dialled })
-  a.transport.addPeer(2n, [await serveRejections(t)])
+  a.transport.addPeer(2n, [await serveRaw(t, (socket) => void socket.destroy())])
   const message = raftpb.Message.create({ type: MessageType.MsgSnap, from: 1n, to: 2n })
   message.snapshot = emptySnapshot()
   let sent = 0
-  await attempts.assertSettlesAt(3, () => {
+  await attempts.assertSettlesAt(3, 1000, () => {
     if (sent > a.snapshotReports.length) return
     sent++
     a.sendSnapshot(message, { sizeBytes: 0, chunks: async function* () {}, close: () => undefined })
@@ -79,7 +82,7 @@ void test('forwarded lease renewals back off together', async (t) => {
   const attempts = new Attempts()
   const http = systemPeerHttp(undefined, attempts.clock, attempts.dialled)
   const request = { url: await serveRejections(t), timeoutMs: 1000, keepsConnection: true }
-  await attempts.assertSettlesAt(1, () => {
+  await attempts.assertSettlesAt(1, 1000, () => {
     for (let lease = 0; lease < 5; lease++) http.request(request).catch(() => undefined)
   })
 })

@@ -1,14 +1,18 @@
 import type { Clock } from '@etcd-ts/platform'
+import { isTlsRejection } from './dial-error.ts'
 
 /** The pause is this part of the time for which attempts have failed, so it adds little to an outage of any length. */
 const PAUSE_PER_OUTAGE = 1 / 4
 /** The default election timeout. It bounds how long a network that has recovered stays unused. */
 export const PAUSE_MAX_MS = 1000
+/** Each rejection costs both members a TLS handshake, and it takes an operator to end them. */
+const REJECTED_PAUSE_MAX_MS = 4000
 
 /** Spaces out the attempts to reach another member for as long as they fail. */
 export class Backoff {
   readonly #clock: Clock
   readonly #pauseMinMs: number
+  #pauseMaxMs = PAUSE_MAX_MS
   #attemptedMs = -Infinity
   #failingSinceMs: number | undefined
 
@@ -21,7 +25,7 @@ export class Backoff {
   /** Time until the next attempt may start; 0 if it may start now. */
   get waitMs(): number {
     const outageMs = this.#failingSinceMs === undefined ? 0 : this.#attemptedMs - this.#failingSinceMs
-    const pauseMs = Math.max(this.#pauseMinMs, Math.min(outageMs * PAUSE_PER_OUTAGE, PAUSE_MAX_MS))
+    const pauseMs = Math.max(this.#pauseMinMs, Math.min(outageMs * PAUSE_PER_OUTAGE, this.#pauseMaxMs))
     return Math.max(0, this.#attemptedMs + pauseMs - this.#clock.monotonicMs())
   }
 
@@ -30,7 +34,8 @@ export class Backoff {
     this.#attemptedMs = this.#clock.monotonicMs()
   }
 
-  failed(): void {
+  failed(error?: unknown): void {
+    this.#pauseMaxMs = isTlsRejection(error) ? REJECTED_PAUSE_MAX_MS : PAUSE_MAX_MS
     this.#failingSinceMs ??= this.#clock.monotonicMs()
   }
 

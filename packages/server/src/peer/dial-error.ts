@@ -13,6 +13,12 @@ export function isRefusal(error: unknown): boolean {
   return error instanceof Error && 'code' in error && error.code === 'ECONNREFUSED'
 }
 
+/** Whether one side has rejected the other's certificate or TLS settings. */
+export function isTlsRejection(error: unknown): boolean {
+  if (error instanceof Error && 'code' in error && error.code === 'ERR_TLS_CERTIFICATE_REJECTED') return true
+  return peerErrorText(error).startsWith('remote error: tls:')
+}
+
 /** The answer to a connection whose certificate was refused after the handshake, when it is too late for a TLS alert. */
 export const BAD_CERTIFICATE_HEADER = 'X-Etcd-Tls-Alert'
 

@@ -136,7 +136,7 @@ export class Pipeline {
         request.destroy()
         this.#options.picker.failed(address)
         status?.deactivate('post to peer', peerErrorText(error))
-        this.#backoff.failed()
+        this.#backoff.failed(error)
         this.#reportFailure(message)
       }
       this.#postNext()

@@ -133,7 +133,7 @@ export class StreamReader {
       // A stream that breaks at once is no better than none.
       if (establishedMs !== undefined && clock.monotonicMs() - establishedMs >= PAUSE_MAX_MS)
         this.#backoff.reset()
-      else this.#backoff.failed()
+      else this.#backoff.failed(error)
       this.#dialLater()
       if (establishedMs !== undefined) {
         this.#reportLoss(error)

@@ -109,7 +109,7 @@ function exchange(
     const fail = (error: Error): void => {
       timer.cancel()
       outgoing.destroy()
-      backoff?.failed()
+      backoff?.failed(error)
       reject(error)
     }
     outgoing.once('error', fail)
