@@ -1,6 +1,7 @@
 import type { IncomingHttpHeaders } from 'node:http'
 import { handshakeErrorText } from '@etcd-ts/grpc'
 import { messageOf } from '@etcd-ts/platform'
+import { CERTIFICATE_REJECTED } from '@etcd-ts/platform/error-texts'
 
 /** The text of an error for the log: why a TLS handshake failed, or the error's own text. */
 export function peerErrorText(error: unknown): string {
@@ -15,7 +16,7 @@ export function isRefusal(error: unknown): boolean {
 
 /** Whether one side has rejected the other's certificate or TLS settings. */
 export function isTlsRejection(error: unknown): boolean {
-  if (error instanceof Error && 'code' in error && error.code === 'ERR_TLS_CERTIFICATE_REJECTED') return true
+  if (error instanceof Error && 'code' in error && error.code === CERTIFICATE_REJECTED) return true
   return peerErrorText(error).startsWith('remote error: tls:')
 }
 
