@@ -78,7 +78,11 @@ function loadFfi(): typeof Ffi {
   const { excludeNetwork = false } = report
   report.excludeNetwork = true
   try {
-    const loaded = createRequire(import.meta.url)('ffi-rs') as typeof Ffi
+    const load = createRequire(import.meta.url)
+    const loaded = load('ffi-rs') as typeof Ffi
+    // Node unloads an addon with the last worker thread that uses it, and this one crashes the process then. So it opens itself.
+    const addon = Object.keys(load.cache).find((path) => /ffi-rs\.[\w-]+\.node$/.test(path))
+    if (addon !== undefined) loaded.open({ library: addon, path: addon })
     // The empty path stands for this program with the libraries that it has loaded.
     loaded.open({ library: LIBC, path: '' })
     return loaded

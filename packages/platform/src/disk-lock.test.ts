@@ -64,6 +64,16 @@ void test('a folder held by another process is refused, and taken once that was 
   assert.deepEqual(readdirSync(folder), [])
 })
 
+void test('a process outlives a worker thread that has held a directory, which is free then', (context) => {
+  const script = `
+    import { Worker } from 'node:worker_threads'
+    const hold = 'import(${moduleUrl}).then((lock) => lock.lockDirectory(${JSON.stringify(tempDir(context))}))'
+    const run = () => new Worker(hold, { eval: true })
+    run().on('exit', run)`
+  const { status, signal, stderr } = spawnSync(process.execPath, ['--input-type=module', '-e', script])
+  assert.deepEqual([status, signal], [0, null], String(stderr))
+})
+
 void test('a copy of a folder that another process holds is free', async (context) => {
   const folder = join(tempDir(context), 'held')
   mkdirSync(folder)
