@@ -66,8 +66,10 @@ const optimizing = {
   22: ['--invocation-count-for-turbofan=3000', '--invocation-count-for-turbofan=1000'],
 }
 
+let hasServerFlags = false
+
 /**
- * Sets V8's flags for a server.
+ * Sets V8's flags for a server, unless they are set.
  *
  * V8 optimizes functions sooner than usual. Otherwise a member with few calls takes thousands of them to get fast, because the V8 of
  * these versions has nothing between quick compiling and full optimization.
@@ -79,8 +81,11 @@ const optimizing = {
  * buffers of requests count, too: under load, V8 would look at all of it several times a second.
  *
  * Kept code fits only the flags with which it was made: this comes after `load`, and ends before the code of this run is kept.
+ * The same goes for the code of Node's own modules, so a member sets the flags after it has loaded these and started its threads.
  */
 exports.setServerFlags = function setServerFlags() {
+  if (hasServerFlags) return
+  hasServerFlags = true
   const { setFlagsFromString } = require('node:v8')
   const flags = [
     ['--parallel-scavenge', '--no-parallel-scavenge'],
