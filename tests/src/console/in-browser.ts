@@ -12,7 +12,8 @@
  * what is wrong: `await page.screenshot({ path: '/tmp/page.png' })`.
  *
  * `page` is Playwright's (https://playwright.dev/docs/api/class-page), which waits by itself until what it is to click is there.
- * Chromium is that of the system: Debian's package `chromium`, or the one that CHROMIUM names. Without one, the tests are skipped.
+ * Chromium is that of the system: the one that CHROMIUM names, or Debian's `chromium-headless-shell`, or else the whole browser, which
+ * takes more than a second of CPU time for the frame of each window. Without one, the tests are skipped.
  */
 import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'
@@ -59,7 +60,9 @@ export interface OpenConsole {
 
 const program =
   process.env['CHROMIUM'] ??
-  ['chromium', 'chromium-browser', 'google-chrome'].map(findProgram).find((path) => path !== undefined)
+  ['chromium-headless-shell', 'chromium', 'chromium-browser', 'google-chrome']
+    .map(findProgram)
+    .find((path) => path !== undefined)
 
 /** The option `skip` of tests that need the console's pages. */
 export const withoutPages = existsSync(join(repositoryRoot, 'dist', 'console'))
