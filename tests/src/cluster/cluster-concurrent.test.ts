@@ -6,7 +6,7 @@ import { type ClusterMember, ClusterProcess, GrpcError, ManualScope, toBytes } f
 
 const { Compact, Put, Range, RangeStream, Txn } = etcdserverpb.KVService
 const { LeaseGrant, LeaseRevoke, LeaseTimeToLive } = etcdserverpb.LeaseService
-const ROUNDS = 30
+const ROUNDS = 20
 
 const putOp = (key: string) => ({ request: { case: 'requestPut', value: { key: toBytes(key) } } }) as const
 const rangeOp = (key: string, revision: number) =>

@@ -35,12 +35,12 @@ export function openFlags(program: ServerProgram): string[] {
 
 /** The same with a short log, so that a follower that was away soon needs a snapshot. */
 export function quickFlags(program: ServerProgram): string[] {
-  const flags = openFlags(program)
+  const flags = [...openFlags(program), '--snapshot-count=600']
   return program.title === 'etcd-ts' ? [...flags, '--snapshot-catchup-entries=100'] : flags
 }
 
 /** The number of writes after which members with `quickFlags` lack the first entry of the log, so that new members need a snapshot. */
-export const WRITES_BEFORE_SNAPSHOTS = 3200
+export const WRITES_BEFORE_SNAPSHOTS = 1400
 
 /** The number of writes after which a member that was away for so long needs a snapshot. */
 export function writesThatCutTheLog(program: ServerProgram): number {

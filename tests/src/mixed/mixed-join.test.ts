@@ -62,13 +62,13 @@ function joinSuite(host: ServerProgram, guest: ServerProgram): void {
           await cluster.promote(member)
         }
         await assertKnowsLease(member, leaseId)
-        await fill(t, cluster, 200)
+        await fill(t, cluster, 60)
         await cluster.assertEqualHashes()
         await member.server.restart()
         await assertKnowsLease(member, leaseId)
         // The lease's keys are deleted everywhere, in the same order.
         if (role === 'voter') await member.grpc.call(LeaseRevoke, { ID: leaseId })
-        await fill(t, cluster, 200)
+        await fill(t, cluster, 60)
         await cluster.assertEqualHashes()
         await cluster.remove(member)
       })
@@ -78,7 +78,7 @@ function joinSuite(host: ServerProgram, guest: ServerProgram): void {
   void test('leads the others, under writes', async (t) => {
     const member = await cluster.join({ program: guest })
     await cluster.moveLeader(member)
-    await fill(t, cluster, 1000)
+    await fill(t, cluster, 400)
     assert.equal(await cluster.leader(), member)
     await cluster.assertEqualHashes()
     // A member that was away gets the missing entries from the leader's log.

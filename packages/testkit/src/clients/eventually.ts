@@ -1,6 +1,9 @@
 import { GrpcError } from './grpc-client.ts'
 
-const PAUSE_MS = 30
+const PAUSE_MS_MIN = 30
+const PAUSE_MS_MAX = 300
+/** An attempt that starts a program costs as much CPU time as it takes. Repeated at once, it would occupy a core. */
+const PAUSE_PER_ATTEMPT = 4
 
 /**
  * Repeats `ask` until it returns a value. After undefined, or a call that ended with an error status, it tries again in a
@@ -16,6 +19,7 @@ export async function eventually<Result extends true | object | string | number 
 ): Promise<Result> {
   const endMs = performance.now() + timeoutMs
   for (;;) {
+    const beganMs = performance.now()
     let last: unknown
     try {
       const result = await ask()
@@ -28,6 +32,7 @@ export async function eventually<Result extends true | object | string | number 
       const reason = last instanceof Error ? `; the last answer: ${last.message}` : ''
       throw new Error(`waited ${timeoutMs} ms for ${what}${reason}`, { cause: last })
     }
-    await new Promise((resolve) => setTimeout(resolve, PAUSE_MS))
+    const pauseMs = Math.min(PAUSE_MS_MAX, PAUSE_PER_ATTEMPT * (performance.now() - beganMs))
+    await new Promise((resolve) => setTimeout(resolve, Math.max(PAUSE_MS_MIN, pauseMs)))
   }
 }

@@ -9,7 +9,6 @@ import type { KvResult, TxnOperation } from '../model/kv-types.ts'
 import { CompareResult, CompareTarget, type KvCall } from '../model/kv-types.ts'
 import { type Scope, freeAfter } from '../base/scope.ts'
 import { SeededRandom } from '../base/seeded-random.ts'
-import { inCi } from '../base/settings.ts'
 
 /** What one client does again and again; resolves to whether it was answered. */
 export type WorkloadStep = (client: HistoryClient) => Promise<boolean>
@@ -24,7 +23,7 @@ export interface WorkloadOptions {
   /** Whether client `i` asks the member `i` modulo their number only. Default: each asks any member. */
   readonly pinned?: boolean
   readonly seed?: number
-  /** The longest that a client rests between two steps. Default: 40 in CI, else 60, which leaves the processors to other tests. */
+  /** The longest that a client rests between two steps. Default: 60, which leaves the processors to other tests. */
   readonly pauseMsMax?: number
   /** Default: 2,000. */
   readonly timeoutMs?: number
@@ -137,7 +136,7 @@ export class Workload {
       const step = this.#options.step(client)
       while (!this.#stopped) {
         const isAnswered = await step(client)
-        const pauseMsMax = this.#options.pauseMsMax ?? (inCi ? 40 : 60)
+        const pauseMsMax = this.#options.pauseMsMax ?? 60
         await pause(isAnswered ? client.random.below(pauseMsMax + 1) : PAUSE_AFTER_FAILURE_MS)
       }
     } catch (error) {

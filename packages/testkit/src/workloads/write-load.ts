@@ -2,7 +2,6 @@ import { GrpcKvClient } from '../clients/kv-clients.ts'
 import { LedgerWrites, ledgerCall } from './ledger-writes.ts'
 import { type Scope, freeAfter } from '../base/scope.ts'
 import { SeededRandom } from '../base/seeded-random.ts'
-import { inCi } from '../base/settings.ts'
 import { show } from '../base/show.ts'
 import { type LedgerWrite, WriteLedger } from '../checkers/write-ledger.ts'
 
@@ -12,7 +11,7 @@ export interface WriteLoadOptions {
   /** Clients that write one thing after the other. Default: 8. */
   readonly writers?: number
   readonly seed?: number
-  /** How long a client rests between two writes. Default: 10 in CI, else 20, which leaves the processors to other tests. */
+  /** How long a client rests between two writes. Default: 20, which leaves the processors to other tests. */
   readonly pauseMs?: number
 }
 
@@ -98,7 +97,7 @@ export class WriteLoad {
         this.ledger.acknowledged(write, revision)
         this.#count()
         if (random.chance(READ_BACK)) await clients.readBack(write, revision)
-        await pause(this.#options.pauseMs ?? (inCi ? 10 : 20))
+        await pause(this.#options.pauseMs ?? 20)
       }
     } catch (error) {
       this.#failed ??= error
