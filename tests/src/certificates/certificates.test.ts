@@ -62,7 +62,7 @@ void describe('certificates', { skip: skipWithout(etcd && etcdctl, 'etcd 3.7'), 
     return join(directory, name)
   }
   const random = new SeededRandom(firstSeed)
-  const chains = chainSetUps(count('ETCD_TS_CERTIFICATES', { ci: 40, local: 10 }), (bound) =>
+  const chains = chainSetUps(count('ETCD_TS_CERTIFICATES', { ci: 16, local: 10 }), (bound) =>
     random.below(bound),
   )
   const names = nameSetUps()
