@@ -35,7 +35,7 @@ export function chooseMapBytes(path: string, needs: MapNeeds, freeBytes = freeAd
   const { fileBytes, wantedBytes, leavesRoomForCopy } = needs
   const leastBytes = fileBytes + 2 * HEADROOM_BYTES
   const missingBytes = leastBytes + RESERVED_BYTES_MIN - freeBytes
-  if (missingBytes > 0) throw noAddressSpace(path, missingBytes)
+  if (missingBytes > 0) throw noAddressSpace(`to map ${path}`, missingBytes)
   const usableBytes = freeBytes - (leavesRoomForCopy ? RESERVED_BYTES : RESERVED_BYTES_MIN)
   const neededBytes = Math.max(wantedBytes, fileBytes) / CAPACITY_SHARE + HEADROOM_BYTES
   const grantedBytes = Math.min(neededBytes, leavesRoomForCopy ? usableBytes / 2 : usableBytes)
@@ -48,11 +48,11 @@ export function capacityOf(mapBytes: number): number {
   return Math.floor((mapBytes - HEADROOM_BYTES) * CAPACITY_SHARE)
 }
 
-/** Makes the error for a file that needs at least `missingBytes` more address space. */
-export function noAddressSpace(path: string, missingBytes: number): BackendError {
+/** Makes the error for something that needs at least `missingBytes` more address space. */
+export function noAddressSpace(purpose: string, missingBytes: number): BackendError {
   return new BackendError(
     'noAddressSpace',
-    `not enough address space to map ${path}: at least ${Math.ceil(missingBytes / MIB)} MiB more is needed; ` +
+    `not enough address space ${purpose}: at least ${Math.ceil(missingBytes / MIB)} MiB more is needed; ` +
       'raise the limit on virtual memory (ulimit -v, LimitAS)',
   )
 }

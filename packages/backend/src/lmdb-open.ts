@@ -143,7 +143,7 @@ export class LmdbFile implements StoreReader {
 
   /** @throws BackendError `noAddressSpace` if the map does not hold a file of `sizeBytes` */
   checkFits(sizeBytes: number): void {
-    if (sizeBytes >= this.mapBytes) throw noAddressSpace(this.path, sizeBytes + 1 - this.mapBytes)
+    if (sizeBytes >= this.mapBytes) throw noAddressSpace(`to map ${this.path}`, sizeBytes + 1 - this.mapBytes)
   }
 
   size(): number {

@@ -1,4 +1,6 @@
 import { Worker, workerData } from 'node:worker_threads'
+import { freeAddressSpace } from './address-space.ts'
+import { noAddressSpace } from './lmdb-map.ts'
 
 /** The data that a thread receives at its start. */
 interface Start {
@@ -17,14 +19,20 @@ const LEAVE_MS_MAX = 10_000
 
 /** V8 would reserve 128 MiB of address space or more for the compiled code of each thread. */
 const resourceLimits = { codeRangeSizeMb: 16 }
+/** Address space that must be free for a thread. V8 ends the process if it cannot reserve its part. */
+const THREAD_BYTES = 192 * 1024 * 1024
 
 /**
  * Starts a thread whose program uses LMDB. The thread gets its task with `lmdbTask()`.
  *
  * When a process ends, it stops its threads wherever they are. If one is inside a native library, the process crashes or hangs.
  * So the end of the process waits until the thread is in `outsideLmdb`.
+ *
+ * @throws BackendError `noAddressSpace`
  */
 export function startLmdbThread(program: URL, name: string, task: unknown): Worker {
+  const missingBytes = THREAD_BYTES - freeAddressSpace()
+  if (missingBytes > 0) throw noAddressSpace('to start a thread', missingBytes)
   const state = new Int32Array(new SharedArrayBuffer(2 * Int32Array.BYTES_PER_ELEMENT))
   const start: Start = { task, state }
   const worker = new Worker(program, { name, workerData: start, execArgv: [], resourceLimits })

@@ -64,6 +64,25 @@ void describe('with little address space', { skip: process.platform !== 'linux' 
     )
   })
 
+  void test('a defragmentation without room for its thread fails, and the member continues', async () => {
+    const program = `
+      const { readFileSync } = require('node:fs')
+      const { Client } = require(${JSON.stringify(join(repositoryRoot, 'dist', 'client', 'index.js'))})
+      const { startMember } = require(${JSON.stringify(join(repositoryRoot, 'bin', 'embedded.js'))})
+      startMember().then(async (member) => {
+        const client = await Client.connect({ endpoints: member.endpoints })
+        const usedKib = /VmSize:\\s+(\\d+)/.exec(readFileSync('/proc/self/status', 'utf8'))[1]
+        // Reserves all but 128 MiB, and uses no memory.
+        globalThis.reserved = new ArrayBuffer(0, { maxByteLength: ${3 * GIB} - usedKib * 1024 - 2 ** 27 })
+        await client.maintenance.defragment(member.endpoints[0]).catch(({ message }) => console.log(message))
+        console.log((await member.client().put('key', 'value')).revision)
+        client.close()
+        await member.close()
+      })`
+    const output = await run(limited(3, [process.execPath, '--eval', program]))
+    assert.match(output, /not enough address space to start a thread.*ulimit -v.*\n2\n$/)
+  })
+
   void test('a program runs a cluster of three', async () => {
     const program = `
       const { startCluster } = require(${JSON.stringify(join(repositoryRoot, 'bin', 'embedded.js'))})

@@ -1,4 +1,4 @@
-// What a member logs when it cannot start. Etcd exits with 1 in all of these cases.
+// What a member logs when it cannot start. Etcd exits with 1, too, except that a damaged database makes it panic.
 import assert from 'node:assert/strict'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
