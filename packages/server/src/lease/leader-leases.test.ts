@@ -216,3 +216,16 @@ void test('a deposed leader does not say how long a lease lives', async () => {
   await assert.rejects(life, { message: NOT_PRIMARY })
   await assert.rejects(leases.timeToLive({ ID: 1n, keys: false }, Infinity), { message: NOT_PRIMARY })
 })
+
+void test("a former leader does not look for the new leader's entries, which its log may lack", async () => {
+  const { world, leases, renew } = open()
+  const waiter = renew()
+  const many = leases.renewMany([1n], 0)
+  const leaseRevoke = { ID: 1n }
+  const data = etcdserverpb.InternalRaftRequest.encode({ header: { ID: 1n }, leaseRevoke })
+  world.ahead.push({ type: EntryType.EntryNormal, term: 1, index: 6, data })
+  world.term++
+  for (const read of world.reads) assert.equal(read.readyBefore!(1000), true)
+  assert.equal(waiter.outcome, NOT_PRIMARY)
+  assert.deepEqual(await many, [UNDECIDED])
+})

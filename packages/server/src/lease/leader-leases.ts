@@ -97,7 +97,9 @@ export class LeaderLeases {
           deadlineMs,
           ready: () => resolve(leaseIds.map(renew)),
           readyBefore: (index) => {
-            resolve(leaseIds.map((leaseId) => (this.#isSettled(leaseId, index) ? renew(leaseId) : UNDECIDED)))
+            const isDecided = (leaseId: bigint): boolean =>
+              loop.leadsIn(term) && this.#isSettled(leaseId, index)
+            resolve(leaseIds.map((leaseId) => (isDecided(leaseId) ? renew(leaseId) : UNDECIDED)))
             return true
           },
           failed: reject,
@@ -178,7 +180,12 @@ class ConfirmedRenewal implements PendingRead {
 
   /** A large entry may take longer than the lease lives. */
   readyBefore(index: number): boolean {
-    if (!this.#parts.lessor.has(this.#leaseId) || this.#entriesAhead.change(this.#leaseId, index))
+    const { lessor, loop } = this.#parts
+    // A former leader has nothing to wait for: it passes the renewal on.
+    if (
+      loop.leadsIn(this.#term) &&
+      (!lessor.has(this.#leaseId) || this.#entriesAhead.change(this.#leaseId, index))
+    )
       return false
     this.ready()
     return true

@@ -22,7 +22,11 @@ export class LeaseEntriesAhead {
     this.#loop = loop
   }
 
-  /** Whether an entry up to `index` changes the lease. */
+  /**
+   * Whether an entry up to `index` changes the lease.
+   *
+   * @param index a read index that this member has confirmed in the term that it leads. Another leader's may lie beyond its log.
+   */
   change(leaseId: bigint, index: number): boolean {
     const { appliedIndex } = this.#loop
     if (this.#from !== appliedIndex) {
