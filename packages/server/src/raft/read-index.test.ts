@@ -53,17 +53,32 @@ void test('a confirmed read waits until its index is applied', () => {
   assert.equal(read.outcome, 'ready')
 })
 
-void test('a round that gets no answer is asked again under another id, and the first answer is not taken', () => {
+void test('a slow round is asked again under another id, and any of its responses confirms only its own reads', () => {
   const reads = newReads()
   const read = new Read()
   reads.add(read)
   const first = startRound(reads, 0)
   assert.equal(reads.startRound(499), undefined)
+  const late = new Read()
+  reads.add(late)
   const second = startRound(reads, 500)
+  assert.notDeepEqual(second, first)
   reads.confirm(first, 3, 3)
-  assert.equal(read.outcome, 'waiting')
+  assert.deepEqual([read.outcome, late.outcome], ['ready', 'waiting'])
+  const third = startRound(reads, 700)
   reads.confirm(second, 3, 3)
-  assert.equal(read.outcome, 'ready')
+  assert.equal(late.outcome, 'waiting')
+  reads.confirm(third, 3, 3)
+  assert.equal(late.outcome, 'ready')
+})
+
+void test('more reads than a function takes arguments can time out together', () => {
+  const reads = newReads()
+  const all = Array.from({ length: 400_000 }, (_, index) => new Read(index % 2))
+  for (const read of all) reads.add(read)
+  const timeout = new ApiError('timeout')
+  reads.expire(0, () => timeout)
+  assert.ok(all.every(({ deadlineMs, outcome }) => (deadlineMs === 1) === (outcome === 'waiting')))
 })
 
 void test('reads fail when their time is up, wherever they wait', () => {
@@ -84,13 +99,11 @@ void test('what was asked of a leader that is gone is asked of the next one at o
   const reads = newReads()
   const [asked, queued] = [new Read(), new Read()]
   reads.add(asked)
-  const first = startRound(reads, 0)
+  startRound(reads, 0)
   reads.add(queued)
   assert.equal(reads.startRound(1), undefined)
   reads.leaderChanged()
   const second = startRound(reads, 1)
-  reads.confirm(first, 9, 9)
-  assert.equal(asked.outcome, 'waiting')
   reads.confirm(second, 9, 9)
   assert.deepEqual([asked.outcome, queued.outcome], ['ready', 'waiting'])
 })

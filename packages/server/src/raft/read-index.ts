@@ -16,16 +16,18 @@ export interface PendingRead {
 }
 
 interface Round {
-  readonly requestId: number
+  /** One for each try. All were sent after the reads had begun, so the response to any of them confirms the round. */
+  readonly requestIds: number[]
+  /** When the last try began. */
   startedMs: number
-  readonly reads: PendingRead[]
+  reads: PendingRead[]
 }
 
 /** Where rounds that go wrong are counted. */
 export interface RoundCounts {
   /** The leader has changed before it confirmed them. */
   failed: number
-  /** They were confirmed after the next try had begun, or all their reads have timed out. */
+  /** A response came after its round had ended, or all the reads of a round have timed out. */
   slow: number
 }
 
@@ -58,19 +60,14 @@ export class ReadIndex {
 
   /** The context for the next round, or undefined when none has to start now. */
   startRound(nowMs: number): Uint8Array | undefined {
-    if (this.#round !== undefined) {
-      if (nowMs - this.#round.startedMs < RETRY_MS) return undefined
-      return this.#ask(this.#round.reads, nowMs)
-    }
-    if (this.#next.length === 0) return undefined
-    const reads = this.#next
-    this.#next = []
-    return this.#ask(reads, nowMs)
-  }
-
-  #ask(reads: PendingRead[], startedMs: number): Uint8Array {
+    if (this.#round === undefined) {
+      if (this.#next.length === 0) return undefined
+      this.#round = { requestIds: [], startedMs: nowMs, reads: this.#next }
+      this.#next = []
+    } else if (nowMs - this.#round.startedMs < RETRY_MS) return undefined
     const requestId = this.#requestIds.next()
-    this.#round = { requestId, startedMs, reads }
+    this.#round.requestIds.push(requestId)
+    this.#round.startedMs = nowMs
     const context = Buffer.alloc(8)
     context.writeBigUInt64BE(this.#requestIds.full(requestId))
     return context
@@ -78,8 +75,7 @@ export class ReadIndex {
 
   /** Raft vouches that everything committed before the round of `context` started lies at or below `index`. */
   confirm(context: Uint8Array, index: number, appliedIndex: number): void {
-    // The answer to an earlier try of the same round has another id.
-    if (this.#round === undefined || this.#requestIdOf(context) !== this.#round.requestId) {
+    if (this.#round === undefined || !this.#round.requestIds.includes(this.#requestIdOf(context))) {
       this.#counts.slow++
       return
     }
@@ -132,15 +128,14 @@ export class ReadIndex {
 
   #take(matches: (read: PendingRead) => boolean): PendingRead[] {
     const taken: PendingRead[] = []
-    const keepFrom = (reads: PendingRead[]): void => {
-      const kept = reads.filter((read) => !matches(read))
-      if (kept.length === reads.length) return
-      taken.push(...reads.filter(matches))
-      reads.splice(0, reads.length, ...kept)
+    const restOf = (reads: readonly PendingRead[]): PendingRead[] => {
+      const rest: PendingRead[] = []
+      for (const read of reads) (matches(read) ? taken : rest).push(read)
+      return rest
     }
-    if (this.#round !== undefined) keepFrom(this.#round.reads)
-    for (const { reads } of this.#confirmed) keepFrom(reads)
-    keepFrom(this.#next)
+    if (this.#round !== undefined) this.#round.reads = restOf(this.#round.reads)
+    for (const confirmed of this.#confirmed) confirmed.reads = restOf(confirmed.reads)
+    this.#next = restOf(this.#next)
     return taken
   }
 }
