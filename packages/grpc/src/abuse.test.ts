@@ -3,6 +3,8 @@ import { once } from 'node:events'
 import net from 'node:net'
 import test, { after, before } from 'node:test'
 import { gzipSync } from 'node:zlib'
+import { MetadataList } from './call/metadata.ts'
+import { Code } from './call/status.ts'
 import { ErrorCode, Flag, FrameType, PREFACE, Setting } from './http2/frames.ts'
 import {
   block,
@@ -218,6 +220,20 @@ void test('a header block beyond all bounds ends the connection', async () => {
 })
 
 // ---- messages
+
+void test('the metadata of open calls is bounded, and a call that ends makes room', async (t) => {
+  const small = await startServer({ limits: { openHeaderBytesMax: 100_000 } })
+  t.after(() => small.stop())
+  const client = small.client()
+  const options = { metadata: MetadataList.from({ baggage: '~'.repeat(60_000) }) }
+  await client.unary(ECHO, EMPTY, options)
+  await client.unary(ECHO, EMPTY, options)
+  const open = client.stream('/test.Test/Hang', options)
+  await assert.rejects(client.unary(ECHO, EMPTY, options), { code: Code.ResourceExhausted })
+  await client.unary(ECHO, EMPTY)
+  open.cancel()
+  await client.unary(ECHO, EMPTY, options)
+})
 
 void test('a declared length of 4 GiB reserves nothing', async () => {
   const before = process.memoryUsage.rss()

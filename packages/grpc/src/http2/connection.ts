@@ -86,7 +86,7 @@ export abstract class Connection<S extends Stream = Stream> implements Swept {
   }
 
   /** A stream has left the map. */
-  protected abstract onStreamRemoved(): void
+  protected abstract onStreamRemoved(stream: Stream): void
   protected abstract onSocketClosed(): void
   /** The id for a GOAWAY: the last stream of the peer that was, or may have been, acted on. */
   protected abstract readonly lastActedId: number
@@ -153,14 +153,14 @@ export abstract class Connection<S extends Stream = Stream> implements Swept {
   removeStream(stream: Stream): void {
     if (!this.#drop(stream)) return
     this.endedIds.add(stream.id)
-    this.onStreamRemoved()
+    this.onStreamRemoved(stream)
   }
 
   protected closeStream(stream: Stream): void {
     stream.localClosed = true
     stream.remoteClosed = true
     this.sender.forget(stream)
-    if (this.#drop(stream)) this.onStreamRemoved()
+    if (this.#drop(stream)) this.onStreamRemoved(stream)
   }
 
   /** Ends a stream because of an error of the peer. */

@@ -16,6 +16,8 @@ export interface Limits {
   readonly continuationsMax: number
   /** Streams of one connection when the server sets no SETTINGS_MAX_CONCURRENT_STREAMS: memory has an end. */
   readonly streamsMax: number
+  /** The header lists of all open requests of one connection together; a further request is rejected. */
+  readonly openHeaderBytesMax: number
   /** Window of each of our streams. A larger message gets the rest of its window when its length is known. */
   readonly streamWindowBytes: number
   /** Window of our connections: one round trip's worth of requests on a fast network. */
@@ -70,6 +72,7 @@ export interface Limits {
 export const defaultLimits: Limits = {
   handshakeTimeoutMs: 10_000,
   headerListBytesMax: 64 * 1024,
+  openHeaderBytesMax: 128 * 1024 * 1024,
   headerBlockBytesMax: 256 * 1024,
   continuationsMax: 32,
   streamsMax: 100_000,

@@ -42,6 +42,8 @@ export abstract class Stream {
   contentLeft = -1
   /** In a server: when its request was read, in whole milliseconds of `performance.now`. */
   openedAtMs = 0
+  /** In a server: the size of its request's header list. */
+  headerBytes = 0
 
   constructor(connection: Connection, id: number, sendWindow: number, receiveWindow: number) {
     this.connection = connection

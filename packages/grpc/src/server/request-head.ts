@@ -34,6 +34,8 @@ export interface RequestHead {
   readonly encoding: string
   /** `content-length`, or -1. */
   readonly contentLength: number
+  /** The size of the header list, as SETTINGS_MAX_HEADER_LIST_SIZE counts it. */
+  readonly listBytes: number
 }
 
 /** Largest block that is remembered... */
@@ -102,7 +104,7 @@ export class RequestHeadReader {
         code: Code.ResourceExhausted,
         message: `request header list larger than max (${decoder.listBytes} vs. ${this.#headerListBytesMax})`,
       })
-    return readHead(decoder.fields, decoder.count, this.#methods)
+    return readHead(decoder, this.#methods)
   }
 }
 
@@ -123,6 +125,7 @@ const blankHead: RequestHead = {
   timeoutMs: -1,
   encoding: '',
   contentLength: -1,
+  listBytes: 0,
 }
 
 const malformedHead: RequestHead = { ...blankHead, malformed: true }
@@ -132,7 +135,7 @@ function refused(refusal: Refusal): RequestHead {
 }
 
 /** Checks in grpc-go's order, after those of RFC 9113, 8.2 and 8.3. */
-function readHead(fields: readonly HeaderField[], count: number, methods: MethodTable): RequestHead {
+function readHead({ fields, count, listBytes }: HpackDecoder, methods: MethodTable): RequestHead {
   let method: string | undefined
   let path: string | undefined
   let scheme: string | undefined
@@ -201,7 +204,7 @@ function readHead(fields: readonly HeaderField[], count: number, methods: Method
   const refusal = refusalOf({ method, contentType, hostCount, badBinary })
   if (refusal?.httpStatus === NOT_GRPC) {
     const http = { method, target: path, fields: httpFields(fields, count, authority) }
-    return { ...blankHead, refusal, http, contentLength }
+    return { ...blankHead, refusal, http, contentLength, listBytes }
   }
   if (refusal !== undefined) return refused(refusal)
   const metadata = MetadataList.ofBlock(fields, count)
@@ -215,7 +218,7 @@ function readHead(fields: readonly HeaderField[], count: number, methods: Method
       message: `Received a HEADERS frame with :method ${JSON.stringify(method)} which should be POST`,
     })
   const entry = methods.entries.get(path)
-  const head = { ...blankHead, entry, path, metadata, timeoutMs, encoding, contentLength }
+  const head = { ...blankHead, entry, path, metadata, timeoutMs, encoding, contentLength, listBytes }
   if (entry === undefined) return { ...head, refusal: unimplemented(methods.explainMissing(path)) }
   if (encoding !== '' && encoding !== 'identity' && encoding !== 'gzip')
     return {

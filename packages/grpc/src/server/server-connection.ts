@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net'
 import type { DeadlineWheel } from '../call/deadline-wheel.ts'
 import { writeGoAway, writePing } from '../http2/control-frames.ts'
+import { Code } from '../call/status.ts'
 import type { AnswerBudget } from '../http2/answer-budget.ts'
 import { Fifo } from '../http2/fifo.ts'
 import { FramedConnection } from '../http2/framed-connection.ts'
@@ -48,6 +49,12 @@ const IDLE_PING_INTERVAL_MS = 2 * 60 * 60 * 1000
 
 const DRAIN_PING = Buffer.from('drain\0\0\0', 'latin1')
 
+const TOO_MANY_HEADERS: Refusal = {
+  httpStatus: 200,
+  code: Code.ResourceExhausted,
+  message: 'the open calls of this connection have too much metadata; send less, or use more connections',
+}
+
 /** A request that waits until the client has read more answers. */
 interface HeldRequest {
   readonly stream: ServerStream
@@ -61,6 +68,8 @@ export class ServerConnection extends FramedConnection<ServerStream | HttpStream
   readonly #decoder: HpackDecoder
   readonly #heads: RequestHeadReader
   readonly #held = new Fifo<HeldRequest>()
+  /** Of all open streams. */
+  #headerBytes = 0
   #pingStrikes = 0
   #lastPingAtMs = -Infinity
   /** The number of answer frames that had been sent at the last ping. */
@@ -127,11 +136,16 @@ export class ServerConnection extends FramedConnection<ServerStream | HttpStream
       this.#refuse(streamId, ErrorCode.RefusedStream, FloodCost.refusedStream)
       return
     }
+    if (this.#headerBytes + head.listBytes > this.limits.openHeaderBytesMax) {
+      const refusal = head.http === undefined ? TOO_MANY_HEADERS : { ...TOO_MANY_HEADERS, httpStatus: 429 }
+      this.#answer(streamId, refusal, endStream)
+      return
+    }
     const { entry, http } = head
     if (http !== undefined && host.onRequest !== undefined) {
       const stream = new HttpStream(this, streamId, http)
       stream.contentLeft = head.contentLength
-      this.#begin(stream, endStream)
+      this.#begin(stream, head, endStream)
       host.onRequest(stream)
       if (endStream) stream.onRemoteEnd()
       return
@@ -142,14 +156,16 @@ export class ServerConnection extends FramedConnection<ServerStream | HttpStream
     }
     entry.started++
     const stream = new ServerStream(this, streamId, head, entry)
-    this.#begin(stream, endStream)
+    this.#begin(stream, head, endStream)
     if (head.timeoutMs >= 0) host.deadlines.add(stream)
     stream.open()
     if (endStream) stream.onRemoteEnd()
   }
 
-  #begin(stream: ServerStream | HttpStream, endStream: boolean): void {
+  #begin(stream: ServerStream | HttpStream, head: RequestHead, endStream: boolean): void {
     this.host.openStreams++
+    stream.headerBytes = head.listBytes
+    this.#headerBytes += head.listBytes
     this.guard.frames.earn(FloodCredit.call)
     stream.remoteClosed = endStream
     this.addStream(stream)
@@ -209,7 +225,8 @@ export class ServerConnection extends FramedConnection<ServerStream | HttpStream
 
   protected onSettings(): void {}
 
-  protected onStreamRemoved(): void {
+  protected onStreamRemoved(stream: Stream): void {
+    this.#headerBytes -= stream.headerBytes
     this.host.openStreams--
     if (this.#draining === 'last id sent' && this.streams.size === 0) this.finish('drained')
   }
