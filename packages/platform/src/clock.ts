@@ -20,15 +20,27 @@ export interface Clock {
   sleep(delayMs: number, signal?: AbortSignal): Promise<boolean>
 }
 
+/** About 25 days. Node ends a longer timeout after 1 ms. */
+const TIMEOUT_MS_MAX = 2 ** 31 - 1
+
+function startTimer(delayMs: number, run: () => void, keepsProcessAlive: boolean): Timer {
+  let handle: NodeJS.Timeout
+  const wait = (leftMs: number): void => {
+    handle =
+      leftMs > TIMEOUT_MS_MAX
+        ? setTimeout(wait, TIMEOUT_MS_MAX, leftMs - TIMEOUT_MS_MAX)
+        : setTimeout(run, Math.max(leftMs, 0))
+    if (!keepsProcessAlive) handle.unref()
+  }
+  wait(delayMs)
+  return { cancel: () => clearTimeout(handle) }
+}
+
 /** The machine's own clock. */
 export const systemClock: Clock = {
   wallMs: () => Date.now(),
   monotonicMs: () => performance.now(),
-  setTimer(delayMs, run) {
-    const handle = setTimeout(run, Math.max(delayMs, 0))
-    handle.unref()
-    return { cancel: () => clearTimeout(handle) }
-  },
+  setTimer: (delayMs, run) => startTimer(delayMs, run, false),
   soon: (run) => void setImmediate(run),
   sleep(delayMs, signal) {
     return new Promise((resolve) => {
@@ -37,16 +49,14 @@ export const systemClock: Clock = {
         return
       }
       const onAbort = (): void => {
-        clearTimeout(handle)
+        timer.cancel()
         resolve(false)
       }
-      const handle = setTimeout(
-        () => {
-          signal?.removeEventListener('abort', onAbort)
-          resolve(true)
-        },
-        Math.max(delayMs, 0),
-      )
+      const onTime = (): void => {
+        signal?.removeEventListener('abort', onAbort)
+        resolve(true)
+      }
+      const timer = startTimer(delayMs, onTime, true)
       signal?.addEventListener('abort', onAbort, { once: true })
     })
   },
