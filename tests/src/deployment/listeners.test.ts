@@ -193,6 +193,25 @@ void test('every TLS port speaks the protocol that it has negotiated', { skip: w
   }
 })
 
+void test('a gateway that runs out of file descriptors keeps its endpoints', { skip }, async (t) => {
+  const host = await makeHost(t)
+  // The endpoint is this program. Each connection takes two of the gateway's descriptors, so one of the two limits leaves none for it.
+  const program = `
+    const net = require('node:net')
+    const open = () => net.connect(process.argv[1], '127.0.0.1').on('error', () => {}).once('data', open).on('close', () => process.exit())
+    net.createServer((socket) => socket.on('error', () => {}).write('x')).listen(2379, '127.0.0.1', open)`
+  const events: string[] = []
+  for (const limit of [64, 65]) {
+    const command = `ulimit -n ${limit} && exec etcd gateway start --endpoints=localhost:2379 --listen-addr=127.0.0.1:230${limit}`
+    const gateway = host.start('sh', '-c', command)
+    await gateway.log.waitFor(/ready to proxy client requests/, WAIT)
+    await output(host, 'node', '-e', program, `230${limit}`)
+    await gateway.kill()
+    events.push(...(gateway.log.lines.join().match(/rejected connection|deactivated endpoint/g) ?? []))
+  }
+  assert.deepEqual(events, ['rejected connection'])
+})
+
 void test(
   'clients cannot take the last file descriptors',
   { skip: process.platform !== 'linux' },

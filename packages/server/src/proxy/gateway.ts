@@ -107,8 +107,9 @@ export class Gateway {
 }
 
 function isOutOfDescriptors(error: unknown): boolean {
-  const { code } = error as NodeJS.ErrnoException
-  return code === 'EMFILE' || code === 'ENFILE'
+  const { code, syscall } = error as NodeJS.ErrnoException
+  // With glibc, EBUSY is what a lookup reports that cannot open the hosts file or a socket.
+  return code === 'EMFILE' || code === 'ENFILE' || (code === 'EBUSY' && syscall === 'getaddrinfo')
 }
 
 function dial({ address, hostname, port }: ProxyEndpoint, clock: Clock): Promise<Socket> {
