@@ -40,7 +40,7 @@ export {
 export { checkDuplicates, verifyExisting, verifyNew } from './initial-cluster/verify-cluster.ts'
 export { type BackupStore, folderStore } from './kept-backups/backup-store.ts'
 export { BackupWriter } from './kept-backups/backup-writer.ts'
-export { Backups, type Position } from './kept-backups/backups.ts'
+export { Backups, type Position, type RestoreTarget } from './kept-backups/backups.ts'
 export type { PolledCompaction, PolledLease, PolledState } from './kept-backups/polled-rows.ts'
 export { type MemberHash, hashRestored, replayChanges } from './kept-backups/replay-changes.ts'
 export {

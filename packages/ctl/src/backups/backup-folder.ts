@@ -1,7 +1,13 @@
 /** What `snapshot restore` and `snapshot status` do with a folder of `snapshot save --every`. */
 import { statSync } from 'node:fs'
 import { quote } from '@etcd-ts/api'
-import { Backups, type RestoreOptions, folderStore, replayChanges } from '@etcd-ts/data-dir'
+import {
+  Backups,
+  type RestoreOptions,
+  type RestoreTarget,
+  folderStore,
+  replayChanges,
+} from '@etcd-ts/data-dir'
 import type { FlagSet, FlagSpec } from '../cli/flags.ts'
 import { type Format, display } from '../output/display.ts'
 import { fieldLine } from '../output/fields.ts'
@@ -9,6 +15,7 @@ import { table } from '../output/table.ts'
 import { badArguments } from '../process/exit.ts'
 import type { Io } from '../process/io.ts'
 
+const RESTORE_ATTEMPTS_MAX = 10
 const RFC_3339 = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)$/i
 
 /** The flags of `snapshot restore` that choose a state in a folder. */
@@ -31,26 +38,47 @@ function isFolder(path: string): boolean {
   return statSync(path, { throwIfNoEntry: false })?.isDirectory() === true
 }
 
+type Source = Pick<RestoreOptions, 'snapshot' | 'prepare'>
+
 /**
- * Finds what to restore from a file, or from a folder as the flags say.
+ * Calls `restore` with what to restore from a file, or from a folder as the flags say.
  *
+ * @param restore must leave nothing behind if it fails, because it may be called again
  * @throws ExitError for flags that do not fit; Error if the folder does not have that state
  */
-export async function findSource(
+export async function withSource(
   path: string,
   flags: FlagSet,
   logger: RestoreOptions['logger'],
-): Promise<Pick<RestoreOptions, 'snapshot' | 'prepare'>> {
+  restore: (source: Source) => Promise<void>,
+): Promise<void> {
   const revision = flags.changed('rev') ? Number(flags.integer('rev')) : undefined
   const timeMs = flags.changed('time') ? parseTime(flags.text('time')) : undefined
   if (revision !== undefined && timeMs !== undefined)
     throw badArguments('--rev and --time exclude each other')
   if (!isFolder(path)) {
-    if (revision === undefined && timeMs === undefined) return { snapshot: path }
+    if (revision === undefined && timeMs === undefined) return restore({ snapshot: path })
     throw badArguments('--rev and --time need a folder of `snapshot save --every`')
   }
-  const store = folderStore(path)
-  const backups = await Backups.open(store)
+  for (let attempt = 1; ; attempt++) {
+    const backups = await Backups.open(folderStore(path))
+    try {
+      return await restore(await findSource(backups, { revision, timeMs }, logger))
+    } catch (error) {
+      // A running backup removes old files at any time, snapshots before the changes that follow them.
+      const present = await backups.store.list()
+      const removed = backups.snapshots.map(({ name }) => name).filter((name) => !present.includes(name))
+      if (removed.length === 0 || attempt === RESTORE_ATTEMPTS_MAX) throw error
+      logger.warn('old backups were removed during the restore; starting again', { removed })
+    }
+  }
+}
+
+async function findSource(
+  backups: Backups,
+  { revision, timeMs }: RestoreTarget,
+  logger: RestoreOptions['logger'],
+): Promise<Source> {
   const point = await backups.find({ revision, timeMs })
   logger.info('found backup', { revision: point.revision, time: new Date(point.timeMs).toISOString() })
   const last = revision === undefined && timeMs === undefined ? await backups.lastChange() : undefined
@@ -61,7 +89,7 @@ export async function findSource(
     })
   }
   return {
-    snapshot: await store.fetch(point.snapshot.name),
+    snapshot: await backups.store.fetch(point.snapshot.name),
     prepare: point.hasChanges ? (copy) => replayChanges(copy, backups, point, logger) : undefined,
   }
 }

@@ -10,6 +10,7 @@
 import assert from 'node:assert/strict'
 import {
   cpSync,
+  existsSync,
   mkdirSync,
   readFileSync,
   readdirSync,
@@ -25,6 +26,7 @@ import { eventually, freeAfter } from '@etcd-ts/testkit'
 import { MemoryIo } from '../testing/memory-io.ts'
 import { stateOf } from '../testing/store-model.ts'
 import { type RunningMember, WAIT_MS, Workbench, etcdutl, etcdutlWell } from '../testing/workbench.ts'
+import { run } from '../utl/main.ts'
 import { keepBackups } from './keep-backups.ts'
 
 const older = fileURLToPath(new URL('../../testdata/older-backups', import.meta.url))
@@ -111,6 +113,21 @@ void test('a restore warns of changes that it cannot reach', async (t) => {
   truncateSync(join(folder, '20261226T042009.271Z-2.changes'), 30)
   const { stderr } = await restore(t, folder)
   assert.match(stderr, /"level":"warn".*"first-missing-revision":3,"last-saved-revision":9/)
+})
+
+void test('a restore starts again if a running backup removes its snapshot', async (t) => {
+  const folder = copyOfOlder(t)
+  const snapshot = join(folder, '20261226T042008.845Z-2.db')
+  const io = new (class extends MemoryIo {
+    override err(text: string): void {
+      if (text.includes('found backup') && existsSync(snapshot))
+        renameSync(snapshot, join(folder, '20261226T042009.000Z-2.db'))
+      super.err(text)
+    }
+  })()
+  const dataDir = new Workbench(t).path('restored')
+  assert.equal(await run(['snapshot', 'restore', folder, `--data-dir=${dataDir}`], io), 0, io.stderr)
+  assert.match(io.stderr, /starting again.*\n.*"found backup","revision":9/)
 })
 
 void test('a start completes an interrupted move of the earlier history', async (t) => {

@@ -10,7 +10,7 @@ import {
   verifyNew,
 } from '@etcd-ts/data-dir'
 import { systemClock } from '@etcd-ts/platform'
-import { findSource, momentFlags } from '../backups/backup-folder.ts'
+import { momentFlags, withSource } from '../backups/backup-folder.ts'
 import type { Invocation } from '../cli/command.ts'
 import type { FlagSet, FlagSpec } from '../cli/flags.ts'
 import { ExitCode, ExitError, badArguments } from '../process/exit.ts'
@@ -87,8 +87,7 @@ export async function restoreFromFile({ args, flags, io }: Invocation): Promise<
   try {
     const members = await membersOf(flags, io)
     await warnOfLaterEntries(snapshot, io)
-    await restoreSnapshot({
-      ...(await findSource(snapshot, flags, loggerOf(io))),
+    const options = {
       dataDir: dataDir === '' ? `${name}.etcd` : dataDir,
       walDir: flags.text('wal-dir'),
       memberId: memberNamed(name, members).id,
@@ -96,7 +95,8 @@ export async function restoreFromFile({ args, flags, io }: Invocation): Promise<
       skipHashCheck: flags.bool('skip-hash-check'),
       bumpRevision,
       logger: loggerOf(io),
-    })
+    }
+    await withSource(snapshot, flags, options.logger, (source) => restoreSnapshot({ ...options, ...source }))
   } catch (error) {
     if (error instanceof ExitError) throw error
     throw new ExitError(ExitCode.Error, fileErrorText(error), { cause: error })
