@@ -108,15 +108,16 @@ void test('a lock file counts by the lock alone, whichever machine or container 
   assert.deepEqual(readdirSync(folder), [])
 })
 
-void test('marks of earlier runs of the machine, of reused process ids and of no known form are removed', (context) => {
+void test('marks of earlier runs of the machine and of reused process ids are removed, and no other files', (context) => {
   const folder = tempDir(context)
   const [pid, start, boot, namespace] = processName().split('-')
   for (const name of [`${pid}-${start}-otherboot-${namespace}`, `${pid}-1-${boot}-${namespace}`, 'what']) {
     writeFileSync(join(folder, `.lock-${name}`), '')
     utimesSync(join(folder, `.lock-${name}`), 1e9, 1e9)
   }
+  mkdirSync(join(folder, '.lock-directory'))
   lockDirectory(folder).release()
-  assert.deepEqual(readdirSync(folder), [])
+  assert.deepEqual(readdirSync(folder).toSorted(), ['.lock-directory', '.lock-what'])
 })
 
 const hasProc = existsSync('/proc/self/stat')

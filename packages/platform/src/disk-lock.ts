@@ -18,6 +18,7 @@ import { DirectoryInUseError, type DirectoryLock, errorCode } from './disk.ts'
 
 const PREFIX = '.lock-'
 const NAME_PARTS = 6
+const NAME = /^\.lock-\d+(-\w+){3,4}$/
 
 /** @see Disk.lockDirectory */
 export function lockDirectory(path: string): DirectoryLock {
@@ -57,8 +58,13 @@ export function directoryHolder(path: string): string | undefined {
   return name && holderOf(name)
 }
 
+/** Whether `lockDirectory` of any release gives a file this name. Other programs' files may begin with `.lock-`, too. */
+export function isLockFileName(name: string): boolean {
+  return NAME.test(name)
+}
+
 function lockFilesIn(path: string): string[] {
-  return readdirSync(path).filter((name) => name.startsWith(PREFIX))
+  return readdirSync(path).filter(isLockFileName)
 }
 
 function holderOf(name: string): string {

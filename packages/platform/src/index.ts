@@ -12,7 +12,7 @@ export {
   makeDurableDirectory,
   withPath,
 } from './disk.ts'
-export { directoryHolder } from './disk-lock.ts'
+export { directoryHolder, isLockFileName } from './disk-lock.ts'
 export { SystemDisk, systemDisk } from './disk-system.ts'
 export { messageOf, systemTexts } from './error-texts.ts'
 export { LongWork, type LongWorkOptions, ROWS_PER_STEP, type Steps, allAtOnce } from './long-work.ts'

@@ -5,7 +5,7 @@
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { quote } from '@etcd-ts/api'
-import { makeDurableDirectory, systemDisk } from '@etcd-ts/platform'
+import { isLockFileName, makeDurableDirectory, systemDisk } from '@etcd-ts/platform'
 
 /** Becomes `member` when it is complete. */
 export const MEMBER_DRAFT = 'member.restoring'
@@ -17,7 +17,7 @@ const DRAFTS = [MEMBER_DRAFT, RECOVERY_DRAFT]
 function refuseUsed(dataDir: string): void {
   const found = systemDisk.stat(dataDir)
   if (found === undefined) return
-  const isLeftOver = (name: string): boolean => DRAFTS.includes(name) || name.startsWith('.lock-')
+  const isLeftOver = (name: string): boolean => DRAFTS.includes(name) || isLockFileName(name)
   if (found.kind === 'directory' && systemDisk.list(dataDir).every(isLeftOver)) return
   throw new Error(`data-dir ${quote(dataDir)} not empty or could not be read`)
 }

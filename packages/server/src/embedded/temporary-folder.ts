@@ -3,11 +3,10 @@
 import { mkdtemp, readdir, rm, stat } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { systemClock, systemDisk } from '@etcd-ts/platform'
+import { isLockFileName, systemClock, systemDisk } from '@etcd-ts/platform'
 
 const PREFIX = 'etcd-ts-embedded-'
-/** The holder of a folder keeps a file with such a name in it, and touches it once a second. */
-const MARK = /^\.lock-/
+/** The holder of a folder touches its lock file once a second. */
 const QUIET_MS = 10_000
 
 export interface TemporaryFolder {
@@ -38,7 +37,7 @@ async function removeLeftFolders(): Promise<void> {
 
 /** @throws DirectoryInUseError when a live process has the folder */
 async function removeIfLeft(path: string): Promise<void> {
-  const mark = (await readdir(path)).find((name) => MARK.test(name))
+  const mark = (await readdir(path)).find(isLockFileName)
   if (mark === undefined) return
   const { mtimeMs } = await stat(join(path, mark))
   if (systemClock.wallMs() - mtimeMs < QUIET_MS) return
