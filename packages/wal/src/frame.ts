@@ -283,6 +283,12 @@ export class FrameReader {
     return undefined
   }
 
+  /** Whether the length field at `end` is whole, and no record can have it. */
+  isLengthImpossible(): boolean {
+    if (this.end + FRAME_ALIGN > this.bytes.length) return false
+    return this.#view.getUint32(this.end + 4, true) !== highWord(this.#view.getUint32(this.end, true))
+  }
+
   /** Whether a valid record follows the length field at `end`, but the field has the wrong length. */
   isLengthWrong(): boolean {
     const recordStart = this.end + FRAME_ALIGN

@@ -157,6 +157,16 @@ for (const { name, whole } of [
     }
   })
 
+  void test(`${name} with other bytes over the beginning of any record but the last is rejected`, () => {
+    for (const { start } of frames.slice(0, -1)) {
+      assertRefused(
+        diskWith(Uint8Array.from(whole).fill(0x5a, start, start + 16)),
+        start,
+        /a valid frame follows/,
+      )
+    }
+  })
+
   void test(`D-23: ${name} with any sector but the last set to zero is refused`, () => {
     for (let sector = 0; (sector + 1) * 512 < frames.at(-2)!.start; sector++) {
       const disk = diskWith(whole)

@@ -43,13 +43,18 @@ export function judgeTail(tail: Tail): TailVerdict {
 }
 
 /** Says what is wrong with the invalid frame, unless it is only that a part was never written. */
-function faultOfFrame({ bytes, offset, crc, problem }: Tail, contentEnd: number): string | undefined {
+function faultOfFrame(tail: Tail, contentEnd: number): string | undefined {
+  const { bytes, offset, crc, problem } = tail
   if (problem === 'zero length') {
     return isZeroToSectorEnd(bytes, offset) ? undefined : 'the length is zero, but bytes follow in its sector'
   }
   const reader = new FrameReader(bytes, crc)
   reader.end = offset
   if (reader.isLengthWrong()) return 'the record is intact, its length is not'
+  // A length field lies within one sector, so a write leaves it whole or zero. Stray bytes at the very end are cut off, as by etcd.
+  const [behind] = reader.isLengthImpossible() ? framesBehind(tail, contentEnd) : []
+  if (behind !== undefined)
+    return `the length is invalid, and a valid frame follows at offset ${behind.offset}`
   if (problem === 'incomplete') return undefined
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   const recordEnd = offset + FRAME_ALIGN + view.getUint32(offset, true)

@@ -21,6 +21,8 @@ export interface WalOptions {
   readonly syncs?: { readonly clock: Clock; readonly observe: (durationMs: number) => void }
   /** The lock on the directory, which the log moves to its new segments. The caller releases it. */
   readonly lock?: WalLock
+  /** Index of an entry that is known to have been durable, such as the last applied one. `open` never cuts it off. Default: 0 */
+  readonly appliedIndex?: number
   /** Is told when `open` has removed a write that was cut off, and where the segment ends now. */
   readonly onRepaired?: (path: string, offset: number) => void
 }
@@ -177,6 +179,12 @@ export class Wal {
   static open(disk: Disk, dir: string, snapshot: SnapshotPoint, options: WalOptions = {}): OpenedWal {
     options.lock?.addNewest()
     const { metadata, hardState, entries, lastIndex, tail } = replay(disk, dir, snapshot)
+    const { appliedIndex = 0 } = options
+    if (tail.isTorn && lastIndex < appliedIndex) {
+      const place = `${join(dir, tail.segment.name)}: offset ${tail.offset}`
+      const evidence = `the valid part ends at entry ${lastIndex}, but entry ${appliedIndex} has been applied`
+      throw new WalError('damaged', `wal: ${place}: damaged: ${evidence}`)
+    }
     try {
       for (const name of disk.list(dir)) if (TEMPORARY_NAME.test(name)) disk.unlink(join(dir, name))
       const place = placeOf(disk, dir, options)
