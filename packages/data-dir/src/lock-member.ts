@@ -60,8 +60,13 @@ function hasOwnWalDir({ member, wal }: DataPaths): boolean {
   return ![member, join(member, 'wal')].some((path) => resolve(path) === resolve(wal))
 }
 
-/** A shared lock is enough: the file is only read and replaced, and those who write to it lock it exclusively. */
-function lockDatabase(disk: Disk, { member, db }: DataPaths): DirectoryLock | undefined {
+/**
+ * Locks the database if it has etcd's format. A shared lock is enough: the file is only read and replaced, and those who write to
+ * it lock it exclusively.
+ *
+ * @throws DirectoryInUseError
+ */
+export function lockDatabase(disk: Disk, { member, db }: DataPaths): DirectoryLock | undefined {
   if (!isOfEtcd(disk, db)) return undefined
   const lock = disk.lockFile(db, { call: 'flock', isShared: true })
   if (lock === undefined) throw new DirectoryInUseError(member, 'etcd or one of its tools')

@@ -132,6 +132,22 @@ for (const { name, damage } of [
 }
 
 void test(
+  'a zeroed sector in the last entry is rejected if that has been applied, and nothing is modified',
+  { skip: skipUnlessOurs },
+  async (t) => {
+    const server = await ServerProcess.start(t)
+    await (await clientOf(t, server)).call({ kind: 'put', key: 'last', value: 'x'.repeat(3000) })
+    await server.stop()
+    const { path, bytes, end } = newestWal(server)
+    const sector = Math.floor(end / 512) * 512 - 1024
+    writeFileSync(path, bytes.fill(0, sector, sector + 512))
+    const before = fingerprint(server.dataDir)
+    assert.match(await refusesToStart(server), /\.wal: offset \d+: damaged: .* has been applied/)
+    assert.deepEqual(fingerprint(server.dataDir), before)
+  },
+)
+
+void test(
   'a write of which the power failure has left only later sectors is dropped, and everything before it is there',
   { skip: skipUnlessOurs },
   async (t) => {

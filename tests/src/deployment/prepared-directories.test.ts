@@ -6,6 +6,7 @@ import {
   existsSync,
   lstatSync,
   mkdirSync,
+  readFileSync,
   readdirSync,
   statSync,
   symlinkSync,
@@ -13,6 +14,8 @@ import {
 } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { dataPaths, removeUnusedDatabase } from '@etcd-ts/data-dir'
+import { systemDisk } from '@etcd-ts/platform'
 import { type MemberOptions, startMember } from '@etcd-ts/server'
 import {
   ServerProcess,
@@ -72,8 +75,31 @@ void test(
     const theirs = await ServerProcess.create(t, { program: etcd!, cluster })
     theirs.spawn()
     await theirs.exit()
-    assert.ok(existsSync(join(theirs.dataDir, 'member', 'snap', 'db')))
+    const paths = dataPaths(theirs.dataDir)
+    // An etcd that has started while a member was waiting for its discovery has the same files, and holds this lock.
+    const lock = systemDisk.lockFile(paths.db, { call: 'flock', isShared: false })
+    assert.throws(() => removeUnusedDatabase(paths, systemDisk), /is in use by etcd/)
+    lock?.release()
+    assert.ok(existsSync(paths.db))
     assert.equal(await countStart({ dataDir: theirs.dataDir }), 1)
+  },
+)
+
+void test(
+  'a directory of etcd whose log is rejected keeps its database',
+  { skip: skipWithout(etcd, 'etcd 3.7') },
+  async (t) => {
+    const theirs = await ServerProcess.start(t, { program: etcd! })
+    await putMany(await clientOf(t, theirs), 20)
+    await theirs.kill()
+    const { wal, snap, db } = dataPaths(theirs.dataDir)
+    const segment = systemDisk.open(join(wal, '0000000000000000-0000000000000000.wal'), 'write')
+    segment.writeAt(new Uint8Array(512), 1024)
+    segment.close()
+    const before = readFileSync(db)
+    await assert.rejects(countStart({ dataDir: theirs.dataDir }), /had been committed/)
+    assert.deepEqual(readdirSync(snap), ['db'])
+    assert.ok(readFileSync(db).equals(before))
   },
 )
 

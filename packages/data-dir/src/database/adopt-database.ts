@@ -2,6 +2,9 @@ import { dirname } from 'node:path'
 import { type BackendImporter, BboltEditor, readConsistentIndex } from '@etcd-ts/backend'
 import type { Clock, Disk } from '@etcd-ts/platform'
 import { isOfEtcd } from '../is-of-etcd.ts'
+import { lockDatabase } from '../lock-member.ts'
+import { readLog } from '../log/stored-log.ts'
+import type { DataPaths } from '../paths.ts'
 import type { Reporter } from '../reporter.ts'
 
 const PROGRESS_EVERY_MS = 5000
@@ -18,13 +21,16 @@ export interface AdoptionPorts {
  * etcd's is kept as `db.etcd`. Until the conversion is complete, etcd's database keeps its name, so that etcd can continue
  * after an interrupted start.
  *
- * @param path path of the database, which may already be converted, or missing
- * @throws BackendError if the database is damaged. It then stays unchanged.
+ * @param paths the database may already be converted, or missing
+ * @throws BackendError if the database is damaged, as `readLog` if the log is. The directory then stays unchanged.
  */
-export async function adoptDatabase(path: string, ports: AdoptionPorts): Promise<void> {
+export async function adoptDatabase(paths: DataPaths, ports: AdoptionPorts): Promise<void> {
   const { disk } = ports
+  const path = paths.db
   const converted = convertedOf(path)
   if (isOfEtcd(disk, path)) {
+    // etcd starts on some logs that are rejected here, but not on a converted database.
+    readLog(disk, paths)
     await convert(path, converted, ports)
     disk.rename(path, originalOf(path))
   }
@@ -38,18 +44,28 @@ export async function adoptDatabase(path: string, ports: AdoptionPorts): Promise
  * Removes the empty database that etcd leaves if its first start fails before it has a log.
  *
  * @returns false if there is a database of etcd with data, which stays
+ * @throws DirectoryInUseError if etcd has created it since the directory was locked, for example during a discovery
  */
-export function removeUnusedDatabase(path: string, disk: Disk): boolean {
-  if (!isOfEtcd(disk, path)) return true
+export function removeUnusedDatabase(paths: DataPaths, disk: Disk): boolean {
+  const lock = lockDatabase(disk, paths)
+  if (lock === undefined) return true
+  try {
+    if (hasData(paths.db, disk)) return false
+    disk.unlink(paths.db)
+    return true
+  } finally {
+    lock.release()
+  }
+}
+
+function hasData(path: string, disk: Disk): boolean {
   const file = disk.open(path, 'read')
   try {
     const rows = new BboltEditor(file)
-    if (readConsistentIndex(rows).index > 0 || rows.lastKey('key') !== undefined) return false
+    return readConsistentIndex(rows).index > 0 || rows.lastKey('key') !== undefined
   } finally {
     file.close()
   }
-  disk.unlink(path)
-  return true
 }
 
 /** Removes the database that `adoptDatabase` has kept, where it was only a copy of a snapshot. */

@@ -136,10 +136,10 @@ async function openLocked(config: ServerConfig, ports: StoragePorts, lock: Membe
   const hasLog = Wal.exists(disk, paths.wal)
   // All checks of a new member come before the first file is created.
   const start = hasLog ? undefined : await decideStart(config, ports)
+  if (!hasLog && !removeUnusedDatabase(paths, disk)) throw missingLog(paths)
   const snapshots = new SnapshotStore(disk, paths.snap, clock)
   snapshots.removeTemporaries()
-  if (hasLog) await adoptDatabase(paths.db, ports)
-  else if (!removeUnusedDatabase(paths.db, disk)) throw missingLog(paths)
+  if (hasLog) await adoptDatabase(paths, ports)
   lock.releaseDatabase()
   const backend = openDatabase(config, ports, paths.db)
   const log = new MemoryStorage()
@@ -147,6 +147,7 @@ async function openLocked(config: ServerConfig, ports: StoragePorts, lock: Membe
     const { walFsyncSeconds } = ports.metrics.disk
     const walOptions: WalOptions = {
       lock: lock.log,
+      appliedIndex: readConsistentIndex(backend).index,
       onRepaired: (path, offset) =>
         logger.warn('repaired WAL; removed a write that was cut off', { path, offset }),
       syncs: { clock, observe: (durationMs) => walFsyncSeconds.observe(durationMs / 1000) },
