@@ -1,10 +1,11 @@
 /** The client over sockets. */
 import { USER_AGENT } from '@etcd-ts/api'
+import { dialerOf } from '@etcd-ts/platform/tls'
 import type { FailedAttempt } from './caller.ts'
 import { type Clock, defaultChance, defaultClock, TIMER_MS_MAX } from './clock.ts'
 import { refuseMisspelt } from './misspelt-option.ts'
 import type { BalancerOptions } from './sockets/balancer.ts'
-import { type TlsOptions, dialerOf } from './sockets/dial.ts'
+import type { TlsOptions } from './sockets/dial.ts'
 import { SocketTransport } from './sockets/socket-transport.ts'
 import type { Credentials } from './tokens.ts'
 import { TransportClient } from './transport-client.ts'

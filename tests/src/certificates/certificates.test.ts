@@ -32,6 +32,8 @@ import {
   type SetUp,
   chainSetUps,
   nameSetUps,
+  outOfOrderSetUp,
+  unsendableCaSetUps,
   validSetUp,
 } from './set-ups.ts'
 import { type Accepted, acceptedByClient, acceptedByServer } from './verdicts.ts'
@@ -244,8 +246,23 @@ void describe('certificates', { skip: skipWithout(etcd && etcdctl, 'etcd 3.7'), 
     assertSame(await acceptedBy(ourServer()), await acceptedBy(etcd!))
   })
 
+  void test('etcd accepts our client below CAs that cannot be sent, and with a host name that ends in a dot', async (t) => {
+    const setUps = unsendableCaSetUps()
+    const authorities = [own, ...setUps].map((setUp) => setUp.trusted).join('')
+    const flags = [`--trusted-ca-file=${write('unsendable.crt', authorities)}`]
+    for (const server of await Promise.all([started(t, etcd!, flags), started(t, ourServer(), flags)]))
+      for (const { name, cert: certificate, key } of setUps) {
+        const client = Client.create({
+          endpoints: [`https://127.0.0.1:${server.clientPort}`],
+          tls: { authorities, certificate, key, serverName: 'localhost.' },
+        })
+        freeAfter(t, () => client.close())
+        await assert.doesNotReject(client.kv.range({ key: Buffer.of(1) }, { timeoutMs: 60_000 }), name)
+      }
+  })
+
   void test('without --cacert, etcdctl trusts the files of SSL_CERT_FILE and SSL_CERT_DIR', async () => {
-    const some = [validSetUp(), validSetUp(), validSetUp()].map((setUp, index) => ({
+    const some = [outOfOrderSetUp(), validSetUp(), validSetUp()].map((setUp, index) => ({
       ...setUp,
       name: `${index}`,
     }))

@@ -1,5 +1,13 @@
 /** Writes certificates and revocation lists of any shape, also such as no tool would write. */
-import { type KeyObject, constants, createPublicKey, generateKeyPairSync, sign } from 'node:crypto'
+import {
+  type KeyObject,
+  constants,
+  createPrivateKey,
+  createPublicKey,
+  generateKeyPairSync,
+  generatePrimeSync,
+  sign,
+} from 'node:crypto'
 
 export function der(tag: number, ...parts: readonly (Buffer | string)[]): Buffer {
   const body = Buffer.concat(parts.map((part) => Buffer.from(part)))
@@ -37,12 +45,41 @@ const keys = new Map<string, KeyObject>()
 export function keyOf(kind: string, owner: string): KeyObject {
   const id = kind.startsWith('rsa') ? kind : `${kind} ${owner}`
   const make = (): { privateKey: KeyObject } => {
+    if (kind === 'rsa8400') return { privateKey: hugeRsaKey() }
     if (kind.startsWith('rsa')) return generateKeyPairSync('rsa', { modulusLength: Number(kind.slice(3)) })
     if (kind === 'ed25519') return generateKeyPairSync('ed25519')
     return kind === 'ed448' ? generateKeyPairSync('ed448') : generateKeyPairSync('ec', { namedCurve: kind })
   }
   if (!keys.has(id)) keys.set(id, make().privateKey)
   return keys.get(id)!
+}
+
+/** Two primes of this size would take minutes to find, so each factor is a product of 21 small ones. */
+function hugeRsaKey(): KeyObject {
+  const e = 65537n
+  const primes = Array.from({ length: 42 }, () =>
+    generatePrimeSync(200, { bigint: true, add: 2n * e, rem: 3n }),
+  )
+  const product = (factors: bigint[]): bigint => factors.reduce((a, b) => a * b)
+  const inverse = (a: bigint, m: bigint): bigint => (a === 1n ? 1n : m - (m * inverse(m % a, a) - 1n) / a)
+  const exponent = (factors: bigint[]): bigint => inverse(e, product(factors.map((prime) => prime - 1n)))
+  const [first, second] = [primes.slice(0, 21), primes.slice(21)]
+  const [p, q] = [product(first), product(second)]
+  const numbers = {
+    n: p * q,
+    e,
+    d: exponent(primes),
+    p,
+    q,
+    dp: exponent(first),
+    dq: exponent(second),
+    qi: inverse(q % p, p),
+  }
+  const encoded = Object.entries(numbers).map(([name, number]) => {
+    const hex = number.toString(16)
+    return [name, Buffer.from(hex.length % 2 === 0 ? hex : `0${hex}`, 'hex').toString('base64url')] as const
+  })
+  return createPrivateKey({ format: 'jwk', key: { kty: 'RSA', ...Object.fromEntries(encoded) } })
 }
 
 export interface Draft {

@@ -151,10 +151,18 @@ const three = [same, same, same]
 const four = [...three, same]
 const expired = traits['expired']!
 
+const outOfOrder: Recipe = ['intermediate CAs out of order', four, pick([0, 2, 1], [3])]
+
+/** A CA file may contain these CAs, but a handshake may not. */
+const unsendableCas: Recipe[] = [
+  ['a root CA with more than 8192 bits', [same, key('rsa8400')]],
+  ['a trusted intermediate CA with SHA-1', [same, traits['SHA-1']!, same], pick([0], [1])],
+]
+
 const chains: Recipe[] = [
   ['a leaf of a root CA', [same, same]],
   ['two intermediate CAs', four],
-  ['intermediate CAs out of order', four, pick([0, 2, 1], [3])],
+  outOfOrder,
   ['the root CA is sent before the intermediate CA', three, pick([0, 2, 1], [2])],
   ['the intermediate CA is missing', three, pick([0], [2])],
   ['the intermediate CA alone is trusted', three, pick([0], [1])],
@@ -270,6 +278,8 @@ const chains: Recipe[] = [
     [`permitted names and ${what}`, [names(LOOPBACK, name), permit(constraint)]],
     [`excluded names and ${what}`, [names(LOOPBACK, name), exclude(constraint)]],
   ]),
+  ...unsendableCas,
+  ['a root CA with more than 8192 bits is sent', [same, key('rsa8400')], pick([0, 1], [1])],
   ['the name of an intermediate CA is excluded', [same, names(dns('a.example')), exclude(dns('example'))]],
   ['a required policy', [policies('1.2.3'), all(policies('1.2.3'), requirePolicy(0)), same]],
   [
@@ -398,6 +408,14 @@ function build([name, changes, arrange = usual]: Recipe): SetUp {
 
 export function validSetUp(): SetUp {
   return build(['valid', [same, same]])
+}
+
+export function outOfOrderSetUp(): SetUp {
+  return build(outOfOrder)
+}
+
+export function unsendableCaSetUps(): SetUp[] {
+  return unsendableCas.map(build)
 }
 
 /** @param randomCount how many combinations are added to the fixed set-ups */

@@ -1,6 +1,6 @@
 /** Makes the sockets, plain or TLS. */
 import { connect as connectPlain, Socket } from 'node:net'
-import { TlsDialer } from '@etcd-ts/platform/tls'
+import { dialerOf } from '@etcd-ts/platform/tls'
 import type { Clock } from '../clock.ts'
 import type { Endpoint } from './endpoint.ts'
 
@@ -30,20 +30,6 @@ export interface DialOptions {
 /** Is `endpoint` reached over TLS? */
 export function isSecure(endpoint: Endpoint, tls: TlsOptions | undefined): boolean {
   return endpoint.tls ?? (tls !== undefined && tls.onlyOnRequest !== true)
-}
-
-/** Reading a bundle of CAs takes longer than a handshake, so it is done again only if the options have changed. */
-const dialers = new WeakMap<TlsOptions, { readonly values: readonly unknown[]; readonly dialer: TlsDialer }>()
-const DEFAULTS: TlsOptions = {}
-
-/** @throws Error if a certificate or key cannot be used */
-export function dialerOf(tls = DEFAULTS): TlsDialer {
-  const values = [tls.authorities, tls.certificate, tls.key, tls.serverName, tls.skipVerify]
-  const known = dialers.get(tls)
-  if (known?.values.every((value, index) => value === values[index])) return known.dialer
-  const dialer = new TlsDialer(tls)
-  dialers.set(tls, { values, dialer })
-  return dialer
 }
 
 /** A socket that is connecting to `endpoint`; it fails with an error when that takes too long. */

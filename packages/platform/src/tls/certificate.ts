@@ -101,6 +101,6 @@ export function isSelfIssued({ subject, issuer }: Certificate): boolean {
 /** @param bytes one's own certificate in DER @throws CertificateError if nobody accepts it, whichever CAs they trust */
 export function verifyUsable(bytes: Buffer): void {
   const certificate = parseCertificate(bytes)
-  const { fault } = certificate.publicKey
+  const fault = certificate.publicKey.fault ?? certificate.publicKey.sizeFault
   if (fault !== undefined) throw new CertificateError(fault, certificate)
 }

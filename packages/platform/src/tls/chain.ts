@@ -30,6 +30,9 @@ const CANDIDATES_MAX = 100
  */
 export function findChain([leaf, ...others]: Chain, rules: ChainRules): Chain | CertificateError {
   const { cas, nowMs } = rules
+  const oversized = [leaf, ...others].find(({ publicKey }) => publicKey.sizeFault !== undefined)
+  if (oversized !== undefined)
+    return new CertificateError(`x509: ${oversized.publicKey.sizeFault}`, oversized)
   let candidates = 0
   // A fault of a complete chain says more than a dead end does.
   let chainError: CertificateError | undefined

@@ -1,6 +1,12 @@
 import type { RequestOptions } from 'node:https'
 import { type Socket, isIP } from 'node:net'
-import { type SecureContext, type TLSSocket, connect, createSecureContext } from 'node:tls'
+import {
+  type SecureContext,
+  type SecureContextOptions,
+  type TLSSocket,
+  connect,
+  createSecureContext,
+} from 'node:tls'
 import { messageOf } from '../error-texts.ts'
 import { certificatesIn, chainOf, privateKeyIn } from '../tls-files.ts'
 import { verifyUsable } from './certificate.ts'
@@ -32,8 +38,10 @@ export type TlsTarget =
 /** Opens TLS connections. Every program of this project does so here. */
 export class TlsDialer {
   readonly #options: DialerOptions
-  readonly #context: SecureContext
-  readonly #cas: TrustedCas | undefined
+  readonly #contextOptions: SecureContextOptions
+  #context: SecureContext
+  /** Those of the system are loaded when a connection needs them. */
+  #cas: TrustedCas | undefined
 
   /** @throws Error that names the option, if a certificate or key cannot be used */
   constructor(options: DialerOptions = {}) {
@@ -41,12 +49,17 @@ export class TlsDialer {
     this.#options = options
     this.#cas = authorities ? named('authorities', () => TrustedCas.of(authorities)) : undefined
     if (!certificate !== !key) throw new Error('TLS: certificate and key must be given together')
-    this.#context = createSecureContext({
+    this.#contextOptions = {
       ...protocolOptions(options),
-      // OpenSSL completes the client's own chain from these. Without any, Node would load its whole list.
-      ca: this.#cas?.forOpenSsl() ?? [],
       ...(certificate && key && keyPair(Buffer.from(certificate), Buffer.from(key))),
-    })
+    }
+    this.#context = this.#newContext()
+  }
+
+  /** OpenSSL needs the CAs as well: `verifyHandshake` sees a chain that was sent out of order only if OpenSSL accepts it. */
+  #newContext(): SecureContext {
+    // Without `ca`, Node would load its own list.
+    return createSecureContext({ ...this.#contextOptions, ca: this.#cas?.forOpenSsl() ?? [] })
   }
 
   /**
@@ -58,12 +71,16 @@ export class TlsDialer {
   connect(target: TlsTarget, protocols?: string[]): TLSSocket {
     const { serverName, allowedNames, skipVerify } = this.#options
     const name = serverName || ('host' in target && target.host) || 'localhost'
+    if (this.#cas === undefined && skipVerify !== true) {
+      this.#cas = TrustedCas.of(undefined)
+      this.#context = this.#newContext()
+    }
     const socket = connect({
       ...target,
       secureContext: this.#context,
       ...(protocols && { ALPNProtocols: protocols }),
-      // A server name is never an IP address: RFC 6066 section 3.
-      ...(isIP(name) === 0 && { servername: name }),
+      // A server name is never an IP address, and has no trailing dot (RFC 6066 section 3): Go rejects that.
+      ...(isIP(name) === 0 && { servername: name.replace(/\.$/, '') }),
       // Replaced by the verification below.
       rejectUnauthorized: false,
       checkServerIdentity: () => undefined,
@@ -72,7 +89,7 @@ export class TlsDialer {
     // Node flushes waiting data after this event, so the verification must not wait for anything.
     return socket.once('secureConnect', () => {
       try {
-        const [leaf] = verifyHandshake(socket, { cas: this.#cas ?? TrustedCas.of(undefined), role: 'server' })
+        const [leaf] = verifyHandshake(socket, { cas: this.#cas!, role: 'server' })
         verifyHost(leaf, name)
         if (allowedNames !== undefined) verifyAllowedName(leaf, allowedNames)
       } catch (error) {
@@ -85,6 +102,29 @@ export class TlsDialer {
   requestOptions(target: TlsTarget): RequestOptions {
     return { defaultPort: 443, createConnection: () => this.connect(target) }
   }
+}
+
+type ClientOptions = Pick<DialerOptions, 'authorities' | 'certificate' | 'key' | 'serverName' | 'skipVerify'>
+
+const dialers = new WeakMap<
+  ClientOptions,
+  { readonly values: readonly unknown[]; readonly dialer: TlsDialer }
+>()
+const DEFAULTS: ClientOptions = {}
+
+/**
+ * The same dialer for one object of options, until they change: loading a bundle of CAs takes longer than a handshake.
+ *
+ * @throws Error if a certificate or key cannot be used
+ */
+export function dialerOf(options = DEFAULTS): TlsDialer {
+  const { authorities, certificate, key, serverName, skipVerify } = options
+  const values = [authorities, certificate, key, serverName, skipVerify]
+  const known = dialers.get(options)
+  if (known?.values.every((value, index) => value === values[index])) return known.dialer
+  const dialer = new TlsDialer({ authorities, certificate, key, serverName, skipVerify })
+  dialers.set(options, { values, dialer })
+  return dialer
 }
 
 function keyPair(certificateFile: Buffer, keyFile: Buffer): { cert: string; key: string } {

@@ -24,6 +24,8 @@ export class PublicKey {
   readonly bytes: Buffer
   /** Why the key is not accepted; undefined if it is. */
   readonly fault: string | undefined
+  /** Why it is not accepted in a handshake, although a CA file may contain it; undefined if it is. */
+  readonly sizeFault: string | undefined
   readonly #type: KeyType | undefined
   /** Made when it is first needed, because that takes longer than verifying a signature. */
   #key: KeyObject | undefined
@@ -33,7 +35,10 @@ export class PublicKey {
     const fields = new DerReader(bytes).enter()
     this.bytes = bytes
     this.#type = keyTypes[fields.read(Tag.Sequence).content.toString('hex')]
-    this.fault = keyFault(this.#type, fields.bits())
+    const key = fields.bits()
+    const rsa = this.#type === 'rsa' ? readRsaKey(key) : undefined
+    this.fault = rsa === undefined ? typeFault(this.#type, key) : rsaFault(rsa)
+    this.sizeFault = rsa !== undefined && rsa.bits > RSA_BITS_MAX ? wrongSize(rsa) : undefined
   }
 
   hasSigned(data: Buffer, { keyType, hash, saltLength }: SignatureAlgorithm, signature: Buffer): boolean {
@@ -48,15 +53,29 @@ export class PublicKey {
   }
 }
 
-function keyFault(type: KeyType | undefined, key: Buffer): string | undefined {
+function typeFault(type: KeyType | undefined, key: Buffer): string | undefined {
   if (type === undefined || (type === 'ec' && key[0] !== UNCOMPRESSED_POINT))
     return 'unsupported type of key: use RSA, Ed25519, or ECDSA with P-256, P-384 or P-521'
-  if (type !== 'rsa') return undefined
+  return undefined
+}
+
+interface RsaKey {
+  readonly bits: number
+  readonly isValid: boolean
+}
+
+function readRsaKey(key: Buffer): RsaKey {
   const numbers = new DerReader(key).enter()
   const [modulus, exponent] = [numbers.integer(), numbers.integer()]
-  const bits = modulus.toString(2).length
-  if (modulus < 0n || exponent < 3n || exponent >= 2n ** 31n) return 'invalid RSA key'
-  if (bits >= RSA_BITS_MIN && bits <= RSA_BITS_MAX) return undefined
+  return { bits: modulus.toString(2).length, isValid: modulus > 0n && exponent >= 3n && exponent < 2n ** 31n }
+}
+
+function rsaFault(key: RsaKey): string | undefined {
+  if (!key.isValid) return 'invalid RSA key'
+  return key.bits < RSA_BITS_MIN ? wrongSize(key) : undefined
+}
+
+function wrongSize({ bits }: RsaKey): string {
   return `the RSA key has ${bits} bits, not ${RSA_BITS_MIN} to ${RSA_BITS_MAX}`
 }
 

@@ -11,6 +11,8 @@ export class TrustedCas {
   /** What was left out, and why. It may explain an unknown CA. */
   readonly omissions: string[] = []
   readonly #bySubject = new Map<string, Certificate[]>()
+  /** In base64. A system has each of its CAs twice, in its bundle and in a file, and reading one takes time. */
+  readonly #known = new Set<string>()
 
   /**
    * @param file certificates in PEM or DER; undefined: those of the system, which are read once
@@ -56,17 +58,18 @@ export class TrustedCas {
     return this.#bySubject.get(issuer.id) ?? []
   }
 
-  has({ subject, bytes }: Certificate): boolean {
-    return this.#bySubject.get(subject.id)?.some((ca) => ca.bytes.equals(bytes)) ?? false
+  has({ bytes }: Pick<Certificate, 'bytes'>): boolean {
+    return this.#known.has(bytes.toString('base64'))
   }
 
   /**
-   * The certificates in PEM, for the option `ca` of `node:tls`. Where CAs have signed each other, one of them is left out:
-   * `getPeerCertificate` would follow their issuers for ever.
+   * The certificates in PEM, for the option `ca` of `node:tls`. OpenSSL appends them to one's own chain, so those that would
+   * fail a handshake are left out. So is one of several CAs that have signed each other: `getPeerCertificate` would follow their
+   * issuers for ever.
    */
   forOpenSsl(): string[] {
     const kept = new Set<Certificate>()
-    for (const ca of [...this.#bySubject.values()].flat()) {
+    for (const ca of [...this.#bySubject.values()].flat().filter(canBeSent)) {
       const issuers = (child: Certificate): Certificate[] =>
         this.issuersOf(child).filter((issuer) => issuer !== child && kept.has(issuer) && !isSelfSigned(child))
       kept.add(ca)
@@ -81,16 +84,22 @@ export class TrustedCas {
   #add(file: Buffer): string[] {
     const errors: string[] = []
     for (const bytes of derIn(file, 'certificate')) {
+      if (this.has({ bytes })) continue
       try {
         const ca = parseCertificate(bytes)
-        if (!this.has(ca))
-          this.#bySubject.set(ca.subject.id, [...(this.#bySubject.get(ca.subject.id) ?? []), ca])
+        this.#bySubject.set(ca.subject.id, [...(this.#bySubject.get(ca.subject.id) ?? []), ca])
+        this.#known.add(bytes.toString('base64'))
       } catch (error) {
         errors.push(messageOf(error))
       }
     }
     return errors
   }
+}
+
+function canBeSent(ca: Certificate): boolean {
+  const { fault, sizeFault } = ca.publicKey
+  return (fault ?? sizeFault) === undefined && (ca.signatureAlgorithm !== undefined || isSelfIssued(ca))
 }
 
 function isSelfSigned(ca: Certificate): boolean {

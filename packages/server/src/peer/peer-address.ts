@@ -1,6 +1,6 @@
 import { type Socket, connect as connectTcp } from 'node:net'
 import type { Clock } from '@etcd-ts/platform'
-import { TlsDialer } from '@etcd-ts/platform/tls'
+import { dialerOf } from '@etcd-ts/platform/tls'
 import { splitHostPort, unescapeZone } from '@etcd-ts/data-dir'
 import type { PeerTls } from './peer-tls.ts'
 
@@ -64,7 +64,7 @@ export function dialPeer(
     address.socketFile === undefined
       ? { host: address.host, port: address.port }
       : { path: address.socketFile }
-  const socket = address.secure ? (tls?.current ?? new TlsDialer()).connect(target) : connectTcp(target)
+  const socket = address.secure ? (tls?.current ?? dialerOf()).connect(target) : connectTcp(target)
   socket.setNoDelay(true)
   socket.setKeepAlive(true, KEEPALIVE_MS)
   const failAfter = (timeoutMs: number, fault: string, event: string): void => {

@@ -2,7 +2,7 @@ import { type IncomingMessage, get as getPlain } from 'node:http'
 import { get as getSecure } from 'node:https'
 import { text } from 'node:stream/consumers'
 import { type TlsOptions, isSecure, parseEndpoint } from '@etcd-ts/client'
-import { TlsDialer } from '@etcd-ts/platform/tls'
+import { dialerOf } from '@etcd-ts/platform/tls'
 import type { ProxyEndpoint } from './endpoints.ts'
 
 const TIMEOUT_MS = 5000
@@ -25,7 +25,7 @@ export async function pageOfMember(
         const request = isSecure(parseEndpoint(url), tls)
           ? getSecure(
               `https://${address}${path}`,
-              { signal, ...new TlsDialer(tls).requestOptions({ host: hostname, port }) },
+              { signal, ...dialerOf(tls).requestOptions({ host: hostname, port }) },
               resolve,
             )
           : getPlain(`http://${address}${path}`, { signal }, resolve)

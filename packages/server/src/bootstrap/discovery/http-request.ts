@@ -7,7 +7,7 @@ import {
 import { request as requestHttps } from 'node:https'
 import type { Socket } from 'node:net'
 import type { Clock } from '@etcd-ts/platform'
-import { TlsDialer } from '@etcd-ts/platform/tls'
+import { dialerOf } from '@etcd-ts/platform/tls'
 import { readBody } from '../../http/whole-body.ts'
 
 /** An HTTP request to a server that is not a member of the cluster. */
@@ -96,7 +96,7 @@ function exchangeOnce({ url, method, form, timeoutMs, proxy, clock }: Exchange):
         send(
           requestHttps(url, {
             method,
-            ...new TlsDialer().requestOptions({ host: hostOf(url).host, socket }),
+            ...dialerOf().requestOptions({ host: hostOf(url).host, socket }),
           }),
         )
       })
@@ -129,7 +129,7 @@ function openTunnel(proxy: URL, url: URL): ClientRequest {
 
 /** A connection for one request. */
 function connectionTo(url: URL): RequestOptions {
-  return url.protocol === 'https:' ? new TlsDialer().requestOptions(hostOf(url)) : { agent: false }
+  return url.protocol === 'https:' ? dialerOf().requestOptions(hostOf(url)) : { agent: false }
 }
 
 function hostOf(url: URL): { host: string; port: number } {
