@@ -1,5 +1,6 @@
 import { alertText } from '@etcd-ts/grpc'
 import { firstAttempt, systemTexts } from '@etcd-ts/platform/error-texts'
+import { CertificateError } from '@etcd-ts/platform/tls'
 import { onNameServer } from '../connection/name-server.ts'
 
 export interface TransportErrorOptions extends ErrorOptions {
@@ -32,6 +33,8 @@ interface SocketError extends Error {
 export function transportError(error: Error, ends: string | undefined): TransportError {
   if (error instanceof TransportError) return error
   const first: SocketError = firstAttempt(error)
+  // Scripts for the v2 API compare this text with Go's.
+  if (first instanceof CertificateError) return new TransportError(first.reason, { cause: error })
   const { code = '', syscall, address = '', port, hostname = '' } = first
   const text = systemTexts[code] ?? first.message
   const connection = { cause: error, isConnection: true }

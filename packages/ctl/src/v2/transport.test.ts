@@ -12,7 +12,6 @@ function testdata(name: string): Buffer {
 }
 
 const CERTIFICATE = testdata('server.crt')
-const WHICH = '(certificate CN=etcd-ts test server, issued by CN=etcd-ts test server)'
 const KEY = testdata('server.key')
 
 /** A member with TLS that tells whether it was shown a certificate. */
@@ -50,7 +49,7 @@ void test('a member that insists on a certificate says so by an alert', async (t
 void test('a certificate of an authority that is not known', async (t) => {
   const port = await startMember(t)
   await assert.rejects(ask(`https://127.0.0.1:${port}`, { authorities: testdata('stranger.crt') }), {
-    message: `x509: certificate signed by unknown authority ${WHICH}`,
+    message: 'x509: certificate signed by unknown authority',
     isConnection: false,
   })
 })
@@ -61,7 +60,7 @@ void test('a variable of Node does not make every certificate good', async (t) =
   process.env[name] = '0'
   t.after(() => delete process.env[name])
   await assert.rejects(ask(`https://127.0.0.1:${port}`, { authorities: testdata('stranger.crt') }), {
-    message: `x509: certificate signed by unknown authority ${WHICH}`,
+    message: 'x509: certificate signed by unknown authority',
   })
 })
 
@@ -69,7 +68,7 @@ void test('a certificate of another name', async (t) => {
   const port = await startMember(t)
   const options = { authorities: CERTIFICATE, serverName: 'etcd.example' }
   await assert.rejects(ask(`https://127.0.0.1:${port}`, options), {
-    message: `x509: certificate is valid for localhost, not etcd.example ${WHICH}`,
+    message: 'x509: certificate is valid for localhost, not etcd.example',
     isConnection: false,
   })
 })

@@ -36,15 +36,22 @@ export class CertificateError extends Error {
   readonly code = CERTIFICATE_REJECTED
   /** Of that certificate, like `O=etcd,CN=web`; undefined if there is none, or it cannot be read. */
   readonly subject: string | undefined
+  /** The message without the certificate's names. */
+  readonly reason: string
 
   constructor(cause: string, certificate?: Pick<Certificate, 'subject' | 'issuer'>) {
     const which =
       certificate &&
       ` (certificate ${nameText(certificate.subject)}, issued by ${nameText(certificate.issuer)})`
-    // The names come from the other side, and may be printed on a terminal.
-    super(`${cause}${which ?? ''}`.replace(/\p{Cc}/gu, '?'))
+    super(printable(`${cause}${which ?? ''}`))
+    this.reason = printable(cause)
     this.subject = certificate?.subject.text
   }
+}
+
+/** Names come from the other side, and may be printed on a terminal. */
+function printable(text: string): string {
+  return text.replace(/\p{Cc}/gu, '?')
 }
 
 function nameText({ text }: DistinguishedName): string {
