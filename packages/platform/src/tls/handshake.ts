@@ -24,8 +24,15 @@ export function verifyHandshake(socket: TLSSocket, rules: HandshakeRules): Chain
   const linked = linkedCertificates(socket)
   let sent: readonly Certificate[] | undefined
   let chain = search(linked)
-  if (chain instanceof CertificateError && socket.authorized)
-    chain = search((sent = sentCertificates(socket)))
+  if (chain instanceof CertificateError && socket.authorized && linked[0] !== undefined) {
+    const known = knownIssuersOf(linked[0])
+    if (known.issuers.length > 0) chain = search([linked[0], ...known.issuers])
+    if (chain instanceof CertificateError && performance.now() >= known.nextReadMs) {
+      known.nextReadMs = performance.now() + READ_INTERVAL_MS
+      chain = search((sent = sentCertificates(socket)))
+      known.issuers = sent.slice(1)
+    }
+  }
   if (chain instanceof CertificateError) throw chain
 
   // etcd compares serial numbers whoever has issued them, so a root CA counts only if it was sent.
@@ -40,6 +47,23 @@ export function verifyHandshake(socket: TLSSocket, rules: HandshakeRules): Chain
     )
   }
   return chain
+}
+
+/** What was last sent with a leaf. Each entry saves the memory that `sentCertificates` would leak in every further connection. */
+interface KnownIssuers {
+  issuers: readonly Certificate[]
+  /** When they may be read again if they give no valid chain, by `performance.now()`. */
+  nextReadMs: number
+}
+
+const READ_INTERVAL_MS = 60_000
+/** By the signed part of the leaf, which its owner cannot vary. */
+const knownIssuers = new Map<string, KnownIssuers>()
+
+function knownIssuersOf({ signed }: Certificate): KnownIssuers {
+  const id = signed.toString('base64')
+  if (!knownIssuers.has(id)) knownIssuers.set(id, { issuers: [], nextReadMs: 0 })
+  return knownIssuers.get(id)!
 }
 
 /** The leaf and the issuers that Node can link to it. It misses some if they were sent out of order, or if there is a choice. */
