@@ -45,13 +45,16 @@ export class CertificateError extends Error {
       ` (certificate ${nameText(certificate.subject)}, issued by ${nameText(certificate.issuer)})`
     super(printable(`${cause}${which ?? ''}`))
     this.reason = printable(cause)
-    this.subject = certificate?.subject.text
+    this.subject = certificate && printable(certificate.subject.text)
   }
 }
 
-/** Names come from the other side, and may be printed on a terminal. */
+const PRINTED_CHARS_MAX = 2000
+
+/** Names come from the other side, at any length, and may be logged or printed on a terminal. */
 function printable(text: string): string {
-  return text.replace(/\p{Cc}/gu, '?')
+  const shown = text.length > PRINTED_CHARS_MAX ? `${text.slice(0, PRINTED_CHARS_MAX)}...` : text
+  return shown.replace(/\p{Cc}/gu, '?')
 }
 
 function nameText({ text }: DistinguishedName): string {

@@ -70,6 +70,13 @@ for (const { where, processes } of [
     assert.equal(await ask(url, configWith({ ...split, trustedCaFile: ours.caFile })), '200 served')
   })
 
+void test('a rejection does not repeat very long names', async (context) => {
+  const authority = new Authority(context, 'ca')
+  const member = configWith(authority.issue('x'.repeat(10_000), ['127.0.0.1']))
+  const { url } = await serve(context, member)
+  assert.match(await ask(url, undefined), /^x509: .* \(certificate CN=x{1,2000}\.\.\.$/)
+})
+
 void test('a server certificate has to be made out to the host that was dialled, or to the given name', async (context) => {
   const authority = new Authority(context, 'ca')
   const member = configWith({ ...authority.issue('127.0.0.1', ['other.example']), trustedCaFile: '' })
