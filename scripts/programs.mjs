@@ -52,7 +52,7 @@ export async function bundlePrograms(root) {
   const programs = await Promise.all([
     bundleAddons(build, root),
     bundle(build, root, server),
-    bundle(build, root, commandLines, { plugins: [ownFiles, loadedWhenCalled, lightClock] }),
+    bundle(build, root, commandLines, { plugins: [ownFiles, loadedWhenUsed, lightClock] }),
   ])
   // People read this file in their debugger, and bundle it for other places than Node.
   const readable = { minifyWhitespace: false, sourcemap: false, banner: {}, define: {} }
@@ -126,19 +126,19 @@ const ownFiles = {
   },
 }
 
-/** Few calls need the TLS and the compression of the packages below, which take a while to load. */
-const loadedWhenCalled = {
-  name: 'loaded-when-called',
+/** Few calls need the TLS, cryptography and compression of the packages below, which take a while to load. */
+const loadedWhenUsed = {
+  name: 'loaded-when-used',
   setup({ onResolve, onLoad }) {
-    const namespace = 'when-called'
-    onResolve({ filter: /^node:(tls|zlib)$/ }, ({ path, importer }) =>
-      /packages.(client|grpc)/.test(importer) ? { path, namespace, sideEffects: false } : undefined,
+    const namespace = 'when-used'
+    onResolve({ filter: /^node:(tls|crypto|zlib)$/ }, ({ path, importer }) =>
+      /packages.(client|grpc|platform)/.test(importer) ? { path, namespace, sideEffects: false } : undefined,
     )
+    // In the bundle, each use of a name that is imported from CommonJS calls its getter.
     onLoad({ filter: /.*/, namespace }, async ({ path }) => {
-      const module = await import(path)
-      const functions = Object.keys(module.default).filter((name) => /^[a-z]/.test(name))
-      const call = (name) => `export const ${name} = (...args) => require('${path}').${name}(...args)\n`
-      return { contents: functions.map(call).join('') }
+      const names = Object.keys((await import(path)).default)
+      const getter = (name) => `get ${name}() { return (loaded ??= require('${path}')).${name} }`
+      return { contents: `let loaded\nmodule.exports = { ${names.map(getter).join()} }` }
     })
   },
 }
