@@ -27,7 +27,7 @@ export interface LeaderLeasesParts {
   readonly metrics: Counters
   readonly loop: Pick<
     RaftLoop,
-    'isLeader' | 'term' | 'leadsIn' | 'read' | 'isApplying' | 'appliedIndex' | 'committedEntries'
+    'isLeader' | 'term' | 'leadsIn' | 'read' | 'isApplying' | 'appliedIndex' | 'logEntries'
   >
   readonly leaseExpiry: Pick<LeaseExpiry, 'clearCheckpoint'>
 }

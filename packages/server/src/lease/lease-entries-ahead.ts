@@ -10,22 +10,22 @@ const TAGS_OF_KEYS: readonly (number | undefined)[] = [
   ProposalField.txn,
 ].map((field) => (field << 3) | 2)
 
-/** Knows which leases are ended or checkpointed by committed entries that are not applied yet. */
+/** Knows which leases are ended or checkpointed by entries of the leader's log that are not applied yet. */
 export class LeaseEntriesAhead {
-  readonly #loop: Pick<RaftLoop, 'appliedIndex' | 'committedEntries'>
+  readonly #loop: Pick<RaftLoop, 'appliedIndex' | 'logEntries'>
   readonly #leases = new Set<bigint>()
   /** What `#leases` covers: the entries behind `#from` up to `#to`. */
   #from = 0
   #to = 0
 
-  constructor(loop: Pick<RaftLoop, 'appliedIndex' | 'committedEntries'>) {
+  constructor(loop: Pick<RaftLoop, 'appliedIndex' | 'logEntries'>) {
     this.#loop = loop
   }
 
   /**
    * Whether an entry up to `index` changes the lease.
    *
-   * @param index a read index that this member has confirmed in the term that it leads. Another leader's may lie beyond its log.
+   * @param index within the log of this member, which leads. A read index of another leader may lie beyond it.
    */
   change(leaseId: bigint, index: number): boolean {
     const { appliedIndex } = this.#loop
@@ -35,7 +35,7 @@ export class LeaseEntriesAhead {
       this.#to = appliedIndex
     }
     if (index > this.#to) {
-      for (const { type, data } of this.#loop.committedEntries(this.#to + 1, index))
+      for (const { type, data } of this.#loop.logEntries(this.#to + 1, index))
         if (type === EntryType.EntryNormal && data !== undefined && data.length > 0) this.#note(data)
       this.#to = index
     }

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { ApiError, type ErrorReason } from '@etcd-ts/api'
+import { ApiError, type ErrorReason, etcdserverpb } from '@etcd-ts/api'
+import { EntryType } from '@etcd-ts/raft'
 import { silentLogger } from '../log/index.ts'
 import type { ProposedRequest, Proposer } from '../raft/proposer.ts'
 import { Tasks } from '../raft/tasks.ts'
@@ -34,6 +35,7 @@ class Leader extends LeaseWorld {
       })
     this.expiry = new LeaseExpiry({
       ...this.parts(),
+      loop: this,
       proposer: { decided: decided as Proposer['decided'] },
       logger: { ...silentLogger, warn: (text) => this.warnings.push(text) },
       tasks: new Tasks(this.clock, (error) => assert.fail(String(error))),
@@ -72,6 +74,41 @@ void test('the leader revokes leases whose time is over, at the next of its roun
   )
   await world.apply()
   assert.equal(world.metrics.server.leasesExpired, 1)
+})
+
+/** Appends a client's revocation to the log. */
+function appendRevoke(world: Leader, ID: bigint): void {
+  const data = etcdserverpb.InternalRaftRequest.encode({ header: { ID: 1n }, leaseRevoke: { ID } })
+  world.ahead.push({ type: EntryType.EntryNormal, term: 1, index: world.lastIndex + 1, data })
+}
+
+void test('an expiry does not end a new lease with the same id', async () => {
+  const world = new Leader(many(18, 10))
+  appendRevoke(world, 1n)
+  await world.clock.advance(10_000)
+  assert.equal(world.ids.length, 16)
+  assert.ok(!world.ids.includes(1n))
+  // The client's entries are applied, for that lease and for the one that waits behind the sixteen.
+  const replaced = [...Array(18).keys()].map((i) => BigInt(i + 1)).filter((id) => !world.ids.includes(id))
+  for (const id of replaced) {
+    world.lessor.revoke(id)
+    world.lessor.grant(id, 60n)
+  }
+  world.appliedIndex += world.ahead.splice(0).length
+  await world.apply()
+  await world.clock.advance(10_000)
+  assert.deepEqual(world.ids, [])
+})
+
+void test('rejected revocations postpone an expiry only until the first of them is applied', async () => {
+  const world = new Leader({ 1: 10 })
+  appendRevoke(world, 1n)
+  await world.clock.advance(12_000)
+  assert.deepEqual(world.ids, [])
+  world.appliedIndex += world.ahead.splice(0).length
+  appendRevoke(world, 1n)
+  await world.clock.advance(500)
+  assert.deepEqual(world.ids, [1n])
 })
 
 void test('sixteen leases are being revoked at a time, five hundred in a round', async () => {

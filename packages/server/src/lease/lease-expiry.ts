@@ -9,10 +9,11 @@ import type { LeaderDuty } from '../raft/driven-parts.ts'
 import type { Proposer } from '../raft/proposer.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import type { Tasks } from '../raft/tasks.ts'
+import { LeaseEntriesAhead } from './lease-entries-ahead.ts'
 
 export interface LeaseExpiryParts {
   readonly lessor: Lessor
-  readonly loop: Pick<RaftLoop, 'term' | 'leadsIn'>
+  readonly loop: Pick<RaftLoop, 'term' | 'leadsIn' | 'appliedIndex' | 'lastIndex' | 'logEntries'>
   readonly proposer: Pick<Proposer, 'decided'>
   readonly logger: Logger
   readonly metrics: Counters
@@ -46,9 +47,13 @@ const QUIET: readonly ErrorReason[] = ['leaseNotFound', 'leaderChanged', 'stoppe
  */
 export class LeaseExpiry implements LeaderDuty {
   readonly #parts: LeaseExpiryParts
+  readonly #entriesAhead: LeaseEntriesAhead
+  /** The end of the log when the revocation of a lease was first postponed. */
+  readonly #dueAt = new WeakMap<Lease, number>()
 
   constructor(parts: LeaseExpiryParts) {
     this.#parts = parts
+    this.#entriesAhead = new LeaseEntriesAhead(parts.loop)
   }
 
   /** Looks for leases whose time is up, twice a second until the member stops. */
@@ -90,9 +95,28 @@ export class LeaseExpiry implements LeaderDuty {
     await Promise.all(Array.from({ length: REVOKES_MAX }, revokeRest))
   }
 
+  /**
+   * Whether an entry that is not applied yet may end the lease. A client can grant the same id again behind that entry, and a
+   * revocation, which names only the id, would end the new lease. Only the entries before the first attempt count, or a stream of
+   * rejected revocations could keep a lease alive.
+   */
+  #mayHaveEnded(lease: Lease): boolean {
+    const { appliedIndex, lastIndex } = this.#parts.loop
+    const index = Math.min(this.#dueAt.get(lease) ?? lastIndex, lastIndex)
+    if (appliedIndex >= index || !this.#entriesAhead.change(lease.id, index)) return false
+    this.#dueAt.set(lease, index)
+    return true
+  }
+
   async #revoke(lease: Lease, term: number): Promise<void> {
-    const { lessor, proposer, metrics, logger } = this.#parts
+    const { lessor, loop, proposer, metrics, logger } = this.#parts
     const { id } = lease
+    // It has waited for other revocations, and may be gone by now.
+    if (!loop.leadsIn(term) || lessor.find(id) !== lease) return
+    if (this.#mayHaveEnded(lease)) {
+      lessor.retryExpired(lease)
+      return
+    }
     try {
       await proposer.decided(term, { leaseRevoke: { ID: id } }, EXPIRY)
       metrics.server.leasesExpired++

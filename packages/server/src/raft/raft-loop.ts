@@ -118,6 +118,10 @@ export class RaftLoop {
     return this.#node.raft.term
   }
 
+  get lastIndex(): number {
+    return this.#node.raft.log.lastIndex
+  }
+
   get committedIndex(): number {
     return this.#node.raft.log.committed
   }
@@ -136,8 +140,8 @@ export class RaftLoop {
     return this.#heldSnapshot !== undefined
   }
 
-  /** The committed entries of `[from, to]`, which may not be applied yet. */
-  committedEntries(from: number, to: number): Entry[] {
+  /** The entries of `[from, to]`, which the log must contain. They need not be applied or committed. */
+  logEntries(from: number, to: number): Entry[] {
     return this.#node.raft.log.slice(from, to + 1, NO_LIMIT)
   }
 

@@ -16,7 +16,7 @@ export class LeaseWorld {
   readonly reads: PendingRead[] = []
   isApplying = false
   appliedIndex = 5
-  /** Committed entries behind the applied index. */
+  /** Entries behind the applied index. */
   readonly ahead: Entry[] = []
   /** The member that leads: this one is 1. */
   leader = 1n
@@ -67,11 +67,15 @@ export class LeaseWorld {
     return this.leader === 1n
   }
 
+  get lastIndex(): number {
+    return this.appliedIndex + this.ahead.length
+  }
+
   leadsIn(term: number): boolean {
     return this.isLeader && this.term === term
   }
 
-  committedEntries(from: number, to: number): Entry[] {
+  logEntries(from: number, to: number): Entry[] {
     return this.ahead.slice(from - this.appliedIndex - 1, to - this.appliedIndex)
   }
 
