@@ -244,11 +244,18 @@ void test('a proxy is asked for the whole URL', async (context) => {
 
 void test('a proxy is asked for a tunnel to a service with TLS', async (context) => {
   const asked: string[] = []
+  let clientHello: Buffer | undefined
   const proxy = createServer()
   proxy.on('connect', (request, socket) => {
     asked.push(request.url ?? '')
-    const isFirst = asked.length === 1
-    socket.end(isFirst ? 'HTTP/1.1 403 Forbidden\r\n\r\n' : 'HTTP/1.1 200 OK\r\n\r\nnot TLS')
+    if (asked.length === 1) socket.end('HTTP/1.1 403 Forbidden\r\n\r\n')
+    else {
+      socket.write('HTTP/1.1 200 OK\r\n\r\n')
+      socket.once('data', (bytes: Buffer) => {
+        clientHello = bytes
+        socket.end()
+      })
+    }
   })
   proxy.listen(0, '127.0.0.1')
   await once(proxy, 'listening')
@@ -271,11 +278,8 @@ void test('a proxy is asked for a tunnel to a service with TLS', async (context)
   assert.deepEqual(asked, ['discovery.test:443', 'discovery.test:443'])
   const errors = logger.lines.flatMap(({ fields: { error } }) => (typeof error === 'string' ? [error] : []))
   assert.match(errors[0] ?? '', /answers CONNECT with status 403$/)
-  assert.match(
-    errors[1] ?? '',
-    /before secure TLS connection|wrong version number/,
-    'the request goes through the tunnel',
-  )
+  assert.ok(clientHello?.includes('discovery.test'), 'the handshake goes through the tunnel')
+  assert.match(errors[1] ?? '', /before secure TLS connection/)
   assert.equal(errors.length, 2)
 })
 
