@@ -297,7 +297,7 @@ void test('a gap in a write of etcd that commits its own entries was cut off, un
   assertRefused(diskWith(withGap()), framesOf(withGap()).at(-1)!.end, /says that index 3 had been committed/)
 })
 
-const MUTATIONS = count('ETCD_TS_SEEDS', { ci: 60, local: 25 }) * 10
+const MUTATIONS = count({ ci: 60, local: 25 }) * 10
 
 void test('a file changed at random is refused, or opens with nothing but what it held', () => {
   const random = new SeededRandom(15106)

@@ -260,7 +260,7 @@ class Member {
   }
 }
 
-const tried = seeds({ ci: 60, local: 25 }, 'ETCD_TS_SEEDS')
+const tried = seeds({ ci: 60, local: 25 })
 
 function optionsFor(random: Random): MemberOptions {
   return {

@@ -15,7 +15,7 @@ const PUTS = 50
 /** A busy machine may stop a leader for a second. All passwords, one after the other, take longer than this. */
 const ELECTION_MS = 5000
 /** Of each kind. */
-const clients = count('ETCD_TS_SIGN_INS', { ci: 1000, local: 200 })
+const clients = count({ ci: 1000, local: 200 })
 const skip = process.platform === 'linux' ? false : 'only Linux has a second address without being asked'
 
 void test(

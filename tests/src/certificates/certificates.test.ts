@@ -64,9 +64,7 @@ void describe('certificates', { skip: skipWithout(etcd && etcdctl, 'etcd 3.7'), 
     return join(directory, name)
   }
   const random = new SeededRandom(firstSeed)
-  const chains = chainSetUps(count('ETCD_TS_CERTIFICATES', { ci: 16, local: 10 }), (bound) =>
-    random.below(bound),
-  )
+  const chains = chainSetUps(count({ ci: 16, local: 10 }), (bound) => random.below(bound))
   const names = nameSetUps()
   const own = validSetUp()
   const trusted = [own, ...chains, ...names].map((setUp) => setUp.trusted).join('')

@@ -20,7 +20,7 @@ import { SOON_MS, others, startCluster } from '../common/cluster-faults.ts'
 import { runTool, runWell } from '../ctl/run-tool.ts'
 import { RunningCtl } from '../ctl/running-ctl.ts'
 
-const kills = count('ETCD_TS_BACKUP_KILLS', { ci: 2, local: 1 })
+const kills = count({ ci: 2, local: 1 })
 const RESTORED = 4
 const ctl = ourCtlCommand()
 const utl = ourUtlCommand()

@@ -13,8 +13,8 @@ import {
 import { SOON_MS, startCluster } from '../common/cluster-faults.ts'
 import { arbitraryMoment } from '../common/moments.ts'
 
-const kills = count('ETCD_TS_LEADER_KILLS', { ci: 3, local: 1 })
-const periodMs = count('ETCD_TS_KILL_PERIOD_MS', { ci: 2500, local: 2500 })
+const kills = count({ ci: 3, local: 1 })
+const periodMs = 2500
 const RESTART_AFTER_MS = 1000
 
 void test(`the leader is killed ${kills} times, and comes back each time`, { skip: skipLong }, async (t) => {

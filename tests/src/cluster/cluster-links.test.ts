@@ -6,7 +6,7 @@ import { CATCH_UP_MS, SOON_MS, others, startCluster, startPatientCluster } from 
 import { arbitraryMoment } from '../common/moments.ts'
 
 /** At least: until the follower has missed the leader. */
-const cutMs = count('ETCD_TS_LINK_CUT_MS', { ci: 1000, local: 1000 })
+const cutMs = count({ ci: 1000, local: 1000 })
 /** A busy machine may hold up a leader for a second. */
 const ELECTION_MS = 4000
 

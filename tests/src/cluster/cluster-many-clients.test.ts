@@ -18,8 +18,8 @@ import {
 import { SOON_MS, startPatientCluster } from '../common/cluster-faults.ts'
 import { arbitraryMoment } from '../common/moments.ts'
 
-const clients = count('ETCD_TS_CLIENTS', { ci: 200, local: 40 })
-const phaseMs = count('ETCD_TS_CLIENTS_MS', { ci: 2000, local: 500 })
+const clients = count({ ci: 200, local: 40 })
+const phaseMs = count({ ci: 2000, local: 500 })
 const KILLS = 2
 /** A busy machine may stop a leader for a second. The end of its process is noticed at once. */
 const ELECTION_MS = 5000

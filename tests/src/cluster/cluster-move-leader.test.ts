@@ -17,8 +17,8 @@ import {
 } from '@etcd-ts/testkit'
 import { SOON_MS, others, refusal, refusalOfLeader, startCluster } from '../common/cluster-faults.ts'
 
-const moves = count('ETCD_TS_MOVES', { ci: 8, local: 4 })
-const stoppedMoves = count('ETCD_TS_STOPPED_MOVES', { ci: 1, local: 1 })
+const moves = count({ ci: 8, local: 4 })
+const stoppedMoves = count({ ci: 1, local: 1 })
 const impossibleMoves = 5
 const GIVES_UP_MS = 5000
 const { MoveLeader } = etcdserverpb.MaintenanceService

@@ -17,8 +17,8 @@ import {
 import { SOON_MS, others, refusal, startCluster } from '../common/cluster-faults.ts'
 import { arbitraryMoment } from '../common/moments.ts'
 
-const partitions = count('ETCD_TS_PARTITIONS', { ci: 5, local: 1 })
-const lastsMs = count('ETCD_TS_PARTITION_MS', { ci: 1500, local: 1500 })
+const partitions = count({ ci: 5, local: 1 })
+const lastsMs = 1500
 
 /** Cuts links. @returns the members that certainly lack a majority, and those that have one */
 type Partition = (

@@ -5,7 +5,7 @@ import { etcdserverpb } from '@etcd-ts/api'
 import { Workload, checkCluster, count, firstSeed, registerSteps, skipLong } from '@etcd-ts/testkit'
 import { SOON_MS, faultFlags, refusalOfLeader, startCluster } from '../common/cluster-faults.ts'
 
-const removals = count('ETCD_TS_REMOVALS', { ci: 2, local: 1 })
+const removals = count({ ci: 2, local: 1 })
 const { MemberRemove } = etcdserverpb.ClusterService
 
 // The removed leader hands over and ends; the others elect a new one and go on.

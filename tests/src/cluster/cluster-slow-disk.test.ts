@@ -15,7 +15,7 @@ import {
 import { SOON_MS, isOurs, others, startCluster } from '../common/cluster-faults.ts'
 import { arbitraryMoment } from '../common/moments.ts'
 
-const slowMs = count('ETCD_TS_SLOW_DISK_MS', { ci: 3000, local: 1000 })
+const slowMs = count({ ci: 3000, local: 1000 })
 
 void test(
   'the disk of the leader is slow, and then stalls',

@@ -6,8 +6,8 @@ import { count, freeAfter, type Scope, ServerProcess } from '@etcd-ts/testkit'
 import type { Page } from 'playwright-core'
 import { openConsole, withoutBrowser } from './in-browser.ts'
 
-const keys = count('ETCD_TS_CONSOLE_KEYS', { ci: 200_000, local: 20_000 })
-const changes = count('ETCD_TS_CONSOLE_CHANGES', { ci: 5000, local: 2000 })
+const keys = count({ ci: 200_000, local: 20_000 })
+const changes = count({ ci: 5000, local: 2000 })
 
 const KEYS_PER_TXN = 1000
 const skip = withoutBrowser

@@ -6,7 +6,7 @@ import { SeededRandom, ServerProcess, type TxnOperation, count, firstSeed } from
 import { ModelSession } from './model-session.ts'
 import { arbitraryMoment } from '../common/moments.ts'
 
-const kills = count('ETCD_TS_COMPACTION_KILLS', { ci: 4, local: 2 })
+const kills = count({ ci: 4, local: 2 })
 const KEYS = 120
 
 /** A txn of many puts and nearly as many deletes, each of another key. */

@@ -17,7 +17,7 @@ import {
 } from '@etcd-ts/testkit'
 import { checkMany, clientOf, putMany, skipUnlessOurs } from './written-server.ts'
 
-const firstStartFaults = count('ETCD_TS_FIRST_START_FAULTS', { ci: 5, local: 2 })
+const firstStartFaults = count({ ci: 5, local: 2 })
 
 for (const { name, fault, cause } of [
   {

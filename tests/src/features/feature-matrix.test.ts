@@ -51,8 +51,8 @@ void test('every two values of different features meet in a case', () => {
   }
 })
 
-/** With 2, each case makes its calls by both gRPC and JSON. */
-const wiresPerCase = count('ETCD_TS_MATRIX_WIRES', { ci: 1, local: 1 })
+/** With `ETCD_TS_SCALE` above 1, each case makes its calls by both gRPC and JSON. */
+const wiresPerCase = count({ ci: 1, local: 1 })
 
 for (const [tokens, all] of Object.entries(inCi ? cases : { simple: cases.simple.slice(0, 3) })) {
   void test(`every call and route works in a cluster with ${tokens} tokens`, async (t) => {

@@ -3,12 +3,20 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
-import { type Scope, clockStepsEnvironment, count, firstSeed, freeAfter, skipLong } from '@etcd-ts/testkit'
+import {
+  type Scope,
+  clockStepsEnvironment,
+  count,
+  firstSeed,
+  freeAfter,
+  inCi,
+  skipLong,
+} from '@etcd-ts/testkit'
 import { isOurs, refusal, startCluster } from '../common/cluster-faults.ts'
 import { type GrantedLease, LeaseRun, describeReport } from './lease-run.ts'
 
-const leases = count('ETCD_TS_LEASES', { ci: 150, local: 60 })
-const ttlMax = count('ETCD_TS_LEASE_TTL', { ci: 5, local: 3 })
+const leases = count({ ci: 150, local: 60 })
+const ttlMax = inCi ? 5 : 3
 const CLOCK_STEP_MS = 1_000
 const HOUR_MS = 3_600_000
 const TTL_MIN = 2

@@ -7,8 +7,8 @@ import { SOON_MS, others, startCluster } from '../common/cluster-faults.ts'
 import { LATE_MS_MAX, LeaseRun, describeReport, eachAtATime } from './lease-run.ts'
 import { arbitraryMoment } from '../common/moments.ts'
 
-const leases = count('ETCD_TS_LEADER_LEASES', { ci: 1050, local: 300 })
-const moves = count('ETCD_TS_LEADER_LEASE_MOVES', { ci: 2, local: 1 })
+const leases = count({ ci: 1050, local: 300 })
+const moves = count({ ci: 2, local: 1 })
 const MOVE_PERIOD_MS = 500
 const TTL = 5
 /** One lease in this many has a key, which shows whether the lease was kept. */

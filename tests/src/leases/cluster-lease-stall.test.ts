@@ -2,12 +2,12 @@
 // member, neither during the stall nor after it.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { FaultInjector, count, eventually, firstSeed, skipLong } from '@etcd-ts/testkit'
+import { FaultInjector, eventually, firstSeed, skipLong } from '@etcd-ts/testkit'
 import { SOON_MS, isOurs, others, startCluster } from '../common/cluster-faults.ts'
 import { LeaseRun, describeReport } from './lease-run.ts'
 import { arbitraryMoment } from '../common/moments.ts'
 
-const stallMs = count('ETCD_TS_STALL_MS', { ci: 11_000, local: 11_000 })
+const stallMs = 11_000
 const KEPT = 100
 const LEFT = 20
 const KEPT_TTL = 10

@@ -34,8 +34,8 @@ import {
 import { SOON_MS, isOurs, startCluster } from '../common/cluster-faults.ts'
 import { arbitraryMoment } from '../common/moments.ts'
 
-const waits = count('ETCD_TS_LOCK_WAITS', { ci: 20, local: 8 })
-const pauses = count('ETCD_TS_LOCK_PAUSES', { ci: 4, local: 3 })
+const waits = count({ ci: 20, local: 8 })
+const pauses = count({ ci: 4, local: 3 })
 const GROUPS = 15
 const SHORT_TTL = 2
 /** Of clients that have to get into the queue first, which takes a while on a busy machine. */

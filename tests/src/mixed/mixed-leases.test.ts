@@ -6,7 +6,7 @@ import { SOON_MS } from '../common/cluster-faults.ts'
 import { type GrantedLease, LeaseRun, describeReport, eachAtATime } from '../leases/lease-run.ts'
 import { openFlags, ours, real, skipWithoutReal } from '../common/mixed-programs.ts'
 
-const leases = count('ETCD_TS_MIXED_LEASES', { ci: 60, local: 60 })
+const leases = count({ ci: 60, local: 60 })
 const KEYS = 4
 const NO_LEASE = 4711n
 const GONE_WITHIN_MS = 120_000

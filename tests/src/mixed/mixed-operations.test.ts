@@ -20,7 +20,7 @@ import {
 import { fitForRealEtcd } from '../common/differences.ts'
 import { assertEqualPairs, ours, quickFlags, real, skipWithoutReal } from '../common/mixed-programs.ts'
 
-const operations = count('ETCD_TS_MIXED_OPERATIONS', { ci: 2_500, local: 2_000 })
+const operations = count({ ci: 2_500, local: 2_000 })
 const CLIENTS = 48
 const HASHED_REVISIONS = 8
 /** gRPC codes with which a correct call may fail while leaders and members change. */

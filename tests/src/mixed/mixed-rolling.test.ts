@@ -4,7 +4,7 @@ import { test } from 'node:test'
 import { ClusterProcess, type ServerProgram, WriteLoad, count, firstSeed } from '@etcd-ts/testkit'
 import { ours, openFlags, real, skipWithoutReal } from '../common/mixed-programs.ts'
 
-const writesPerRound = count('ETCD_TS_ROLLING_WRITES', { ci: 300, local: 200 })
+const writesPerRound = count({ ci: 300, local: 200 })
 
 void test(
   'a cluster of real etcd is replaced by ours member by member, and back, under load: no acknowledged write is lost or repeated',

@@ -18,7 +18,7 @@ import { openFlags, ours, real, skipWithoutReal } from '../common/mixed-programs
 
 const { KVService, LeaseService, MaintenanceService } = etcdserverpb
 
-const writesPerRound = count('ETCD_TS_ROLLING_WRITES', { ci: 300, local: 200 })
+const writesPerRound = count({ ci: 300, local: 200 })
 
 function keptDatabaseOf(server: ServerProcess): string {
   return join(server.dataDir, 'member', 'snap', 'db.etcd')

@@ -29,7 +29,7 @@ import {
 } from '@etcd-ts/testkit'
 import { fitForRealEtcd } from '../common/differences.ts'
 
-const operations = count('ETCD_TS_DIFF_OPS', { ci: 1_600, local: 1_500 })
+const operations = count({ ci: 1_600, local: 1_500 })
 const tried = seeds({ ci: 4, local: 4 })
 const protocols = ['gRPC', 'JSON'] as const
 const RECEIVED_BYTES_MAX = 2_097_152

@@ -17,7 +17,7 @@ import {
 } from '@etcd-ts/testkit'
 import { mutateBytes, mutateJson, nestedTxn, randomMessage } from './fuzz-corpus.ts'
 
-const requests = count('ETCD_TS_FUZZ', { ci: 800, local: 400 })
+const requests = count({ ci: 800, local: 400 })
 const IN_FLIGHT = 32
 
 /** Calls that may wait for other clients or stream without end are cancelled after a moment. */

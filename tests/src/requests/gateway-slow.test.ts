@@ -9,7 +9,7 @@ import { faultFlags } from '../common/cluster-faults.ts'
 import { MEBIBYTE, memoryBytes } from '../common/process-memory.ts'
 
 const STALLED_OF_EACH_KIND = 10
-const WRITES = count('ETCD_TS_GATEWAY_WRITES', { ci: 2000, local: 1000 })
+const WRITES = count({ ci: 2000, local: 1000 })
 const IN_FLIGHT = 20
 const VALUE_BYTES = 10_000
 /** By how much the member's memory may grow; the writes alone take half of it. The clients' unread answers come to 270 kB for each write. */

@@ -11,7 +11,7 @@ import { ClusterTransport } from './lock-simulation-run.ts'
 
 const CONTENDERS = 4
 const DISTURBANCE_MS = 15_000
-const tried = seeds({ ci: 3, local: 1 }, 'ETCD_TS_LOCK_SEEDS')
+const tried = seeds({ ci: 3, local: 1 })
 
 /** @returns how often the lock was taken */
 async function survive(seed: number): Promise<number> {

@@ -7,7 +7,7 @@ import { test } from 'node:test'
 import { firstSeed, seeds, skipLong, trace, underSeed } from '@etcd-ts/testkit'
 import { LeaseSimulation } from './lease-simulation-run.ts'
 
-const tried = seeds({ ci: 2, local: 1 }, 'ETCD_TS_LEASE_SEEDS')
+const tried = seeds({ ci: 2, local: 1 })
 
 void test(`leases of ${tried.length} clusters in trouble end in time, whole and alike`, async (t) => {
   const total = { expired: 0, revoked: 0, calls: 0 }

@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { seeds, trace, underSeed } from '@etcd-ts/testkit'
 import { LockSimulation } from './lock-simulation-run.ts'
 
-const tried = seeds({ ci: 3, local: 1 }, 'ETCD_TS_LOCK_SEEDS')
+const tried = seeds({ ci: 3, local: 1 })
 
 void test(`a lock of ${tried.length} clusters in trouble has one holder at a time`, async (t) => {
   let changes = 0

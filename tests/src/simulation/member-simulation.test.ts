@@ -16,10 +16,10 @@ import {
 } from '@etcd-ts/testkit'
 import { Simulation, type SimulationOptions } from './member-simulation-run.ts'
 
-const tried = seeds({ ci: 14, local: 3 }, 'ETCD_TS_SEEDS')
-const pointCount = count('ETCD_TS_CRASH_POINTS', { ci: 14, local: 3 })
+const tried = seeds({ ci: 14, local: 3 })
+const pointCount = count({ ci: 14, local: 3 })
 /** The call to the outside at which the member crashes; 0: try many. */
-const chosenCall = count('ETCD_TS_CRASH_CALL', { ci: 0, local: 0 })
+const chosenCall = Number(process.env['ETCD_TS_CRASH_CALL'] ?? 0)
 
 void test(`${tried.length} members that crash three times lose no acknowledged write`, async () => {
   for (const seed of tried) {

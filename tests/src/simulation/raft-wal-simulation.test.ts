@@ -8,7 +8,7 @@ import { type Plant, Simulation, type SimulationResult } from '@etcd-ts/raft/sim
 import { SimClock, firstSeed, seeds, skipLong, trace, underSeed } from '@etcd-ts/testkit'
 import { type StorePlant, WalStore } from './raft-wal-store.ts'
 
-const tried = seeds({ ci: 40, local: 10 }, 'ETCD_TS_RAFT_SEEDS')
+const tried = seeds({ ci: 40, local: 10 })
 const SEEDS_TO_FIND_PLANT_MAX = 200
 const ROUNDS = 300
 

@@ -10,10 +10,10 @@ import { V2Client, type V2NodeJson } from './v2-client.ts'
 
 const VALUE_BYTES = 20_000
 const names = Array.from(
-  { length: count('ETCD_TS_V2_NAMES', { ci: 10_000, local: 2_000 }) },
+  { length: count({ ci: 10_000, local: 2_000 }) },
   (_, i) => `name-${String(i).padStart(5, '0')}`,
 )
-const guesses = count('ETCD_TS_V2_GUESSES', { ci: 80, local: 20 })
+const guesses = count({ ci: 80, local: 20 })
 
 function start(t: TestContext): Promise<ServerProcess> {
   return ServerProcess.start(t, { flags: ['--enable-v2', '--snapshot-count=5000'] })

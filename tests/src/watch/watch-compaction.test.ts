@@ -27,7 +27,7 @@ import { SOON_MS, startCluster } from '../common/cluster-faults.ts'
 import { arbitraryMoment } from '../common/moments.ts'
 import { Compactions, EVERYTHING, MIXED_KEYS, checkTold, recorderOf } from './watch-run.ts'
 
-const lastsMs = count('ETCD_TS_WATCH_COMPACTION_MS', { ci: 3000, local: 600 })
+const lastsMs = count({ ci: 3000, local: 600 })
 
 const KEYS = 100
 /** Small batches, so that compactions take several steps. */

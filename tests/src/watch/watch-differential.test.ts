@@ -35,8 +35,8 @@ import { fitForRealEtcd } from '../common/differences.ts'
 import { ours, real, skipWithoutReal } from '../common/mixed-programs.ts'
 import { RawWatchStream } from './raw-watch-stream.ts'
 
-const rounds = count('ETCD_TS_WATCH_DIFF_ROUNDS', { ci: 15, local: 10 })
-const tried = seeds({ ci: 2, local: 2 }, 'ETCD_TS_WATCH_DIFF_SEEDS')
+const rounds = count({ ci: 15, local: 10 })
+const tried = seeds({ ci: 2, local: 2 })
 const STREAMS = 3
 
 interface Side {

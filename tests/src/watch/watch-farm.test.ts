@@ -16,7 +16,7 @@ import { CATCH_UP_MS, SOON_MS, startPatientCluster } from '../common/cluster-fau
 import { arbitraryMoment } from '../common/moments.ts'
 import { Compactions, checkTold, randomAsk, recorderOf, watchEverything } from './watch-run.ts'
 
-const lastsMs = count('ETCD_TS_WATCH_FARM_MS', { ci: 4000, local: 1000 })
+const lastsMs = count({ ci: 4000, local: 1000 })
 /** A busy machine may hold up a leader for a second, and no call may fail. */
 const ELECTION_MS = 5000
 const WATCHERS = 8

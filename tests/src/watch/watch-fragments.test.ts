@@ -23,7 +23,7 @@ import { EVERYTHING } from './watch-run.ts'
 const REQUEST_BYTES_MAX = 1024 * 1024
 /** Responses above this size are split for watchers that ask for fragments. */
 const FRAGMENT_BYTES = REQUEST_BYTES_MAX + 512 * 1024
-const largePuts = count('ETCD_TS_WATCH_LARGE_PUTS', { ci: 40, local: 40 })
+const largePuts = count({ ci: 40, local: 40 })
 const LARGE_BYTES = 100_000
 const TXN_PUTS = 128
 const TXN_VALUE_BYTES = 8000

@@ -25,7 +25,7 @@ import {
   watchEverything,
 } from './watch-run.ts'
 
-const rounds = count('ETCD_TS_WATCH_ROUNDS', { ci: 2, local: 1 })
+const rounds = count({ ci: 2, local: 1 })
 const WRITERS = 50
 const STREAMS = 40
 const WATCHERS_PER_STREAM = 5

@@ -21,7 +21,7 @@ import { isOurs } from '../common/cluster-faults.ts'
 import { RawWatchStream } from './raw-watch-stream.ts'
 import { EVERYTHING, checkTold, recorderOf } from './watch-run.ts'
 
-const behind = count('ETCD_TS_WATCH_BEHIND', { ci: 5_000, local: 1_000 })
+const behind = count({ ci: 5_000, local: 1_000 })
 const WATCHERS = 20
 const PUTS_PER_TXN = 10
 const INTERVAL_MS = 200

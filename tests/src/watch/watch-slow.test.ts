@@ -31,8 +31,8 @@ import { RawWatchStream } from './raw-watch-stream.ts'
 import { UnreadConnection } from './unread-connection.ts'
 import { EVERYTHING, checkTold, recorderOf } from './watch-run.ts'
 
-const stallMs = count('ETCD_TS_WATCH_STALL_MS', { ci: 3000, local: 800 })
-const streams = count('ETCD_TS_WATCH_STREAMS', { ci: 10_000, local: 500 })
+const stallMs = count({ ci: 3000, local: 800 })
+const streams = count({ ci: 10_000, local: 500 })
 const STALLED = 20
 const UNREAD = 5
 const WATCHERS_OF_UNREAD = 20

@@ -506,7 +506,7 @@ async function carry(scope: Scope, from: TestStore): Promise<string> {
   return target
 }
 
-for (const seed of seeds({ ci: 2, local: 2 }, 'ETCD_TS_SEEDS')) {
+for (const seed of seeds({ ci: 2, local: 2 })) {
   void test(`watchers get what happened, seed ${seed}`, async (context) => {
     const rowsPerStep = seed % 2 === 0 ? 1 : 6
     const opened = await TestStore.open(context, { compactionBatchRows: 100, rowsPerStep })

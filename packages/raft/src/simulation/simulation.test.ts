@@ -1,26 +1,19 @@
 /**
- * Random histories of a group, checked at each step: see `simulate`. tests/README.md says how to try more of them, and
- * longer ones.
+ * Random histories of a group, checked at each step: see `simulate`. tests/README.md says how to try more of them.
  */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { count, firstSeed, seeds, trace, underSeed } from '@etcd-ts/testkit'
+import { firstSeed, seeds, trace, underSeed } from '@etcd-ts/testkit'
 import { plants } from './plants.ts'
 import { ROUNDS, type SimulationOptions, type SimulationResult, simulate } from './simulation.ts'
 
-const tried = seeds({ ci: 100, local: 30 }, 'RAFT_SEEDS')
-const triedReaders = seeds({ ci: 100, local: 30 }, 'RAFT_READ_SEEDS')
-const rounds = count('RAFT_ROUNDS', { ci: ROUNDS, local: ROUNDS })
+const tried = seeds({ ci: 100, local: 30 })
 const READ_ROUNDS = 200
 /** Each fault has to be found within so many seeds. */
 const SEEDS_TO_FIND_PLANT_MAX = 200
 
 const run = (options: SimulationOptions): Promise<SimulationResult> =>
-  underSeed(
-    options.seed,
-    () => simulate({ rounds, ...options, trace }),
-    rounds === ROUNDS ? {} : { RAFT_ROUNDS: rounds },
-  )
+  underSeed(options.seed, () => simulate({ rounds: ROUNDS, ...options, trace }))
 
 void test(`${tried.length} random histories from seed ${tried[0]} on keep raft's promises`, async (context) => {
   const total: Record<string, number> = {}
@@ -35,14 +28,14 @@ void test(`${tried.length} random histories from seed ${tried[0]} on keep raft's
   }
 })
 
-void test(`D-05: ${triedReaders.length} random histories of readers have no read that is too old`, async (context) => {
+void test(`D-05: ${tried.length} random histories of readers have no read that is too old`, async (context) => {
   let reads = 0
-  for (const seed of triedReaders) {
+  for (const seed of tried) {
     const result = await run({ seed, focus: 'reads', rounds: READ_ROUNDS })
     reads += result.reads
   }
   context.diagnostic(`${reads} reads`)
-  if (triedReaders.length >= 100) assert.ok(reads > triedReaders.length)
+  if (tried.length >= 100) assert.ok(reads > tried.length)
 })
 
 void test('the same seed gives the same history', async () => {

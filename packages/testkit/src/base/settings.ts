@@ -1,85 +1,68 @@
-/**
- * What the environment says about a run of the tests: how much each case does, and which seeds it tries.
- * tests/README.md lists the variables.
- */
+/** The environment variables that set the length and the seeds of a test run. tests/README.md documents them. */
 import { relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
 /** Whether every case runs at full length, and a missing program is a failure instead of a reason to skip. */
 export const inCi = process.env['CI'] === 'true'
 
-/** The option `skip` of a case that takes long for what it adds: it runs in CI. */
+/** The `skip` option of a slow case that only CI runs. */
 export const skipLong = inCi ? false : 'takes long; CI=true runs it'
 
-/** How much a case does: in CI, where the tests may take half an hour, and where somebody waits for the result. */
+/** The size of a case (operations, kills, seeds, milliseconds of load) with and without `CI=true`. */
 export interface Length {
   readonly ci: number
   readonly local: number
 }
 
-const byLength = ({ ci, local }: Length): number => (inCi ? ci : local)
+const scale = Number(process.env['ETCD_TS_SCALE'] || 1)
+if (!(scale > 0)) throw new Error('ETCD_TS_SCALE must be a positive number')
 
-/** How much a case does: the whole number in the environment variable `name`, else what `length` says. */
-export function count(name: string, length: Length): number {
-  const text = process.env[name]
-  return text ? wholeNumber(name, text) : byLength(length)
-}
+/** The size of a case in this run: `length` times `ETCD_TS_SCALE`, rounded up. */
+export const count = ({ ci, local }: Length): number => Math.ceil((inCi ? ci : local) * scale)
 
-function wholeNumber(name: string, text: string): number {
-  const value = Number(text)
-  if (!Number.isInteger(value) || value < 0) throw new Error(`${name}=${text} is not a whole number`)
-  return value
-}
+const chosenSeeds = process.env['ETCD_TS_SEED']?.split(',').map(Number) ?? []
+if (!chosenSeeds.every((seed) => Number.isInteger(seed) && seed >= 0))
+  throw new Error('ETCD_TS_SEED must be a comma-separated list of non-negative integers')
 
-/** Seeds from the environment. Each name but the first once chose those of a single file. */
-const chosenSeeds = [
-  'ETCD_TS_SEED',
-  'ETCD_TS_DIFF_SEEDS',
-  'ETCD_TS_V2_DIFF_SEEDS',
-  'ETCD_TS_V2_AUTH_SEEDS',
-  'RAFT_SEED',
-  'FUZZ_SEED',
-].flatMap((name) => process.env[name]?.split(',').map((text) => wholeNumber(name, text)) ?? [])
-
-/** Whether `ETCD_TS_SEED` chooses the seeds. */
+/** Whether `ETCD_TS_SEED` is set. */
 export const hasChosenSeed = chosenSeeds.length > 0
 
-/** The seed of a case that has only one: `ETCD_TS_SEED`, else 1. */
+/** The seed of a case that runs only one: `ETCD_TS_SEED`, or 1. */
 export const firstSeed = chosenSeeds[0] ?? 1
 
 /**
- * The seeds of a case that tries several: those in `ETCD_TS_SEED`, separated by commas, else as many as `length` says,
- * from 1 on.
- * @param countName an environment variable that asks for another number of seeds; `ETCD_TS_SEED` is then the first of them
+ * The seeds of a case that runs several: `count(length)` consecutive ones, starting at `firstSeed`. If `ETCD_TS_SEED` is set and
+ * `ETCD_TS_SCALE` is not, exactly the seeds that it lists.
  */
-export function seeds(length: Length, countName?: string): readonly number[] {
-  const countText = countName === undefined ? undefined : process.env[countName]
-  if (hasChosenSeed && !countText) return chosenSeeds
-  const total = countName === undefined ? byLength(length) : count(countName, length)
-  return Array.from({ length: total }, (_, i) => firstSeed + i)
+export function seeds(length: Length): readonly number[] {
+  if (hasChosenSeed && !process.env['ETCD_TS_SCALE']) return chosenSeeds
+  return Array.from({ length: count(length) }, (_, i) => firstSeed + i)
 }
 
-/** Prints what happens in a simulation if `ETCD_TS_TRACE=1` asks for it, else undefined. */
+/** Prints an event of a simulation. Undefined unless `ETCD_TS_TRACE=1`. */
 export const trace =
   process.env['ETCD_TS_TRACE'] === '1' ? (text: string) => void process.stdout.write(`${text}\n`) : undefined
 
 /**
- * Runs a case that a seed decides. An error then begins with the command that repeats the case.
- * @param variables what else that command has to set
+ * Runs a seeded case, and wraps its error in one that gives the command to replay it.
+ * @param variables further environment variables that the replay needs
  */
 export async function underSeed<T>(
   seed: number,
   run: () => T | Promise<T>,
   variables: Readonly<Record<string, number>> = {},
 ): Promise<T> {
-  // The program that runs may import several files.
+  // Several test files may share this process, so `argv` does not identify the caller.
   const place = new Error().stack?.match(/file:.*\.test\.js/)?.[0]
   try {
     return await run()
   } catch (cause) {
-    const settings = Object.entries({ ETCD_TS_SEED: seed, ...variables }).map(
-      ([name, value]) => `${name}=${value}`,
-    )
+    const settings = Object.entries({
+      ...(inCi && { CI: true }),
+      ...(scale !== 1 && { ETCD_TS_SCALE: scale }),
+      ETCD_TS_SEED: seed,
+      ...variables,
+    }).map(([name, value]) => `${name}=${value}`)
     const path = place === undefined ? (process.argv[1] ?? '') : fileURLToPath(place)
     const file = relative('', path).replace(/\bdist\b(.*)\.js$/, 'src$1.ts')
     throw new Error(`seed ${seed} fails; to repeat it: ${settings.join(' ')} npm test -- ${file}`, { cause })
