@@ -14,6 +14,7 @@ export {
   parseInteger,
 } from './go-numbers.ts'
 export { quote, unquotePrefix } from './go-quote.ts'
+export { hexId, parseHexId } from './hex-id.ts'
 export { shellWord } from './shell-word.ts'
 export { formatJson, JsonError, JsonNumber, JsonReader, parseJson, type JsonValue } from './json.ts'
 export { decodeProposal, type Proposal } from './proposal.ts'

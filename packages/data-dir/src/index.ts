@@ -38,11 +38,11 @@ export {
   withHost,
 } from './initial-cluster/urls.ts'
 export { checkDuplicates, verifyExisting, verifyNew } from './initial-cluster/verify-cluster.ts'
-export { type BackupStore, folderStore } from './kept-backups/backup-store.ts'
-export { BackupWriter } from './kept-backups/backup-writer.ts'
-export { Backups, type Position, type RestoreTarget } from './kept-backups/backups.ts'
-export type { PolledCompaction, PolledLease, PolledState } from './kept-backups/polled-rows.ts'
-export { type MemberHash, hashRestored, replayChanges } from './kept-backups/replay-changes.ts'
+export { type BackupStore, folderStore } from './continuous-backup/backup-store.ts'
+export { BackupWriter } from './continuous-backup/backup-writer.ts'
+export { Backups, type Position, type RestoreTarget } from './continuous-backup/backups.ts'
+export type { PolledCompaction, PolledLease, PolledState } from './continuous-backup/polled-rows.ts'
+export { type MemberHash, hashRestored, replayChanges } from './continuous-backup/replay-changes.ts'
 export {
   type MemberLock,
   checkStopped,
@@ -56,7 +56,7 @@ export { type StoredLog, openLog, readLog } from './log/stored-log.ts'
 export { type V2Content, findV2Content } from './log/v2-content.ts'
 export { Camps } from './members/camps.ts'
 export { confStateJson } from './members/conf-state.ts'
-export { addedMemberId, bootstrapMemberId, clusterIdOf, hexId, parseHexId } from './members/ids.ts'
+export { addedMemberId, bootstrapMemberId, clusterIdOf } from './members/ids.ts'
 export { type JsonFields, jsonFields } from './members/json-fields.ts'
 export {
   type Member,

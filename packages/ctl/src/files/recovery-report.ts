@@ -1,5 +1,5 @@
-import { shellWord } from '@etcd-ts/api'
-import { type Member, type RecoveryPlan, SKIPPED_REVISIONS, type Survey, hexId } from '@etcd-ts/data-dir'
+import { hexId, shellWord } from '@etcd-ts/api'
+import { type Member, type RecoveryPlan, SKIPPED_REVISIONS, type Survey } from '@etcd-ts/data-dir'
 import { type Format, display } from '../output/display.ts'
 import { fieldLine } from '../output/fields.ts'
 import { table } from '../output/table.ts'

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { bootstrapMemberId, clusterIdOf, hexId, parseHexId } from './ids.ts'
+import { hexId } from '@etcd-ts/api'
+import { bootstrapMemberId, clusterIdOf } from './ids.ts'
 
 for (const { urls, token, id } of [
   { urls: ['http://127.0.0.1:21110'], token: 'tk', id: '6e4ddde757677b80' },
@@ -25,16 +26,3 @@ void test('a cluster of the default member has the id that etcd gives it, in any
   assert.equal(hexId(clusterIdOf([0x8e9e05c52164694dn])), 'cdf818194e3a8c32')
   assert.equal(clusterIdOf([1n, 2n ** 63n]), clusterIdOf([2n ** 63n, 1n]))
 })
-
-for (const { text, id } of [
-  { text: '8e9e05c52164694d', id: 0x8e9e05c52164694dn },
-  { text: 'FF', id: 255n },
-  { text: `${'0'.repeat(20)}1`, id: 1n },
-  { text: '0', id: 0n },
-  { text: '1ffffffffffffffff', id: undefined },
-  { text: '', id: undefined },
-  { text: '0x1', id: undefined },
-]) {
-  void test(`"${text}" is ${id === undefined ? 'no id' : `the id ${id}`}`, () =>
-    assert.equal(parseHexId(text), id))
-}

@@ -35,14 +35,3 @@ export function clusterIdOf(memberIds: readonly bigint[]): bigint {
     })
   return sha1Id(bytes)
 }
-
-/** The form of an id in logs, file names, v2 paths and HTTP headers: lower-case hex without padding. */
-export function hexId(id: bigint): string {
-  return id.toString(16)
-}
-
-/** Reads an id as others write it, with upper-case digits or padding, too; undefined for anything but a number of 64 bits. */
-export function parseHexId(text: string): bigint | undefined {
-  const digits = text.replace(/^0+(?=.)/, '')
-  return /^[0-9a-f]{1,16}$/i.test(digits) ? BigInt(`0x${digits}`) : undefined
-}

@@ -1,7 +1,7 @@
-import { quote } from '@etcd-ts/api'
+import { hexId, quote } from '@etcd-ts/api'
 import { ConfigError } from '../initial-cluster/config-error.ts'
 import type { InitialCluster } from '../initial-cluster/initial-cluster.ts'
-import { bootstrapMemberId, hexId } from './ids.ts'
+import { bootstrapMemberId } from './ids.ts'
 import type { Member } from './member.ts'
 
 /**

@@ -1,13 +1,12 @@
-import { ApiError, type Codec, decodeProposal, etcdserverpb, raftpb } from '@etcd-ts/api'
+import { ApiError, type Codec, decodeProposal, etcdserverpb, hexId, raftpb } from '@etcd-ts/api'
 import type { Requester } from '@etcd-ts/auth'
 import type { Backend, ConsistentIndex } from '@etcd-ts/backend'
-import { hexId } from '@etcd-ts/data-dir'
 import type { Lease } from '@etcd-ts/lease'
 import type { DeleteRangeResult, PutResult, TxnResult } from '@etcd-ts/mvcc'
 import type { Steps } from '@etcd-ts/platform'
 import type { ConfState, Entry, RawNode, SnapshotMetadata } from '@etcd-ts/raft'
 import type { Access } from '../auth/access.ts'
-import { doubtState } from '../corruption/doubt.ts'
+import { markSuspect } from '../corruption/suspect.ts'
 import type { LeaseExpiry } from '../lease/lease-expiry.ts'
 import type { Logger } from '../log/index.ts'
 import type { Cluster } from '../membership/cluster.ts'
@@ -313,7 +312,7 @@ export class Applier implements EntryApplier {
       case etcdserverpb.AlarmAction.DEACTIVATE: {
         const alarm = alarms.deactivate(request.memberID, request.alarm)
         if (alarm === undefined) return []
-        if (alarm.memberID === memberId && alarm.alarm === CORRUPT) doubtState(backend)
+        if (alarm.memberID === memberId && alarm.alarm === CORRUPT) markSuspect(backend)
         logger.warn('alarm disarmed', {
           'alarm-member-id': hexId(request.memberID),
           alarm: alarmName(request.alarm),

@@ -1,10 +1,9 @@
-import { ApiError, formatJson, parseJson, raftpb } from '@etcd-ts/api'
+import { ApiError, formatJson, hexId, parseJson, raftpb } from '@etcd-ts/api'
 import type { Backend } from '@etcd-ts/backend'
 import {
   type Member,
   type MemberAttributes,
   confStateJson,
-  hexId,
   isPromotion,
   jsonFields,
   memberJson,

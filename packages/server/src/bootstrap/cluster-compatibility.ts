@@ -1,5 +1,5 @@
-import { COMPAT_CLUSTER_VERSION } from '@etcd-ts/api'
-import { type Member, hexId } from '@etcd-ts/data-dir'
+import { COMPAT_CLUSTER_VERSION, hexId } from '@etcd-ts/api'
+import { type Member } from '@etcd-ts/data-dir'
 import { messageOf } from '@etcd-ts/platform'
 import { MIN_CLUSTER_VERSION } from '../config/index.ts'
 import { type VersionQuestion, versionOf } from '../membership/peer-versions.ts'

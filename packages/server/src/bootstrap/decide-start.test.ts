@@ -1,4 +1,5 @@
-import { type Resolver, hexId } from '@etcd-ts/data-dir'
+import { hexId } from '@etcd-ts/api'
+import { type Resolver } from '@etcd-ts/data-dir'
 import assert from 'node:assert/strict'
 import type { RequestListener, ServerResponse } from 'node:http'
 import { type TestContext, test } from 'node:test'

@@ -1,3 +1,4 @@
+import { hexId } from '@etcd-ts/api'
 import {
   type Member,
   type ResolvePorts,
@@ -5,7 +6,6 @@ import {
   UrlComparer,
   checkDuplicates,
   clusterIdOf,
-  hexId,
   memberNamed,
   newMembers,
   systemResolver,

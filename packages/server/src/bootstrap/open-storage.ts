@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { raftpb } from '@etcd-ts/api'
+import { hexId, raftpb } from '@etcd-ts/api'
 import {
   type Backend,
   type BackendImporter,
@@ -15,7 +15,6 @@ import {
   createLog,
   dataPaths,
   forceNewCluster,
-  hexId,
   lockDataDirectory,
   openLog,
   removeAdopted,

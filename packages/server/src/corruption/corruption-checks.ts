@@ -1,6 +1,6 @@
-import { etcdserverpb } from '@etcd-ts/api'
+import { etcdserverpb, hexId } from '@etcd-ts/api'
 import type { Backend } from '@etcd-ts/backend'
-import { Camps, type Member, hexId, parseMember } from '@etcd-ts/data-dir'
+import { Camps, type Member, parseMember } from '@etcd-ts/data-dir'
 import type { HashKvResult, MvccStore } from '@etcd-ts/mvcc'
 import { type Clock, messageOf } from '@etcd-ts/platform'
 import type { ServerConfig } from '../config/index.ts'

@@ -1,5 +1,5 @@
-import { JsonNumber, type JsonValue, parseJson } from '@etcd-ts/api'
-import { type Member, hexId, jsonFields } from '@etcd-ts/data-dir'
+import { JsonNumber, type JsonValue, hexId, parseJson } from '@etcd-ts/api'
+import { type Member, jsonFields } from '@etcd-ts/data-dir'
 import { messageOf } from '@etcd-ts/platform'
 import type { Logger } from '../log/index.ts'
 import type { PeerHttp, PeerResponse } from '../membership/peer-http.ts'

@@ -1,4 +1,5 @@
-import { type Member, hexId } from '@etcd-ts/data-dir'
+import { hexId } from '@etcd-ts/api'
+import { type Member } from '@etcd-ts/data-dir'
 import type { PeerHttp } from '../membership/peer-http.ts'
 
 /** The path at which members ask each other to send their state to the member whose id follows. */

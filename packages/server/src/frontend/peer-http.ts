@@ -1,5 +1,5 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import { hexId, parseHexId } from '@etcd-ts/data-dir'
+import { hexId, parseHexId } from '@etcd-ts/api'
 import { messageOf } from '@etcd-ts/platform'
 import { peerRoutes, routeOf } from '../auth/access-table.ts'
 import { httpRequester } from '../auth/http-requester.ts'

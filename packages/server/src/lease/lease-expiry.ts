@@ -1,6 +1,5 @@
-import { ApiError, type ErrorReason, type etcdserverpb } from '@etcd-ts/api'
+import { ApiError, type ErrorReason, type etcdserverpb, hexId } from '@etcd-ts/api'
 import { ROOT, type Requester } from '@etcd-ts/auth'
-import { hexId } from '@etcd-ts/data-dir'
 import type { Lease, Lessor } from '@etcd-ts/lease'
 import type { LongWork } from '@etcd-ts/platform'
 import type { Logger } from '../log/index.ts'

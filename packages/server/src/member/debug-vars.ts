@@ -1,4 +1,4 @@
-import { hexId } from '@etcd-ts/data-dir'
+import { hexId } from '@etcd-ts/api'
 import { raftStateName } from '@etcd-ts/raft'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 

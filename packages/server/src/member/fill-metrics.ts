@@ -1,4 +1,4 @@
-import { hexId } from '@etcd-ts/data-dir'
+import { hexId } from '@etcd-ts/api'
 import { alarmName } from '../apply/alarms.ts'
 import { describeFeatures } from '../config/index.ts'
 import type { MemberParts } from './parts.ts'

@@ -112,7 +112,7 @@ export class Member {
     tasks.track(parts.versionMonitor.run(signal))
     tasks.track(parts.downgrades.run(signal))
     tasks.track(parts.corruptionChecks.run(signal))
-    tasks.track(parts.stateRenewal.run(signal))
+    tasks.track(parts.resync.run(signal))
     await publish(parts, signal)
     if (config.becomeVoter) tasks.track(becomeVoter(parts, signal))
     await versionGate.opened(signal)

@@ -37,7 +37,7 @@ import { OpenStreams } from '../rpc/open-streams.ts'
 import { answerSize } from '../rpc/response-writer.ts'
 import { ReceivedSnapshots } from '../snapshots/received-snapshots.ts'
 import { Snapshots } from '../snapshots/snapshots.ts'
-import { StateRenewal } from '../snapshots/state-renewal.ts'
+import { Resync } from '../snapshots/resync.ts'
 import { V2Expiry } from '../v2/v2-expiry.ts'
 import type { MemberPorts } from './member-ports.ts'
 
@@ -120,7 +120,7 @@ export function assembleParts(world: MemberPorts, restored: RestoredState) {
   const watches = new WatchHub({ ...member, onFailed: (error) => tasks.fail(error) })
   const state = { ...member, versionGate, alarms, applier, watches }
   const snapshots = new Snapshots(state)
-  const stateRenewal = new StateRenewal({ ...state, corruptionChecks, leaderTransfer })
+  const resync = new Resync({ ...state, corruptionChecks, leaderTransfer })
 
   const answerBudget = new AnswerBudget(config.maxUnreadAnswerBytes)
   const streams = new OpenStreams(clock, config.electionTimeoutMs, loop)
@@ -140,7 +140,7 @@ export function assembleParts(world: MemberPorts, restored: RestoredState) {
     applier,
     watches,
     snapshots,
-    stateRenewal,
+    resync,
     answerBudget,
     streams,
   }

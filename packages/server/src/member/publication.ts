@@ -1,4 +1,5 @@
-import { attributesJson, hexId } from '@etcd-ts/data-dir'
+import { hexId } from '@etcd-ts/api'
+import { attributesJson } from '@etcd-ts/data-dir'
 import type { Clock } from '@etcd-ts/platform'
 import type { ServerConfig } from '../config/index.ts'
 import type { Logger } from '../log/index.ts'

@@ -1,5 +1,4 @@
-import { ApiError } from '@etcd-ts/api'
-import { hexId } from '@etcd-ts/data-dir'
+import { ApiError, hexId } from '@etcd-ts/api'
 import { type Clock, messageOf } from '@etcd-ts/platform'
 import { MIN_CLUSTER_VERSION, type ServerConfig } from '../config/index.ts'
 import type { Proposer } from '../raft/proposer.ts'

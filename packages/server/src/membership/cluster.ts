@@ -1,8 +1,8 @@
+import { hexId } from '@etcd-ts/api'
 import {
   type Member,
   type MemberAttributes,
   attributesJson,
-  hexId,
   parseAttributes,
   parseRaftAttributes,
   raftAttributesJson,

@@ -1,5 +1,4 @@
-import { ApiError } from '@etcd-ts/api'
-import { hexId } from '@etcd-ts/data-dir'
+import { ApiError, hexId } from '@etcd-ts/api'
 import { type Clock, messageOf } from '@etcd-ts/platform'
 import type { Logger } from '../log/index.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'

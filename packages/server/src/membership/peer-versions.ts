@@ -1,5 +1,5 @@
-import { parseJson } from '@etcd-ts/api'
-import { type Member, hexId, jsonFields } from '@etcd-ts/data-dir'
+import { hexId, parseJson } from '@etcd-ts/api'
+import { type Member, jsonFields } from '@etcd-ts/data-dir'
 import { messageOf } from '@etcd-ts/platform'
 import type { Logger } from '../log/index.ts'
 import type { PeerHttp } from './peer-http.ts'

@@ -1,5 +1,5 @@
-import { ApiError, type ErrorReason } from '@etcd-ts/api'
-import { type Member, addedMemberId, hexId, memberJson, parseMembers, promotionJson } from '@etcd-ts/data-dir'
+import { ApiError, type ErrorReason, hexId } from '@etcd-ts/api'
+import { type Member, addedMemberId, memberJson, parseMembers, promotionJson } from '@etcd-ts/data-dir'
 import type { AuthStore } from '@etcd-ts/auth'
 import type { Clock } from '@etcd-ts/platform'
 import { type ConfChange, ConfChangeType } from '@etcd-ts/raft'

@@ -1,4 +1,4 @@
-import { hexId } from '@etcd-ts/data-dir'
+import { hexId } from '@etcd-ts/api'
 import type { Clock } from '@etcd-ts/platform'
 import type { Logger } from '../log/index.ts'
 import type { Tasks } from '../raft/tasks.ts'

@@ -1,5 +1,5 @@
-import { hexId } from '@etcd-ts/data-dir'
 import type { IncomingHttpHeaders } from 'node:http'
+import { hexId } from '@etcd-ts/api'
 
 /** Major and minor version: only these decide which members may talk to each other. */
 interface MinorVersion {

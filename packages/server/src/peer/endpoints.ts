@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import { ApiError, JsonNumber, parseJson } from '@etcd-ts/api'
-import { hexId, jsonFields, membersJson } from '@etcd-ts/data-dir'
+import { ApiError, JsonNumber, hexId, parseJson } from '@etcd-ts/api'
+import { jsonFields, membersJson } from '@etcd-ts/data-dir'
 import type { MvccStore } from '@etcd-ts/mvcc'
 import { HASH_KV_PATH } from '../corruption/peer-hashes.ts'
 import { STATE_PATH } from '../corruption/state-request.ts'

@@ -1,5 +1,5 @@
-import { hexId } from '@etcd-ts/data-dir'
 import type { IncomingMessage, ServerResponse } from 'node:http'
+import { hexId } from '@etcd-ts/api'
 import type { Clock } from '@etcd-ts/platform'
 import { type Message, MessageType, NONE, isLocalTarget } from '@etcd-ts/raft'
 import type { Logger } from '../log/index.ts'

@@ -1,6 +1,6 @@
-import { hexId, parseHexId } from '@etcd-ts/data-dir'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { posix } from 'node:path'
+import { hexId, parseHexId } from '@etcd-ts/api'
 import type { Message } from '@etcd-ts/raft'
 import { answerError, refusesMethod, targetOf } from '../http/answer.ts'
 import { headerOf, incompatibilityOf } from './compatibility.ts'

@@ -1,6 +1,6 @@
-import { hexId } from '@etcd-ts/data-dir'
 import type { ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
+import { hexId } from '@etcd-ts/api'
 import { type Message, MessageType } from '@etcd-ts/raft'
 import { AppendDecoder, AppendEncoder, messageSizeBound } from './append-stream.ts'
 import { Backoff } from './backoff.ts'

@@ -1,5 +1,5 @@
-import { hexId } from '@etcd-ts/data-dir'
 import type { IncomingMessage, ServerResponse } from 'node:http'
+import { hexId } from '@etcd-ts/api'
 import { type Message, MessageType } from '@etcd-ts/raft'
 import { answerError } from '../http/answer.ts'
 import { ChunkReader } from './chunk-reader.ts'

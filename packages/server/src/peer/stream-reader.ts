@@ -1,6 +1,6 @@
-import { hexId } from '@etcd-ts/data-dir'
 import { type ClientRequest, type IncomingMessage, request as httpRequest } from 'node:http'
 import type { Socket } from 'node:net'
+import { hexId } from '@etcd-ts/api'
 import type { Clock, Timer } from '@etcd-ts/platform'
 import type { Logger } from '../log/index.ts'
 import type { PeerMetrics } from '../metrics/index.ts'

@@ -1,7 +1,6 @@
-import { ApiError, COMPAT_VERSION, etcdserverpb } from '@etcd-ts/api'
+import { ApiError, COMPAT_VERSION, etcdserverpb, hexId } from '@etcd-ts/api'
 import type { AuthStore } from '@etcd-ts/auth'
 import type { Backend } from '@etcd-ts/backend'
-import { hexId } from '@etcd-ts/data-dir'
 import type { Method } from '@etcd-ts/grpc'
 import type { MvccStore } from '@etcd-ts/mvcc'
 import type { Clock } from '@etcd-ts/platform'

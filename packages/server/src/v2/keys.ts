@@ -1,5 +1,4 @@
-import type { etcdserverpb } from '@etcd-ts/api'
-import { hexId } from '@etcd-ts/data-dir'
+import { type etcdserverpb, hexId } from '@etcd-ts/api'
 import type { Steps } from '@etcd-ts/platform'
 import { V2Code, type V2Event, eventText } from '@etcd-ts/v2store'
 import type { HttpRequest, HttpResponse } from '../http/messages.ts'

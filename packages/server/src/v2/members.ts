@@ -1,5 +1,14 @@
-import { ApiError, JsonError, JsonNumber, type JsonValue, formatJson, parseJson } from '@etcd-ts/api'
-import { type Member, hexId, parseHexId } from '@etcd-ts/data-dir'
+import {
+  ApiError,
+  JsonError,
+  JsonNumber,
+  type JsonValue,
+  formatJson,
+  hexId,
+  parseHexId,
+  parseJson,
+} from '@etcd-ts/api'
+import { type Member } from '@etcd-ts/data-dir'
 import type { HttpRequest, HttpResponse } from '../http/messages.ts'
 import { ConfigError, parseUrl } from '../config/index.ts'
 import { answerError, refusesMethod } from '../http/answer.ts'

@@ -1,5 +1,4 @@
-import { formatDuration, formatJson, nanoseconds } from '@etcd-ts/api'
-import { hexId } from '@etcd-ts/data-dir'
+import { formatDuration, formatJson, hexId, nanoseconds } from '@etcd-ts/api'
 import type { Clock } from '@etcd-ts/platform'
 import { formatTime } from '@etcd-ts/v2store'
 import type { ServerConfig } from '../config/index.ts'

@@ -1,6 +1,5 @@
 import { posix } from 'node:path'
-import { quote } from '@etcd-ts/api'
-import { hexId } from '@etcd-ts/data-dir'
+import { hexId, quote } from '@etcd-ts/api'
 import { type Clock, messageOf } from '@etcd-ts/platform'
 import { ConfigError } from '../../config/index.ts'
 import type { Logger } from '../../log/index.ts'

@@ -1,5 +1,5 @@
-import { hexId } from '@etcd-ts/data-dir'
 import { posix } from 'node:path'
+import { hexId } from '@etcd-ts/api'
 import { type Clock, type Disk, messageOf } from '@etcd-ts/platform'
 import { ConfigError } from '../../config/index.ts'
 import type { Logger } from '../../log/index.ts'

@@ -1,5 +1,4 @@
-import { JsonError, formatJson } from '@etcd-ts/api'
-import { hexId } from '@etcd-ts/data-dir'
+import { JsonError, formatJson, hexId } from '@etcd-ts/api'
 import { V2Code, V2Error } from '@etcd-ts/v2store'
 import type { HttpRequest, HttpResponse } from '../../http/messages.ts'
 import { refusesMethod } from '../../http/answer.ts'

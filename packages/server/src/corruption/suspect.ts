@@ -3,14 +3,14 @@ import type { Backend } from '@etcd-ts/backend'
 
 const ROW = Buffer.from('stateInDoubt')
 
-export function doubtState(backend: Pick<Backend, 'put'>): void {
+export function markSuspect(backend: Pick<Backend, 'put'>): void {
   backend.put('meta', ROW, new Uint8Array(0))
 }
 
-export function isStateInDoubt(backend: Pick<Backend, 'get'>): boolean {
+export function isSuspect(backend: Pick<Backend, 'get'>): boolean {
   return backend.get('meta', ROW) !== undefined
 }
 
-export function trustState(backend: Pick<Backend, 'delete'>): void {
+export function clearSuspect(backend: Pick<Backend, 'delete'>): void {
   backend.delete('meta', ROW)
 }

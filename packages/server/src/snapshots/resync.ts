@@ -1,11 +1,11 @@
-import { etcdserverpb } from '@etcd-ts/api'
+import { etcdserverpb, hexId } from '@etcd-ts/api'
 import type { Backend } from '@etcd-ts/backend'
-import { type Member, hexId } from '@etcd-ts/data-dir'
+import { type Member } from '@etcd-ts/data-dir'
 import { type Clock, messageOf } from '@etcd-ts/platform'
 import type { MemoryStorage } from '@etcd-ts/raft'
 import type { Wal } from '@etcd-ts/wal'
 import type { CorruptionChecks } from '../corruption/corruption-checks.ts'
-import { doubtState, isStateInDoubt, trustState } from '../corruption/doubt.ts'
+import { clearSuspect, isSuspect, markSuspect } from '../corruption/suspect.ts'
 import { type StateRequestParts, requestState } from '../corruption/state-request.ts'
 import type { Logger } from '../log/index.ts'
 import type { Cluster } from '../membership/cluster.ts'
@@ -19,7 +19,7 @@ const { DEACTIVATE } = etcdserverpb.AlarmAction
 const { CORRUPT } = etcdserverpb.AlarmType
 const LOOK_EVERY_MS = 1000
 
-export interface StateRenewalParts extends StateParts, StateRequestParts {
+export interface ResyncParts extends StateParts, StateRequestParts {
   readonly cluster: Cluster
   readonly backend: Backend
   readonly wal: Wal
@@ -39,10 +39,10 @@ export interface StateRenewalParts extends StateParts, StateRequestParts {
  * Fetches this member's state anew after an operator has disarmed its CORRUPT alarm, if its data does differ from that of the
  * majority. The log stays, so that the member keeps its vote and its place in the cluster.
  */
-export class StateRenewal {
-  readonly #parts: StateRenewalParts
+export class Resync {
+  readonly #parts: ResyncParts
 
-  constructor(parts: StateRenewalParts) {
+  constructor(parts: ResyncParts) {
     this.#parts = parts
   }
 
@@ -50,7 +50,7 @@ export class StateRenewal {
   async run(signal: AbortSignal): Promise<void> {
     const { clock, backend, logger } = this.#parts
     while (await clock.sleep(LOOK_EVERY_MS, signal)) {
-      if (!isStateInDoubt(backend)) continue
+      if (!isSuspect(backend)) continue
       try {
         await this.#renew(signal)
       } catch (error) {
@@ -65,12 +65,12 @@ export class StateRenewal {
     const majority = await corruptionChecks.majority()
     const fields = { 'local-member-id': hexId(memberId) }
     if (majority === undefined) {
-      trustState(backend)
+      clearSuspect(backend)
       logger.error('no majority of the members has the same data, and nobody can tell whose is right', fields)
       return
     }
     if (majority.includes(memberId)) {
-      trustState(backend)
+      clearSuspect(backend)
       logger.info('the data of this member is that of the majority', fields)
       // A check that ran before may have found the old data once more.
       const alarm = alarms.list(CORRUPT).find(({ memberID }) => memberID === memberId)
@@ -85,10 +85,10 @@ export class StateRenewal {
     for (const other of others) {
       if (!(await this.#fetchFrom(other, signal))) continue
       logger.info('fetched the state anew', { ...fields, 'remote-member-id': hexId(other.id) })
-      doubtState(backend) // until it has been compared
+      markSuspect(backend) // until it has been compared
       return
     }
-    trustState(backend)
+    clearSuspect(backend)
     logger.error('only members of etcd have the right data: remove this member and add it again', fields)
   }
 
