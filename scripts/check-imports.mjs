@@ -131,6 +131,27 @@ function folderFaults(name, root, src, imports) {
     .map(({ file, target }) => `${file} imports ${relative(src, target)}, which imports from there in turn`)
 }
 
+/** One fault for each import that closes a cycle of files. Type-only imports count: they tie files together for a reader, too. */
+function cycleFaults(imports) {
+  const targets = new Map()
+  for (const [file, specifier] of imports) {
+    if (!specifier.startsWith('.')) continue
+    targets.set(file, (targets.get(file) ?? new Set()).add(join(dirname(file), specifier)))
+  }
+  const faults = []
+  const visited = new Set()
+  const visit = (file, path) => {
+    if (path.includes(file)) {
+      faults.push(`import cycle: ${[...path.slice(path.indexOf(file)), file].join(' -> ')}`)
+    } else if (!visited.has(file)) {
+      visited.add(file)
+      for (const target of targets.get(file) ?? []) visit(target, [...path, file])
+    }
+  }
+  for (const file of targets.keys()) visit(file, [])
+  return faults
+}
+
 const root = resolve(process.argv[2] ?? ownRoot)
 const faults = workspaceFolders(root).flatMap((folder) => {
   const name = basename(folder)
@@ -142,7 +163,11 @@ const faults = workspaceFolders(root).flatMap((folder) => {
       specifier,
     ]),
   )
-  return [...packageFaults(name, manifest, imports), ...folderFaults(name, root, src, imports)]
+  return [
+    ...packageFaults(name, manifest, imports),
+    ...folderFaults(name, root, src, imports),
+    ...(process.env.CYCLES ? cycleFaults(imports) : []),
+  ]
 })
 for (const fault of faults) process.stderr.write(`${fault}\n`)
 process.exit(faults.length > 0 ? 1 : 0)

@@ -10,16 +10,17 @@ import {
 import { describeConfig } from './describe-config.ts'
 import { unreachable } from './invariant.ts'
 import { type ConfState, NONE } from './messages.ts'
-import type { Raft } from './raft.ts'
-import { broadcastAppend, maybeCommit, maybeSendAppend } from './replication.ts'
+import type { RaftCore } from './raft-core.ts'
+import { broadcastAppend, maybeSendAppend } from './replication.ts'
+import { maybeCommit } from './responses.ts'
 import { confStateOf } from './tracker.ts'
 
 /** Applies a committed change. @throws ConfChangeError if the current configuration does not allow it */
-export function applyConfChange(raft: Raft, change: AnyConfChange): ConfState {
+export function applyConfChange(raft: RaftCore, change: AnyConfChange): ConfState {
   return switchConfig(raft, nextMembership(raft, toConfChangeV2(change)))
 }
 
-function nextMembership({ tracker, log }: Raft, change: ConfChangeV2): Membership {
+function nextMembership({ tracker, log }: RaftCore, change: ConfChangeV2): Membership {
   const kind = kindOfConfChange(change)
   switch (kind) {
     case 'leaveJoint':
@@ -34,7 +35,7 @@ function nextMembership({ tracker, log }: Raft, change: ConfChangeV2): Membershi
 }
 
 /** Puts `membership` in force and lets a leader act on it. */
-export function switchConfig(raft: Raft, { config, progress }: Membership): ConfState {
+export function switchConfig(raft: RaftCore, { config, progress }: Membership): ConfState {
   const { tracker } = raft
   tracker.replace(config, progress)
   raft.logger.info?.(`${raft.name} switched to configuration ${describeConfig(config)}`)

@@ -5,7 +5,7 @@ import { hex } from './logger.ts'
 import { messageTypeName } from './message-names.ts'
 import { type Message, MessageType, NONE, newMessage } from './messages.ts'
 import { votersOfBoth } from './quorum.ts'
-import type { Raft } from './raft.ts'
+import type { RaftCore } from './raft-core.ts'
 import type { Refusal } from './refusal.ts'
 import { broadcastAppend } from './replication.ts'
 import type { Candidate, PreCandidate } from './role.ts'
@@ -13,7 +13,7 @@ import type { Candidate, PreCandidate } from './role.ts'
 type VoteRequest = typeof MessageType.MsgVote | typeof MessageType.MsgPreVote
 
 /** Starts an election, or asks how one would end. `context` goes along with the requests. */
-export function campaign(raft: Raft, kind: 'preVote' | 'vote', context: Uint8Array | undefined): void {
+export function campaign(raft: RaftCore, kind: 'preVote' | 'vote', context: Uint8Array | undefined): void {
   const isPreVote = kind === 'preVote'
   if (isPreVote) raft.becomePreCandidate()
   else raft.becomeCandidate()
@@ -30,7 +30,7 @@ export function campaign(raft: Raft, kind: 'preVote' | 'vote', context: Uint8Arr
   }
 }
 
-function askForVote(raft: Raft, request: VoteRequest, id: bigint, context: Uint8Array | undefined): void {
+function askForVote(raft: RaftCore, request: VoteRequest, id: bigint, context: Uint8Array | undefined): void {
   raft.logger.info?.(
     `${raft.name} [${raft.describeLast()}] sent ${messageTypeName(request)} request to ${hex(id)} at term ${raft.term}`,
   )
@@ -43,7 +43,7 @@ function askForVote(raft: Raft, request: VoteRequest, id: bigint, context: Uint8
 }
 
 /** The term that a candidate asks for: with a pre-vote, the one that would come. */
-function termOf({ term }: Raft, request: VoteRequest): number {
+function termOf({ term }: RaftCore, request: VoteRequest): number {
   return request === MessageType.MsgPreVote ? term + 1 : term
 }
 
@@ -52,7 +52,7 @@ function responseOf(request: MessageType): MessageType {
 }
 
 /** Answers MsgVote and MsgPreVote, in whatever role. A learner votes as well: it may not know yet that it is a voter. */
-export function handleVoteRequest(raft: Raft, message: Message): void {
+export function handleVoteRequest(raft: RaftCore, message: Message): void {
   const { type, from, term, index, logTerm } = message
   const isPreVote = type === MessageType.MsgPreVote
   const isFree =
@@ -80,7 +80,7 @@ export function handleVoteRequest(raft: Raft, message: Message): void {
  * Whether this member should lead in place of the one that asks. All followers of a leader see its end at the same moment, and
  * would split the votes: so the one with the newest log goes first, and of two alike, the one with the higher id.
  */
-function goesBefore({ id, role, log }: Raft, message: Message): boolean {
+function goesBefore({ id, role, log }: RaftCore, message: Message): boolean {
   if (role.kind !== 'preCandidate' || !hasContext(message, leaderIsGone)) return false
   const { from, index, logTerm } = message
   const isAlike = index === log.lastIndex && logTerm === log.lastTerm
@@ -88,7 +88,7 @@ function goesBefore({ id, role, log }: Raft, message: Message): boolean {
 }
 
 export function stepCandidate(
-  raft: Raft,
+  raft: RaftCore,
   role: Candidate | PreCandidate,
   message: Message,
 ): Refusal | undefined {
@@ -125,7 +125,7 @@ export function stepCandidate(
   }
 }
 
-function countVote(raft: Raft, role: Candidate | PreCandidate, { type, from, reject }: Message): void {
+function countVote(raft: RaftCore, role: Candidate | PreCandidate, { type, from, reject }: Message): void {
   const name = messageTypeName(type)
   raft.logger.info?.(
     `${raft.name} received ${name}${reject ? ' rejection' : ''} from ${hex(from)} at term ${raft.term}`,
@@ -152,7 +152,10 @@ function countVote(raft: Raft, role: Candidate | PreCandidate, { type, from, rej
 }
 
 /** Votes of present voters; a member that a change removed meanwhile may have answered too. */
-function countVotes(raft: Raft, votes: ReadonlyMap<bigint, boolean>): [granted: number, rejected: number] {
+function countVotes(
+  raft: RaftCore,
+  votes: ReadonlyMap<bigint, boolean>,
+): [granted: number, rejected: number] {
   let granted = 0
   let rejected = 0
   for (const [id, progress] of raft.tracker.progress) {

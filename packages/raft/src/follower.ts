@@ -3,11 +3,11 @@ import { describeConfStateRecord } from './describe-record.ts'
 import { broken } from './invariant.ts'
 import { hex } from './logger.ts'
 import { type Message, MessageType, NONE, type Snapshot, newMessage } from './messages.ts'
-import type { Raft } from './raft.ts'
+import type { RaftCore } from './raft-core.ts'
 import type { Refusal } from './refusal.ts'
 import type { Follower } from './role.ts'
 
-export function stepFollower(raft: Raft, role: Follower, message: Message): Refusal | undefined {
+export function stepFollower(raft: RaftCore, role: Follower, message: Message): Refusal | undefined {
   switch (message.type) {
     case MessageType.MsgProp:
       if (role.lead === NONE) {
@@ -66,18 +66,18 @@ export function stepFollower(raft: Raft, role: Follower, message: Message): Refu
   }
 }
 
-function hearFrom(raft: Raft, role: Follower, leader: bigint): void {
+function hearFrom(raft: RaftCore, role: Follower, leader: bigint): void {
   raft.electionElapsed = 0
   role.lead = leader
 }
 
 /** Sends on what only a leader can do; the sender stays who it was, so that the answer finds it. */
-function forward(raft: Raft, lead: bigint, message: Message): void {
+function forward(raft: RaftCore, lead: bigint, message: Message): void {
   raft.send({ ...message, to: lead, term: 0 })
 }
 
 /** A driver that knows the leader to be gone can so vote for another without waiting for an election timeout. */
-function forgetLeader(raft: Raft, role: Follower): void {
+function forgetLeader(raft: RaftCore, role: Follower): void {
   if (raft.options.readOnlyOption === 'leaseBased') {
     // The leader counts on its followers to stay with it.
     raft.logger.error?.('ignoring MsgForgetLeader due to ReadOnlyLeaseBased')
@@ -88,7 +88,7 @@ function forgetLeader(raft: Raft, role: Follower): void {
   role.lead = NONE
 }
 
-function takeReadIndex(raft: Raft, { from, index, entries }: Message): void {
+function takeReadIndex(raft: RaftCore, { from, index, entries }: Message): void {
   const requestCtx = entries[0]?.data
   if (entries.length !== 1 || requestCtx === undefined) {
     raft.logger.error?.(
@@ -99,7 +99,7 @@ function takeReadIndex(raft: Raft, { from, index, entries }: Message): void {
   raft.readStates.push({ index, requestCtx })
 }
 
-export function handleAppend(raft: Raft, message: Message): void {
+export function handleAppend(raft: RaftCore, message: Message): void {
   const { log } = raft
   const { from, index, logTerm, entries, commit } = message
   if (!isWellFormed(message)) {
@@ -142,7 +142,7 @@ function isWellFormed({ index, logTerm, term, entries }: Message): boolean {
   return true
 }
 
-export function handleHeartbeat(raft: Raft, message: Message): void {
+export function handleHeartbeat(raft: RaftCore, message: Message): void {
   if (message.commit <= raft.log.lastIndex) raft.log.commitTo(message.commit)
   else {
     // The leader tells a member no more than it has acknowledged. What came since is sent again: see `Progress`.
@@ -155,7 +155,7 @@ export function handleHeartbeat(raft: Raft, message: Message): void {
   raft.send(response)
 }
 
-export function handleSnapshot(raft: Raft, { from, snapshot }: Message): void {
+export function handleSnapshot(raft: RaftCore, { from, snapshot }: Message): void {
   const { log, name } = raft
   const response = newMessage(MessageType.MsgAppResp, from)
   const isRestored = snapshot !== undefined && restore(raft, snapshot)
@@ -169,7 +169,7 @@ export function handleSnapshot(raft: Raft, { from, snapshot }: Message): void {
 }
 
 /** Replaces log and configuration by `snapshot`. @returns false if there is no need to, or it is not for this member */
-function restore(raft: Raft, snapshot: Snapshot): boolean {
+function restore(raft: RaftCore, snapshot: Snapshot): boolean {
   const { log, name, logger } = raft
   const { index, term, confState } = snapshot.metadata
   if (index <= log.committed) return false

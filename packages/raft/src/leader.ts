@@ -7,23 +7,21 @@ import { payloadsSize } from './entry-size.ts'
 import { hex } from './logger.ts'
 import { type Entry, EntryType, type Message, MessageType, NONE, newEntry, newMessage } from './messages.ts'
 import type { Progress } from './progress.ts'
-import type { Raft } from './raft.ts'
+import type { RaftCore } from './raft-core.ts'
 import { handleHeartbeatResponse, handleReadIndex } from './reads.ts'
 import type { Refusal } from './refusal.ts'
 import {
   abortTransfer,
   broadcastAppend,
   broadcastHeartbeat,
-  handleAppendResponse,
-  handleSnapshotStatus,
-  handleUnreachable,
   maybeSendAppend,
   sendTimeoutNow,
 } from './replication.ts'
+import { handleAppendResponse, handleSnapshotStatus, handleUnreachable } from './responses.ts'
 import type { Leader } from './role.ts'
 import { isJoint } from './tracker.ts'
 
-export function stepLeader(raft: Raft, role: Leader, message: Message): Refusal | undefined {
+export function stepLeader(raft: RaftCore, role: Leader, message: Message): Refusal | undefined {
   switch (message.type) {
     case MessageType.MsgProp:
       return propose(raft, role, message.entries)
@@ -60,7 +58,7 @@ export function stepLeader(raft: Raft, role: Leader, message: Message): Refusal 
   return undefined
 }
 
-export function tickLeader(raft: Raft, role: Leader): void {
+export function tickLeader(raft: RaftCore, role: Leader): void {
   role.heartbeatElapsed++
   const { electionTicks, heartbeatTicks, checkQuorum } = raft.options
   if (raft.electionElapsed >= electionTicks) {
@@ -74,7 +72,7 @@ export function tickLeader(raft: Raft, role: Leader): void {
   broadcastHeartbeat(raft, role.reads.newestContext)
 }
 
-function checkActiveQuorum(raft: Raft): void {
+function checkActiveQuorum(raft: RaftCore): void {
   if (!raft.tracker.isQuorumActive()) {
     raft.logger.warn?.(`${raft.name} stepped down to follower since quorum is not active`)
     raft.becomeFollower(raft.term, NONE)
@@ -83,7 +81,7 @@ function checkActiveQuorum(raft: Raft): void {
 }
 
 /** Takes `entries`, which become raft's own, into the log and sends them out. */
-export function propose(raft: Raft, role: Leader, entries: Entry[]): Refusal | undefined {
+export function propose(raft: RaftCore, role: Leader, entries: Entry[]): Refusal | undefined {
   if (entries.length === 0) return 'proposalDropped'
   // A leader that was removed would replicate what it could not be part of committing.
   if (!raft.tracker.progress.has(raft.id)) return 'proposalDropped'
@@ -108,7 +106,7 @@ export function propose(raft: Raft, role: Leader, entries: Entry[]): Refusal | u
  *
  * @returns false if it is none that could be read
  */
-function admitConfChange(raft: Raft, role: Leader, entries: Entry[], at: number): boolean {
+function admitConfChange(raft: RaftCore, role: Leader, entries: Entry[], at: number): boolean {
   const entry = entries[at]!
   let change: AnyConfChange | undefined
   try {
@@ -130,7 +128,7 @@ function admitConfChange(raft: Raft, role: Leader, entries: Entry[], at: number)
   return true
 }
 
-function confChangeFault(raft: Raft, role: Leader, change: AnyConfChange): string | undefined {
+function confChangeFault(raft: RaftCore, role: Leader, change: AnyConfChange): string | undefined {
   const { applied } = raft.log
   if (role.pendingConfIndex > applied) {
     return `possible unapplied conf change at index ${role.pendingConfIndex} (applied to ${applied})`
@@ -143,7 +141,7 @@ function confChangeFault(raft: Raft, role: Leader, change: AnyConfChange): strin
 }
 
 /** Gives `entries` term and index and appends them. @returns false if too much is uncommitted already */
-export function appendAsLeader(raft: Raft, role: Leader, entries: readonly Entry[]): boolean {
+export function appendAsLeader(raft: RaftCore, role: Leader, entries: readonly Entry[]): boolean {
   const size = payloadsSize(entries)
   // Whatever its size, something gets in when nothing is uncommitted; and what has no size always does.
   if (size > 0 && role.uncommittedSize > 0 && role.uncommittedSize + size > raft.options.maxUncommittedSize) {
@@ -171,7 +169,7 @@ export function releaseUncommitted(role: Leader, size: number): void {
   role.uncommittedSize = Math.max(role.uncommittedSize - size, 0)
 }
 
-export function proposeAutoLeave(raft: Raft, role: Leader): void {
+export function proposeAutoLeave(raft: RaftCore, role: Leader): void {
   const config = describeConfig(raft.tracker.config)
   const refusal = propose(raft, role, [newEntry(EntryType.EntryConfChangeV2, undefined)])
   if (refusal === undefined) {
@@ -183,7 +181,7 @@ export function proposeAutoLeave(raft: Raft, role: Leader): void {
   }
 }
 
-function startTransfer(raft: Raft, role: Leader, progress: Progress, transferee: bigint): void {
+function startTransfer(raft: RaftCore, role: Leader, progress: Progress, transferee: bigint): void {
   const { name, term, logger } = raft
   if (progress.isLearner) {
     logger.debug?.(`${name} is learner. Ignored transferring leadership`)

@@ -25,6 +25,7 @@ import {
 } from './messages.ts'
 import type { CompleteOptions } from './raft-options.ts'
 import { votersOfBoth } from './quorum.ts'
+import type { RaftCore } from './raft-core.ts'
 import { RaftLog } from './raft-log.ts'
 import type { ReadState } from './read-only.ts'
 import type { Refusal } from './refusal.ts'
@@ -35,7 +36,7 @@ import { Tracker } from './tracker.ts'
  * The state of one member, and its transitions. Functions in the modules of the roles handle the messages, and leave their
  * answers in `messages` and `messagesAfterAppend`.
  */
-export class Raft {
+export class Raft implements RaftCore {
   readonly options: CompleteOptions
   readonly id: bigint
   /** This member in log lines. */

@@ -1,11 +1,11 @@
 /** Handles linearizable reads on the leader, without an entry in the log (dissertation, section 6.4). */
 import { type Message, MessageType, NONE, newMessage } from './messages.ts'
 import type { Progress } from './progress.ts'
-import type { Raft } from './raft.ts'
-import { broadcastHeartbeat, hasCommittedInTerm, maybeSendAppend } from './replication.ts'
+import type { RaftCore } from './raft-core.ts'
+import { broadcastHeartbeat, maybeSendAppend } from './replication.ts'
 import type { Leader } from './role.ts'
 
-export function handleReadIndex(raft: Raft, role: Leader, request: Message): void {
+export function handleReadIndex(raft: RaftCore, role: Leader, request: Message): void {
   if (request.entries[0]?.data === undefined) {
     raft.logger.error?.(`${raft.name} ignored a MsgReadIndex without context`)
   } else if (hasCommittedInTerm(raft)) {
@@ -18,14 +18,19 @@ export function handleReadIndex(raft: Raft, role: Leader, request: Message): voi
 }
 
 /** After the first commit of the term: serves the reads that had to wait for it. */
-export function releaseEarlyReads(raft: Raft, role: Leader): void {
+export function releaseEarlyReads(raft: RaftCore, role: Leader): void {
   if (role.earlyReads.length === 0 || !hasCommittedInTerm(raft)) return
   const requests = role.earlyReads
   role.earlyReads = []
   for (const request of requests) confirm(raft, role, request)
 }
 
-function confirm(raft: Raft, role: Leader, request: Message): void {
+/** Whether this leader's commit index is up to date: it knows that of earlier terms once one of its own is committed. */
+function hasCommittedInTerm(raft: RaftCore): boolean {
+  return raft.log.term(raft.log.committed) === raft.term
+}
+
+function confirm(raft: RaftCore, role: Leader, request: Message): void {
   const { committed } = raft.log
   // If this is the only voter, nobody else can have been elected.
   if (raft.options.readOnlyOption === 'leaseBased' || raft.tracker.isOnlyVoter(raft.id)) {
@@ -36,7 +41,7 @@ function confirm(raft: Raft, role: Leader, request: Message): void {
 }
 
 export function handleHeartbeatResponse(
-  raft: Raft,
+  raft: RaftCore,
   role: Leader,
   progress: Progress,
   message: Message,
@@ -55,7 +60,7 @@ export function handleHeartbeatResponse(
 }
 
 /** Tells the reader, here or at the member that forwarded the request, which index it has to wait for. */
-function answer(raft: Raft, request: Message, index: number): void {
+function answer(raft: RaftCore, request: Message, index: number): void {
   const { from, entries } = request
   const requestCtx = entries[0]?.data
   if (requestCtx === undefined) return

@@ -46,6 +46,7 @@ class PartialMessage {
  * delivered without a copy. The size limit applies to the announced length, before anything is stored.
  */
 export abstract class MessageStream extends Stream implements WindowApplicant {
+  declare readonly connection: Connection
   /** `grpc-encoding` of the peer's messages; empty for none. */
   protected encoding = ''
   protected readonly messageBytesMax: number

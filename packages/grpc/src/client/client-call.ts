@@ -5,7 +5,7 @@ import type { Metadata } from '../call/service.ts'
 import { Code, type Status } from '../call/status.ts'
 import { ErrorCode } from '../http2/frames.ts'
 import type { HpackDecoder } from '../http2/hpack/decoder.ts'
-import type { ClientConnection } from './client-connection.ts'
+import type { CallStream, ClientConnection } from './client-connection.ts'
 import { foreignStatus, readResponseHead, resetStatus } from './response-head.ts'
 import type { CallOptions } from '../call/transport.ts'
 
@@ -24,7 +24,7 @@ const CANCELLED: Status = { code: Code.Cancelled, message: 'context canceled' }
 const DEADLINE_EXCEEDED: Status = { code: Code.DeadlineExceeded, message: 'context deadline exceeded' }
 
 /** One call on the client. It waits for a stream while the server allows no more of them. */
-export class ClientCall extends MessageStream implements Deadlined {
+export class ClientCall extends MessageStream implements CallStream {
   declare readonly connection: ClientConnection
   readonly path: string
   readonly options: CallOptions

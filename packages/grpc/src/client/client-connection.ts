@@ -1,9 +1,10 @@
 import type { Socket } from 'node:net'
 import type { TLSSocket } from 'node:tls'
-import type { DeadlineWheel } from '../call/deadline-wheel.ts'
+import type { Deadlined, DeadlineWheel } from '../call/deadline-wheel.ts'
 import { encodeTimeout } from '../call/grpc-timeout.ts'
 import type { Metadata } from '../call/service.ts'
 import { Code, type Status } from '../call/status.ts'
+import type { CallOptions } from '../call/transport.ts'
 import { Fifo } from '../http2/fifo.ts'
 import { FramedConnection } from '../http2/framed-connection.ts'
 import { ErrorCode, errorCodeName, Setting, STREAM_ID_MAX } from '../http2/frames.ts'
@@ -13,7 +14,7 @@ import { FIELD_OVERHEAD_BYTES } from '../http2/hpack/header-field.ts'
 import { isTls } from '../http2/is-tls.ts'
 import type { Limits } from '../http2/limits.ts'
 import type { KeepaliveProbe } from '../http2/liveness.ts'
-import type { ClientCall } from './client-call.ts'
+import type { Stream } from '../http2/stream.ts'
 import { dialErrorMessage, handshakeFailed, lostMessage } from './dial-error.ts'
 
 /** The settings and the events that all connections of a client share. */
@@ -33,6 +34,16 @@ export interface ClientSettings {
   forget(connection: ClientConnection): void
 }
 
+/** A call, as its connection drives it. */
+export interface CallStream extends Stream, Deadlined {
+  readonly path: string
+  readonly options: CallOptions
+  readonly ended: boolean
+  onOpened(): void
+  onHeaderBlock(decoder: HpackDecoder, endStream: boolean): void
+  refused(status: Status): void
+}
+
 /** Metadata whose values must not enter compression tables. */
 const secretNames: ReadonlySet<string> = new Set(['authorization', 'token'])
 
@@ -48,7 +59,7 @@ interface KnownBlock {
 const KNOWN_BLOCKS_MAX = 256
 
 /** The client's end of a connection. */
-export class ClientConnection extends FramedConnection<ClientCall> {
+export class ClientConnection extends FramedConnection<CallStream> {
   readonly settings: ClientSettings
   /** The status for calls that the loss of the connection ends. */
   lostStatus: Status = { code: Code.Unavailable, message: 'error reading from server: EOF' }
@@ -57,7 +68,7 @@ export class ClientConnection extends FramedConnection<ClientCall> {
   readonly #decoder: HpackDecoder
   readonly #encoder = new HpackEncoder()
   readonly #known = new Map<string, KnownBlock>()
-  readonly #waiting = new Fifo<ClientCall>()
+  readonly #waiting = new Fifo<CallStream>()
   #nextId = 1
   #usable = true
   #scratch = Buffer.alloc(1024)
@@ -91,13 +102,13 @@ export class ClientConnection extends FramedConnection<ClientCall> {
 
   // ---- opening calls
 
-  open(call: ClientCall): void {
+  open(call: CallStream): void {
     if (call.deadlineAtMs !== Infinity) this.settings.deadlines.add(call)
     if (this.streams.size < this.peerStreamsMax) this.#start(call)
     else this.#waiting.push(call)
   }
 
-  #start(call: ClientCall): void {
+  #start(call: CallStream): void {
     if (this.#nextId > STREAM_ID_MAX - 2) this.#becomeUnusable()
     const id = this.#nextId
     this.#nextId += 2
@@ -117,7 +128,7 @@ export class ClientConnection extends FramedConnection<ClientCall> {
   }
 
   /** Writes a request's header block into the scratch buffer; returns its length, or -1 if the server forbids it. */
-  #writeRequestHead(call: ClientCall): number {
+  #writeRequestHead(call: CallStream): number {
     const { metadata } = call.options
     const extra = this.#metadataBytes(metadata)
     if (FIXED_FIELDS_BYTES + extra > this.peerHeaderListMax) return -1
@@ -173,7 +184,7 @@ export class ClientConnection extends FramedConnection<ClientCall> {
   }
 
   /** Ends the stream of a call, or its wait for a stream. */
-  abandon(call: ClientCall): void {
+  abandon(call: CallStream): void {
     if (call.id !== 0) this.cancelStream(call, ErrorCode.Cancel)
     else this.sender.forget(call)
   }

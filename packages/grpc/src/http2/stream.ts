@@ -1,5 +1,11 @@
 /** One stream of a connection. */
-import type { Connection } from './connection.ts'
+import type { Limits } from './limits.ts'
+
+/** The flow control that every stream needs from its connection. */
+export interface StreamOwner {
+  readonly limits: Limits
+  grantWindow(stream: Stream, bytes: number): void
+}
 
 /** The DATA of a stream that waits for a window or for the socket. */
 export class PendingOutput {
@@ -24,7 +30,7 @@ export class PendingOutput {
 export abstract class Stream {
   /** 0 until a client's stream is opened. */
   id: number
-  readonly connection: Connection
+  readonly connection: StreamOwner
   /** What we may send. */
   sendWindow: number
   /** What the peer may send. */
@@ -45,7 +51,7 @@ export abstract class Stream {
   /** In a server: the size of its request's header list. */
   headerBytes = 0
 
-  constructor(connection: Connection, id: number, sendWindow: number, receiveWindow: number) {
+  constructor(connection: StreamOwner, id: number, sendWindow: number, receiveWindow: number) {
     this.connection = connection
     this.id = id
     this.sendWindow = sendWindow

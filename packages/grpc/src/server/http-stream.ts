@@ -1,8 +1,13 @@
 import type { Socket } from 'node:net'
+import type { Connection } from '../http2/connection.ts'
 import { ErrorCode } from '../http2/frames.ts'
 import { Stream } from '../http2/stream.ts'
 import { type Pair, plainBlock } from './response-blocks.ts'
-import type { ServerConnection } from './server-connection.ts'
+
+/** The connection of an `HttpStream`. */
+interface HttpConnection extends Connection {
+  endAnswered(stream: Stream): void
+}
 
 /** The head of a request that is not gRPC's. */
 export interface HttpHead {
@@ -15,7 +20,7 @@ export interface HttpHead {
 
 /** A request that is not gRPC's, and its response: a body in each direction. */
 export class HttpStream extends Stream {
-  declare readonly connection: ServerConnection
+  declare readonly connection: HttpConnection
   readonly head: HttpHead
   /** A part of the request's body. Ask for the next one with `readMore`. */
   onBody: ((bytes: Buffer) => void) | undefined
@@ -27,7 +32,7 @@ export class HttpStream extends Stream {
   /** Bytes that the owner has got since it last asked for more. */
   #unread = 0
 
-  constructor(connection: ServerConnection, id: number, head: HttpHead) {
+  constructor(connection: HttpConnection, id: number, head: HttpHead) {
     super(connection, id, connection.sender.initialWindow, connection.limits.streamWindowBytes)
     this.head = head
   }

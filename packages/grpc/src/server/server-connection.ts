@@ -1,8 +1,6 @@
 import type { Socket } from 'node:net'
-import type { DeadlineWheel } from '../call/deadline-wheel.ts'
 import { writeGoAway, writePing } from '../http2/control-frames.ts'
 import { Code } from '../call/status.ts'
-import type { AnswerBudget } from '../http2/answer-budget.ts'
 import { Fifo } from '../http2/fifo.ts'
 import { FramedConnection } from '../http2/framed-connection.ts'
 import { ErrorCode, Setting, STREAM_ID_MAX } from '../http2/frames.ts'
@@ -15,25 +13,18 @@ import { HttpStream } from './http-stream.ts'
 import type { MethodTable } from './method-table.ts'
 import { type Refusal, type RequestHead, RequestHeadReader } from './request-head.ts'
 import { headerPairs, type Pair, plainBlock, ResponseBlocks, statusPairs } from './response-blocks.ts'
-import { ServerStream } from './server-stream.ts'
+import { type CallHost, ServerStream } from './server-stream.ts'
 
 /** The settings and the counters that all connections of a server share. */
-export interface ServerHost {
+export interface ServerHost extends CallHost {
   readonly methods: MethodTable
   readonly limits: Limits
-  readonly deadlines: DeadlineWheel
-  readonly receiveBytesMax: number
-  readonly sendBytesMax: number
   /** SETTINGS_MAX_CONCURRENT_STREAMS, or Infinity. */
   readonly concurrentStreamsMax: number
   readonly probe: KeepaliveProbe
   readonly pingPolicy: PingPolicy
   /** Takes the requests that are not gRPC's. */
   readonly onRequest: ((stream: HttpStream) => void) | undefined
-  readonly onCallEnded: ((path: string, tookMs: number) => void) | undefined
-  readonly answerBudget: AnswerBudget
-  receivedBytes: number
-  sentBytes: number
   openStreams: number
   forget(connection: ServerConnection): void
 }

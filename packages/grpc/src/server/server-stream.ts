@@ -1,15 +1,42 @@
 import type { Socket } from 'node:net'
-import type { Deadlined } from '../call/deadline-wheel.ts'
+import type { Deadlined, DeadlineWheel } from '../call/deadline-wheel.ts'
 import { statusOf } from '../call/grpc-error.ts'
 import { CUT_MESSAGE, MessageStream } from '../call/message-stream.ts'
 import type { CancelReason, Metadata, StreamCall, UnaryCall } from '../call/service.ts'
 import { Code, type Status } from '../call/status.ts'
-import type { AnswerReader } from '../http2/answer-budget.ts'
+import type { AnswerBudget, AnswerReader } from '../http2/answer-budget.ts'
+import type { Connection } from '../http2/connection.ts'
 import { ErrorCode } from '../http2/frames.ts'
 import type { MethodEntry } from './method-table.ts'
 import type { RequestHead } from './request-head.ts'
-import { headerPairs, type Pair, plainBlock, plainOkTrailers, statusPairs } from './response-blocks.ts'
-import type { ServerConnection } from './server-connection.ts'
+import {
+  headerPairs,
+  type Pair,
+  plainBlock,
+  plainOkTrailers,
+  type ResponseBlocks,
+  statusPairs,
+} from './response-blocks.ts'
+
+/** The settings and the counters that all calls of a server share. */
+export interface CallHost {
+  readonly deadlines: DeadlineWheel
+  readonly receiveBytesMax: number
+  readonly sendBytesMax: number
+  readonly onCallEnded: ((path: string, tookMs: number) => void) | undefined
+  readonly answerBudget: AnswerBudget
+  receivedBytes: number
+  sentBytes: number
+}
+
+/** The connection of a `ServerStream`. */
+interface CallConnection extends Connection {
+  readonly host: CallHost
+  readonly blocks: ResponseBlocks
+  readonly holdsRequests: boolean
+  holdRequest(stream: ServerStream, message: Buffer): void
+  endAnswered(stream: ServerStream): void
+}
 
 const OK: Status = { code: Code.Ok, message: '' }
 const DEADLINE_EXCEEDED: Status = { code: Code.DeadlineExceeded, message: 'context deadline exceeded' }
@@ -22,7 +49,7 @@ const STALLED = 'the client has read nothing of its answer for too long'
 
 /** One call on the server: the object that its service gets, and the stream that carries it. */
 export class ServerStream extends MessageStream implements UnaryCall, StreamCall, AnswerReader, Deadlined {
-  declare readonly connection: ServerConnection
+  declare readonly connection: CallConnection
   readonly path: string
   readonly metadata: Metadata
   onCancel: ((reason: CancelReason) => void) | undefined = undefined
@@ -41,7 +68,7 @@ export class ServerStream extends MessageStream implements UnaryCall, StreamCall
   #headers: Pair[] | undefined = undefined
   #trailers: Pair[] | undefined = undefined
 
-  constructor(connection: ServerConnection, id: number, head: RequestHead, entry: MethodEntry) {
+  constructor(connection: CallConnection, id: number, head: RequestHead, entry: MethodEntry) {
     super(
       connection,
       id,

@@ -1,12 +1,11 @@
 import { ApiError } from '@etcd-ts/api'
-import type { RaftLoop } from './raft-loop.ts'
 import type { PeerTransport } from './transport.ts'
 
 /** The parts that explain why a call got no answer. */
 export interface TimeoutParts {
   readonly memberId: bigint
   readonly electionTimeoutMs: number
-  readonly loop: Pick<RaftLoop, 'leader' | 'leaderSinceMs'>
+  readonly loop: { readonly leader: bigint; readonly leaderSinceMs: number }
   readonly voters: readonly bigint[]
   readonly transport: Pick<PeerTransport, 'activeSinceMs'>
 }

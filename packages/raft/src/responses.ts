@@ -1,0 +1,97 @@
+/** Handles a leader's feedback from replication: append responses, and reports about snapshots and unreachable members. */
+import { describeProgress } from './describe-config.ts'
+import { hex } from './logger.ts'
+import type { Message } from './messages.ts'
+import type { Progress } from './progress.ts'
+import type { RaftCore } from './raft-core.ts'
+import { releaseEarlyReads } from './reads.ts'
+import { broadcastAppend, maybeSendAppend, sendTimeoutNow } from './replication.ts'
+import type { Leader } from './role.ts'
+
+/**
+ * Moves the commit index to what a quorum has, if that is of this term (section 5.4.2), and serves the reads
+ * that waited for it. @returns whether it moved
+ */
+export function maybeCommit(raft: RaftCore, role: Leader): boolean {
+  const index = raft.tracker.committed()
+  if (index <= raft.log.committed || !raft.log.matchesTerm(index, raft.term)) return false
+  raft.log.commitTo(index)
+  releaseEarlyReads(raft, role)
+  return true
+}
+
+export function handleAppendResponse(
+  raft: RaftCore,
+  role: Leader,
+  progress: Progress,
+  message: Message,
+): void {
+  const { from, index, reject } = message
+  if (index > raft.log.lastIndex || (reject && from === raft.id)) {
+    raft.logger.error?.(`${raft.name} ignored a MsgAppResp about what it never sent from ${hex(from)}`)
+    return
+  }
+  progress.recentActive = true
+  if (reject) {
+    handleAppendRefusal(raft, progress, message)
+    return
+  }
+  // The answer to a probe that finds nothing missing is not news, but ends the probing.
+  const isUseful = progress.maybeUpdate(index) || (progress.match === index && progress.state === 'probe')
+  if (!isUseful) return
+  if (progress.state === 'probe') {
+    progress.becomeReplicate()
+  } else if (progress.state === 'replicate') {
+    progress.inflights.freeUpTo(index)
+  } else if (progress.match + 1 >= raft.log.firstIndex) {
+    // Whichever snapshot it has installed, from here on the log will do.
+    raft.logger.debug?.(
+      `${raft.name} recovered from needing snapshot, resumed sending replication messages to ${hex(from)} [${describeProgress(progress)}]`,
+    )
+    progress.becomeProbe()
+    progress.becomeReplicate()
+  }
+  if (maybeCommit(raft, role)) {
+    broadcastAppend(raft)
+  } else if (from !== raft.id && progress.canBumpCommit(raft.log.committed)) {
+    // Heartbeats would tell it as well, but later.
+    maybeSendAppend(raft, from, true)
+  }
+  if (from !== raft.id) while (maybeSendAppend(raft, from, false));
+  if (from === role.transferee && progress.match === raft.log.lastIndex) {
+    raft.logger.info?.(`${raft.name} sent MsgTimeoutNow to ${hex(from)} after received MsgAppResp`)
+    sendTimeoutNow(raft, from)
+  }
+}
+
+function handleAppendRefusal(raft: RaftCore, progress: Progress, message: Message): void {
+  const { from, index, rejectHint, logTerm } = message
+  raft.logger.debug?.(
+    `${raft.name} received MsgAppResp(rejected, hint: (index ${rejectHint}, term ${logTerm})) from ${hex(from)} for index ${index}`,
+  )
+  // Without a term, from a member of etcd 3.4 or one with an empty log, the hint is taken as it is.
+  const next = logTerm > 0 ? raft.log.findConflictByTerm(rejectHint, logTerm).index : rejectHint
+  if (!progress.maybeDecrease(index, next)) return
+  raft.logger.debug?.(`${raft.name} decreased progress of ${hex(from)} to [${describeProgress(progress)}]`)
+  if (progress.state === 'replicate') progress.becomeProbe()
+  maybeSendAppend(raft, from, true)
+}
+
+/** What was under way to a member that cannot be reached is probably lost. */
+export function handleUnreachable(raft: RaftCore, progress: Progress, from: bigint): void {
+  if (progress.state === 'replicate') progress.becomeProbe()
+  raft.logger.debug?.(
+    `${raft.name} failed to send message to ${hex(from)} because it is unreachable [${describeProgress(progress)}]`,
+  )
+}
+
+export function handleSnapshotStatus(raft: RaftCore, progress: Progress, message: Message): void {
+  if (progress.state !== 'snapshot') return
+  if (message.reject) progress.pendingSnapshot = 0
+  progress.becomeProbe()
+  raft.logger.debug?.(
+    `${raft.name} snapshot ${message.reject ? 'failed' : 'succeeded'}, resumed sending replication messages to ${hex(message.from)} [${describeProgress(progress)}]`,
+  )
+  // After success its answer is about to come; after failure the next try waits for a heartbeat.
+  progress.isFlowPaused = true
+}
