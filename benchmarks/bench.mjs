@@ -31,7 +31,7 @@ const USAGE = `npm run bench [-- OPTIONS]
   --big           also the store of 1 M keys: memory, start-up, ranges
   --fair          this alone: what one large request costs the others, on three members of each
   --keys N        keys in the store for --fair (default 1000000)
-  --docs          put the tables into docs/performance.md and the headlines into README.md, and keep the results and
+  --docs          put the tables into docs/reference/performance.md and the headlines into README.md, and keep the results and
                   their chart in benchmarks/results
 
 Needs h2load (Debian: nghttp2-client).
@@ -266,7 +266,7 @@ if (options.big) {
 if (report.clients !== undefined) {
   const tables = clientTablesOf(report)
   process.stdout.write(`${tables}\n`)
-  if (options.docs) replaceTable(join(root, 'docs', 'performance.md'), tables, 'clients')
+  if (options.docs) replaceTable(join(root, 'docs', 'reference', 'performance.md'), tables, 'clients')
 }
 if (!options['clients-only']) {
   const table = tableOf(report)
@@ -275,7 +275,7 @@ if (!options['clients-only']) {
     const results = join(root, 'benchmarks', 'results')
     writeFileSync(join(results, 'latest.json'), `${JSON.stringify(report, null, 2)}\n`)
     writeFileSync(join(results, 'chart.svg'), chartOf(report))
-    replaceTable(join(root, 'docs', 'performance.md'), table)
+    replaceTable(join(root, 'docs', 'reference', 'performance.md'), table)
     replaceTable(join(root, 'README.md'), headlinesOf(report))
   }
 }

@@ -1,4 +1,4 @@
-// Tells a user whose system is not supported (docs/systems.md) what is missing. Old releases of Node must be able to parse this file.
+// Tells a user whose system is not supported (docs/operations/systems.md) what is missing. Old releases of Node must be able to parse this file.
 
 const NODE_MIN = 20
 const GLIBC_MIN = '2.34'

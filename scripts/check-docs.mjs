@@ -76,8 +76,26 @@ function faultsOf(path) {
   ]
 }
 
-const faults = paths
-  .filter((path) => /(?<!\.test)\.(?:md|ts|mjs|js)$/.test(path))
-  .flatMap((path) => [...new Set(faultsOf(path))].map((name) => `${path} names ${name}, which is not there`))
+/** The pages that the index does not link to, either directly or through the README.md of their directory. */
+function unlistedPages() {
+  const pages = paths.filter((path) => /^docs\/.*\.md$/.test(path))
+  const listed = new Set(['docs/README.md'])
+  for (const index of listed) {
+    if (!index.endsWith('/README.md') || !pages.includes(index)) continue
+    for (const [, link] of readFileSync(join(root, index), 'utf8').matchAll(LINK)) {
+      listed.add(posix.join(dirname(index), link.split('#')[0]))
+    }
+  }
+  return pages.filter((page) => !listed.has(page))
+}
+
+const faults = [
+  ...paths
+    .filter((path) => /\.(?:md|ts|mjs|js)$|^bin\/\w+$/.test(path) && !path.endsWith('check-docs.test.ts'))
+    .flatMap((path) =>
+      [...new Set(faultsOf(path))].map((name) => `${path} names ${name}, which is not there`),
+    ),
+  ...unlistedPages().map((page) => `${page} is missing from docs/README.md`),
+]
 for (const fault of faults) process.stderr.write(`${fault}\n`)
 process.exit(faults.length > 0 ? 1 : 0)

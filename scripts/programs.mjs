@@ -1,5 +1,5 @@
 // Puts the programs into one file each, below dist, with the code that V8 compiles for them
-// (docs/decisions/0005-bundled-programs.md).
+// (docs/internals/decisions/0005-bundled-programs.md).
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'

@@ -2,14 +2,25 @@ import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { test } from 'node:test'
+import { type TestContext, test } from 'node:test'
 import { makeTempDir, repositoryRoot } from '@etcd-ts/testkit'
 
 const FILES = {
   'package.json': '{ "scripts": { "bench": "" } }',
+  'docs/README.md': '[A page](there.md)',
   'docs/there.md': '# A page\n\n## What `it` says, briefly\n',
   'packages/wal/src/frame.ts': '// docs/there.md has the layout.\n',
   'packages/wal/src/frame.test.ts': '',
+}
+
+function check(t: TestContext, files: Record<string, string>): { status: number | null; stderr: string } {
+  const root = makeTempDir(t)
+  for (const [path, content] of Object.entries({ ...FILES, ...files })) {
+    mkdirSync(dirname(join(root, path)), { recursive: true })
+    writeFileSync(join(root, path), content)
+  }
+  const checker = join(repositoryRoot, 'scripts', 'check-docs.mjs')
+  return spawnSync(process.execPath, [checker, root], { encoding: 'utf8' })
 }
 
 for (const { name, text, missing } of [
@@ -31,14 +42,19 @@ for (const { name, text, missing } of [
   { name: 'a script', text: 'Type npm run gone', missing: ['gone'] },
 ]) {
   void test(`the lint reports what a page names in vain: ${name}`, (t) => {
-    const root = makeTempDir(t)
-    for (const [path, content] of Object.entries({ ...FILES, 'README.md': text })) {
-      mkdirSync(dirname(join(root, path)), { recursive: true })
-      writeFileSync(join(root, path), content)
-    }
-    const checker = join(repositoryRoot, 'scripts', 'check-docs.mjs')
-    const { status, stderr } = spawnSync(process.execPath, [checker, root], { encoding: 'utf8' })
+    const { status, stderr } = check(t, { 'README.md': text })
     assert.equal(stderr, missing.map((name) => `README.md names ${name}, which is not there\n`).join(''))
     assert.equal(status, missing.length > 0 ? 1 : 0)
   })
 }
+
+void test('the lint reports a page that is not in the index', (t) => {
+  const { status, stderr } = check(t, {
+    'docs/README.md': '[A page](there.md), [more](more/README.md)',
+    'docs/more/README.md': '[Listed](listed.md)',
+    'docs/more/listed.md': '',
+    'docs/more/unlisted.md': '',
+  })
+  assert.equal(stderr, 'docs/more/unlisted.md is missing from docs/README.md\n')
+  assert.equal(status, 1)
+})

@@ -184,7 +184,7 @@ export interface Backend extends RowReader {
    * until the rows are pinned, and the data file keeps its old pages until the export is closed.
    *
    * @returns a promise that rejects with a BackendError `transferFailed`, `writeFailed`, `replaced` or `closed`
-   * @see docs/formats/bbolt.md
+   * @see docs/internals/formats/bbolt.md
    */
   exportBbolt(options?: ExportOptions): Promise<BboltExport>
 

@@ -11,7 +11,7 @@ export interface LmdbBackendOptions extends BufferedBackendOptions, LmdbStoreOpt
  * Opens a backend in the LMDB file at `path`, and removes the files that an interrupted defragmentation has left beside it.
  *
  * @throws BackendError `bboltFile`, `foreignFile`, `damagedFile` or `noAddressSpace`
- * @see docs/formats/backend.md
+ * @see docs/internals/formats/backend.md
  */
 export function openLmdbBackend(options: LmdbBackendOptions): Backend {
   return new BufferedBackend(new LmdbStore(options.path, options), options)

@@ -1,5 +1,5 @@
 /**
- * A segment of the log consists of frames, and each frame holds a record. docs/formats/wal.md has an example.
+ * A segment of the log consists of frames, and each frame holds a record. docs/internals/formats/wal.md has an example.
  *
  *     frame   = length field, record, padding zeros up to a multiple of 8 bytes
  *     length  = 8 bytes, little-endian: the low 56 bits count the record's bytes n; the top byte is 0 when n is a

@@ -50,7 +50,7 @@ export interface OpenedWal {
 }
 
 /**
- * The write-ahead log: entries, hard states and snapshot points, in etcd's format (docs/formats/wal.md).
+ * The write-ahead log: entries, hard states and snapshot points, in etcd's format (docs/internals/formats/wal.md).
  *
  * `append` writes to the page cache, and `sync` makes durable what was appended before it. A message that depends on an entry
  * or a vote must not leave the member before a later `sync` has resolved. After the first disk error the log refuses every

@@ -131,7 +131,7 @@ export const expectedDifferences: readonly {
     steps: ['v2-general-06-tls-options step 1'],
     pairs: ['real etcdctl, our etcd'],
     reason:
-      'a certificate that is refused is told after the handshake, in a header that our etcdctl knows (docs/differences.md)',
+      'a certificate that is refused is told after the handshake, in a header that our etcdctl knows (docs/reference/differences.md)',
   },
   {
     steps: [
@@ -170,7 +170,8 @@ export const expectedDifferences: readonly {
       'role-03-grant-badly step 8',
     ],
     pairs: ['our etcdctl, our etcd', 'real etcdctl, our etcd'],
-    reason: 'newer releases protect leases, and refuse a permission for an empty range (docs/differences.md)',
+    reason:
+      'newer releases protect leases, and refuse a permission for an empty range (docs/reference/differences.md)',
   },
   {
     steps: ['lease-05-revoke-in-every-format step 3'],

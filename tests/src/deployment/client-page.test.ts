@@ -8,7 +8,7 @@ import { ManualScope, ServerProcess, repositoryRoot } from '@etcd-ts/testkit'
 import { transformSync } from 'esbuild'
 import { Guide } from './guide-transcripts.ts'
 
-// Each program on docs/client.md is a file, which prints what the comments behind `console.log` say.
+// Each program on docs/tutorial/client.md is a file, which prints what the comments behind `console.log` say.
 
 const pathOf = (file: string): string => join(repositoryRoot, file)
 const folder = 'examples/client'
@@ -24,10 +24,13 @@ void describe('the page about the client', () => {
   after(() => scope.end())
 
   void test('it shows every program as it is', () => {
-    const { excerpts, text } = new Guide(pathOf('docs/client.md'))
+    const { excerpts, text } = new Guide(pathOf('docs/tutorial/client.md'))
     assert.equal(text.match(/^```ts/gm)?.length, excerpts.length)
     for (const { file, text, line } of excerpts)
-      assert.ok(readFileSync(pathOf(file), 'utf8').includes(text), `docs/client.md:${line}: not in ${file}`)
+      assert.ok(
+        readFileSync(pathOf(file), 'utf8').includes(text),
+        `docs/tutorial/client.md:${line}: not in ${file}`,
+      )
     assert.deepEqual(
       new Set(excerpts.map(({ file }) => file)),
       new Set(programs.map((name) => `${folder}/${name}`)),

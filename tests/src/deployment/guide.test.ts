@@ -14,8 +14,8 @@ const WAIT_MS = 120_000
 const CONTROL_C = '^C'
 
 const pathOf = (file: string): string => join(repositoryRoot, file)
-const english = new Guide(pathOf('docs/guide.en.md'))
-const chinese = new Guide(pathOf('docs/guide.zh-CN.md'))
+const english = new Guide(pathOf('docs/tutorial/guide.en.md'))
+const chinese = new Guide(pathOf('docs/tutorial/guide.zh-CN.md'))
 const rewrites = process.env['ETCD_TS_REWRITE'] === '1'
 
 void describe('guides', () => {

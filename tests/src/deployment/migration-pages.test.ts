@@ -78,7 +78,7 @@ void test('the compiler accepts the calls that these pages recommend', async (t)
 
 /** The cells of the tables of a page, row by row. */
 function rowsOf(page: string): string[][] {
-  const text = readFileSync(join(repositoryRoot, 'docs', page), 'utf8')
+  const text = readFileSync(join(repositoryRoot, 'docs', 'tutorial', page), 'utf8')
   return Array.from(text.matchAll(/^\| (.*) \| (.*) \|$/gm), ([, theirs, ours]) => [theirs!, ours!])
 }
 

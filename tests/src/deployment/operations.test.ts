@@ -1,7 +1,7 @@
-// The procedures of docs/operations.md: their commands are run as they stand there, with other addresses.
+// The procedures of docs/operations/: their commands are run as they stand there, with other addresses.
 import assert from 'node:assert/strict'
 import { execFile, spawn } from 'node:child_process'
-import { readFileSync } from 'node:fs'
+import { readFileSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { promisify } from 'node:util'
@@ -22,13 +22,16 @@ import {
 import { ours, real, skipWithoutReal } from '../common/mixed-programs.ts'
 
 const { AlarmAction, AlarmType, ClusterService, KVService, MaintenanceService } = etcdserverpb
-const page = readFileSync(join(repositoryRoot, 'docs', 'operations.md'), 'utf8')
+const directory = join(repositoryRoot, 'docs', 'operations')
+const sections = readdirSync(directory)
+  .filter((name) => name.endsWith('.md'))
+  .flatMap((name) => readFileSync(join(directory, name), 'utf8').split(/^## /m))
 const run = promisify(execFile)
 const skip = skipWithout(findProgram('bash'), 'bash') ?? skipLong
 
 /** The blocks of commands below a heading. */
 function blocksOf(heading: string): string[] {
-  const section = page.split(/^## /m).find((text) => text.startsWith(`${heading}\n`))
+  const section = sections.find((text) => text.startsWith(`${heading}\n`))
   const blocks = [...(section ?? '').matchAll(/^```\n([\s\S]*?)^```$/gm)].map(([, block = '']) => block)
   assert.ok(blocks.length > 0, heading)
   return blocks

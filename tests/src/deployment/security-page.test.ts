@@ -24,7 +24,7 @@ void test('every command on the page about security prints what the page shows',
   const auditFolder = makeTempDir(t, 'audit')
   const flags = [QUICK_PASSWORDS, `--audit-file=${join(auditFolder, 'audit.json')}`]
   const server = await ServerProcess.start(t, { flags })
-  const { path, steps } = new Guide(join(repositoryRoot, 'docs/security.md'))
+  const { path, steps } = new Guide(join(repositoryRoot, 'docs/operations/security.md'))
   const PATH = `${repositoryRoot}/bin:${process.env['PATH']}`
   const first = new Shell(t, { PATH, ENDPOINT: server.endpoint, ETCDCTL_ENDPOINTS: server.endpoint })
 

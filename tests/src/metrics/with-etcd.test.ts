@@ -4,7 +4,7 @@ import { test } from 'node:test'
 import { findEtcd37, ourServer, skipWithout } from '@etcd-ts/testkit'
 import { type Interval, type Observations, runWorkload } from './workload.ts'
 
-/** What etcd exports and we do not; docs/differences.md says why. */
+/** What etcd exports and we do not; docs/reference/differences.md says why. */
 const ONLY_ETCD = anyOf(
   /^go_/,
   /^etcd_debugging_disk_backend_commit_(rebalance|spill|write)_/,

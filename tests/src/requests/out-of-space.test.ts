@@ -1,4 +1,4 @@
-// The way out of NOSPACE in docs/operations.md works when the keys that remain are spread over the whole database.
+// The way out of NOSPACE in docs/operations/maintenance.md works when the keys that remain are spread over the whole database.
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { test } from 'node:test'

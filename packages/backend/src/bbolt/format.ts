@@ -1,5 +1,5 @@
 /**
- * The bbolt file format, version 2; docs/formats/bbolt.md describes all of it. Numbers are little-endian.
+ * The bbolt file format, version 2; docs/internals/formats/bbolt.md describes all of it. Numbers are little-endian.
  *
  *     page            16 bytes of header, then its content; page `n` begins at `n` times the page size
  *       0   8 bytes   its own number

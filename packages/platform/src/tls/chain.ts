@@ -1,7 +1,7 @@
 /**
  * Finds a valid chain from a certificate to a trusted CA, by the rules of Go's crypto/x509.
  *
- * @see docs/decisions/0023-certificate-verification.md for why OpenSSL's result is not used
+ * @see docs/internals/decisions/0023-certificate-verification.md for why OpenSSL's result is not used
  */
 import { type Certificate, CertificateError } from './certificate.ts'
 import { constraintViolation } from './name-constraints.ts'

@@ -25,7 +25,7 @@ const steps = {
   storage: {
     message: 'failed to open the data directory',
     advice:
-      'check --data-dir and --wal-dir; if files are lost, replace the member or restore a snapshot (docs/operations.md)',
+      'check --data-dir and --wal-dir; if files are lost, replace the member or restore a snapshot (docs/operations/recovery.md)',
   },
   newCluster: {
     message: 'failed to bootstrap the cluster',

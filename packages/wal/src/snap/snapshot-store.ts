@@ -1,5 +1,5 @@
 /**
- * Each Raft snapshot is a file, in etcd's format (docs/formats/snap.md).
+ * Each Raft snapshot is a file, in etcd's format (docs/internals/formats/snap.md).
  *
  *     <term>-<index>.snap     both 16 hexadecimal digits
  *     content = 08 crc, 12 length data          protobuf snappb.snapshot

@@ -4,7 +4,7 @@ import { basename, dirname, extname, join } from 'node:path'
 import { createGunzip } from 'node:zlib'
 import { Input } from '../../process/input.ts'
 
-/** A line of an audit file: see docs/security.md. */
+/** A line of an audit file: see docs/operations/security.md. */
 export interface AuditLine {
   readonly time: string
   readonly user?: string
