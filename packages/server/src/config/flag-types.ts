@@ -41,7 +41,7 @@ export type HelpGroup =
   | 'Logging'
   | 'Tuning'
   | 'v2 proxy'
-  | 'Older names of flags above'
+  | 'Flags of earlier etcd releases'
   | 'Unsafe'
 
 export interface RowOptions {

@@ -13,6 +13,7 @@ export {
 } from './log-settings.ts'
 export { type FlagOptions, isLogOption, readMemberOptions } from './member-options.ts'
 export type { Note, NoteField } from './notes.ts'
+export { ineffectiveProxyFlags } from './proxy-flags.ts'
 export { parseServerArguments, type ServerArguments } from './server-arguments.ts'
 export {
   type DiscoveryConfig,

@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { type Metric, Registry } from 'prom-client'
-import { familiesOf, proxyFamilies } from './families.ts'
+import { familyGroups, proxyFamilies } from './families.ts'
 import type { Family, Sample } from './family.ts'
 import { processMetrics } from './process-metrics.ts'
 import { Counters } from './counters.ts'
@@ -24,7 +24,7 @@ export interface ServerMetrics extends Counters {
  */
 export function createMetrics(options: { readonly extensive?: boolean } = {}): ServerMetrics {
   const { extensive = false } = options
-  return withPage(new Counters(extensive), familiesOf(extensive))
+  return withPage(new Counters(extensive), Object.values(familyGroups(extensive)).flat())
 }
 
 /** Starts counting for a gRPC proxy. Its page shows only its calls and its process. */

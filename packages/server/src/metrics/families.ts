@@ -9,13 +9,13 @@ import type { PeerMetrics, Counters } from './counters.ts'
 const program: readonly Family[] = [
   info(
     'etcd_server_version',
-    'The version that this member behaves as, as a label of the value 1.',
+    'Always 1; the label is the etcd version that this member is compatible with.',
     'server_version',
     () => COMPAT_VERSION,
   ),
   info(
     'etcd_server_go_version',
-    'The runtime of this member, as a label of the value 1.',
+    'Always 1; the label is the Node.js version.',
     'server_go_version',
     () => RUNTIME_VERSION,
   ),
@@ -24,100 +24,103 @@ const program: readonly Family[] = [
 const server: readonly Family[] = [
   info(
     'etcd_cluster_version',
-    'The version that the cluster has agreed on, as a label of the value 1.',
+    'Always 1; the label is the cluster version.',
     'cluster_version',
     (m) => m.server.clusterVersion,
   ),
   info(
     'etcd_server_id',
-    'The id of this member in hexadecimal, as a label of the value 1.',
+    'Always 1; the label is the member ID in hexadecimal.',
     'server_id',
     (m) => m.server.id,
   ),
-  gauge('etcd_server_has_leader', '1 while a leader is known, else 0.', (m) => m.server.hasLeader),
-  gauge('etcd_server_is_leader', '1 while this member leads, else 0.', (m) => m.server.isLeader),
-  gauge('etcd_server_is_learner', '1 while this member is a learner, else 0.', (m) => m.server.isLearner),
+  gauge('etcd_server_has_leader', '1 if this member knows a leader, otherwise 0.', (m) => m.server.hasLeader),
+  gauge('etcd_server_is_leader', '1 if this member is the leader, otherwise 0.', (m) => m.server.isLeader),
+  gauge('etcd_server_is_learner', '1 if this member is a learner, otherwise 0.', (m) => m.server.isLearner),
   counter(
     'etcd_server_leader_changes_seen_total',
-    'Changes of the leader that this member has seen.',
+    'Leader changes seen by this member.',
     (m) => m.server.leaderChangesSeen,
   ),
   gauge(
     'etcd_server_proposals_committed_total',
-    'Log index up to which entries are committed.',
+    'Index of the last committed Raft entry.',
     (m) => m.server.proposalsCommitted,
   ),
   gauge(
     'etcd_server_proposals_applied_total',
-    'Log index up to which entries are applied.',
+    'Index of the last applied Raft entry.',
     (m) => m.server.proposalsApplied,
   ),
   gauge(
     'etcd_server_proposals_pending',
-    'Proposals of this member that wait for their commit.',
+    'Proposals from this member that are waiting to commit.',
     (m) => m.server.proposalsPending,
   ),
   counter(
     'etcd_server_proposals_failed_total',
-    'Proposals of this member that failed.',
+    'Proposals from this member that failed.',
     (m) => m.server.proposalsFailed,
   ),
   counter(
     'etcd_server_read_indexes_failed_total',
-    'Rounds for linearizable reads that a change of the leader interrupted.',
+    'ReadIndex rounds interrupted by a leader change.',
     (m) => m.server.readIndexes.failed,
   ),
   counter(
     'etcd_server_slow_read_indexes_total',
-    'Rounds for linearizable reads that were overtaken or timed out.',
+    'ReadIndex rounds that were superseded or timed out.',
     (m) => m.server.readIndexes.slow,
   ),
   counter(
     'etcd_server_slow_apply_total',
-    'Entries that took too long to apply.',
+    'Entries that took longer than --warning-apply-duration to apply.',
     (m) => m.server.appliesSlow,
   ),
   counter(
     'etcd_server_heartbeat_send_failures_total',
-    'Heartbeats that this leader sent too late.',
+    'Heartbeats that this member sent late as leader.',
     (m) => m.server.heartbeatSendFailures,
   ),
-  counter('etcd_server_health_success', 'Health checks that were passed.', (m) => m.server.healthSuccesses),
-  counter('etcd_server_health_failures', 'Health checks that were failed.', (m) => m.server.healthFailures),
+  counter('etcd_server_health_success', 'Successful requests to /health.', (m) => m.server.healthSuccesses),
+  counter('etcd_server_health_failures', 'Failed requests to /health.', (m) => m.server.healthFailures),
   labelled(
     'gauge',
     'etcd_server_healthcheck',
-    'Outcome of the last run of a health check: 1 passed, 0 failed.',
+    'Last result of each /livez and /readyz check: 1 for success, 0 for failure.',
     (m) => m.server.healthcheck.samples(),
   ),
-  labelled('counter', 'etcd_server_healthchecks_total', 'Runs of a health check by outcome.', (m) =>
-    m.server.healthchecks.samples(),
+  labelled(
+    'counter',
+    'etcd_server_healthchecks_total',
+    'Runs of each /livez and /readyz check, by result.',
+    (m) => m.server.healthchecks.samples(),
   ),
   counter(
     'etcd_server_learner_promote_successes',
-    'Learners promoted while this member led.',
+    'Learners promoted by this member as leader.',
     (m) => m.server.learnerPromoteSuccesses,
   ),
   labelled(
     'counter',
     'etcd_server_learner_promote_failures',
-    'Promotions of learners refused while this member led.',
+    'Learner promotions rejected by this member as leader.',
     (m) => m.server.learnerPromoteFailures.samples(),
   ),
   gauge(
     'etcd_server_snapshot_apply_in_progress_total',
-    '1 while a snapshot of the leader is being applied, else 0.',
+    '1 while a snapshot from the leader is being applied, otherwise 0.',
     (m) => m.server.snapshotApplyInProgress,
   ),
   gauge(
     'etcd_server_quota_backend_bytes',
-    'Size of the store at which writes are refused.',
+    'Backend quota: the database size at which writes are rejected.',
     (m) => m.server.quotaBackendBytes,
   ),
   labelled(
     'gauge',
     'etcd_ts_certificate_expiry_timestamp_seconds',
-    'Unix time at which the first certificate of a file expires.',
+    'Unix time of the earliest expiry among the certificates in a file.',
     (m) =>
       m.server.certificates.map(({ flag, file, expirySeconds }) => ({
         labels: { flag, file },
@@ -127,179 +130,195 @@ const server: readonly Family[] = [
   labelled(
     'gauge',
     'etcd_ts_v2_api_state',
-    'While v3 authentication is on: 1 if the v2 API is closed, unprotected or protected.',
+    'Always 1, and present only while v3 authentication is enabled; the label says whether the v2 API is closed, unprotected or protected.',
     (m) => (m.server.v2State === '' ? [] : [{ labels: { state: m.server.v2State }, value: 1 }]),
   ),
   labelled(
     'counter',
     'etcd_server_client_requests_total',
-    'Requests by the API version of the client.',
+    'Client requests, by the API version that the client reports.',
     (m) => m.server.clientRequests.samples(),
   ),
-  histograms('etcd_server_apply_duration_seconds', 'Time that operations took to apply.', (m) =>
+  histograms('etcd_server_apply_duration_seconds', 'Apply latency, by operation.', (m) =>
     m.requests.allApplies().flatMap((seconds) => seconds.children()),
   ),
-  histograms('etcd_server_range_duration_seconds', 'Time to read a range from the store.', (m) =>
+  histograms('etcd_server_range_duration_seconds', 'Latency of range reads from the store.', (m) =>
     m.requests.rangeReads.children(),
   ),
   histograms(
     'etcd_server_request_duration_seconds',
-    'Time from the arrival of a request to its result.',
+    'Request latency from arrival to result, by request type.',
     (m) => m.requests.allTypes().flatMap((seconds) => seconds.children()),
   ),
-  labelled('gauge', 'etcd_server_feature_enabled', '1 if a feature gate is on, else 0.', (m) =>
+  labelled('gauge', 'etcd_server_feature_enabled', '1 if the feature gate is enabled, otherwise 0.', (m) =>
     m.server.features.map(({ name, stage, isEnabled }) => ({
       labels: { name, stage },
       value: Number(isEnabled),
     })),
   ),
-  labelled('gauge', 'etcd_debugging_server_alarms', '1 for each active alarm of a member.', (m) =>
-    m.server.alarms.map(({ memberId, type }) => ({
-      labels: { alarm_type: type, server_id: memberId },
-      value: 1,
-    })),
+  labelled(
+    'gauge',
+    'etcd_debugging_server_alarms',
+    '1 for each active alarm, by type and affected member.',
+    (m) =>
+      m.server.alarms.map(({ memberId, type }) => ({
+        labels: { alarm_type: type, server_id: memberId },
+        value: 1,
+      })),
   ),
   counter(
     'etcd_debugging_server_lease_expired_total',
     'Leases that have expired.',
     (m) => m.server.leasesExpired,
   ),
-  gauge('etcd_debugging_auth_revision', 'Revision of the users and roles.', (m) => m.auth.revision),
+  gauge('etcd_debugging_auth_revision', 'Current revision of the auth store.', (m) => m.auth.revision),
 ]
 
 const mvcc: readonly Family[] = [
   counter(
     'etcd_mvcc_range_total',
-    'Ranges read on this member, with compares and previous values.',
+    'Range reads on this member, including those for comparisons and previous values.',
     (m) => m.mvcc.ranges,
   ),
   counter('etcd_mvcc_put_total', 'Puts applied on this member.', (m) => m.mvcc.puts),
-  counter('etcd_mvcc_delete_total', 'Deletions applied on this member.', (m) => m.mvcc.deletes),
+  counter('etcd_mvcc_delete_total', 'Deletes applied on this member.', (m) => m.mvcc.deletes),
   counter(
     'etcd_mvcc_txn_total',
-    'Store transactions of several operations on this member.',
+    'Store transactions with more than one operation on this member.',
     (m) => m.mvcc.txns,
   ),
-  gauge('etcd_mvcc_db_total_size_in_bytes', 'Size of the store on disk.', (m) => m.mvcc.dbBytes),
+  gauge('etcd_mvcc_db_total_size_in_bytes', 'Size of the database on disk.', (m) => m.mvcc.dbBytes),
   gauge(
     'etcd_mvcc_db_total_size_in_use_in_bytes',
-    'Size of that part of the store that holds data.',
+    'Part of the database size that is in use; defragmentation frees the rest.',
     (m) => m.mvcc.dbBytesInUse,
   ),
   gauge(
     'etcd_mvcc_db_open_read_transactions',
-    'Snapshots of the store that are being sent to clients or members.',
+    'Database snapshots being sent to clients or peers.',
     (m) => m.mvcc.dbOpenReadTransactions,
   ),
-  histogram('etcd_mvcc_hash_duration_seconds', 'Time to hash the whole store.', (m) => m.mvcc.hashSeconds),
+  histogram('etcd_mvcc_hash_duration_seconds', 'Duration of Hash operations.', (m) => m.mvcc.hashSeconds),
   histogram(
     'etcd_mvcc_hash_rev_duration_seconds',
-    'Time to hash the store at a revision.',
+    'Duration of HashKV operations.',
     (m) => m.mvcc.hashRevSeconds,
   ),
-  counter('etcd_debugging_mvcc_range_total', 'The same as etcd_mvcc_range_total.', (m) => m.mvcc.ranges),
-  counter('etcd_debugging_mvcc_put_total', 'The same as etcd_mvcc_put_total.', (m) => m.mvcc.puts),
-  counter('etcd_debugging_mvcc_delete_total', 'The same as etcd_mvcc_delete_total.', (m) => m.mvcc.deletes),
-  counter('etcd_debugging_mvcc_txn_total', 'The same as etcd_mvcc_txn_total.', (m) => m.mvcc.txns),
+  counter('etcd_debugging_mvcc_range_total', 'Alias of etcd_mvcc_range_total.', (m) => m.mvcc.ranges),
+  counter('etcd_debugging_mvcc_put_total', 'Alias of etcd_mvcc_put_total.', (m) => m.mvcc.puts),
+  counter('etcd_debugging_mvcc_delete_total', 'Alias of etcd_mvcc_delete_total.', (m) => m.mvcc.deletes),
+  counter('etcd_debugging_mvcc_txn_total', 'Alias of etcd_mvcc_txn_total.', (m) => m.mvcc.txns),
   gauge(
     'etcd_debugging_mvcc_db_total_size_in_bytes',
-    'The same as etcd_mvcc_db_total_size_in_bytes.',
+    'Alias of etcd_mvcc_db_total_size_in_bytes.',
     (m) => m.mvcc.dbBytes,
   ),
   gauge(
     'etcd_debugging_mvcc_current_revision',
-    'Revision of the last change.',
+    'Current revision of the store.',
     (m) => m.mvcc.currentRevision,
   ),
   gauge(
     'etcd_debugging_mvcc_compact_revision',
-    'Revision of the last compaction, -1 before the first.',
+    'Revision of the last compaction, or -1 if there was none.',
     (m) => m.mvcc.compactRevision,
   ),
   gauge('etcd_debugging_mvcc_keys_total', 'Keys in the store.', (m) => m.mvcc.keys),
   gauge(
     'etcd_debugging_mvcc_total_put_size_in_bytes',
-    'Size of all pairs put on this member.',
+    'Total size of the keys and values put on this member.',
     (m) => m.mvcc.putBytes,
   ),
   counter('etcd_debugging_mvcc_events_total', 'Events sent to watchers.', (m) => m.mvcc.events),
   gauge('etcd_debugging_mvcc_watch_stream_total', 'Open watch streams.', (m) => m.mvcc.watchStreams),
-  gauge('etcd_debugging_mvcc_watcher_total', 'Watchers.', (m) => m.mvcc.watchers),
-  gauge('etcd_debugging_mvcc_slow_watcher_total', 'Watchers that are behind.', (m) => m.mvcc.slowWatchers),
+  gauge('etcd_debugging_mvcc_watcher_total', 'Active watchers.', (m) => m.mvcc.watchers),
+  gauge(
+    'etcd_debugging_mvcc_slow_watcher_total',
+    'Watchers that lag behind the current revision.',
+    (m) => m.mvcc.slowWatchers,
+  ),
   counter(
     'etcd_debugging_mvcc_db_compaction_keys_total',
-    'Revisions that compactions have removed.',
+    'Revisions removed by compaction.',
     (m) => m.mvcc.compactedKeys,
   ),
   gauge(
     'etcd_debugging_mvcc_db_compaction_last',
-    'Unix time of the last compaction, 0 before the first since the start.',
+    'Unix time of the last compaction, or 0 if there was none since startup.',
     (m) => m.mvcc.lastCompactionSeconds,
   ),
   histogram(
     'etcd_debugging_mvcc_db_compaction_pause_duration_milliseconds',
-    'Time for which a step of a compaction held up others.',
+    'Time for which each compaction step blocked other work.',
     (m) => m.mvcc.compactionPauseMs,
   ),
   histogram(
     'etcd_debugging_mvcc_db_compaction_total_duration_milliseconds',
-    'Time that compactions took in all.',
+    'Total duration of each compaction.',
     (m) => m.mvcc.compactionTotalMs,
   ),
   histogram(
     'etcd_debugging_mvcc_index_compaction_pause_duration_milliseconds',
-    'Time for which compactions of the key index held up others.',
+    'Time for which compaction of the key index blocked other work.',
     (m) => m.mvcc.indexCompactionPauseMs,
   ),
 ]
 
 const disk: readonly Family[] = [
-  histogram('etcd_disk_wal_fsync_duration_seconds', 'Time to sync the log.', (m) => m.disk.walFsyncSeconds),
+  histogram(
+    'etcd_disk_wal_fsync_duration_seconds',
+    'Latency of WAL fsync calls.',
+    (m) => m.disk.walFsyncSeconds,
+  ),
   histogram(
     'etcd_disk_wal_write_duration_seconds',
-    'Time to write to the log.',
+    'Latency of WAL write calls.',
     (m) => m.disk.walWriteSeconds,
   ),
-  gauge('etcd_disk_wal_write_bytes_total', 'Bytes written to the log.', (m) => m.disk.walBytes),
+  gauge('etcd_disk_wal_write_bytes_total', 'Bytes written to the WAL.', (m) => m.disk.walBytes),
   histogram(
     'etcd_disk_backend_commit_duration_seconds',
-    'Time to commit writes to the store.',
+    'Latency of backend commits.',
     (m) => m.disk.backendCommitSeconds,
   ),
   histogram(
     'etcd_disk_backend_defrag_duration_seconds',
-    'Time to defragment the store.',
+    'Duration of defragmentations.',
     (m) => m.disk.backendDefragSeconds,
   ),
   histogram(
     'etcd_disk_backend_snapshot_duration_seconds',
-    'Time to send a snapshot of the store.',
+    'Time to stream a database snapshot.',
     (m) => m.disk.backendSnapshotSeconds,
   ),
   gauge(
     'etcd_disk_defrag_inflight',
-    '1 while the store is being defragmented, else 0.',
+    '1 while a defragmentation is in progress, otherwise 0.',
     (m) => m.disk.defragmentations > 0,
   ),
-  histogram('etcd_snap_fsync_duration_seconds', 'Time to sync a snapshot file.', (m) => m.snap.fsyncSeconds),
+  histogram(
+    'etcd_snap_fsync_duration_seconds',
+    'Latency of fsync calls on .snap files.',
+    (m) => m.snap.fsyncSeconds,
+  ),
   histogram(
     'etcd_snap_db_fsync_duration_seconds',
-    'Time to sync a received store.',
+    'Latency of fsync calls on received databases.',
     (m) => m.snap.dbFsyncSeconds,
   ),
   histogram(
     'etcd_snap_db_save_total_duration_seconds',
-    'Time to save a received store.',
+    'Time to save a received database.',
     (m) => m.snap.dbSaveSeconds,
   ),
   histogram(
     'etcd_debugging_snap_save_marshalling_duration_seconds',
-    'Time to encode a snapshot file.',
+    'Time to encode a .snap file.',
     (m) => m.snap.saveMarshallingSeconds,
   ),
   histogram(
     'etcd_debugging_snap_save_total_duration_seconds',
-    'Time to save a snapshot file.',
+    'Time to save a .snap file.',
     (m) => m.snap.saveSeconds,
   ),
 ]
@@ -309,12 +328,12 @@ const leases: readonly Family[] = [
   counter('etcd_debugging_lease_revoked_total', 'Leases revoked.', (m) => m.lease.revoked),
   counter(
     'etcd_debugging_lease_renewed_total',
-    'Renewals of leases while this member led.',
+    'Leases renewed by this member as leader.',
     (m) => m.lease.renewed,
   ),
   histogram(
     'etcd_debugging_lease_ttl_total',
-    'Life asked for leases, in seconds.',
+    'TTLs of granted leases, in seconds.',
     (m) => m.lease.ttlSeconds,
   ),
 ]
@@ -347,15 +366,15 @@ const v2store: readonly Family[] = [
   ),
   counter(
     'etcd_debugging_store_expires_total',
-    'Keys of the v2 store that have expired.',
+    'Expired keys of the v2 store.',
     (m) => m.v2store.activity.expires,
   ),
   counter(
     'etcd_debugging_store_watch_requests_total',
-    'Watches asked of the v2 store.',
+    'Watch requests to the v2 store.',
     (m) => m.v2store.activity.watchRequests,
   ),
-  gauge('etcd_debugging_store_watchers', 'Watchers of the v2 store.', (m) => m.v2store.watchers),
+  gauge('etcd_debugging_store_watchers', 'Active watchers of the v2 store.', (m) => m.v2store.watchers),
 ]
 
 /** One sample for each other member. */
@@ -374,7 +393,7 @@ const pair =
   (id: string): Labels => ({ Local: metrics.server.id, Remote: id })
 
 const network: readonly Family[] = [
-  labelled('gauge', 'etcd_network_active_peers', 'Connections with other members.', (m) =>
+  labelled('gauge', 'etcd_network_active_peers', 'Active peer connections.', (m) =>
     perPeer(m, pair(m), (peer) => peer.active),
   ),
   labelled(
@@ -383,31 +402,28 @@ const network: readonly Family[] = [
     '1 for each member of the cluster, 0 once it is removed.',
     (m) => [{ labels: pair(m)(m.server.id), value: 1 }, ...perPeer(m, pair(m), (peer) => Number(peer.known))],
   ),
-  labelled(
-    'counter',
-    'etcd_network_disconnected_peers_total',
-    'Connections with other members that were lost.',
-    (m) => perPeer(m, pair(m), (peer) => peer.disconnects),
+  labelled('counter', 'etcd_network_disconnected_peers_total', 'Peer connections lost.', (m) =>
+    perPeer(m, pair(m), (peer) => peer.disconnects),
   ),
-  labelled('counter', 'etcd_network_peer_sent_bytes_total', 'Bytes sent to other members.', (m) =>
+  labelled('counter', 'etcd_network_peer_sent_bytes_total', 'Bytes sent to peers.', (m) =>
     perPeer(m, to, (peer) => peer.sentBytes),
   ),
-  labelled('counter', 'etcd_network_peer_received_bytes_total', 'Bytes received from other members.', (m) =>
+  labelled('counter', 'etcd_network_peer_received_bytes_total', 'Bytes received from peers.', (m) =>
     perPeer(m, from, (peer) => peer.receivedBytes),
   ),
   labelled(
     'counter',
     'etcd_network_peer_sent_failures_total',
-    'Messages that could not be sent to other members.',
+    'Messages that could not be sent to peers.',
     (m) => perPeer(m, to, (peer) => peer.sentFailures),
   ),
   labelled(
     'counter',
     'etcd_network_peer_received_failures_total',
-    'Messages of other members that could not be read.',
+    'Messages from peers that could not be read.',
     (m) => perPeer(m, from, (peer) => peer.receivedFailures),
   ),
-  histograms('etcd_network_peer_round_trip_time_seconds', 'Round-trip time to other members.', (m) =>
+  histograms('etcd_network_peer_round_trip_time_seconds', 'Round-trip time to peers.', (m) =>
     m.network.peers().map((peer) => ({ labels: to(peer.id), histogram: peer.roundTripSeconds })),
   ),
   labelled('gauge', 'etcd_network_snapshot_send_inflights_total', 'Snapshots being sent.', (m) =>
@@ -450,59 +466,50 @@ const grpc: readonly Family[] = [
     'Bytes sent to gRPC clients.',
     (m) => m.grpc.sentBytes,
   ),
-  labelled('counter', 'grpc_server_started_total', 'Calls that were begun.', (m) =>
+  labelled('counter', 'grpc_server_started_total', 'RPCs started.', (m) =>
     m.grpc.all().map(({ labels, total }) => ({ labels, value: total.started })),
   ),
-  labelled('counter', 'grpc_server_handled_total', 'Calls that have ended, by status code.', (m) =>
+  labelled('counter', 'grpc_server_handled_total', 'RPCs completed, by status code.', (m) =>
     m.grpc
       .all()
       .flatMap(({ labelsByCode, total }) =>
         labelsByCode.map((labels, code) => ({ labels, value: total.handled[code] ?? 0 })),
       ),
   ),
-  labelled('counter', 'grpc_server_msg_received_total', 'Messages received in calls.', (m) =>
+  labelled('counter', 'grpc_server_msg_received_total', 'gRPC messages received.', (m) =>
     m.grpc.all().map(({ labels, messagesReceived }) => ({ labels, value: messagesReceived })),
   ),
-  labelled('counter', 'grpc_server_msg_sent_total', 'Messages sent in calls.', (m) =>
+  labelled('counter', 'grpc_server_msg_sent_total', 'gRPC messages sent.', (m) =>
     m.grpc.all().map(({ labels, messagesSent }) => ({ labels, value: messagesSent })),
   ),
 ]
 
 const grpcExtensive: readonly Family[] = [
-  histograms('grpc_server_handling_seconds', 'Time from the beginning to the end of calls.', (m) =>
+  histograms('grpc_server_handling_seconds', 'RPC latency. Exported only with --metrics=extensive.', (m) =>
     m.grpc.all().flatMap(({ labels, seconds }) => (seconds === null ? [] : [{ labels, histogram: seconds }])),
   ),
 ]
 
 const scrapes: readonly Family[] = [
-  gauge(
-    'promhttp_metric_handler_requests_in_flight',
-    'Requests for these metrics being answered.',
-    (m) => m.scrapes.inFlight,
-  ),
-  labelled(
-    'counter',
-    'promhttp_metric_handler_requests_total',
-    'Requests for these metrics by status.',
-    (m) => m.scrapes.total.samples(),
+  gauge('promhttp_metric_handler_requests_in_flight', 'Scrapes in progress.', (m) => m.scrapes.inFlight),
+  labelled('counter', 'promhttp_metric_handler_requests_total', 'Scrapes, by HTTP status code.', (m) =>
+    m.scrapes.total.samples(),
   ),
 ]
 
 /** The families of a gRPC proxy, which has no store and no peers. */
 export const proxyFamilies: readonly Family[] = [...program, ...grpc, ...scrapes]
 
-/** Every family of the member's own, with etcd's names, types and labels. */
-export function familiesOf(extensive: boolean): readonly Family[] {
-  return [
-    ...program,
-    ...server,
-    ...mvcc,
-    ...disk,
-    ...leases,
-    ...v2store,
-    ...network,
-    ...grpc,
-    ...(extensive ? grpcExtensive : []),
-    ...scrapes,
-  ]
+/** The families of a member, in the order of `/metrics`, by the section of the reference page that lists them. */
+export function familyGroups(extensive: boolean): Readonly<Record<string, readonly Family[]>> {
+  return {
+    Server: [...program, ...server],
+    'Key-value store': mvcc,
+    Disk: disk,
+    Leases: leases,
+    'v2 store': v2store,
+    'Peer network': network,
+    gRPC: extensive ? [...grpc, ...grpcExtensive] : grpc,
+    Scrapes: scrapes,
+  }
 }

@@ -24,12 +24,12 @@ function startProcessMetrics(): Registry {
   if (limit === undefined) return registry // only Linux tells these
   const max = new Gauge({
     name: 'process_virtual_memory_max_bytes',
-    help: 'Virtual memory that the process may have.',
+    help: 'Virtual memory limit of the process.',
     registers: [registry],
   })
   max.set(limit)
   mirror(registry, 'os_fd_used', 'File descriptors in use.', 'process_open_fds')
-  mirror(registry, 'os_fd_limit', 'File descriptors that the process may have.', 'process_max_fds')
+  mirror(registry, 'os_fd_limit', 'File descriptor limit of the process.', 'process_max_fds')
   if (!readProcessFile('net/netstat').includes('IpExt:')) return registry
   traffic(registry, 'process_network_receive_bytes_total', 'Bytes received', 'InOctets')
   traffic(registry, 'process_network_transmit_bytes_total', 'Bytes sent', 'OutOctets')

@@ -12,7 +12,7 @@ import {
   type UnaryCall,
 } from '@etcd-ts/grpc'
 import { messageOf, systemClock } from '@etcd-ts/platform'
-import { type ProxyValues, parseUrl } from '../config/index.ts'
+import { type ProxyValues, ineffectiveProxyFlags, parseUrl } from '../config/index.ts'
 import { createHttpServer, serveByNode, split } from '../frontend/protocols.ts'
 import { answer, answerError, answerNotFound, targetOf } from '../http/answer.ts'
 import { HttpDate } from '../http/http-date.ts'
@@ -31,7 +31,6 @@ import { type Rewriting, namespaced, unchanged } from './namespace.ts'
 import { memberTls, proxyListenerTls } from './proxy-tls.ts'
 import { registeredProxies, stayRegistered } from './registration.ts'
 
-const WITHOUT_EFFECT = ['enable-pprof', 'endpoints-auto-sync-interval', 'experimental-leasing-prefix']
 const DIAL_TIMEOUT_MS = 5000
 const HEALTH_TIMEOUT_MS = 1000
 /** As in grpc-go. Members disconnect a client that pings much more often. */
@@ -50,7 +49,7 @@ export async function startGrpcProxy(
   endpoints: readonly ProxyEndpoint[],
   logger: Logger,
 ): Promise<void> {
-  for (const flag of WITHOUT_EFFECT.filter((name) => flags.isGiven(name))) {
+  for (const flag of ineffectiveProxyFlags.filter((name) => flags.isGiven(name))) {
     logger.warn('flag has no effect in this proxy', { flag })
   }
   const tls = memberTls(flags)
