@@ -1,12 +1,11 @@
 import { ApiError, authpb, type etcdserverpb } from '@etcd-ts/api'
 import { type Backend, KEY_BYTES_MAX } from '@etcd-ts/backend'
 import { KeyRanges } from './key-ranges.ts'
-import { compareNames } from './names.ts'
 
 /** The user without whom authentication cannot be on, and the role that may do everything. */
 export const ROOT = 'root'
 
-const SWITCH = Buffer.from('authEnabled')
+const ENABLED = Buffer.from('authEnabled')
 const REVISION = Buffer.from('authRevision')
 const NO_BYTES = new Uint8Array(0)
 
@@ -18,7 +17,7 @@ export interface Requester {
 }
 
 /** What the roles of a user allow. */
-interface Rights {
+interface UserPermissions {
   readonly isRoot: boolean
   readonly read: KeyRanges
   readonly write: KeyRanges
@@ -39,7 +38,7 @@ export class AuthStore {
   readonly #backend: Backend
   readonly #users = new Map<string, authpb.User>()
   readonly #roles = new Map<string, authpb.Role>()
-  readonly #rights = new Map<string, Rights>()
+  readonly #permissions = new Map<string, UserPermissions>()
   #isEnabled = false
   #revision = 0
 
@@ -54,12 +53,12 @@ export class AuthStore {
   reload(): void {
     this.#users.clear()
     this.#roles.clear()
-    this.#rights.clear()
+    this.#permissions.clear()
     for (const [name, row] of this.#backend.range('authUsers'))
       this.#users.set(Buffer.from(name).toString(), authpb.User.decode(row))
     for (const [name, row] of this.#backend.range('authRoles'))
       this.#roles.set(Buffer.from(name).toString(), authpb.Role.decode(row))
-    this.#isEnabled = this.#backend.get('auth', SWITCH)?.[0] === 1
+    this.#isEnabled = this.#backend.get('auth', ENABLED)?.[0] === 1
     const revision = this.#backend.get('auth', REVISION)
     this.#revision = revision === undefined ? 0 : Number(Buffer.from(revision).readBigUInt64BE())
   }
@@ -83,14 +82,14 @@ export class AuthStore {
    */
   checkRead(requester: Requester | undefined, key: Uint8Array, rangeEnd: Uint8Array = NO_BYTES): void {
     if (!this.#isEnabled) return
-    const { isRoot, read } = this.#rightsOf(requester)
+    const { isRoot, read } = this.#permissionsOfUser(requester)
     if (!isRoot && !read.covers(key, rangeEnd)) throw new ApiError('permissionDenied')
   }
 
   /** Checks the right to write all of `[key, rangeEnd)`, as `checkRead` does. */
   checkWrite(requester: Requester | undefined, key: Uint8Array, rangeEnd: Uint8Array = NO_BYTES): void {
     if (!this.#isEnabled) return
-    const { isRoot, write } = this.#rightsOf(requester)
+    const { isRoot, write } = this.#permissionsOfUser(requester)
     if (!isRoot && !write.covers(key, rangeEnd)) throw new ApiError('permissionDenied')
   }
 
@@ -105,23 +104,23 @@ export class AuthStore {
     if (!this.#user(requester.user).roles.includes(ROOT)) throw new ApiError('permissionDenied')
   }
 
-  #rightsOf(requester: Requester | undefined): Rights {
+  #permissionsOfUser(requester: Requester | undefined): UserPermissions {
     if (requester === undefined) throw new ApiError('userEmpty')
     const { user: name, authRevision } = requester
     if (authRevision < this.#revision) throw new ApiError('authOldRevision')
-    const known = this.#rights.get(name)
+    const known = this.#permissions.get(name)
     if (known !== undefined) return known
     const user = this.#users.get(name)
     if (user === undefined) throw new ApiError('permissionDenied')
     const permissions = user.roles.flatMap((role) => this.#roles.get(role)?.keyPermission ?? [])
     const { READ, WRITE } = authpb.PermissionType
-    const rights: Rights = {
+    const merged: UserPermissions = {
       isRoot: user.roles.includes(ROOT),
       read: new KeyRanges(permissions.filter(({ permType }) => permType !== WRITE)),
       write: new KeyRanges(permissions.filter(({ permType }) => permType !== READ)),
     }
-    this.#rights.set(name, rights)
-    return rights
+    this.#permissions.set(name, merged)
+    return merged
   }
 
   // ---- the switch
@@ -132,13 +131,13 @@ export class AuthStore {
     const root = this.#users.get(ROOT)
     if (root === undefined) throw new ApiError('rootUserNotExist')
     if (!root.roles.includes(ROOT)) throw new ApiError('rootRoleNotExist')
-    this.#backend.put('auth', SWITCH, Uint8Array.of(1))
+    this.#backend.put('auth', ENABLED, Uint8Array.of(1))
     this.#isEnabled = true
   }
 
   disable(): void {
     if (!this.#isEnabled) return
-    this.#backend.put('auth', SWITCH, Uint8Array.of(0))
+    this.#backend.put('auth', ENABLED, Uint8Array.of(0))
     this.#isEnabled = false
     this.#changed()
   }
@@ -166,7 +165,7 @@ export class AuthStore {
   addUser(name: string, password: Uint8Array, { noPassword }: authpb.UserAddOptions): void {
     if (name === '') throw new ApiError('userEmpty')
     if (this.#users.has(name)) throw new ApiError('userAlreadyExist')
-    refuseLong(name)
+    checkNameLength(name)
     this.#storeUser({
       name: Buffer.from(name),
       password: noPassword ? NO_BYTES : password,
@@ -229,7 +228,7 @@ export class AuthStore {
   addRole(name: string): void {
     if (name === '') throw new ApiError('roleEmpty')
     if (this.#roles.has(name)) throw new ApiError('roleAlreadyExist')
-    refuseLong(name)
+    checkNameLength(name)
     this.#storeRole({ name: Buffer.from(name), keyPermission: [] })
     this.#changed()
   }
@@ -302,14 +301,14 @@ export class AuthStore {
 
   #changed(): void {
     this.#revision++
-    this.#rights.clear()
+    this.#permissions.clear()
     const row = Buffer.alloc(8)
     row.writeBigUInt64BE(BigInt(this.#revision))
     this.#backend.put('auth', REVISION, row)
   }
 }
 
-function refuseLong(name: string): void {
+function checkNameLength(name: string): void {
   if (Buffer.byteLength(name) > KEY_BYTES_MAX) throw new ApiError('requestTooLarge')
 }
 
@@ -321,4 +320,9 @@ type Range = Pick<authpb.Permission, 'key' | 'rangeEnd'>
 
 function isSameRange(a: Range, b: Range): boolean {
   return Buffer.compare(a.key, b.key) === 0 && Buffer.compare(a.rangeEnd, b.rangeEnd) === 0
+}
+
+/** Compares names by their bytes in UTF-8, which is the order of their rows. */
+export function compareNames(a: string, b: string): number {
+  return Buffer.compare(Buffer.from(a), Buffer.from(b))
 }

@@ -1,5 +1,4 @@
-export { AuthStore, ROOT, type Requester } from './auth-store.ts'
+export { AuthStore, compareNames, ROOT, type Requester } from './auth-store.ts'
 export { checkPermission } from './key-ranges.ts'
-export { compareNames } from './names.ts'
 export { PASSWORD_BYTES_MAX, Passwords } from './passwords.ts'
-export type { Client } from './turns.ts'
+export type { Client } from './fair-queue.ts'

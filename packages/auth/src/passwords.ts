@@ -1,17 +1,17 @@
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto'
 import { ApiError } from '@etcd-ts/api'
 import { genSalt, genSaltSync, hash, hashSync } from 'bcrypt'
-import { type Client, Turns } from './turns.ts'
+import { type Client, FairQueue } from './fair-queue.ts'
 
 const COST = 10
 const COST_MIN = 4
 const COST_MAX = 31
 /** How many passwords are remembered as right, so that bcrypt need not run again. */
-const KNOWN_MAX = 1000
+const CACHED_MAX = 1000
 /** How many clients may wait for one check. */
 const SHARING_MAX = 10_000
 /** The hash of no password: checking it makes a wrong name take as long as a wrong password. */
-const NOBODYS_HASH = '$2a$10$N9qo8uLOickgx2ZMRZoMyeIjZAgcfl7p92ldGxad68LJZdL17lhWy'
+const DUMMY_HASH = '$2a$10$N9qo8uLOickgx2ZMRZoMyeIjZAgcfl7p92ldGxad68LJZdL17lhWy'
 /** Bcrypt ignores the bytes of a password beyond these. */
 export const PASSWORD_BYTES_MAX = 72
 /** Cost with salt, and digest. Go ignores the version (`$2a$`, `$2b$`, `$2y$` of PHP and htpasswd) and what follows the digest. */
@@ -46,7 +46,7 @@ const NO_CLIENT: Client = { address: '', isWaiting: () => true }
 class SharedCheck implements Client {
   readonly address: string
   readonly clients: Client[] = []
-  fits: Promise<boolean> | undefined
+  isMatch: Promise<boolean> | undefined
 
   constructor(address: string) {
     this.address = address
@@ -66,10 +66,10 @@ class SharedCheck implements Client {
 export class Passwords {
   readonly #cost: number
   readonly #key = randomBytes(32)
-  readonly #known = new Map<string, Buffer>()
+  readonly #cache = new Map<string, Buffer>()
   /** Those under way, by address and digest. */
   readonly #checks = new Map<string, SharedCheck>()
-  readonly #turns = new Turns()
+  readonly #queue = new FairQueue()
 
   /** @param cost each step doubles the time that a hash takes; one that bcrypt does not have means the usual one, as in etcd */
   constructor(cost = COST) {
@@ -77,7 +77,7 @@ export class Passwords {
   }
 
   async hash(password: string): Promise<string> {
-    const hashed = this.#turns.take(NO_CLIENT, async () =>
+    const hashed = this.#queue.run(NO_CLIENT, async () =>
       hash(significant(password), await genSalt(this.#cost, 'a')),
     )
     return (await hashed)!
@@ -100,9 +100,9 @@ export class Passwords {
     client: Client = NO_CLIENT,
   ): boolean | Promise<boolean> {
     if (passwordHash === undefined)
-      return this.#turns.take(client, () => compare(password, NOBODYS_HASH)).then(() => false)
+      return this.#queue.run(client, () => compare(password, DUMMY_HASH)).then(() => false)
     const digest = createHmac('sha256', this.#key).update(passwordHash).update('\0').update(password).digest()
-    if (this.#isKnown(passwordHash, digest)) return true
+    if (this.#isCached(passwordHash, digest)) return true
     const name = `${client.address} ${digest.toString('latin1')}`
     let check = this.#checks.get(name)
     // One that nobody waits for may have lost its place.
@@ -112,28 +112,28 @@ export class Passwords {
     }
     if (check.clients.length >= SHARING_MAX) return Promise.reject(new ApiError('tooManyRequests'))
     check.clients.push(client)
-    return (check.fits ??= this.#compare(password, passwordHash, digest, check).finally(() => {
+    return (check.isMatch ??= this.#compare(password, passwordHash, digest, check).finally(() => {
       if (this.#checks.get(name) === check) this.#checks.delete(name)
     }))
   }
 
   async #compare(password: string, passwordHash: string, digest: Buffer, client: Client): Promise<boolean> {
-    const fits = await this.#turns.take(client, () => {
+    const isMatch = await this.#queue.run(client, () => {
       // Clients elsewhere may have sent the same.
-      return this.#isKnown(passwordHash, digest) || compare(password, passwordHash)
+      return this.#isCached(passwordHash, digest) || compare(password, passwordHash)
     })
-    if (fits === true) this.#remember(passwordHash, digest)
-    return fits === true
+    if (isMatch === true) this.#remember(passwordHash, digest)
+    return isMatch === true
   }
 
-  #isKnown(passwordHash: string, digest: Buffer): boolean {
-    const known = this.#known.get(passwordHash)
+  #isCached(passwordHash: string, digest: Buffer): boolean {
+    const known = this.#cache.get(passwordHash)
     return known !== undefined && timingSafeEqual(known, digest)
   }
 
   #remember(passwordHash: string, digest: Buffer): void {
-    const [oldest] = this.#known.keys()
-    if (oldest !== undefined && this.#known.size >= KNOWN_MAX) this.#known.delete(oldest)
-    this.#known.set(passwordHash, digest)
+    const [oldest] = this.#cache.keys()
+    if (oldest !== undefined && this.#cache.size >= CACHED_MAX) this.#cache.delete(oldest)
+    this.#cache.set(passwordHash, digest)
   }
 }

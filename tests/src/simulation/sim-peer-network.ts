@@ -364,7 +364,7 @@ function answer(member: Member, asked: PeerRequest, target: string): Promise<Pee
   request.push(null)
   return new Promise((resolve) => {
     const response = new CapturedResponse(request, resolve)
-    if (member.answerPeer(request, response)) return
+    if (member.handlePeerRequest(request, response)) return
     response.statusCode = 404
     response.end('404 page not found\n')
   })

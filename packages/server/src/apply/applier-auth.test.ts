@@ -88,10 +88,10 @@ void test('a sign-in in the log makes a token, until the password changes', asyn
   const { tokens } = world.auth
   const signIn = { authenticate: { name: 'alice', simpleToken: 'letters' } }
   const { index } = (await world.attempt(signIn)) as { index: number }
-  assert.equal(tokens.holderOf(`letters.${index - 1}`)?.user, 'alice')
-  assert.equal(tokens.holderOf(`letters.${index}`)?.user, 'alice')
+  assert.equal(tokens.requesterOf(`letters.${index - 1}`)?.user, 'alice')
+  assert.equal(tokens.requesterOf(`letters.${index}`)?.user, 'alice')
   for (const wrong of [`letters.${index + 1}`, 'letters', 'other.1', '', '.'])
-    assert.equal(tokens.holderOf(wrong), undefined)
+    assert.equal(tokens.requesterOf(wrong), undefined)
   await by(world, 'root')({ authUserChangePassword: { name: 'alice', hashedPassword: 'bmV3' } })
-  assert.equal(tokens.holderOf(`letters.${index}`), undefined)
+  assert.equal(tokens.requesterOf(`letters.${index}`), undefined)
 })

@@ -1,6 +1,6 @@
 import { ApiError, type etcdserverpb } from '@etcd-ts/api'
 import { type AuthStore, type Passwords, type Requester, checkPermission } from '@etcd-ts/auth'
-import type { SignIn, Tokens } from '../auth/tokens.ts'
+import type { Authentication, Tokens } from '../auth/tokens.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import { isBefore35 } from '../membership/version.ts'
 
@@ -20,12 +20,12 @@ export class AuthApplier {
   }
 
   /** The member that has proposed the sign-in has checked the password. @throws ApiError `authNotEnabled`, `authFailed` */
-  signIn({ name, simpleToken }: etcdserverpb.InternalAuthenticateRequest, index: number): SignIn {
+  signIn({ name, simpleToken }: etcdserverpb.InternalAuthenticateRequest, index: number): Authentication {
     const { authStore, tokens } = this.#parts
     if (!authStore.isEnabled) throw new ApiError('authNotEnabled')
     if (authStore.findUser(name) === undefined) throw new ApiError('authFailed')
-    const signIn = { user: name, letters: simpleToken, index, authRevision: authStore.revision }
-    tokens.signedIn(signIn)
+    const signIn = { user: name, prefix: simpleToken, index, authRevision: authStore.revision }
+    tokens.authenticated(signIn)
     return signIn
   }
 

@@ -1,7 +1,50 @@
 import { etcdserverpb } from '@etcd-ts/api'
-import type { Status, UnaryCall } from '@etcd-ts/grpc'
+import {
+  type CallContext,
+  type Metadata,
+  type Status,
+  type StreamCall,
+  type UnaryCall,
+  writePieces,
+} from '@etcd-ts/grpc'
 import type { AuditedEnd } from './audit.ts'
-import { AuditedContext } from './audited-context.ts'
+
+/** What audited calls of both kinds hand on as it is. */
+abstract class AuditedContext<Call extends CallContext> implements CallContext {
+  protected readonly call: Call
+
+  constructor(call: Call) {
+    this.call = call
+  }
+
+  get path(): string {
+    return this.call.path
+  }
+  get metadata(): Metadata {
+    return this.call.metadata
+  }
+  get socket(): CallContext['socket'] {
+    return this.call.socket
+  }
+  get ended(): boolean {
+    return this.call.ended
+  }
+  get onCancel(): CallContext['onCancel'] {
+    return this.call.onCancel
+  }
+  set onCancel(listener: CallContext['onCancel']) {
+    this.call.onCancel = listener
+  }
+  remainingMs(): number | undefined {
+    return this.call.remainingMs()
+  }
+  setHeader(name: string, value: string): void {
+    this.call.setHeader(name, value)
+  }
+  setTrailer(name: string, value: string): void {
+    this.call.setTrailer(name, value)
+  }
+}
 
 /** What an answer says of a change. */
 type Outcome = Pick<AuditedEnd, 'revision' | 'succeeded' | 'changed'>
@@ -13,7 +56,7 @@ const SUCCEEDED_TAG = 0x10
 export class AuditedCall extends AuditedContext<UnaryCall> implements UnaryCall {
   readonly #isChange: boolean
   readonly #onEnd: (result: string, outcome?: Outcome) => void
-  #isTold = false
+  #isRecorded = false
 
   /** @param isChange then the end is told even if the client has left before it */
   constructor(call: UnaryCall, isChange: boolean, onEnd: (result: string, outcome?: Outcome) => void) {
@@ -23,8 +66,8 @@ export class AuditedCall extends AuditedContext<UnaryCall> implements UnaryCall 
   }
 
   respond(bytes: Uint8Array, start = 0, end = bytes.length): void {
-    const answer = bytes.subarray(start, end)
-    this.#succeeded(() => outcomeOf(this.path, answer))
+    const encoded = bytes.subarray(start, end)
+    this.#succeeded(() => outcomeOf(this.path, encoded))
     this.call.respond(bytes, start, end)
   }
 
@@ -34,23 +77,23 @@ export class AuditedCall extends AuditedContext<UnaryCall> implements UnaryCall 
   }
 
   #succeeded(outcomeOf: () => Outcome): void {
-    if (this.#isChange) this.#tell('ok', outcomeOf())
+    if (this.#isChange) this.#record('ok', outcomeOf())
   }
 
   fail(status: Status): void {
-    this.#tell(status.message)
+    this.#record(status.message)
     this.call.fail(status)
   }
 
-  #tell(result: string, outcome?: Outcome): void {
+  #record(result: string, outcome?: Outcome): void {
     if (this.ended) return
-    this.#isTold = true
+    this.#isRecorded = true
     this.#onEnd(result, outcome)
   }
 
   /** A change goes on until its result is known. */
   override get ended(): boolean {
-    return this.#isChange ? this.#isTold : super.ended
+    return this.#isChange ? this.#isRecorded : super.ended
   }
 
   get reader(): UnaryCall['reader'] {
@@ -58,13 +101,13 @@ export class AuditedCall extends AuditedContext<UnaryCall> implements UnaryCall 
   }
 }
 
-function outcomeOf(path: string, answer: Uint8Array): Outcome {
+function outcomeOf(path: string, encoded: Uint8Array): Outcome {
   const { DeleteRange, Txn } = etcdserverpb.KVService
-  const revision = revisionOf(answer)
+  const revision = revisionOf(encoded)
   if (path === DeleteRange.path)
-    return { revision, ...changedBy(hasDeleted(DeleteRange.response.decode(answer))) }
+    return { revision, ...changedBy(hasDeleted(DeleteRange.response.decode(encoded))) }
   if (path !== Txn.path) return { revision }
-  const response = Txn.response.decode(answer)
+  const response = Txn.response.decode(encoded)
   return { succeeded: response.succeeded, revision, ...changedBy(hasChanged(response)) }
 }
 
@@ -99,6 +142,64 @@ function hasChanged({ responses }: etcdserverpb.TxnResponse): boolean {
 }
 
 /** Every response begins like this one: with a header. */
-function revisionOf(answer: Uint8Array): number | undefined {
-  return etcdserverpb.AuthEnableResponse.decode(answer).header?.revision
+function revisionOf(encoded: Uint8Array): number | undefined {
+  return etcdserverpb.AuthEnableResponse.decode(encoded).header?.revision
+}
+
+/** A stream that tells how its service has ended it. */
+export class AuditedStream extends AuditedContext<StreamCall> implements StreamCall {
+  readonly #onEnd: (result: string, request: Uint8Array | undefined) => void
+  #requests = 0
+  #request: Uint8Array | undefined
+  /** As the service has set it. A service may read it back, so the getter must not return the wrapper around it. */
+  #onMessage: StreamCall['onMessage']
+
+  /** @param onEnd gets the request, too, if there was only one */
+  constructor(call: StreamCall, onEnd: (result: string, request: Uint8Array | undefined) => void) {
+    super(call)
+    this.#onEnd = onEnd
+  }
+
+  get onMessage(): StreamCall['onMessage'] {
+    return this.#onMessage
+  }
+  set onMessage(listener: StreamCall['onMessage']) {
+    this.#onMessage = listener
+    this.call.onMessage =
+      listener &&
+      ((message) => {
+        this.#request = this.#requests++ === 0 ? Uint8Array.from(message) : undefined
+        listener(message)
+      })
+  }
+
+  end(status?: Status): void {
+    if (!this.ended) this.#onEnd(status?.message ?? 'ok', this.#request)
+    this.call.end(status)
+  }
+
+  get onHalfClose(): StreamCall['onHalfClose'] {
+    return this.call.onHalfClose
+  }
+  set onHalfClose(listener: StreamCall['onHalfClose']) {
+    this.call.onHalfClose = listener
+  }
+  get onDrain(): StreamCall['onDrain'] {
+    return this.call.onDrain
+  }
+  set onDrain(listener: StreamCall['onDrain']) {
+    this.call.onDrain = listener
+  }
+  get bufferedBytes(): number {
+    return this.call.bufferedBytes
+  }
+  pause(paused: boolean): void {
+    this.call.pause(paused)
+  }
+  write(bytes: Uint8Array, start?: number, end?: number): boolean {
+    return this.call.write(bytes, start, end)
+  }
+  writeInPieces(pieces: readonly Uint8Array[]): boolean {
+    return writePieces(this.call, pieces)
+  }
 }

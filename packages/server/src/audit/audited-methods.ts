@@ -2,9 +2,8 @@ import { type ErrorReason, type ServiceMethod, errorReason, etcdserverpb, servic
 import type { Method, StreamMethod, UnaryMethod } from '@etcd-ts/grpc'
 import { isReadOnlyTxn } from '@etcd-ts/mvcc'
 import { type Audit, originOfCall } from './audit.ts'
-import { AuditedCall } from './audited-call.ts'
+import { AuditedCall, AuditedStream } from './audited-call.ts'
 import { auditedRequest } from './audited-request.ts'
-import { AuditedStream } from './audited-stream.ts'
 
 const { AuthService, ClusterService, KVService, LeaseService, MaintenanceService, WatchService } =
   etcdserverpb
@@ -27,7 +26,7 @@ const readers: ReadonlySet<string> = new Set([
 ])
 
 /** What is told to those who lack a right. */
-const refusals: ReadonlySet<ErrorReason | undefined> = new Set<ErrorReason>([
+const denials: ReadonlySet<ErrorReason | undefined> = new Set<ErrorReason>([
   'permissionDenied',
   'userEmpty',
   'userNotFound',
@@ -74,7 +73,7 @@ function auditedStream({ name, request: codec }: NamedMethod, method: StreamMeth
     handle(call) {
       const origin = originOfCall(call)
       const onEnd = (result: string, bytes: Uint8Array | undefined): void => {
-        if (!refusals.has(errorReason(result))) return
+        if (!denials.has(errorReason(result))) return
         const request = bytes === undefined ? {} : auditedRequest(codec, codec.decode(bytes))
         audit.writeCall(call, { method: name, request, result }, origin)
       }
@@ -102,7 +101,7 @@ function auditedMethod(
       const isChange = !readers.has(path) && !changesNothing(path, message)
       const origin = originOfCall(call)
       const auditedCall = new AuditedCall(call, isChange, (result, outcome) => {
-        if (!isChange && !refusals.has(errorReason(result))) return
+        if (!isChange && !denials.has(errorReason(result))) return
         audit.writeCall(auditedCall, { method: name, request, ...outcome, result }, origin)
       })
       method.handle(auditedCall, bytes)

@@ -2,7 +2,7 @@ import type { KeyObject } from 'node:crypto'
 import type { AuthStore, Requester } from '@etcd-ts/auth'
 import type { Clock } from '@etcd-ts/platform'
 import { SignJWT, jwtVerify } from 'jose'
-import { type SignIn, Tokens } from './tokens.ts'
+import { type Authentication, Tokens } from './tokens.ts'
 
 export interface JwtTokensParts {
   readonly authStore: Pick<AuthStore, 'revision'>
@@ -45,7 +45,7 @@ export class JwtTokens extends Tokens {
     this.usersReplaced()
   }
 
-  override issue({ user, authRevision }: SignIn): Promise<string> {
+  override issue({ user, authRevision }: Authentication): Promise<string> {
     const { clock, signMethod, signingKey, ttlMs } = this.#parts
     if (signingKey === undefined) throw new Error('auth: token signing attempted with verify-only key')
     return new SignJWT({ username: user, revision: authRevision })
@@ -54,7 +54,7 @@ export class JwtTokens extends Tokens {
       .sign(signingKey)
   }
 
-  override holderOf(token: string): Requester | undefined {
+  override requesterOf(token: string): Requester | undefined {
     const known = this.#known.get(token)
     if (known === undefined) return undefined
     const { user, authRevision, expiryMs } = known

@@ -33,7 +33,7 @@ class NoTokens extends Tokens {
     throw new ApiError('authFailed')
   }
 
-  override holderOf(): undefined {
+  override requesterOf(): undefined {
     return undefined
   }
 }

@@ -35,9 +35,9 @@ export class Requesters {
     if (!authStore.isEnabled) return undefined
     const token = tokenOf(call)
     if (token !== undefined) {
-      const holder = tokens.holderOf(token)
-      if (holder === undefined) throw new ApiError('invalidAuthToken')
-      return holder
+      const requester = tokens.requesterOf(token)
+      if (requester === undefined) throw new ApiError('invalidAuthToken')
+      return requester
     }
     const user = config.clientTls.clientCertAuth ? commonNameOf(call.socket) : ''
     if (user === '') throw new ApiError('userEmpty')
@@ -57,4 +57,12 @@ export class Requesters {
 export function tokenOf({ metadata }: Credentials): string | undefined {
   const token = metadata.get('token') ?? metadata.get('authorization')
   return token?.startsWith('Bearer ') === true ? token.slice('Bearer '.length) : token
+}
+
+/** The address that a call comes from. The JSON gateway puts the one of its client behind those that the client names. */
+export function addressOf({
+  socket,
+  metadata,
+}: Pick<CallContext, 'socket' | 'metadata'>): string | undefined {
+  return socket === undefined ? metadata.get('x-forwarded-for')?.split(', ').at(-1) : socket.remoteAddress
 }

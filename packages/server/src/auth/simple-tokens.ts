@@ -5,7 +5,7 @@ import type { Cluster } from '../membership/cluster.ts'
 import { isBefore35 } from '../membership/version.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import { type SavedToken, digestOf, readTokens, writeTokens } from './token-file.ts'
-import { type SignIn, Tokens } from './tokens.ts'
+import { type Authentication, Tokens } from './tokens.ts'
 
 export interface SimpleTokensParts {
   readonly authStore: Pick<AuthStore, 'revision' | 'findUser'>
@@ -22,14 +22,14 @@ export interface SimpleTokensParts {
 
 const ALPHABET = 'abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ'
 /** 136 bits; etcd has 16 letters. */
-const LETTERS = 24
+const PREFIX_LENGTH = 24
 const TOKENS_MAX = 100_000
 /** Of these, the newest are written down. */
 const SAVED_MAX = 10_000
 /** How often expired tokens are looked for, at most. */
 const SWEEP_MS = 1000
 
-interface Held {
+interface TokenRecord {
   readonly digest: string
   readonly user: string
   /** The user's hash at the time: a token ends with its user's password. */
@@ -47,13 +47,13 @@ interface Held {
 export class SimpleTokens extends Tokens {
   readonly #parts: SimpleTokensParts
   /** By their letters. */
-  readonly #held = new Map<string, Held>()
+  readonly #byPrefix = new Map<string, TokenRecord>()
   /** The same by the whole tokens that clients have shown lately, which takes no time to look up. */
-  readonly #shown = new Map<string, Held>()
+  readonly #byToken = new Map<string, TokenRecord>()
   /** Those of the last run that nobody has shown since, by the digests of their letters. */
-  readonly #saved = new Map<string, Held>()
+  readonly #saved = new Map<string, TokenRecord>()
   #sweptMs = 0
-  #hasNews = false
+  #isDirty = false
 
   constructor(parts: SimpleTokensParts) {
     super()
@@ -64,17 +64,17 @@ export class SimpleTokens extends Tokens {
       const password = authStore.findUser(user)?.password
       if (password === undefined || digestOf(password) !== passwordDigest) continue
       const requester = { user, authRevision: authStore.revision }
-      const held = { digest, user, password, index, expiryMs: expiryMs + wallToMonotonicMs, requester }
-      this.#saved.set(digest, held)
+      const record = { digest, user, password, index, expiryMs: expiryMs + wallToMonotonicMs, requester }
+      this.#saved.set(digest, record)
     }
   }
 
-  override newLetters(): string {
+  override newPrefix(): string {
     const letter = (): string => ALPHABET.charAt(this.#parts.random.below(ALPHABET.length))
-    return Array.from({ length: LETTERS }, letter).join('')
+    return Array.from({ length: PREFIX_LENGTH }, letter).join('')
   }
 
-  override signedIn({ user, letters, index }: SignIn): void {
+  override authenticated({ user, prefix, index }: Authentication): void {
     const { authStore, clock, ttlSeconds } = this.#parts
     const password = authStore.findUser(user)?.password
     if (password === undefined) return
@@ -82,72 +82,73 @@ export class SimpleTokens extends Tokens {
     this.#sweep(nowMs)
     const expiryMs = nowMs + ttlSeconds * 1000
     const requester = { user, authRevision: authStore.revision }
-    this.#held.set(letters, { digest: digestOf(letters), user, password, index, expiryMs, requester })
-    this.#hasNews = true
+    this.#byPrefix.set(prefix, { digest: digestOf(prefix), user, password, index, expiryMs, requester })
+    this.#isDirty = true
   }
 
   /** Members of 3.4 count the entry itself, later ones the entry before it, so that they refuse each other's tokens. */
-  override issue({ letters, index }: SignIn): string {
-    return `${letters}.${isBefore35(this.#parts.cluster.version) ? index : index - 1}`
+  override issue({ prefix, index }: Authentication): string {
+    return `${prefix}.${isBefore35(this.#parts.cluster.version) ? index : index - 1}`
   }
 
-  override holderOf(token: string): Requester | undefined {
+  override requesterOf(token: string): Requester | undefined {
     const { authStore, clock, ttlSeconds } = this.#parts
-    const held = this.#shown.get(token) ?? this.#find(token)
+    const record = this.#byToken.get(token) ?? this.#find(token)
     const nowMs = clock.monotonicMs()
-    if (held === undefined || held.expiryMs <= nowMs) return undefined
+    if (record === undefined || record.expiryMs <= nowMs) return undefined
     const { revision } = authStore
-    if (held.requester.authRevision !== revision) {
-      const password = authStore.findUser(held.user)?.password
-      if (password === undefined || Buffer.compare(password, held.password) !== 0) return undefined
-      held.requester = { user: held.user, authRevision: revision }
+    if (record.requester.authRevision !== revision) {
+      const password = authStore.findUser(record.user)?.password
+      if (password === undefined || Buffer.compare(password, record.password) !== 0) return undefined
+      record.requester = { user: record.user, authRevision: revision }
     }
-    held.expiryMs = nowMs + ttlSeconds * 1000
-    this.#hasNews = true
-    return held.requester
+    record.expiryMs = nowMs + ttlSeconds * 1000
+    this.#isDirty = true
+    return record.requester
   }
 
-  #find(token: string): Held | undefined {
+  #find(token: string): TokenRecord | undefined {
     const dot = token.indexOf('.')
-    const letters = token.slice(0, dot)
-    const held = this.#held.get(letters) ?? this.#findSaved(letters)
+    const prefix = token.slice(0, dot)
+    const record = this.#byPrefix.get(prefix) ?? this.#findSaved(prefix)
     // Compared as text: each other spelling of the number would be one more entry in `#shown`.
     const index = token.slice(dot + 1)
-    if (held === undefined || (index !== `${held.index}` && index !== `${held.index - 1}`)) return undefined
-    this.#shown.set(token, held)
-    return held
+    if (record === undefined || (index !== `${record.index}` && index !== `${record.index - 1}`))
+      return undefined
+    this.#byToken.set(token, record)
+    return record
   }
 
-  #findSaved(letters: string): Held | undefined {
+  #findSaved(prefix: string): TokenRecord | undefined {
     if (this.#saved.size === 0) return undefined
-    const digest = digestOf(letters)
-    const held = this.#saved.get(digest)
-    if (held === undefined) return undefined
+    const digest = digestOf(prefix)
+    const record = this.#saved.get(digest)
+    if (record === undefined) return undefined
     this.#saved.delete(digest)
-    this.#held.set(letters, held)
-    return held
+    this.#byPrefix.set(prefix, record)
+    return record
   }
 
   /** Another member may have applied more of the log, and the token may be from there. */
   override learn(token: string): Promise<void> | undefined {
-    if (this.#shown.has(token) || this.#find(token) !== undefined) return undefined
+    if (this.#byToken.has(token) || this.#find(token) !== undefined) return undefined
     const { loop } = this.#parts
     const [, index] = /^[a-zA-Z]+\.(\d{1,16})$/.exec(token) ?? []
     return Number(index) >= loop.appliedIndex ? loop.catchUp() : undefined
   }
 
   override clear(): void {
-    for (const tokens of [this.#held, this.#shown, this.#saved]) tokens.clear()
-    this.#hasNews = true
+    for (const tokens of [this.#byPrefix, this.#byToken, this.#saved]) tokens.clear()
+    this.#isDirty = true
   }
 
   override save(): void {
-    if (!this.#hasNews) return
-    this.#hasNews = false
+    if (!this.#isDirty) return
+    this.#isDirty = false
     const { clock, disk, tokenPath, logger } = this.#parts
     const nowMs = clock.monotonicMs()
     const monotonicToWallMs = clock.wallMs() - nowMs
-    const newest = [...this.#saved.values(), ...this.#held.values()]
+    const newest = [...this.#saved.values(), ...this.#byPrefix.values()]
       .filter(({ expiryMs }) => expiryMs > nowMs)
       .slice(-SAVED_MAX)
     const saved = newest.map(({ digest, user, password, index, expiryMs }): SavedToken => ({
@@ -167,12 +168,12 @@ export class SimpleTokens extends Tokens {
   #sweep(nowMs: number): void {
     if (nowMs - this.#sweptMs >= SWEEP_MS) {
       this.#sweptMs = nowMs
-      for (const tokens of [this.#held, this.#shown, this.#saved])
+      for (const tokens of [this.#byPrefix, this.#byToken, this.#saved])
         for (const [name, { expiryMs }] of tokens) if (expiryMs <= nowMs) tokens.delete(name)
     }
-    if (this.#held.size < TOKENS_MAX) return
-    const [oldest = ''] = this.#held.keys()
-    this.#held.delete(oldest)
-    this.#shown.clear()
+    if (this.#byPrefix.size < TOKENS_MAX) return
+    const [oldest = ''] = this.#byPrefix.keys()
+    this.#byPrefix.delete(oldest)
+    this.#byToken.clear()
   }
 }

@@ -13,7 +13,7 @@ import { openTokens } from './open-tokens.ts'
 import type { Tokens } from './tokens.ts'
 
 const clock = new SimClock()
-const ALICE = { user: 'alice', letters: 'letters', index: 9, authRevision: 3 }
+const ALICE = { user: 'alice', prefix: 'letters', index: 9, authRevision: 3 }
 
 function newStore(): AuthStore {
   const backend = new SimBackendFile().open({ clock, onWriteFailed: () => undefined })
@@ -40,21 +40,22 @@ void test('who was signed in is known again after a restart, unless the password
       config: { authToken: { kind: 'simple' }, authTokenTtlSeconds: 300 },
     })
   const first = start()
-  first.signedIn(ALICE)
-  first.signedIn({ ...ALICE, user: 'bob', letters: 'other' })
+  first.authenticated(ALICE)
+  first.authenticated({ ...ALICE, user: 'bob', prefix: 'other' })
   first.save()
   const saved = Buffer.from(disk.readFile('/member/tokens')).toString()
-  assert.doesNotMatch(saved, /letters|other|hash"/)
+  assert.doesNotMatch(saved, /prefix|other|hash"/)
   authStore.changePassword('bob', Buffer.from('new'))
   const second = start()
-  assert.equal(second.holderOf('letters.8')?.user, 'alice')
-  assert.equal(second.holderOf('other.8'), undefined)
+  assert.equal(second.requesterOf('letters.8')?.user, 'alice')
+  assert.equal(second.requesterOf('other.8'), undefined)
   // Each spelling that counted would be remembered.
-  for (const index of ['08', '8.0', ' 8', '0x8']) assert.equal(second.holderOf(`letters.${index}`), undefined)
+  for (const index of ['08', '8.0', ' 8', '0x8'])
+    assert.equal(second.requesterOf(`letters.${index}`), undefined)
   await clock.advance(299_000)
-  assert.equal(second.holderOf('letters.8')?.user, 'alice')
+  assert.equal(second.requesterOf('letters.8')?.user, 'alice')
   await clock.advance(300_000)
-  assert.equal(second.holderOf('letters.8'), undefined)
+  assert.equal(second.requesterOf('letters.8'), undefined)
 })
 
 /** Tokens signed with keys in files. */
@@ -98,7 +99,7 @@ const curves = {
 
 async function holder(tokens: Tokens, token: string): Promise<string | undefined> {
   await tokens.learn(token)
-  return tokens.holderOf(token)?.user
+  return tokens.requesterOf(token)?.user
 }
 
 const sizedMethods = ['RS', 'PS', 'HS', 'ES'].flatMap((kind) =>
@@ -114,7 +115,7 @@ for (const method of [...sizedMethods, 'EdDSA'])
     const tokens = signed(t, method, { 'priv-key': key })
     const token = await tokens.issue(ALICE)
     assert.equal(await holder(tokens, token), 'alice')
-    assert.deepEqual({ ...tokens.holderOf(token) }.authRevision, 3)
+    assert.deepEqual({ ...tokens.requesterOf(token) }.authRevision, 3)
     if (method.startsWith('HS')) return
     // A member with the public key alone checks tokens, and makes none.
     const other = signed(t, method, { 'pub-key': pair.publicKey.export({ type: 'spki', format: 'pem' }) })
@@ -193,7 +194,7 @@ void test('long tokens and names of changed users do not pile up', async (t) => 
   const first = await issue('alice')
   assert.equal(await holder(tokens, first), 'alice')
   for (let i = 0; i < 13; i++) await tokens.learn(await issue(`${i}`.padEnd(2 ** 20)))
-  assert.equal(tokens.holderOf(first), undefined)
+  assert.equal(tokens.requesterOf(first), undefined)
   assert.equal(await holder(tokens, first), 'alice')
 
   authStore.changePassword('bob', Buffer.from('new'))

@@ -59,14 +59,14 @@ async function campaign(
 function observe(call: StreamCall, client: TransportClient): void {
   const gone = callerGone(call)
   const { request, response } = ElectionService.Observe
-  let goOn = (): void => undefined
-  call.onDrain = () => goOn()
-  gone.addEventListener('abort', () => goOn())
+  let resume = (): void => undefined
+  call.onDrain = () => resume()
+  gone.addEventListener('abort', () => resume())
   const send = async (name: Uint8Array): Promise<void> => {
     try {
       for await (const { header, kvs } of observeLeaders(client, name, { signal: gone })) {
         if (!call.write(response.encode({ header, kv: kvs[0] })))
-          await new Promise<void>((resolve) => (goOn = resolve))
+          await new Promise<void>((resolve) => (resume = resolve))
       }
     } catch (error) {
       call.end(unknown(error))

@@ -10,7 +10,7 @@ import type { Proposer } from '../raft/proposer.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import {
   type NoHash,
-  type PeerAnswer,
+  type PeerHashResponse,
   type PeerHash,
   type PeerHashesParts,
   peerHashes,
@@ -29,13 +29,13 @@ export interface CorruptionParts extends Omit<PeerHashesParts, 'clusterId'> {
 }
 
 /** The member in an alarm when no majority agrees, and nobody knows whose data is wrong. */
-const NOBODY = 0n
+const UNKNOWN_MEMBER = 0n
 
-const unanswered: Readonly<Record<NoHash, string | undefined>> = {
+const missingHashWarnings: Readonly<Record<NoHash, string | undefined>> = {
   futureRevision: 'cannot fetch hash from slow remote peer',
   compacted: 'cannot fetch hash from remote peer; local member is behind',
   clusterIdMismatch: 'cluster ID mismatch',
-  noAnswer: undefined,
+  noResponse: undefined,
 }
 
 /**
@@ -63,13 +63,13 @@ export class CorruptionChecks {
     })
     const own = await store.hashKv(0n)
     let hasDifferent = false
-    for (const answer of await this.#ask(own.revision)) {
-      const { result } = answer
+    for (const response of await this.#requestHashes(own.revision)) {
+      const { result } = response
       if (typeof result === 'string') {
-        const text = unanswered[result]
-        if (text !== undefined) logger.warn(text, { ...local, ...ownFields(own), ...peerFields(answer) })
+        const text = missingHashWarnings[result]
+        if (text !== undefined) logger.warn(text, { ...local, ...ownFields(own), ...peerFields(response) })
       } else if (result.hash !== own.hash) {
-        const fields = { ...local, ...ownFields(own), ...peerFields(answer), ...resultFields(result) }
+        const fields = { ...local, ...ownFields(own), ...peerFields(response), ...resultFields(result) }
         if (result.compactRevision === own.compactRevision) {
           logger.warn('found different hash values from remote peer', fields)
           hasDifferent = true
@@ -130,7 +130,7 @@ export class CorruptionChecks {
   async periodicCheck(): Promise<void> {
     const { memberId, store, logger } = this.#parts
     const own = await store.hashKv(0n)
-    const answers = await this.#ask(own.revision)
+    const responses = await this.#requestHashes(own.revision)
     // By now this member has applied everything that the others had applied when they answered.
     await this.#parts.loop.catchUp()
     const again = await store.hashKv(0n)
@@ -151,14 +151,14 @@ export class CorruptionChecks {
       })
       suspects.add(memberId)
     }
-    const accused = new Camps<string>()
+    const mismatched = new Camps<string>()
     let checked = 0
-    for (const { member, result } of answers) {
+    for (const { member, result } of responses) {
       if (typeof result === 'string') continue
       checked++
-      const fault = faultOf(result, own, { currentRevision, compactRevision: again.compactRevision })
-      if (fault === undefined) continue
-      logger.warn(fault, {
+      const mismatch = mismatchOf(result, own, { currentRevision, compactRevision: again.compactRevision })
+      if (mismatch === undefined) continue
+      logger.warn(mismatch, {
         'leader-revision': currentRevision,
         'leader-compact-revision': again.compactRevision,
         'leader-hash': own.hash,
@@ -167,12 +167,12 @@ export class CorruptionChecks {
         'follower-compact-revision': result.compactRevision,
         'follower-hash': result.hash,
       })
-      accused.add(`${fault} ${result.compactRevision} ${result.hash}`, member.id)
+      mismatched.add(`${mismatch} ${result.compactRevision} ${result.hash}`, member.id)
     }
     // If most members are at odds with this one, and agree with each other, then it is this one whose data is wrong.
-    const right = accused.majorityOf(answers.length + 1)
-    if (right !== undefined) suspects.add(memberId)
-    for (const [, ids] of accused) if (ids !== right) for (const id of ids) suspects.add(id)
+    const majority = mismatched.majorityOf(responses.length + 1)
+    if (majority !== undefined) suspects.add(memberId)
+    for (const [, ids] of mismatched) if (ids !== majority) for (const id of ids) suspects.add(id)
     for (const id of suspects) await this.#raiseAlarm(id)
     logger.info('finished peer corruption check', { 'number-of-peers-checked': checked })
   }
@@ -190,25 +190,25 @@ export class CorruptionChecks {
       .sort((a, b) => b.revision - a.revision)
     let count = 0
     for (const own of unchecked) {
-      const answers = await this.#ask(own.revision)
-      if (answers.length === 0) continue
+      const responses = await this.#requestHashes(own.revision)
+      if (responses.length === 0) continue
       count++
-      if (await this.#compareAtCompaction(own, answers)) break
+      if (await this.#compareAtCompaction(own, responses)) break
     }
     logger.info('finished compaction hash check', { 'number-of-hashes-checked': count })
   }
 
   /** @returns whether the round is over: all members were compared, or an alarm was raised */
-  async #compareAtCompaction(own: HashKvResult, answers: readonly PeerAnswer[]): Promise<boolean> {
+  async #compareAtCompaction(own: HashKvResult, responses: readonly PeerHashResponse[]): Promise<boolean> {
     const { memberId, logger } = this.#parts
     const holders = new Camps<number>()
     holders.add(own.hash, memberId)
     let compared = 0
-    for (const { member, result } of answers) {
+    for (const { member, result } of responses) {
       const isComparable = typeof result !== 'string' && result.compactRevision === own.compactRevision
       if (!isComparable) {
         logger.warn("Skipped peer's hash", {
-          'number-of-peers': answers.length,
+          'number-of-peers': responses.length,
           'leader-id': hexId(memberId),
           'peer-id': hexId(member.id),
           reason:
@@ -222,10 +222,10 @@ export class CorruptionChecks {
     if (holders.size === 1) {
       const fields = {
         'number-of-peers-checked': compared,
-        'number-of-peers': answers.length,
+        'number-of-peers': responses.length,
         revision: own.revision,
       }
-      if (compared < answers.length) {
+      if (compared < responses.length) {
         logger.warn('skipped revision in compaction hash check; was not able to check all peers', fields)
         return false
       }
@@ -233,16 +233,16 @@ export class CorruptionChecks {
       this.#checkedRevision = Math.max(this.#checkedRevision, own.revision)
       return true
     }
-    const right = holders.majorityOf(answers.length + 1)
-    if (right === undefined) {
+    const majority = holders.majorityOf(responses.length + 1)
+    if (majority === undefined) {
       logger.error(
         'Detected compaction hash mismatch but cannot identify the corrupted members, so intentionally set the memberID as 0',
         { 'leader-id': hexId(memberId), 'leader-revision': own.revision },
       )
-      await this.#raiseAlarm(NOBODY)
+      await this.#raiseAlarm(UNKNOWN_MEMBER)
     }
     for (const [hash, ids] of holders) {
-      if (ids === right) continue
+      if (ids === majority) continue
       logger.error('Detected compaction hash mismatch', {
         'leader-id': hexId(memberId),
         'leader-revision': own.revision,
@@ -251,7 +251,7 @@ export class CorruptionChecks {
         'peer-ids': ids.map(hexId),
         hash,
       })
-      if (right !== undefined) for (const id of ids) await this.#raiseAlarm(id)
+      if (majority !== undefined) for (const id of ids) await this.#raiseAlarm(id)
     }
     return true
   }
@@ -265,25 +265,25 @@ export class CorruptionChecks {
     const { memberId, store, loop } = this.#parts
     await loop.catchUp()
     const own = await store.hashKv(0n)
-    const answers = await this.#ask(own.revision)
-    const camps = new Camps<string>()
+    const responses = await this.#requestHashes(own.revision)
+    const groups = new Camps<string>()
     const add = (id: bigint, { compactRevision, hash }: { compactRevision: number; hash: number }): void =>
-      camps.add(`${compactRevision} ${hash}`, id)
+      groups.add(`${compactRevision} ${hash}`, id)
     add(memberId, own)
-    const isMissing = ({ result }: PeerAnswer): boolean =>
-      result === 'noAnswer' || result === 'clusterIdMismatch'
-    const missing = answers.filter(isMissing).length
-    for (const { member, result } of answers) {
+    const isMissing = ({ result }: PeerHashResponse): boolean =>
+      result === 'noResponse' || result === 'clusterIdMismatch'
+    const missing = responses.filter(isMissing).length
+    for (const { member, result } of responses) {
       if (typeof result !== 'string') add(member.id, result)
       // They agree that a revision that this member has does not exist, or not any more.
-      else if (result === 'futureRevision' || result === 'compacted') camps.add(result, member.id)
+      else if (result === 'futureRevision' || result === 'compacted') groups.add(result, member.id)
     }
-    const majority = camps.majorityOf(answers.length + 1)
+    const majority = groups.majorityOf(responses.length + 1)
     if (majority === undefined && missing > 0) throw new Error('too few members tell their hashes')
     return majority
   }
 
-  #ask(revision: number): Promise<PeerAnswer[]> {
+  #requestHashes(revision: number): Promise<PeerHashResponse[]> {
     const others = this.#members().filter((member) => member.id !== this.#parts.memberId)
     return peerHashes(others, revision, { ...this.#parts, clusterId: this.#parts.cluster.id })
   }
@@ -311,7 +311,7 @@ export class CorruptionChecks {
 }
 
 /** The fault in a follower's answer, or undefined. `now` is the leader's state after it has caught up. */
-function faultOf(
+function mismatchOf(
   follower: PeerHash,
   own: HashKvResult,
   now: { readonly currentRevision: number; readonly compactRevision: number },
@@ -333,7 +333,7 @@ function ownFields(own: HashKvResult): LogFields {
   }
 }
 
-function peerFields({ member, endpoint }: PeerAnswer): LogFields {
+function peerFields({ member, endpoint }: PeerHashResponse): LogFields {
   return { 'remote-peer-id': hexId(member.id), 'remote-peer-endpoints': [endpoint] }
 }
 

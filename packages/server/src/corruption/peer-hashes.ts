@@ -16,10 +16,10 @@ export interface PeerHash {
 }
 
 /** Why a hash is missing: the member is behind, has compacted the revision, is in another cluster, or did not answer. */
-export type NoHash = 'futureRevision' | 'compacted' | 'clusterIdMismatch' | 'noAnswer'
+export type NoHash = 'futureRevision' | 'compacted' | 'clusterIdMismatch' | 'noResponse'
 
 /** The answer of one member. */
-export interface PeerAnswer {
+export interface PeerHashResponse {
   readonly member: Member
   /** The peer URL that answered. */
   readonly endpoint: string
@@ -39,13 +39,17 @@ export function peerHashes(
   members: readonly Member[],
   revision: number,
   parts: PeerHashesParts,
-): Promise<PeerAnswer[]> {
-  return Promise.all(members.map((member) => askMember(member, revision, parts)))
+): Promise<PeerHashResponse[]> {
+  return Promise.all(members.map((member) => requestHash(member, revision, parts)))
 }
 
-async function askMember(member: Member, revision: number, parts: PeerHashesParts): Promise<PeerAnswer> {
+async function requestHash(
+  member: Member,
+  revision: number,
+  parts: PeerHashesParts,
+): Promise<PeerHashResponse> {
   const { memberId, clusterId, peerHttp, logger, requestTimeoutMs: timeoutMs } = parts
-  let last: NoHash = 'noAnswer'
+  let last: NoHash = 'noResponse'
   let endpoint = ''
   for (const peerUrl of member.peerUrls) {
     endpoint = peerUrl
@@ -61,7 +65,7 @@ async function askMember(member: Member, revision: number, parts: PeerHashesPart
       last = reasonOf(response)
       failure = response.body.toString('utf8').trim()
     } catch (error) {
-      last = 'noAnswer'
+      last = 'noResponse'
       failure = error
     }
     logger.warn('failed hash kv request', {
@@ -79,7 +83,7 @@ function reasonOf({ status, body }: PeerResponse): NoHash {
   if (status === 400 && text.includes('mvcc: required revision has been compacted')) return 'compacted'
   if (status === 400 && text.includes('mvcc: required revision is a future revision')) return 'futureRevision'
   if (status === 412 && text.includes('cluster ID mismatch')) return 'clusterIdMismatch'
-  return 'noAnswer'
+  return 'noResponse'
 }
 
 /** Reads an answer, in which members leave out zeros. @throws Error when it holds no hash */

@@ -8,7 +8,7 @@ const { AlarmAction, AlarmType } = etcdserverpb
 export async function expireLeases({ lessor, proposer }: MemberParts): Promise<void> {
   const expire = async (id: bigint): Promise<void> => {
     try {
-      await proposer.proposed({ leaseRevoke: { ID: id } })
+      await proposer.proposeAndWait({ leaseRevoke: { ID: id } })
     } catch (error) {
       if (!(error instanceof ApiError && error.reason === 'leaseNotFound')) throw error
     }

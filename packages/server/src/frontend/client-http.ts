@@ -21,7 +21,7 @@ import type { Cluster } from '../membership/cluster.ts'
 import type { MetricsPage } from '../metrics/index.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import type { V2Http } from '../v2/v2-http.ts'
-import { debugVars } from '../member/debug-vars.ts'
+import { debugVars } from '../member/monitoring.ts'
 import { allowsAllOrigins, isForeignPage, isListed } from './origins.ts'
 
 /** The parts of a client listener's HTTP side. `auth/access-table.ts` says which one serves a path. */

@@ -12,7 +12,7 @@ export function peerHttpHandler(
 ): (request: IncomingMessage, response: ServerResponse) => void {
   const { parts } = member
   const serve = (request: IncomingMessage, response: ServerResponse): void => {
-    if (!member.answerPeer(request, response)) answerNotFound(response)
+    if (!member.handlePeerRequest(request, response)) answerNotFound(response)
   }
   const serveRoot = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
     const { headers, socket } = request

@@ -16,7 +16,7 @@ import {
   isSecure,
   platformName,
 } from '../config/index.ts'
-import { AuditFile } from '../audit/audit-file.ts'
+import { AuditFile } from '../audit/audit.ts'
 import { during } from '../bootstrap/start-failure.ts'
 import { withBoundPorts } from './bound-ports.ts'
 import { Frontend, closeListeners, openListeners } from './frontend.ts'

@@ -24,7 +24,7 @@ class Leader extends LeaseWorld {
   constructor(leases: Readonly<Record<number, number>>, checkpointIntervalMs = 0) {
     super({ checkpointIntervalMs })
     for (const [id, ttl] of Object.entries(leases)) this.lessor.grant(BigInt(id), BigInt(ttl))
-    const decided = (term: number, request: ProposedRequest): Promise<void> =>
+    const proposeAsLeader = (term: number, request: ProposedRequest): Promise<void> =>
       new Promise((resolve, reject) => {
         this.proposed.push({
           term,
@@ -36,7 +36,7 @@ class Leader extends LeaseWorld {
     this.expiry = new LeaseExpiry({
       ...this.parts(),
       loop: this,
-      proposer: { decided: decided as Proposer['decided'] },
+      proposer: { proposeAsLeader: proposeAsLeader as Proposer['proposeAsLeader'] },
       logger: { ...silentLogger, warn: (text) => this.warnings.push(text) },
       tasks: new Tasks(this.clock, (error) => assert.fail(String(error))),
       electionTimeoutMs: 1000,

@@ -13,7 +13,7 @@ import { LeaseEntriesAhead } from './lease-entries-ahead.ts'
 export interface LeaseExpiryParts {
   readonly lessor: Lessor
   readonly loop: Pick<RaftLoop, 'term' | 'leadsIn' | 'appliedIndex' | 'lastIndex' | 'logEntries'>
-  readonly proposer: Pick<Proposer, 'decided'>
+  readonly proposer: Pick<Proposer, 'proposeAsLeader'>
   readonly logger: Logger
   readonly metrics: Counters
   readonly tasks: Tasks
@@ -117,7 +117,7 @@ export class LeaseExpiry implements LeaderDuty {
       return
     }
     try {
-      await proposer.decided(term, { leaseRevoke: { ID: id } }, EXPIRY)
+      await proposer.proposeAsLeader(term, { leaseRevoke: { ID: id } }, EXPIRY)
       metrics.server.leasesExpired++
     } catch (error) {
       if (hasReason(error, NOT_PROPOSED)) lessor.retryExpired(lease)
@@ -144,7 +144,7 @@ export class LeaseExpiry implements LeaderDuty {
   }
 
   #proposeCheckpoints(term: number, checkpoints: etcdserverpb.LeaseCheckpoint[]): Promise<void> {
-    return this.#parts.proposer.decided(term, { leaseCheckpoint: { checkpoints } })
+    return this.#parts.proposer.proposeAsLeader(term, { leaseCheckpoint: { checkpoints } })
   }
 }
 

@@ -128,7 +128,7 @@ export class LeaseRouter {
         headers,
         body,
         timeoutMs,
-        answerBytesMax: ANSWER_BYTES_MAX,
+        responseBytesMax: ANSWER_BYTES_MAX,
         keepsConnection: true,
       })
       if (response.status === 404) return 'unknown'

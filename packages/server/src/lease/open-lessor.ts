@@ -2,7 +2,7 @@ import type { Backend } from '@etcd-ts/backend'
 import { Lessor, minTtlSeconds } from '@etcd-ts/lease'
 import type { Clock, LongWork } from '@etcd-ts/platform'
 import type { ServerConfig } from '../config/index.ts'
-import { timingOf } from '../raft/timing.ts'
+import { timingOf } from '../raft/timeouts.ts'
 import { CHECKPOINT_INTERVAL_MS } from './lease-expiry.ts'
 
 export interface LessorParts {

@@ -3,7 +3,7 @@ import { type TlsOptions, createSecureContext } from 'node:tls'
 import { messageOf } from '@etcd-ts/platform'
 import { TlsDialer, TrustedCas, protocolOptions } from '@etcd-ts/platform/tls'
 import type { ServerConfig, TlsConfig } from '../config/index.ts'
-import type { PeerTls } from '../peer/peer-tls.ts'
+import type { PeerTls } from '../peer/peer-address.ts'
 import type { ClientCertificateRules } from './client-certificate.ts'
 import type { LiveSettings, TlsSource } from './tls-source.ts'
 

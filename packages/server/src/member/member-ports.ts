@@ -1,10 +1,10 @@
 import type { Backend, BackendImporter, LmdbBackendOptions } from '@etcd-ts/backend'
 import type { Clock, Disk, LongWork, Random } from '@etcd-ts/platform'
-import type { AuditFile } from '../audit/audit-file.ts'
+import type { AuditFile } from '../audit/audit.ts'
 import type { Logger } from '../log/index.ts'
 import type { PeerHttp } from '../membership/peer-http.ts'
 import type { Counters } from '../metrics/index.ts'
-import type { TransportOptions } from '../peer/transport-options.ts'
+import type { TransportOptions } from '../peer/peer-context.ts'
 import type { PeerTransport } from '../raft/transport.ts'
 
 /** The world around a member. */

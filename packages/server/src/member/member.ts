@@ -14,8 +14,7 @@ import { peerEndpoints } from '../peer/endpoints.ts'
 import { advanceFirstElection } from '../raft/first-election.ts'
 import { Tasks } from '../raft/tasks.ts'
 import { startPurge } from '../snapshots/purge.ts'
-import { debugVars } from './debug-vars.ts'
-import { fillFromMember } from './fill-metrics.ts'
+import { debugVars, fillFromMember } from './monitoring.ts'
 import type { MemberPorts } from './member-ports.ts'
 import { memberServices } from './member-services.ts'
 import { openStore } from './open-store.ts'
@@ -76,17 +75,17 @@ export class Member {
    *
    * @throws when the folder is in use, damaged, of another cluster, or contradicts the configuration
    */
-  static async open(config: ServerConfig, world: MemberPorts): Promise<Member> {
-    const tasks = new Tasks(world.clock, (error) => world.fatal(error))
+  static async open(config: ServerConfig, ports: MemberPorts): Promise<Member> {
+    const tasks = new Tasks(ports.clock, (error) => ports.fatal(error))
     const storage = await during('storage', () =>
-      openStorage(config, { ...world, writeFailed: (error) => tasks.fail(error) }),
+      openStorage(config, { ...ports, writeFailed: (error) => tasks.fail(error) }),
     )
     try {
-      const lessor = during('storage', () => openLessor(config, { ...world, backend: storage.backend }))
+      const lessor = during('storage', () => openLessor(config, { ...ports, backend: storage.backend }))
       const store = await during('storage', () =>
-        openStore(config, { ...world, backend: storage.backend, lessor, tasks }),
+        openStore(config, { ...ports, backend: storage.backend, lessor, tasks }),
       )
-      return new Member(assembleParts(world, { config, storage, store, lessor, tasks }))
+      return new Member(assembleParts(ports, { config, storage, store, lessor, tasks }))
     } catch (error) {
       await storage.close()
       throw error
@@ -123,7 +122,7 @@ export class Member {
   }
 
   /** Answers a request of another member: its Raft messages, and what else it asks. @returns false for an unknown path */
-  answerPeer(request: IncomingMessage, response: ServerResponse): boolean {
+  handlePeerRequest(request: IncomingMessage, response: ServerResponse): boolean {
     return this.parts.transport.handle(request, response) || this.#peerEndpoints(request, response)
   }
 
@@ -142,11 +141,11 @@ export class Member {
    */
   async failWithoutQuorum(signal: AbortSignal): Promise<void> {
     const { memberId, cluster, transport, loop, clock } = this.parts
-    const isThere = ({ id }: { readonly id: bigint }): boolean =>
+    const isReachable = ({ id }: { readonly id: bigint }): boolean =>
       id === memberId || transport.activeSinceMs(id) !== undefined
     do {
       const voters = cluster.voters()
-      if (voters.filter(isThere).length <= voters.length / 2) loop.rejectAll(new ApiError('stopped'))
+      if (voters.filter(isReachable).length <= voters.length / 2) loop.rejectAll(new ApiError('stopped'))
     } while (await clock.sleep(QUORUM_CHECK_MS, signal))
   }
 

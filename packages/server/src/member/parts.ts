@@ -26,13 +26,12 @@ import { VersionGate } from '../membership/version-gate.ts'
 import { Quota } from '../quota/quota.ts'
 import { SpaceAlarm } from '../quota/space-alarm.ts'
 import { newRawNode } from '../raft/new-raw-node.ts'
-import { proposalObserver } from '../raft/proposal-observer.ts'
-import { Proposals } from '../raft/proposals.ts'
+import { Proposals, proposalObserver } from '../raft/proposals.ts'
 import { Proposer } from '../raft/proposer.ts'
 import { RaftLoop } from '../raft/raft-loop.ts'
 import { FIRST_COUNTER_LIMIT, RequestIds } from '../raft/request-id.ts'
 import type { Tasks } from '../raft/tasks.ts'
-import { timingOf } from '../raft/timing.ts'
+import { timingOf } from '../raft/timeouts.ts'
 import { OpenStreams } from '../rpc/open-streams.ts'
 import { answerSize } from '../rpc/response-writer.ts'
 import { ReceivedSnapshots } from '../snapshots/received-snapshots.ts'
@@ -56,36 +55,36 @@ export type MemberParts = ReturnType<typeof assembleParts>
  * The parts of a member, from the ground up. Each gets all the parts before it, and declares in its own file which of them it
  * uses. Nothing runs yet.
  */
-export function assembleParts(world: MemberPorts, restored: RestoredState) {
+export function assembleParts(ports: MemberPorts, restored: RestoredState) {
   const { config, storage, tasks } = restored
-  const { clock, logger } = world
-  const ground = { ...world, ...restored, ...storage, ...timingOf(config), serverVersion: COMPAT_VERSION }
+  const { clock, logger } = ports
+  const base = { ...ports, ...restored, ...storage, ...timingOf(config), serverVersion: COMPAT_VERSION }
 
   // The log: proposals go in, committed entries come out.
-  const node = newRawNode(ground)
+  const node = newRawNode(base)
   const requestIds = new RequestIds(
     storage.memberId,
-    world.firstRequestCounter ?? world.random.below(FIRST_COUNTER_LIMIT),
+    ports.firstRequestCounter ?? ports.random.below(FIRST_COUNTER_LIMIT),
   )
-  const proposals = new Proposals(proposalObserver(ground))
-  const loop = new RaftLoop({ ...ground, node, requestIds, proposals })
-  const proposer = new Proposer({ ...ground, loop, requestIds, proposals })
+  const proposals = new Proposals(proposalObserver(base))
+  const loop = new RaftLoop({ ...base, node, requestIds, proposals })
+  const proposer = new Proposer({ ...base, loop, requestIds, proposals })
 
   // The other members.
-  const removal = new Removal(ground)
-  const snapshotInbox = new ReceivedSnapshots({ ...ground, loop })
-  const transport = world.openTransport({ ...ground, loop, snapshotInbox, removal })
+  const removal = new Removal(base)
+  const snapshotInbox = new ReceivedSnapshots({ ...base, loop })
+  const transport = ports.openTransport({ ...base, loop, snapshotInbox, removal })
 
   // Who may do what.
   const authStore = new AuthStore(storage.backend)
   const passwords = new Passwords(config.bcryptCost)
-  const access = new Access({ ...ground, authStore })
-  const tokens = during('tokens', () => openTokens({ ...ground, authStore, loop }))
-  const requesters = new Requesters({ ...ground, authStore, tokens })
-  const audit = world.auditFile && new Audit(world.auditFile, requesters)
+  const access = new Access({ ...base, authStore })
+  const tokens = during('tokens', () => openTokens({ ...base, authStore, loop }))
+  const requesters = new Requesters({ ...base, authStore, tokens })
+  const audit = ports.auditFile && new Audit(ports.auditFile, requesters)
   const auth = { authStore, passwords, access, tokens, requesters, audit }
   const member = {
-    ...ground,
+    ...base,
     ...auth,
     node,
     requestIds,

@@ -30,7 +30,7 @@ function downgradesOf(
       },
     },
     proposer: {
-      proposed: ({ downgradeInfoSet }) => {
+      proposeAndWait: ({ downgradeInfoSet }) => {
         const { enabled = false, ver = '' } = downgradeInfoSet ?? {}
         cluster.downgrade = { enabled, targetVersion: ver }
         return Promise.resolve()

@@ -15,7 +15,7 @@ import {
 
 export interface DowngradeParts extends PeerVersionsParts {
   readonly loop: Pick<RaftLoop, 'isLeader' | 'catchUp'>
-  readonly proposer: { proposed(request: ProposedRequest): Promise<unknown> }
+  readonly proposer: { proposeAndWait(request: ProposedRequest): Promise<unknown> }
   readonly config: Pick<ServerConfig, 'downgradeCheckIntervalMs'>
   readonly clock: Clock
 }
@@ -55,7 +55,7 @@ export class Downgrades {
     try {
       await this.validate(target)
       const ver = clusterVersionText(parseTarget(target))
-      await proposer.proposed({ downgradeInfoSet: { enabled: true, ver } })
+      await proposer.proposeAndWait({ downgradeInfoSet: { enabled: true, ver } })
     } catch (error) {
       logger.warn('reject downgrade request', { error: messageOf(error) })
       throw error
@@ -68,7 +68,7 @@ export class Downgrades {
     const { cluster, loop, proposer } = this.#parts
     await loop.catchUp()
     if (!cluster.downgrade.enabled) throw new ApiError('noInflightDowngrade')
-    await proposer.proposed({ downgradeInfoSet: { enabled: false } })
+    await proposer.proposeAndWait({ downgradeInfoSet: { enabled: false } })
     return cluster.version ?? ''
   }
 

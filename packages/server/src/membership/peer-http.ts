@@ -11,7 +11,7 @@ export interface PeerRequest {
   /** How long the whole exchange may take. */
   readonly timeoutMs: number
   /** The largest answer that is read. Default: 16 MiB. */
-  readonly answerBytesMax?: number
+  readonly responseBytesMax?: number
 }
 
 export interface PeerResponse {

@@ -10,7 +10,7 @@ export function peerErrorText(error: unknown): string {
 }
 
 /** Whether the other side's system has answered that nobody listens there. */
-export function isRefusal(error: unknown): boolean {
+export function isConnectionRefused(error: unknown): boolean {
   return error instanceof Error && 'code' in error && error.code === 'ECONNREFUSED'
 }
 

@@ -13,7 +13,7 @@ import type { Reconfiguration } from '../membership/reconfiguration.ts'
 import { internalText } from '../membership/refusals.ts'
 import type { SnapshotKeeper } from '../raft/driven-parts.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
-import { type LeaseEndpointsParts, answerLease, isLeasePath } from './lease-endpoints.ts'
+import { type LeaseEndpointsParts, serveLease, isLeasePath } from './lease-endpoints.ts'
 
 /** The parts of a member that answer the HTTP requests of others, apart from Raft's messages. */
 export interface PeerEndpointsParts extends LeaseEndpointsParts {
@@ -35,8 +35,8 @@ export function peerEndpoints(
   parts: PeerEndpointsParts,
 ): (request: IncomingMessage, response: ServerResponse) => boolean {
   const { logger } = parts
-  const run = (answering: Promise<void>, response: ServerResponse): boolean => {
-    answering.catch((error: unknown) => {
+  const run = (handling: Promise<void>, response: ServerResponse): boolean => {
+    handling.catch((error: unknown) => {
       logger.warn('failed to answer a peer request', { error: internalText(error) })
       response.destroy()
     })
@@ -44,17 +44,17 @@ export function peerEndpoints(
   }
   return (request, response) => {
     const { pathname } = targetOf(request)
-    if (pathname === '/members') return answerMembers(parts, request, response)
-    if (pathname === HASH_KV_PATH) return run(answerHash(parts, request, response), response)
+    if (pathname === '/members') return serveMembers(parts, request, response)
+    if (pathname === HASH_KV_PATH) return run(serveHash(parts, request, response), response)
     if (pathname.startsWith(STATE_PATH)) {
       const id = pathname.slice(STATE_PATH.length)
-      return run(answerStateRequest(parts, id, request, response), response)
+      return run(serveStateRequest(parts, id, request, response), response)
     }
-    if (isLeasePath(pathname)) return run(answerLease(parts, pathname, request, response), response)
-    if (pathname === '/downgrade/enabled') return run(answerDowngrade(parts, request, response), response)
+    if (isLeasePath(pathname)) return run(serveLease(parts, pathname, request, response), response)
+    if (pathname === '/downgrade/enabled') return run(serveDowngrade(parts, request, response), response)
     if (pathname.startsWith(PROMOTE_PREFIX)) {
       const id = pathname.slice(PROMOTE_PREFIX.length)
-      return run(answerPromotion(parts, id, request, response), response)
+      return run(servePromotion(parts, id, request, response), response)
     }
     return handleVersion(parts.cluster, request, response)
   }
@@ -64,14 +64,14 @@ function setClusterId({ cluster }: PeerEndpointsParts, response: ServerResponse)
   response.setHeader('X-Etcd-Cluster-Id', hexId(cluster.id))
 }
 
-function answerMembers(parts: PeerEndpointsParts, request: IncomingMessage, response: ServerResponse): true {
+function serveMembers(parts: PeerEndpointsParts, request: IncomingMessage, response: ServerResponse): true {
   if (refusesMethod(request, response, ['GET'])) return true
   setClusterId(parts, response)
   answer(response, 'application/json', `${membersJson(parts.cluster.members())}\n`)
   return true
 }
 
-async function answerDowngrade(
+async function serveDowngrade(
   parts: PeerEndpointsParts,
   request: IncomingMessage,
   response: ServerResponse,
@@ -87,7 +87,7 @@ async function answerDowngrade(
   answer(response, 'text/plain', String(parts.cluster.downgrade.enabled))
 }
 
-async function answerPromotion(
+async function servePromotion(
   parts: PeerEndpointsParts,
   id: string,
   request: IncomingMessage,
@@ -107,11 +107,11 @@ async function answerPromotion(
       'member-id': hexId(BigInt(id)),
       error: internalText(error),
     })
-    answerRefusal(response, error)
+    rejectPromotion(response, error)
   }
 }
 
-function answerRefusal(response: ServerResponse, error: unknown): void {
+function rejectPromotion(response: ServerResponse, error: unknown): void {
   const reason = error instanceof ApiError ? error.reason : undefined
   if (reason === 'memberNotFound') answerError(response, 404, internalText(error))
   else if (reason === 'memberNotLearner' || reason === 'learnerNotReady')
@@ -122,13 +122,13 @@ function answerRefusal(response: ServerResponse, error: unknown): void {
   }
 }
 
-async function answerHash(
+async function serveHash(
   parts: PeerEndpointsParts,
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
   if (refusesMethod(request, response, ['GET'])) return
-  if (refusesCluster(parts, request, response)) return
+  if (rejectsOtherCluster(parts, request, response)) return
   const { store, logger } = parts
   let body: Buffer
   try {
@@ -155,25 +155,25 @@ async function answerHash(
 }
 
 /** Answers a request that names another cluster. @returns whether it does */
-function refusesCluster(
+function rejectsOtherCluster(
   { cluster }: PeerEndpointsParts,
   request: IncomingMessage,
   response: ServerResponse,
 ): boolean {
-  const asked = request.headers['x-etcd-cluster-id']
-  if (typeof asked !== 'string' || asked === '' || asked === hexId(cluster.id)) return false
+  const clusterId = request.headers['x-etcd-cluster-id']
+  if (typeof clusterId !== 'string' || clusterId === '' || clusterId === hexId(cluster.id)) return false
   answerError(response, 412, 'cluster ID mismatch')
   return true
 }
 
 /** Sends the state to a member that doubts its own. It travels to the member's peer URL, whoever has asked. */
-async function answerStateRequest(
+async function serveStateRequest(
   parts: PeerEndpointsParts,
   id: string,
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
-  if (refusesMethod(request, response, ['POST']) || refusesCluster(parts, request, response)) return
+  if (refusesMethod(request, response, ['POST']) || rejectsOtherCluster(parts, request, response)) return
   const { cluster, loop, memberId, snapshots } = parts
   const to = /^[0-9a-f]{1,16}$/.test(id) ? BigInt(`0x${id}`) : 0n
   if (to === memberId || cluster.member(to) === undefined) {

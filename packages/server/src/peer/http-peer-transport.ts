@@ -8,15 +8,12 @@ import type { PeerTransport, SnapshotBody } from '../raft/transport.ts'
 import { messageSizeBound } from './append-stream.ts'
 import type { LocalIdentity } from './compatibility.ts'
 import { ProtocolError, isForwarded } from './message-check.ts'
-import { type DialLimits, HANDSHAKE_TIMEOUT_MS } from './peer-address.ts'
-import type { PeerContext } from './peer-context.ts'
+import { type DialLimits, HANDSHAKE_TIMEOUT_MS, type PeerTls, UrlPicker } from './peer-address.ts'
+import type { PeerContext, TransportOptions } from './peer-context.ts'
 import { type KnownMembers, PeerRequests } from './peer-requests.ts'
-import type { PeerTls } from './peer-tls.ts'
 import { Peer } from './peer.ts'
 import { Pipeline } from './pipeline.ts'
 import { systemPeerHttp } from './system-peer-http.ts'
-import type { TransportOptions } from './transport-options.ts'
-import { UrlPicker } from './url-picker.ts'
 
 const DIAL_TIMEOUT_MS = 1000
 /** Any program that knows the cluster's id can pose as a new member, so their number is bounded. */

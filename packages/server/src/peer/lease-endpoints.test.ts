@@ -7,7 +7,7 @@ import { allAtOnce, systemClock } from '@etcd-ts/platform'
 import { freeAfter } from '@etcd-ts/testkit'
 import type { LeaseLife } from '../lease/leader-leases.ts'
 import { decodeLife } from '../lease/life-message.ts'
-import { type LeaseEndpointsParts, answerLease } from './lease-endpoints.ts'
+import { type LeaseEndpointsParts, serveLease } from './lease-endpoints.ts'
 import { systemPeerHttp } from './system-peer-http.ts'
 
 // Requests and answers are those of real etcd, recorded with curl.
@@ -32,7 +32,7 @@ async function serve(
     clock: systemClock,
   }
   const server = createServer((request, response) => {
-    void answerLease(parts, request.url ?? '', request, response)
+    void serveLease(parts, request.url ?? '', request, response)
   })
   await new Promise<void>((resolve) => {
     server.listen(0, '127.0.0.1', resolve)

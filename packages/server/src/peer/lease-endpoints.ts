@@ -16,24 +16,24 @@ const CONFIRM_MS = 1000
 const BODY_BYTES_MAX = 64 * 1024
 
 /** Answers a question about leases; undefined when there is no such lease. */
-type Answerer = (
+type LeaseHandler = (
   parts: LeaseEndpointsParts,
   body: Uint8Array,
   response: ServerResponse,
 ) => Promise<Uint8Array | Iterable<Uint8Array> | undefined>
 
-const answerers: ReadonlyMap<string, Answerer> = new Map<string, Answerer>([
+const handlers: ReadonlyMap<string, LeaseHandler> = new Map<string, LeaseHandler>([
   [RENEW_PATH, renew],
   [RENEW_MANY_PATH, renewMany],
   [TIME_TO_LIVE_PATH, timeToLive],
 ])
 
 export function isLeasePath(pathname: string): boolean {
-  return answerers.has(pathname)
+  return handlers.has(pathname)
 }
 
 /** Answers the members that ask this one, as the leader, about leases for their clients: protobuf in, protobuf out. */
-export async function answerLease(
+export async function serveLease(
   parts: LeaseEndpointsParts,
   pathname: string,
   request: IncomingMessage,
@@ -52,7 +52,7 @@ export async function answerLease(
     return
   }
   try {
-    const answer = await answerers.get(pathname)?.(parts, body, response)
+    const answer = await handlers.get(pathname)?.(parts, body, response)
     if (answer === undefined) {
       answerError(response, 404, 'lease not found')
       return
@@ -68,7 +68,7 @@ export async function answerLease(
       response.end()
     }
   } catch (error) {
-    refuse(response, error, pathname)
+    respondWithError(response, error, pathname)
   }
 }
 
@@ -107,7 +107,7 @@ async function timeToLive({ leaderLeases, clock }: LeaseEndpointsParts, body: Ui
   return encodeLife(life)
 }
 
-function refuse(response: ServerResponse, error: unknown, pathname: string): void {
+function respondWithError(response: ServerResponse, error: unknown, pathname: string): void {
   if (error instanceof DecodeError) {
     answerError(response, 400, 'error unmarshalling request')
   } else if (error instanceof ApiError && error.reason === 'notPrimaryLessor') {

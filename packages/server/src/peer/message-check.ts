@@ -1,5 +1,7 @@
+import type { ServerResponse } from 'node:http'
 import { DecodeError, raftpb } from '@etcd-ts/api'
-import { type Message, MessageType, isLocalTarget, NONE } from '@etcd-ts/raft'
+import { type Message, MessageType, NONE, isLocalTarget } from '@etcd-ts/raft'
+import type { PeerContext, TransportOptions } from './peer-context.ts'
 
 /** Longer messages are refused before they are read. */
 export const MESSAGE_BYTES_MAX = 512 * 1024 * 1024
@@ -35,7 +37,7 @@ export function decodeMessage(bytes: Uint8Array, start = 0, end = bytes.length):
   try {
     return raftpb.Message.decode(bytes, start, end)
   } catch (error) {
-    throw wireFault(error)
+    throw asProtocolError(error)
   }
 }
 
@@ -44,11 +46,11 @@ export function decodeEntry(bytes: Uint8Array, start: number, end: number): raft
   try {
     return raftpb.Entry.decode(bytes, start, end)
   } catch (error) {
-    throw wireFault(error)
+    throw asProtocolError(error)
   }
 }
 
-function wireFault(error: unknown): unknown {
+function asProtocolError(error: unknown): unknown {
   return error instanceof DecodeError ? new ProtocolError(error.message, { cause: error }) : error
 }
 
@@ -100,4 +102,22 @@ function checkAppend({ index, term, logTerm, entries }: Message): void {
     lastTerm = entry.term
   }
   if (index + entries.length > Number.MAX_SAFE_INTEGER) throw new ProtocolError('index out of range')
+}
+
+/** Refuses a message of a removed member, or for another member: its sender stops for good. @returns whether it did */
+export function rejectForbidden(
+  message: Message,
+  context: PeerContext,
+  { cluster }: Pick<TransportOptions, 'cluster'>,
+  response: ServerResponse,
+): boolean {
+  const text = cluster.isRemoved(message.from)
+    ? 'cannot process message from removed member'
+    : message.to === context.local.memberId
+      ? undefined
+      : 'cannot process message to mismatch member'
+  if (text === undefined) return false
+  response.writeHead(403, { 'Content-Type': 'application/json' })
+  response.end(JSON.stringify({ message: text }))
+  return true
 }

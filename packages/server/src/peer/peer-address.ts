@@ -1,8 +1,13 @@
 import { type Socket, connect as connectTcp } from 'node:net'
-import type { Clock } from '@etcd-ts/platform'
-import { dialerOf } from '@etcd-ts/platform/tls'
 import { splitHostPort, unescapeZone } from '@etcd-ts/data-dir'
-import type { PeerTls } from './peer-tls.ts'
+import type { Clock } from '@etcd-ts/platform'
+import { type TlsDialer, dialerOf } from '@etcd-ts/platform/tls'
+
+/** The TLS settings of connections to other members. Plain http and unix URLs need none. */
+export interface PeerTls {
+  /** Looked up for each new connection, because it follows the files. */
+  readonly current: TlsDialer
+}
 
 /** The address of another member: one of its peer URLs, parsed. */
 export interface PeerAddress {
@@ -67,9 +72,9 @@ export function dialPeer(
   const socket = address.secure ? (tls?.current ?? dialerOf()).connect(target) : connectTcp(target)
   socket.setNoDelay(true)
   socket.setKeepAlive(true, KEEPALIVE_MS)
-  const failAfter = (timeoutMs: number, fault: string, event: string): void => {
+  const failAfter = (timeoutMs: number, action: string, event: string): void => {
     const timer = clock.setTimer(timeoutMs, () =>
-      socket.destroy(new Error(`${fault} ${address.authority}: i/o timeout`)),
+      socket.destroy(new Error(`${action} ${address.authority}: i/o timeout`)),
     )
     const cancel = (): void => timer.cancel()
     socket.once(event, cancel)
@@ -81,4 +86,34 @@ export function dialPeer(
   }
   limits.dialled?.(socket, address.url)
   return socket
+}
+
+/** The addresses of another member. One is in use at a time: the first, until it fails. */
+export class UrlPicker {
+  #addresses: readonly PeerAddress[] = []
+  #picked = 0
+
+  constructor(urls: readonly string[]) {
+    this.update(urls)
+  }
+
+  /** Replaces the URLs, and starts with the first again. Invalid ones are ignored. */
+  update(urls: readonly string[]): void {
+    this.#addresses = [...urls].sort().flatMap((url) => splitPeerUrl(url)?.address ?? [])
+    this.#picked = 0
+  }
+
+  get all(): readonly PeerAddress[] {
+    return this.#addresses
+  }
+
+  /** The address in use, or undefined when the member has no valid URL. */
+  pick(): PeerAddress | undefined {
+    return this.#addresses[this.#picked]
+  }
+
+  /** Moves on to the next address, if the one that failed is still in use. */
+  failed(address: PeerAddress): void {
+    if (this.pick() === address) this.#picked = (this.#picked + 1) % this.#addresses.length
+  }
 }

@@ -4,15 +4,13 @@ import { hexId, parseHexId } from '@etcd-ts/api'
 import type { Message } from '@etcd-ts/raft'
 import { answerError, refusesMethod, targetOf } from '../http/answer.ts'
 import { headerOf, incompatibilityOf } from './compatibility.ts'
-import { answerForbidden } from './forbidden.ts'
+import { rejectForbidden, checkMessage, decodeMessage } from './message-check.ts'
 import type { StreamType } from './stream-reader.ts'
-import { checkMessage, decodeMessage } from './message-check.ts'
-import type { PeerContext } from './peer-context.ts'
+import type { PeerContext, TransportOptions } from './peer-context.ts'
 import type { Peer } from './peer.ts'
-import { PROBING_PATH, answerProbe } from './probing.ts'
-import { readRequestBody } from './request-body.ts'
+import { PROBING_PATH, serveProbe } from './probing.ts'
+import { readRequestBody } from './bodies.ts'
 import { SnapshotReceiver } from './snapshot-receiver.ts'
-import type { TransportOptions } from './transport-options.ts'
 
 const PIPELINE_PATH = '/raft'
 const SNAPSHOT_PATH = '/raft/snapshot'
@@ -54,7 +52,7 @@ export class PeerRequests {
     const path = targetOf(request).pathname
     const isStream = path.startsWith(STREAM_PREFIX)
     if (path === PROBING_PATH) {
-      answerProbe(response, this.#context.clock)
+      serveProbe(response, this.#context.clock)
       return true
     }
     if (!isStream && path !== PIPELINE_PATH && path !== SNAPSHOT_PATH) return false
@@ -68,29 +66,29 @@ export class PeerRequests {
     const { local, logger } = this.#context
     if (isStream) response.setHeader('X-Server-Version', local.serverVersion)
     response.setHeader('X-Etcd-Cluster-ID', hexId(local.clusterId))
-    const fault = incompatibilityOf(request.headers, local)
-    if (fault !== undefined) {
+    const incompatibility = incompatibilityOf(request.headers, local)
+    if (incompatibility !== undefined) {
       logger.warn('refused a request of another member', {
-        error: fault,
+        error: incompatibility,
         path,
         'remote-peer-id': headerOf(request.headers, 'x-server-from'),
         'remote-peer-server-version': headerOf(request.headers, 'x-server-version'),
         'remote-peer-cluster-id': headerOf(request.headers, 'x-etcd-cluster-id'),
       })
-      answerError(response, 412, fault)
+      answerError(response, 412, incompatibility)
       return true
     }
     if (isStream) {
-      this.#answerStream(path, request, response)
+      this.#serveStream(path, request, response)
       return true
     }
     const senderId = parseHexId(headerOf(request.headers, 'x-server-from'))
     this.#learn(request, senderId)
-    const answered =
+    const handled =
       path === PIPELINE_PATH
-        ? this.#answerPost(request, response, senderId)
-        : this.#snapshots.answer(request, response, senderId)
-    answered.catch((error: unknown) => {
+        ? this.#servePost(request, response, senderId)
+        : this.#snapshots.handle(request, response, senderId)
+    handled.catch((error: unknown) => {
       logger.warn('failed to answer another member', { path, error })
       request.socket.destroy()
     })
@@ -112,7 +110,7 @@ export class PeerRequests {
     if (senderId !== undefined && urls !== '') this.#known.learn(senderId, urls.split(','))
   }
 
-  #answerStream(path: string, request: IncomingMessage, response: ServerResponse): void {
+  #serveStream(path: string, request: IncomingMessage, response: ServerResponse): void {
     const type = streamTypes[posix.dirname(path)]
     if (type === undefined || path.endsWith('/')) {
       answerError(response, 404, 'invalid path')
@@ -141,7 +139,7 @@ export class PeerRequests {
     else peer.attach(type, response, response.socket)
   }
 
-  async #answerPost(
+  async #servePost(
     request: IncomingMessage,
     response: ServerResponse,
     senderId: bigint | undefined,
@@ -163,7 +161,7 @@ export class PeerRequests {
       answerError(response, 400, 'error unmarshalling raft message')
       return
     }
-    if (answerForbidden(message, this.#context, this.#member, response)) return
+    if (rejectForbidden(message, this.#context, this.#member, response)) return
     if (this.#known.peer(message.from) !== undefined)
       this.#context.metricsOf(message.from).receivedBytes += body.length
     try {

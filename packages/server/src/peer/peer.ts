@@ -12,7 +12,7 @@ import type { PeerContext } from './peer-context.ts'
 import { Pipeline } from './pipeline.ts'
 import { Prober } from './probing.ts'
 import { postSnapshot } from './snapshot-post.ts'
-import { UrlPicker } from './url-picker.ts'
+import { UrlPicker } from './peer-address.ts'
 import type { PeerMetrics } from '../metrics/index.ts'
 import type { SnapshotBody } from '../raft/transport.ts'
 
@@ -35,7 +35,7 @@ export class Peer {
   #prober: Prober
   #appends: StreamWriter | undefined
   #messages: StreamWriter | undefined
-  readonly #givenUp = new AbortController()
+  readonly #stopped = new AbortController()
   #dropReportedMs = -Infinity
   /** What the last acknowledgement of entries said. */
   #acknowledged = { term: 0, index: 0 }
@@ -59,7 +59,7 @@ export class Peer {
       logger: context.logger,
       metrics: this.metrics,
       onRemoved,
-      onRefused: () => this.#lookForEnd(),
+      onRefused: () => this.#reportIfExited(),
     }
     const receive = (message: Message): void => context.receive(message, id)
     const newDecoders = {
@@ -150,9 +150,9 @@ export class Peer {
           else this.#messages = undefined
           logger.warn('lost TCP streaming connection with remote peer', { ...fields, error })
           this.status.deactivate(`write ${streamTitles[type]}`, error)
-          this.#lookForEnd()
+          this.#reportIfExited()
         }
-        if (!lostMessages || this.#givenUp.signal.aborted) return
+        if (!lostMessages || this.#stopped.signal.aborted) return
         this.metrics.sentFailures++
         this.#context.reportUnreachable(this.id)
       },
@@ -176,7 +176,7 @@ export class Peer {
     }
     backoff.failed()
     // Raft asks for the next snapshot one heartbeat after it learns of the failure.
-    if (backoff.waitMs > 0) await this.#context.clock.sleep(backoff.waitMs, this.#givenUp.signal)
+    if (backoff.waitMs > 0) await this.#context.clock.sleep(backoff.waitMs, this.#stopped.signal)
     return false
   }
 
@@ -203,7 +203,7 @@ export class Peer {
         tls,
         limits,
         clock,
-        signal: this.#givenUp.signal,
+        signal: this.#stopped.signal,
         onRemoved: () => this.#context.removedFromCluster(this.id),
         onSent: (sizeBytes) => (this.metrics.sentBytes += sizeBytes),
       })
@@ -215,7 +215,7 @@ export class Peer {
     } catch (error) {
       counters.failures++
       this.metrics.sentFailures++
-      if (this.#givenUp.signal.aborted) return false
+      if (this.#stopped.signal.aborted) return false
       logger.warn('failed to send database snapshot', { ...fields, error })
       this.#picker.failed(address)
       this.status.deactivate('post snapshot', error instanceof Error ? error.message : String(error))
@@ -230,15 +230,15 @@ export class Peer {
    * Reports that the member's process has ended, once that is certain: nobody listens at its address, and the system has closed
    * its connections. A network that fails does not refuse connections, and one that recovers opens them again.
    */
-  #lookForEnd(): void {
+  #reportIfExited(): void {
     const hasStream = this.#appends !== undefined || this.#messages !== undefined
-    if (hasStream || this.#givenUp.signal.aborted) return
+    if (hasStream || this.#stopped.signal.aborted) return
     if (this.#readers.every(({ isRefused }) => isRefused)) this.#context.reportGone(this.id)
   }
 
   stop(): void {
     this.metrics.known = false
-    this.#givenUp.abort()
+    this.#stopped.abort()
     this.#prober.stop()
     for (const reader of this.#readers) reader.stop()
     const streams = [this.#appends, this.#messages]

@@ -9,11 +9,9 @@ import { isFromCluster, type LocalIdentity, requestHeaders } from './compatibili
 import { Deadline } from './deadline.ts'
 import { BAD_CERTIFICATE, peerErrorText, saysBadCertificate } from './dial-error.ts'
 import { IDLE_TIMEOUT_MS } from './stream-writer.ts'
-import { type DialLimits, type PeerAddress, dialPeer } from './peer-address.ts'
+import { type DialLimits, type PeerAddress, type PeerTls, type UrlPicker, dialPeer } from './peer-address.ts'
 import type { PeerStatus } from './peer-status.ts'
-import type { PeerTls } from './peer-tls.ts'
-import { readShortBody } from './short-body.ts'
-import type { UrlPicker } from './url-picker.ts'
+import { readShortBody } from './bodies.ts'
 
 const POSTERS = 4
 const QUEUED_MESSAGES_MAX = 64
@@ -143,7 +141,7 @@ export class Pipeline {
     }
     request.once('error', done)
     request.once('response', (response) => {
-      readPostAnswer(response, local, this.#options.onRemoved).then(done, done)
+      readPostResponse(response, local, this.#options.onRemoved).then(done, done)
     })
     request.end(body)
   }
@@ -172,7 +170,7 @@ function isHeartbeat({ type }: Message): boolean {
  *
  * @param onRemoved called when the answer is that this member has been removed
  */
-export async function readPostAnswer(
+export async function readPostResponse(
   response: IncomingMessage,
   local: LocalIdentity,
   onRemoved: () => void,

@@ -5,7 +5,7 @@ import type { PeerMetrics } from '../metrics/index.ts'
 import { answer } from '../http/answer.ts'
 import type { PeerHttp } from '../membership/peer-http.ts'
 import { peerErrorText } from './dial-error.ts'
-import type { UrlPicker } from './url-picker.ts'
+import type { UrlPicker } from './peer-address.ts'
 
 export const PROBING_PATH = '/raft/probing'
 
@@ -16,7 +16,7 @@ const REPORT_INTERVAL_MS = 30_000
 const CLOCK_DIFFERENCE_MS_MAX = 1000
 
 /** Answers a probe with this member's time. */
-export function answerProbe(response: ServerResponse, clock: Clock): void {
+export function serveProbe(response: ServerResponse, clock: Clock): void {
   const wallMs = clock.wallMs()
   // oxlint-disable-next-line no-restricted-globals -- the calendar of a time that the clock gave, not the clock
   const now = new Date(wallMs).toISOString()

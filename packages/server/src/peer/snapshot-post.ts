@@ -11,15 +11,14 @@ import type { Clock } from '@etcd-ts/platform'
 import type { Message } from '@etcd-ts/raft'
 import { type LocalIdentity, requestHeaders } from './compatibility.ts'
 import { Deadline } from './deadline.ts'
-import { type DialLimits, type PeerAddress, dialPeer } from './peer-address.ts'
-import type { PeerTls } from './peer-tls.ts'
-import { readPostAnswer } from './pipeline.ts'
+import { type DialLimits, type PeerAddress, type PeerTls, dialPeer } from './peer-address.ts'
+import { readPostResponse } from './pipeline.ts'
 import type { SnapshotBody } from '../raft/transport.ts'
 
 /** The receiver writes to its disk while it reads, so it may pause for longer than on a stream. */
 const STALL_TIMEOUT_MS = 60_000
 /** How long the receiver may take to store the database after its last byte. */
-const ANSWER_TIMEOUT_MS = 10 * 60_000
+const RESPONSE_TIMEOUT_MS = 10 * 60_000
 /** A larger v2 store takes too long to copy. */
 const COPIED_BYTES_MAX = 1024 * 1024
 /** `snapshot` of raftpb.Message, and `data` of raftpb.Snapshot. */
@@ -64,15 +63,15 @@ export async function postSnapshot(
   const onAbort = (): void => void request.destroy(new Error('the transfer was given up'))
   signal.addEventListener('abort', onAbort, { once: true })
   if (signal.aborted) onAbort()
-  const answered = answerTo(request)
+  const response = responseTo(request)
   const sending = sendBody(request, message, database, deadline, options.onSent)
   try {
     // An answer that comes before everything is sent reports a failure, and ends the transfer.
-    const isSent = await Promise.race([sending.then(() => true), answered.then(() => false)])
+    const isSent = await Promise.race([sending.then(() => true), response.then(() => false)])
     deadline.cancel()
     await withDeadline(clock, request, async () => {
-      const fault = await readPostAnswer(await answered, local, options.onRemoved)
-      if (fault !== undefined) throw fault
+      const error = await readPostResponse(await response, local, options.onRemoved)
+      if (error !== undefined) throw error
       if (!isSent) throw new Error('an answer came before everything was sent')
     })
   } finally {
@@ -86,7 +85,7 @@ export async function postSnapshot(
 }
 
 async function withDeadline(clock: Clock, request: ClientRequest, run: () => Promise<void>): Promise<void> {
-  const deadline = new Deadline(clock, ANSWER_TIMEOUT_MS, () => request.destroy(new Error('i/o timeout')))
+  const deadline = new Deadline(clock, RESPONSE_TIMEOUT_MS, () => request.destroy(new Error('i/o timeout')))
   try {
     await run()
   } finally {
@@ -94,15 +93,15 @@ async function withDeadline(clock: Clock, request: ClientRequest, run: () => Pro
   }
 }
 
-function answerTo(request: ClientRequest): Promise<IncomingMessage> {
-  const answered = new Promise<IncomingMessage>((resolve, reject) => {
+function responseTo(request: ClientRequest): Promise<IncomingMessage> {
+  const response = new Promise<IncomingMessage>((resolve, reject) => {
     request.once('response', resolve)
     request.on('error', reject)
     request.once('close', () => reject(new Error('the connection was closed')))
   })
   // Its failure also ends the sending, which may report it first.
-  answered.catch(() => undefined)
-  return answered
+  response.catch(() => undefined)
+  return response
 }
 
 async function sendBody(

@@ -3,11 +3,15 @@ import { hexId } from '@etcd-ts/api'
 import { type Message, MessageType } from '@etcd-ts/raft'
 import { answerError } from '../http/answer.ts'
 import { ChunkReader } from './chunk-reader.ts'
-import { answerForbidden } from './forbidden.ts'
-import { MESSAGE_BYTES_MAX, ProtocolError, checkSender, decodeMessage } from './message-check.ts'
-import type { PeerContext } from './peer-context.ts'
-import { requestChunks } from './request-body.ts'
-import type { TransportOptions } from './transport-options.ts'
+import {
+  MESSAGE_BYTES_MAX,
+  ProtocolError,
+  rejectForbidden,
+  checkSender,
+  decodeMessage,
+} from './message-check.ts'
+import type { PeerContext, TransportOptions } from './peer-context.ts'
+import { requestChunks } from './bodies.ts'
 
 /** How long a connection stays open after the answer. */
 const LINGER_MS = 500
@@ -24,7 +28,7 @@ export class SnapshotReceiver {
   }
 
   /** @throws Error when the connection has broken */
-  async answer(
+  async handle(
     request: IncomingMessage,
     response: ServerResponse,
     senderId: bigint | undefined,
@@ -49,7 +53,7 @@ export class SnapshotReceiver {
       answerError(response, 400, 'wrong raft message type')
       return
     }
-    if (answerForbidden(message, this.#context, this.#member, response)) return
+    if (rejectForbidden(message, this.#context, this.#member, response)) return
     if (this.#transfers.has(message.from)) {
       answerError(response, 500, 'failed to save KV snapshot (another one of this member is being received)')
       return

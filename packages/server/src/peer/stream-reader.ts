@@ -7,13 +7,11 @@ import type { PeerMetrics } from '../metrics/index.ts'
 import { Backoff, PAUSE_MAX_MS } from './backoff.ts'
 import { isFromCluster, type LocalIdentity, requestHeaders, supportsStreams } from './compatibility.ts'
 import { Deadline } from './deadline.ts'
-import { BAD_CERTIFICATE, isRefusal, peerErrorText, saysBadCertificate } from './dial-error.ts'
+import { BAD_CERTIFICATE, isConnectionRefused, peerErrorText, saysBadCertificate } from './dial-error.ts'
 import { IDLE_TIMEOUT_MS } from './stream-writer.ts'
-import { type DialLimits, type PeerAddress, dialPeer } from './peer-address.ts'
+import { type DialLimits, type PeerAddress, type PeerTls, type UrlPicker, dialPeer } from './peer-address.ts'
 import type { PeerStatus } from './peer-status.ts'
-import type { PeerTls } from './peer-tls.ts'
-import { readShortBody } from './short-body.ts'
-import type { UrlPicker } from './url-picker.ts'
+import { readShortBody } from './bodies.ts'
 
 const REDIAL_MIN_MS = 100
 
@@ -72,7 +70,7 @@ export class StreamReader {
   /** Set between two attempts. */
   #timer: Timer | undefined
   #isStopped = false
-  #lastFault = ''
+  #lastDialError = ''
 
   constructor(options: StreamReaderOptions) {
     this.#options = options
@@ -141,7 +139,7 @@ export class StreamReader {
       }
       picker.failed(address)
       this.#reportDial(peerErrorText(error))
-      this.isRefused = isRefusal(error)
+      this.isRefused = isConnectionRefused(error)
       if (this.isRefused) this.#options.onRefused()
     }
     const alive = (): void => {
@@ -155,15 +153,15 @@ export class StreamReader {
     request.once('response', (response) => {
       alive()
       response.on('error', fail)
-      const fault = this.#faultOf(response)
-      if (fault === undefined) this.#read(response, attempt, alive, fail)
-      else if (response.statusCode !== 412) fail(new Error(fault))
+      const reason = this.#errorOf(response)
+      if (reason === undefined) this.#read(response, attempt, alive, fail)
+      else if (response.statusCode !== 412) fail(new Error(reason))
       else readShortBody(response).then((body) => fail(new Error(body)), fail)
     })
   }
 
   /** The reason why the answer is not a stream, or undefined. It may also say that this member has been removed. */
-  #faultOf(response: IncomingMessage): string | undefined {
+  #errorOf(response: IncomingMessage): string | undefined {
     const { statusCode, headers } = response
     if (saysBadCertificate(headers)) return BAD_CERTIFICATE
     if (!supportsStreams(headers)) return 'unsupported stream type'
@@ -186,7 +184,7 @@ export class StreamReader {
     const decoder = newDecoder()
     attempt.establishedMs = clock.monotonicMs()
     this.isRefused = false
-    this.#lastFault = ''
+    this.#lastDialError = ''
     status.activate()
     logger.info('established TCP streaming connection with remote peer', this.#fields())
     response.on('data', (chunk: Buffer) => {
@@ -224,11 +222,11 @@ export class StreamReader {
   }
 
   /** Logs a fault once, although every attempt may meet it again. */
-  #reportDial(fault: string): void {
+  #reportDial(reason: string): void {
     const { type, status, logger } = this.#options
-    status.deactivate(`dial ${streamTitles[type]}`, fault)
-    if (fault === this.#lastFault) return
-    this.#lastFault = fault
-    logger.warn('failed to establish a stream with remote peer', { ...this.#fields(), error: fault })
+    status.deactivate(`dial ${streamTitles[type]}`, reason)
+    if (reason === this.#lastDialError) return
+    this.#lastDialError = reason
+    logger.warn('failed to establish a stream with remote peer', { ...this.#fields(), error: reason })
   }
 }

@@ -50,7 +50,7 @@ export class StreamWriter {
   #queue: Message[] = []
   #queuedBytes = 0
   /** The part of the chunk that has not been written yet. */
-  #pieces: Uint8Array[] = []
+  #segments: Uint8Array[] = []
   /** The last chunk has left messages in the queue, for another turn of the event loop. */
   #isCut = false
   #isWriting = false
@@ -138,7 +138,7 @@ export class StreamWriter {
     this.#holdTimer = undefined
     this.#encodeSome()
     this.#options.metrics.sentBytes += this.#buffer.sizeBytes
-    this.#pieces = this.#buffer.takeChunk()
+    this.#segments = this.#buffer.takeChunk()
     this.#writeSome()
   }
 
@@ -157,36 +157,36 @@ export class StreamWriter {
     this.#isWriting = true
     this.#writeStartMs = this.#options.clock.monotonicMs()
     const socket = this.#socket
-    const pieces = this.#takePieces()
-    const last = pieces.pop()
+    const segments = this.#takeSegments()
+    const last = segments.pop()
     socket.cork()
-    for (const piece of pieces) socket.write(piece)
+    for (const segment of segments) socket.write(segment)
     if (last !== undefined) socket.write(last, this.#onWritten)
     socket.uncork()
   }
 
   /** The next pieces that fit into one write, or the beginning of one that is too large. */
-  #takePieces(): Uint8Array[] {
-    const pieces = this.#pieces
+  #takeSegments(): Uint8Array[] {
+    const segments = this.#segments
     let count = 0
     let sizeBytes = 0
-    for (; count < pieces.length; count++) {
-      sizeBytes += pieces[count]?.length ?? 0
+    for (; count < segments.length; count++) {
+      sizeBytes += segments[count]?.length ?? 0
       if (sizeBytes > WRITE_BYTES_MAX) break
     }
-    const first = pieces[0]
+    const first = segments[0]
     if (count === 0 && first !== undefined) {
-      pieces[0] = first.subarray(WRITE_BYTES_MAX)
+      segments[0] = first.subarray(WRITE_BYTES_MAX)
       return [first.subarray(0, WRITE_BYTES_MAX)]
     }
-    return pieces.splice(0, count)
+    return segments.splice(0, count)
   }
 
   readonly #onWritten = (error?: Error | null): void => {
     this.#isWriting = false
     // The socket then closes by itself, and ends this stream.
     if ((error !== undefined && error !== null) || this.#isClosed) return
-    if (this.#pieces.length > 0) {
+    if (this.#segments.length > 0) {
       this.#writeSome()
       return
     }
@@ -201,7 +201,7 @@ export class StreamWriter {
     this.#timer.cancel()
     this.#holdTimer?.cancel()
     const lostMessages = this.#queue.length > 0 || this.#isWriting
-    this.#pieces = []
+    this.#segments = []
     this.#options.onClosed(lostMessages, error)
   }
 }

@@ -8,17 +8,17 @@ import {
   type DialLimits,
   HANDSHAKE_TIMEOUT_MS,
   type PeerAddress,
+  type PeerTls,
   dialPeer,
   splitPeerUrl,
 } from './peer-address.ts'
 import type { PeerHttp, PeerRequest, PeerResponse } from '../membership/peer-http.ts'
-import type { PeerTls } from './peer-tls.ts'
 import { KEPT_IDLE_MS } from './pipeline.ts'
 
-const ANSWER_BYTES_MAX = 16 * 1024 * 1024
+const RESPONSE_BYTES_MAX = 16 * 1024 * 1024
 /** Kept connections for one URL. With more requests at a time, some wait: an answer may be slow. */
-const KEPT_CONNECTIONS_MAX = 512
-const KEPT_URLS_MAX = 64
+const POOLED_CONNECTIONS_MAX = 512
+const POOLED_URLS_MAX = 64
 /** How long connecting may take for a kept connection, which outlives the request that it was opened for. */
 const DIAL_TIMEOUT_MS = 5000
 
@@ -35,8 +35,8 @@ export function systemPeerHttp(
       { connectTimeoutMs: timeoutMs, handshakeTimeoutMs: Math.min(timeoutMs, HANDSHAKE_TIMEOUT_MS), dialled },
       clock,
     )
-  const kept = new KeptConnections(dial, clock)
-  return { request: (request) => exchange(request, dial, kept, clock) }
+  const pool = new ConnectionPool(dial, clock)
+  return { request: (request) => exchange(request, dial, pool, clock) }
 }
 
 type Dial = (address: PeerAddress, timeoutMs: number) => Socket
@@ -51,7 +51,7 @@ interface Target {
 }
 
 /** Connections that are kept for the next request to the same URL. */
-class KeptConnections {
+class ConnectionPool {
   readonly #targets = new Map<string, Target>()
   readonly #dial: Dial
   readonly #clock: Clock
@@ -69,11 +69,11 @@ class KeptConnections {
     const split = splitPeerUrl(url)
     if (split === undefined) return undefined
     const [oldest] = this.#targets
-    if (oldest !== undefined && this.#targets.size >= KEPT_URLS_MAX) {
+    if (oldest !== undefined && this.#targets.size >= POOLED_URLS_MAX) {
       this.#targets.delete(oldest[0])
       oldest[1].agent?.destroy()
     }
-    const agent = new Agent({ keepAlive: true, maxSockets: KEPT_CONNECTIONS_MAX, timeout: KEPT_IDLE_MS })
+    const agent = new Agent({ keepAlive: true, maxSockets: POOLED_CONNECTIONS_MAX, timeout: KEPT_IDLE_MS })
     // With an agent, the agent opens the connections.
     Object.assign(agent, { createConnection: () => this.#dial(split.address, DIAL_TIMEOUT_MS) })
     const target = { ...split, agent, backoff: new Backoff(this.#clock) }
@@ -85,12 +85,12 @@ class KeptConnections {
 function exchange(
   request: PeerRequest,
   dial: Dial,
-  kept: KeptConnections,
+  pool: ConnectionPool,
   clock: Clock,
 ): Promise<PeerResponse> {
   const { url, method = 'GET', headers = {}, body, timeoutMs, keepsConnection = false } = request
-  const { answerBytesMax = ANSWER_BYTES_MAX } = request
-  const target: Target | undefined = keepsConnection ? kept.targetOf(url) : splitPeerUrl(url)
+  const { responseBytesMax = RESPONSE_BYTES_MAX } = request
+  const target: Target | undefined = keepsConnection ? pool.targetOf(url) : splitPeerUrl(url)
   if (target === undefined) return Promise.reject(new Error(`not a URL of a member: ${url}`))
   const { address, path, agent, backoff } = target
   if (backoff !== undefined && backoff.waitMs > 0)
@@ -114,7 +114,7 @@ function exchange(
     }
     outgoing.once('error', fail)
     outgoing.once('response', (response) => {
-      readBody(response, answerBytesMax).then((answer) => {
+      readBody(response, responseBytesMax).then((responseBody) => {
         timer.cancel()
         if (!keepsConnection) outgoing.destroy()
         // Only a rejection has this status; the headers of other responses need not be parsed.
@@ -125,7 +125,7 @@ function exchange(
           get headers() {
             return singleHeaders(response.headers)
           },
-          body: answer,
+          body: responseBody,
         })
       }, fail)
     })

@@ -60,7 +60,7 @@ void test(
   async (context) => {
     const { ours, real, realId, oursId } = await startMixed(context)
     let answered = 0
-    const answering = (async () => {
+    const handling = (async () => {
       for (;;) {
         await ours.changed.until(() => ours.received.length > answered)
         const answers = ours.received.slice(answered).flatMap((message) => answerOf(message) ?? [])
@@ -68,7 +68,7 @@ void test(
         ours.transport.send(answers)
       }
     })()
-    context.after(() => void answering)
+    context.after(() => void handling)
     await real.start()
     const put = await http.request({
       url: `${real.clientUrl}/v3/kv/put`,

@@ -116,8 +116,8 @@ function newProposal(
   requester?: Requester,
 ): Buffer {
   const idSize = ids.prefix === 0 ? sizeOfVarint(requestId) : 6 + sizeOfVarint(ids.prefix * 64)
-  const asking = requester === undefined ? NO_BYTES : encodeRequester(requester)
-  const headerSize = 1 + idSize + asking.length
+  const identity = requester === undefined ? NO_BYTES : encodeRequester(requester)
+  const headerSize = 1 + idSize + identity.length
   const messageEnd = messageAt(size) + size
   const out = allocateEntry(messageEnd + 2 + sizeOfVarint(headerSize) + headerSize)
   out[0] = (field << 3) | 2
@@ -127,7 +127,7 @@ function newProposal(
   let at = writeVarint(out, messageEnd + 2, headerSize)
   out[at++] = 0x08
   at = writeRequestId(out, at, ids.prefix, requestId)
-  if (asking.length > 0) out.set(asking, at)
+  if (identity.length > 0) out.set(identity, at)
   return out
 }
 

@@ -31,16 +31,16 @@ export class LogWriter {
     const previous = this.#log.initialState().hardState
     if (hardState !== undefined) this.#log.setHardState(hardState)
     this.#log.append(message.entries)
-    const isPromise =
+    const isTermOrVoteChanged =
       hardState !== undefined && (hardState.term !== previous.term || hardState.vote !== previous.vote)
-    if (message.entries.length === 0 && !isPromise) {
+    if (message.entries.length === 0 && !isTermOrVoteChanged) {
       this.#isCommitUnsaved ||= hardState !== undefined
       return
     }
     const isChanged = hardState !== undefined || this.#isCommitUnsaved
-    const beganMs = this.#clock.monotonicMs()
+    const startMs = this.#clock.monotonicMs()
     this.#wal.append(isChanged ? this.#log.initialState().hardState : undefined, message.entries)
-    this.#metrics.disk.walWriteSeconds.observe((this.#clock.monotonicMs() - beganMs) / 1000)
+    this.#metrics.disk.walWriteSeconds.observe((this.#clock.monotonicMs() - startMs) / 1000)
     this.#isCommitUnsaved = false
   }
 

@@ -1,7 +1,6 @@
+import { ApiError } from '@etcd-ts/api'
 import type { Clock } from '@etcd-ts/platform'
 import { type Entry, type Message, NONE, type RawNode } from '@etcd-ts/raft'
-import { ForwardedProposals } from './forwarded-proposals.ts'
-import { LostProposals } from './lost-proposals.ts'
 import type { Proposals } from './proposals.ts'
 import type { PeerTransport } from './transport.ts'
 
@@ -57,7 +56,7 @@ export class ProposalQueue {
   /** Proposes all entries, if there is a leader that takes them. */
   propose(transport: PeerTransport): void {
     if (this.#entries.length === 0 && this.#forwarded.isEmpty) return
-    if (!this.#isTaken(transport)) {
+    if (!this.#canPropose(transport)) {
       this.#isWaiting = true
       return
     }
@@ -87,9 +86,81 @@ export class ProposalQueue {
   }
 
   /** Whether there is a leader that takes proposals, and a connection to it. */
-  #isTaken(transport: PeerTransport): boolean {
+  #canPropose(transport: PeerTransport): boolean {
     const { role, lead } = this.#node.raft
     if (role.kind === 'leader') return role.transferee === NONE
     return lead !== NONE && transport.activeSinceMs(lead) !== undefined
+  }
+}
+
+/** Beyond this, proposals of other members are dropped, as the network may do, too. */
+const HELD_BYTES_MAX = 64 * 1024 * 1024
+
+/**
+ * Proposals that other members have sent to this one as their leader, while it was transferring leadership or had just lost
+ * it. They wait here for the next leader: their senders cannot know that nothing has happened, and their callers would wait
+ * in vain until their time is up.
+ */
+export class ForwardedProposals {
+  readonly #clock: Clock
+  readonly #waitMs: number
+  #messages: Message[] = []
+  #bytes = 0
+  #sinceMs = 0
+
+  constructor(clock: Clock, electionTimeoutMs: number) {
+    this.#clock = clock
+    // An election seldom takes longer. Later, callers that have given up would be surprised by their own writes.
+    this.#waitMs = 2 * electionTimeoutMs
+  }
+
+  get isEmpty(): boolean {
+    return this.#messages.length === 0
+  }
+
+  /** Keeps a `MsgProp` that Raft has refused. */
+  hold(message: Message): void {
+    const bytes = message.entries.reduce((sum, { data }) => sum + (data?.length ?? 0), 0)
+    if (this.#bytes + bytes > HELD_BYTES_MAX) return
+    if (this.isEmpty) this.#sinceMs = this.#clock.monotonicMs()
+    this.#messages.push(message)
+    this.#bytes += bytes
+  }
+
+  /** Returns the messages whose callers may still wait. They belong to Raft from now on. */
+  take(): readonly Message[] {
+    const messages = this.#messages
+    if (messages.length === 0) return messages
+    this.#messages = []
+    this.#bytes = 0
+    return this.#clock.monotonicMs() - this.#sinceMs <= this.#waitMs ? messages : []
+  }
+}
+
+/**
+ * Proposals that were on their way to a leader when its process ended. What reached another member in time is applied before
+ * the first entry of the next leader. The others are lost, and fail at that moment instead of when their time is up.
+ */
+export class LostProposals {
+  readonly #proposals: Proposals
+  #requestIds: readonly number[] = []
+  #term = 0
+
+  constructor(proposals: Proposals) {
+    this.#proposals = proposals
+  }
+
+  /** The leader of `term` has ended. @param requestIds all proposals that were sent to it, or to one before it */
+  replace(requestIds: readonly number[], term: number): void {
+    this.#requestIds = requestIds
+    this.#term = term
+  }
+
+  /** An entry of `term` has been applied, with all before it. */
+  applied(term: number): void {
+    if (this.#requestIds.length === 0 || term <= this.#term) return
+    // The leader may have passed them on after all: their callers are not told that nothing has happened.
+    for (const id of this.#requestIds) this.#proposals.fail(id, new ApiError('timeoutDueToLeaderFail'))
+    this.#requestIds = []
   }
 }

@@ -72,7 +72,7 @@ export class Proposer {
   }
 
   /** Proposes a request of any kind. The codec of all kinds is slower than `propose`. @throws ApiError (as a rejection), too */
-  proposed<Result>(request: ProposedRequest, requester?: Requester): Promise<Applied<Result>> {
+  proposeAndWait<Result>(request: ProposedRequest, requester?: Requester): Promise<Applied<Result>> {
     const { requestIds, store, config } = this.#parts
     return new Promise((resolve, reject) => {
       // Not later: the rest of the batch is applied before the promise settles.
@@ -88,7 +88,7 @@ export class Proposer {
    * Like `proposed`, for decisions of the leader of `term`, which no other leader may replicate.
    * @throws ApiError `leaderChanged` (as a rejection), too
    */
-  decided<Result>(term: number, request: ProposedRequest, requester?: Requester): Promise<Result> {
+  proposeAsLeader<Result>(term: number, request: ProposedRequest, requester?: Requester): Promise<Result> {
     return this.#promise((waiter: Waiter<Result>) => {
       const { loop, requestIds } = this.#parts
       const requestId = requestIds.next()
@@ -100,8 +100,8 @@ export class Proposer {
 
   #encode(requestId: number, request: ProposedRequest, requester: Requester | undefined): Uint8Array {
     const ID = this.#parts.requestIds.full(requestId)
-    const asking = requester && { username: requester.user, authRevision: requester.authRevision }
-    return etcdserverpb.InternalRaftRequest.encode({ ...request, header: { ID, ...asking } })
+    const identity = requester && { username: requester.user, authRevision: requester.authRevision }
+    return etcdserverpb.InternalRaftRequest.encode({ ...request, header: { ID, ...identity } })
   }
 
   /** Proposes to raise, disarm or list alarms. */
@@ -109,13 +109,13 @@ export class Proposer {
     request: etcdserverpb.AlarmRequest,
     requester?: Requester,
   ): Promise<Applied<etcdserverpb.AlarmMember[]>> {
-    return this.proposed({ alarm: request }, requester)
+    return this.proposeAndWait({ alarm: request }, requester)
   }
 
   /** Proposes a compaction. @returns whether the store is compacted to `revision`, by this or before */
   async compaction(revision: number): Promise<boolean> {
     try {
-      await this.proposed({ compaction: { revision: BigInt(revision) } })
+      await this.proposeAndWait({ compaction: { revision: BigInt(revision) } })
       return true
     } catch (error) {
       return error instanceof ApiError && error.reason === 'compacted'

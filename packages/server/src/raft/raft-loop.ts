@@ -22,10 +22,9 @@ import { ProposalQueue } from './proposal-queue.ts'
 import type { Proposals } from './proposals.ts'
 import { type PendingRead, ReadIndex } from './read-index.ts'
 import type { RequestIds } from './request-id.ts'
-import { leaveStalledDisk } from './stalled-disk.ts'
+import { transferIfDiskStalled } from './stalled-disk.ts'
 import type { Tasks } from './tasks.ts'
-import { timeoutError } from './timeouts.ts'
-import type { Timing } from './timing.ts'
+import { type Timing, timeoutError } from './timeouts.ts'
 
 export interface RaftLoopOptions extends Timing {
   readonly memberId: bigint
@@ -323,7 +322,7 @@ export class RaftLoop {
       if (this.#isLeader && clock.monotonicMs() - armedMs > 2 * heartbeatMs)
         metrics.server.heartbeatSendFailures += this.#node.raft.tracker.progress.size - 1
       this.#node.tick()
-      if (this.#isLeader) leaveStalledDisk(this.#node, this.#writer, this.#options)
+      if (this.#isLeader) transferIfDiskStalled(this.#node, this.#writer, this.#options)
       this.#armTick()
       // So that a copy of a quiet member's log shows that all of it is committed.
       this.#input(() => this.saveCommit())

@@ -1,9 +1,8 @@
 import { ApiError, etcdserverpb } from '@etcd-ts/api'
 import { type AuthStore, PASSWORD_BYTES_MAX, type Passwords, checkPermission } from '@etcd-ts/auth'
 import type { CallContext, Method, UnaryCall } from '@etcd-ts/grpc'
-import { addressOf } from '../auth/address.ts'
-import type { Requesters } from '../auth/requesters.ts'
-import type { SignIn, Tokens } from '../auth/tokens.ts'
+import { type Requesters, addressOf } from '../auth/requesters.ts'
+import type { Authentication, Tokens } from '../auth/tokens.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import { isBefore35 } from '../membership/version.ts'
 import type { Applied, ProposedRequest, Proposer } from '../raft/proposer.ts'
@@ -19,7 +18,7 @@ export interface AuthParts extends HeaderSource {
   readonly requesters: Requesters
   readonly cluster: Pick<Cluster, 'id' | 'version'>
   readonly loop: Pick<RaftLoop, 'term' | 'catchUp'>
-  readonly proposer: Pick<Proposer, 'proposed'>
+  readonly proposer: Pick<Proposer, 'proposeAndWait'>
 }
 
 interface Answer {
@@ -33,7 +32,7 @@ export function authService(parts: AuthParts): [path: string, method: Method][] 
 
   /** Proposes a change. Whether the caller may make it is decided where it is applied. */
   const change = async (call: CallContext, request: ProposedRequest): Promise<Answer> => {
-    const { revision } = await proposer.proposed(request, requesters.of(call))
+    const { revision } = await proposer.proposeAndWait(request, requesters.of(call))
     return { header: fullHeader(parts, revision) }
   }
   /**
@@ -127,8 +126,8 @@ async function signIn(
     // Who has an empty password has none that protects him.
     const isRight = (await passwords.check(password, hash, client)) && password !== ''
     if (!isRight) throw new ApiError('authFailed')
-    const authenticate = { name, simpleToken: tokens.newLetters() }
-    const { result, revision } = await proposer.proposed<SignIn>({ authenticate })
+    const authenticate = { name, simpleToken: tokens.newPrefix() }
+    const { result, revision } = await proposer.proposeAndWait<Authentication>({ authenticate })
     // Otherwise the password was changed while it was checked, and nobody gets this token.
     if (hashOf(authStore, name) === hash) return { result: await tokens.issue(result), revision }
   }

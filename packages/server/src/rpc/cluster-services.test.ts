@@ -47,7 +47,7 @@ function services(cluster: Cluster): Map<string, Method> {
       } else cluster.apply({ kind: 'promote', id: nodeId })
       return Promise.resolve(cluster.members())
     },
-    proposed: ({ downgradeInfoSet }: ProposedRequest) => {
+    proposeAndWait: ({ downgradeInfoSet }: ProposedRequest) => {
       const { enabled = false, ver = '' } = downgradeInfoSet ?? {}
       cluster.downgrade = { enabled, targetVersion: ver }
       return Promise.resolve()

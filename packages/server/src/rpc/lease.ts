@@ -116,11 +116,11 @@ export function leaseService(parts: LeaseParts): [path: string, method: Method][
       spaceAlarm.checkRoom(LEASE_GRANT_COST)
       checkLeaseRoom(parts.lessor.size)
       const leaseGrant = { ID: ID === 0n ? freeId() : ID, TTL }
-      const { result, revision } = await proposer.proposed<Lease>({ leaseGrant }, requesters.of(call))
+      const { result, revision } = await proposer.proposeAndWait<Lease>({ leaseGrant }, requesters.of(call))
       return { header: fullHeader(parts, revision), ID: result.id, TTL: BigInt(result.ttl) }
     }),
     unaryAsync(service.LeaseRevoke, async (leaseRevoke, call) => {
-      const { revision } = await proposer.proposed({ leaseRevoke }, requesters.of(call))
+      const { revision } = await proposer.proposeAndWait({ leaseRevoke }, requesters.of(call))
       return { header: fullHeader(parts, revision) }
     }),
     [

@@ -4,7 +4,7 @@ import { receivedDatabaseName, writeFileFrom } from '@etcd-ts/data-dir'
 import type { Clock, Disk } from '@etcd-ts/platform'
 import type { Message } from '@etcd-ts/raft'
 import type { Counters } from '../metrics/index.ts'
-import type { SnapshotInbox } from '../peer/transport-options.ts'
+import type { SnapshotInbox } from '../peer/peer-context.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 
 export interface ReceivedSnapshotsParts {

@@ -1,6 +1,8 @@
 import { hexId } from '@etcd-ts/api'
+import { raftStateName } from '@etcd-ts/raft'
 import { alarmName } from '../apply/alarms.ts'
 import { describeFeatures } from '../config/index.ts'
+import type { RaftLoop } from '../raft/raft-loop.ts'
 import type { MemberParts } from './parts.ts'
 
 /** Updates the counters that mirror a member's state. Called when a client asks for the metrics. */
@@ -45,4 +47,23 @@ export function fillFromMember(parts: MemberParts): void {
   mvcc.dbBytes = backend.size()
   mvcc.dbBytesInUse = backend.sizeInUse()
   disk.walBytes = wal.bytesWritten
+}
+
+/** The variables that `/debug/vars` shows. */
+export function debugVars(loop: Pick<RaftLoop, 'status'>): Readonly<Record<string, unknown>> {
+  const { id, hardState, raftState, applied, leadTransferee, lead } = loop.status()
+  return {
+    cmdline: process.argv,
+    memstats: process.memoryUsage(),
+    'raft.status': {
+      id: hexId(id),
+      term: hardState.term,
+      vote: hexId(hardState.vote),
+      commit: hardState.commit,
+      lead: hexId(lead),
+      raftState: raftStateName(raftState),
+      applied,
+      leadtransferee: hexId(leadTransferee),
+    },
+  }
 }
