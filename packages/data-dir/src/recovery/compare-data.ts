@@ -1,7 +1,7 @@
 import { ApiError } from '@etcd-ts/api'
 import type { HashKvResult } from '@etcd-ts/mvcc'
 import { hashKvOf } from '../database/hash-history.ts'
-import { Camps } from '../members/camps.ts'
+import { HashGroups } from '../members/hash-groups.ts'
 import type { Survey } from './survey.ts'
 
 /**
@@ -18,11 +18,11 @@ export async function compareData(surveys: readonly Survey[]): Promise<readonly 
   const holders = surveys.filter(({ database }) => database !== undefined)
   const hashes = await comparableHashes(holders, revision)
   if (hashes === undefined) return surveys
-  const camps = new Camps<number, Survey>()
-  for (const [i, { hash }] of hashes.entries()) camps.add(hash, holders[i]!)
-  if (camps.size === 1) return surveys
+  const groups = new HashGroups<number, Survey>()
+  for (const [i, { hash }] of hashes.entries()) groups.add(hash, holders[i]!)
+  if (groups.size === 1) return surveys
   const memberCount = Math.max(...databases.map(({ members }) => members.length))
-  const right = camps.majorityOf(memberCount)
+  const right = groups.majorityOf(memberCount)
   return surveys.map((survey) => {
     if (survey.database === undefined || right?.includes(survey) === true) return survey
     const fault = `${survey.database.path}: the data at revision ${revision} is not that of the other directories`

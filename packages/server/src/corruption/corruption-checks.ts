@@ -1,6 +1,6 @@
 import { etcdserverpb, hexId } from '@etcd-ts/api'
 import type { Backend } from '@etcd-ts/backend'
-import { Camps, type Member, parseMember } from '@etcd-ts/data-dir'
+import { HashGroups, type Member, parseMember } from '@etcd-ts/data-dir'
 import type { HashKvResult, MvccStore } from '@etcd-ts/mvcc'
 import { type Clock, messageOf } from '@etcd-ts/platform'
 import type { ServerConfig } from '../config/index.ts'
@@ -151,7 +151,7 @@ export class CorruptionChecks {
       })
       suspects.add(memberId)
     }
-    const mismatched = new Camps<string>()
+    const mismatched = new HashGroups<string>()
     let checked = 0
     for (const { member, result } of responses) {
       if (typeof result === 'string') continue
@@ -201,7 +201,7 @@ export class CorruptionChecks {
   /** @returns whether the round is over: all members were compared, or an alarm was raised */
   async #compareAtCompaction(own: HashKvResult, responses: readonly PeerHashResponse[]): Promise<boolean> {
     const { memberId, logger } = this.#parts
-    const holders = new Camps<number>()
+    const holders = new HashGroups<number>()
     holders.add(own.hash, memberId)
     let compared = 0
     for (const { member, result } of responses) {
@@ -266,7 +266,7 @@ export class CorruptionChecks {
     await loop.catchUp()
     const own = await store.hashKv(0n)
     const responses = await this.#requestHashes(own.revision)
-    const groups = new Camps<string>()
+    const groups = new HashGroups<string>()
     const add = (id: bigint, { compactRevision, hash }: { compactRevision: number; hash: number }): void =>
       groups.add(`${compactRevision} ${hash}`, id)
     add(memberId, own)
