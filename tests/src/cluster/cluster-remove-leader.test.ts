@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
 import { Workload, checkCluster, count, firstSeed, registerSteps, skipLong } from '@etcd-ts/testkit'
-import { SOON_MS, faultFlags, refusalOfLeader, startCluster } from '../common/cluster-faults.ts'
+import { SOON_MS, refusalOfLeader, startCluster } from '../common/cluster-faults.ts'
 
 const removals = count({ ci: 2, local: 1 })
 const { MemberRemove } = etcdserverpb.ClusterService
@@ -28,11 +28,9 @@ void test(`the leader is removed ${removals} times under writes`, { skip: skipLo
   t.diagnostic(await checkCluster(cluster, workload, { kind: 'registers' }))
 })
 
-// The last member goes on alone, and its removal is refused.
+// The last member continues alone. Its removal is rejected although the strict check is off.
 void test('all members but one are removed', { skip: skipLong }, async (t) => {
-  const flags = (program: Parameters<typeof faultFlags>[0]): string[] =>
-    faultFlags(program).filter((flag) => !flag.startsWith('--strict-reconfig-check'))
-  const cluster = await startCluster(t, { size: 2, flags })
+  const cluster = await startCluster(t, { size: 2 })
   const workload = Workload.start(t, {
     endpoints: () => cluster.endpoints,
     step: registerSteps(),

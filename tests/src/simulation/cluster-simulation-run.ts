@@ -226,7 +226,8 @@ export class ClusterSimulation {
       if (answer !== undefined && (answer.kind !== 'error' || answer.message.includes('already exists')))
         return
       if (!cluster.members().some((member) => cluster.nodeOf(member) === node && !member.isLearner)) return
-      await cluster.pass(100)
+      // A member that was added late fails to join if the membership changes during its start. An operator restarts it.
+      await (node.failure === undefined ? cluster.pass(100) : cluster.rejoin())
     }
     throw new HistoryError(`${node.name} takes no write: ${cluster.describe()}`)
   }

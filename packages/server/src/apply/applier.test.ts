@@ -108,6 +108,16 @@ for (const { name, type, id, context: change, reason } of refusals) {
   })
 }
 
+void test('a committed removal of the last voter is rejected, and the member keeps applying', async (context) => {
+  const world = await World.open(context)
+  three(world)
+  world.confChange(ConfChangeRemoveNode, 0xabn)
+  await assert.rejects(world.ownConfChange(ConfChangeRemoveNode, 1n), new ApiError('memberNotEnoughStarted'))
+  world.confChange(ConfChangeRemoveNode, 0xcdn)
+  assert.deepEqual([world.applier.confState.voters, world.applier.confState.learners], [[1n], []])
+  assert.deepEqual(world.told.slice(2), ['removed 171', 'removed 205'])
+})
+
 void test('who proposed a change gets the members after it', async (context) => {
   const world = await World.open(context)
   three(world)

@@ -329,7 +329,7 @@ export class Applier implements EntryApplier {
     const data = entry.data ?? new Uint8Array()
     const confChange = raftpb.ConfChange.decode(data)
     const requestId = this.#callerOf(confChange.id, data)
-    const rejected = this.#membership.refusal(confChange)
+    const rejected = this.#membership.refusal(confChange, this.confState)
     if (rejected !== undefined) {
       this.confState = node.applyConfChange({ ...confChange, nodeId: 0n })
       proposals.reject(requestId, rejected)

@@ -60,10 +60,14 @@ export class MembershipApplier {
     }
   }
 
-  /** The error when a committed change may not take effect, or undefined. */
-  refusal(confChange: raftpb.ConfChange): ApiError | undefined {
+  /** Returns the error for a committed change that must not take effect in Raft's current configuration, if any. */
+  refusal(confChange: raftpb.ConfChange, { voters }: ConfState): ApiError | undefined {
     const { cluster, logger } = this.#parts
-    const rejected = cluster.validate(membershipChangeOf(confChange))
+    const change = membershipChangeOf(confChange)
+    // Concurrent removals each pass the check before the proposal. Raft cannot apply one that leaves no voter, and
+    // would fail on the same entry after every restart.
+    const removesLastVoter = change.kind === 'remove' && voters.length === 1 && voters[0] === change.id
+    const rejected = cluster.validate(change) ?? (removesLastVoter ? 'lastVoter' : undefined)
     if (rejected === undefined) return undefined
     logger.warn('refused a committed membership change', {
       'cluster-id': hexId(cluster.id),
@@ -223,7 +227,8 @@ const confChangeError = {
   peerUrlExists: 'peerUrlExist',
   tooManyLearners: 'tooManyLearners',
   notLearner: 'memberNotLearner',
-} as const satisfies Record<RejectedChange, string>
+  lastVoter: 'memberNotEnoughStarted',
+} as const satisfies Record<RejectedChange | 'lastVoter', string>
 
 /** @throws Error when no member of etcd writes such a change */
 function membershipChangeOf(confChange: raftpb.ConfChange): MembershipChange {

@@ -179,3 +179,13 @@ void test('the leader tells the others what is left of long lives, a thousand in
   }
   assert.deepEqual(sizes, [1000, 500])
 })
+
+void test('a lease with a pending revocation gets no checkpoint, which could hit a new lease with its id', async () => {
+  const world = new Leader(many(2, 3000), 300_000)
+  appendRevoke(world, 1n)
+  await world.clock.advance(300_000)
+  assert.deepEqual(
+    world.proposed.map(({ request }) => request.leaseCheckpoint?.checkpoints),
+    [[{ ID: 2n, remainingTTL: 2700n }]],
+  )
+})

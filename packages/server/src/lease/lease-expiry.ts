@@ -131,8 +131,11 @@ export class LeaseExpiry implements LeaderDuty {
     const { term } = loop
     try {
       for (;;) {
-        const checkpoints = lessor.takeCheckpoints(CHECKPOINTS_PER_ENTRY_MAX)
-        if (checkpoints.length === 0) return
+        const due = lessor.takeCheckpoints(CHECKPOINTS_PER_ENTRY_MAX)
+        if (due.length === 0 || !loop.leadsIn(term)) return
+        // A checkpoint names only the id. Behind a revocation and a new grant, it would set the TTL of the new lease.
+        const checkpoints = due.filter(({ id }) => !this.#entriesAhead.change(id, loop.lastIndex))
+        if (checkpoints.length === 0) continue
         await this.#proposeCheckpoints(
           term,
           checkpoints.map(({ id, remainingSeconds }) => ({ ID: id, remainingTTL: BigInt(remainingSeconds) })),

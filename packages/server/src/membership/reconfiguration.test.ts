@@ -161,6 +161,13 @@ for (const { name, members, active, isLearner = false, urls = URLS, isStrict = t
   })
 }
 
+void test('the removal of the last voter is not proposed, even without the strict check', async () => {
+  const cluster = sampleCluster(sampleMember(1n), sampleMember(2n, { isLearner: true }))
+  const { reconfiguration, proposed } = world(cluster, { isStrict: false })
+  await assert.rejects(reconfiguration.remove(1n), new ApiError('memberNotEnoughStarted'))
+  assert.deepEqual(proposed, [])
+})
+
 void test('an added member has the id of its URLs and the second, and is proposed as etcd proposes it', async () => {
   const { reconfiguration, proposed, clock } = world(sampleCluster(...three()))
   clock.nowMs = 1_795_402_748_999

@@ -211,8 +211,11 @@ export class Reconfiguration {
   #refuseRemoval(id: bigint): void {
     const { memberId, cluster, config, logger } = this.#parts
     // No quorum needs a learner.
-    if (!config.strictReconfigCheck || cluster.member(id)?.isLearner === true) return
+    if (cluster.member(id)?.isLearner === true) return
     const voters = cluster.voters()
+    const others = voters.filter((member) => member.id !== id)
+    // The last voter stays even without the strict check: etcd members panic when they apply its removal.
+    if (!config.strictReconfigCheck && others.length > 0) return
     const refuse = (reason: ErrorReason, text: string): ApiError => {
       const error = new ApiError(reason)
       logger.warn(text, {
@@ -222,7 +225,6 @@ export class Reconfiguration {
       })
       return error
     }
-    const others = voters.filter((member) => member.id !== id)
     if (!isQuorumStarted(others, { alsoVoters: 0, alsoStarted: 0 })) {
       throw refuse('memberNotEnoughStarted', 'rejecting member remove request; not enough healthy members')
     }

@@ -237,8 +237,8 @@ export class LogHistory {
   #checkWithoutEntry({ call, user, text, clusterIndex, memberIndex }: Begun, answer: ServiceAnswer): void {
     const from = isLocal(call) ? memberIndex : clusterIndex
     const states = this.log.statesFrom(from)
-    const answerIn = (state: ServiceModel): ServiceAnswer =>
-      (text === undefined ? state : state.clone()).call(call, { user, authRevision: state.auth.revision })
+    const answerIn = (state: ServiceModel, as = user): ServiceAnswer =>
+      (text === undefined ? state : state.clone()).call(call, { user: as, authRevision: state.auth.revision })
     const revision = answer.kind === 'error' ? 0 : answer.revision
     const candidates = states.filter(({ kv }) => revision === 0 || kv.revision === revision)
     if (candidates.some((state) => isSame(call, answer, answerIn(state)))) return
@@ -247,7 +247,15 @@ export class LogHistory {
     const reason = answer.kind === 'error' ? errorReason(answer.message) : undefined
     if (reason === 'compacted' && call.kind === 'rangeStream' && last.kv.compactRevision > first.kv.revision)
       return
-    if (reason === 'authOldRevision' && last.auth.revision > first.auth.revision) return
+    if (last.auth.revision > first.auth.revision) {
+      if (reason === 'authOldRevision') return
+      // The permission was checked before it was revoked, and the revision after a later compaction.
+      const wasPermitted = states.some((state) => answerIn(state).kind !== 'error')
+      if (reason === 'compacted' && wasPermitted && isSame(call, answer, answerIn(last, 'root'))) return
+    }
+    // A member ignores tokens while authentication is off, so the call is anonymous when it is enabled before the check.
+    const offAt = states.findIndex(({ auth }) => !auth.isEnabled)
+    if (reason === 'userEmpty' && offAt >= 0 && states.slice(offAt).some(({ auth }) => auth.isEnabled)) return
     fail(
       `${show(call)} of ${user} was answered ${show(answer)} during revisions ${first.kv.revision} to ${last.kv.revision} ` +
         `(entries ${from} to ${this.log.lastIndex}), not ${show(answerIn(candidates[0] ?? first))}`,
