@@ -1,6 +1,6 @@
 import { isOpenEnd, leasepb } from '@etcd-ts/api'
 import type { RowReader } from '@etcd-ts/backend'
-import { ROWS_PER_STEP, type Steps } from '@etcd-ts/platform'
+import { ROWS_PER_STEP, type Task } from '@etcd-ts/platform'
 import { Lease } from './lease.ts'
 
 /** The bucket with an encoded `leasepb.Lease` for each id (8 bytes, big-endian). */
@@ -21,7 +21,7 @@ export class LeaseTable {
   readonly leases = new Map<bigint, Lease>()
 
   /** Reads the leases of a backend, without their keys. */
-  static *read(rows: RowReader, options: ReadingOptions): Steps<LeaseTable> {
+  static *read(rows: RowReader, options: ReadingOptions): Task<LeaseTable> {
     const { rowsPerStep = ROWS_PER_STEP } = options
     const table = new LeaseTable()
     for (let from: Uint8Array | undefined = NO_BYTES; from !== undefined;) {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ApiError, type ErrorReason } from '@etcd-ts/api'
 import type { Backend } from '@etcd-ts/backend'
-import { allAtOnce } from '@etcd-ts/platform'
+import { runToCompletion } from '@etcd-ts/platform'
 import { SeededRandom, SimBackendFile, SimClock } from '@etcd-ts/testkit'
 import { LEASE_TTL_MAX, Lessor, type LessorOptions, minTtlSeconds } from './lessor.ts'
 
@@ -145,7 +145,7 @@ void test('a list of very many keys has those of its first step', () => {
   assert.equal(steps.next().done, false)
   lessor.attach(1n, bytes('1500a'))
   lessor.detachRange(1n, bytes('1700'), bytes('1900'))
-  assert.deepEqual(allAtOnce(steps), names)
+  assert.deepEqual(runToCompletion(steps), names)
 })
 
 void test('one key comes and goes', () => {
@@ -292,7 +292,7 @@ void test('a new leader renews, lists and ends leases before it has started all 
   lessor.revoke(2n)
   lessor.revoke(5n)
   lessor.grant(6n, 20n)
-  allAtOnce(steps)
+  runToCompletion(steps)
   const ends = [...lessor.list()].map(({ id, expiryMs }) => [id, expiryMs])
   assert.deepEqual(ends, [
     [4n, 10_500],
@@ -310,7 +310,7 @@ void test('a leader that is deposed while it starts the clocks starts no more of
   steps.next()
   lessor.demote()
   lessor.promote(EXTEND_MS)
-  allAtOnce(steps)
+  runToCompletion(steps)
   await clock.advance(10_999)
   assert.deepEqual(world.expired(), [])
   await clock.advance(1)

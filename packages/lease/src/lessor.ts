@@ -1,6 +1,6 @@
 import { ApiError, leasepb } from '@etcd-ts/api'
 import type { Backend, RowReader } from '@etcd-ts/backend'
-import { type Clock, ROWS_PER_STEP, SortedRuns, type Steps, allAtOnce } from '@etcd-ts/platform'
+import { type Clock, ROWS_PER_STEP, SortedRuns, type Task, runToCompletion } from '@etcd-ts/platform'
 import { type Checkpoint, CheckpointQueue } from './checkpoint-queue.ts'
 import { DueHeap } from './due-heap.ts'
 import { ExpirySpread } from './expiry-spread.ts'
@@ -65,17 +65,17 @@ export class Lessor {
     this.#options = options
     this.#perStep = options.rowsPerStep ?? ROWS_PER_STEP
     this.#checkpoints = new CheckpointQueue(options.checkpointIntervalMs ?? 0)
-    this.#table = allAtOnce(this.read(options.backend))
+    this.#table = runToCompletion(this.read(options.backend))
   }
 
   /** Reads the leases of another backend, whose rows will replace those of this one. */
-  read(rows: RowReader): Steps<LeaseTable> {
+  read(rows: RowReader): Task<LeaseTable> {
     return LeaseTable.read(rows, this.#options)
   }
 
   /** Reads the leases again after the backend's rows were replaced. No keys are attached then, and the clocks are stopped. */
   reload(): void {
-    this.replace(allAtOnce(this.read(this.#options.backend)))
+    this.replace(runToCompletion(this.read(this.#options.backend)))
   }
 
   /** Takes over leases that `read` has returned, after the backend's rows were replaced. The clocks are stopped then. */
@@ -144,7 +144,7 @@ export class Lessor {
    * Does the same as `keysOf`, for any number of keys, with one character per byte, which takes less memory. It returns those that
    * were attached at the first step.
    */
-  *keyNamesInSteps(leaseId: bigint): Steps<readonly string[]> {
+  *keyNamesInSteps(leaseId: bigint): Task<readonly string[]> {
     const names: string[] = []
     for (const name of this.#known(leaseId).keys()) if (names.push(name) % this.#perStep === 0) yield
     return names
@@ -170,7 +170,7 @@ export class Lessor {
 
   /** Does the same as `promoteInSteps`. */
   promote(extendMs: number): void {
-    allAtOnce(this.promoteInSteps(extendMs))
+    runToCompletion(this.promoteInSteps(extendMs))
   }
 
   /**
@@ -178,7 +178,7 @@ export class Lessor {
    * unable to renew it since the last leader was lost, and `extendMs` more, so that they can find the new leader. The leases can
    * be used from the first step on: a clock that is needed earlier than its turn comes is started then.
    */
-  *promoteInSteps(extendMs: number): Steps<void> {
+  *promoteInSteps(extendMs: number): Task<void> {
     this.demote()
     this.#isPrimary = true
     const reign = ++this.#reign
@@ -254,11 +254,11 @@ export class Lessor {
 
   /** Returns all leases, on the leader in the order in which they expire. */
   list(): readonly Lease[] {
-    return allAtOnce(this.listInSteps())
+    return runToCompletion(this.listInSteps())
   }
 
   /** Does the same as `list`, for any number of leases. It returns those that exist at the first step. */
-  *listInSteps(): Steps<readonly Lease[]> {
+  *listInSteps(): Task<readonly Lease[]> {
     const leases = [...this.#leases.values()]
     if (!this.#isPrimary) return leases
     const runs = new SortedRuns<Lease>((a, b) => a.expiryMs - b.expiryMs, Infinity)

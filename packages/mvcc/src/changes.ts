@@ -1,4 +1,4 @@
-import type { Steps } from '@etcd-ts/platform'
+import type { Task } from '@etcd-ts/platform'
 import { KeyValueReader, deletedKeyValue } from './key-value.ts'
 import { latin1 } from './latin1.ts'
 import type { Change } from './results.ts'
@@ -30,7 +30,7 @@ export interface PartsListener {
   /** A revision is large if it has more wanted changes than this. It is the only one that its call reads. */
   readonly changesMax: number
   /** Receives the next changes of the revision. */
-  take(revision: number, changes: readonly Change[]): Steps<void>
+  take(revision: number, changes: readonly Change[]): Task<void>
 }
 
 const reader = new KeyValueReader()
@@ -70,7 +70,7 @@ export class ChangeReading {
    *
    * @returns the revision to continue from
    */
-  *read(from: number, to: number, rowsPerStep: number): Steps<number> {
+  *read(from: number, to: number, rowsPerStep: number): Task<number> {
     const end = revisionKey(to + 1)
     for (let start: Uint8Array | undefined = revisionKey(from); start !== undefined;) {
       const first: Uint8Array = start

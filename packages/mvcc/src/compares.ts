@@ -1,5 +1,5 @@
 import { etcdserverpb } from '@etcd-ts/api'
-import type { Steps } from '@etcd-ts/platform'
+import type { Task } from '@etcd-ts/platform'
 import { KeyValueReader } from './key-value.ts'
 import { CREATED, MAIN, VERSION } from './key-table.ts'
 import type { NumberField } from './leaf-numbers.ts'
@@ -26,7 +26,7 @@ export function holdsForKey(compare: etcdserverpb.Compare, { rows, current }: Tx
 export function* holdsForRange(
   compare: etcdserverpb.Compare,
   { rows, current, rowsPerStep }: TxnView,
-): Steps<boolean> {
+): Task<boolean> {
   const { index } = rows
   const { result, rangeEnd } = compare
   const given = givenNumber(compare)

@@ -1,6 +1,6 @@
 import { ApiError } from '@etcd-ts/api'
 import { type Backend, type RowReader, bucketNames } from '@etcd-ts/backend'
-import { type Clock, type Steps, crc32c } from '@etcd-ts/platform'
+import { type Clock, type Task, crc32c } from '@etcd-ts/platform'
 import type { KeyIndex } from './key-index.ts'
 import { KeyValueReader } from './key-value.ts'
 import { TOMBSTONE_BIT } from './revision-history.ts'
@@ -22,7 +22,7 @@ export interface KeepRule {
 }
 
 /** The rows that a reader at `revision` sees. */
-function* visibleAt(index: KeyIndex, revision: number): Steps<KeepRule> {
+function* visibleAt(index: KeyIndex, revision: number): Task<KeepRule> {
   return {
     isEmpty: !(yield* index.hasAnyAt(revision, false)),
     keeps: (id, main, sub) => index.isVisible(id, main, sub, revision),
@@ -30,7 +30,7 @@ function* visibleAt(index: KeyIndex, revision: number): Steps<KeepRule> {
 }
 
 /** The rows that a compaction at `revision` leaves. */
-export function* leftBy(index: KeyIndex, revision: number): Steps<KeepRule> {
+export function* leftBy(index: KeyIndex, revision: number): Task<KeepRule> {
   return {
     isEmpty: !(yield* index.hasAnyAt(revision, true)),
     keeps: (id, main, sub) => index.survives(id, main, sub % TOMBSTONE_BIT, revision),

@@ -1,5 +1,5 @@
 import { isOpenEnd } from '@etcd-ts/api'
-import type { Steps } from '@etcd-ts/platform'
+import type { Task } from '@etcd-ts/platform'
 import { invariant } from './invariant.ts'
 import { KeyHasher } from './key-hash.ts'
 import { KeyOrder } from './key-order.ts'
@@ -314,7 +314,7 @@ export class KeyIndex {
   }
 
   /** Whether any key can be read at `atMain`, or was deleted by that very revision (`orDeleted`). */
-  *hasAnyAt(atMain: number, orDeleted: boolean): Steps<boolean> {
+  *hasAnyAt(atMain: number, orDeleted: boolean): Task<boolean> {
     for (let id = 1; id < this.table.idEnd; id++) {
       if (id % KEYS_PER_STEP === 0) yield
       if (this.table.word(id, KEY) === 0 || !this.findAt(id, atMain)) continue

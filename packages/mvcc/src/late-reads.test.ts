@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { etcdserverpb } from '@etcd-ts/api'
-import { allAtOnce } from '@etcd-ts/platform'
+import { runToCompletion } from '@etcd-ts/platform'
 import { SeededRandom, seeds, underSeed } from '@etcd-ts/testkit'
 import type { OperationResult } from './results.ts'
 import type { MvccStore } from './store.ts'
@@ -61,7 +61,10 @@ for (const { name, operations, late } of [
   void test(`${late > 0 ? 'read after its txn' : 'read at once'}: ${name}`, async (context) => {
     const { store } = await TestStore.open(context, { rowsPerStep: 1 })
     fill(store, 'old')
-    assert.equal(allAtOnce(store.txnInSteps(txnRequest(operations), true)).unread?.ranges.length ?? 0, late)
+    assert.equal(
+      runToCompletion(store.txnInSteps(txnRequest(operations), true)).unread?.ranges.length ?? 0,
+      late,
+    )
   })
 
 function randomOperation(random: SeededRandom, revision: number, depth: number): etcdserverpb.RequestOp {
@@ -92,13 +95,13 @@ for (const seed of seeds({ ci: 4, local: 2 }))
       for (let round = 0; round < 25; round++) {
         const txn = randomTxn(random, store.revision, 1)
         const expected = whole.store.txn(txn)
-        const result = allAtOnce(store.txnInSteps(txn, true))
+        const result = runToCompletion(store.txnInSteps(txn, true))
         result.unread?.next()
         for (const each of [whole.store, store]) fill(each, `round ${round}`)
         const compacted = store.compact(BigInt(store.revision - 10))
         // A compaction that did not wait would be done with this one.
         await whole.store.compact(BigInt(store.revision - 10))
-        const read = result.unread === undefined ? result : allAtOnce(result.unread)
+        const read = result.unread === undefined ? result : runToCompletion(result.unread)
         assert.deepEqual(plain(read), plain(expected), `round ${round}`)
         await compacted
       }
@@ -107,7 +110,7 @@ for (const seed of seeds({ ci: 4, local: 2 }))
 void test('a compaction goes on when a late read is given up', async (context) => {
   const { store } = await TestStore.open(context, { rowsPerStep: 1 })
   fill(store, 'old')
-  const result = allAtOnce(store.txnInSteps(txnRequest([deletion]), true))
+  const result = runToCompletion(store.txnInSteps(txnRequest([deletion]), true))
   result.unread!.next()
   const compacted = store.compact(BigInt(store.revision))
   result.unread!.return(result)

@@ -3,7 +3,7 @@
  * them, and members without a caller do not read them at all.
  */
 import { ApiError, etcdserverpb, isOpenEnd } from '@etcd-ts/api'
-import type { Steps } from '@etcd-ts/platform'
+import type { Task } from '@etcd-ts/platform'
 import type { LongReads } from './long-reads.ts'
 import { PREV_KVS_TAG, PackedPairs } from './packed-pairs.ts'
 import { readInSteps } from './range-steps.ts'
@@ -20,7 +20,7 @@ export interface KeyRange {
 /** Steps that read, and the ranges whose pairs they return. */
 export interface Reading<Result> {
   readonly ranges: readonly etcdserverpb.RangeRequest[]
-  readonly steps: Steps<Result>
+  readonly steps: Task<Result>
 }
 
 /**
@@ -35,7 +35,7 @@ export function lateRead<Result>(
   longReads: LongReads,
   signal: AbortSignal,
 ): LateRead<Result> {
-  function* read(): Steps<Result> {
+  function* read(): Task<Result> {
     try {
       return yield* longReads.run(afterAStep(steps), oldest, signal)
     } catch (error) {
@@ -45,7 +45,7 @@ export function lateRead<Result>(
   return Object.assign(read(), { ranges })
 }
 
-function* afterAStep<Result>(steps: Steps<Result>): Steps<Result> {
+function* afterAStep<Result>(steps: Task<Result>): Task<Result> {
   yield
   return yield* steps
 }
@@ -61,7 +61,7 @@ export function* readDeletedPairs(
   before: number,
   rows: Rows,
   rowsPerStep: number,
-): Steps<PackedPairs> {
+): Task<PackedPairs> {
   const pairs = new PackedPairs(PREV_KVS_TAG)
   const take = (id: number, main: number, sub: number): number => rows.pack(id, main, sub, pairs)
   yield* readInSteps(range, rows, before, take, { rowsPerStep })

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
-import { type Steps, allAtOnce } from '@etcd-ts/platform'
+import { type Task, runToCompletion } from '@etcd-ts/platform'
 import { SeededRandom, seeds, underSeed } from '@etcd-ts/testkit'
 import type { PackedPairs } from './packed-pairs.ts'
 import type { RangeResult } from './results.ts'
@@ -17,7 +17,7 @@ import {
 
 const { SortOrder, SortTarget } = etcdserverpb
 
-type LongRange = Steps<RangeResult<PackedPairs>>
+type LongRange = Task<RangeResult<PackedPairs>>
 
 const plain = ({ kvs, ...result }: RangeResult<PackedPairs>): unknown => ({ ...result, kvs: unpacked(kvs) })
 
@@ -76,7 +76,7 @@ async function run(scope: Parameters<typeof TestStore.open>[0], seed: number, ro
       return false
     })
   }
-  for (const { steps } of reads) allAtOnce(steps)
+  for (const { steps } of reads) runToCompletion(steps)
 }
 
 const texts = (_: string, value: unknown): unknown =>
@@ -105,7 +105,7 @@ void describe('a range in steps', () => {
     for (let i = 0; i < 50; i++) await turn()
     assert.equal(isCompacted, false)
     assert.throws(() => store.range(rangeRequest('a', 'z', { revision: 4n })), refused('compacted'))
-    const { count, kvs } = allAtOnce(steps)
+    const { count, kvs } = runToCompletion(steps)
     assert.equal(count, 3)
     assert.ok(unpacked(kvs).every((row) => row.includes('old')))
     await compacted
@@ -128,13 +128,13 @@ void describe('a range in steps', () => {
     const steps = opened.store.rangeInSteps(rangeRequest('a', 'z'))
     steps.next()
     await opened.store.close()
-    assert.throws(() => allAtOnce(steps), refused('stopped'))
+    assert.throws(() => runToCompletion(steps), refused('stopped'))
   })
 
   void test('revisions that cannot be read are refused', async (t) => {
     const { store } = await TestStore.open(t)
     const ask = (revision: bigint) => () =>
-      allAtOnce(store.rangeInSteps(rangeRequest('a', 'z', { revision })))
+      runToCompletion(store.rangeInSteps(rangeRequest('a', 'z', { revision })))
     assert.throws(ask(9n), refused('futureRevision'))
     store.put(putRequest('a', '1'))
     store.put(putRequest('a', '2'))

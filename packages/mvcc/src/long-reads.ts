@@ -1,4 +1,4 @@
-import type { Steps } from '@etcd-ts/platform'
+import type { Task } from '@etcd-ts/platform'
 import { ScanStopped } from './scan.ts'
 
 /**
@@ -23,7 +23,7 @@ export class LongReads {
    * @param signal aborts when the rows are not those of the store any more, or it is closing
    * @throws ScanStopped
    */
-  *run<Result>(steps: Steps<Result>, revision: number, signal: AbortSignal): Steps<Result> {
+  *run<Result>(steps: Task<Result>, revision: number, signal: AbortSignal): Task<Result> {
     const release = this.hold(() => revision)
     try {
       for (;;) {

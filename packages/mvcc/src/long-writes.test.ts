@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { isDeepStrictEqual } from 'node:util'
 import { etcdserverpb } from '@etcd-ts/api'
-import { type Steps, allAtOnce, systemClock } from '@etcd-ts/platform'
+import { type Task, runToCompletion, systemClock } from '@etcd-ts/platform'
 import { SeededRandom, seeds, underSeed } from '@etcd-ts/testkit'
 import type { LeaseIndex } from './lease-index.ts'
 import type { DeleteRangeResult, OperationResult, Pairs, TxnResult } from './results.ts'
@@ -77,7 +77,7 @@ class RangeLeasedKeys extends LeasedKeys {
 
 const textOf = (key: Uint8Array): string => Buffer.from(key).toString('latin1')
 
-type Change = (store: MvccStore, leases: LeasedKeys) => Steps<DeleteRangeResult | TxnResult | void>
+type Change = (store: MvccStore, leases: LeasedKeys) => Task<DeleteRangeResult | TxnResult | void>
 
 const keyOf = (i: number): string => `k${String(i).padStart(4, '0')}`
 
@@ -152,7 +152,7 @@ function same(actual: unknown, expected: unknown, what: string): void {
 }
 
 const pairsOf = ({ prevKvs, unread }: DeleteRangeResult): Pairs =>
-  unread === undefined ? prevKvs : allAtOnce(unread)
+  unread === undefined ? prevKvs : runToCompletion(unread)
 
 /** A result whose pairs can be compared, whatever holds their bytes. */
 function plain(result: OperationResult | void): unknown {
@@ -208,7 +208,7 @@ async function run(
       next = steps.next()
     }
     sliced.store.checkInvariants()
-    const expected = allAtOnce(change(whole.store, wholeLeases))
+    const expected = runToCompletion(change(whole.store, wholeLeases))
     same(plain(next.value), plain(expected), `the result of round ${round}`)
     same(seen(sliced.store), seen(whole.store), `after round ${round}`)
     same(slicedLeases.sorted(), wholeLeases.sorted(), `the leases after round ${round}`)

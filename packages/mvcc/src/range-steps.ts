@@ -1,5 +1,5 @@
 import { etcdserverpb } from '@etcd-ts/api'
-import { ROWS_PER_STEP, SortedRuns, type Steps } from '@etcd-ts/platform'
+import { ROWS_PER_STEP, SortedRuns, type Task } from '@etcd-ts/platform'
 import type { Rows } from './rows.ts'
 
 const { SortOrder, SortTarget } = etcdserverpb
@@ -61,7 +61,7 @@ export function* readInSteps(
   main: number,
   take: TakeRow,
   { countsAll = true, rowsPerStep = ROWS_PER_STEP }: StepOptions = {},
-): Steps<RangeEnding> {
+): Task<RangeEnding> {
   const { index } = rows
   const { rangeEnd } = request
   const limit = limitOf(request)
@@ -187,13 +187,13 @@ class Sorting {
     }
   }
 
-  *sortBatch(): Steps<void> {
+  *sortBatch(): Task<void> {
     const batch = this.#batch
     this.#batch = []
     yield* this.#runs.add(batch)
   }
 
-  sorted(): Steps<readonly Place[]> {
+  sorted(): Task<readonly Place[]> {
     return this.#runs.all()
   }
 }

@@ -1,5 +1,5 @@
 import { ApiError, type etcdserverpb } from '@etcd-ts/api'
-import { ROWS_PER_STEP, type Steps } from '@etcd-ts/platform'
+import { ROWS_PER_STEP, type Task } from '@etcd-ts/platform'
 import { KeyValueReader } from './key-value.ts'
 import { BYTES_A_ROW } from './leaf-ranges.ts'
 import { KVS_TAG, PackedPairs } from './packed-pairs.ts'
@@ -117,7 +117,7 @@ export function* readRangeInSteps(
   current: number,
   compacted: number,
   rowsPerStep: number,
-): Steps<RangeResult<Pairs>> {
+): Task<RangeResult<Pairs>> {
   const small = readSmallRange(request, rows, current, compacted, rowsPerStep)
   if (small !== undefined) return small
   const main = askedRevision(request.revision, current, compacted)
@@ -136,7 +136,7 @@ export function* readPacked(
   current: number,
   main: number,
   options: StepOptions,
-): Steps<RangeResult<PackedPairs>> {
+): Task<RangeResult<PackedPairs>> {
   const kvs = new PackedPairs(KVS_TAG)
   const take: TakeRow = (id, at, sub) => {
     if (!request.keysOnly) return rows.pack(id, at, sub, kvs)

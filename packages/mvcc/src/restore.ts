@@ -1,5 +1,5 @@
 import type { RowCursor, RowReader } from '@etcd-ts/backend'
-import type { Clock, Steps } from '@etcd-ts/platform'
+import type { Clock, Task } from '@etcd-ts/platform'
 import { FINISHED, SCHEDULED } from './compaction.ts'
 import { ScanStopped } from './scan.ts'
 import type { KeyIndex } from './key-index.ts'
@@ -110,7 +110,7 @@ function restoreRow(
 }
 
 /** Tells the lessor which keys hang on its leases. */
-export function* attachLeases(index: KeyIndex, leases: LeaseIndex): Steps<void> {
+export function* attachLeases(index: KeyIndex, leases: LeaseIndex): Task<void> {
   const { table } = index
   for (let id = 1; id < table.idEnd; id++) {
     if (id % KEYS_PER_STEP === 0) yield

@@ -3,7 +3,7 @@
  * never change, so the caller may keep them. But a small pair may keep a megabyte of its neighbours in memory.
  */
 import type { etcdserverpb } from '@etcd-ts/api'
-import type { Steps } from '@etcd-ts/platform'
+import type { Task } from '@etcd-ts/platform'
 import type { PackedPairs } from './packed-pairs.ts'
 
 /** Pairs in the order of the answer; very many of them are packed. */
@@ -32,7 +32,7 @@ export interface PutResult {
  *
  * @throws ApiError `stopped`
  */
-export interface LateRead<Result> extends Steps<Result> {
+export interface LateRead<Result> extends Task<Result> {
   /** What it reads, so that the caller can estimate the size. */
   readonly ranges: readonly etcdserverpb.RangeRequest[]
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ApiError, etcdserverpb, mvccpb } from '@etcd-ts/api'
-import { allAtOnce } from '@etcd-ts/platform'
+import { runToCompletion } from '@etcd-ts/platform'
 import {
   type KvAnswer,
   type KvCall,
@@ -180,7 +180,7 @@ async function run(scope: Parameters<typeof TestStore.open>[0], seed: number, ca
       for (let next = from; next <= opened.store.revision;) {
         const [rowsMax, changesMax, bytesMax] = [30, 20, 2000].map((bound) => 1 + random.below(bound))
         const limits = { rowsMax: rowsMax!, changesMax: changesMax!, bytesMax: bytesMax! }
-        next = allAtOnce(
+        next = runToCompletion(
           opened.store.readChanges(next, limits, isWanted, (revision, made) =>
             read.push({ revision, changes: made }),
           ),

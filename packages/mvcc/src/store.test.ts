@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { etcdserverpb, mvccpb } from '@etcd-ts/api'
-import { allAtOnce, crc32c, systemClock } from '@etcd-ts/platform'
+import { runToCompletion, crc32c, systemClock } from '@etcd-ts/platform'
 import { type Scope, SeededRandom } from '@etcd-ts/testkit'
 import { checkTxn } from './checks.ts'
 import type { LeaseIndex } from './lease-index.ts'
@@ -479,7 +479,7 @@ void describe('changes', () => {
     store.deleteRange(deleteRequest('a', 'c'))
     const read = (from: number, most: number): { next: number; seen: string[] } => {
       const seen: string[] = []
-      const next = allAtOnce(
+      const next = runToCompletion(
         store.readChanges(from, { ...unlimited, changesMax: most }, all, (revision, changes) =>
           seen.push(`${revision}x${changes.length}`),
         ),
@@ -491,7 +491,7 @@ void describe('changes', () => {
     assert.deepEqual(read(10, 100), { next: 13, seen: ['10x2', '11x2', '12x2'] })
     assert.deepEqual(read(13, 100), { next: 13, seen: [] })
     const seen: string[] = []
-    const next = allAtOnce(
+    const next = runToCompletion(
       store.readChanges(
         2,
         { ...unlimited, rowsMax: 3 },
@@ -513,7 +513,7 @@ void describe('changes', () => {
     await opened.store.compact(5n)
     const read = (): string[] => {
       const seen: string[] = []
-      allAtOnce(
+      runToCompletion(
         opened.store.readChanges(5, unlimited, all, (revision, changes) =>
           seen.push(...changes.map(({ deleted }) => `${revision} ${deleted ? 'delete' : 'put'}`)),
         ),
@@ -676,7 +676,7 @@ void describe('opening', () => {
     store.put(putRequest('a', '2'))
     assert.equal(store.revision, 1_000_003)
     const seen: number[] = []
-    allAtOnce(store.readChanges(1_000_002, unlimited, all, (revision) => seen.push(revision)))
+    runToCompletion(store.readChanges(1_000_002, unlimited, all, (revision) => seen.push(revision)))
     assert.deepEqual(seen, [1_000_003])
   })
 

@@ -1,6 +1,6 @@
 import { ApiError, type etcdserverpb } from '@etcd-ts/api'
 import type { Backend, RowReader } from '@etcd-ts/backend'
-import { type Clock, ROWS_PER_STEP, type Steps, allAtOnce } from '@etcd-ts/platform'
+import { type Clock, ROWS_PER_STEP, type Task, runToCompletion } from '@etcd-ts/platform'
 import {
   type ChangeLimits,
   type ChangeListener,
@@ -73,7 +73,7 @@ export class MvccStore {
     const { backend, clock, random, leases = noLeases } = options
     const index = new KeyIndex(random.bytes(8))
     const restored = await restoreRows(backend, index, clock, new AbortController().signal)
-    allAtOnce(attachLeases(index, leases))
+    runToCompletion(attachLeases(index, leases))
     return new MvccStore(index, options, restored)
   }
 
@@ -107,7 +107,7 @@ export class MvccStore {
   install(
     path: string,
     swapped: () => void = () => undefined,
-    readLeases?: (rows: RowReader) => Steps<LeaseIndex>,
+    readLeases?: (rows: RowReader) => Task<LeaseIndex>,
   ): Promise<void> {
     const installing = this.#install(path, swapped, readLeases)
     this.#installing = installing.catch(() => undefined)
@@ -117,7 +117,7 @@ export class MvccStore {
   async #install(
     path: string,
     swapped: () => void,
-    readLeases?: (rows: RowReader) => Steps<LeaseIndex>,
+    readLeases?: (rows: RowReader) => Task<LeaseIndex>,
   ): Promise<void> {
     const { signal } = this.#present
     const index = new KeyIndex(this.#options.random.bytes(8))
@@ -135,7 +135,7 @@ export class MvccStore {
         if (this.#isClosing) this.#present.abort()
         this.#adopt(index, restored)
         swapped()
-        if (readLeases === undefined) allAtOnce(attachLeases(index, this.#leases))
+        if (readLeases === undefined) runToCompletion(attachLeases(index, this.#leases))
         this.#compactions.resume()
       })
     } catch (error) {
@@ -244,7 +244,7 @@ export class MvccStore {
    * @param countsAll otherwise `count` leaves out keys behind the limit, which saves time
    * @throws ApiError `futureRevision`, `compacted`, `stopped`
    */
-  rangeInSteps(request: etcdserverpb.RangeRequest, countsAll = true): Steps<RangeResult<PackedPairs>> {
+  rangeInSteps(request: etcdserverpb.RangeRequest, countsAll = true): Task<RangeResult<PackedPairs>> {
     return this.#withPresentRows(() => {
       const revision = this.#revision
       const main = askedRevision(request.revision, revision, this.compactedRevision)
@@ -264,15 +264,15 @@ export class MvccStore {
   }
 
   deleteRange(request: etcdserverpb.DeleteRangeRequest): DeleteRangeResult {
-    const { unread, ...result } = allAtOnce(this.deleteRangeInSteps(request))
-    return unread === undefined ? result : { ...result, prevKvs: allAtOnce(unread) }
+    const { unread, ...result } = runToCompletion(this.deleteRangeInSteps(request))
+    return unread === undefined ? result : { ...result, prevKvs: runToCompletion(unread) }
   }
 
   /**
    * Deletes a range of any size. Until the last step, everybody else sees the store as it was before; the next write has to wait
    * for it. The same holds for the other changes in steps. Of very many pairs the result says how to read them.
    */
-  *deleteRangeInSteps(request: etcdserverpb.DeleteRangeRequest): Steps<DeleteRangeResult> {
+  *deleteRangeInSteps(request: etcdserverpb.DeleteRangeRequest): Task<DeleteRangeResult> {
     const txn = this.#begin()
     countDelete(this.#counts, request)
     if (!request.prevKv || !this.isLarge(request)) return yield* txn.run(txn.deleteRange(request))
@@ -288,11 +288,11 @@ export class MvccStore {
 
   /** Deletes those of `keys` that exist, in the given order and as one revision. */
   deleteKeys(keys: readonly Uint8Array[]): void {
-    allAtOnce(this.deleteKeysInSteps(keys))
+    runToCompletion(this.deleteKeysInSteps(keys))
   }
 
   /** Does the same as `deleteKeys`. Revoking a lease does this. */
-  deleteKeysInSteps(keys: Iterable<Uint8Array>): Steps<void> {
+  deleteKeysInSteps(keys: Iterable<Uint8Array>): Task<void> {
     const txn = this.#begin()
     return txn.run(txn.deleteKeys(keys))
   }
@@ -301,14 +301,14 @@ export class MvccStore {
    * Deletes the keys of a lease that lie in a range, in the order of their bytes and as one revision. The lease has to end after
    * that: it is not told that it has lost them.
    */
-  deleteLeasedInSteps(leaseId: bigint, from: Uint8Array, to: Uint8Array): Steps<void> {
+  deleteLeasedInSteps(leaseId: bigint, from: Uint8Array, to: Uint8Array): Task<void> {
     const txn = this.#begin()
     return txn.run(txn.deleteLeased(leaseId, from, to))
   }
 
   /** Does the same as `txnInSteps`. */
   txn(request: etcdserverpb.TxnRequest): TxnResult {
-    return allAtOnce(this.txnInSteps(request))
+    return runToCompletion(this.txnInSteps(request))
   }
 
   /**
@@ -318,7 +318,7 @@ export class MvccStore {
    * @throws ApiError `keyNotFound`, `leaseNotFound`, `futureRevision`, `compacted`. Nothing has been written then, with
    * one exception, which `nestRanges` excludes: a range at the top level of a txn that also writes
    */
-  *txnInSteps(request: etcdserverpb.TxnRequest, readsLater = false): Steps<TxnResult> {
+  *txnInSteps(request: etcdserverpb.TxnRequest, readsLater = false): Task<TxnResult> {
     if (isReadOnlyTxn(request)) return yield* this.#read((view) => readTxn(request, view))
     const txn = this.#begin()
     const view = this.#view()
@@ -340,14 +340,14 @@ export class MvccStore {
   }
 
   /** Does a read that may look at all revisions which are there when it begins. */
-  #read<Result>(begin: (view: TxnView) => Steps<Result>): Steps<Result> {
+  #read<Result>(begin: (view: TxnView) => Task<Result>): Task<Result> {
     return this.#withPresentRows(() =>
       this.#longReads.run(begin(this.#view()), this.compactedRevision, this.#present.signal),
     )
   }
 
   /** Begins a read anew when all rows were replaced meanwhile. @throws ApiError `stopped` */
-  *#withPresentRows<Result>(begin: () => Steps<Result>): Steps<Result> {
+  *#withPresentRows<Result>(begin: () => Task<Result>): Task<Result> {
     for (;;) {
       try {
         return yield* begin()
@@ -454,7 +454,7 @@ export class MvccStore {
     isWanted: (key: string) => boolean,
     visit: ChangeListener,
     parts?: PartsListener,
-  ): Steps<number> {
+  ): Task<number> {
     if (from < this.retainedRevision) throw new ApiError('compacted')
     const reading = new ChangeReading(this.#rows, limits, isWanted, parts)
     const steps = reading.read(from, this.readableUntil(from), CHANGES_A_ROW * this.#rowsPerStep)

@@ -1,4 +1,4 @@
-import type { Clock, Steps } from '@etcd-ts/platform'
+import type { Clock, Task } from '@etcd-ts/platform'
 
 /** Background work rests no longer than this for being late. */
 const LATE_REST_MS_MAX = 20
@@ -16,7 +16,7 @@ export class Turns {
 }
 
 /** Does each step in a turn of its own. */
-export async function inTurns<Result>(steps: Steps<Result>, clock: Clock): Promise<Result> {
+export async function inTurns<Result>(steps: Task<Result>, clock: Clock): Promise<Result> {
   for (;;) {
     const next = steps.next()
     if (next.done === true) return next.value

@@ -1,5 +1,5 @@
 import { ApiError, type etcdserverpb } from '@etcd-ts/api'
-import type { Steps } from '@etcd-ts/platform'
+import type { Task } from '@etcd-ts/platform'
 import { type KeyRange, type Reading, deletedRange, mayChange, readDeletedPairs } from './late-reads.ts'
 import { isLarge } from './leaf-ranges.ts'
 import type { LeaseIndex } from './lease-index.ts'
@@ -34,7 +34,7 @@ interface LateResponse {
   readonly at: number
   readonly range: etcdserverpb.RangeRequest
   /** @param after the revision of the store after the txn */
-  read(after: number): Steps<OperationResult>
+  read(after: number): Task<OperationResult>
 }
 
 /** Does the operations of a txn that may write, once they have been checked. */
@@ -55,7 +55,7 @@ export class TxnRun {
     this.#readsLater = readsLater
   }
 
-  write(): Steps<TxnResult> {
+  write(): Task<TxnResult> {
     return this.#run(this.#path)
   }
 
@@ -67,7 +67,7 @@ export class TxnRun {
       : { ranges: late.map(({ range }) => range), steps: complete(result, late) }
   }
 
-  *#run(path: Path): Steps<TxnResult> {
+  *#run(path: Path): Task<TxnResult> {
     const { succeeded, operations, nested } = path
     const txn = this.#txn
     const responses: OperationResult[] = []
@@ -110,7 +110,7 @@ export class TxnRun {
     operation: etcdserverpb.RequestOp,
     request: etcdserverpb.DeleteRangeRequest,
     responses: OperationResult[],
-  ): Steps<void> {
+  ): Task<void> {
     const { rows, current, rowsPerStep } = this.#view
     const { isChangedBefore } = this.#changesAround(operation, request)
     const result = yield* this.#txn.deleteRange({ ...request, prevKv: isChangedBefore })
@@ -132,7 +132,7 @@ export class TxnRun {
     operation: etcdserverpb.RequestOp,
     request: etcdserverpb.RangeRequest,
     responses: OperationResult[],
-  ): Steps<void> {
+  ): Task<void> {
     const { rows, current, compacted, rowsPerStep } = this.#view
     const { isChangedBefore, isChangedAfter } = this.#changesAround(operation, request)
     if (isChangedBefore && isChangedAfter) {
@@ -168,7 +168,7 @@ export class TxnRun {
   }
 }
 
-function* complete(result: TxnResult, late: readonly LateResponse[]): Steps<TxnResult> {
+function* complete(result: TxnResult, late: readonly LateResponse[]): Task<TxnResult> {
   for (const response of late) response.responses[response.at] = yield* response.read(result.revision)
   return result
 }

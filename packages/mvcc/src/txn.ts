@@ -1,5 +1,5 @@
 import { ApiError, type etcdserverpb } from '@etcd-ts/api'
-import type { Steps } from '@etcd-ts/platform'
+import type { Task } from '@etcd-ts/platform'
 import { holdsForKey, holdsForRange } from './compares.ts'
 import { type Reading, covers } from './late-reads.ts'
 import { checksOf, countOperations, countRanges } from './operation-counts.ts'
@@ -18,7 +18,7 @@ function isRange({ request }: etcdserverpb.RequestOp): boolean {
 }
 
 /** Evaluates all compares on the way through `request`; nested ones too see the state before the txn. */
-function* choosePath(request: etcdserverpb.TxnRequest, view: TxnView): Steps<Path> {
+function* choosePath(request: etcdserverpb.TxnRequest, view: TxnView): Task<Path> {
   let succeeded = true
   let compares = 0
   for (const compare of request.compare) {
@@ -83,7 +83,7 @@ function checkRanges({ operations, nested }: Path, view: TxnView, depth: number)
 }
 
 /** Runs a txn that only reads. @throws ApiError `futureRevision`, `compacted` */
-export function* readTxn(request: etcdserverpb.TxnRequest, view: TxnView): Steps<TxnResult> {
+export function* readTxn(request: etcdserverpb.TxnRequest, view: TxnView): Task<TxnResult> {
   const { rows, current, compacted, rowsPerStep } = view
   const path = yield* choosePath(request, view)
   checkRanges(path, view, 0)
@@ -120,7 +120,7 @@ export function* writeTxn(
   txn: WriteTxn,
   view: TxnView,
   readsLater: boolean,
-): Steps<WrittenTxn> {
+): Task<WrittenTxn> {
   const path = yield* choosePath(request, view)
   countRanges(view.counts, checksOf(path))
   checkPuts(path, view)

@@ -1,6 +1,6 @@
 import { ApiError, type etcdserverpb } from '@etcd-ts/api'
 import type { LateRows } from '@etcd-ts/backend'
-import type { Clock, Steps } from '@etcd-ts/platform'
+import type { Clock, Task } from '@etcd-ts/platform'
 import { KeyValueReader, deletedKeyValue } from './key-value.ts'
 import { type LeafLeases, STEPS_AT_ONCE, deleteLeaves, hasMore } from './leaf-ranges.ts'
 import type { LeaseIndex } from './lease-index.ts'
@@ -78,7 +78,7 @@ export class WriteTxn {
   }
 
   /** Does the steps of the transaction. If the program ends between two of them, the backend forgets what they have written. */
-  *run<Result>(steps: Steps<Result>): Steps<Result> {
+  *run<Result>(steps: Task<Result>): Task<Result> {
     const { backend } = this.#rows
     let hasBegun = false
     for (;;) {
@@ -118,7 +118,7 @@ export class WriteTxn {
     return this.changed === 0 ? this.#base : this.#base + 1
   }
 
-  range(request: etcdserverpb.RangeRequest): Steps<RangeResult<Pairs>> {
+  range(request: etcdserverpb.RangeRequest): Task<RangeResult<Pairs>> {
     return readRangeInSteps(request, this.#rows, this.revision, this.#compacted, this.#rowsPerStep)
   }
 
@@ -161,7 +161,7 @@ export class WriteTxn {
     return { kind: 'put', revision: main, prevKv }
   }
 
-  *deleteRange({ key, rangeEnd, prevKv }: etcdserverpb.DeleteRangeRequest): Steps<DeleteRangeResult> {
+  *deleteRange({ key, rangeEnd, prevKv }: etcdserverpb.DeleteRangeRequest): Task<DeleteRangeResult> {
     const { index } = this.#rows
     let prevKvs: Uint8Array[] | PackedPairs = []
     const before = this.changed
@@ -195,7 +195,7 @@ export class WriteTxn {
    *
    * @param to one zero byte for no upper end
    */
-  *deleteLeased(lease: bigint, from: Uint8Array, to: Uint8Array): Steps<void> {
+  *deleteLeased(lease: bigint, from: Uint8Array, to: Uint8Array): Task<void> {
     const { index } = this.#rows
     if (this.#isVeryLarge(from, to)) this.#becomeVeryLarge()
     for (let start: Uint8Array | undefined = from; start !== undefined;) {
@@ -248,7 +248,7 @@ export class WriteTxn {
   }
 
   /** Deletes those of `keys` that exist, in the given order. */
-  *deleteKeys(keys: Iterable<Uint8Array>): Steps<void> {
+  *deleteKeys(keys: Iterable<Uint8Array>): Task<void> {
     const { index } = this.#rows
     let count = 0
     for (const key of keys) {

@@ -1,4 +1,4 @@
-import type { Steps } from './long-work.ts'
+import type { Task } from './scheduler/task.ts'
 
 /** Items that are merged in one step. */
 const STEP_ITEMS = 1000
@@ -26,7 +26,7 @@ export class SortedRuns<Item> {
   }
 
   /** Adds a batch. Items that compare equal stay in the order in which they came. */
-  *add(batch: Item[]): Steps<void> {
+  *add(batch: Item[]): Task<void> {
     let run = batch.sort(this.#compare)
     if (run.length > this.#limit) run.length = this.#limit
     for (let last = this.#runs.at(-1); last !== undefined && last.length <= run.length;) {
@@ -38,7 +38,7 @@ export class SortedRuns<Item> {
   }
 
   /** All that is kept, in order. */
-  *all(): Steps<readonly Item[]> {
+  *all(): Task<readonly Item[]> {
     let run = this.#runs.pop() ?? []
     for (let last = this.#runs.pop(); last !== undefined; last = this.#runs.pop()) {
       run = yield* this.#merge(last, run)
@@ -46,7 +46,7 @@ export class SortedRuns<Item> {
     return run
   }
 
-  *#merge(earlier: readonly Item[], later: readonly Item[]): Steps<Item[]> {
+  *#merge(earlier: readonly Item[], later: readonly Item[]): Task<Item[]> {
     const merged: Item[] = []
     let i = 0
     let j = 0

@@ -1,4 +1,4 @@
-import { type LongWorkOptions, decodeText, messageOf, systemClock, systemDisk } from '@etcd-ts/platform'
+import { type SchedulerOptions, decodeText, messageOf, systemClock, systemDisk } from '@etcd-ts/platform'
 import { describeStartFailure } from './bootstrap/start-failure.ts'
 import {
   type ServerConfig,
@@ -14,8 +14,8 @@ import { tellSupervisor } from './supervisor.ts'
 export interface RunServerOptions {
   /** Called with the client addresses, and the URL of the console if there is one, as soon as the member serves them. */
   readonly onReady?: (addresses: readonly string[], consoleUrl: string | undefined) => void
-  /** How long work is cut into slices. Default: that of `LongWork`. */
-  readonly longWork?: LongWorkOptions
+  /** For tests that slice long work more finely. */
+  readonly scheduler?: SchedulerOptions
 }
 
 /**
@@ -85,7 +85,7 @@ async function runMember(config: ServerConfig, logger: RootLogger, options: RunS
   try {
     member = await serveMember(config, {
       logger,
-      longWork: options.longWork,
+      scheduler: options.scheduler,
       removed: () => void end(() => process.exit(0)),
       fatal: (error) => fail('the member cannot continue', { error }),
     })

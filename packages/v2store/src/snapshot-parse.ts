@@ -1,4 +1,4 @@
-import type { Steps } from '@etcd-ts/platform'
+import type { Task } from '@etcd-ts/platform'
 import { Children } from './children.ts'
 import { parseTime } from './rfc3339.ts'
 import { HISTORY_BYTES_MAX, HISTORY_CAPACITY } from './event-history.ts'
@@ -46,7 +46,7 @@ const FIRST_NUMBER_POSITION = FIRST_POSITION - 1e10
  * @param json in UTF-8; it must not change until the last step
  * @throws SyntaxError if it is not JSON; Error if it is not a store
  */
-export function* parseSnapshot(json: Uint8Array): Steps<ParsedSnapshot> {
+export function* parseSnapshot(json: Uint8Array): Task<ParsedSnapshot> {
   const cursor = new JsonCursor(json)
   const expirations = new Expirations()
   // Every number in it is an index or a count, which have no more digits than a double holds.
@@ -76,7 +76,7 @@ export function* parseSnapshot(json: Uint8Array): Steps<ParsedSnapshot> {
 }
 
 /** Reads the root, which `cursor` has entered. Without recursion, since trees may be deep. */
-function* parseTree(cursor: JsonCursor, expirations: Expirations): Steps<TreeNode> {
+function* parseTree(cursor: JsonCursor, expirations: Expirations): Task<TreeNode> {
   const open = [openNode('', '/')]
   const add = (parent: OpenNode, name: string, fields: Fields, children?: Children<TreeNode>): void => {
     const siblings = parent.children!
@@ -140,7 +140,7 @@ function nodeOf(fields: Fields, children: Children<TreeNode> | undefined, positi
 }
 
 /** Reads the next value, in which the members `names` lead to the ring of events. @returns the events, oldest first */
-function* parseHistory(cursor: JsonCursor, names: readonly string[]): Steps<V2Event[]> {
+function* parseHistory(cursor: JsonCursor, names: readonly string[]): Task<V2Event[]> {
   if (!cursor.enter()) {
     cursor.value()
     return []
@@ -162,7 +162,7 @@ function* parseHistory(cursor: JsonCursor, names: readonly string[]): Steps<V2Ev
 }
 
 /** Parses no more events than the history keeps: a snapshot may have gigabytes of them. @param ring the JSON of each place */
-function* newestEvents(ring: readonly Buffer[], queue: Fields): Steps<V2Event[]> {
+function* newestEvents(ring: readonly Buffer[], queue: Fields): Task<V2Event[]> {
   const room = numberOf(queue['Capacity']) || HISTORY_CAPACITY
   const front = numberOf(queue['Front'])
   const events: V2Event[] = []

@@ -1,4 +1,4 @@
-import { allAtOnce } from '@etcd-ts/platform'
+import { runToCompletion } from '@etcd-ts/platform'
 import { EventHistory } from './event-history.ts'
 import { eventChunks } from './event-json.ts'
 import { Expirations } from './expirations.ts'
@@ -296,7 +296,7 @@ export class V2Store {
    */
   restore(snapshot: string | ParsedSnapshot): void {
     const { root, expirations, index, stats, events } =
-      typeof snapshot === 'string' ? allAtOnce(parseSnapshot(Buffer.from(snapshot))) : snapshot
+      typeof snapshot === 'string' ? runToCompletion(parseSnapshot(Buffer.from(snapshot))) : snapshot
     this.#tree = new Tree(root)
     this.#index = index
     this.#stats = stats

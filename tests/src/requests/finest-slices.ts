@@ -2,5 +2,5 @@
 import { runServer } from '@etcd-ts/server'
 
 await runServer(process.argv.slice(2), process.env, {
-  longWork: { sliceMs: 0, rowsAtOnce: 0, rowsPerStep: 1 },
+  scheduler: { sliceMs: 0, inlineRows: 0, rowsPerStep: 1 },
 })

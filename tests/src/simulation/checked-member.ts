@@ -1,6 +1,6 @@
 /** Connects a simulated member to a `LogHistory`: what it applies, what it holds afterwards, and what it answers. */
 import { Code } from '@etcd-ts/grpc'
-import type { Steps } from '@etcd-ts/platform'
+import type { Task } from '@etcd-ts/platform'
 import type { Entry } from '@etcd-ts/raft'
 import {
   HistoryError,
@@ -53,7 +53,7 @@ export class CheckedMember {
     check(checkState)
     const { applier } = running.member.parts
     const apply = applier.apply.bind(applier)
-    applier.apply = function* (entries): Steps<void> {
+    applier.apply = function* (entries): Task<void> {
       for (const entry of entries) {
         check(() => history.applying(entry))
         yield* apply([entry])

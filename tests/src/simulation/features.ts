@@ -1,5 +1,5 @@
 /** What a seed of the cluster simulation turns on, and how members are set up for that. */
-import { LongWork } from '@etcd-ts/platform'
+import { Scheduler } from '@etcd-ts/platform'
 import { type SeededRandom, bootstrapMemberId, callFeatures } from '@etcd-ts/testkit'
 import type { ClusterOptions } from './sim-cluster.ts'
 import { troubleFeatures } from './troubles.ts'
@@ -81,12 +81,12 @@ export function optionsFor(features: ReadonlySet<Feature>, random: SeededRandom)
   if (features.has('quota')) flags.push(`--quota-backend-bytes=${random.between(36, 60) * 1024}`)
   if (features.has('collidingIds')) flags.push(`--initial-cluster-token=${collidingToken()}`)
   const slices = features.has('finestSlices')
-    ? { sliceMs: 0, rowsAtOnce: 0, rowsPerStep: 1 }
-    : random.pick([{}, { sliceMs: 0, rowsAtOnce: 4, rowsPerStep: 2 }])
+    ? { sliceMs: 0, inlineRows: 0, rowsPerStep: 1 }
+    : random.pick([{}, { sliceMs: 0, inlineRows: 4, rowsPerStep: 2 }])
   return {
     flags,
     ports: ({ starts }, { clock }) => ({
-      longWork: new LongWork(clock, slices),
+      scheduler: new Scheduler(clock, slices),
       firstRequestCounter: features.has('collidingIds') ? starts * 1_000_000 : undefined,
     }),
   }

@@ -189,7 +189,7 @@ export class Simulation {
       ...alone,
       disk: process.disk,
       clock: process.clock,
-      longWork: process.longWork,
+      scheduler: process.scheduler,
       random: process.random,
       logger: silentLogger,
       metrics: new Counters(false),

@@ -194,7 +194,7 @@ export class SimCluster {
     return {
       disk: process.disk,
       clock: process.clock,
-      longWork: process.longWork,
+      scheduler: process.scheduler,
       random: process.random,
       logger: this.#logger(node),
       metrics: new Counters(false),

@@ -5,7 +5,7 @@
  *     Event: [08 01] 12 len kv [1a len prev_kv]        08 01: type DELETE; a PUT has none
  */
 import { sizeOfPayload, writeVarint } from '@etcd-ts/api'
-import { type Steps, allAtOnce } from '@etcd-ts/platform'
+import { type Task, runToCompletion } from '@etcd-ts/platform'
 import { KeyValueReader } from '../key-value.ts'
 import { latin1 } from '../latin1.ts'
 import type { Change } from '../results.ts'
@@ -86,7 +86,7 @@ export const EVENTS_PER_STEP = 250
 
 /** Does the same as `encodeBatchInSteps`. */
 export function encodeBatch(...parameters: Parameters<typeof encodeBatchInSteps>): WatchBatch | undefined {
-  return allAtOnce(encodeBatchInSteps(...parameters))
+  return runToCompletion(encodeBatchInSteps(...parameters))
 }
 
 /**
@@ -101,7 +101,7 @@ export function* encodeBatchInSteps(
   wants: number,
   revision: number | undefined,
   readPrevKv: PrevKvReader,
-): Steps<WatchBatch | undefined> {
+): Task<WatchBatch | undefined> {
   const isWanted = (event: WatchEvent): boolean =>
     (wants & (event.deleted ? Wants.noDelete : Wants.noPut)) === 0
   const prevKvOf = (event: WatchEvent): Uint8Array | undefined =>

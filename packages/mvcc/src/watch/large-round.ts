@@ -1,4 +1,4 @@
-import type { Steps } from '@etcd-ts/platform'
+import type { Task } from '@etcd-ts/platform'
 import {
   BATCH_HEAD_BYTES,
   MESSAGE_BYTES_MAX,
@@ -78,7 +78,7 @@ export class LargeRound {
   }
 
   /** Encodes the next events of each group. */
-  *add(rounds: ReadonlyMap<WatchGroup, Round>, readPrevKv: PrevKvReader): Steps<void> {
+  *add(rounds: ReadonlyMap<WatchGroup, Round>, readPrevKv: PrevKvReader): Task<void> {
     for (const [group, { events }] of rounds) {
       const batches = this.#batches.get(group)
       if (batches === undefined) continue

@@ -1,4 +1,4 @@
-import type { Steps } from '@etcd-ts/platform'
+import type { Task } from '@etcd-ts/platform'
 import {
   EVENTS_PER_STEP,
   type PrevKvReader,
@@ -25,7 +25,7 @@ export function* encodeFirstBatch(
   { next, wants, batchKind, receiver }: Watcher,
   revision: number | undefined,
   readPrevKv: PrevKvReader,
-): Steps<(WatchBatch | undefined)[] | undefined> {
+): Task<(WatchBatch | undefined)[] | undefined> {
   if (events.length < EVENTS_PER_STEP || receiver.isFull) return undefined
   const isShared = next <= events[0]!.revision
   const encoded = isShared ? (batches[batchKind] ??= []) : []

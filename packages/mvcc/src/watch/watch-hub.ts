@@ -1,4 +1,4 @@
-import { type Clock, LongWork, type Steps } from '@etcd-ts/platform'
+import { type Clock, Scheduler, type Task } from '@etcd-ts/platform'
 import type { Change } from '../results.ts'
 import type { MvccStore } from '../store.ts'
 import { EVENTS_PER_STEP, type WatchBatch, WatchEvent, encodeBatch } from './event.ts'
@@ -13,7 +13,7 @@ export interface WatchHubOptions {
   readonly store: MvccStore
   readonly clock: Clock
   /** Reads history for watchers that are behind. Default: one of their own */
-  readonly longWork?: LongWork
+  readonly scheduler?: Scheduler
   /** Is called when the history cannot be read. The member must stop. */
   onFailed(error: unknown): void
 }
@@ -50,7 +50,7 @@ export const GRACE_MS = 3000
 export class WatchHub {
   readonly #store: MvccStore
   readonly #clock: Clock
-  readonly #longWork: LongWork
+  readonly #scheduler: Scheduler
   readonly #turnTime: TurnTime
   readonly #onFailed: (error: unknown) => void
   readonly #index = new WatchIndex()
@@ -62,8 +62,8 @@ export class WatchHub {
   #toTell: Watcher | undefined
   /** The newest revision that is in `#changes` or was. */
   #seen = 0
-  /** The history that is being read for them. */
-  #history: Steps<void> | undefined
+  /** Set while the catch-up task runs, and aborts it. */
+  #history: AbortController | undefined
   /** The number of the piece of it that is being read. */
   #piece = 0
   /** In the order of their turns. */
@@ -84,7 +84,7 @@ export class WatchHub {
   constructor(options: WatchHubOptions) {
     this.#store = options.store
     this.#clock = options.clock
-    this.#longWork = options.longWork ?? new LongWork(options.clock)
+    this.#scheduler = options.scheduler ?? new Scheduler(options.clock)
     this.#turnTime = new TurnTime(options.clock)
     this.#onFailed = (error) => options.onFailed(error)
     this.#held = new HeldWatchers(options.clock)
@@ -161,7 +161,8 @@ export class WatchHub {
 
   /** Call this when newer rows have replaced those of the store. Watchers then read the changes in between from the history. */
   storeReplaced(): void {
-    this.#history = undefined // it was that of the old rows
+    this.#history?.abort() // it was reading the old rows
+    this.#history = undefined
     this.#changedUnlisted()
     this.#schedule()
   }
@@ -177,6 +178,7 @@ export class WatchHub {
 
   stop(): void {
     this.#stopped = true
+    this.#history?.abort()
     this.#store.setChangeListener(undefined)
     this.#releaseHistory()
   }
@@ -284,14 +286,16 @@ export class WatchHub {
   /** Reads history for all that wait: one step now, and others when it is the turn of long work. */
   #catchUp(): void {
     if (this.#history !== undefined || this.#waiting.size === 0) return
-    const steps = this.#readHistory()
-    this.#history = steps
-    if (steps.next().done === true) return
-    const isWanted = (): boolean => this.#history === steps && !this.#stopped
-    this.#longWork.run(steps, isWanted).catch((error: unknown) => this.#fail(error))
+    this.#history = new AbortController()
+    const { signal } = this.#history
+    const task = this.#readHistory()
+    if (task.next().done === true) return
+    this.#scheduler.run(task, { priority: 'watch', signal }).catch((error: unknown) => {
+      if (error !== signal.reason) this.#fail(error)
+    })
   }
 
-  *#readHistory(): Steps<void> {
+  *#readHistory(): Task<void> {
     let from = this.#firstWanted()
     while (from !== undefined) {
       yield* this.#readPiece(from)
@@ -306,14 +310,14 @@ export class WatchHub {
    * Reads on from where the watcher stands whose turn it is, for all that stand in what is read. A revision with very many
    * changes takes several turns.
    */
-  *#readPiece(from: number): Steps<void> {
+  *#readPiece(from: number): Task<void> {
     const { revision } = this.#store
     const readers = this.#beginPiece(from)
     const found: { readonly at: number; readonly made: readonly Change[] }[] = []
     let large: LargeRound | undefined
     const visit = (at: number, made: readonly Change[]): unknown => found.push({ at, made })
     const to = yield* this.#store.readChanges(from, STEP_LIMITS, this.#isReadFor, visit, {
-      changesMax: LARGE_REVISION_STEPS * this.#longWork.rowsPerStep,
+      changesMax: LARGE_REVISION_STEPS * this.#scheduler.limits.rowsPerStep,
       take: (at, made) => this.#addPart(made, (large ??= new LargeRound(at, revision, readers))),
     })
     const rounds = new Map<WatchGroup, Round>()
@@ -357,7 +361,7 @@ export class WatchHub {
     return readers
   }
 
-  *#addPart(changes: readonly Change[], large: LargeRound): Steps<void> {
+  *#addPart(changes: readonly Change[], large: LargeRound): Task<void> {
     const rounds = new Map<WatchGroup, Round>()
     yield* this.#matchHistory(large.revision, changes, rounds)
     yield* large.add(rounds, this.#readPrevKv)
@@ -375,7 +379,7 @@ export class WatchHub {
   }
 
   /** Gives the changes of a revision to the groups that wait for them. */
-  *#matchHistory(revision: number, changes: readonly Change[], rounds: Map<WatchGroup, Round>): Steps<void> {
+  *#matchHistory(revision: number, changes: readonly Change[], rounds: Map<WatchGroup, Round>): Task<void> {
     for (let i = 0; i < changes.length; i++) {
       const event = new WatchEvent(revision, changes[i]!)
       const found = this.#found

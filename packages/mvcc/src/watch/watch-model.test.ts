@@ -20,7 +20,7 @@ import {
 } from '@etcd-ts/testkit'
 import { mvccpb } from '@etcd-ts/api'
 import { importBbolt } from '@etcd-ts/backend'
-import { LongWork, type Steps, allAtOnce } from '@etcd-ts/platform'
+import { Scheduler, type Task, runToCompletion } from '@etcd-ts/platform'
 import { test } from 'node:test'
 import type { MvccStore } from '../store.ts'
 import {
@@ -82,7 +82,7 @@ class History {
   }
 
   /** Changes many keys in one revision: by a transaction, by deleting a range, or as the revocation of a lease does. */
-  *writeMany(store: MvccStore, random: SeededRandom): Steps<void> {
+  *writeMany(store: MvccStore, random: SeededRandom): Task<void> {
     const next = store.revision + 1
     const live = MANY_KEYS.filter((key) => this.#pairs.has(key))
     if (live.length < MANY_KEYS.length / 2) {
@@ -264,7 +264,7 @@ class Run {
   readonly #hub: WatchHub
   #receivers: TestReceiver[] = []
   /** The large change that is under way. Nothing else writes meanwhile. */
-  #largeChange: Steps<void> | undefined
+  #largeChange: Task<void> | undefined
   #compacting = 0
 
   constructor(scope: Scope, opened: TestStore, random: SeededRandom, rowsPerStep: number) {
@@ -274,7 +274,7 @@ class Run {
     this.#hub = new WatchHub({
       store: opened.store,
       clock: this.clock,
-      longWork: new LongWork(this.clock, { rowsPerStep }),
+      scheduler: new Scheduler(this.clock, { rowsPerStep }),
       onFailed: (error) => {
         throw error
       },
@@ -362,7 +362,7 @@ class Run {
   }
 
   /** Does some steps. After the last one, the watchers that it does not concern must still be synced. */
-  #continueLargeChange(steps: Steps<void>): void {
+  #continueLargeChange(steps: Task<void>): void {
     const { random, store, history } = this
     const isChecked = random.chance(0.7)
     if (isChecked) this.#hub.tellChanges() // that may let watchers fall behind, too
@@ -451,7 +451,7 @@ class Run {
     const carried = await carry(this.#scope, this.#opened)
     const ahead = await TestStore.openAt(this.#scope, carried)
     for (let i = random.below(30); i > 0; i--) this.history.write(ahead.store, random)
-    if (random.chance(0.3)) allAtOnce(this.history.writeMany(ahead.store, random))
+    if (random.chance(0.3)) runToCompletion(this.history.writeMany(ahead.store, random))
     if (random.chance(0.5) && ahead.store.compactedRevision < ahead.store.revision)
       void ahead.store.compact(BigInt(ahead.store.revision - random.below(3)))
     await store.install(await carry(this.#scope, ahead), () => this.#hub.storeReplaced())

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
-import { allAtOnce } from '@etcd-ts/platform'
+import { runToCompletion } from '@etcd-ts/platform'
 import { World } from './testing/applier-world.ts'
 
 const { ACTIVATE } = etcdserverpb.AlarmAction
@@ -22,7 +22,7 @@ const rows = (world: World): string[] =>
 function deletions(world: World): string[] {
   const found: string[] = []
   const everything = { rowsMax: Infinity, changesMax: Infinity, bytesMax: Infinity }
-  allAtOnce(
+  runToCompletion(
     world.store.readChanges(
       1,
       everything,

@@ -3,7 +3,7 @@ import type { Requester } from '@etcd-ts/auth'
 import type { Backend, ConsistentIndex } from '@etcd-ts/backend'
 import type { Lease } from '@etcd-ts/lease'
 import type { DeleteRangeResult, PutResult, TxnResult } from '@etcd-ts/mvcc'
-import type { Steps } from '@etcd-ts/platform'
+import type { Task } from '@etcd-ts/platform'
 import type { ConfState, Entry, RawNode, SnapshotMetadata } from '@etcd-ts/raft'
 import type { Access } from '../auth/access.ts'
 import { markSuspect } from '../corruption/suspect.ts'
@@ -105,7 +105,7 @@ export class Applier implements EntryApplier {
    *
    * @throws when the log contradicts the state: the member must stop
    */
-  *apply(entries: readonly Entry[]): Steps<void> {
+  *apply(entries: readonly Entry[]): Task<void> {
     const { slowApplies } = this.#parts
     let beganMs = slowApplies.begin()
     for (const entry of entries) {
@@ -136,7 +136,7 @@ export class Applier implements EntryApplier {
   }
 
   /** @returns what is left to do */
-  #applyNormal(entry: Entry, isNew: boolean): Steps<void> | undefined {
+  #applyNormal(entry: Entry, isNew: boolean): Task<void> | undefined {
     const { data } = entry
     if (data === undefined || data.length === 0) {
       this.#parts.leaseExpiry.termStarted(entry.term)
@@ -172,7 +172,7 @@ export class Applier implements EntryApplier {
     return proposals.match(requestIds.suffixOf(id), data)
   }
 
-  *#answer(requestId: number, steps: Steps<unknown>): Steps<void> {
+  *#answer(requestId: number, steps: Task<unknown>): Task<void> {
     try {
       const result = yield* steps
       this.#outcome = result
@@ -193,7 +193,7 @@ export class Applier implements EntryApplier {
     return (kept as Message | undefined) ?? codec.decode(data, messageAt, messageEnd)
   }
 
-  #applyTxn(requestId: number, data: Uint8Array, parts: EntryParts): Steps<void> {
+  #applyTxn(requestId: number, data: Uint8Array, parts: EntryParts): Task<void> {
     const txn = this.#requestOf(requestId, data, parts, etcdserverpb.TxnRequest)
     return this.#answer(requestId, this.#txn(txn, parts.requester))
   }
@@ -216,7 +216,7 @@ export class Applier implements EntryApplier {
     this.#parts.proposals.reject(requestId, error)
   }
 
-  *#execute(request: etcdserverpb.InternalRaftRequest, index: number, isNew: boolean): Steps<unknown> {
+  *#execute(request: etcdserverpb.InternalRaftRequest, index: number, isNew: boolean): Task<unknown> {
     const requester = requesterOf(request.header)
     if (request.put !== undefined) return this.#put(request.put, requester)
     if (request.deleteRange !== undefined) return yield* this.#deleteRange(request.deleteRange, requester)
@@ -267,13 +267,13 @@ export class Applier implements EntryApplier {
   #deleteRange(
     request: etcdserverpb.DeleteRangeRequest,
     requester: Requester | undefined,
-  ): Steps<DeleteRangeResult> {
+  ): Task<DeleteRangeResult> {
     this.#parts.access.deleteRange(requester, request)
     this.#parts.alarms.checkWrite(0)
     return this.#parts.store.deleteRangeInSteps(request)
   }
 
-  *#txn(request: etcdserverpb.TxnRequest, requester: Requester | undefined): Steps<TxnResult> {
+  *#txn(request: etcdserverpb.TxnRequest, requester: Requester | undefined): Task<TxnResult> {
     const { access, store, cluster, alarms } = this.#parts
     access.appliedTxn(requester, request)
     // Rejecting what members of 3.4 apply would make the data differ.

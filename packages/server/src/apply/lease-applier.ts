@@ -2,7 +2,7 @@ import type { etcdserverpb } from '@etcd-ts/api'
 import type { Requester } from '@etcd-ts/auth'
 import type { Lease, Lessor } from '@etcd-ts/lease'
 import type { MvccStore } from '@etcd-ts/mvcc'
-import type { Steps } from '@etcd-ts/platform'
+import type { Task } from '@etcd-ts/platform'
 import type { Access } from '../auth/access.ts'
 import type { Counters } from '../metrics/index.ts'
 import type { Alarms } from './alarms.ts'
@@ -36,7 +36,7 @@ export class LeaseApplier {
   }
 
   /** Ends a lease, and deletes its keys. @throws ApiError */
-  *revoke(leaseId: bigint, requester: Requester | undefined): Steps<void> {
+  *revoke(leaseId: bigint, requester: Requester | undefined): Task<void> {
     const { access, lessor, alarms, metrics } = this.#parts
     access.writeLease(requester, leaseId)
     alarms.checkWrite(0)
@@ -52,7 +52,7 @@ export class LeaseApplier {
    * Both ways have the same result. Where the keys of the lease lie close together, it takes less time to look at all keys from its
    * first to its last.
    */
-  *#deleteKeysOf(leaseId: bigint): Steps<void> {
+  *#deleteKeysOf(leaseId: bigint): Task<void> {
     const { lessor, store } = this.#parts
     const lease = lessor.find(leaseId)
     const span = lease?.span()

@@ -1,5 +1,5 @@
 import { importBbolt, openLmdbBackend } from '@etcd-ts/backend'
-import { LongWork, SystemDisk, systemClock, systemRandom } from '@etcd-ts/platform'
+import { Scheduler, SystemDisk, systemClock, systemRandom } from '@etcd-ts/platform'
 import { readMemberOptions } from '../config/index.ts'
 import { silentLogger } from '../log/index.ts'
 import { Member } from '../member/member.ts'
@@ -42,7 +42,7 @@ export async function applyLog(dataDir: string): Promise<string> {
       ...nowhere,
       disk,
       clock,
-      longWork: new LongWork(clock),
+      scheduler: new Scheduler(clock),
       random: systemRandom,
       logger: silentLogger,
       metrics: new Counters(false),

@@ -181,14 +181,14 @@ export class Frontend {
   /** Answers clients from now on, and logs the addresses. */
   serveClients(): void {
     const member = this.#member
-    const { config, logger, longWork } = member.parts
+    const { config, logger, scheduler } = member.parts
     const onError = (error: unknown): void =>
       logger.error('failed to answer an HTTP request', { error: String(error) })
     if (config.enableGrpcGateway) {
       this.#gateway = new JsonGateway(member.services, {
         maxConcurrentCalls: config.maxConcurrentStreams,
         maxRequestMessageBytes: messageBytesMax(config),
-        longWork,
+        scheduler,
         metrics: this.#metrics.grpc,
       })
     }

@@ -3,8 +3,8 @@ import { COMPAT_VERSION, OWN_VERSION } from '@etcd-ts/api'
 import { importBbolt, openLmdbBackend } from '@etcd-ts/backend'
 import {
   type Clock,
-  LongWork,
-  type LongWorkOptions,
+  Scheduler,
+  type SchedulerOptions,
   SystemDisk,
   systemClock,
   systemRandom,
@@ -51,8 +51,8 @@ export interface MemberHost {
   readonly clock?: Clock | undefined
   /** Default: the system's, synced unless the configuration says otherwise. It is closed with the member. */
   readonly disk?: SystemDisk | undefined
-  /** Default: that of `LongWork`. */
-  readonly longWork?: LongWorkOptions | undefined
+  /** For tests that slice long work more finely. */
+  readonly scheduler?: SchedulerOptions | undefined
   /** Called with each connection of the member, whoever has opened it. */
   readonly connected?: ((socket: Socket) => void) | undefined
   /** Ends the wait for a data folder that is in use. */
@@ -118,9 +118,9 @@ export async function serveMember(config: ServerConfig, host: MemberHost): Promi
       throw error
     },
   )
-  const longWork = new LongWork(clock, host.longWork)
+  const scheduler = new Scheduler(clock, host.scheduler)
   for (const listener of Object.values(listeners).flat() as Listener[]) {
-    listener.onArrived = () => longWork.expectMore()
+    listener.onArrived = () => scheduler.expectMore()
     if (connected !== undefined) listener.onAccepted = connected
   }
   const dialled = (socket: Socket, url: string): void => {
@@ -135,7 +135,7 @@ export async function serveMember(config: ServerConfig, host: MemberHost): Promi
     const complete = (await network?.complete(bound)) ?? bound
     member = await Member.open(complete, {
       ...system,
-      longWork,
+      scheduler,
       metrics,
       auditFile,
       openBackend: openLmdbBackend,

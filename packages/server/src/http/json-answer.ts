@@ -1,7 +1,7 @@
 import { type ServiceMethod, formatJson } from '@etcd-ts/api'
 import { Code, type Status } from '@etcd-ts/grpc'
 import { LocalCall, type LocalCallOptions, type LocalCaller } from '../rpc/local-call.ts'
-import type { LongWork, Steps } from '@etcd-ts/platform'
+import type { Scheduler, Task } from '@etcd-ts/platform'
 import { statusOf } from '../rpc/respond.ts'
 import type { Exchange } from './exchange.ts'
 import { errorEnding, httpStatusOf, streamErrorBody } from './json-status.ts'
@@ -9,7 +9,7 @@ import { PiecewiseJson } from './piecewise-json.ts'
 
 export interface GatewayAnswerOptions extends Omit<LocalCallOptions, 'path'> {
   /** Turns large messages into JSON. */
-  readonly longWork: LongWork
+  readonly scheduler: Scheduler
 }
 
 /** The client's side of one call: turns what the service answers into JSON. */
@@ -24,7 +24,7 @@ export class GatewayAnswer implements LocalCaller {
   #begun = false
   /** The answer of a unary call. */
   #body = '{}'
-  readonly #longWork: LongWork
+  readonly #scheduler: Scheduler
   /** Set while a large message of a stream is sent. Later messages and the end wait behind it. */
   #sending: Promise<unknown> | undefined
   /** Lets a large message go on, which waits for its client. */
@@ -34,7 +34,7 @@ export class GatewayAnswer implements LocalCaller {
   constructor(method: ServiceMethod, exchange: Exchange, options: GatewayAnswerOptions) {
     this.#method = method
     this.#exchange = exchange
-    this.#longWork = options.longWork
+    this.#scheduler = options.scheduler
     this.call = new LocalCall(this, { ...options, path: method.path })
     exchange.onDrain = () => {
       this.#goOn()
@@ -116,7 +116,7 @@ export class GatewayAnswer implements LocalCaller {
   async #sendPieces(opening: string, pieces: readonly Uint8Array[]): Promise<string | undefined> {
     const json = new PiecewiseJson(this.#method.response)
     for (const piece of pieces) {
-      const text = await this.#longWork.run(textOf(piece, json), () => !this.#isGone)
+      const text = await this.#scheduler.run(textOf(piece, json), { priority: 'request' })
       if (this.#isGone) return undefined
       const isTaken = this.#exchange.writePart(opening + text, this.call.headers)
       if (!isTaken) await new Promise<void>((resolve) => (this.#goOn = resolve))
@@ -154,6 +154,6 @@ export class GatewayAnswer implements LocalCaller {
 }
 
 // oxlint-disable-next-line require-yield -- a single step: the client may have to read before the next one
-function* textOf(piece: Uint8Array, json: PiecewiseJson): Steps<string> {
+function* textOf(piece: Uint8Array, json: PiecewiseJson): Task<string> {
   return json.add(piece)
 }

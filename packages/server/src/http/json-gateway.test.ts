@@ -11,7 +11,7 @@ import type { AddressInfo } from 'node:net'
 import { after, before, describe, test } from 'node:test'
 import { ApiError, etcdserverpb } from '@etcd-ts/api'
 import type { CancelReason, Metadata, Method, StreamCall, UnaryCall } from '@etcd-ts/grpc'
-import { LongWork, systemClock } from '@etcd-ts/platform'
+import { Scheduler, systemClock } from '@etcd-ts/platform'
 import { JsonGateway } from './json-gateway.ts'
 
 const { KVService, LeaseService, MaintenanceService, WatchService } = etcdserverpb
@@ -109,8 +109,8 @@ void test('other work has a turn between the pieces of a large answer, however f
     void call.respondInPieces(pieces).then(() => (isSent = true))
   }
   const ranges = new Map<string, Method>([[KVService.Range.path, { kind: 'unary', handle }]])
-  const longWork = new LongWork(systemClock, { sliceMs: 0 })
-  const other = await listen(new JsonGateway(ranges, { maxConcurrentCalls: 1, longWork }))
+  const scheduler = new Scheduler(systemClock, { sliceMs: 0 })
+  const other = await listen(new JsonGateway(ranges, { maxConcurrentCalls: 1, scheduler }))
   context.after(() => {
     other.closeAllConnections()
     other.close()

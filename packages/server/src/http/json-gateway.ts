@@ -12,7 +12,7 @@
 import type { IncomingMessage } from 'node:http'
 import { JsonError, type JsonValue, type ServiceMethod, errorTable, gatewayMethods } from '@etcd-ts/api'
 import { Code, type ServiceTable, type Status } from '@etcd-ts/grpc'
-import { type Clock, LongWork, systemClock } from '@etcd-ts/platform'
+import { type Clock, Scheduler, systemClock } from '@etcd-ts/platform'
 import type { GrpcMetrics } from '../metrics/index.ts'
 import { answerError, targetOf } from './answer.ts'
 import { CallSlots } from './call-slots.ts'
@@ -36,7 +36,7 @@ export interface GatewayOptions {
   readonly stallTimeoutMs?: number
   readonly clock?: Clock
   /** Turns large messages into JSON. Default: one of its own */
-  readonly longWork?: LongWork
+  readonly scheduler?: Scheduler
   /** Counts the calls. */
   readonly metrics?: GrpcMetrics
 }
@@ -64,7 +64,7 @@ export class JsonGateway {
   readonly #limits: ExchangeLimits
   readonly #slots: CallSlots
   readonly #clock: Clock
-  readonly #longWork: LongWork
+  readonly #scheduler: Scheduler
   readonly #metrics: GrpcMetrics | undefined
   readonly #webSockets: GatewayWebSockets
 
@@ -78,7 +78,7 @@ export class JsonGateway {
     }
     this.#slots = new CallSlots(options.maxConcurrentCalls, CALLS_WAITING_MAX)
     this.#clock = options.clock ?? systemClock
-    this.#longWork = options.longWork ?? new LongWork(this.#clock)
+    this.#scheduler = options.scheduler ?? new Scheduler(this.#clock)
     this.#metrics = options.metrics
     this.#webSockets = new GatewayWebSockets(this.#limits)
   }
@@ -125,7 +125,7 @@ export class JsonGateway {
         metadata,
         timeoutMs,
         clock: this.#clock,
-        longWork: this.#longWork,
+        scheduler: this.#scheduler,
         metrics: this.#metrics,
       }
       answer = new GatewayAnswer(method, exchange, options)

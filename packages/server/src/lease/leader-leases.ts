@@ -1,7 +1,7 @@
 import { ApiError, type etcdserverpb } from '@etcd-ts/api'
 import type { Lessor } from '@etcd-ts/lease'
 import type { MvccStore } from '@etcd-ts/mvcc'
-import type { Clock, LongWork } from '@etcd-ts/platform'
+import type { Clock, Scheduler } from '@etcd-ts/platform'
 import type { Counters } from '../metrics/index.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import type { PendingRead } from '../raft/read-index.ts'
@@ -23,7 +23,7 @@ export interface LeaderLeasesParts {
   readonly lessor: Lessor
   readonly store: Pick<MvccStore, 'revision'>
   readonly clock: Clock
-  readonly longWork: LongWork
+  readonly scheduler: Scheduler
   readonly metrics: Counters
   readonly loop: Pick<
     RaftLoop,
@@ -121,7 +121,7 @@ export class LeaderLeases {
     { ID, keys }: etcdserverpb.LeaseTimeToLiveRequest,
     deadlineMs: number,
   ): Promise<LeaseLife | undefined> {
-    const { lessor, store, loop, longWork } = this.#parts
+    const { lessor, store, loop, scheduler } = this.#parts
     const { term } = loop
     return new Promise((resolve, reject) => {
       const ready = (): void => {
@@ -141,10 +141,11 @@ export class LeaderLeases {
         }
         const TTL = BigInt(Math.floor(lessor.remainingMs(lease) / 1000))
         const life = { ID, TTL, grantedTTL: BigInt(lease.ttl), keys: [], revision: store.revision }
-        const steps = lessor.keyNamesInSteps(ID)
-        const attached = keys ? longWork.atOnce(steps) : undefined
-        if (!keys || attached !== undefined) resolve({ ...life, keys: attached?.value ?? [] })
-        else longWork.run(steps).then((names) => resolve({ ...life, keys: names ?? [] }), reject)
+        if (!keys) resolve(life)
+        else
+          scheduler
+            .run(lessor.keyNamesInSteps(ID), { priority: 'request', inline: true })
+            .then((names) => resolve({ ...life, keys: names }), reject)
       }
       if (loop.isLeader) loop.read({ deadlineMs, ready, failed: reject })
       else reject(new ApiError('notPrimaryLessor'))

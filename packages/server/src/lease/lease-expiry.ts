@@ -1,7 +1,7 @@
 import { ApiError, type ErrorReason, type etcdserverpb, hexId } from '@etcd-ts/api'
 import { ROOT, type Requester } from '@etcd-ts/auth'
 import type { Lease, Lessor } from '@etcd-ts/lease'
-import type { LongWork } from '@etcd-ts/platform'
+import type { Scheduler } from '@etcd-ts/platform'
 import type { Logger } from '../log/index.ts'
 import type { Counters } from '../metrics/index.ts'
 import type { LeaderDuty } from '../raft/driven-parts.ts'
@@ -17,7 +17,7 @@ export interface LeaseExpiryParts {
   readonly logger: Logger
   readonly metrics: Counters
   readonly tasks: Tasks
-  readonly longWork: LongWork
+  readonly scheduler: Scheduler
   readonly electionTimeoutMs: number
   readonly requestTimeoutMs: number
 }
@@ -67,10 +67,10 @@ export class LeaseExpiry implements LeaderDuty {
 
   /** The first entry of `term` has been applied, and with it everything of earlier terms: the leader starts its clocks. */
   termStarted(term: number): void {
-    const { lessor, loop, longWork, tasks, electionTimeoutMs } = this.#parts
+    const { lessor, loop, scheduler, tasks, electionTimeoutMs } = this.#parts
     if (!loop.leadsIn(term)) return
-    const steps = lessor.promoteInSteps(electionTimeoutMs)
-    if (longWork.atOnce(steps) === undefined) tasks.track(longWork.run(steps))
+    const task = lessor.promoteInSteps(electionTimeoutMs)
+    if (scheduler.runInline(task) === undefined) tasks.track(scheduler.run(task, { priority: 'raft' }))
   }
 
   /** Stops the clocks, which the next leader starts anew. */

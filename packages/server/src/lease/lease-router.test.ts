@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ApiError, etcdserverpb, leasepb } from '@etcd-ts/api'
-import { LongWork, systemClock } from '@etcd-ts/platform'
+import { Scheduler, systemClock } from '@etcd-ts/platform'
 import { sampleCluster, sampleMember } from '../membership/testing/sample-cluster.ts'
 import type { PeerRequest, PeerResponse } from '../membership/peer-http.ts'
 import { LeaderLeases } from './leader-leases.ts'
@@ -48,7 +48,7 @@ class Follower extends LeaseWorld {
           return isBatch ? this.answerBatch(request) : this.answer(request)
         },
       },
-      longWork: new LongWork(systemClock),
+      scheduler: new Scheduler(systemClock),
       electionTimeoutMs: 1000,
     })
   }

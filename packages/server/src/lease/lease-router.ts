@@ -1,5 +1,5 @@
 import { ApiError, etcdserverpb, leasepb } from '@etcd-ts/api'
-import type { Clock, LongWork } from '@etcd-ts/platform'
+import type { Clock, Scheduler } from '@etcd-ts/platform'
 import type { Cluster } from '../membership/cluster.ts'
 import type { PeerHttp } from '../membership/peer-http.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
@@ -19,7 +19,7 @@ export interface LeaseRouterParts {
   readonly cluster: Cluster
   readonly peerHttp: PeerHttp
   readonly clock: Clock
-  readonly longWork: LongWork
+  readonly scheduler: Scheduler
   readonly electionTimeoutMs: number
 }
 
@@ -60,14 +60,14 @@ export class LeaseRouter {
 
   /** How long a lease has to live, or undefined when there is no such lease. @throws ApiError as `renew` does */
   timeToLive(request: etcdserverpb.LeaseTimeToLiveRequest, caller: Caller): Promise<LeaseLife | undefined> {
-    const { loop, leaderLeases, longWork } = this.#parts
+    const { loop, leaderLeases, scheduler } = this.#parts
     const deadlineMs = loop.deadlineMs()
     const body = leasepb.LeaseInternalRequest.encode({ LeaseTimeToLiveRequest: request })
     return this.#ask(caller, deadlineMs, {
       here: () => leaderLeases.timeToLive(request, deadlineMs),
       path: TIME_TO_LIVE_PATH,
       body,
-      decode: (answer) => longWork.run(decodeLife(answer)),
+      decode: (answer) => scheduler.run(decodeLife(answer), { priority: 'request' }),
     })
   }
 

@@ -7,7 +7,7 @@
  * that is how Protocol Buffers read a message that comes again.
  */
 import { type etcdserverpb, leasepb, readLength } from '@etcd-ts/api'
-import type { Steps } from '@etcd-ts/platform'
+import type { Task } from '@etcd-ts/platform'
 import type { LeaseLife } from './leader-leases.ts'
 
 const LIFE_TAG = 0x0a
@@ -25,7 +25,7 @@ export function* encodeLife(life: LeaseLife): Generator<Uint8Array> {
 }
 
 /** @throws DecodeError */
-export function* decodeLife(bytes: Uint8Array): Steps<LeaseLife | undefined> {
+export function* decodeLife(bytes: Uint8Array): Task<LeaseLife | undefined> {
   let life: etcdserverpb.LeaseTimeToLiveResponse | undefined
   const names: string[] = []
   for (let at = 0; at < bytes.length;) {

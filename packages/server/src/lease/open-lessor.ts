@@ -1,6 +1,6 @@
 import type { Backend } from '@etcd-ts/backend'
 import { Lessor, minTtlSeconds } from '@etcd-ts/lease'
-import type { Clock, LongWork } from '@etcd-ts/platform'
+import type { Clock, Scheduler } from '@etcd-ts/platform'
 import type { ServerConfig } from '../config/index.ts'
 import { timingOf } from '../raft/timeouts.ts'
 import { CHECKPOINT_INTERVAL_MS } from './lease-expiry.ts'
@@ -8,11 +8,11 @@ import { CHECKPOINT_INTERVAL_MS } from './lease-expiry.ts'
 export interface LessorParts {
   readonly backend: Backend
   readonly clock: Clock
-  readonly longWork: LongWork
+  readonly scheduler: Scheduler
 }
 
 /** Reads the leases of a member that starts. */
-export function openLessor(config: ServerConfig, { backend, clock, longWork }: LessorParts): Lessor {
+export function openLessor(config: ServerConfig, { backend, clock, scheduler }: LessorParts): Lessor {
   const { LeaseCheckpoint, LeaseCheckpointPersist } = config.features
   const { electionTicks, heartbeatMs } = timingOf(config)
   return new Lessor({
@@ -21,6 +21,6 @@ export function openLessor(config: ServerConfig, { backend, clock, longWork }: L
     minTtlSeconds: minTtlSeconds(electionTicks, heartbeatMs),
     checkpointIntervalMs: LeaseCheckpoint ? CHECKPOINT_INTERVAL_MS : 0,
     persistsCheckpoints: LeaseCheckpointPersist,
-    rowsPerStep: longWork.rowsPerStep,
+    rowsPerStep: scheduler.limits.rowsPerStep,
   })
 }

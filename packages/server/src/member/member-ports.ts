@@ -1,5 +1,5 @@
 import type { Backend, BackendImporter, LmdbBackendOptions } from '@etcd-ts/backend'
-import type { Clock, Disk, LongWork, Random } from '@etcd-ts/platform'
+import type { Clock, Disk, Scheduler, Random } from '@etcd-ts/platform'
 import type { AuditFile } from '../audit/audit.ts'
 import type { Logger } from '../log/index.ts'
 import type { PeerHttp } from '../membership/peer-http.ts'
@@ -12,7 +12,7 @@ export interface MemberPorts {
   readonly disk: Disk
   readonly clock: Clock
   /** Does what takes longer than others should wait. */
-  readonly longWork: LongWork
+  readonly scheduler: Scheduler
   readonly random: Random
   readonly logger: Logger
   readonly metrics: Counters

@@ -1,7 +1,7 @@
 import type { Backend } from '@etcd-ts/backend'
 import type { Lessor } from '@etcd-ts/lease'
 import { MvccStore } from '@etcd-ts/mvcc'
-import type { Clock, LongWork, Random } from '@etcd-ts/platform'
+import type { Clock, Scheduler, Random } from '@etcd-ts/platform'
 import type { ServerConfig } from '../config/index.ts'
 import type { Logger } from '../log/index.ts'
 import type { Counters } from '../metrics/index.ts'
@@ -12,7 +12,7 @@ export interface StoreParts {
   readonly lessor: Lessor
   readonly tasks: Tasks
   readonly clock: Clock
-  readonly longWork: LongWork
+  readonly scheduler: Scheduler
   readonly random: Random
   readonly logger: Logger
   readonly metrics: Counters
@@ -20,13 +20,13 @@ export interface StoreParts {
 
 /** Opens the store over the backend, and continues a compaction that was interrupted. */
 export function openStore(config: ServerConfig, parts: StoreParts): Promise<MvccStore> {
-  const { backend, lessor, tasks, clock, longWork, random, logger, metrics } = parts
+  const { backend, lessor, tasks, clock, scheduler, random, logger, metrics } = parts
   return MvccStore.open({
     backend,
     leases: lessor,
     clock,
     random,
-    rowsPerStep: longWork.rowsPerStep,
+    rowsPerStep: scheduler.limits.rowsPerStep,
     compactionBatchRows: config.compactionBatchLimit,
     compactionPauseMs: config.compactionSleepIntervalMs,
     counts: metrics.mvcc,

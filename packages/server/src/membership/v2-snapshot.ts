@@ -8,7 +8,7 @@
  *   /0/version                           X.Y.0
  * The keys of the v2 API are beside it.
  */
-import { type Clock, allAtOnce } from '@etcd-ts/platform'
+import { type Clock, runToCompletion } from '@etcd-ts/platform'
 import { type V2Image, parseSnapshot } from '@etcd-ts/v2store'
 import type { Cluster } from './cluster.ts'
 
@@ -33,5 +33,5 @@ export async function encodeV2Snapshot(image: V2Image, clock: Clock): Promise<Ui
 
 /** Restores `cluster` from the JSON of a Raft snapshot. @throws Error when it holds no membership */
 export function restoreV2Snapshot(cluster: Cluster, data: Uint8Array): void {
-  cluster.restoreV2(allAtOnce(parseSnapshot(data)))
+  cluster.restoreV2(runToCompletion(parseSnapshot(data)))
 }

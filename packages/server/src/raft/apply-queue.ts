@@ -1,27 +1,27 @@
-import type { LongWork } from '@etcd-ts/platform'
+import type { Scheduler } from '@etcd-ts/platform'
 import type { Message } from '@etcd-ts/raft'
 import type { EntryApplier } from './driven-parts.ts'
 
 export interface ApplyQueueOptions {
-  readonly longWork: LongWork
+  readonly scheduler: Scheduler
   readonly applier: EntryApplier
-  /** Is called when all entries of a message have been applied. */
+  /** Called when all entries of a message have been applied. */
   applied(message: Message): void
-  /** Is called after `applied` when the entries took more than the turn in which they came. */
+  /** Called after `applied` if applying took more than one event-loop iteration. */
   resumed(): void
   failed(error: unknown): void
 }
 
 /**
- * Applies the entries that Raft hands over, in their order and at once. Only a large entry shares the event loop with other work;
- * those behind it wait until it is done.
+ * Applies committed entries in log order, normally synchronously. A large entry becomes a scheduler task, and later entries wait
+ * until it is done.
  */
 export class ApplyQueue {
   readonly #options: ApplyQueueOptions
   /** Set while a large entry is applied, or entries wait for other work. */
   #applying: Promise<void> | undefined
   #held: Message[] = []
-  #isStopped = false
+  readonly #stopping = new AbortController()
 
   constructor(options: ApplyQueueOptions) {
     this.#options = options
@@ -37,15 +37,15 @@ export class ApplyQueue {
       this.#held.push(message)
       return
     }
-    const { longWork, applier } = this.#options
-    const steps = applier.apply(message.entries)
-    if (longWork.atOnce(steps) === undefined) {
-      const rest = longWork.run(steps, () => !this.#isStopped)
+    const { scheduler, applier } = this.#options
+    const task = applier.apply(message.entries)
+    if (scheduler.runInline(task) === undefined) {
+      const rest = scheduler.run(task, { priority: 'raft', signal: this.#stopping.signal })
       this.#applying = this.#finish(rest, () => this.#options.applied(message))
     } else this.#options.applied(message)
   }
 
-  /** Lets the entries wait for `work`. Call it while no entry is being applied. */
+  /** Holds entries back until `work` settles. No entry may be in the middle of being applied. */
   pauseFor(work: Promise<void>): Promise<void> {
     this.#applying = this.#finish(work, () => undefined)
     return this.#applying
@@ -53,27 +53,28 @@ export class ApplyQueue {
 
   async #finish(work: Promise<unknown>, done: () => void): Promise<void> {
     const options = this.#options
+    const { signal } = this.#stopping
     try {
       try {
         await work
       } finally {
-        // In the same microtask as the rest: nobody may find the queue idle while it still holds entries.
+        // This must share a microtask with the code below, or the queue would look idle while it still holds entries.
         this.#applying = undefined
       }
-      if (this.#isStopped) return
+      if (signal.aborted) return
       done()
       const held = this.#held
       this.#held = []
       for (const later of held) this.add(later)
       options.resumed()
     } catch (error) {
-      options.failed(error)
+      if (error !== signal.reason) options.failed(error)
     }
   }
 
-  /** Stops within a large entry, too: the next start applies it from the beginning. */
+  /** Also aborts a large entry midway. The next start applies that entry again from the beginning. */
   stop(): void {
-    this.#isStopped = true
+    this.#stopping.abort()
   }
 
   /** Resolves when no entry is being applied. */

@@ -1,4 +1,4 @@
-import type { Steps } from '@etcd-ts/platform'
+import type { Task } from '@etcd-ts/platform'
 import type { Entry, Message, Snapshot } from '@etcd-ts/raft'
 import type { PeerTransport } from './transport.ts'
 
@@ -13,7 +13,7 @@ export interface DrivenParts {
 /** Turns committed entries into state. */
 export interface EntryApplier {
   /** Applies entries in order: in one step, unless one of them is large. */
-  apply(entries: readonly Entry[]): Steps<void>
+  apply(entries: readonly Entry[]): Task<void>
 }
 
 /** Takes, sends and installs snapshots. */

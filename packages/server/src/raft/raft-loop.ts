@@ -1,5 +1,5 @@
 import { ApiError } from '@etcd-ts/api'
-import type { Clock, LongWork, Timer } from '@etcd-ts/platform'
+import type { Clock, Scheduler, Timer } from '@etcd-ts/platform'
 import {
   type Entry,
   LOCAL_APPEND_THREAD,
@@ -37,7 +37,7 @@ export interface RaftLoopOptions extends Timing {
   readonly proposals: Proposals
   readonly tasks: Tasks
   readonly clock: Clock
-  readonly longWork: LongWork
+  readonly scheduler: Scheduler
   readonly logger: Logger
   readonly metrics: Counters
 }
@@ -160,7 +160,7 @@ export class RaftLoop {
   start(parts: DrivenParts): void {
     this.#driven = parts
     this.#applyQueue = new ApplyQueue({
-      longWork: this.#options.longWork,
+      scheduler: this.#options.scheduler,
       applier: parts.applier,
       applied: (message) => this.#applied(message),
       resumed: () => this.#resume(),
@@ -296,7 +296,7 @@ export class RaftLoop {
   wake(): void {
     if (this.#isScheduled || !this.#isStarted || this.#isStopped) return
     this.#isScheduled = true
-    this.#options.longWork.before(this.#turn)
+    this.#options.scheduler.soon('raft', this.#turn)
   }
 
   readonly #turn = (): void => {

@@ -8,7 +8,7 @@ import {
   type TxnResult,
   unnestRanges,
 } from '@etcd-ts/mvcc'
-import type { Clock, LongWork, Steps } from '@etcd-ts/platform'
+import type { Clock, Scheduler, Task } from '@etcd-ts/platform'
 import type { CompactionResult } from '../apply/applier.ts'
 import type { Access } from '../auth/access.ts'
 import type { Requesters } from '../auth/requesters.ts'
@@ -17,7 +17,7 @@ import type { Waiter } from '../raft/proposals.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import type { PendingRead } from '../raft/read-index.ts'
 import type { RangeAnswers } from './range-answers.ts'
-import { finish, statusOf } from './respond.ts'
+import { CALLER_GONE, finish, statusOf } from './respond.ts'
 import type { ResponseWriter } from './response-writer.ts'
 
 /** The parts that a call needs until it is answered. */
@@ -26,7 +26,7 @@ export interface Answering {
   readonly access: Access
   readonly requesters: Requesters
   readonly loop: RaftLoop
-  readonly longWork: LongWork
+  readonly scheduler: Scheduler
   readonly writer: ResponseWriter
   readonly ranges: RangeAnswers
   readonly clock: Clock
@@ -132,8 +132,6 @@ export class CompactionCall extends WriteCall<CompactionResult, etcdserverpb.Com
   }
 }
 
-const CALLER_GONE = new ApiError('canceled')
-
 /** A range or read-only txn that waits for its read index. */
 abstract class ReadCall<Request> extends LateCall<Request> implements PendingRead {
   protected abstract answer(): void
@@ -166,7 +164,7 @@ export class RangeCall extends ReadCall<etcdserverpb.RangeRequest> {
 
 export class ReadTxnCall extends ReadCall<etcdserverpb.TxnRequest> {
   protected override answer(): void {
-    const { writer, loop, longWork, ranges } = this.parts
+    const { writer, loop, scheduler, ranges } = this.parts
     const { call } = this
     const asked = rangesOf(this.request)
     const write = (result: TxnResult): void => writer.txn(result, loop.term)
@@ -181,13 +179,13 @@ export class ReadTxnCall extends ReadCall<etcdserverpb.TxnRequest> {
       ranges.answerLater(call, asked, this.#read(beganMs, true), write)
       return
     }
-    finish(call, longWork, this.#read(beganMs, false), (result) => {
+    finish(call, scheduler, this.#read(beganMs, false), (result) => {
       write(result)
       void writer.respondTo(call)
     })
   }
 
-  *#read(beganMs: number, hasWaited: boolean): Steps<TxnResult> {
+  *#read(beganMs: number, hasWaited: boolean): Task<TxnResult> {
     let success = false
     try {
       if (hasWaited) this.#checkRights() // they may have changed meanwhile

@@ -56,7 +56,7 @@ function isSerializable(txn: etcdserverpb.TxnRequest): boolean {
 
 /** The KV service: Range, RangeStream, Put, DeleteRange, Txn, Compact. */
 export function kvService(parts: KvParts): [path: string, method: Method][] {
-  const { memberId, cluster, store, access, requesters, loop, longWork } = parts
+  const { memberId, cluster, store, access, requesters, loop, scheduler } = parts
   const { proposer, alarms, spaceAlarm, config, clock, metrics, requestTimeoutMs } = parts
   const writer = new ResponseWriter(cluster.id, memberId)
   const ranges = new RangeAnswers(parts, writer)
@@ -65,7 +65,7 @@ export function kvService(parts: KvParts): [path: string, method: Method][] {
     access,
     requesters,
     loop,
-    longWork,
+    scheduler,
     writer,
     ranges,
     clock,

@@ -2,7 +2,7 @@ import { etcdserverpb } from '@etcd-ts/api'
 import type { AuthStore } from '@etcd-ts/auth'
 import type { Method, StreamCall, UnaryCall } from '@etcd-ts/grpc'
 import type { Lease, Lessor } from '@etcd-ts/lease'
-import type { LongWork, Steps } from '@etcd-ts/platform'
+import type { Scheduler, Task } from '@etcd-ts/platform'
 import type { Access } from '../auth/access.ts'
 import type { LeaseLife } from '../lease/leader-leases.ts'
 import { checkLeaseRoom } from '../lease/lease-room.ts'
@@ -26,7 +26,7 @@ export interface LeaseParts extends KeepAliveParts {
   readonly proposer: Proposer
   readonly requestIds: RequestIds
   readonly spaceAlarm: SpaceAlarm
-  readonly longWork: LongWork
+  readonly scheduler: Scheduler
 }
 
 const INT64_MAX = 2n ** 63n - 1n
@@ -39,7 +39,7 @@ function* withList<Item>(
   head: Uint8Array,
   items: readonly Item[],
   encode: (part: readonly Item[]) => Uint8Array,
-): Steps<Uint8Array[]> {
+): Task<Uint8Array[]> {
   const pieces = [head]
   for (let i = 0; i < items.length; i += ITEMS_PER_PIECE) {
     if (i > 0) yield
@@ -49,7 +49,7 @@ function* withList<Item>(
 }
 
 /** Lists all leases. */
-function* leases(call: UnaryCall, parts: LeaseParts): Steps<Uint8Array[]> {
+function* leases(call: UnaryCall, parts: LeaseParts): Task<Uint8Array[]> {
   const { LeaseLeasesResponse } = etcdserverpb
   const { lessor, access, requesters } = parts
   const requester = requesters.of(call)
@@ -84,7 +84,7 @@ async function lifeOf(
 }
 
 /** Tells how long a lease will live, and which keys it has. */
-function* timeToLive(call: UnaryCall, life: LeaseLife, parts: LeaseParts): Steps<Uint8Array[]> {
+function* timeToLive(call: UnaryCall, life: LeaseLife, parts: LeaseParts): Task<Uint8Array[]> {
   const { LeaseTimeToLiveResponse } = etcdserverpb
   const { authStore, requesters } = parts
   const requester = requesters.of(call)
@@ -98,7 +98,7 @@ function* timeToLive(call: UnaryCall, life: LeaseLife, parts: LeaseParts): Steps
 
 /** The Lease service. */
 export function leaseService(parts: LeaseParts): [path: string, method: Method][] {
-  const { proposer, requestIds, spaceAlarm, requesters, longWork } = parts
+  const { proposer, requestIds, spaceAlarm, requesters, scheduler } = parts
   const service = etcdserverpb.LeaseService
   const freeId = (): bigint => {
     for (;;) {
@@ -106,8 +106,8 @@ export function leaseService(parts: LeaseParts): [path: string, method: Method][
       if (leaseId !== 0n) return leaseId
     }
   }
-  const answer = (call: UnaryCall, steps: Steps<Uint8Array[]>): void =>
-    finish(call, longWork, steps, (pieces) => {
+  const answer = (call: UnaryCall, steps: Task<Uint8Array[]>): void =>
+    finish(call, scheduler, steps, (pieces) => {
       if (pieces.length > 2) void call.respondInPieces(pieces)
       else call.respond(Buffer.concat(pieces))
     })

@@ -2,12 +2,12 @@ import { ApiError, etcdserverpb } from '@etcd-ts/api'
 import type { AuthStore } from '@etcd-ts/auth'
 import { type AnswerBudget, type CallContext, Code, type Status, type UnaryCall } from '@etcd-ts/grpc'
 import type { LateRead, MvccStore } from '@etcd-ts/mvcc'
-import type { Clock, LongWork, Steps } from '@etcd-ts/platform'
+import type { Clock, Scheduler, Task } from '@etcd-ts/platform'
 import type { SlowApplies } from '../apply/slow-applies.ts'
 import type { Requesters } from '../auth/requesters.ts'
 import type { Counters } from '../metrics/index.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
-import { statusOf } from './respond.ts'
+import { onBehalfOf, statusOf } from './respond.ts'
 import type { ResponseWriter } from './response-writer.ts'
 import { SharedWork } from './shared-work.ts'
 
@@ -30,7 +30,7 @@ export interface RangeParts {
   readonly authStore: Pick<AuthStore, 'checkRead'>
   readonly requesters: Requesters
   readonly loop: Pick<RaftLoop, 'term'>
-  readonly longWork: LongWork
+  readonly scheduler: Scheduler
   readonly answerBudget: AnswerBudget
   readonly slowApplies: Pick<SlowApplies, 'read'>
   readonly clock: Clock
@@ -55,8 +55,8 @@ export class RangeAnswers {
 
   constructor(parts: RangeParts, writer: ResponseWriter) {
     this.#parts = parts
-    this.#sizes = new SharedWork(parts.longWork)
-    this.#readings = new SharedWork(parts.longWork)
+    this.#sizes = new SharedWork(parts.scheduler)
+    this.#readings = new SharedWork(parts.scheduler)
     this.#writer = writer
   }
 
@@ -67,12 +67,12 @@ export class RangeAnswers {
    * @returns false, without an answer, when that should be done in steps
    */
   answerAtOnce(call: UnaryCall, request: etcdserverpb.RangeRequest, arrivedMs?: number): boolean {
-    const { store, loop, longWork, answerBudget, clock } = this.#parts
+    const { store, loop, scheduler, answerBudget, clock } = this.#parts
     const beganMs = clock.monotonicMs()
     try {
       checkRights(call, request, this.#parts)
       if (!answerBudget.allowsMore(call.reader)) return false
-      const result = store.smallRange(request, longWork.rowsAtOnce)
+      const result = store.smallRange(request, scheduler.limits.inlineRows)
       if (result === undefined) return false
       const writer = this.#writer
       writer.range(result, loop.term)
@@ -119,13 +119,12 @@ export class RangeAnswers {
   ): Promise<boolean> {
     const { store, loop, slowApplies } = this.#parts
     let isAnswered = false
-    const isWanted = (): boolean => !call.ended
     const name = Buffer.from(etcdserverpb.RangeRequest.encode(request)).toString('latin1')
-    const bytes = await this.#sizes.run(name, () => this.#sizeOf([request]), isWanted)
+    const bytes = await this.#sizes.run(name, () => this.#sizeOf([request]), call)
     await this.#withRoom(call, bytes, NOT_READING, async () => {
       checkRights(call, request, this.#parts)
-      const result = await this.#readings.run(name, () => store.rangeInSteps(request), isWanted)
-      if (result === undefined || call.ended) return
+      const result = await this.#readings.run(name, () => store.rangeInSteps(request), call)
+      if (call.ended) return
       // The read began in a later turn, and may show what was written after a permission was revoked.
       checkRights(call, request, this.#parts)
       slowApplies.read(beganMs, request, result)
@@ -158,20 +157,19 @@ export class RangeAnswers {
   answerLater<Result>(
     call: UnaryCall,
     ranges: readonly etcdserverpb.RangeRequest[],
-    steps: Steps<Result>,
+    steps: Task<Result>,
     write: (result: Result) => void,
     noRoom = NOT_READING,
   ): void {
-    const { longWork } = this.#parts
-    const isWanted = (): boolean => !call.ended
+    const { scheduler } = this.#parts
     const answer = async (): Promise<void> => {
-      const result = await longWork.run(steps, isWanted)
-      if (result === undefined || call.ended) return
+      const result = await scheduler.run(steps, onBehalfOf(call))
+      if (call.ended) return
       write(result)
       await this.#writer.respondTo(call)
     }
-    longWork
-      .run(this.#sizeOf(ranges), isWanted)
+    scheduler
+      .run(this.#sizeOf(ranges), onBehalfOf(call))
       .then((bytes) => this.#withRoom(call, bytes, noRoom, answer))
       .catch((error: unknown) => call.fail(statusOf(error)))
       .finally(() => steps.return(undefined as Result))
@@ -203,7 +201,7 @@ export class RangeAnswers {
     }
   }
 
-  *#sizeOf(ranges: readonly etcdserverpb.RangeRequest[]): Steps<number> {
+  *#sizeOf(ranges: readonly etcdserverpb.RangeRequest[]): Task<number> {
     let bytes = 0
     for (const range of ranges) {
       yield // many may ask at once

@@ -1,11 +1,11 @@
 import { etcdserverpb, sizeOfVarint, writeVarint } from '@etcd-ts/api'
 import { Code, type Method, type Status, type StreamCall, writePieces } from '@etcd-ts/grpc'
 import { type PackedPairs, type RangeResult, checkRange, hasFilter, isInKeyOrder } from '@etcd-ts/mvcc'
-import type { Steps } from '@etcd-ts/platform'
+import type { Task } from '@etcd-ts/platform'
 import type { ServerConfig } from '../config/index.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import { type RangeParts, checkRights } from './range-answers.ts'
-import { statusOf } from './respond.ts'
+import { onBehalfOf, statusOf } from './respond.ts'
 import type { ResponseWriter } from './response-writer.ts'
 
 /** `range_response` of RangeStreamResponse. */
@@ -45,7 +45,7 @@ async function answer(
   parts: RangeStreamParts,
   writer: ResponseWriter,
 ): Promise<void> {
-  const { store, loop, longWork, config, clock, metrics } = parts
+  const { store, loop, scheduler, config, clock, metrics } = parts
   checkRange(request)
   const refusal = refusalOf(request)
   if (refusal !== undefined) {
@@ -53,10 +53,9 @@ async function answer(
     return
   }
   if (!request.serializable) await loop.catchUp()
-  const isWanted = (): boolean => !call.ended
   /** The store's revision at the first read. The header names it, and the data is of it unless the request names another. */
   let revision: number | undefined
-  function* read(part: Partial<etcdserverpb.RangeRequest>): Steps<RangeResult<PackedPairs>> {
+  function* read(part: Partial<etcdserverpb.RangeRequest>): Task<RangeResult<PackedPairs>> {
     checkRights(call, request, parts)
     revision ??= store.revision
     const pinned = request.revision > 0n ? request.revision : BigInt(revision)
@@ -79,8 +78,7 @@ async function answer(
   let last: RangeResult<PackedPairs> | undefined
   for (let keys = FIRST_CHUNK_KEYS; !request.countOnly && last === undefined;) {
     const limit = Math.min(keys, left)
-    const chunk = await longWork.run(read({ key, limit: BigInt(limit) }), isWanted)
-    if (chunk === undefined) return
+    const chunk = await scheduler.run(read({ key, limit: BigInt(limit) }), onBehalfOf(call))
     left -= limit
     if (!chunk.more || left === 0) last = chunk
     else {
@@ -91,8 +89,7 @@ async function answer(
       if (!write(call, kvs.finish())) await drained(call)
     }
   }
-  const counted = await longWork.run(read({ countOnly: true }), isWanted)
-  if (counted === undefined) return
+  const counted = await scheduler.run(read({ countOnly: true }), onBehalfOf(call))
   writer.range(
     { ...counted, revision: revision!, more: last?.more ?? false, kvs: last?.kvs ?? [] },
     loop.term,

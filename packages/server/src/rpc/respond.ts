@@ -1,6 +1,6 @@
 import { ApiError, type Codec, DecodeError } from '@etcd-ts/api'
-import { Code, type Method, type Status, type UnaryCall } from '@etcd-ts/grpc'
-import type { LongWork, Steps } from '@etcd-ts/platform'
+import { type CallContext, Code, type Method, type Status, type UnaryCall } from '@etcd-ts/grpc'
+import type { RunOptions, Scheduler, Task } from '@etcd-ts/platform'
 
 /** The status that a client gets for `error`. Errors without a row in the error table are Unknown, as in etcd. */
 export function statusOf(error: unknown): Status {
@@ -44,20 +44,35 @@ export function unaryAsync<Request, RequestInit, Response, ResponseInit>(
   return [method.path, unary((call, bytes) => void run(call, method.request.decode(Uint8Array.from(bytes))))]
 }
 
-/** Does the steps of a call, at once if they are few, and then calls `done` with the result, unless the caller has left. */
+export const CALLER_GONE = new ApiError('canceled')
+
+/** The options for a task that serves `call`. The task is aborted with `CALLER_GONE` once the call has ended. */
+export function onBehalfOf(call: Pick<CallContext, 'ended'>): RunOptions {
+  return {
+    priority: 'request',
+    signal: {
+      get aborted() {
+        return call.ended
+      },
+      reason: CALLER_GONE,
+    },
+  }
+}
+
+/** Runs the task of a call, inline if it is short, and passes its result to `respond` unless the call has ended. */
 export function finish<Result>(
   call: UnaryCall,
-  longWork: LongWork,
-  steps: Steps<Result>,
-  done: (result: Result) => void,
+  scheduler: Scheduler,
+  task: Task<Result>,
+  respond: (result: Result) => void,
 ): void {
-  const atOnce = longWork.atOnce(steps)
-  if (atOnce !== undefined) {
-    done(atOnce.value)
+  const done = scheduler.runInline(task)
+  if (done !== undefined) {
+    respond(done.value)
     return
   }
-  longWork
-    .run(steps, () => !call.ended)
-    .then((result) => call.ended || done(result as Result))
+  scheduler
+    .run(task, onBehalfOf(call))
+    .then((result) => call.ended || respond(result))
     .catch((error: unknown) => call.fail(statusOf(error)))
 }

@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { LongWork, type Steps, systemClock } from '@etcd-ts/platform'
+import { Scheduler, type Task, systemClock } from '@etcd-ts/platform'
 import { SharedWork } from './shared-work.ts'
 
-const wanted = (): boolean => true
+const wanted = { ended: false }
 
 /** Work that says how often it has begun. */
-function counted(): { readonly begun: number; readonly steps: () => Steps<{ number: number }> } {
+function counted(): { readonly begun: number; readonly steps: () => Task<{ number: number }> } {
   const work = {
     begun: 0,
-    *steps(): Steps<{ number: number }> {
+    *steps(): Task<{ number: number }> {
       const number = ++work.begun
       yield
       yield
@@ -20,9 +20,9 @@ function counted(): { readonly begun: number; readonly steps: () => Steps<{ numb
 }
 
 void test('all who ask before it begins get the same result; whoever comes later gets a new one', async () => {
-  const shared = new SharedWork(new LongWork(systemClock, { sliceMs: 0 }))
+  const shared = new SharedWork(new Scheduler(systemClock, { sliceMs: 0 }))
   const { steps } = counted()
-  const ask = (): Promise<{ number: number } | undefined> => shared.run('a', steps, wanted)
+  const ask = (): Promise<{ number: number }> => shared.run('a', steps, wanted)
   const [first, second] = [ask(), ask()]
   const late = new Promise((resolve) => setImmediate(() => resolve(ask())))
   assert.deepEqual(await first, { number: 1 })
@@ -31,28 +31,28 @@ void test('all who ask before it begins get the same result; whoever comes later
 })
 
 void test('work of another name is done apart', async () => {
-  const shared = new SharedWork(new LongWork(systemClock))
+  const shared = new SharedWork(new Scheduler(systemClock))
   const { steps } = counted()
   const results = await Promise.all(['a', 'b', 'a'].map((name) => shared.run(name, steps, wanted)))
   assert.deepEqual(results, [{ number: 1 }, { number: 2 }, { number: 1 }])
 })
 
 void test('it goes on as long as one of its callers is there', async () => {
-  const shared = new SharedWork(new LongWork(systemClock, { sliceMs: 0 }))
+  const shared = new SharedWork(new Scheduler(systemClock, { sliceMs: 0 }))
   const work = counted()
-  const gone = (): boolean => false
+  const gone = { ended: true }
   const both = [shared.run('a', work.steps, gone), shared.run('a', work.steps, wanted)]
   assert.deepEqual(await Promise.all(both), [{ number: 1 }, { number: 1 }])
-  assert.equal(await shared.run('a', work.steps, gone), undefined)
+  await assert.rejects(shared.run('a', work.steps, gone), { reason: 'canceled' })
   // What has ended before it began is not there for others.
   assert.deepEqual(await shared.run('a', work.steps, wanted), { number: 2 })
   assert.equal(work.begun, 2)
 })
 
 void test('an error reaches all of them', async () => {
-  const shared = new SharedWork(new LongWork(systemClock))
+  const shared = new SharedWork(new Scheduler(systemClock))
   // eslint-disable-next-line require-yield
-  function* fails(): Steps<never> {
+  function* fails(): Task<never> {
     throw new Error('compacted')
   }
   const both = [shared.run('a', fails, wanted), shared.run('a', fails, wanted)]

@@ -1,45 +1,45 @@
-import type { LongWork, Steps } from '@etcd-ts/platform'
+import type { CallContext } from '@etcd-ts/grpc'
+import type { Scheduler, Task } from '@etcd-ts/platform'
+import { onBehalfOf } from './respond.ts'
 
-/** Work that has not begun yet. */
-interface Waiting {
-  /** Whether each of its callers is still there. */
-  readonly callers: (() => boolean)[]
+type Caller = Pick<CallContext, 'ended'>
+
+/** A task that is queued and has not started. */
+interface Queued {
+  readonly callers: Caller[]
   readonly result: Promise<unknown>
 }
 
-/** Does long work once for all who ask for it before it begins: after a restart, many clients read the same. */
+/** Runs a task once for all callers that request it before it starts. After a restart, many clients list the same prefix. */
 export class SharedWork {
-  readonly #longWork: LongWork
-  readonly #waiting = new Map<string, Waiting>()
+  readonly #scheduler: Scheduler
+  readonly #queued = new Map<string, Queued>()
 
-  constructor(longWork: LongWork) {
-    this.#longWork = longWork
+  constructor(scheduler: Scheduler) {
+    this.#scheduler = scheduler
   }
 
   /**
-   * Does `steps`, as `LongWork.run` does.
-   *
-   * @param name of the work: the same name stands for the same steps
-   * @param isWanted whether the caller is still there
-   * @returns the result, which is the same object for all callers; undefined when none of them was left
+   * @param name identifies the work: equal names must create equivalent tasks
+   * @returns the same result object for all callers. Rejects with `CALLER_GONE` once all of them have ended
    */
-  run<Result>(
-    name: string,
-    steps: () => Steps<Result>,
-    isWanted: () => boolean,
-  ): Promise<Result | undefined> {
-    const waiting = this.#waiting.get(name)
-    if (waiting !== undefined) {
-      waiting.callers.push(isWanted)
-      return waiting.result as Promise<Result | undefined>
+  run<Result>(name: string, create: () => Task<Result>, caller: Caller): Promise<Result> {
+    const queued = this.#queued
+    const joined = queued.get(name)
+    if (joined !== undefined) {
+      joined.callers.push(caller)
+      return joined.result as Promise<Result>
     }
-    const callers = [isWanted]
-    const result = this.#longWork.run(steps(), () => {
-      // Whoever comes after this first question is too late.
-      if (this.#waiting.get(name)?.callers === callers) this.#waiting.delete(name)
-      return callers.some((isWantedByOne) => isWantedByOne())
-    })
-    this.#waiting.set(name, { callers, result })
+    const callers = [caller]
+    const everybody = {
+      get ended(): boolean {
+        // The scheduler reads this just before the first step. A later caller must not join: it could miss a completed write.
+        if (queued.get(name)?.callers === callers) queued.delete(name)
+        return callers.every(({ ended }) => ended)
+      },
+    }
+    const result = this.#scheduler.run(create(), onBehalfOf(everybody))
+    queued.set(name, { callers, result })
     return result
   }
 }

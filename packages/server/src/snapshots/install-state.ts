@@ -1,7 +1,7 @@
 import type { AuthStore } from '@etcd-ts/auth'
 import type { LeaseTable, Lessor } from '@etcd-ts/lease'
 import type { MvccStore, WatchHub } from '@etcd-ts/mvcc'
-import type { LongWork } from '@etcd-ts/platform'
+import type { Scheduler } from '@etcd-ts/platform'
 import type { Snapshot } from '@etcd-ts/raft'
 import { parseSnapshot } from '@etcd-ts/v2store'
 import type { Alarms } from '../apply/alarms.ts'
@@ -24,15 +24,15 @@ export interface StateParts {
   readonly watches: WatchHub
   readonly versionGate: VersionGate
   readonly transport: PeerTransport
-  readonly longWork: LongWork
+  readonly scheduler: Scheduler
 }
 
 /** Replaces this member's state by the data file at `path`, and the membership and configuration of `snapshot`. */
 export async function installState(parts: StateParts, path: string, snapshot: Snapshot): Promise<void> {
-  const { memberId, cluster, applier, versionGate, transport, longWork } = parts
-  const v2 = await longWork.run(parseSnapshot(snapshot.data ?? new Uint8Array()))
+  const { memberId, cluster, applier, versionGate, transport, scheduler } = parts
+  const v2 = await scheduler.run(parseSnapshot(snapshot.data ?? new Uint8Array()), { priority: 'raft' })
   await replaceRows(parts, path, () => {
-    cluster.restoreV2(v2!)
+    cluster.restoreV2(v2)
     applier.restored(snapshot.metadata)
   })
   if (cluster.version !== undefined) versionGate.set(cluster.version)

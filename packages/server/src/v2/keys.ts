@@ -1,5 +1,5 @@
 import { type etcdserverpb, hexId } from '@etcd-ts/api'
-import type { Steps } from '@etcd-ts/platform'
+import type { Task } from '@etcd-ts/platform'
 import { V2Code, type V2Event, eventText } from '@etcd-ts/v2store'
 import type { HttpRequest, HttpResponse } from '../http/messages.ts'
 import { refusesMethod } from '../http/answer.ts'
@@ -125,11 +125,12 @@ export class Keys {
 
   /** Writes a large directory beside everything else, and pauses while the client does not read. */
   #writeListing(response: HttpResponse, text: string, rest: Iterator<string>): void {
-    void this.#parts.longWork.run(this.#write(response, text, rest), () => !response.destroyed)
+    void this.#parts.scheduler.run(this.#write(response, text, rest), { priority: 'request' })
   }
 
-  *#write(response: HttpResponse, text: string, rest: Iterator<string>): Steps<void> {
+  *#write(response: HttpResponse, text: string, rest: Iterator<string>): Task<void> {
     for (let next = rest.next(); next.done !== true; next = rest.next()) {
+      if (response.destroyed) return
       text += next.value
       if (text.length >= WRITTEN_AT_ONCE_CHARS) {
         if (!response.write(text)) {

@@ -1,4 +1,4 @@
-import type { Clock, LongWork } from '@etcd-ts/platform'
+import type { Clock, Scheduler } from '@etcd-ts/platform'
 import type { Cluster } from '../membership/cluster.ts'
 import type { Proposer } from '../raft/proposer.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
@@ -10,5 +10,5 @@ export interface V2Parts {
   readonly loop: Pick<RaftLoop, 'committedIndex' | 'term' | 'catchUp'>
   readonly proposer: Pick<Proposer, 'v2'>
   readonly clock: Clock
-  readonly longWork: LongWork
+  readonly scheduler: Scheduler
 }

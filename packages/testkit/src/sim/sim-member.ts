@@ -1,5 +1,5 @@
 import type { Backend, BackendImporter, BufferedBackendOptions } from '@etcd-ts/backend'
-import { type Clock, type Disk, LongWork, type Random, SimClock, type Timer } from '@etcd-ts/platform'
+import { type Clock, type Disk, Scheduler, type Random, SimClock, type Timer } from '@etcd-ts/platform'
 import type { SeededRandom } from '../base/seeded-random.ts'
 import { type SimBackendFault, SimBackendFile, simImporter } from './sim-backend.ts'
 import { SimDisk, type SimDiskFault } from './sim-disk.ts'
@@ -119,7 +119,7 @@ export class SimProcess {
   readonly disk: Disk
   readonly clock: Clock
   /** Cuts work into slices as small as they can be, so that every place of a break is tried. */
-  readonly longWork: LongWork
+  readonly scheduler: Scheduler
   readonly random: Random
   readonly importBackend: BackendImporter
   /** How many calls to the outside it has made. */
@@ -159,7 +159,7 @@ export class SimProcess {
       whenAwake: (run) => this.whenAwake(run),
       turnMs: () => (this.turnMsMax === 0 ? 0 : this.turnMsMax * random.fraction()),
     })
-    this.longWork = new LongWork(this.clock, { sliceMs: 0, rowsAtOnce: 0, rowsPerStep: 1 })
+    this.scheduler = new Scheduler(this.clock, { sliceMs: 0, inlineRows: 0, rowsPerStep: 1 })
     disk.injectFaults(({ number, operation, path }) => {
       if (this.#unwatched) return undefined
       const call = this.#count('disk', operation, path)
@@ -280,7 +280,7 @@ export class SimProcess {
 }
 
 /** When a process gets to run. */
-interface Scheduler {
+interface Cpu {
   whenAwake(run: () => void): void
   /** How long the next turn takes. */
   turnMs(): number
@@ -291,15 +291,15 @@ class ProcessClock implements Clock {
   readonly #clock: Clock
   readonly #speed: number
   readonly #wallOffsetMs: number
-  readonly #scheduler: Scheduler
+  readonly #cpu: Cpu
   /** Callbacks of `soon`, which run in order however long each turn takes. */
   readonly #soon: (() => void)[] = []
 
-  constructor(clock: Clock, { speed = 1, wallOffsetMs = 0 }: SimTime, scheduler: Scheduler) {
+  constructor(clock: Clock, { speed = 1, wallOffsetMs = 0 }: SimTime, cpu: Cpu) {
     this.#clock = clock
     this.#speed = speed
     this.#wallOffsetMs = wallOffsetMs
-    this.#scheduler = scheduler
+    this.#cpu = cpu
   }
 
   wallMs(): number {
@@ -313,7 +313,7 @@ class ProcessClock implements Clock {
   setTimer(delayMs: number, run: () => void): Timer {
     let isCancelled = false
     const timer = this.#clock.setTimer(delayMs / this.#speed, () => {
-      this.#scheduler.whenAwake(() => {
+      this.#cpu.whenAwake(() => {
         if (!isCancelled) run()
       })
     })
@@ -327,13 +327,13 @@ class ProcessClock implements Clock {
 
   soon(run: () => void): void {
     this.#soon.push(run)
-    this.setTimer(this.#scheduler.turnMs(), () => this.#soon.shift()?.())
+    this.setTimer(this.#cpu.turnMs(), () => this.#soon.shift()?.())
   }
 
   sleep(delayMs: number, signal?: AbortSignal): Promise<boolean> {
     return new Promise((resolve) => {
       void this.#clock.sleep(delayMs / this.#speed, signal).then((slept) => {
-        this.#scheduler.whenAwake(() => resolve(slept))
+        this.#cpu.whenAwake(() => resolve(slept))
       })
     })
   }

@@ -4,7 +4,7 @@ import { ApiError, etcdserverpb, raftpb } from '@etcd-ts/api'
 import { type Backend, openLmdbBackend } from '@etcd-ts/backend'
 import { Lessor } from '@etcd-ts/lease'
 import { MvccStore } from '@etcd-ts/mvcc'
-import { allAtOnce, systemClock, systemRandom } from '@etcd-ts/platform'
+import { runToCompletion, systemClock, systemRandom } from '@etcd-ts/platform'
 import { type ConfChange, type ConfState, type Entry, EntryType, emptyConfState } from '@etcd-ts/raft'
 import { freeAfter, makeTempDir } from '@etcd-ts/testkit'
 import { authParts } from '../../auth/testing/auth-parts.ts'
@@ -160,7 +160,7 @@ export class World {
   }
 
   apply(data: Uint8Array | undefined, type: Entry['type'] = EntryType.EntryNormal): void {
-    allAtOnce(this.applier.apply([{ type, term: 2, index: ++this.#index, data }]))
+    runToCompletion(this.applier.apply([{ type, term: 2, index: ++this.#index, data }]))
   }
 
   confChange(type: raftpb.ConfChangeType, nodeId: bigint, context?: string): void {

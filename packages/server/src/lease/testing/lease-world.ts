@@ -1,5 +1,5 @@
 import { Lessor, type LessorOptions } from '@etcd-ts/lease'
-import { LongWork } from '@etcd-ts/platform'
+import { Scheduler } from '@etcd-ts/platform'
 import type { Entry } from '@etcd-ts/raft'
 import { SimBackendFile, SimClock } from '@etcd-ts/testkit'
 import { createMetrics } from '../../metrics/index.ts'
@@ -51,7 +51,7 @@ export class LeaseWorld {
       lessor: this.lessor,
       store: { revision: 7 },
       clock: this.clock,
-      longWork: new LongWork(this.clock),
+      scheduler: new Scheduler(this.clock),
       metrics: this.metrics,
       loop: this,
       leaseExpiry: {

@@ -3,7 +3,7 @@ import { type IncomingMessage, type Server, createServer, request as httpRequest
 import type { AddressInfo } from 'node:net'
 import type { TestContext } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
-import { type Clock, LongWork, systemClock } from '@etcd-ts/platform'
+import { type Clock, Scheduler, systemClock } from '@etcd-ts/platform'
 import type { V2Store } from '@etcd-ts/v2store'
 import { V2Applier } from '../../apply/v2-applier.ts'
 import { clientHttpHandler } from '../../frontend/client-http.ts'
@@ -77,7 +77,7 @@ export class V2World {
       proposer: { v2: (request) => this.#propose(request) },
       reconfiguration,
       clock,
-      longWork: new LongWork(clock, { sliceMs: 0 }),
+      scheduler: new Scheduler(clock, { sliceMs: 0 }),
       metrics,
     }
     const v2 = new V2Http(member, { admits: () => true }, guard, { handle: () => false })
