@@ -1,7 +1,7 @@
 import { Worker } from 'node:worker_threads'
 
 /** The worker's answer: the number of the request, with the message and code of the error if there was one. */
-type Answer = number | [number: number, message: string, code: string | undefined]
+type Reply = number | [number: number, message: string, code: string | undefined]
 
 /** Places in the memory that both threads share; `disk-sync-worker.ts` uses the same ones. */
 const [NUMBER, REQUEST] = [0, 1]
@@ -37,7 +37,7 @@ export class SyncThread {
       trackUnmanagedFds: false,
       resourceLimits: { maxOldGenerationSizeMb: 8, maxYoungGenerationSizeMb: 2, stackSizeMb: 1 },
     })
-    worker.on('message', (answer: Answer) => this.#answered(answer))
+    worker.on('message', (reply: Reply) => this.#onReply(reply))
     worker.on('error', (error) => this.#died(error))
     worker.on('exit', () => this.#died(new Error('the thread for disk syncs has ended')))
     worker.unref()
@@ -45,11 +45,11 @@ export class SyncThread {
   }
 
   datasync(descriptor: number): Promise<void> {
-    return this.#ask(descriptor)
+    return this.#submit(descriptor)
   }
 
   sync(descriptor: number): Promise<void> {
-    return this.#ask(-1 - descriptor)
+    return this.#submit(-1 - descriptor)
   }
 
   /** Ends the thread. It cannot be started again. */
@@ -58,7 +58,7 @@ export class SyncThread {
     this.#died(new Error('the thread for disk syncs has been stopped'))
   }
 
-  #ask(request: number): Promise<void> {
+  #submit(request: number): Promise<void> {
     this.start()
     return new Promise((resolve, reject) => {
       const worker = this.#worker
@@ -78,8 +78,8 @@ export class SyncThread {
     Atomics.notify(this.#shared, NUMBER)
   }
 
-  #answered(answer: Answer): void {
-    const [number, message, code] = typeof answer === 'number' ? [answer] : answer
+  #onReply(reply: Reply): void {
+    const [number, message, code] = typeof reply === 'number' ? [reply] : reply
     // The thread has one request at a time. An answer to any other one would call a file durable that may not be.
     if (this.#waiters.length === 0 || number !== Atomics.load(this.#shared, NUMBER)) {
       this.#died(new Error('the thread for disk syncs has answered a request that is not under way'))

@@ -214,16 +214,16 @@ class SystemFile implements DiskFile {
     })
   }
 
-  writeManyAt(pieces: readonly Uint8Array[], position: number): void {
+  writeManyAt(chunks: readonly Uint8Array[], position: number): void {
     let lengthBytes = 0
-    for (const piece of pieces) lengthBytes += piece.length
-    const written = this.#call((descriptor) => writevSync(descriptor, pieces, position))
+    for (const chunk of chunks) lengthBytes += chunk.length
+    const written = this.#call((descriptor) => writevSync(descriptor, chunks, position))
     if (written === lengthBytes) return
-    for (let i = 0, start = 0; i < pieces.length; i++) {
-      const piece = pieces[i]!
+    for (let i = 0, start = 0; i < chunks.length; i++) {
+      const chunk = chunks[i]!
       const done = Math.max(0, written - start)
-      if (done < piece.length) this.writeAt(piece.subarray(done), position + start + done)
-      start += piece.length
+      if (done < chunk.length) this.writeAt(chunk.subarray(done), position + start + done)
+      start += chunk.length
     }
   }
 

@@ -87,7 +87,7 @@ export interface DiskFile {
   /** Writes all of `bytes`. The caller may change them afterwards. */
   writeAt(bytes: Uint8Array, position: number): void
   /** Writes several pieces one after another, with one system call. */
-  writeManyAt(pieces: readonly Uint8Array[], position: number): void
+  writeManyAt(chunks: readonly Uint8Array[], position: number): void
   truncate(sizeBytes: number): void
   /** Resolves when the file's size and everything written before the call survive a loss of power. */
   datasync(): Promise<void>

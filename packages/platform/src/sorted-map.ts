@@ -54,8 +54,8 @@ export class SortedMap<Key, Value> {
   /** @returns the value that was there before */
   set(key: Key, value: Value): Value | undefined {
     if (this.#leaves.length === 0) this.#leaves.push({ keys: [], values: [], isShared: false })
-    const place = this.#leafFor(key)
-    const leaf = this.#own(place)
+    const leafIndex = this.#leafFor(key)
+    const leaf = this.#own(leafIndex)
     const { keys, values } = leaf
     const at = this.#lastUpTo(key, keys)
     if (at >= 0 && keys[at] === key) {
@@ -69,19 +69,19 @@ export class SortedMap<Key, Value> {
     if (keys.length <= LEAF_KEYS_MAX) return undefined
     // Keys that only grow leave full leaves behind.
     const half = at + 1 === LEAF_KEYS_MAX ? LEAF_KEYS_MAX : LEAF_KEYS_MAX / 2
-    this.#leaves.splice(place, 1, part(leaf, 0, half), part(leaf, half))
+    this.#leaves.splice(leafIndex, 1, part(leaf, 0, half), part(leaf, half))
     return undefined
   }
 
   /** @returns the value that was there */
   delete(key: Key): Value | undefined {
-    const place = this.#leafFor(key)
-    const leaf = this.#leaves[place]
+    const leafIndex = this.#leafFor(key)
+    const leaf = this.#leaves[leafIndex]
     if (leaf === undefined) return undefined
     const at = this.#lastUpTo(key, leaf.keys)
     if (leaf.keys[at] !== key) return undefined
     const value = leaf.values[at]
-    this.#remove(place, at, at + 1)
+    this.#remove(leafIndex, at, at + 1)
     return value
   }
 
@@ -105,10 +105,10 @@ export class SortedMap<Key, Value> {
   /** All entries, or those from a key on. Nothing may be changed meanwhile, except in a copy. */
   *entries(from?: Key): Generator<readonly [key: Key, value: Value]> {
     const first = from === undefined ? 0 : this.#leafFor(from)
-    for (let place = first; place < this.#leaves.length; place++) {
-      const { keys, values } = this.#leaves[place]!
+    for (let leafIndex = first; leafIndex < this.#leaves.length; leafIndex++) {
+      const { keys, values } = this.#leaves[leafIndex]!
       for (let i = 0; i < keys.length; i++)
-        if (from === undefined || place > first || this.#compare(keys[i]!, from) >= 0)
+        if (from === undefined || leafIndex > first || this.#compare(keys[i]!, from) >= 0)
           yield [keys[i]!, values[i]!]
     }
   }
@@ -119,26 +119,26 @@ export class SortedMap<Key, Value> {
   }
 
   /** The leaf at a place, for a change. */
-  #own(place: number): Leaf<Key, Value> {
-    const leaf = this.#leaves[place]!
-    return leaf.isShared ? (this.#leaves[place] = part(leaf, 0)) : leaf
+  #own(leafIndex: number): Leaf<Key, Value> {
+    const leaf = this.#leaves[leafIndex]!
+    return leaf.isShared ? (this.#leaves[leafIndex] = part(leaf, 0)) : leaf
   }
 
   /** Removes the entries `[from, to)` of the leaf at a place. */
-  #remove(place: number, from: number, to: number): void {
+  #remove(leafIndex: number, from: number, to: number): void {
     if (from >= to) return
     this.#size -= to - from
-    if (to - from === this.#leaves[place]!.keys.length) this.#leaves.splice(place, 1)
+    if (to - from === this.#leaves[leafIndex]!.keys.length) this.#leaves.splice(leafIndex, 1)
     else {
-      const { keys, values } = this.#own(place)
+      const { keys, values } = this.#own(leafIndex)
       keys.splice(from, to - from)
       values.splice(from, to - from)
     }
   }
 
   /** How many keys of the leaf at a place come before `key`. */
-  #countBefore(key: Key, place: number): number {
-    const { keys } = this.#leaves[place]!
+  #countBefore(key: Key, leafIndex: number): number {
+    const { keys } = this.#leaves[leafIndex]!
     const at = this.#lastUpTo(key, keys)
     return keys[at] === key ? at : at + 1
   }

@@ -1,3 +1,4 @@
+import { execFile } from 'node:child_process'
 import { type SchedulerOptions, decodeText, messageOf, systemClock, systemDisk } from '@etcd-ts/platform'
 import { describeStartFailure } from './bootstrap/start-failure.ts'
 import {
@@ -6,10 +7,9 @@ import {
   parseProxyArguments,
   parseServerArguments,
 } from './config/index.ts'
-import { type LogFields, type RootLogger, createLogger, writeNotes } from './log/index.ts'
 import { type ServedMember, serveMember } from './frontend/serve-member.ts'
+import { type LogFields, type RootLogger, createLogger, writeNotes, type Logger } from './log/index.ts'
 import { runProxy } from './proxy/run-proxy.ts'
-import { tellSupervisor } from './supervisor.ts'
 
 export interface RunServerOptions {
   /** Called with the client addresses, and the URL of the console if there is one, as soon as the member serves them. */
@@ -52,7 +52,7 @@ export async function runServer(
   }
   writeNotes(logger, parsed.notes)
   const onReady = (addresses: readonly string[], consoleUrl: string | undefined): void => {
-    tellSupervisor(env, logger)
+    notifySystemd(env, logger)
     options.onReady?.(addresses, consoleUrl)
   }
   await runMember(parsed.config, logger, { ...options, onReady })
@@ -74,10 +74,10 @@ async function runMember(config: ServerConfig, logger: RootLogger, options: RunS
     return fail(message, advice === undefined ? { error } : { error: messageOf(error), advice })
   }
   let member: ServedMember
-  let isEnding = false
-  const end = async (exitProcess: () => void): Promise<void> => {
-    if (isEnding) return
-    isEnding = true
+  let isShuttingDown = false
+  const shutDown = async (exitProcess: () => void): Promise<void> => {
+    if (isShuttingDown) return
+    isShuttingDown = true
     await member.close()
     logger.close()
     exitProcess()
@@ -86,7 +86,7 @@ async function runMember(config: ServerConfig, logger: RootLogger, options: RunS
     member = await serveMember(config, {
       logger,
       scheduler: options.scheduler,
-      removed: () => void end(() => process.exit(0)),
+      removed: () => void shutDown(() => process.exit(0)),
       fatal: (error) => fail('the member cannot continue', { error }),
     })
   } catch (error) {
@@ -94,7 +94,7 @@ async function runMember(config: ServerConfig, logger: RootLogger, options: RunS
   }
   const stop = (signal: NodeJS.Signals): void => {
     logger.info('received signal; shutting down', { signal })
-    void end(() => endBySignal(signal))
+    void shutDown(() => exitBySignal(signal))
   }
   process.on('SIGINT', stop)
   process.on('SIGTERM', stop)
@@ -127,8 +127,21 @@ function hasTerminal(): boolean {
 }
 
 /** Ends the process by the signal itself, so that a shell or supervisor sees the cause. */
-function endBySignal(signal: NodeJS.Signals): void {
+function exitBySignal(signal: NodeJS.Signals): void {
   if (process.pid === 1) process.exit(0)
   process.removeAllListeners(signal)
   process.kill(process.pid, signal)
+}
+
+/**
+ * Reports to systemd that the member serves clients, for units with `Type=notify`.
+ *
+ * Node cannot open the kind of socket on which systemd listens, so the program runs `systemd-notify`. Units must allow this
+ * separate process with `NotifyAccess=all`.
+ */
+function notifySystemd(env: Readonly<Record<string, string | undefined>>, logger: Logger): void {
+  if (env['NOTIFY_SOCKET'] === undefined) return
+  execFile('systemd-notify', ['--ready'], { env }, (error) => {
+    if (error !== null) logger.warn('failed to notify systemd for readiness', { error: error.message })
+  })
 }

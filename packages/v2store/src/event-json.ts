@@ -19,8 +19,8 @@ export function* eventChunks(
   let text = `{"action":"${action}","node":`
   if (node.nodes === undefined) text += nodeJson(node, prefix)
   else {
-    for (const piece of listingPieces(node, prefix)) {
-      text += piece
+    for (const fragment of listingFragments(node, prefix)) {
+      text += fragment
       if (text.length < CHUNK_CHARS) continue
       yield text
       text = ''
@@ -41,7 +41,7 @@ export function eventJson(event: V2Event): string {
 }
 
 /** One piece for each file, and for each beginning and end of a directory; without recursion, since trees may be deep. */
-function* listingPieces(root: V2Listing, prefix: string): Generator<string> {
+function* listingFragments(root: V2Listing, prefix: string): Generator<string> {
   yield headJson(root, prefix)
   const open = [openNode(root)]
   for (let top = open.at(-1); top !== undefined; top = open.at(-1)) {

@@ -40,8 +40,8 @@ export function imageOf(parts: ImageParts): V2Image {
 
 function* chunks({ root, index, stats, history }: ImageParts): Generator<string> {
   let text = '{"Root":'
-  for (const piece of nodePieces(root)) {
-    text += piece
+  for (const fragment of nodeFragments(root)) {
+    text += fragment
     if (text.length < CHUNK_CHARS) continue
     yield text
     text = ''
@@ -62,7 +62,7 @@ function* chunks({ root, index, stats, history }: ImageParts): Generator<string>
 }
 
 /** One piece for each beginning and each end of a node; without recursion, since trees may be deep. */
-function* nodePieces(root: TreeNode): Generator<string> {
+function* nodeFragments(root: TreeNode): Generator<string> {
   yield headJson('/', root)
   const open = [openDirectory('/', root)]
   for (let top = open.at(-1); top !== undefined; top = open.at(-1)) {

@@ -51,12 +51,12 @@ void test('a tree may be deeper than the stack', () => {
 })
 
 void test('files and directories expire after they were read', () => {
-  const endNs = 1_700_000_000n * 10n ** 9n
+  const expiresNs = 1_700_000_000n * 10n ** 9n
   const before = storeWith(['/1/a/stays'])
-  before.set('/1/a/file', { value: '', expirationNs: endNs })
-  before.set('/1/a/dir', { value: '', dir: true, expirationNs: endNs })
+  before.set('/1/a/file', { value: '', expirationNs: expiresNs })
+  before.set('/1/a/dir', { value: '', dir: true, expirationNs: expiresNs })
   const store = restored(before.format())
-  for (const each of [before, store]) each.deleteExpired(endNs + 1n)
+  for (const each of [before, store]) each.deleteExpired(expiresNs + 1n)
   assert.equal(store.stats.expireCount, 2)
   assert.equal(store.format(), before.format())
 })

@@ -127,14 +127,14 @@ function positionOf(name: string, place: number): number {
 
 function nodeOf(fields: Fields, children: Children<TreeNode> | undefined, position: number): TreeNode {
   const { Value: value, ExpireTime: expireTime } = fields
-  const hasEnd = typeof expireTime === 'string' && expireTime !== PERMANENT
+  const expires = typeof expireTime === 'string' && expireTime !== PERMANENT
   return {
     generation: 0,
     createdIndex: numberOf(fields['CreatedIndex']),
     modifiedIndex: numberOf(fields['ModifiedIndex']),
     position,
     value: children === undefined && typeof value === 'string' ? value : '',
-    expirationNs: hasEnd ? timeOf(expireTime) : undefined,
+    expirationNs: expires ? timeOf(expireTime) : undefined,
     children,
   }
 }

@@ -47,9 +47,9 @@ export class Tree {
     names: readonly string[],
     changes: Partial<Omit<TreeNode, 'generation' | 'position' | 'children'>>,
   ): TreeNode {
-    const way = this.#writable(names)
-    const changed = { ...this.#owned(way.levels.at(-1)!.get(names.at(-1)!)!), ...changes }
-    put(way, names, changed)
+    const ancestors = this.#writable(names)
+    const changed = { ...this.#owned(ancestors.levels.at(-1)!.get(names.at(-1)!)!), ...changes }
+    put(ancestors, names, changed)
     return changed
   }
 
@@ -87,7 +87,7 @@ export class Tree {
   }
 
   /** Makes the directories above `names` writable. Missing ones are made, with `index`. */
-  #writable(names: readonly string[], index = 0): Way {
+  #writable(names: readonly string[], index = 0): Ancestors {
     this.#root = this.#owned(this.#root)
     const levels = [this.#root.children!]
     let made = 0
@@ -111,7 +111,7 @@ export class Tree {
 }
 
 /** The directories above a node. */
-interface Way {
+interface Ancestors {
   /** The children of each, from the root on. */
   readonly levels: readonly Children<TreeNode>[]
   /** How many of the last ones are new, and not counted in the sizes of those above them yet. */
@@ -119,7 +119,7 @@ interface Way {
 }
 
 /** Puts `node` at `names`, or with undefined removes what is there, and corrects the sizes above it. */
-function put({ levels, made }: Way, names: readonly string[], node: TreeNode | undefined): void {
+function put({ levels, made }: Ancestors, names: readonly string[], node: TreeNode | undefined): void {
   const siblings = levels.at(-1)!
   const name = names.at(-1)!
   const before = node === undefined ? siblings.delete(name) : siblings.set(name, node)

@@ -45,13 +45,46 @@ export function newStats(): V2Stats {
 
 /** The statistics that each operation counts in. */
 export const COUNTERS = {
-  gets: { done: 'getsSuccess', refused: 'getsFail' },
-  sets: { done: 'setsSuccess', refused: 'setsFail' },
-  delete: { done: 'deleteSuccess', refused: 'deleteFail' },
-  update: { done: 'updateSuccess', refused: 'updateFail' },
-  create: { done: 'createSuccess', refused: 'createFail' },
-  compareAndSwap: { done: 'compareAndSwapSuccess', refused: 'compareAndSwapFail' },
-  compareAndDelete: { done: 'compareAndDeleteSuccess', refused: 'compareAndDeleteFail' },
+  gets: { done: 'getsSuccess', failed: 'getsFail' },
+  sets: { done: 'setsSuccess', failed: 'setsFail' },
+  delete: { done: 'deleteSuccess', failed: 'deleteFail' },
+  update: { done: 'updateSuccess', failed: 'updateFail' },
+  create: { done: 'createSuccess', failed: 'createFail' },
+  compareAndSwap: { done: 'compareAndSwapSuccess', failed: 'compareAndSwapFail' },
+  compareAndDelete: { done: 'compareAndDeleteSuccess', failed: 'compareAndDeleteFail' },
 } as const
 
 export type Operation = keyof typeof COUNTERS
+
+/** The requests of one kind that a store has handled. */
+export interface V2ActionCounts {
+  readonly isWrite: boolean
+  /** Failed ones included. */
+  total: number
+  failed: number
+}
+
+/** What a store has done since it was created. Unlike its statistics, this is no part of snapshots, so it only grows. */
+export class V2Activity {
+  /** By etcd's name of the action. */
+  readonly actions = {
+    get: reads(),
+    getRecursive: reads(),
+    set: writes(),
+    create: writes(),
+    update: writes(),
+    delete: writes(),
+    compareAndSwap: writes(),
+    compareAndDelete: writes(),
+  }
+  expires = 0
+  watchRequests = 0
+}
+
+function reads(): V2ActionCounts {
+  return { isWrite: false, total: 0, failed: 0 }
+}
+
+function writes(): V2ActionCounts {
+  return { isWrite: true, total: 0, failed: 0 }
+}

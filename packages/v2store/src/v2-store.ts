@@ -9,8 +9,7 @@ import { type ParsedSnapshot, parseSnapshot } from './snapshot-parse.ts'
 import { Tree, type TreeNode, newDirectory, treeBytes } from './tree.ts'
 import { V2Code, V2Error } from './v2-error.ts'
 import type { V2Action, V2Event, V2Node, V2Reading } from './v2-event.ts'
-import { V2Activity } from './v2-activity.ts'
-import { COUNTERS, type Operation, type V2Stats, newStats } from './v2-stats.ts'
+import { V2Activity, COUNTERS, type Operation, type V2Stats, newStats } from './v2-stats.ts'
 import { type V2WatchOptions, V2Watcher, WatcherHub } from './watcher-hub.ts'
 
 export interface V2StoreOptions {
@@ -212,8 +211,8 @@ export class V2Store {
       const names = namesOf(path)
       this.#checkWritable(names, 'compareAndSwap')
       const before = this.#find(names)
-      const refusal = this.#differenceOf(before, names, compare)
-      if (refusal !== undefined) throw refusal
+      const failure = this.#differenceOf(before, names, compare)
+      if (failure !== undefined) throw failure
       return this.#change('compareAndSwap', names, before, { value, expirationNs, refresh })
     })
   }
@@ -242,8 +241,8 @@ export class V2Store {
     return this.#counted('compareAndDelete', () => {
       const names = namesOf(path)
       const node = this.#find(names)
-      const refusal = this.#differenceOf(node, names, compare)
-      if (refusal !== undefined) throw this.#countedAsDone('compareAndDelete', refusal)
+      const failure = this.#differenceOf(node, names, compare)
+      if (failure !== undefined) throw this.#countedAsDone('compareAndDelete', failure)
       return this.#remove('compareAndDelete', names, node)
     })
   }
@@ -273,7 +272,7 @@ export class V2Store {
     const past = this.#history.find(clean, { recursive, sinceIndex, storeIndex })
     if (past === undefined) return this.#hub.add(clean, { ...options, sinceIndex }, storeIndex)
     const watcher = new V2Watcher(clean, { ...options, sinceIndex }, storeIndex, () => undefined)
-    watcher.tell(past)
+    watcher.deliver(past)
     return watcher
   }
 
@@ -330,7 +329,7 @@ export class V2Store {
       this.#stats[COUNTERS[operation].done]++
       return result
     } catch (error) {
-      this.#stats[COUNTERS[operation].refused]++
+      this.#stats[COUNTERS[operation].failed]++
       counts.failed++
       throw error
     }
@@ -342,10 +341,10 @@ export class V2Store {
   }
 
   /** As in etcd, which counts some refusals as successes. */
-  #countedAsDone(operation: Operation, refusal: V2Error): V2Error {
+  #countedAsDone(operation: Operation, failure: V2Error): V2Error {
     this.#stats[COUNTERS[operation].done]++
-    this.#stats[COUNTERS[operation].refused]--
-    return refusal
+    this.#stats[COUNTERS[operation].failed]--
+    return failure
   }
 
   #find(names: readonly string[]): TreeNode {
@@ -395,10 +394,11 @@ export class V2Store {
     if (before !== undefined && action === 'create') throw new V2Error(V2Code.nodeExists, key, this.#index)
     if (before?.children !== undefined) throw new V2Error(V2Code.notFile, key, this.#index)
     const prevNode = before && this.#show(key, before)
-    const endNs = expirationNs !== undefined && expirationNs >= EXPIRATION_MIN_NS ? expirationNs : undefined
+    const expiresNs =
+      expirationNs !== undefined && expirationNs >= EXPIRATION_MIN_NS ? expirationNs : undefined
     const index = ++this.#index
-    const added = this.#tree.add(names, { isDirectory: dir, value, expirationNs: endNs }, index)
-    if (before?.expirationNs !== undefined || endNs !== undefined) this.#expirations.set(key, endNs)
+    const added = this.#tree.add(names, { isDirectory: dir, value, expirationNs: expiresNs }, index)
+    if (before?.expirationNs !== undefined || expiresNs !== undefined) this.#expirations.set(key, expiresNs)
     const node = this.#show(key, added)
     const event = prevNode === undefined ? { action, node, index } : { action, node, prevNode, index }
     return this.#publish(event, refresh)

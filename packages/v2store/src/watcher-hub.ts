@@ -91,7 +91,7 @@ export class V2Watcher implements EventReader {
   }
 
   /** For the store: tells the watcher of an event, without asking whether it wants it. */
-  tell(event: V2Event): void {
+  deliver(event: V2Event): void {
     if (this.#unread.length >= UNREAD_MAX) {
       this.finish('overrun')
       return
@@ -164,7 +164,8 @@ export class WatcherHub {
     const isOwn = key === path
     if (!isOwn && path.length < key.length && isHiddenBelow(path, key)) return
     for (const watcher of watchers) {
-      if ((watcher.recursive || isOwn || isForced) && modifiedIndex >= watcher.sinceIndex) watcher.tell(event)
+      if ((watcher.recursive || isOwn || isForced) && modifiedIndex >= watcher.sinceIndex)
+        watcher.deliver(event)
     }
   }
 

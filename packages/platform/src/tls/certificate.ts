@@ -111,6 +111,6 @@ export function isSelfIssued({ subject, issuer }: Certificate): boolean {
 /** @param bytes one's own certificate in DER @throws CertificateError if nobody accepts it, whichever CAs they trust */
 export function verifyUsable(bytes: Buffer): void {
   const certificate = parseCertificate(bytes)
-  const fault = certificate.publicKey.fault ?? certificate.publicKey.sizeFault
-  if (fault !== undefined) throw new CertificateError(fault, certificate)
+  const problem = certificate.publicKey.problem ?? certificate.publicKey.sizeProblem
+  if (problem !== undefined) throw new CertificateError(problem, certificate)
 }

@@ -30,16 +30,16 @@ const CANDIDATES_MAX = 100
  */
 export function findChain([leaf, ...others]: Chain, rules: ChainRules): Chain | CertificateError {
   const { cas, nowMs } = rules
-  const oversized = [leaf, ...others].find(({ publicKey }) => publicKey.sizeFault !== undefined)
+  const oversized = [leaf, ...others].find(({ publicKey }) => publicKey.sizeProblem !== undefined)
   if (oversized !== undefined)
-    return new CertificateError(`x509: ${oversized.publicKey.sizeFault}`, oversized)
+    return new CertificateError(`x509: ${oversized.publicKey.sizeProblem}`, oversized)
   let candidates = 0
   // A fault of a complete chain says more than a dead end does.
   let chainError: CertificateError | undefined
   let deadEnd: CertificateError | undefined
 
   const complete = (chain: Chain): Chain | undefined => {
-    const error = chainFault(chain, rules)
+    const error = checkChain(chain, rules)
     chainError ??= error
     return error === undefined ? chain : undefined
   }
@@ -50,7 +50,7 @@ export function findChain([leaf, ...others]: Chain, rules: ChainRules): Chain | 
       if (++candidates > CANDIDATES_MAX) break
       if (chain.some((link) => isSameEntity(link, issuer))) continue
       const isTrusted = trusted.includes(issuer)
-      const error = issuerFault(issuer, chain, isTrusted) ?? ownFault(issuer, nowMs)
+      const error = checkIssuer(issuer, chain, isTrusted) ?? checkCertificate(issuer, nowMs)
       deadEnd ??= error
       const found = error === undefined && (isTrusted ? complete : extend)([...chain, issuer])
       if (found) return found
@@ -59,7 +59,9 @@ export function findChain([leaf, ...others]: Chain, rules: ChainRules): Chain | 
     return undefined
   }
 
-  return ownFault(leaf, nowMs) ?? (cas.has(leaf) ? complete : extend)([leaf]) ?? chainError ?? deadEnd!
+  return (
+    checkCertificate(leaf, nowMs) ?? (cas.has(leaf) ? complete : extend)([leaf]) ?? chainError ?? deadEnd!
+  )
 }
 
 /** Cross-signed CAs would otherwise lead in circles. */
@@ -72,14 +74,14 @@ function isSameEntity(a: Certificate, b: Certificate): boolean {
 }
 
 /** What is wrong with a certificate at any place in a chain. */
-function ownFault(certificate: Certificate, nowMs: number): CertificateError | undefined {
+function checkCertificate(certificate: Certificate, nowMs: number): CertificateError | undefined {
   const { unhandled, validFromMs, validToMs, publicKey } = certificate
-  const fault = (cause: string): CertificateError => new CertificateError(`x509: ${cause}`, certificate)
+  const problem = (cause: string): CertificateError => new CertificateError(`x509: ${cause}`, certificate)
   const outOfDate = `certificate has expired or is not yet valid: current time ${timeText(nowMs)} is`
-  if (unhandled !== undefined) return fault(`unhandled critical extension ${unhandled}`)
-  if (nowMs < validFromMs) return fault(`${outOfDate} before ${timeText(validFromMs)}`)
-  if (nowMs > validToMs) return fault(`${outOfDate} after ${timeText(validToMs)}`)
-  return publicKey.fault === undefined ? undefined : fault(publicKey.fault)
+  if (unhandled !== undefined) return problem(`unhandled critical extension ${unhandled}`)
+  if (nowMs < validFromMs) return problem(`${outOfDate} before ${timeText(validFromMs)}`)
+  if (nowMs > validToMs) return problem(`${outOfDate} after ${timeText(validToMs)}`)
+  return publicKey.problem === undefined ? undefined : problem(publicKey.problem)
 }
 
 function timeText(wallMs: number): string {
@@ -87,7 +89,7 @@ function timeText(wallMs: number): string {
 }
 
 /** Why `issuer` cannot be the next certificate of `chain`. */
-function issuerFault(issuer: Certificate, chain: Chain, isTrusted: boolean): CertificateError | undefined {
+function checkIssuer(issuer: Certificate, chain: Chain, isTrusted: boolean): CertificateError | undefined {
   const child = chain.at(-1)!
   const { signed, signatureAlgorithm, signature } = child
   if (signatureAlgorithm === undefined)
@@ -95,8 +97,8 @@ function issuerFault(issuer: Certificate, chain: Chain, isTrusted: boolean): Cer
       'x509: insecure or unsupported signature algorithm: sign with SHA-256, SHA-384 or SHA-512',
       child,
     )
-  if (issuer.publicKey.fault !== undefined)
-    return new CertificateError(`x509: ${issuer.publicKey.fault}`, issuer)
+  if (issuer.publicKey.problem !== undefined)
+    return new CertificateError(`x509: ${issuer.publicKey.problem}`, issuer)
   if (!issuer.publicKey.hasSigned(signed, signatureAlgorithm, signature))
     return new CertificateError(`${UNKNOWN_AUTHORITY}: the CA of that name has another key`, child)
   // Before version 3, a certificate could not say that it is a CA.
@@ -108,15 +110,15 @@ function issuerFault(issuer: Certificate, chain: Chain, isTrusted: boolean): Cer
 }
 
 /** What the certificates of a chain, the trusted one included, forbid the leaf. */
-function chainFault(chain: Chain, { role }: ChainRules): CertificateError | undefined {
-  for (const [place, link] of chain.entries()) {
+function checkChain(chain: Chain, { role }: ChainRules): CertificateError | undefined {
+  for (const [index, link] of chain.entries()) {
     if (link.purposes.length > 0 && !link.purposes.some((id) => id === purposes[role] || id === purposes.any))
       return new CertificateError(
         `x509: certificate specifies an incompatible key usage: ${role}Auth is missing`,
         link,
       )
     if (link.nameConstraints === undefined) continue
-    for (const below of chain.slice(0, place)) {
+    for (const below of chain.slice(0, index)) {
       const violation = constraintViolation(link.nameConstraints, below.altNames)
       if (violation === undefined) continue
       const cause = 'x509: a root or intermediate certificate is not authorized to sign for this name'

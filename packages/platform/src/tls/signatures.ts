@@ -23,9 +23,9 @@ export class PublicKey {
   /** SubjectPublicKeyInfo in DER. */
   readonly bytes: Buffer
   /** Why the key is not accepted; undefined if it is. */
-  readonly fault: string | undefined
+  readonly problem: string | undefined
   /** Why it is not accepted in a handshake, although a CA file may contain it; undefined if it is. */
-  readonly sizeFault: string | undefined
+  readonly sizeProblem: string | undefined
   readonly #type: KeyType | undefined
   /** Made when it is first needed, because that takes longer than verifying a signature. */
   #key: KeyObject | undefined
@@ -37,12 +37,12 @@ export class PublicKey {
     this.#type = keyTypes[fields.read(Tag.Sequence).content.toString('hex')]
     const key = fields.bits()
     const rsa = this.#type === 'rsa' ? readRsaKey(key) : undefined
-    this.fault = rsa === undefined ? typeFault(this.#type, key) : rsaFault(rsa)
-    this.sizeFault = rsa !== undefined && rsa.bits > RSA_BITS_MAX ? wrongSize(rsa) : undefined
+    this.problem = rsa === undefined ? typeProblem(this.#type, key) : rsaProblem(rsa)
+    this.sizeProblem = rsa !== undefined && rsa.bits > RSA_BITS_MAX ? wrongSize(rsa) : undefined
   }
 
   hasSigned(data: Buffer, { keyType, hash, saltLength }: SignatureAlgorithm, signature: Buffer): boolean {
-    if (this.fault !== undefined || keyType !== this.#type) return false
+    if (this.problem !== undefined || keyType !== this.#type) return false
     try {
       const key = (this.#key ??= createPublicKey({ key: this.bytes, format: 'der', type: 'spki' }))
       const padding = saltLength !== undefined && { padding: constants.RSA_PKCS1_PSS_PADDING, saltLength }
@@ -53,7 +53,7 @@ export class PublicKey {
   }
 }
 
-function typeFault(type: KeyType | undefined, key: Buffer): string | undefined {
+function typeProblem(type: KeyType | undefined, key: Buffer): string | undefined {
   if (type === undefined || (type === 'ec' && key[0] !== UNCOMPRESSED_POINT))
     return 'unsupported type of key: use RSA, Ed25519, or ECDSA with P-256, P-384 or P-521'
   return undefined
@@ -70,7 +70,7 @@ function readRsaKey(key: Buffer): RsaKey {
   return { bits: modulus.toString(2).length, isValid: modulus > 0n && exponent >= 3n && exponent < 2n ** 31n }
 }
 
-function rsaFault(key: RsaKey): string | undefined {
+function rsaProblem(key: RsaKey): string | undefined {
   if (!key.isValid) return 'invalid RSA key'
   return key.bits < RSA_BITS_MIN ? wrongSize(key) : undefined
 }

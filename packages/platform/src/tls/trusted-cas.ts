@@ -98,8 +98,8 @@ export class TrustedCas {
 }
 
 function canBeSent(ca: Certificate): boolean {
-  const { fault, sizeFault } = ca.publicKey
-  return (fault ?? sizeFault) === undefined && (ca.signatureAlgorithm !== undefined || isSelfIssued(ca))
+  const { problem, sizeProblem } = ca.publicKey
+  return (problem ?? sizeProblem) === undefined && (ca.signatureAlgorithm !== undefined || isSelfIssued(ca))
 }
 
 function isSelfSigned(ca: Certificate): boolean {

@@ -2,7 +2,7 @@ import { type KeyObject, createPublicKey, createSecretKey } from 'node:crypto'
 import { join } from 'node:path'
 import { ApiError } from '@etcd-ts/api'
 import { type Disk, decodeText, privateKeyIn } from '@etcd-ts/platform'
-import { type AuthToken, type ServerConfig, systemFault } from '../config/index.ts'
+import { type AuthToken, type ServerConfig, systemErrorText } from '../config/index.ts'
 import { JwtTokens } from './jwt-tokens.ts'
 import { SimpleTokens, type SimpleTokensParts } from './simple-tokens.ts'
 import { Tokens } from './tokens.ts'
@@ -83,7 +83,7 @@ function keysOf(
       checkKey(key, signMethod)
       return key
     } catch (error) {
-      throw new Error(`--auth-token ${option}=${path}: ${systemFault(error)}`, { cause: error })
+      throw new Error(`--auth-token ${option}=${path}: ${systemErrorText(error)}`, { cause: error })
     }
   }
   if (privateKeyFile === '' && (publicKeyFile === '' || signMethod.startsWith('HS')))

@@ -25,14 +25,14 @@ import { type Clock, DirectoryInUseError, type Disk, makeDurableDirectory } from
 import { type ConfState, EntryType, MemoryStorage, NO_LIMIT } from '@etcd-ts/raft'
 import { SnapshotStore, Wal, type WalOptions } from '@etcd-ts/wal'
 import { BACKEND_PENDING_BYTES_MAX } from '../quota/space-alarm.ts'
-import { ConfigError, type ServerConfig, systemFault } from '../config/index.ts'
+import { ConfigError, type ServerConfig, systemErrorText } from '../config/index.ts'
 import type { Logger } from '../log/index.ts'
 import type { Counters } from '../metrics/index.ts'
 import { Cluster, type ClusterOptions } from '../membership/cluster.ts'
 import { restoreV2Snapshot } from '../membership/v2-snapshot.ts'
 import type { PeerHttp } from '../membership/peer-http.ts'
 import { removeReceivedDatabases } from '../snapshots/received-database.ts'
-import { wallNs } from '../v2/wall-ns.ts'
+import { wallNs } from '../v2/wall-time.ts'
 import { decideStart } from './decide-start.ts'
 
 /** The content of a data directory, existing or new. */
@@ -92,7 +92,7 @@ export async function openStorage(config: ServerConfig, ports: StoragePorts): Pr
   try {
     makeDurableDirectory(disk, paths.snap)
   } catch (error) {
-    const reason = `mkdir ${config.dataDir}: ${systemFault(error)}`
+    const reason = `mkdir ${config.dataDir}: ${systemErrorText(error)}`
     throw new ConfigError(`cannot access data directory: ${reason}`, { cause: error })
   }
   const lock = await waitForLock(paths, ports)

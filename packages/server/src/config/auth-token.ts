@@ -1,5 +1,5 @@
 import { parseDuration } from '@etcd-ts/api'
-import { ConfigError } from './errors.ts'
+import { ConfigError } from './diagnostics.ts'
 
 export type AuthToken =
   | { readonly kind: 'none' }

@@ -1,6 +1,6 @@
 import { parseDuration } from '@etcd-ts/api'
 import { messageOf } from '@etcd-ts/platform'
-import { ConfigError } from './errors.ts'
+import { ConfigError } from './diagnostics.ts'
 
 export type AutoCompaction =
   | { readonly mode: 'off' }

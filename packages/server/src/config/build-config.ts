@@ -1,12 +1,19 @@
+import type { EndpointUrl } from '@etcd-ts/data-dir'
 import { parseAuthToken } from './auth-token.ts'
 import { parseAutoCompaction } from './auto-compaction.ts'
-import { opensslCiphers } from './cipher-suites.ts'
-import { readFeatures } from './features.ts'
+import { ConfigError } from './diagnostics.ts'
+import {
+  isFeature,
+  resolveFeatures,
+  type FeatureGates,
+  type FeatureName,
+  type Features,
+} from './feature-gates.ts'
+import { flagTable } from './flag-table.ts'
 import type { FlagValues } from './flag-values.ts'
 import { readLogSettings } from './log-settings.ts'
 import type { DiscoveryConfig, ServerConfig, TlsConfig } from './server-config.ts'
-import { tlsVersions } from './tls-versions.ts'
-import type { EndpointUrl } from '@etcd-ts/data-dir'
+import { opensslCiphers, tlsVersions } from './tls-protocol.ts'
 
 const QUOTA_BYTES_DEFAULT = 2 * 1024 * 1024 * 1024
 /** Members send heartbeats every few seconds, so that a lower timeout would close working connections. */
@@ -188,4 +195,28 @@ export function peerTlsOf(values: FlagValues): TlsConfig {
     auto: values.get('peer-auto-tls'),
     skipClientSanVerification: values.get('peer-skip-client-san-verification'),
   }
+}
+
+/**
+ * Combines `--feature-gates` with the older flags for single features.
+ *
+ * @throws ConfigError if both set the same feature
+ */
+export function readFeatures(values: FlagValues): Features {
+  const gates = values.get('feature-gates')
+  const older: Partial<Record<FeatureName, boolean>> = {}
+  for (const row of flagTable) {
+    if (row.gate === undefined || !isFeature(row.gate) || !values.isGiven(row.name)) continue
+    const value = values.get(row.name) === true
+    const enabled = gates[row.gate]
+    if (enabled !== undefined) {
+      const gate = `--feature-gates=${row.gate}=${enabled}`
+      throw new ConfigError(
+        `cannot specify both flags: --${row.name}=${value} and ${gate} at the same time, please just use ${gate}`,
+      )
+    }
+    older[row.gate] = value
+  }
+  const requested: FeatureGates = { ...older, ...gates }
+  return resolveFeatures(requested)
 }

@@ -1,9 +1,8 @@
 import { quote } from '@etcd-ts/api'
 import { messageOf } from '@etcd-ts/platform'
-import { ConfigError } from './errors.ts'
+import { ConfigError, note, REDACTED, type Note } from './diagnostics.ts'
 import { ignoredFlags } from './flag-table.ts'
 import { flagRow, FlagValues } from './flag-values.ts'
-import { note, REDACTED, type Note } from './notes.ts'
 
 const ignored = new Set(ignoredFlags)
 
@@ -18,7 +17,7 @@ export type CommandLine =
       readonly notes: readonly Note[]
     }
   | { readonly kind: 'help' }
-  | { readonly kind: 'refused'; readonly error: string }
+  | { readonly kind: 'invalid'; readonly error: string }
 
 /**
  * Reads flags by the rules of Go's `flag` package: one or two dashes, `-flag=value` or `-flag value`, booleans only with
@@ -36,32 +35,32 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
     if (argument === '--') break
     const { name, value } = split(argument)
     if (name === '' || name.startsWith('-') || name.startsWith('=')) {
-      return { kind: 'refused', error: `bad flag syntax: ${argument}` }
+      return { kind: 'invalid', error: `bad flag syntax: ${argument}` }
     }
     const row = flagRow(name)
     if (row === undefined) {
       if (name === 'help' || name === 'h') return { kind: 'help' }
-      if (!ignored.has(name)) return { kind: 'refused', error: `flag provided but not defined: -${name}` }
+      if (!ignored.has(name)) return { kind: 'invalid', error: `flag provided but not defined: -${name}` }
       notes.push(noLongerSupported(name))
     } else if (row.kind === 'bool') {
       try {
         values.setText(row, value ?? 'true')
       } catch (error) {
         return {
-          kind: 'refused',
+          kind: 'invalid',
           error: `invalid boolean value ${quote(value ?? '')} for -${name}: ${messageOf(error)}`,
         }
       }
     } else {
       if (value === undefined && at === args.length) {
-        return { kind: 'refused', error: `flag needs an argument: -${name}` }
+        return { kind: 'invalid', error: `flag needs an argument: -${name}` }
       }
       const text = value ?? args[at++] ?? ''
       try {
         values.setText(row, text)
       } catch (error) {
         if (!(error instanceof ConfigError)) throw error
-        return { kind: 'refused', error: `invalid value ${quote(text)} for flag -${name}: ${error.message}` }
+        return { kind: 'invalid', error: `invalid value ${quote(text)} for flag -${name}: ${error.message}` }
       }
       if (row.kind === 'urls' && text === '' && row.default !== '')
         notes.push(note('warn', 'flag is empty, ignoring it', { flag: name }))

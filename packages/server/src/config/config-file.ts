@@ -5,13 +5,11 @@
  */
 import { quote } from '@etcd-ts/api'
 import { messageOf } from '@etcd-ts/platform'
-import { ConfigError } from './errors.ts'
+import { ConfigError, note, type Note, nearestName } from './diagnostics.ts'
 import { flagTable } from './flag-table.ts'
 import { integerType, readFlagValue, type FlagKind, type FlagRow, type FlagValue } from './flag-types.ts'
 import { flagRow, FlagValues } from './flag-values.ts'
-import { nearestName } from './nearest-name.ts'
-import { note, type Note } from './notes.ts'
-import { isYamlMap, readYamlMap, YamlFault, type YamlMap, type YamlValue } from './yaml.ts'
+import { isYamlMap, readYamlMap, YamlError, type YamlMap, type YamlValue } from './yaml.ts'
 
 export interface ConfigFile {
   /** The flags that the file sets. */
@@ -36,7 +34,7 @@ export function readConfigFile(path: string, text: string): ConfigFile {
     if (root === null) reader.notes.push(note('warn', 'the configuration file sets nothing', { path }))
     else reader.readMap(root, '')
   } catch (error) {
-    if (!(error instanceof YamlFault)) throw error
+    if (!(error instanceof YamlError)) throw error
     throw new ConfigError(`${path}:${error.line}: ${error.message}`, { cause: error })
   }
   return reader

@@ -1,5 +1,5 @@
 import { networkInterfaces } from 'node:os'
-import { ConfigError } from './errors.ts'
+import { ConfigError } from './diagnostics.ts'
 
 /** Reads a whole file as text; throws the errors of `node:fs`, or TextError. */
 export type ReadFile = (path: string) => string

@@ -1,17 +1,15 @@
 import { quote } from '@etcd-ts/api'
 import { noLongerSupported } from './command-line.ts'
-import { ConfigError } from './errors.ts'
+import { ConfigError, note, REDACTED, type Note, nearestName } from './diagnostics.ts'
 import { flagTable, ignoredFlags } from './flag-table.ts'
 import { flagRow, type FlagValues } from './flag-values.ts'
-import { nearestName } from './nearest-name.ts'
-import { note, REDACTED, type Note } from './notes.ts'
 
 export type Environment = Readonly<Record<string, string | undefined>>
 
 export type EnvironmentResult = {
   readonly notes: readonly Note[]
   /** The reason to exit, if there is one: `conflict` exits at once, `refused` like any invalid value. */
-  readonly failure?: { readonly kind: 'conflict' | 'refused'; readonly error: string }
+  readonly failure?: { readonly kind: 'conflict' | 'invalid'; readonly error: string }
 }
 
 /** Flags whose variables have another purpose in images and on hosts. */
@@ -41,7 +39,7 @@ export function applyEnvironment(
 ): EnvironmentResult {
   const notes: Note[] = []
   const used = new Set<string>()
-  let refused: string | undefined
+  let invalid: string | undefined
   for (const name of claimedNames) {
     const variable = variableOf(name)
     const row = flagRow(name)
@@ -57,7 +55,7 @@ export function applyEnvironment(
       else values.setText(row, text)
     } catch (error) {
       if (!(error instanceof ConfigError)) throw error
-      refused = `invalid value ${quote(text)} for ${variable}: ${error.message}`
+      invalid = `invalid value ${quote(text)} for ${variable}: ${error.message}`
       continue
     }
     const shown = row?.secret === true ? REDACTED : text
@@ -83,7 +81,7 @@ export function applyEnvironment(
       )
     }
   }
-  return refused === undefined ? { notes } : { notes, failure: { kind: 'refused', error: refused } }
+  return invalid === undefined ? { notes } : { notes, failure: { kind: 'invalid', error: invalid } }
 }
 
 /** Some programs read files with variables and keep quotes or Windows line ends in the values. */

@@ -1,6 +1,6 @@
 import { parseBool } from '@etcd-ts/api'
 import { messageOf } from '@etcd-ts/platform'
-import { ConfigError } from './errors.ts'
+import { ConfigError } from './diagnostics.ts'
 
 /** The features that `--feature-gates` controls, with their defaults. */
 const defaults = {
@@ -38,9 +38,9 @@ export function describeFeatures(features: Features): { name: string; stage: str
 }
 
 /** All features, as requested or by default. */
-export function resolveFeatures(asked: FeatureGates): Features {
+export function resolveFeatures(requested: FeatureGates): Features {
   const features: Record<FeatureName, boolean> = { ...defaults }
-  for (const name of featureNames) features[name] = asked[name] ?? defaults[name]
+  for (const name of featureNames) features[name] = requested[name] ?? defaults[name]
   return features
 }
 

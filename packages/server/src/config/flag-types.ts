@@ -1,6 +1,6 @@
 import { milliseconds, NumberError, parseBool, parseDuration, parseInteger, quote } from '@etcd-ts/api'
 import { messageOf } from '@etcd-ts/platform'
-import { ConfigError } from './errors.ts'
+import { ConfigError } from './diagnostics.ts'
 import { parseFeatureGates, type FeatureGates } from './feature-gates.ts'
 import { parseUrlList, type EndpointUrl } from '@etcd-ts/data-dir'
 

@@ -1,8 +1,8 @@
 export type { AuthToken } from './auth-token.ts'
 export type { AutoCompaction } from './auto-compaction.ts'
-export { opensslCiphers } from './cipher-suites.ts'
+export { opensslCiphers, tlsVersions } from './tls-protocol.ts'
 export { detectDefaultHost, type ReadFile } from './default-host.ts'
-export { ConfigError, systemFault } from './errors.ts'
+export { ConfigError, systemErrorText, type Note, type NoteField } from './diagnostics.ts'
 export { describeFeatures, type Features, type FeatureName } from './feature-gates.ts'
 export {
   defaultLogSettings,
@@ -12,7 +12,6 @@ export {
   type LogSettings,
 } from './log-settings.ts'
 export { type FlagOptions, isLogOption, readMemberOptions } from './member-options.ts'
-export type { Note, NoteField } from './notes.ts'
 export { ineffectiveProxyFlags } from './proxy-flags.ts'
 export { parseServerArguments, type ServerArguments } from './server-arguments.ts'
 export {
@@ -37,5 +36,4 @@ export {
 } from '@etcd-ts/data-dir'
 export { type ProxyArguments, type ProxyValues, parseProxyArguments } from './subcommands.ts'
 export { clientsUseTls } from './tls-files.ts'
-export { tlsVersions } from './tls-versions.ts'
 export { BUILD_ID, MIN_CLUSTER_VERSION, platformName, RUNTIME_VERSION, versionText } from './version.ts'

@@ -1,6 +1,6 @@
 import { quote } from '@etcd-ts/api'
 import { messageOf } from '@etcd-ts/platform'
-import { ConfigError } from './errors.ts'
+import { ConfigError } from './diagnostics.ts'
 import type { FlagValues } from './flag-values.ts'
 
 export const logLevels = ['debug', 'info', 'warn', 'error', 'panic', 'fatal'] as const
@@ -99,7 +99,7 @@ function parseSettings(json: string): ReadonlyMap<string, unknown> {
   try {
     value = JSON.parse(json)
   } catch (error) {
-    throw new ConfigError(`improperly formatted log rotation config: ${syntaxFault(messageOf(error))}`, {
+    throw new ConfigError(`improperly formatted log rotation config: ${syntaxErrorText(messageOf(error))}`, {
       cause: error,
     })
   }
@@ -110,7 +110,7 @@ function parseSettings(json: string): ReadonlyMap<string, unknown> {
 }
 
 /** The text of Go's JSON parser for an error of V8's. */
-function syntaxFault(message: string): string {
+function syntaxErrorText(message: string): string {
   const token = /Unexpected token '?(.)'?/su.exec(message)?.[1]
   return token === undefined
     ? 'unexpected end of JSON input'

@@ -4,12 +4,11 @@ import { parseCommandLine, withoutSecrets } from './command-line.ts'
 import { readConfigFile } from './config-file.ts'
 import { detectDefaultHost, type ReadFile } from './default-host.ts'
 import { applyEnvironment, CONFIG_FILE_VARIABLE, type Environment } from './environment.ts'
-import { ConfigError, systemFault } from './errors.ts'
+import { ConfigError, systemErrorText, note, type Note } from './diagnostics.ts'
 import { flagTable } from './flag-table.ts'
 import { flagRow, type FlagValues } from './flag-values.ts'
 import { flagListText, usageText } from './help.ts'
 import { UnknownLogLevel } from './log-settings.ts'
-import { note, type Note } from './notes.ts'
 import { isProxyCommand } from './proxy-flags.ts'
 import type { ServerConfig } from './server-config.ts'
 import { parseSubcommand } from './subcommands.ts'
@@ -59,7 +58,7 @@ export function parseServerArguments(
   }
   const line = parseCommandLine(argv)
   if (line.kind === 'help') return exit(0, { stdout: flagListText(), stderr: usageText })
-  if (line.kind === 'refused') return exit(2, { stderr: `${line.error}\n${usageText}` })
+  if (line.kind === 'invalid') return exit(2, { stderr: `${line.error}\n${usageText}` })
   const [stray] = line.rest
   if (stray !== undefined) {
     return failed([...line.notes, running], new ConfigError(`'${stray}' is not a valid flag`))
@@ -93,7 +92,7 @@ function readValuesFromFile(path: string, readFile: ReadFile, notes: Note[]): Fl
     text = readFile(path)
   } catch (error) {
     const reason =
-      error instanceof TextError ? `${path}: ${error.message}` : `open ${path}: ${systemFault(error)}`
+      error instanceof TextError ? `${path}: ${error.message}` : `open ${path}: ${systemErrorText(error)}`
     throw new ConfigError(reason, { cause: error })
   }
   const { values, notes: warnings } = readConfigFile(path, text)

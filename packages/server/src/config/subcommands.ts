@@ -12,7 +12,7 @@ import {
 } from './proxy-flags.ts'
 
 /** Ends the program at once, like etcd: with help or an error. */
-interface Ending {
+interface Exit {
   readonly kind: 'exit'
   readonly code: number
   readonly stdout?: string
@@ -33,12 +33,12 @@ export function parseProxyArguments([command, ...args]: readonly string[]): Prox
 }
 
 /** Reads the arguments behind `etcd gateway` or `etcd grpc-proxy`, and checks them like etcd. */
-export function parseSubcommand(command: ProxyCommand, args: readonly string[]): Ending | ProxyArguments {
+export function parseSubcommand(command: ProxyCommand, args: readonly string[]): Exit | ProxyArguments {
   const start = args[0] === 'start'
   const { group, about, flags } = proxyCommands[command]
   const usage = start ? startUsage(command) : groupUsage(command)
   const parsed = parse(start ? args.slice(1) : args, start ? flags : {})
-  if (parsed.kind === 'refused') {
+  if (parsed.kind === 'invalid') {
     return { kind: 'exit', code: 1, stderr: `Error: ${parsed.error}\n${usage}\n` }
   }
   if (parsed.kind === 'help' || !start) {
@@ -103,7 +103,7 @@ function isAddress(text: string): boolean {
 type Parsed =
   | { readonly kind: 'parsed'; readonly given: ReadonlyMap<string, string> }
   | { readonly kind: 'help' }
-  | { readonly kind: 'refused'; readonly error: string }
+  | { readonly kind: 'invalid'; readonly error: string }
 
 /** Flags have two dashes, and a value after `=` or in the next argument. Other arguments may be anywhere. */
 function parse(args: readonly string[], flags: Readonly<Record<string, ProxyFlag>>): Parsed {
@@ -114,22 +114,22 @@ function parse(args: readonly string[], flags: Readonly<Record<string, ProxyFlag
     if (!argument.startsWith('-') || argument === '-') continue
     if (!argument.startsWith('--')) {
       if (argument[1] === 'h') return { kind: 'help' }
-      return { kind: 'refused', error: `unknown shorthand flag: '${argument[1]}' in ${argument}` }
+      return { kind: 'invalid', error: `unknown shorthand flag: '${argument[1]}' in ${argument}` }
     }
     const equals = argument.indexOf('=')
     const name = argument.slice(2, equals < 0 ? undefined : equals)
     if (name === 'help') return { kind: 'help' }
     const [type] = (Object.hasOwn(flags, name) ? flags[name] : undefined) ?? []
-    if (type === undefined) return { kind: 'refused', error: `unknown flag: --${name}` }
+    if (type === undefined) return { kind: 'invalid', error: `unknown flag: --${name}` }
     let value = equals < 0 ? undefined : argument.slice(equals + 1)
     if (value === undefined && type === 'bool') value = 'true'
     if (value === undefined && at + 1 === args.length) {
-      return { kind: 'refused', error: `flag needs an argument: --${name}` }
+      return { kind: 'invalid', error: `flag needs an argument: --${name}` }
     }
     value ??= args[++at] ?? ''
-    const fault = faultOf(type, value)
-    if (fault !== undefined) {
-      return { kind: 'refused', error: `invalid argument ${quote(value)} for "--${name}" flag: ${fault}` }
+    const problem = syntaxErrorOf(type, value)
+    if (problem !== undefined) {
+      return { kind: 'invalid', error: `invalid argument ${quote(value)} for "--${name}" flag: ${problem}` }
     }
     const before = type === 'strings' ? given.get(name) : undefined
     given.set(name, before === undefined ? value : `${before},${value}`)
@@ -137,7 +137,7 @@ function parse(args: readonly string[], flags: Readonly<Record<string, ProxyFlag
   return { kind: 'parsed', given }
 }
 
-function faultOf(type: ProxyFlagType, text: string): string | undefined {
+function syntaxErrorOf(type: ProxyFlagType, text: string): string | undefined {
   switch (type) {
     case 'string':
     case 'strings':

@@ -1,5 +1,4 @@
-import { ConfigError } from './errors.ts'
-import { note, type Note } from './notes.ts'
+import { ConfigError, note, type Note } from './diagnostics.ts'
 import type { ServerConfig, TlsConfig } from './server-config.ts'
 import { isSecure, type EndpointUrl } from '@etcd-ts/data-dir'
 

@@ -1,12 +1,11 @@
 import { isIP } from 'node:net'
 import { formatDuration, nanoseconds, quote } from '@etcd-ts/api'
-import type { Addresses } from './build-config.ts'
-import { ConfigError } from './errors.ts'
-import { readFeatures } from './features.ts'
+import { type Addresses, readFeatures } from './build-config.ts'
+import { ConfigError } from './diagnostics.ts'
 import type { FlagValues } from './flag-values.ts'
 import { readLogSettings } from './log-settings.ts'
 import { isUnix, splitHostPort, type EndpointUrl } from '@etcd-ts/data-dir'
-import { tlsVersions } from './tls-versions.ts'
+import { tlsVersions } from './tls-protocol.ts'
 
 export const ADVERTISE_CLIENT_URLS_REQUIRED =
   '--advertise-client-urls is required when --listen-client-urls is set explicitly'

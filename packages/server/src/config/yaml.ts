@@ -29,7 +29,7 @@ export interface YamlPair {
   readonly value: YamlValue
 }
 
-export class YamlFault extends Error {
+export class YamlError extends Error {
   override readonly name = 'YamlFault'
   readonly line: number
 
@@ -63,11 +63,11 @@ export function readYamlMap(text: string): YamlMap | null {
   const [error] = document.errors
   if (error !== undefined) {
     const { offset, reason } = explain(error, document, text)
-    throw new YamlFault(lineOf(offset), reason)
+    throw new YamlError(lineOf(offset), reason)
   }
   const root = convert(document.contents, document, lineOf, new Map())
   if (root === null || isYamlMap(root)) return root
-  throw new YamlFault(lineOf(document.contents?.range[0] ?? 0), NO_COLON)
+  throw new YamlError(lineOf(document.contents?.range[0] ?? 0), NO_COLON)
 }
 
 const NULL_WORDS = new Set(['', '~', 'null', 'Null', 'NULL'])
@@ -91,7 +91,7 @@ function convert(
     if (value !== undefined) return value
     const reason =
       target === undefined ? `a value that begins with * ${NEEDS_QUOTES}` : 'a value contains itself'
-    throw new YamlFault(lineOf(node.range?.[0] ?? 0), reason)
+    throw new YamlError(lineOf(node.range?.[0] ?? 0), reason)
   }
   known.set(node, undefined)
   let value: YamlValue = null

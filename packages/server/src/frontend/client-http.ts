@@ -2,7 +2,7 @@ import type { IncomingMessage, Server } from 'node:http'
 import type { AuthStore } from '@etcd-ts/auth'
 import { type ClientRoute, clientRoutes, routeOf } from '../auth/access-table.ts'
 import { commonNameOf } from '../auth/common-name.ts'
-import { answer, answerError, answerNotFound, refusesMethod, targetOf } from '../http/answer.ts'
+import { sendOk, sendError, sendNotFound, rejectsMethod, targetOf } from '../http/responses.ts'
 import type { JsonGateway } from '../http/json-gateway.ts'
 import { handleConsole } from '../http/console.ts'
 import { type HealthParts, handleHealth } from '../http/health.ts'
@@ -13,16 +13,16 @@ import type {
   StreamedRequest,
   StreamedResponse,
 } from '../http/messages.ts'
-import { answerMetrics } from '../http/metrics-page.ts'
-import { type RequestTarget, answerBadTarget, parseTarget, redirectsToClean } from '../http/target.ts'
-import { asksForWebSocket, rejectWebSocket, serveWithoutUpgrade } from '../http/upgrade.ts'
+import { sendMetrics } from '../http/metrics-page.ts'
+import { type RequestTarget, sendBadTarget, parseTarget, redirectsToClean } from '../http/target.ts'
+import { isWebSocketUpgrade, rejectWebSocket, serveWithoutUpgrade } from '../http/upgrade.ts'
 import { handleVersion } from '../http/version.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import type { MetricsPage } from '../metrics/index.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import type { V2Http } from '../v2/v2-http.ts'
 import { debugVars } from '../member/monitoring.ts'
-import { allowsAllOrigins, isForeignPage, isListed } from './origins.ts'
+import { allowsAllOrigins, isDisallowedOrigin, isListed } from './origins.ts'
 
 /** The parts of a client listener's HTTP side. `auth/access-table.ts` says which one serves a path. */
 export interface ClientHttpParts {
@@ -54,7 +54,7 @@ export async function handleMetrics(
   response: StreamedResponse,
 ): Promise<boolean> {
   if (targetOf(request).pathname !== '/metrics') return false
-  answerMetrics(request, response, await metrics())
+  sendMetrics(request, response, await metrics())
   return true
 }
 
@@ -70,10 +70,10 @@ function isHostAllowed({ hostWhitelist: allowed }: ClientHttpParts, request: Htt
   return allowed.includes(hostOf(request.headers.host ?? ''))
 }
 
-function refusesHost(parts: ClientHttpParts, request: HttpRequest, response: HttpResponse): boolean {
+function rejectsHost(parts: ClientHttpParts, request: HttpRequest, response: HttpResponse): boolean {
   if (isHostAllowed(parts, request)) return false
   const host = hostOf(request.headers.host ?? '')
-  answerError(
+  sendError(
     response,
     421,
     `
@@ -103,7 +103,7 @@ function expectsCommonName(parts: ClientHttpParts, request: HttpRequest, { path 
 const NO_COMMON_NAME =
   'CommonName of client sending a request against gateway will be ignored and not used as expected'
 
-const FOREIGN_PAGE = 'the origin of this page is not allowed; to allow it, add it to --cors'
+const DISALLOWED_ORIGIN = 'the origin of this page is not allowed; to allow it, add it to --cors'
 
 function addCorsHeaders(parts: ClientHttpParts, request: HttpRequest, response: HttpResponse): void {
   const origin = request.headers.origin
@@ -122,12 +122,12 @@ function targetToServe(
 ): RequestTarget | undefined {
   const target = parseTarget(request.url ?? '/')
   if (target === undefined) {
-    answerBadTarget(response)
+    sendBadTarget(response)
     return undefined
   }
-  if (refusesHost(parts, request, response)) return undefined
+  if (rejectsHost(parts, request, response)) return undefined
   if (expectsCommonName(parts, request, target)) {
-    answerError(response, 400, NO_COMMON_NAME)
+    sendError(response, 400, NO_COMMON_NAME)
     return undefined
   }
   addCorsHeaders(parts, request, response)
@@ -136,8 +136,12 @@ function targetToServe(
     return undefined
   }
   // Browsers keep the response to a GET from a foreign page themselves.
-  if (request.method !== 'GET' && request.method !== 'HEAD' && isForeignPage(parts.cors, request.headers)) {
-    answerError(response, 403, FOREIGN_PAGE)
+  if (
+    request.method !== 'GET' &&
+    request.method !== 'HEAD' &&
+    isDisallowedOrigin(parts.cors, request.headers)
+  ) {
+    sendError(response, 403, DISALLOWED_ORIGIN)
     return undefined
   }
   return redirectsToClean(request, response, target) ? undefined : target
@@ -151,12 +155,12 @@ async function serve(
   const target = targetToServe(parts, request, response)
   if (target === undefined) return
   const route = routeOf(clientRoutes, target.path)
-  if (route === undefined || !(await handOver(parts, route, request, response, target)))
-    answerNotFound(response)
+  if (route === undefined || !(await dispatch(parts, route, request, response, target)))
+    sendNotFound(response)
 }
 
 /** @returns false if the part is turned off, or has nothing at this path */
-function handOver(
+function dispatch(
   parts: ClientHttpParts,
   route: ClientRoute,
   request: StreamedRequest,
@@ -188,18 +192,18 @@ function handleDebugVars(
   response: HttpResponse,
 ): boolean {
   if (targetOf(request).pathname !== '/debug/vars') return false
-  if (refusesMethod(request, response, ['GET'])) return true
+  if (rejectsMethod(request, response, ['GET'])) return true
   const lines = Object.entries(debugVars(loop)).map(
     ([name, value]) => `${JSON.stringify(name)}: ${JSON.stringify(value)}`,
   )
-  answer(response, 'application/json; charset=utf-8', `{\n${lines.join(',\n')}\n}\n`)
+  sendOk(response, 'application/json; charset=utf-8', `{\n${lines.join(',\n')}\n}\n`)
   return true
 }
 
 /** Makes the request listener for the HTTP side of a client URL. */
 export function clientHttpHandler(parts: ClientHttpParts, onError: (error: unknown) => void): HttpHandler {
   return (request, response) => {
-    serve(parts, request, response).catch((error: unknown) => answerCrash(response, error, onError))
+    serve(parts, request, response).catch((error: unknown) => sendInternalError(response, error, onError))
   }
 }
 
@@ -214,17 +218,17 @@ export function plainV2Handler(
       if (target === undefined) return
       const route = routeOf(clientRoutes, target.path)
       if (route?.servedBy === 'v2') parts.v2.handle(request, response, target, route)
-      else answerNotFound(response)
+      else sendNotFound(response)
     } catch (error) {
-      answerCrash(response, error, onError)
+      sendInternalError(response, error, onError)
     }
   }
 }
 
-function answerCrash(response: HttpResponse, error: unknown, onError: (error: unknown) => void): void {
+function sendInternalError(response: HttpResponse, error: unknown, onError: (error: unknown) => void): void {
   onError(error)
   if (response.headersSent) response.destroy()
-  else answerError(response, 500, 'Internal Server Error')
+  else sendError(response, 500, 'Internal Server Error')
 }
 
 /** Makes the listener for requests to change the protocol: the gateway may turn the connection into a WebSocket. */
@@ -239,8 +243,8 @@ export function clientHttpUpgrade(
       isHostAllowed(parts, request) &&
       !expectsCommonName(parts, request, target) &&
       request.method !== 'OPTIONS'
-    if (mayUpgrade && asksForWebSocket(request) && isForeignPage(parts.cors, request.headers)) {
-      rejectWebSocket(request.socket, 403, FOREIGN_PAGE)
+    if (mayUpgrade && isWebSocketUpgrade(request) && isDisallowedOrigin(parts.cors, request.headers)) {
+      rejectWebSocket(request.socket, 403, DISALLOWED_ORIGIN)
       return
     }
     if (mayUpgrade && parts.gateway?.upgrade(request, head)) return

@@ -1,9 +1,8 @@
 import type { Server as HttpServer } from 'node:http'
 import type { Socket } from 'node:net'
 import { GrpcServer, type GrpcServerOptions, type ServiceTable, isTls } from '@etcd-ts/grpc'
-import { during } from '../bootstrap/start-failure.ts'
-import { type EndpointUrl, type ServerConfig, clientsUseTls, isSecure, isUnix } from '../config/index.ts'
-import { answerError, answerNotFound } from '../http/answer.ts'
+import { isSecure, isUnix } from '../config/index.ts'
+import { sendError, sendNotFound } from '../http/responses.ts'
 import {
   type ClientHttpParts,
   clientHttpHandler,
@@ -19,16 +18,15 @@ import { JsonGateway } from '../http/json-gateway.ts'
 import type { HttpHandler, HttpRequest, StreamedResponse } from '../http/messages.ts'
 import { PlainServer } from '../http/plain-server.ts'
 import { expiryMs } from '../listen/certificate-expiry.ts'
-import { ConnectionLimit } from '../listen/connection-limit.ts'
-import { Listener, type ListenerOptions } from '../listen/listener.ts'
-import type { Address, TlsHelpers } from '../listen/tls-gate.ts'
-import { clientListenerTls, peerListenerTls } from '../listen/tls.ts'
+import type { Listener } from '../listen/listener.ts'
+import type { Address } from '../listen/tls-gate.ts'
 import type { TlsSource } from '../listen/tls-source.ts'
 import type { Member } from '../member/member.ts'
 import type { ServerMetrics } from '../metrics/index.ts'
 import { messageBytesMax } from '../rpc/message-size.ts'
 import type { V2Gate } from '../v2/v2-gate.ts'
 import { V2Http, V2_KEYS } from '../v2/v2-http.ts'
+import type { Listeners } from './listeners.ts'
 import { peerHttpHandler } from './peer-http.ts'
 import { IDLE_TIMEOUT_MS, createHttpServer, serveByNode, split } from './protocols.ts'
 
@@ -43,65 +41,6 @@ const ANY_ADDRESS = /\/\/(?:0\.0\.0\.0|\[::\]):/
 
 /** For addresses that serve no gRPC. */
 const NO_SERVICES: ServiceTable = new Map()
-
-/** The listeners of a member, bound at once and served once the member is ready. */
-export interface Listeners {
-  readonly client: readonly Listener[]
-  readonly clientHttp: readonly Listener[]
-  readonly peer: readonly Listener[]
-  readonly metrics: readonly Listener[]
-}
-
-/**
- * Binds every address of the configuration.
- *
- * @param helpers do the TLS of clients, unless this process does
- * @throws Error with etcd's text when one cannot be bound
- */
-export async function openListeners(
-  config: ServerConfig,
-  source: TlsSource,
-  helpers: TlsHelpers | undefined,
-): Promise<Listeners> {
-  const opened: Listener[] = []
-  const clientTls = clientsUseTls(config) ? during('tls', () => clientListenerTls(config, source)) : undefined
-  const peerTls = during('tls', () => peerListenerTls(config, source))
-  const { listenPeerUrls, listenClientUrls, listenClientHttpUrls, listenMetricsUrls } = config
-  const others = [...listenPeerUrls, ...listenClientUrls, ...listenClientHttpUrls, ...listenMetricsUrls]
-  const openAll = async (
-    urls: readonly EndpointUrl[],
-    tls: typeof clientTls,
-    options?: ListenerOptions,
-  ): Promise<Listener[]> => {
-    const listeners: Listener[] = []
-    for (const url of urls) {
-      // One address may be listed as http and as https: the plain listener then serves both.
-      const twin = urls.find((other) => other.host === url.host && isSecure(other) !== isSecure(url))
-      if (twin !== undefined && isSecure(url)) continue
-      const listener = await Listener.open(url, tls, { ...options, others, alsoTls: twin !== undefined })
-      opened.push(listener)
-      listeners.push(listener)
-    }
-    return listeners
-  }
-  const limit = new ConnectionLimit()
-  try {
-    return {
-      peer: await openAll(config.listenPeerUrls, peerTls),
-      client: await openAll(config.listenClientUrls, clientTls, { helpers, limit }),
-      clientHttp: await openAll(config.listenClientHttpUrls, clientTls, { helpers, limit }),
-      metrics: await openAll(config.listenMetricsUrls, clientTls, { helpers }),
-    }
-  } catch (error) {
-    for (const listener of opened) listener.close()
-    throw error
-  }
-}
-
-/** Releases the addresses of a member that could not be opened. */
-export function closeListeners(listeners: Listeners): void {
-  for (const listener of Object.values(listeners).flat() as Listener[]) listener.close()
-}
 
 function textOfAddress({ remoteAddress = '', remotePort = 0 }: Address): string {
   return remoteAddress.includes(':') ? `[${remoteAddress}]:${remotePort}` : `${remoteAddress}:${remotePort}`
@@ -210,7 +149,7 @@ export class Frontend {
     const upgrade = clientHttpUpgrade(parts, clientHttp)
     clientHttp.on('upgrade', (request, _socket, head) => upgrade(request, head))
     const handleMetricsAlone: HttpHandler = (request, response) => {
-      void answerMetricsListener(member, render, request, response).catch(onError)
+      void serveMetricsListener(member, render, request, response).catch(onError)
     }
     const metricsHttp = createHttpServer(handleMetricsAlone)
 
@@ -246,7 +185,7 @@ export class Frontend {
   /** For connections without HTTP/2 to an address that serves nothing but gRPC. */
   #grpcOnly(grpc: GrpcServer): (socket: Socket) => void {
     const http = createHttpServer((_, response) =>
-      answerError(response, 415, 'this address serves only gRPC; use one of --listen-client-http-urls'),
+      sendError(response, 415, 'this address serves only gRPC; use one of --listen-client-http-urls'),
     )
     this.#clientServers.push(http)
     // A TLS client that has named no protocol can only mean gRPC here.
@@ -332,7 +271,7 @@ function grpcServer(
   })
 }
 
-async function answerMetricsListener(
+async function serveMetricsListener(
   member: Member,
   metrics: ServerMetrics['render'],
   request: HttpRequest,
@@ -340,5 +279,5 @@ async function answerMetricsListener(
 ): Promise<void> {
   if (await handleMetrics(metrics, request, response)) return
   if (await handleHealth(member.parts, request, response)) return
-  answerNotFound(response)
+  sendNotFound(response)
 }

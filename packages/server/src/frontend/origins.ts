@@ -17,7 +17,7 @@ export function isListed(cors: readonly string[], origin: string): boolean {
  *
  * The member's own pages are always allowed. Other programs send no origin.
  */
-export function isForeignPage(cors: readonly string[], headers: IncomingHttpHeaders): boolean {
+export function isDisallowedOrigin(cors: readonly string[], headers: IncomingHttpHeaders): boolean {
   const { origin } = headers
   if (origin === undefined || allowsAllOrigins(cors) || isListed(cors, origin)) return false
   // A reverse proxy may have replaced Host. No page can set any of these headers without permission.

@@ -3,7 +3,7 @@ import { hexId, parseHexId } from '@etcd-ts/api'
 import { messageOf } from '@etcd-ts/platform'
 import { peerRoutes, routeOf } from '../auth/access-table.ts'
 import { httpRequester } from '../auth/http-requester.ts'
-import { answerError, answerNotFound, targetOf } from '../http/answer.ts'
+import { sendError, sendNotFound, targetOf } from '../http/responses.ts'
 import type { Member } from '../member/member.ts'
 
 /** Makes the request listener for the HTTP side of a peer URL. */
@@ -12,7 +12,7 @@ export function peerHttpHandler(
 ): (request: IncomingMessage, response: ServerResponse) => void {
   const { parts } = member
   const serve = (request: IncomingMessage, response: ServerResponse): void => {
-    if (!member.handlePeerRequest(request, response)) answerNotFound(response)
+    if (!member.handlePeerRequest(request, response)) sendNotFound(response)
   }
   const serveRoot = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
     const { headers, socket } = request
@@ -20,16 +20,16 @@ export function peerHttpHandler(
       parts.authStore.checkRoot(await httpRequester(parts, { authorization: headers.authorization, socket }))
     } catch (error) {
       // As in etcd. A member that forwards a promotion takes this status to mean that the client has to ask the leader.
-      answerError(response, 500, messageOf(error))
+      sendError(response, 500, messageOf(error))
       return
     }
     serve(request, response)
   }
   return (request, response) => {
     const route = routeOf(peerRoutes, targetOf(request).pathname)
-    if (route === undefined) answerNotFound(response)
+    if (route === undefined) sendNotFound(response)
     else if (request.headers.origin !== undefined)
-      answerError(response, 403, 'web pages may not call a peer URL')
+      sendError(response, 403, 'web pages may not call a peer URL')
     else if (route.needs === 'peerPort' || !parts.authStore.isEnabled || namesMember(member, request))
       serve(request, response)
     else void serveRoot(request, response)

@@ -18,8 +18,8 @@ import {
 } from '../config/index.ts'
 import { AuditFile } from '../audit/audit.ts'
 import { during } from '../bootstrap/start-failure.ts'
-import { withBoundPorts } from './bound-ports.ts'
-import { Frontend, closeListeners, openListeners } from './frontend.ts'
+import { Frontend } from './frontend.ts'
+import { closeListeners, openListeners, withBoundPorts } from './listeners.ts'
 import { watchCertificates } from '../listen/certificate-expiry.ts'
 import type { Listener } from '../listen/listener.ts'
 import { withSelfSignedCertificates } from '../listen/self-signed.ts'
@@ -177,13 +177,13 @@ function startTlsProcesses(config: ServerConfig, logger: Logger): TlsProcesses |
 }
 
 /** What a member holds besides its parts. */
-interface Holdings {
+interface Resources {
   readonly disk: SystemDisk
   readonly source: TlsSource
   readonly processes: TlsProcesses | undefined
 }
 
-function serve(member: Member, frontend: Frontend, { disk, source, processes }: Holdings): ServedMember {
+function serve(member: Member, frontend: Frontend, { disk, source, processes }: Resources): ServedMember {
   const { config, logger, clock } = member.parts
   const watching = new AbortController()
   void watchCertificates(source, clock, logger, watching.signal)

@@ -14,14 +14,14 @@ import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { errorCode } from '@etcd-ts/platform'
 import type { Cluster } from '../membership/cluster.ts'
-import { answerNotFound, refusesMethod } from './answer.ts'
+import { sendNotFound, rejectsMethod } from './responses.ts'
 import type { HttpRequest, StreamedResponse } from './messages.ts'
 
 /** Where the console is on the addresses that serve HTTP. */
 export const CONSOLE_PATH = '/ui/'
 
-const FOLDER = new URL('./console/', import.meta.url)
-const START = 'index.html'
+const DIRECTORY = new URL('./console/', import.meta.url)
+const INDEX = 'index.html'
 
 const TYPES: Readonly<Record<string, string>> = {
   css: 'text/css; charset=utf-8',
@@ -34,7 +34,7 @@ const TYPES: Readonly<Record<string, string>> = {
 
 /** Whether this program was built with the console. */
 export function hasConsole(): boolean {
-  return existsSync(new URL(START, FOLDER))
+  return existsSync(new URL(INDEX, DIRECTORY))
 }
 
 /** Answers what is below `/ui/`. @returns false, with the request untouched, for any other path */
@@ -51,28 +51,28 @@ export function handleConsole(
     return true
   }
   if (!path.startsWith(CONSOLE_PATH)) return false
-  return refusesMethod(request, response, ['GET', 'HEAD']) || answerFile(cluster, path, request, response)
+  return rejectsMethod(request, response, ['GET', 'HEAD']) || serveFile(cluster, path, request, response)
 }
 
-async function answerFile(
+async function serveFile(
   cluster: Pick<Cluster, 'members'>,
   path: string,
   request: HttpRequest,
   response: StreamedResponse,
 ): Promise<true> {
-  const name = path.slice(CONSOLE_PATH.length) || START
-  const [, ending = ''] = /^[\w-]+\.(\w+)$/.exec(name) ?? []
-  const type = TYPES[ending]
+  const name = path.slice(CONSOLE_PATH.length) || INDEX
+  const [, extension = ''] = /^[\w-]+\.(\w+)$/.exec(name) ?? []
+  const type = TYPES[extension]
   const file = type && (await readSmallest(name, String(request.headers['accept-encoding'])))
   if (!file) {
-    answerNotFound(response)
+    sendNotFound(response)
     return true
   }
   response.setHeader('Content-Type', type)
   response.setHeader('Content-Length', file.bytes.length)
   response.setHeader('Vary', 'Accept-Encoding')
   if (file.encoding !== '') response.setHeader('Content-Encoding', file.encoding)
-  response.setHeader('Cache-Control', name === START ? 'no-cache' : 'public, max-age=31536000, immutable')
+  response.setHeader('Cache-Control', name === INDEX ? 'no-cache' : 'public, max-age=31536000, immutable')
   response.setHeader('Content-Security-Policy', policyFor(cluster))
   response.setHeader('X-Frame-Options', 'DENY')
   response.setHeader('X-Content-Type-Options', 'nosniff')
@@ -94,9 +94,9 @@ async function readSmallest(name: string, accepted: string): Promise<StoredFile 
   const forms = Object.entries(ENCODINGS).filter(([encoding]) =>
     new RegExp(`\\b${encoding}\\b(?!;q=0)`).test(accepted),
   )
-  for (const [encoding, ending] of [...forms, ['', '']]) {
+  for (const [encoding, extension] of [...forms, ['', '']]) {
     try {
-      return { bytes: await readFile(new URL(name + ending, FOLDER)), encoding: encoding! }
+      return { bytes: await readFile(new URL(name + extension, DIRECTORY)), encoding: encoding! }
     } catch (error) {
       if (errorCode(error) !== 'ENOENT') throw error
     }

@@ -5,7 +5,7 @@ import { type Alarms, alarmName } from '../apply/alarms.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import type { Counters } from '../metrics/index.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
-import { answer, answerError, answerNotFound, refusesMethod, targetOf } from './answer.ts'
+import { sendOk, sendError, sendNotFound, rejectsMethod, targetOf } from './responses.ts'
 import type { HttpRequest, HttpResponse } from './messages.ts'
 
 /** The parts of a member that its health depends on. */
@@ -72,12 +72,12 @@ async function unhealthyReason(parts: HealthParts, query: URLSearchParams): Prom
   }
 }
 
-async function answerHealth(parts: HealthParts, request: HttpRequest, response: HttpResponse): Promise<void> {
-  if (refusesMethod(request, response, ['GET'])) return
+async function serveHealth(parts: HealthParts, request: HttpRequest, response: HttpResponse): Promise<void> {
+  if (rejectsMethod(request, response, ['GET'])) return
   const reason = await unhealthyReason(parts, targetOf(request).searchParams)
   parts.metrics.server[reason === undefined ? 'healthSuccesses' : 'healthFailures']++
-  if (reason === undefined) answer(response, TEXT, '{"health":"true","reason":""}')
-  else answerError(response, 503, JSON.stringify({ health: 'false', reason }))
+  if (reason === undefined) sendOk(response, TEXT, '{"health":"true","reason":""}')
+  else sendError(response, 503, JSON.stringify({ health: 'false', reason }))
 }
 
 type Check = (parts: HealthParts) => Promise<void>
@@ -106,14 +106,14 @@ function countCheck({ metrics }: HealthParts, probe: string, name: string, succe
   metrics.server.healthchecks.add(1, type, name, success ? 'success' : 'error')
 }
 
-async function answerProbe(
+async function serveProbe(
   parts: HealthParts,
   probe: string,
   names: readonly string[],
   request: HttpRequest,
   response: HttpResponse,
 ): Promise<void> {
-  if (refusesMethod(request, response, ['GET'])) return
+  if (rejectsMethod(request, response, ['GET'])) return
   const lines: string[] = []
   let failed = false
   for (const name of names) {
@@ -128,11 +128,11 @@ async function answerProbe(
     }
   }
   if (failed) {
-    answerError(response, 503, lines.join(''))
+    sendError(response, 503, lines.join(''))
     return
   }
   response.setHeader('X-Content-Type-Options', 'nosniff')
-  answer(response, TEXT, `${targetOf(request).searchParams.has('verbose') ? lines.join('') : ''}ok\n`)
+  sendOk(response, TEXT, `${targetOf(request).searchParams.has('verbose') ? lines.join('') : ''}ok\n`)
 }
 
 /**
@@ -146,13 +146,13 @@ export async function handleHealth(
 ): Promise<boolean> {
   const { pathname, searchParams } = targetOf(request)
   if (pathname === '/health') {
-    await answerHealth(parts, request, response)
+    await serveHealth(parts, request, response)
     return true
   }
   for (const [probe, names] of Object.entries(probes)) {
     if (pathname === probe) {
       const excluded = searchParams.getAll('exclude')
-      await answerProbe(
+      await serveProbe(
         parts,
         probe,
         names.filter((name) => !excluded.includes(name)),
@@ -163,8 +163,8 @@ export async function handleHealth(
     }
     if (pathname.startsWith(`${probe}/`)) {
       const name = pathname.slice(probe.length + 1)
-      if (names.includes(name)) await answerProbe(parts, probe, [name], request, response)
-      else answerNotFound(response)
+      if (names.includes(name)) await serveProbe(parts, probe, [name], request, response)
+      else sendNotFound(response)
       return true
     }
   }

@@ -14,18 +14,18 @@ import { JsonError, type JsonValue, type ServiceMethod, errorTable, gatewayMetho
 import { Code, type ServiceTable, type Status } from '@etcd-ts/grpc'
 import { type Clock, Scheduler, systemClock } from '@etcd-ts/platform'
 import type { GrpcMetrics } from '../metrics/index.ts'
-import { answerError, targetOf } from './answer.ts'
+import { sendError, targetOf } from './responses.ts'
 import { CallSlots } from './call-slots.ts'
 import type { Exchange, ExchangeLimits } from './exchange.ts'
-import { GatewayAnswer } from './json-answer.ts'
+import { GatewayCall } from './gateway-call.ts'
 import { firstValue } from './json-body.ts'
-import { RefusedHeaderError, metadataOf, timeoutOf } from './json-metadata.ts'
+import { InvalidHeaderError, metadataOf, timeoutOf } from './json-metadata.ts'
 import { errorEnding } from './json-status.ts'
-import { GatewayWebSockets } from './json-websockets.ts'
+import { GatewayWebSockets } from './websocket-exchange.ts'
 import { HttpExchange } from './http-exchange.ts'
 import type { HttpRequest, StreamedRequest, StreamedResponse } from './messages.ts'
 import { parseTarget, redirect } from './target.ts'
-import { asksForWebSocket } from './upgrade.ts'
+import { isWebSocketUpgrade } from './upgrade.ts'
 
 export interface GatewayOptions {
   /** Calls of all clients together that run at once; others wait their turn. */
@@ -88,8 +88,8 @@ export class JsonGateway {
     const path = gatewayPathOf(request)
     if (path === undefined) return redirectsToPrefix(request, response)
     const method = gatewayMethods.get(path)
-    if (method === undefined) answerError(response, 404, 'Not Found')
-    else if (httpMethodOf(request) !== 'POST') answerError(response, 405, 'Method Not Allowed')
+    if (method === undefined) sendError(response, 404, 'Not Found')
+    else if (httpMethodOf(request) !== 'POST') sendError(response, 405, 'Method Not Allowed')
     else this.#call(method, new HttpExchange(request, response, this.#limits))
     return true
   }
@@ -102,7 +102,7 @@ export class JsonGateway {
    */
   upgrade(request: IncomingMessage, head: Buffer): boolean {
     const path = gatewayPathOf(request)
-    if (path === undefined || !asksForWebSocket(request)) return false
+    if (path === undefined || !isWebSocketUpgrade(request)) return false
     this.#webSockets.accept(request, head, (exchange) => {
       const method = gatewayMethods.get(path)
       if (method === undefined) exchange.end({ status: 404, body: 'Not Found' })
@@ -117,7 +117,7 @@ export class JsonGateway {
   }
 
   #call(method: ServiceMethod, exchange: Exchange): void {
-    let answer: GatewayAnswer
+    let gatewayCall: GatewayCall
     try {
       const timeoutMs = timeoutOf(exchange.head)
       const metadata = metadataOf(exchange.head)
@@ -128,20 +128,20 @@ export class JsonGateway {
         scheduler: this.#scheduler,
         metrics: this.#metrics,
       }
-      answer = new GatewayAnswer(method, exchange, options)
+      gatewayCall = new GatewayCall(method, exchange, options)
     } catch (error) {
-      if (!(error instanceof RefusedHeaderError)) throw error
+      if (!(error instanceof InvalidHeaderError)) throw error
       exchange.end(errorEnding(error))
       return
     }
-    if (method.clientStreaming) this.#streamRequests(method, exchange, answer)
-    else this.#readRequest(method, exchange, answer)
+    if (method.clientStreaming) this.#streamRequests(method, exchange, gatewayCall)
+    else this.#readRequest(method, exchange, gatewayCall)
   }
 
-  #readRequest(method: ServiceMethod, exchange: Exchange, answer: GatewayAnswer): void {
+  #readRequest(method: ServiceMethod, exchange: Exchange, gatewayCall: GatewayCall): void {
     exchange.readOne((text) => {
       if (text === undefined) {
-        this.#refuseBody(exchange, answer)
+        this.#rejectBody(exchange, gatewayCall)
         return
       }
       let message: Uint8Array
@@ -149,25 +149,25 @@ export class JsonGateway {
         message = encode(method, firstValue(text))
       } catch (error) {
         if (!(error instanceof JsonError)) throw error
-        answer.refuse({ code: Code.InvalidArgument, message: error.message })
+        gatewayCall.reject({ code: Code.InvalidArgument, message: error.message })
         return
       }
-      this.#start(answer, message)
+      this.#start(gatewayCall, message)
     })
   }
 
   /** A stream begins with its first message, or with the end of a body that has none. */
-  #streamRequests(method: ServiceMethod, exchange: Exchange, answer: GatewayAnswer): void {
-    const { call } = answer
-    let begun = false
+  #streamRequests(method: ServiceMethod, exchange: Exchange, gatewayCall: GatewayCall): void {
+    const { call } = gatewayCall
+    let started = false
     const begin = (): void => {
-      if (begun) return
-      begun = true
-      this.#start(answer, undefined)
+      if (started) return
+      started = true
+      this.#start(gatewayCall, undefined)
     }
     exchange.readAll({
       get paused() {
-        return begun && call.paused
+        return started && call.paused
       },
       get ended() {
         return call.ended
@@ -186,23 +186,23 @@ export class JsonGateway {
       },
       onError: (error) => {
         // What came before it is answered; a stream that begins with it is not one.
-        if (begun) call.halfClose()
-        else if (error === undefined) this.#refuseBody(exchange, answer)
-        else answer.refuse({ code: Code.Unknown, message: error.message })
+        if (started) call.halfClose()
+        else if (error === undefined) this.#rejectBody(exchange, gatewayCall)
+        else gatewayCall.reject({ code: Code.Unknown, message: error.message })
       },
     })
   }
 
   /** Hands the call to its service when it is its turn, with the one message that it has or without any. */
-  #start(answer: GatewayAnswer, message: Uint8Array | undefined): void {
-    const { call } = answer
+  #start(gatewayCall: GatewayCall, message: Uint8Array | undefined): void {
+    const { call } = gatewayCall
     const taken = this.#slots.take(() => {
       if (call.expireIfDue()) {
         this.#slots.release()
         return
       }
-      answer.onDone = () => this.#slots.release()
-      answer.begin()
+      gatewayCall.onDone = () => this.#slots.release()
+      gatewayCall.begin()
       const method = this.#services.get(call.path)
       if (method === undefined)
         call.fail({ code: Code.Unimplemented, message: this.#explainMissing(call.path) })
@@ -216,12 +216,12 @@ export class JsonGateway {
         call.halfClose()
       }
     })
-    if (!taken) answer.refuse({ code: Code.ResourceExhausted, message: errorTable.tooManyRequests.text })
+    if (!taken) gatewayCall.reject({ code: Code.ResourceExhausted, message: errorTable.tooManyRequests.text })
   }
 
   /** Refuses a body that is too long for any request; what the client still sends of it is not waited for. */
-  #refuseBody({ head }: Exchange, answer: GatewayAnswer): void {
-    answer.refuse(
+  #rejectBody({ head }: Exchange, gatewayCall: GatewayCall): void {
+    gatewayCall.reject(
       this.#tooLarge(Number(head.headers['content-length'] ?? this.#limits.requestBytesMax + 1)),
       true,
     )

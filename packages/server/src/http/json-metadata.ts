@@ -63,7 +63,7 @@ export function canonicalHeader(name: string): string {
 }
 
 /** A header that no call can be made with; what a gRPC client would say to it. */
-export class RefusedHeaderError extends Error {
+export class InvalidHeaderError extends Error {
   override readonly name = 'RefusedHeaderError'
   readonly code: number
 
@@ -111,13 +111,13 @@ function add(metadata: MetadataList, name: string, value: string): void {
   if (RESERVED.has(name)) return
   const quoted = JSON.stringify(name)
   if (!METADATA_NAME.test(name)) {
-    throw new RefusedHeaderError(
+    throw new InvalidHeaderError(
       Code.Internal,
       `header key ${quoted} contains illegal characters not in [0-9a-z-_.]`,
     )
   }
   if (!METADATA_VALUE.test(value)) {
-    throw new RefusedHeaderError(
+    throw new InvalidHeaderError(
       Code.Internal,
       `header key ${quoted} contains value with non-printable ASCII characters`,
     )
@@ -133,7 +133,7 @@ function addBinary(metadata: MetadataList, name: string, value: string): void {
   } catch (error) {
     if (!(error instanceof JsonError)) throw error
     const header = canonicalHeader(METADATA_PREFIX + name)
-    throw new RefusedHeaderError(Code.InvalidArgument, `invalid binary header ${header}: ${error.message}`)
+    throw new InvalidHeaderError(Code.InvalidArgument, `invalid binary header ${header}: ${error.message}`)
   }
   metadata.add(name, bytes)
 }
@@ -151,7 +151,7 @@ export function timeoutOf(request: CallHead): number | undefined {
   const unit = UNIT_MS[text.slice(-1)]
   const count = text.slice(0, -1)
   if (unit === undefined || !/^[+-]?\d+$/.test(count)) {
-    throw new RefusedHeaderError(Code.InvalidArgument, `invalid grpc-timeout: ${text}`)
+    throw new InvalidHeaderError(Code.InvalidArgument, `invalid grpc-timeout: ${text}`)
   }
   // Unlike in gRPC, 0 means none.
   return Number(count) === 0 ? undefined : Number(count) * unit

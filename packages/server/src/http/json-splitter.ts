@@ -6,7 +6,7 @@
  */
 export class JsonSplitter {
   /** The piece at hand, and where in it the next character is. */
-  #piece = ''
+  #chunk = ''
   #at = 0
   /** Earlier pieces of the value that has begun. */
   #earlier: string[] = []
@@ -19,25 +19,25 @@ export class JsonSplitter {
 
   /** Characters of the value that has begun and not ended. */
   get pendingLength(): number {
-    return this.#start < 0 ? 0 : this.#earlierLength + this.#piece.length - this.#start
+    return this.#start < 0 ? 0 : this.#earlierLength + this.#chunk.length - this.#start
   }
 
   /** Adds a piece; `next` must have taken all values of the one before. */
-  push(piece: string): void {
+  push(chunk: string): void {
     if (this.#start >= 0) {
-      this.#earlier.push(this.#piece.slice(this.#start))
-      this.#earlierLength += this.#piece.length - this.#start
+      this.#earlier.push(this.#chunk.slice(this.#start))
+      this.#earlierLength += this.#chunk.length - this.#start
       this.#start = 0
     }
-    this.#piece = piece
+    this.#chunk = chunk
     this.#at = 0
   }
 
   /** @returns the next complete value, or undefined when another piece is needed */
   next(): string | undefined {
-    const piece = this.#piece
-    while (this.#at < piece.length) {
-      const unit = piece.charCodeAt(this.#at)
+    const chunk = this.#chunk
+    while (this.#at < chunk.length) {
+      const unit = chunk.charCodeAt(this.#at)
       if (this.#inString) {
         this.#at++
         if (this.#escaped) this.#escaped = false
@@ -77,7 +77,7 @@ export class JsonSplitter {
   }
 
   #take(): string {
-    const value = this.#earlier.join('') + this.#piece.slice(this.#start, this.#at)
+    const value = this.#earlier.join('') + this.#chunk.slice(this.#start, this.#at)
     this.#earlier = []
     this.#earlierLength = 0
     this.#start = -1

@@ -3,7 +3,7 @@ import type { MetricsPage } from '../metrics/index.ts'
 import type { HttpRequest, StreamedResponse } from './messages.ts'
 
 /** Sends metrics, with gzip if the request prefers that. */
-export function answerMetrics(
+export function sendMetrics(
   request: HttpRequest,
   response: StreamedResponse,
   { contentType, body }: MetricsPage,

@@ -103,7 +103,7 @@ export class PlainRequest extends EventEmitter implements HttpRequest {
     this.socket = socket
   }
 
-  tell(body: Buffer): void {
+  emitBody(body: Buffer): void {
     if (body.length > 0) this.emit('data', body)
     this.emit('end')
   }

@@ -129,7 +129,7 @@ class PlainConnection {
     while (this.#held.length > 0 && this.#response === undefined && !this.#isLast) {
       const head = this.#heads.read(this.#held)
       if (head === undefined || !head.url.startsWith(this.#options.prefix)) {
-        this.#giveAway()
+        this.#handOff()
         break
       }
       const bodyFrom = head.headBytes
@@ -139,15 +139,15 @@ class PlainConnection {
       // Nothing held is nothing kept: a part of a chunk would keep all of it.
       this.#held = this.#held.length === end ? NOTHING : this.#held.subarray(end)
       const request = new PlainRequest(head, this.#socket)
-      const response = new PlainResponse(this.#output, head.method === 'HEAD', () => this.#answered())
+      const response = new PlainResponse(this.#output, head.method === 'HEAD', () => this.#onResponseEnd())
       this.#response = response
       this.#options.handle(request, response)
-      request.tell(body)
+      request.emitBody(body)
     }
     this.#isTaking = false
   }
 
-  #answered(): void {
+  #onResponseEnd(): void {
     this.#response?.emit('close')
     this.#response = undefined
     if (this.#isLast) {
@@ -159,7 +159,7 @@ class PlainConnection {
     if (!this.#isTaking && this.#held.length > 0) this.#take()
   }
 
-  #giveAway(): void {
+  #handOff(): void {
     this.#output.flush()
     const socket = this.#socket
     socket.off('data', this.#onData)

@@ -73,7 +73,7 @@ const HTML_ESCAPES: Readonly<Record<string, string>> = {
 }
 
 /** 400, as Go's server answers what it cannot read. */
-export function answerBadTarget(response: HttpResponse): void {
+export function sendBadTarget(response: HttpResponse): void {
   response.statusCode = 400
   response.setHeader('Content-Type', 'text/plain; charset=utf-8')
   response.setHeader('Connection', 'close')

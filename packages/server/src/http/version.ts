@@ -1,6 +1,6 @@
 import { COMPAT_VERSION } from '@etcd-ts/api'
 import type { Cluster } from '../membership/cluster.ts'
-import { answer, refusesMethod, targetOf } from './answer.ts'
+import { sendOk, rejectsMethod, targetOf } from './responses.ts'
 import type { HttpRequest, HttpResponse } from './messages.ts'
 
 /** `GET /version`, the same on client and peer listeners. @returns false when the path is another one */
@@ -10,8 +10,8 @@ export function handleVersion(
   response: HttpResponse,
 ): boolean {
   if (targetOf(request).pathname !== '/version') return false
-  if (refusesMethod(request, response, ['GET'])) return true
+  if (rejectsMethod(request, response, ['GET'])) return true
   const versions = { etcdserver: COMPAT_VERSION, etcdcluster: cluster.version ?? 'not_decided' }
-  answer(response, 'application/json', JSON.stringify(versions))
+  sendOk(response, 'application/json', JSON.stringify(versions))
   return true
 }

@@ -1,9 +1,10 @@
 import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
 import { JsonError, JsonReader } from '@etcd-ts/api'
-import type { RawData, WebSocket } from 'ws'
+import { type RawData, type WebSocket, WebSocketServer } from 'ws'
 import type { CallHead, Ending, Exchange, ExchangeLimits } from './exchange.ts'
 import type { ValueSink } from './json-body.ts'
+import { rejectWebSocket } from './upgrade.ts'
 
 /** RFC 6455: the purpose of the connection is fulfilled. */
 const NORMAL_CLOSURE = 1000
@@ -16,7 +17,7 @@ export class WebSocketExchange implements Exchange {
 
   readonly #webSocket: WebSocket
   readonly #socket: Socket
-  #isAsked = false
+  #hasRequest = false
 
   /** @param request that the WebSocket was made of, with its connection */
   constructor(webSocket: WebSocket, request: IncomingMessage, { stallTimeoutMs }: ExchangeLimits) {
@@ -26,7 +27,7 @@ export class WebSocketExchange implements Exchange {
     this.head = headOf(request)
     // Nor may it stay without a call.
     socket.setTimeout(stallTimeoutMs, () => {
-      if (!this.#isAsked || socket.writableLength > 0) socket.destroy()
+      if (!this.#hasRequest || socket.writableLength > 0) socket.destroy()
     })
     socket.on('drain', () => this.onDrain?.())
     webSocket.on('close', () => this.onGone?.())
@@ -35,8 +36,8 @@ export class WebSocketExchange implements Exchange {
 
   readOne(onText: (text: string) => void): void {
     this.#onText((text) => {
-      if (this.#isAsked) return
-      this.#isAsked = true
+      if (this.#hasRequest) return
+      this.#hasRequest = true
       onText(text)
     })
   }
@@ -44,7 +45,7 @@ export class WebSocketExchange implements Exchange {
   readAll(sink: ValueSink): void {
     let failed = false
     this.#onText((text) => {
-      this.#isAsked = true
+      this.#hasRequest = true
       if (failed) return
       try {
         const values = new JsonReader(text)
@@ -106,4 +107,40 @@ function authorizationOf(headers: IncomingMessage['headers']): string | undefine
     /(?:^|;\s*)token="?([^;"]*)/.exec(headers.cookie ?? '')?.[1] ??
     /Bearer,(.*)$/.exec(headers['sec-websocket-protocol'] ?? '')?.[1]?.trim()
   return token === undefined ? undefined : `Bearer ${token}`
+}
+
+/** In place of a protocol's name, this announces a token. */
+const BEARER = 'Bearer'
+
+/** The WebSockets of the gateway. */
+export class GatewayWebSockets {
+  readonly #server: WebSocketServer
+  readonly #limits: ExchangeLimits
+
+  /** A client that sends a message beyond the limit of requests is cut off. */
+  constructor(limits: ExchangeLimits) {
+    this.#limits = limits
+    this.#server = new WebSocketServer({
+      noServer: true,
+      maxPayload: limits.requestBytesMax,
+      perMessageDeflate: false,
+      handleProtocols: (_names, request) =>
+        request.headers['sec-websocket-protocol']?.startsWith(BEARER) ? BEARER : false,
+    })
+    this.#server.on('wsClientError', (_error, socket, { method }) =>
+      rejectWebSocket(socket, method === 'GET' ? 400 : 405),
+    )
+  }
+
+  /** Makes a WebSocket of the request's connection, or refuses the request if it is no proper one. */
+  accept(request: IncomingMessage, head: Buffer, onOpen: (exchange: WebSocketExchange) => void): void {
+    this.#server.handleUpgrade(request, request.socket, head, (webSocket) => {
+      onOpen(new WebSocketExchange(webSocket, request, this.#limits))
+    })
+  }
+
+  /** Cuts all off. */
+  close(): void {
+    for (const webSocket of this.#server.clients) webSocket.terminate()
+  }
 }

@@ -14,7 +14,7 @@ import {
 /** What a listener requires of the certificates of clients. Plain data, because it is sent to the TLS processes. */
 export interface ClientCertificateRules extends AllowedNames {
   /** The trusted CAs in PEM; undefined: those of the system. */
-  readonly authorities: string | undefined
+  readonly ca: string | undefined
   readonly revokedSerials: ReadonlySet<bigint>
   /** Whether a certificate with host names or addresses must contain the client's. */
   readonly checksAddress: boolean

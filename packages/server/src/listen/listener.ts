@@ -124,9 +124,9 @@ export class Listener {
     }
     return createServer(options, (socket) => {
       this.onArrived()
-      const fault = limit?.admit(socket)
-      if (fault !== undefined) {
-        this.onRejected(fault, socket)
+      const reason = limit?.admit(socket)
+      if (reason !== undefined) {
+        this.onRejected(reason, socket)
         socket.destroy()
       } else if (isSecure(this.url)) this.startTls(socket)
       else this.#accept(socket)

@@ -8,7 +8,7 @@ import { certificatePem } from './x509.ts'
 const DAY_MS = 24 * 60 * 60 * 1000
 const SERIAL_BYTES = 16
 /** The end of the year 9999, the latest time that a certificate can contain. */
-const LAST_MOMENT_MS = 253_402_300_799_000
+const VALID_TO_MS_MAX = 253_402_300_799_000
 
 /** Access to the outside world for generating certificates. */
 export interface SelfSignedPorts {
@@ -45,11 +45,11 @@ export function selfSigned(
     logger.warn(`ignoring ${side} auto TLS since certs given`)
     return { ...tls, auto: false }
   }
-  const folder = join(config.dataDir, 'fixtures', side)
-  const certFile = join(folder, 'cert.pem')
-  const keyFile = join(folder, 'key.pem')
+  const directory = join(config.dataDir, 'fixtures', side)
+  const certFile = join(directory, 'cert.pem')
+  const keyFile = join(directory, 'key.pem')
   if (!disk.exists(certFile) || !disk.exists(keyFile) || hasExpired(certFile, disk, clock)) {
-    for (const path of [config.dataDir, join(config.dataDir, 'fixtures'), folder]) {
+    for (const path of [config.dataDir, join(config.dataDir, 'fixtures'), directory]) {
       if (!disk.exists(path)) disk.makeDirectory(path, 0o700)
     }
     const hosts = [...new Set(urls.map((url) => url.hostname))]
@@ -91,9 +91,9 @@ function makePair(
     key: privateKey,
     serial,
     validFromMs,
-    validToMs: Math.min(validFromMs + validityYears * 365 * DAY_MS, LAST_MOMENT_MS),
+    validToMs: Math.min(validFromMs + validityYears * 365 * DAY_MS, VALID_TO_MS_MAX),
     hosts,
-    isAuthority: false,
+    isCa: false,
   })
   return { cert, key: privateKey.export({ type: 'pkcs8', format: 'pem' }).toString() }
 }

@@ -2,7 +2,7 @@
 import type { X509Certificate } from 'node:crypto'
 import { type Disk, certificatesIn, chainOf, privateKeyIn } from '@etcd-ts/platform'
 import { TrustedCas, verifyUsable } from '@etcd-ts/platform/tls'
-import { systemFault } from '../config/index.ts'
+import { systemErrorText } from '../config/index.ts'
 import { revokedSerials } from './revoked-serials.ts'
 
 export interface NamedFile {
@@ -40,7 +40,7 @@ export class TlsFiles {
   }
 
   /** The certificates of CAs in PEM; undefined if no file is named. @throws Error naming flag and file */
-  authorities(file: NamedFile): string | undefined {
+  ca(file: NamedFile): string | undefined {
     if (file.path === '') return undefined
     const pem = this.#certificates(file).join('')
     inFile(file, () => TrustedCas.of(pem))
@@ -91,7 +91,7 @@ function inFile<Result>(file: NamedFile, action: () => Result): Result {
   try {
     return action()
   } catch (error) {
-    throw new Error(`${nameOf(file)}: ${systemFault(error)}`, { cause: error })
+    throw new Error(`${nameOf(file)}: ${systemErrorText(error)}`, { cause: error })
   }
 }
 

@@ -8,7 +8,7 @@ import { verifyClient } from './client-certificate.ts'
 import type { ListenerTls } from './tls.ts'
 
 /** Time for a refused client to read the reason. */
-const REFUSAL_TIMEOUT_MS = 1000
+const REJECTION_TIMEOUT_MS = 1000
 /** Time limit for a TLS handshake. */
 const HANDSHAKE_TIMEOUT_MS = 10_000
 
@@ -16,12 +16,12 @@ const HANDSHAKE_TIMEOUT_MS = 10_000
  * The answer to a client whose certificate is refused. etcd sends a TLS alert, but here the runtime has already finished the
  * handshake.
  */
-const REFUSAL = `HTTP/1.1 401 Unauthorized\r\n${BAD_CERTIFICATE_HEADER}: bad certificate\r\nContent-Length: 0\r\nConnection: close\r\n\r\n`
+const HTTP1_REJECTION = `HTTP/1.1 401 Unauthorized\r\n${BAD_CERTIFICATE_HEADER}: bad certificate\r\nContent-Length: 0\r\nConnection: close\r\n\r\n`
 /**
  * The same in HTTP/2 (RFC 9113): GOAWAY with INADEQUATE_SECURITY. Clients take a connection for a good one when SETTINGS have
  * come, and would connect again at once, without end; so there are none.
  */
-const HTTP2_REFUSAL = Buffer.concat([
+const HTTP2_REJECTION = Buffer.concat([
   Buffer.from('000017070000000000' + '000000000000000c', 'hex'),
   Buffer.from('bad certificate'),
 ])
@@ -75,7 +75,7 @@ export class TlsGate {
     server.on('secureConnection', (socket) => {
       // A client of HTTP/1.1 may close its side before it has the answer.
       socket.allowHalfOpen = true
-      void this.#judge(socket)
+      void this.#admit(socket)
     })
     server.on('tlsClientError', (error, socket) => {
       outcome.rejected(peerErrorText(error), originOf(socket))
@@ -99,25 +99,25 @@ export class TlsGate {
     this.#server.emit('connection', socket)
   }
 
-  async #judge(socket: TLSSocket): Promise<void> {
-    const giveUp = (): void => void socket.destroy()
-    socket.on('error', giveUp)
+  async #admit(socket: TLSSocket): Promise<void> {
+    const destroy = (): void => void socket.destroy()
+    socket.on('error', destroy)
     // Name servers may take their time.
-    socket.setTimeout(HANDSHAKE_TIMEOUT_MS, giveUp)
+    socket.setTimeout(HANDSHAKE_TIMEOUT_MS, destroy)
     const rejection = await this.#verify(socket)
     socket.setTimeout(0)
-    socket.removeListener('timeout', giveUp)
-    socket.removeListener('error', giveUp)
+    socket.removeListener('timeout', destroy)
+    socket.removeListener('error', destroy)
     if (rejection === undefined) {
       if (!socket.destroyed) this.#outcome.accepted(socket)
       return
     }
     const { remoteAddress, remotePort } = socket
     this.#outcome.rejected(rejection.error, { remoteAddress, remotePort, subject: rejection.subject })
-    socket.on('error', giveUp)
-    socket.on('end', giveUp)
-    socket.setTimeout(REFUSAL_TIMEOUT_MS, giveUp)
-    socket.end(socket.alpnProtocol === 'h2' ? HTTP2_REFUSAL : REFUSAL)
+    socket.on('error', destroy)
+    socket.on('end', destroy)
+    socket.setTimeout(REJECTION_TIMEOUT_MS, destroy)
+    socket.end(socket.alpnProtocol === 'h2' ? HTTP2_REJECTION : HTTP1_REJECTION)
     socket.resume()
   }
 
@@ -126,7 +126,7 @@ export class TlsGate {
     const { rules } = this.#used
     if (rules === undefined) return undefined
     try {
-      this.#cas ??= TrustedCas.of(rules.authorities)
+      this.#cas ??= TrustedCas.of(rules.ca)
       setVerifiedNames(socket, await verifyClient(socket, rules, this.#cas))
       return undefined
     } catch (error) {

@@ -41,7 +41,7 @@ void test('RSA key exchange is off unless --cipher-suites names it, and that fla
     validFromMs: 0,
     validToMs: 0,
     hosts: [],
-    isAuthority: false,
+    isCa: false,
   }
   writeFileSync(files.certFile, certificatePem({ ...fields, key, issuerKey }))
   writeFileSync(files.keyFile, key.export({ type: 'pkcs1', format: 'pem' }))

@@ -67,7 +67,7 @@ export function peerTlsOf(config: ServerConfig, source: TlsSource, serverName?: 
         tlsMaxVersion: config.tlsMaxVersion,
         tlsCiphers: config.tlsCiphers,
         ...(certFile.path !== '' && keyFile.path !== '' && files.keyPair(certFile, keyFile)),
-        authorities: files.authorities({ flag: 'peer-trusted-ca-file', path: tls.trustedCaFile }),
+        authorities: files.ca({ flag: 'peer-trusted-ca-file', path: tls.trustedCaFile }),
         serverName: tls.trustedCaFile === '' ? serverName : undefined,
         // The same rule in both directions.
         allowedNames: tls,
@@ -93,7 +93,7 @@ function listenerTls(
       { flag: `${prefix}cert-file`, path: tls.certFile },
       { flag: `${prefix}key-file`, path: tls.keyFile },
     )
-    const authorities = files.authorities({ flag: `${prefix}trusted-ca-file`, path: tls.trustedCaFile })
+    const ca = files.ca({ flag: `${prefix}trusted-ca-file`, path: tls.trustedCaFile })
     const crlFile = { flag: `${side}-crl-file`, path: tls.crlFile }
     const revokedSerials = tls.crlFile === '' ? new Set<bigint>() : files.revokedSerials(crlFile)
     const protocol = protocolOptions(config, createPrivateKey(key).asymmetricKeyType)
@@ -102,7 +102,7 @@ function listenerTls(
       cert: certificate,
       key,
       // Tells clients which of their certificates to send.
-      ...(authorities !== undefined && { ca: TrustedCas.of(authorities).forOpenSsl() }),
+      ...(ca !== undefined && { ca: TrustedCas.of(ca).forOpenSsl() }),
       ALPNProtocols: side === 'peer' ? PEER_PROTOCOLS : CLIENT_PROTOCOLS,
       requestCert: isRequired,
       // `TlsGate` applies the rules.
@@ -116,7 +116,7 @@ function listenerTls(
       // Such as one that is signed with SHA-1.
       throw new Error(`--${prefix}cert-file ${tls.certFile}: ${messageOf(error)}`, { cause: error })
     }
-    const rules = { authorities, revokedSerials, allowedCommonNames, allowedHostnames, checksAddress }
+    const rules = { ca, revokedSerials, allowedCommonNames, allowedHostnames, checksAddress }
     return { options, rules: isRequired ? rules : undefined }
   })
 }

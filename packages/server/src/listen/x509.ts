@@ -24,7 +24,7 @@ export interface CertificateOptions {
   readonly validToMs: number
   /** Host names and IP addresses. */
   readonly hosts: readonly string[]
-  readonly isAuthority: boolean
+  readonly isCa: boolean
 }
 
 export interface Name {
@@ -77,14 +77,14 @@ export function pem(label: string, bytes: Buffer): string {
   return `-----BEGIN ${label}-----\n${lines}\n-----END ${label}-----\n`
 }
 
-function extensions({ hosts, isAuthority }: CertificateOptions): readonly Buffer[] {
+function extensions({ hosts, isCa }: CertificateOptions): readonly Buffer[] {
   // Bits from the top: digitalSignature, keyEncipherment; keyCertSign, cRLSign.
-  const usage = Buffer.from(isAuthority ? [1, 0x06] : [5, 0xa0])
-  const constraints = isAuthority ? [der(BOOLEAN, Buffer.from([0xff]))] : []
+  const usage = Buffer.from(isCa ? [1, 0x06] : [5, 0xa0])
+  const constraints = isCa ? [der(BOOLEAN, Buffer.from([0xff]))] : []
   return [
     extension(KEY_USAGE, true, der(BIT_STRING, usage)),
     extension(BASIC_CONSTRAINTS, true, der(SEQUENCE, ...constraints)),
-    ...(isAuthority
+    ...(isCa
       ? []
       : [extension(EXTENDED_KEY_USAGE, false, der(SEQUENCE, objectId(SERVER_AUTH), objectId(CLIENT_AUTH)))]),
     ...(hosts.length === 0 ? [] : [extension(SUBJECT_ALT_NAME, false, der(SEQUENCE, ...hosts.map(altName)))]),

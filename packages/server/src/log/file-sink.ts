@@ -1,7 +1,7 @@
 // oxlint-disable-next-line no-restricted-imports -- the log is not part of the member's state
 import { closeSync, openSync, writeSync } from 'node:fs'
 import { messageOf } from '@etcd-ts/platform'
-import { ConfigError } from '../config/errors.ts'
+import { ConfigError } from '../config/diagnostics.ts'
 import type { Sink } from './sink.ts'
 
 /** Appends to a file, which other programs may move or truncate. A line is lost if the disk refuses it. */

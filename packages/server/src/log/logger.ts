@@ -1,8 +1,7 @@
-import { pino } from 'pino'
 import { type Clock, messageOf, withSourcePositions } from '@etcd-ts/platform'
+import { pino } from 'pino'
+import type { Note } from '../config/diagnostics.ts'
 import type { LogLevel, LogSettings } from '../config/log-settings.ts'
-import type { Note } from '../config/notes.ts'
-import { asConsole } from './console-format.ts'
 import { openSink, type Sink } from './open-sink.ts'
 import { zapTime } from './zap-time.ts'
 
@@ -159,4 +158,12 @@ class PinoLogger implements RootLogger {
 /** Writes the notes from the time before the log was open. */
 export function writeNotes(logger: Logger, notes: readonly Note[]): void {
   for (const { level, message, fields } of notes) logger[level](message, fields)
+}
+
+/** Converts a JSON line into the format of zap's console encoder: time, level, caller, message and fields, with tabs between. */
+function asConsole(line: string): string {
+  const { level, ts, caller, msg, ...fields } = JSON.parse(line) as Record<string, unknown>
+  const parts = [ts, level, caller, msg].map((part) => String(part))
+  if (Object.keys(fields).length > 0) parts.push(JSON.stringify(fields))
+  return `${parts.join('\t')}\n`
 }

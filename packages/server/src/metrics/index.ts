@@ -1,7 +1,6 @@
 export type { RequestRate } from './append-traffic.ts'
-export { countingClients } from './client-requests.ts'
+export { countingClients, type CallObserver, type GrpcMetrics } from './grpc-metrics.ts'
 export { Counters, type PeerMetrics } from './counters.ts'
 export { createMetrics, createProxyMetrics, type MetricsPage, type ServerMetrics } from './create-metrics.ts'
-export type { CallObserver, GrpcMetrics } from './grpc-metrics.ts'
 export { type ExportParts, measuredExport } from './measured-export.ts'
 export { type AppliedOperation, operationName } from './request-metrics.ts'

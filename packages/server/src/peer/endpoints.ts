@@ -4,7 +4,7 @@ import { jsonFields, membersJson } from '@etcd-ts/data-dir'
 import type { MvccStore } from '@etcd-ts/mvcc'
 import { HASH_KV_PATH } from '../corruption/peer-hashes.ts'
 import { STATE_PATH } from '../corruption/state-request.ts'
-import { answer, answerError, refusesMethod, targetOf } from '../http/answer.ts'
+import { sendOk, sendError, rejectsMethod, targetOf } from '../http/responses.ts'
 import { handleVersion } from '../http/version.ts'
 import { readBody } from '../http/whole-body.ts'
 import type { Logger } from '../log/index.ts'
@@ -65,9 +65,9 @@ function setClusterId({ cluster }: PeerEndpointsParts, response: ServerResponse)
 }
 
 function serveMembers(parts: PeerEndpointsParts, request: IncomingMessage, response: ServerResponse): true {
-  if (refusesMethod(request, response, ['GET'])) return true
+  if (rejectsMethod(request, response, ['GET'])) return true
   setClusterId(parts, response)
-  answer(response, 'application/json', `${membersJson(parts.cluster.members())}\n`)
+  sendOk(response, 'application/json', `${membersJson(parts.cluster.members())}\n`)
   return true
 }
 
@@ -76,15 +76,15 @@ async function serveDowngrade(
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
-  if (refusesMethod(request, response, ['GET'])) return
+  if (rejectsMethod(request, response, ['GET'])) return
   setClusterId(parts, response)
   try {
     await parts.loop.catchUp()
   } catch (error) {
-    answerError(response, 500, `failed linearized read: ${internalText(error)}`)
+    sendError(response, 500, `failed linearized read: ${internalText(error)}`)
     return
   }
-  answer(response, 'text/plain', String(parts.cluster.downgrade.enabled))
+  sendOk(response, 'text/plain', String(parts.cluster.downgrade.enabled))
 }
 
 async function servePromotion(
@@ -93,15 +93,15 @@ async function servePromotion(
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
-  if (refusesMethod(request, response, ['POST'])) return
+  if (rejectsMethod(request, response, ['POST'])) return
   setClusterId(parts, response)
   if (!/^\d+$/.test(id) || BigInt(id) > UINT64_MAX) {
-    answerError(response, 404, `member ${id} not found in cluster`)
+    sendError(response, 404, `member ${id} not found in cluster`)
     return
   }
   try {
     const members = await parts.reconfiguration.promote(BigInt(id))
-    answer(response, 'application/json', `${membersJson(members)}\n`)
+    sendOk(response, 'application/json', `${membersJson(members)}\n`)
   } catch (error) {
     parts.logger.warn('failed to promote a member', {
       'member-id': hexId(BigInt(id)),
@@ -113,9 +113,9 @@ async function servePromotion(
 
 function rejectPromotion(response: ServerResponse, error: unknown): void {
   const reason = error instanceof ApiError ? error.reason : undefined
-  if (reason === 'memberNotFound') answerError(response, 404, internalText(error))
+  if (reason === 'memberNotFound') sendError(response, 404, internalText(error))
   else if (reason === 'memberNotLearner' || reason === 'learnerNotReady')
-    answerError(response, 412, internalText(error))
+    sendError(response, 412, internalText(error))
   else {
     response.writeHead(500, { 'Content-Type': 'application/json' })
     response.end('{"message":"Internal Server Error"}')
@@ -127,30 +127,30 @@ async function serveHash(
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
-  if (refusesMethod(request, response, ['GET'])) return
+  if (rejectsMethod(request, response, ['GET'])) return
   if (rejectsOtherCluster(parts, request, response)) return
   const { store, logger } = parts
   let body: Buffer
   try {
     body = await readBody(request, BODY_BYTES_MAX)
   } catch {
-    answerError(response, 400, 'error reading body')
+    sendError(response, 400, 'error reading body')
     return
   }
   const revision = revisionOf(body.toString())
   if (revision === undefined) {
-    answerError(response, 400, 'error unmarshalling request')
+    sendError(response, 400, 'error unmarshalling request')
     return
   }
   try {
     const { hash, compactRevision } = await store.hashKv(revision)
     setClusterId(parts, response)
-    answer(response, 'application/json', hashJson(store.revision, hash, compactRevision))
+    sendOk(response, 'application/json', hashJson(store.revision, hash, compactRevision))
   } catch (error) {
     if (!(error instanceof ApiError)) throw error
     const text = error.message.replace(/^etcdserver: /, '')
     logger.warn('failed to get hashKV', { 'requested-revision': String(revision), error: text })
-    answerError(response, 400, text)
+    sendError(response, 400, text)
   }
 }
 
@@ -162,7 +162,7 @@ function rejectsOtherCluster(
 ): boolean {
   const clusterId = request.headers['x-etcd-cluster-id']
   if (typeof clusterId !== 'string' || clusterId === '' || clusterId === hexId(cluster.id)) return false
-  answerError(response, 412, 'cluster ID mismatch')
+  sendError(response, 412, 'cluster ID mismatch')
   return true
 }
 
@@ -173,17 +173,17 @@ async function serveStateRequest(
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
-  if (refusesMethod(request, response, ['POST']) || rejectsOtherCluster(parts, request, response)) return
+  if (rejectsMethod(request, response, ['POST']) || rejectsOtherCluster(parts, request, response)) return
   const { cluster, loop, memberId, snapshots } = parts
   const to = /^[0-9a-f]{1,16}$/.test(id) ? BigInt(`0x${id}`) : 0n
   if (to === memberId || cluster.member(to) === undefined) {
-    answerError(response, 412, `${id} is no other member of this cluster`)
+    sendError(response, 412, `${id} is no other member of this cluster`)
     return
   }
   // The state must contain all that the other member has applied.
   await loop.catchUp()
   if (await snapshots.deliver(to)) response.writeHead(204).end()
-  else answerError(response, 503, 'the state could not be sent')
+  else sendError(response, 503, 'the state could not be sent')
 }
 
 /** The answer in the form of Go's encoder, which leaves out zeros. */

@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { ApiError, DecodeError, etcdserverpb, leasepb } from '@etcd-ts/api'
 import type { Clock } from '@etcd-ts/platform'
-import { answerError } from '../http/answer.ts'
+import { sendError } from '../http/responses.ts'
 import { BodyTooLargeError, readBody } from '../http/whole-body.ts'
 import { type LeaderLeases, RENEW_MANY_PATH, RENEW_PATH, TIME_TO_LIVE_PATH } from '../lease/leader-leases.ts'
 import { encodeLife } from '../lease/life-message.ts'
@@ -40,21 +40,21 @@ export async function serveLease(
   response: ServerResponse,
 ): Promise<void> {
   if (request.method !== 'POST') {
-    answerError(response, 405, 'Method Not Allowed')
+    sendError(response, 405, 'Method Not Allowed')
     return
   }
   let body: Buffer
   try {
     body = await readBody(request, BODY_BYTES_MAX)
   } catch (error) {
-    if (error instanceof BodyTooLargeError) answerError(response, 413, 'request body too large')
-    else answerError(response, 400, 'error reading body')
+    if (error instanceof BodyTooLargeError) sendError(response, 413, 'request body too large')
+    else sendError(response, 400, 'error reading body')
     return
   }
   try {
     const answer = await handlers.get(pathname)?.(parts, body, response)
     if (answer === undefined) {
-      answerError(response, 404, 'lease not found')
+      sendError(response, 404, 'lease not found')
       return
     }
     response.setHeader('Content-Type', 'application/protobuf')
@@ -109,12 +109,12 @@ async function timeToLive({ leaderLeases, clock }: LeaseEndpointsParts, body: Ui
 
 function respondWithError(response: ServerResponse, error: unknown, pathname: string): void {
   if (error instanceof DecodeError) {
-    answerError(response, 400, 'error unmarshalling request')
+    sendError(response, 400, 'error unmarshalling request')
   } else if (error instanceof ApiError && error.reason === 'notPrimaryLessor') {
-    answerError(response, pathname === RENEW_PATH ? 400 : 500, error.message)
+    sendError(response, pathname === RENEW_PATH ? 400 : 500, error.message)
   } else if (error instanceof ApiError && error.reason === 'timeout') {
-    answerError(response, 408, 'waiting for node to catch up its applied index has timed out')
+    sendError(response, 408, 'waiting for node to catch up its applied index has timed out')
   } else {
-    answerError(response, 400, error instanceof Error ? error.message : String(error))
+    sendError(response, 400, error instanceof Error ? error.message : String(error))
   }
 }

@@ -2,7 +2,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import { posix } from 'node:path'
 import { hexId, parseHexId } from '@etcd-ts/api'
 import type { Message } from '@etcd-ts/raft'
-import { answerError, refusesMethod, targetOf } from '../http/answer.ts'
+import { sendError, rejectsMethod, targetOf } from '../http/responses.ts'
 import { headerOf, incompatibilityOf } from './compatibility.ts'
 import { rejectForbidden, checkMessage, decodeMessage } from './message-check.ts'
 import type { StreamType } from './stream-reader.ts'
@@ -62,7 +62,7 @@ export class PeerRequests {
       request.socket.destroy()
       return true
     }
-    if (refusesMethod(request, response, [isStream ? 'GET' : 'POST'])) return true
+    if (rejectsMethod(request, response, [isStream ? 'GET' : 'POST'])) return true
     const { local, logger } = this.#context
     if (isStream) response.setHeader('X-Server-Version', local.serverVersion)
     response.setHeader('X-Etcd-Cluster-ID', hexId(local.clusterId))
@@ -75,7 +75,7 @@ export class PeerRequests {
         'remote-peer-server-version': headerOf(request.headers, 'x-server-version'),
         'remote-peer-cluster-id': headerOf(request.headers, 'x-etcd-cluster-id'),
       })
-      answerError(response, 412, incompatibility)
+      sendError(response, 412, incompatibility)
       return true
     }
     if (isStream) {
@@ -113,26 +113,26 @@ export class PeerRequests {
   #serveStream(path: string, request: IncomingMessage, response: ServerResponse): void {
     const type = streamTypes[posix.dirname(path)]
     if (type === undefined || path.endsWith('/')) {
-      answerError(response, 404, 'invalid path')
+      sendError(response, 404, 'invalid path')
       return
     }
     const remoteId = parseHexId(posix.basename(path))
     if (remoteId === undefined) {
-      answerError(response, 404, 'invalid from')
+      sendError(response, 404, 'invalid from')
       return
     }
     if (this.#member.cluster.isRemoved(remoteId)) {
-      answerError(response, 410, 'removed member')
+      sendError(response, 410, 'removed member')
       return
     }
     const peer = this.#known.peer(remoteId)
     if (peer === undefined) {
       this.#learn(request, remoteId)
-      answerError(response, 404, 'error sender not found')
+      sendError(response, 404, 'error sender not found')
       return
     }
     if (headerOf(request.headers, 'x-raft-to') !== hexId(this.#context.local.memberId)) {
-      answerError(response, 412, 'to field mismatch')
+      sendError(response, 412, 'to field mismatch')
       return
     }
     if (request.httpVersion !== '1.1' || response.socket === null) request.socket.destroy()
@@ -149,7 +149,7 @@ export class PeerRequests {
     try {
       body = await readRequestBody(request, clock)
     } catch {
-      answerError(response, 400, 'error reading raft message')
+      sendError(response, 400, 'error reading raft message')
       return
     }
     let message: Message
@@ -158,7 +158,7 @@ export class PeerRequests {
       checkMessage(message)
     } catch {
       if (senderId !== undefined) this.#context.metricsOf(senderId).receivedFailures++
-      answerError(response, 400, 'error unmarshalling raft message')
+      sendError(response, 400, 'error unmarshalling raft message')
       return
     }
     if (rejectForbidden(message, this.#context, this.#member, response)) return
@@ -169,7 +169,7 @@ export class PeerRequests {
     } catch (error) {
       this.#context.logger.warn('failed to process Raft message', { error })
       response.once('finish', () => request.socket.destroy())
-      answerError(response, 500, 'error processing raft message')
+      sendError(response, 500, 'error processing raft message')
       return
     }
     response.writeHead(204).end()

@@ -2,7 +2,7 @@ import type { ServerResponse } from 'node:http'
 import type { Clock, Timer } from '@etcd-ts/platform'
 import type { Logger } from '../log/index.ts'
 import type { PeerMetrics } from '../metrics/index.ts'
-import { answer } from '../http/answer.ts'
+import { sendOk } from '../http/responses.ts'
 import type { PeerHttp } from '../membership/peer-http.ts'
 import { peerErrorText } from './dial-error.ts'
 import type { UrlPicker } from './peer-address.ts'
@@ -20,7 +20,7 @@ export function serveProbe(response: ServerResponse, clock: Clock): void {
   const wallMs = clock.wallMs()
   // oxlint-disable-next-line no-restricted-globals -- the calendar of a time that the clock gave, not the clock
   const now = new Date(wallMs).toISOString()
-  answer(response, 'text/plain; charset=utf-8', `{"OK":true,"Now":"${now}"}\n`)
+  sendOk(response, 'text/plain; charset=utf-8', `{"OK":true,"Now":"${now}"}\n`)
 }
 
 export interface ProberOptions {

@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { hexId } from '@etcd-ts/api'
 import { type Message, MessageType } from '@etcd-ts/raft'
-import { answerError } from '../http/answer.ts'
+import { sendError } from '../http/responses.ts'
 import { ChunkReader } from './chunk-reader.ts'
 import {
   MESSAGE_BYTES_MAX,
@@ -46,16 +46,16 @@ export class SnapshotReceiver {
       checkSender(message)
       if (message.from !== senderId) throw new ProtocolError(`message of ${hexId(message.from)}`)
     } catch (error) {
-      answerError(response, 400, `failed to decode raft message (${textOf(error)})`)
+      sendError(response, 400, `failed to decode raft message (${textOf(error)})`)
       return
     }
     if (message.type !== MessageType.MsgSnap || message.snapshot === undefined) {
-      answerError(response, 400, 'wrong raft message type')
+      sendError(response, 400, 'wrong raft message type')
       return
     }
     if (rejectForbidden(message, this.#context, this.#member, response)) return
     if (this.#transfers.has(message.from)) {
-      answerError(response, 500, 'failed to save KV snapshot (another one of this member is being received)')
+      sendError(response, 500, 'failed to save KV snapshot (another one of this member is being received)')
       return
     }
     const saved = this.#save(message, rest, chunks)
@@ -64,7 +64,7 @@ export class SnapshotReceiver {
       await saved
       response.writeHead(204).end()
     } catch (error) {
-      answerError(response, 500, `failed to save KV snapshot (${textOf(error)})`)
+      sendError(response, 500, `failed to save KV snapshot (${textOf(error)})`)
     } finally {
       this.#transfers.delete(message.from)
     }

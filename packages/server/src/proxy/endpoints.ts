@@ -31,7 +31,7 @@ export async function endpointsOf(flags: ProxyValues): Promise<ProxyEndpoint[]> 
   const suffix = name === '' ? '' : `-${name}`
   const resolver = new Resolver()
   const found: ProxyEndpoint[] = []
-  const faults: string[] = []
+  const errors: string[] = []
   for (const [service, isSecure] of [
     ['etcd-client-ssl', true],
     ['etcd-client', false],
@@ -41,10 +41,10 @@ export async function endpointsOf(flags: ProxyValues): Promise<ProxyEndpoint[]> 
       if (isSecure || flags.isOn('insecure-discovery'))
         found.push(...records.map((one) => fromRecord(one, isSecure)))
     } catch (error) {
-      faults.push(messageOf(error))
+      errors.push(messageOf(error))
     }
   }
-  if (found.length === 0) throw new Error(`no members in the SRV records of ${domain}: ${faults.join('; ')}`)
+  if (found.length === 0) throw new Error(`no members in the SRV records of ${domain}: ${errors.join('; ')}`)
   return found
 }
 

@@ -53,7 +53,7 @@ function metadataOf({ metadata }: CallContext): MetadataList {
 }
 
 /** A member's refusal as it is, or that of a message which is none. */
-function refusalOf(error: unknown): Status {
+function statusOfError(error: unknown): Status {
   return error instanceof GrpcError ? error : statusOf(error)
 }
 
@@ -73,10 +73,10 @@ async function forwardUnary(
   }
   try {
     // The request is valid until this function waits, and the transport may have to wait for a connection.
-    const answer = await transport.unary(call.path, rewriting.request(Uint8Array.from(request)), options)
-    call.respond(rewriting.response(answer))
+    const response = await transport.unary(call.path, rewriting.request(Uint8Array.from(request)), options)
+    call.respond(rewriting.response(response))
   } catch (error) {
-    call.fail(refusalOf(error))
+    call.fail(statusOfError(error))
   }
 }
 
@@ -106,7 +106,7 @@ async function forwardStream(call: StreamCall, transport: Transport, rewriting: 
       { metadata: metadataOf(call), signal: gone.signal },
     )
   } catch (error) {
-    call.end(refusalOf(error))
+    call.end(statusOfError(error))
     return
   }
   const open = member
@@ -117,7 +117,7 @@ async function forwardStream(call: StreamCall, transport: Transport, rewriting: 
     } catch (error) {
       // Not a message of this method.
       open.cancel()
-      call.end(refusalOf(error))
+      call.end(statusOfError(error))
     }
   }
   call.onHalfClose = () => open.halfClose()

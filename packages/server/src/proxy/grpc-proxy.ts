@@ -14,11 +14,11 @@ import {
 import { messageOf, systemClock } from '@etcd-ts/platform'
 import { type ProxyValues, ineffectiveProxyFlags, parseUrl } from '../config/index.ts'
 import { createHttpServer, serveByNode, split } from '../frontend/protocols.ts'
-import { answer, answerError, answerNotFound, targetOf } from '../http/answer.ts'
+import { sendOk, sendError, sendNotFound, targetOf } from '../http/responses.ts'
 import { HttpDate } from '../http/http-date.ts'
 import { http2Handler } from '../http/http2-messages.ts'
 import type { HttpHandler, HttpResponse } from '../http/messages.ts'
-import { answerMetrics } from '../http/metrics-page.ts'
+import { sendMetrics } from '../http/metrics-page.ts'
 import { Listener } from '../listen/listener.ts'
 import type { Logger } from '../log/index.ts'
 import { type ServerMetrics, createProxyMetrics } from '../metrics/index.ts'
@@ -162,27 +162,27 @@ function pagesOf(
   members: Transport,
   metrics: ServerMetrics,
 ): HttpHandler {
-  const answerHealth = async (response: HttpResponse): Promise<void> => {
+  const serveHealth = async (response: HttpResponse): Promise<void> => {
     try {
       const request = RangeRequest.encode({ key: Buffer.from('health'), countOnly: true })
       await members.unary(KVService.Range.path, request, { deadlineMs: HEALTH_TIMEOUT_MS })
     } catch (error) {
       // The proxy has no user. A member checks that only after it has reached a quorum.
       if (!(error instanceof GrpcError && errorReason(error.message) === 'userEmpty')) {
-        answerError(response, 503, JSON.stringify({ health: 'false', reason: messageOf(error) }))
+        sendError(response, 503, JSON.stringify({ health: 'false', reason: messageOf(error) }))
         return
       }
     }
-    answer(response, 'text/plain; charset=utf-8', '{"health":"true"}')
+    sendOk(response, 'text/plain; charset=utf-8', '{"health":"true"}')
   }
   return (request, response) => {
     const { pathname } = targetOf(request)
-    const answerPage = async (): Promise<void> => {
-      if (pathname === '/health' || pathname === '/proxy/health') return answerHealth(response)
-      if (pathname !== '/metrics' && pathname !== '/proxy/metrics') return answerNotFound(response)
+    const servePage = async (): Promise<void> => {
+      if (pathname === '/health' || pathname === '/proxy/health') return serveHealth(response)
+      if (pathname !== '/metrics' && pathname !== '/proxy/metrics') return sendNotFound(response)
       const page = await (pathname === '/metrics' ? pageOfMember(pathname, endpoints, tls) : metrics.render())
-      answerMetrics(request, response, page)
+      sendMetrics(request, response, page)
     }
-    answerPage().catch((error: unknown) => answerError(response, 500, messageOf(error)))
+    servePage().catch((error: unknown) => sendError(response, 500, messageOf(error)))
   }
 }

@@ -17,7 +17,7 @@ export async function pageOfMember(
   endpoints: readonly ProxyEndpoint[],
   tls: TlsOptions,
 ): Promise<{ readonly contentType: string; readonly body: string }> {
-  let fault: unknown
+  let lastError: unknown
   for (const { address, hostname, port, url } of endpoints) {
     try {
       const response = await new Promise<IncomingMessage>((resolve, reject) => {
@@ -33,10 +33,10 @@ export async function pageOfMember(
       })
       const body = await text(response)
       if (response.statusCode === 200) return { contentType: response.headers['content-type'] ?? '', body }
-      fault = new Error(`${address} answers ${response.statusCode}`)
+      lastError = new Error(`${address} answers ${response.statusCode}`)
     } catch (error) {
-      fault = error
+      lastError = error
     }
   }
-  throw fault
+  throw lastError
 }

@@ -112,14 +112,14 @@ export function namespaced(prefix: Uint8Array): Map<string, Rewriting> {
     ],
     [
       LeaseService.LeaseTimeToLive.path,
-      rewriting(pb.LeaseTimeToLiveRequest, undefined, pb.LeaseTimeToLiveResponse, (answer) => {
-        answer.keys = answer.keys.filter(isInside).map(strip)
+      rewriting(pb.LeaseTimeToLiveRequest, undefined, pb.LeaseTimeToLiveResponse, (response) => {
+        response.keys = response.keys.filter(isInside).map(strip)
       }),
     ],
     [
       LockService.Lock.path,
-      rewriting(v3lockpb.LockRequest, addToName, v3lockpb.LockResponse, (answer) => {
-        answer.key = strip(answer.key)
+      rewriting(v3lockpb.LockRequest, addToName, v3lockpb.LockResponse, (response) => {
+        response.key = strip(response.key)
       }),
     ],
     [LockService.Unlock.path, rewriting(v3lockpb.UnlockRequest, addToKey)],

@@ -20,17 +20,17 @@ import type { Logger } from '../log/index.ts'
 export function memberTls(flags: ProxyValues): TlsOptions {
   const files = new TlsFiles(systemDisk)
   const file = (flag: string): { flag: string; path: string } => ({ flag, path: flags.text(flag) })
-  const [authorities, certificate, key] = [file('cacert'), file('cert'), file('key')] as const
+  const [ca, certificate, key] = [file('cacert'), file('cert'), file('key')] as const
   requireWith(flags, 'cert', 'key')
   requireWith(flags, 'key', 'cert')
   const hasPair = certificate.path !== ''
   const pair = hasPair ? files.keyPair(certificate, key) : undefined
   if (pair !== undefined) rejectCommonName(pair.certificate, certificate.path)
   return {
-    authorities: files.authorities(authorities),
+    authorities: files.ca(ca),
     ...pair,
     skipVerify: flags.isOn('insecure-skip-tls-verify'),
-    onlyOnRequest: !hasPair && authorities.path === '',
+    onlyOnRequest: !hasPair && ca.path === '',
   }
 }
 

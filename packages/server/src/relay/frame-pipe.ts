@@ -73,7 +73,7 @@ export class FramePipe {
     this.#at = at + length
     if (this.#isScheduled) return
     this.#isScheduled = true
-    setImmediate(this.#onTurnEnd)
+    setImmediate(this.#flushScheduled)
   }
 
   sendText(connection: number, kind: FrameKind, text: string): void {
@@ -97,7 +97,7 @@ export class FramePipe {
     if (this.#buffer.length < bytes) this.#buffer = Buffer.allocUnsafeSlow(bytes)
   }
 
-  readonly #onTurnEnd = (): void => {
+  readonly #flushScheduled = (): void => {
     this.#isScheduled = false
     this.#flush()
   }

@@ -12,7 +12,7 @@ import { type RejectedClient, TlsGate } from '../listen/tls-gate.ts'
 import type { ListenerTls } from '../listen/tls.ts'
 import { CREDIT_BYTES, CREDIT_STEP_BYTES, FrameKind, FramePipe } from './frame-pipe.ts'
 import type { Arrival } from './relayed-socket.ts'
-import type { HandOver, Refusal } from './tls-processes.ts'
+import type { HandOver, Rejection } from './tls-processes.ts'
 
 /** The descriptor of the pipe. */
 const PIPE = 3
@@ -102,8 +102,8 @@ function gateOf({ gate, tls }: HandOver): TlsGate {
   return (gates[gate] ??= new TlsGate(live, {
     accepted: (socket) => void new Relay(gate, socket),
     rejected: (error, { remoteAddress, remotePort, subject }: RejectedClient) => {
-      const refusal: Refusal = { gate, error, remoteAddress, remotePort, subject }
-      pipe.sendText(0, FrameKind.Rejected, JSON.stringify(refusal))
+      const rejection: Rejection = { gate, error, remoteAddress, remotePort, subject }
+      pipe.sendText(0, FrameKind.Rejected, JSON.stringify(rejection))
     },
   }))
 }

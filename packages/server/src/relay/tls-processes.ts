@@ -16,7 +16,7 @@ export interface HandOver {
 }
 
 /** A client that was refused. */
-export interface Refusal extends RejectedClient {
+export interface Rejection extends RejectedClient {
   readonly gate: number
   readonly error: string
 }
@@ -40,15 +40,15 @@ export class TlsProcesses implements TlsHelpers {
   constructor(count: number, logger: Logger) {
     this.#logger = logger
     this.#processes = new Array<undefined>(count).fill(undefined)
-    for (let place = 0; place < count; place++) this.#start(place)
+    for (let slot = 0; slot < count; slot++) this.#start(slot)
   }
 
   gate(tls: CurrentTls, outcome: TlsOutcome): Pick<TlsGate, 'take'> {
     const number = this.#gates.push({ tls, outcome }) - 1
     return {
       take: (socket) => {
-        const place = this.#next++ % this.#processes.length
-        const process = this.#processes[place] ?? this.#start(place)
+        const slot = this.#next++ % this.#processes.length
+        const process = this.#processes[slot] ?? this.#start(slot)
         process.take(number, tls.current, socket)
       },
     }
@@ -59,12 +59,12 @@ export class TlsProcesses implements TlsHelpers {
     await Promise.all(this.#processes.map(async (process) => process?.close()))
   }
 
-  #start(place: number): TlsProcess {
+  #start(slot: number): TlsProcess {
     const process = new TlsProcess(this.#gates, (reason) => {
-      this.#processes[place] = undefined
+      this.#processes[slot] = undefined
       this.#logger.warn('a TLS process has ended; the next connection starts another', { reason })
     })
-    this.#processes[place] = process
+    this.#processes[slot] = process
     return process
   }
 }
@@ -124,7 +124,7 @@ class TlsProcess {
       socket.once('close', () => this.#sockets.delete(id))
       this.#gates[arrival.gate]!.outcome.accepted(socket as unknown as Socket)
     } else if (kind === FrameKind.Rejected) {
-      const { gate, error, ...client } = JSON.parse(payload.toString()) as Refusal
+      const { gate, error, ...client } = JSON.parse(payload.toString()) as Rejection
       this.#gates[gate]!.outcome.rejected(error, client)
     } else this.#sockets.get(id)?.onFrame(kind, payload)
   }

@@ -28,9 +28,9 @@ const PARAMETER =
  */
 export function parseForm(query: string, body: string | undefined): Form {
   const form = new Map<string, string>()
-  const faults = [body === undefined ? undefined : addPairs(form, body), addPairs(form, query)]
-  const fault = faults.find((text) => text !== undefined)
-  if (fault !== undefined) throw new FormError(fault)
+  const problems = [body === undefined ? undefined : addPairs(form, body), addPairs(form, query)]
+  const problem = problems.find((text) => text !== undefined)
+  if (problem !== undefined) throw new FormError(problem)
   return form
 }
 
@@ -38,7 +38,7 @@ export function parseForm(query: string, body: string | undefined): Form {
 function addPairs(form: Map<string, string>, text: string): string | undefined {
   if (text === '') return undefined
   const isPlain = !NOT_PLAIN.test(text)
-  let fault: string | undefined
+  let problem: string | undefined
   for (const pair of text.split('&')) {
     if (pair === '') continue
     if (pair.includes(';')) return 'invalid semicolon separator in query'
@@ -50,9 +50,9 @@ function addPairs(form: Map<string, string>, text: string): string | undefined {
       continue
     }
     const badEscape = typeof name === 'string' ? (value as { badEscape: string }).badEscape : name.badEscape
-    fault ??= `invalid URL escape ${quote(badEscape)}`
+    problem ??= `invalid URL escape ${quote(badEscape)}`
   }
-  return fault
+  return problem
 }
 
 function decode(text: string, isPlain: boolean): ReturnType<typeof unescape> {

@@ -1,6 +1,6 @@
 import { type V2Event, type V2Watcher, eventText } from '@etcd-ts/v2store'
 import type { HttpResponse } from '../http/messages.ts'
-import { setStoreHeaders } from './answers.ts'
+import { setStoreHeaders } from './responses.ts'
 import { KEYS_ROOT, type KeysRequest } from './keys-request.ts'
 import type { V2Parts } from './v2-parts.ts'
 

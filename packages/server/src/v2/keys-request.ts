@@ -129,8 +129,8 @@ function choiceOf(form: Form, name: string): boolean | undefined {
   return text === undefined ? undefined : booleanOf(text, `invalid value for ${name}`)
 }
 
-function booleanOf(text: string, fault: string): boolean {
+function booleanOf(text: string, problem: string): boolean {
   if (TRUE.includes(text)) return true
   if (FALSE.includes(text)) return false
-  throw requestError(V2Code.invalidField, fault)
+  throw requestError(V2Code.invalidField, problem)
 }

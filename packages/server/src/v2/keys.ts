@@ -2,15 +2,14 @@ import { type etcdserverpb, hexId } from '@etcd-ts/api'
 import type { Task } from '@etcd-ts/platform'
 import { V2Code, type V2Event, eventText } from '@etcd-ts/v2store'
 import type { HttpRequest, HttpResponse } from '../http/messages.ts'
-import { refusesMethod } from '../http/answer.ts'
+import { rejectsMethod } from '../http/responses.ts'
 import { collectBody } from '../http/whole-body.ts'
-import { answerKeyError, setStoreHeaders, whenKnown } from './answers.ts'
+import { sendKeyError, setStoreHeaders, whenResolved } from './responses.ts'
 import { FORM_BYTES_MAX, type Form, FormError, isForm, parseForm } from './form.ts'
-import type { V2Guard } from './guard.ts'
+import type { V2Guard, V2Parts } from './v2-parts.ts'
 import { KeyWatches } from './key-watches.ts'
 import { KEYS_ROOT, type KeysRequest, parseKeysRequest, requestError } from './keys-request.ts'
-import { UniqueTimes } from './unique-times.ts'
-import type { V2Parts } from './v2-parts.ts'
+import { UniqueTimes } from './wall-time.ts'
 
 const METHODS = ['HEAD', 'GET', 'PUT', 'POST', 'DELETE']
 /** The actions whose answers `noValueOnSuccess` shortens. */
@@ -18,7 +17,7 @@ const SHORTENED = ['set', 'create', 'update', 'compareAndSwap']
 
 const NS_PER_SECOND = 1_000_000_000n
 /** An answer that is longer leaves in several parts. */
-const WRITTEN_AT_ONCE_CHARS = 64 * 1024
+const CHUNK_CHARS = 64 * 1024
 
 /** `/v2/keys` and everything below it. */
 export class Keys {
@@ -42,16 +41,16 @@ export class Keys {
    * @param key what follows `/v2/keys` in its path: empty, or a slash and more
    */
   handle(request: HttpRequest, response: HttpResponse, key: string, query: string): void {
-    if (refusesMethod(request, response, METHODS)) return
+    if (rejectsMethod(request, response, METHODS)) return
     response.setHeader('X-Etcd-Cluster-Id', this.#clusterId)
-    const fail = (error: unknown): void => answerKeyError(response, error)
+    const fail = (error: unknown): void => sendKeyError(response, error)
     const onForm = (form: Form): void => {
-      const asked = parseKeysRequest(request.method ?? '', key, form)
-      const access = { write: isWrite(request), recursive: asked.recursive }
-      whenKnown(
+      const parsed = parseKeysRequest(request.method ?? '', key, form)
+      const access = { write: isWrite(request), recursive: parsed.recursive }
+      whenResolved(
         this.#guard.allowsKeys(request, key, access),
         (isAllowed) => {
-          if (isAllowed) this.#answer(request, response, asked)
+          if (isAllowed) this.#execute(request, response, parsed)
           else fail(requestError(V2Code.unauthorized, 'Insufficient credentials'))
         },
         fail,
@@ -60,28 +59,28 @@ export class Keys {
     readForm(request, query, onForm, fail)
   }
 
-  #answer(request: HttpRequest, response: HttpResponse, asked: KeysRequest): void {
+  #execute(request: HttpRequest, response: HttpResponse, parsed: KeysRequest): void {
     const { loop, proposer } = this.#parts
-    const fail = (error: unknown): void => answerKeyError(response, error)
+    const fail = (error: unknown): void => sendKeyError(response, error)
     if (isWrite(request)) {
       proposer
-        .v2<V2Event>(this.#proposal(request.method ?? '', asked))
-        .then((event) => this.#answerEvent(response, event, asked.noValueOnSuccess), fail)
-    } else if (request.method === 'GET' && asked.quorum) {
+        .v2<V2Event>(this.#proposal(request.method ?? '', parsed))
+        .then((event) => this.#sendEvent(response, event, parsed.noValueOnSuccess), fail)
+    } else if (request.method === 'GET' && parsed.quorum) {
       // Etcd sends such a read through the log; a ReadIndex round promises the same without a sync.
       loop
         .catchUp()
-        .then(() => this.#answerNode(response, asked))
+        .then(() => this.#sendNode(response, parsed))
         .catch(fail)
-    } else if (asked.wait) {
-      this.#watches.serve(response, asked)
+    } else if (parsed.wait) {
+      this.#watches.serve(response, parsed)
     } else {
-      this.#answerNode(response, asked)
+      this.#sendNode(response, parsed)
     }
   }
 
   /** Answers with what this member has now. @throws V2Error */
-  #answerNode(response: HttpResponse, { path, recursive, sorted }: KeysRequest): void {
+  #sendNode(response: HttpResponse, { path, recursive, sorted }: KeysRequest): void {
     const { index, text, rest } = this.#parts.cluster.v2.read(path, { recursive, sorted }, KEYS_ROOT)
     setStoreHeaders(response, index, this.#parts.loop)
     if (rest === undefined) endWith(response, `${text}\n`)
@@ -89,9 +88,9 @@ export class Keys {
   }
 
   /** The request in the form of the log. */
-  #proposal(method: string, asked: KeysRequest): etcdserverpb.RequestInit {
-    const { path, value, isDir, ttl, prevValue, prevIndex, prevExist, refresh } = asked
-    const { recursive, sorted, quorum } = asked
+  #proposal(method: string, parsed: KeysRequest): etcdserverpb.RequestInit {
+    const { path, value, isDir, ttl, prevValue, prevIndex, prevExist, refresh } = parsed
+    const { recursive, sorted, quorum } = parsed
     return {
       Method: method,
       Path: path,
@@ -114,7 +113,7 @@ export class Keys {
   }
 
   /** Answers with what a write has done. */
-  #answerEvent(response: HttpResponse, event: V2Event, noValue: boolean): void {
+  #sendEvent(response: HttpResponse, event: V2Event, noValue: boolean): void {
     const { action } = event
     const isCreated = action === 'create' || (action === 'set' && event.prevNode === undefined)
     response.statusCode = isCreated ? 201 : 200
@@ -132,7 +131,7 @@ export class Keys {
     for (let next = rest.next(); next.done !== true; next = rest.next()) {
       if (response.destroyed) return
       text += next.value
-      if (text.length >= WRITTEN_AT_ONCE_CHARS) {
+      if (text.length >= CHUNK_CHARS) {
         if (!response.write(text)) {
           // A fast client's system takes the text at once, and `drain` comes within the same turn.
           response.once('drain', () => this.#writeListing(response, '', rest))

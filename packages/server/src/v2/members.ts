@@ -11,13 +11,13 @@ import {
 import { type Member } from '@etcd-ts/data-dir'
 import type { HttpRequest, HttpResponse } from '../http/messages.ts'
 import { ConfigError, parseUrl } from '../config/index.ts'
-import { answerError, refusesMethod } from '../http/answer.ts'
+import { sendError, rejectsMethod } from '../http/responses.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import type { Reconfiguration } from '../membership/reconfiguration.ts'
 import { internalText } from '../membership/refusals.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
-import { answerJson, answerMessage, collectJson, whenKnown } from './answers.ts'
-import type { V2Guard } from './guard.ts'
+import { sendJson, sendMessage, collectJson, whenResolved } from './responses.ts'
+import type { V2Guard } from './v2-parts.ts'
 
 /** The parts of a member behind `/v2/members`. */
 export interface MembersParts {
@@ -42,19 +42,19 @@ export class Members {
 
   /** @param name what follows `/v2/members/` in the path */
   handle(request: HttpRequest, response: HttpResponse, name: string): void {
-    if (refusesMethod(request, response, METHODS)) return
-    const fail = (error: unknown): void => answerFailure(response, error)
-    whenKnown(
+    if (rejectsMethod(request, response, METHODS)) return
+    const fail = (error: unknown): void => sendFailure(response, error)
+    whenResolved(
       this.#guard.allowsMembers(request, { write: request.method !== 'GET' }),
       (isAllowed) => {
-        if (isAllowed) this.#answer(request, response, name)
-        else answerMessage(response, 401, 'Insufficient credentials')
+        if (isAllowed) this.#execute(request, response, name)
+        else sendMessage(response, 401, 'Insufficient credentials')
       },
       fail,
     )
   }
 
-  #answer(request: HttpRequest, response: HttpResponse, name: string): void {
+  #execute(request: HttpRequest, response: HttpResponse, name: string): void {
     response.setHeader('X-Etcd-Cluster-Id', this.#clusterId)
     switch (request.method) {
       case 'GET':
@@ -72,44 +72,44 @@ export class Members {
     const { cluster, loop } = this.#parts
     if (name === '') {
       const members = cluster.members().map(memberJson)
-      answerJson(response, 200, `{"members":[${members.join(',')}]}\n`)
+      sendJson(response, 200, `{"members":[${members.join(',')}]}\n`)
     } else if (name === 'leader') {
       const member = cluster.member(loop.leader)
-      if (member === undefined) answerMessage(response, 503, 'During election')
-      else answerJson(response, 200, `${memberJson(member)}\n`)
+      if (member === undefined) sendMessage(response, 503, 'During election')
+      else sendJson(response, 200, `${memberJson(member)}\n`)
     } else {
-      answerMessage(response, 404, 'Not found')
+      sendMessage(response, 404, 'Not found')
     }
   }
 
   #add(response: HttpResponse, urls: readonly string[]): void {
     this.#parts.reconfiguration.add(urls, false).then(
-      ({ member }) => answerJson(response, 201, `${memberJson(member)}\n`),
-      (error: unknown) => answerFailure(response, error),
+      ({ member }) => sendJson(response, 201, `${memberJson(member)}\n`),
+      (error: unknown) => sendFailure(response, error),
     )
   }
 
   /** PUT and DELETE of one member. */
   #change(request: HttpRequest, response: HttpResponse, name: string): void {
     if (name === '') {
-      answerError(response, 405, 'Method Not Allowed')
+      sendError(response, 405, 'Method Not Allowed')
       return
     }
     const id = parseHexId(name)
     if (id === undefined) {
-      answerMessage(response, 404, `No such member: ${name}`)
+      sendMessage(response, 404, `No such member: ${name}`)
       return
     }
     const { reconfiguration } = this.#parts
-    if (request.method === 'DELETE') this.#answerChange(response, id, reconfiguration.remove(id), true)
+    if (request.method === 'DELETE') this.#sendChangeResult(response, id, reconfiguration.remove(id), true)
     else {
       collectUrls(request, response, (urls) =>
-        this.#answerChange(response, id, reconfiguration.update(id, urls), false),
+        this.#sendChangeResult(response, id, reconfiguration.update(id, urls), false),
       )
     }
   }
 
-  #answerChange(response: HttpResponse, id: bigint, change: Promise<unknown>, isRemoval: boolean): void {
+  #sendChangeResult(response: HttpResponse, id: bigint, change: Promise<unknown>, isRemoval: boolean): void {
     change.then(
       () => {
         response.statusCode = 204
@@ -117,21 +117,21 @@ export class Members {
       },
       (error: unknown) => {
         const isRemoved = this.#parts.cluster.isRemoved(id)
-        if (!(error instanceof ApiError) || error.reason !== 'memberNotFound') answerFailure(response, error)
-        else if (!isRemoved) answerMessage(response, 404, `No such member: ${hexId(id)}`)
-        else if (isRemoval) answerMessage(response, 410, `Member permanently removed: ${hexId(id)}`)
-        else answerFailure(response, undefined)
+        if (!(error instanceof ApiError) || error.reason !== 'memberNotFound') sendFailure(response, error)
+        else if (!isRemoved) sendMessage(response, 404, `No such member: ${hexId(id)}`)
+        else if (isRemoval) sendMessage(response, 410, `Member permanently removed: ${hexId(id)}`)
+        else sendFailure(response, undefined)
       },
     )
   }
 }
 
 /** Answers with the reason only when it is a conflict, like etcd. */
-function answerFailure(response: HttpResponse, error: unknown): void {
+function sendFailure(response: HttpResponse, error: unknown): void {
   const isConflict =
     error instanceof ApiError && (error.reason === 'peerUrlExist' || error.reason === 'memberExist')
-  if (isConflict) answerMessage(response, 409, internalText(error))
-  else answerMessage(response, 500, 'Internal Server Error')
+  if (isConflict) sendMessage(response, 409, internalText(error))
+  else sendMessage(response, 500, 'Internal Server Error')
 }
 
 function memberJson({ id, name, peerUrls, clientUrls }: Member): string {
@@ -151,7 +151,7 @@ function collectUrls(
       urls = parseUrls(text)
     } catch (error) {
       if (!(error instanceof JsonError || error instanceof ConfigError)) throw error
-      answerMessage(response, 400, error.message)
+      sendMessage(response, 400, error.message)
       return
     }
     onUrls(urls)
@@ -166,19 +166,20 @@ function collectUrls(
 export function parseUrls(text: string): readonly string[] {
   const json = parseJson(text)
   const target = 'Go value of type struct { PeerURLs []string "json:\\"peerURLs\\"" }'
-  if (typeof json !== 'object' || Array.isArray(json) || json instanceof JsonNumber) refuse(json, target)
+  if (typeof json !== 'object' || Array.isArray(json) || json instanceof JsonNumber)
+    throwTypeError(json, target)
   const given = Object.entries(json ?? {}).findLast(([name]) => name.toLowerCase() === 'peerurls')?.[1]
   const list = given ?? []
-  if (!Array.isArray(list)) refuse(list, 'Go struct field .peerURLs of type []string')
+  if (!Array.isArray(list)) throwTypeError(list, 'Go struct field .peerURLs of type []string')
   const urls = list.map((url) => {
     if (url === null) return ''
-    return typeof url === 'string' ? url : refuse(url, 'Go struct field .peerURLs of type string')
+    return typeof url === 'string' ? url : throwTypeError(url, 'Go struct field .peerURLs of type string')
   })
   if (urls.length === 0) throw new ConfigError('no valid URLs given')
   return urls.map((url) => parseUrl(url).text).sort()
 }
 
-function refuse(value: JsonValue, target: string): never {
+function throwTypeError(value: JsonValue, target: string): never {
   let is: string = typeof value
   if (value instanceof JsonNumber) is = 'number'
   else if (Array.isArray(value)) is = 'array'

@@ -6,7 +6,7 @@ import type { HttpResponse } from '../http/messages.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import type { Counters } from '../metrics/index.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
-import { answerJson, answerMessage } from './answers.ts'
+import { sendJson, sendMessage } from './responses.ts'
 
 /** The parts of a member that `/v2/stats` describes. */
 export interface StatsParts {
@@ -46,14 +46,14 @@ export class Stats {
       ...this.#rateJson('recv', appendsReceived),
       ...this.#rateJson('send', appendsSent),
     ]
-    answerJson(response, 200, `{${parts.join(',')}}`)
+    sendJson(response, 200, `{${parts.join(',')}}`)
   }
 
   /** Answers with the other members, as the leader sees them. */
   leader(response: HttpResponse): void {
     const { memberId, cluster, loop, metrics } = this.#parts
     if (!loop.isLeader) {
-      answerMessage(response, 403, 'not current leader')
+      sendMessage(response, 403, 'not current leader')
       return
     }
     const followers = Object.fromEntries(
@@ -69,12 +69,12 @@ export class Stats {
           return [id, { latency, counts: { fail: failures, success: successes } }]
         }),
     )
-    answerJson(response, 200, JSON.stringify({ leader: hexId(memberId), followers }))
+    sendJson(response, 200, JSON.stringify({ leader: hexId(memberId), followers }))
   }
 
   /** Answers with the counts of the store's operations. */
   store(response: HttpResponse): void {
-    answerJson(response, 200, JSON.stringify(this.#parts.cluster.v2.stats))
+    sendJson(response, 200, JSON.stringify(this.#parts.cluster.v2.stats))
   }
 
   #leaderInfo(): string {

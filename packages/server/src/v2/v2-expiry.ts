@@ -3,7 +3,7 @@ import type { Cluster } from '../membership/cluster.ts'
 import type { Proposer } from '../raft/proposer.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import type { Tasks } from '../raft/tasks.ts'
-import { wallNs } from './wall-ns.ts'
+import { wallNs } from './wall-time.ts'
 
 const INTERVAL_MS = 500
 
@@ -29,10 +29,10 @@ export class V2Expiry {
 
   /** Looks for keys with a TTL, twice a second until the member stops. */
   start(): void {
-    this.#parts.tasks.every(INTERVAL_MS, () => this.#tellTime())
+    this.#parts.tasks.every(INTERVAL_MS, () => this.#proposeSync())
   }
 
-  #tellTime(): void {
+  #proposeSync(): void {
     const { cluster, loop, proposer, clock } = this.#parts
     if (this.#isProposing || !cluster.v2.hasTtlNodes || !loop.isLeader) return
     this.#isProposing = true

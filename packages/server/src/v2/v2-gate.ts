@@ -6,7 +6,7 @@ import type { ServerConfig } from '../config/index.ts'
 import type { HttpRequest, HttpResponse } from '../http/messages.ts'
 import type { Logger } from '../log/index.ts'
 import type { Cluster } from '../membership/cluster.ts'
-import { answerKeyError, answerMessage } from './answers.ts'
+import { sendKeyError, sendMessage } from './responses.ts'
 import type { V2AuthStore } from './auth/auth-store.ts'
 import { GUEST } from './auth/role.ts'
 import { KEYS_ROOT, requestError } from './keys-request.ts'
@@ -79,8 +79,8 @@ export class V2Gate {
     if (need !== 'root' && this.#isOpen()) return true
     if (need !== 'openV2') return this.#admitsUser(request, response, need === 'root')
     // Clients of keys understand only errors of this form.
-    if (route.path === '/v2/keys') answerKeyError(response, requestError(V2Code.unauthorized, CLOSED))
-    else answerMessage(response, 401, CLOSED)
+    if (route.path === '/v2/keys') sendKeyError(response, requestError(V2Code.unauthorized, CLOSED))
+    else sendMessage(response, 401, CLOSED)
     return false
   }
 
@@ -93,7 +93,7 @@ export class V2Gate {
       return true
     } catch (error) {
       if (!(error instanceof ApiError)) throw error
-      answerMessage(response, 401, `${needsRoot ? ROOT_ONLY : CLOSED} (${error.message})`)
+      sendMessage(response, 401, `${needsRoot ? ROOT_ONLY : CLOSED} (${error.message})`)
       return false
     }
   }

@@ -1,20 +1,19 @@
 import type { Audit } from '../audit/audit.ts'
 import type { V2Route } from '../auth/access-table.ts'
 import type { HttpRequest, HttpResponse } from '../http/messages.ts'
-import { answer, answerNotFound, refusesMethod } from '../http/answer.ts'
+import { sendOk, sendNotFound, rejectsMethod } from '../http/responses.ts'
 import type { RequestTarget } from '../http/target.ts'
 import type { Cluster } from '../membership/cluster.ts'
-import { answerMessage } from './answers.ts'
+import { sendMessage } from './responses.ts'
 import { V2AuthGuard } from './auth/auth-guard.ts'
 import { V2AuthHttp } from './auth/auth-http.ts'
 import { V2AuthStore } from './auth/auth-store.ts'
-import type { V2Guard } from './guard.ts'
+import type { V2Guard, V2Parts } from './v2-parts.ts'
 import { Keys } from './keys.ts'
 import { Members, type MembersParts } from './members.ts'
 import { Stats, type StatsParts } from './stats.ts'
 import { V2Audit } from './v2-audit.ts'
 import { V2Gate, type V2GateParts } from './v2-gate.ts'
-import type { V2Parts } from './v2-parts.ts'
 import { V2Quota } from './v2-quota.ts'
 
 /** The parts of a member behind the v2 API. */
@@ -77,7 +76,7 @@ export class V2Http<Gate extends Pick<V2Gate, 'admits'> = V2Gate> {
     else if (isAdmitted !== false) {
       isAdmitted
         .then((is) => is && this.#serve(request, response, target))
-        .catch(() => answerMessage(response, 500, 'Internal Server Error'))
+        .catch(() => sendMessage(response, 500, 'Internal Server Error'))
     }
   }
 
@@ -87,15 +86,15 @@ export class V2Http<Gate extends Pick<V2Gate, 'admits'> = V2Gate> {
     } else if (path === MEMBERS || path.startsWith(`${MEMBERS}/`)) {
       this.#members.handle(request, response, path.slice(MEMBERS.length + 1))
     } else if (path === '/v2/machines') {
-      if (!refusesMethod(request, response, ['GET', 'HEAD'])) this.#machines(response)
+      if (!rejectsMethod(request, response, ['GET', 'HEAD'])) this.#machines(response)
     } else if (path === '/v2/stats/self') {
-      if (!refusesMethod(request, response, ['GET'])) this.#stats.self(response)
+      if (!rejectsMethod(request, response, ['GET'])) this.#stats.self(response)
     } else if (path === '/v2/stats/leader') {
-      if (!refusesMethod(request, response, ['GET'])) this.#stats.leader(response)
+      if (!rejectsMethod(request, response, ['GET'])) this.#stats.leader(response)
     } else if (path === '/v2/stats/store') {
-      if (!refusesMethod(request, response, ['GET'])) this.#stats.store(response)
+      if (!rejectsMethod(request, response, ['GET'])) this.#stats.store(response)
     } else if (!this.#auth.handle(request, response, path)) {
-      answerNotFound(response)
+      sendNotFound(response)
     }
   }
 
@@ -104,6 +103,6 @@ export class V2Http<Gate extends Pick<V2Gate, 'admits'> = V2Gate> {
     const urls = this.#cluster.members().flatMap(({ clientUrls }) => clientUrls)
     const text = urls.sort().join(', ')
     response.setHeader('Content-Length', Buffer.byteLength(text))
-    answer(response, 'text/plain; charset=utf-8', text)
+    sendOk(response, 'text/plain; charset=utf-8', text)
   }
 }

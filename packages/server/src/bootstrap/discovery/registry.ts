@@ -182,7 +182,7 @@ function tlsOf(config: RegistryConfig, disk: Pick<Disk, 'readFile'>): TlsDialer 
   const files = new TlsFiles(disk)
   return new TlsDialer({
     skipVerify: insecureSkipVerify,
-    authorities: files.authorities({ flag: 'discovery-cacert', path: trustedCaFile }),
+    authorities: files.ca({ flag: 'discovery-cacert', path: trustedCaFile }),
     ...(certFile !== '' &&
       files.keyPair({ flag: 'discovery-cert', path: certFile }, { flag: 'discovery-key', path: keyFile })),
   })

@@ -63,7 +63,7 @@ export class Authority {
     commonName: string,
     key: ReturnType<typeof createPrivateKey>,
     hosts: readonly string[],
-    isAuthority: boolean,
+    isCa: boolean,
     validForMs = YEAR_MS,
     validFromMs = systemClock.wallMs() - 60_000,
   ): string {
@@ -76,7 +76,7 @@ export class Authority {
       validFromMs,
       validToMs: systemClock.wallMs() + validForMs,
       hosts,
-      isAuthority,
+      isCa,
     })
   }
 }

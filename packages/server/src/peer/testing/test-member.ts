@@ -4,7 +4,7 @@ import { systemClock } from '@etcd-ts/platform'
 import { type Message, type MessageType, newMessage } from '@etcd-ts/raft'
 import { type Scope, freeAfter } from '@etcd-ts/testkit'
 import { type Logger, silentLogger } from '../../log/index.ts'
-import { answerNotFound } from '../../http/answer.ts'
+import { sendNotFound } from '../../http/responses.ts'
 import { Removal } from '../../membership/removal.ts'
 import { createMetrics } from '../../metrics/index.ts'
 import { Tasks } from '../../raft/tasks.ts'
@@ -122,7 +122,7 @@ export class TestMember {
       socket.once('close', () => member.sockets.delete(socket))
     })
     server.on('request', (request, response) => {
-      if (!member.transport.handle(request, response)) answerNotFound(response)
+      if (!member.transport.handle(request, response)) sendNotFound(response)
     })
     freeAfter(scope, () => member.stop())
     return member

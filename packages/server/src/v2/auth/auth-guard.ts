@@ -2,7 +2,7 @@ import { ROOT } from '@etcd-ts/auth'
 import { verifiedNamesOf } from '../../auth/common-name.ts'
 import { parseBasic } from '../../auth/http-requester.ts'
 import type { HttpRequest } from '../../http/messages.ts'
-import type { V2Access, V2Guard } from '../guard.ts'
+import type { V2Access, V2Guard } from '../v2-parts.ts'
 import type { V2Audit } from '../v2-audit.ts'
 import type { V2AuthStore } from './auth-store.ts'
 import { GUEST, mayAccess } from './role.ts'
@@ -30,9 +30,9 @@ export class V2AuthGuard implements V2Guard {
       return found !== undefined && mayAccess(found, path, { write: access.write, recursive })
     }
     return this.#asUser(request, (user) => {
-      if (user === 'refused') return false
+      if (user === 'invalid') return false
       // As in etcd, guests may also read or write everything below the paths that they may read or write.
-      if (user === 'nobody') return may(GUEST, { recursive: false })
+      if (user === 'anonymous') return may(GUEST, { recursive: false })
       return (user.roles ?? []).some((role) => may(role, access))
     })
   }
@@ -49,7 +49,7 @@ export class V2AuthGuard implements V2Guard {
 
   #asUser(
     request: HttpRequest,
-    decide: (user: User | 'nobody' | 'refused') => boolean,
+    decide: (user: User | 'anonymous' | 'invalid') => boolean,
   ): boolean | Promise<boolean> {
     const decideFor = (user: User): boolean => {
       this.#audit?.identify(request, user.name)
@@ -58,17 +58,17 @@ export class V2AuthGuard implements V2Guard {
     const { authorization = '' } = request.headers
     if (authorization === '') {
       const user = this.#certificateUser(request)
-      return user === undefined ? decide('nobody') : decideFor(user)
+      return user === undefined ? decide('anonymous') : decideFor(user)
     }
     const credentials = parseBasic(authorization)
-    if (credentials === undefined) return decide('refused')
+    if (credentials === undefined) return decide('invalid')
     const user = this.#store.user(credentials.name)
     const { socket } = request
     const client = { address: socket.remoteAddress ?? '', isWaiting: () => !socket.destroyed }
-    const fits = this.#store.passwords.check(credentials.password, user?.passwordHash, client)
-    const answer = (isRight: boolean): boolean =>
-      isRight && user !== undefined ? decideFor(user) : decide('refused')
-    return typeof fits === 'boolean' ? answer(fits) : fits.then(answer)
+    const matches = this.#store.passwords.check(credentials.password, user?.passwordHash, client)
+    const onChecked = (isCorrect: boolean): boolean =>
+      isCorrect && user !== undefined ? decideFor(user) : decide('invalid')
+    return typeof matches === 'boolean' ? onChecked(matches) : matches.then(onChecked)
   }
 
   /** The first user who is named by a certificate in the client's chain. */

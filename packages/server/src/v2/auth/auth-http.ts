@@ -1,9 +1,9 @@
 import { JsonError, formatJson, hexId } from '@etcd-ts/api'
 import { V2Code, V2Error } from '@etcd-ts/v2store'
 import type { HttpRequest, HttpResponse } from '../../http/messages.ts'
-import { refusesMethod } from '../../http/answer.ts'
+import { rejectsMethod } from '../../http/responses.ts'
 import { collectBody } from '../../http/whole-body.ts'
-import { answerJson, answerMessage, whenKnown } from '../answers.ts'
+import { sendJson, sendMessage, whenResolved } from '../responses.ts'
 import { V2AuthError } from './auth-error.ts'
 import type { V2AuthGuard } from './auth-guard.ts'
 import { type Fields, parseFields } from './auth-json.ts'
@@ -31,14 +31,14 @@ export class V2AuthHttp {
     if (!path.startsWith(PREFIX)) return false
     const [resource = '', ...names] = path.slice(PREFIX.length).replace(/\/$/, '').split('/')
     if (path === `${PREFIX}enable`) {
-      const answer = (): Promise<void> => this.#enable(request, response)
+      const respond = (): Promise<void> => this.#enable(request, response)
       // Everybody may know whether authentication is on.
       const isAllowed = request.method === 'GET' || this.#guard.isRoot(request)
-      this.#serve(request, response, ['GET', 'PUT', 'DELETE'], answer, isAllowed)
+      this.#serve(request, response, ['GET', 'PUT', 'DELETE'], respond, isAllowed)
     } else if (resource !== 'users' && resource !== 'roles') {
       return false
     } else if (names.length > 1) {
-      answerMessage(response, 400, 'Invalid path')
+      sendMessage(response, 400, 'Invalid path')
     } else if (names[0] === undefined) {
       const list = resource === 'users' ? () => this.#users(response) : () => this.#roles(response)
       this.#serve(request, response, ['GET'], list)
@@ -58,21 +58,21 @@ export class V2AuthHttp {
     request: HttpRequest,
     response: HttpResponse,
     methods: readonly string[],
-    answer: () => void | Promise<void>,
-    mayAsk = this.#guard.isRoot(request),
+    respond: () => void | Promise<void>,
+    isPermitted = this.#guard.isRoot(request),
   ): void {
-    if (refusesMethod(request, response, methods)) return
-    const fail = (error: unknown): void => answerFailure(response, error)
-    whenKnown(
-      mayAsk,
+    if (rejectsMethod(request, response, methods)) return
+    const fail = (error: unknown): void => sendFailure(response, error)
+    whenResolved(
+      isPermitted,
       (isAllowed) => {
         if (!isAllowed) {
-          answerMessage(response, 401, 'Insufficient credentials')
+          sendMessage(response, 401, 'Insufficient credentials')
           return
         }
         response.setHeader('X-Etcd-Cluster-Id', this.#clusterId)
         try {
-          answer()?.catch(fail)
+          respond()?.catch(fail)
         } catch (error) {
           fail(error)
         }
@@ -83,11 +83,11 @@ export class V2AuthHttp {
 
   async #enable(request: HttpRequest, response: HttpResponse): Promise<void> {
     if (request.method === 'GET') {
-      answerJson(response, 200, `{"enabled":${this.#store.isEnabled}}\n`)
+      sendJson(response, 200, `{"enabled":${this.#store.isEnabled}}\n`)
       return
     }
     await (request.method === 'PUT' ? this.#store.enable() : this.#store.disable())
-    answerJson(response, 200, '')
+    sendJson(response, 200, '')
   }
 
   // ---- users
@@ -98,7 +98,7 @@ export class V2AuthHttp {
       const roles = (user.roles ?? []).flatMap((name) => this.#store.role(name) ?? [])
       return userWithRolesJson(user, roles)
     })
-    answerJson(response, 200, json.length === 0 ? '{"users":null}\n' : `{"users":[${json.join(',')}]}\n`)
+    sendJson(response, 200, json.length === 0 ? '{"users":null}\n' : `{"users":[${json.join(',')}]}\n`)
   }
 
   async #user(request: HttpRequest, response: HttpResponse, name: string): Promise<void> {
@@ -106,7 +106,7 @@ export class V2AuthHttp {
       case 'GET': {
         const user = this.#existingUser(name)
         const roles = (user.roles ?? []).map((role) => this.#existingRole(role))
-        answerJson(response, 200, `${userWithRolesJson(user, roles)}\n`)
+        sendJson(response, 200, `${userWithRolesJson(user, roles)}\n`)
         return
       }
       case 'PUT':
@@ -114,27 +114,27 @@ export class V2AuthHttp {
         return
       default:
         await this.#store.deleteUser(name)
-        answerJson(response, 200, '')
+        sendJson(response, 200, '')
     }
   }
 
   async #putUser(fields: Fields | undefined, response: HttpResponse, name: string): Promise<void> {
-    const asked = parsed(fields, parseUserRequest)
-    if (asked === undefined) {
-      answerMessage(response, 400, 'Invalid JSON in request body.')
-    } else if (asked.name !== name) {
-      answerMessage(response, 400, 'User JSON name does not match the name in the URL')
-    } else if (asked.grant.length === 0 && asked.revoke.length === 0) {
+    const body = parsed(fields, parseUserRequest)
+    if (body === undefined) {
+      sendMessage(response, 400, 'Invalid JSON in request body.')
+    } else if (body.name !== name) {
+      sendMessage(response, 400, 'User JSON name does not match the name in the URL')
+    } else if (body.grant.length === 0 && body.revoke.length === 0) {
       const { user, isNew } =
-        asked.roles.length > 0
-          ? { user: await this.#store.createUser(asked), isNew: false }
-          : await this.#store.createOrUpdateUser(asked)
+        body.roles.length > 0
+          ? { user: await this.#store.createUser(body), isNew: false }
+          : await this.#store.createOrUpdateUser(body)
       // Like etcd, which answers 201 only for users without roles.
-      answerJson(response, isNew ? 201 : 200, `${userJson(user)}\n`)
-    } else if (asked.roles.length > 0) {
-      answerMessage(response, 400, 'User JSON contains both roles and grant/revoke')
+      sendJson(response, isNew ? 201 : 200, `${userJson(user)}\n`)
+    } else if (body.roles.length > 0) {
+      sendMessage(response, 400, 'User JSON contains both roles and grant/revoke')
     } else {
-      answerJson(response, 200, `${userJson(await this.#store.updateUser(asked))}\n`)
+      sendJson(response, 200, `${userJson(await this.#store.updateUser(body))}\n`)
     }
   }
 
@@ -148,36 +148,36 @@ export class V2AuthHttp {
 
   #roles(response: HttpResponse): void {
     const roles = this.#store.roleNames().map((name) => roleJson(this.#existingRole(name)))
-    answerJson(response, 200, `{"roles":[${roles.join(',')}]}\n`)
+    sendJson(response, 200, `{"roles":[${roles.join(',')}]}\n`)
   }
 
   async #role(request: HttpRequest, response: HttpResponse, name: string): Promise<void> {
     switch (request.method) {
       case 'GET':
-        answerJson(response, 200, `${roleJson(this.#existingRole(name))}\n`)
+        sendJson(response, 200, `${roleJson(this.#existingRole(name))}\n`)
         return
       case 'PUT':
         await this.#putRole(await readFields(request), response, name)
         return
       default:
         await this.#store.deleteRole(name)
-        answerJson(response, 200, '')
+        sendJson(response, 200, '')
     }
   }
 
   async #putRole(fields: Fields | undefined, response: HttpResponse, name: string): Promise<void> {
-    const asked = parsed(fields, parseRole)
-    if (asked === undefined) {
-      answerMessage(response, 400, 'Invalid JSON in request body.')
-    } else if (asked.name !== name) {
-      answerMessage(response, 400, 'Role JSON name does not match the name in the URL')
-    } else if (isEmpty(asked.grant) && isEmpty(asked.revoke)) {
-      await this.#store.createRole(asked)
-      answerJson(response, 201, `${roleJson(asked)}\n`)
-    } else if (!isEmpty(asked.permissions)) {
-      answerMessage(response, 400, 'Role JSON contains both permissions and grant/revoke')
+    const body = parsed(fields, parseRole)
+    if (body === undefined) {
+      sendMessage(response, 400, 'Invalid JSON in request body.')
+    } else if (body.name !== name) {
+      sendMessage(response, 400, 'Role JSON name does not match the name in the URL')
+    } else if (isEmpty(body.grant) && isEmpty(body.revoke)) {
+      await this.#store.createRole(body)
+      sendJson(response, 201, `${roleJson(body)}\n`)
+    } else if (!isEmpty(body.permissions)) {
+      sendMessage(response, 400, 'Role JSON contains both permissions and grant/revoke')
     } else {
-      answerJson(response, 200, `${roleJson(await this.#store.updateRole(asked))}\n`)
+      sendJson(response, 200, `${roleJson(await this.#store.updateRole(body))}\n`)
     }
   }
 
@@ -188,11 +188,11 @@ export class V2AuthHttp {
   }
 }
 
-function answerFailure(response: HttpResponse, error: unknown): void {
-  if (error instanceof V2AuthError) answerMessage(response, error.status, error.message)
+function sendFailure(response: HttpResponse, error: unknown): void {
+  if (error instanceof V2AuthError) sendMessage(response, error.status, error.message)
   else if (error instanceof V2Error && error.code === V2Code.storeFull)
-    answerMessage(response, 400, `${error.message}: ${error.cause}`)
-  else answerMessage(response, 500, 'Internal Server Error')
+    sendMessage(response, 400, `${error.message}: ${error.cause}`)
+  else sendMessage(response, 500, 'Internal Server Error')
 }
 
 function userWithRolesJson({ name }: User, roles: readonly Role[]): string {

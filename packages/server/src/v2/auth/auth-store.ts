@@ -16,10 +16,10 @@ import {
 } from './role.ts'
 import { type User, type UserRequest, changeRoles, parseUser, storedUserJson, withRootRole } from './user.ts'
 
-const FOLDER = '/2'
-const ENABLED = `${FOLDER}/enabled`
-const USERS = `${FOLDER}/users/`
-const ROLES = `${FOLDER}/roles/`
+const AUTH_ROOT = '/2'
+const ENABLED = `${AUTH_ROOT}/enabled`
+const USERS = `${AUTH_ROOT}/users/`
+const ROLES = `${AUTH_ROOT}/roles/`
 /** How often a change starts again because another one was faster. */
 const ATTEMPTS_MAX = 16
 
@@ -37,7 +37,7 @@ interface Stored<Content> {
 export class V2AuthStore {
   readonly passwords = new Passwords()
   readonly #parts: V2Parts
-  #hasFolders = false
+  #hasDirectories = false
 
   constructor(parts: V2Parts) {
     this.#parts = parts
@@ -133,14 +133,14 @@ export class V2AuthStore {
 
   /** @throws V2AuthError when the name is taken */
   async createRole(role: Role): Promise<void> {
-    refuseRoot(role.name)
+    rejectRoot(role.name)
     await this.#create(`${ROLES}${role.name}`, roleJson(role), `Role ${role.name} already exists.`)
   }
 
   /** Grants and revokes permissions. @throws V2AuthError when the role does not exist, or nothing changes */
   updateRole({ name, grant, revoke }: RoleRequest): Promise<Role> {
     return this.#retried(async () => {
-      refuseRoot(name)
+      rejectRoot(name)
       const before = await this.#readRole(name)
       if (before === undefined) throw new V2AuthError(404, `Role ${name} does not exist.`)
       const permissions = changePermissions(before.content.permissions, grant, revoke)
@@ -154,14 +154,14 @@ export class V2AuthStore {
 
   /** @throws V2AuthError when the role does not exist, or is root */
   async deleteRole(name: string): Promise<void> {
-    refuseRoot(name)
+    rejectRoot(name)
     await this.#delete(`${ROLES}${name}`, `Role ${name} doesn't exist.`)
   }
 
   // ---- files
 
-  #namesIn(folder: string): string[] {
-    return this.#parts.cluster.v2.namesIn(folder).sort(compareNames)
+  #namesIn(directory: string): string[] {
+    return this.#parts.cluster.v2.namesIn(directory).sort(compareNames)
   }
 
   #fileAt<Content>(path: string, parse: (text: string) => Content): Stored<Content> | undefined {
@@ -187,32 +187,32 @@ export class V2AuthStore {
   }
 
   async #create(path: string, value: string, exists: string): Promise<void> {
-    await this.#makeFolders()
+    await this.#createDirectories()
     const failures = { [V2Code.nodeExists]: new V2AuthError(409, exists) }
     await this.#propose({ Method: 'PUT', Path: path, Val: value, PrevExist: false }, failures)
   }
 
   /** @param index of the change that this one must follow; undefined for any */
   async #change(path: string, value: string, index?: number): Promise<void> {
-    await this.#makeFolders()
+    await this.#createDirectories()
     const PrevIndex = BigInt(index ?? 0)
     await this.#propose({ Method: 'PUT', Path: path, Val: value, PrevExist: true, PrevIndex }, {})
   }
 
   async #delete(path: string, missing: string): Promise<void> {
-    await this.#makeFolders()
+    await this.#createDirectories()
     const failures = { [V2Code.keyNotFound]: new V2AuthError(404, missing) }
     await this.#propose({ Method: 'DELETE', Path: path, PrevExist: true }, failures)
   }
 
   /** Creates the folders of users and roles if they are missing. */
-  async #makeFolders(): Promise<void> {
-    if (this.#hasFolders) return
+  async #createDirectories(): Promise<void> {
+    if (this.#hasDirectories) return
     const mayExist = { [V2Code.nodeExists]: undefined }
-    for (const Path of [FOLDER, USERS, ROLES])
+    for (const Path of [AUTH_ROOT, USERS, ROLES])
       await this.#propose({ Method: 'PUT', Path, Dir: true, PrevExist: false }, mayExist)
     await this.#propose({ Method: 'PUT', Path: ENABLED, Val: 'false', PrevExist: false }, mayExist)
-    this.#hasFolders = true
+    this.#hasDirectories = true
   }
 
   /** @param failures the error to throw for each code of the store; undefined ignores it */
@@ -242,6 +242,6 @@ export class V2AuthStore {
   }
 }
 
-function refuseRoot(name: string): void {
+function rejectRoot(name: string): void {
   if (name === ROOT) throw new V2AuthError(403, `Cannot modify role ${name}: is root role.`)
 }

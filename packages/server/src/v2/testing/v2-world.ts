@@ -12,9 +12,9 @@ import { createMetrics } from '../../metrics/index.ts'
 import { Proposals, type Waiter } from '../../raft/proposals.ts'
 import type { Proposer } from '../../raft/proposer.ts'
 import { RequestIds } from '../../raft/request-id.ts'
-import type { V2Guard } from '../guard.ts'
+import type { V2Guard } from '../v2-parts.ts'
 import { V2Http, type V2HttpParts } from '../v2-http.ts'
-import { wallNs } from '../wall-ns.ts'
+import { wallNs } from '../wall-time.ts'
 
 export const CLUSTER_ID = 0xc1n
 export const MEMBER_ID = 0x3en

@@ -5,7 +5,7 @@ const LENGTH_DELIMITED = 2
 /**
  * The JSON of a message that comes in pieces. They are cut between any two fields, also those of inner messages.
  */
-export class PiecewiseJson {
+export class ChunkedJson {
   /** The messages that go on in the next piece, from the outermost to the innermost. */
   readonly #open: OpenMessage[]
   /** Bytes of the pieces so far. */
@@ -16,14 +16,14 @@ export class PiecewiseJson {
   }
 
   /** @returns the text of the next piece */
-  add(piece: Uint8Array): string {
+  add(chunk: Uint8Array): string {
     let text = ''
-    for (let at = 0; at < piece.length;) {
+    for (let at = 0; at < chunk.length;) {
       const message = this.#open.at(-1)!
       const { codec } = message
-      const fields = wholeFields(piece, at, Math.min(piece.length, message.end - this.#bytes))
+      const fields = wholeFields(chunk, at, Math.min(chunk.length, message.end - this.#bytes))
       if (fields.end > at)
-        text += message.add(codec.toJson(codec.decode(piece, at, fields.end)) as Record<string, JsonValue>)
+        text += message.add(codec.toJson(codec.decode(chunk, at, fields.end)) as Record<string, JsonValue>)
       at = fields.end
       const { inner } = fields
       if (inner !== undefined) {
@@ -34,7 +34,7 @@ export class PiecewiseJson {
       }
       while (this.#open.at(-1)!.end === this.#bytes + at) text += this.#open.pop()!.finish()
     }
-    this.#bytes += piece.length
+    this.#bytes += chunk.length
     return text
   }
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { systemClock } from '@etcd-ts/platform'
-import { UniqueTimes } from './unique-times.ts'
+import { UniqueTimes } from './wall-time.ts'
 
 void test('no two times are the same, and none is ahead of the clock', () => {
   let wallMs = 1_700_000_000_123

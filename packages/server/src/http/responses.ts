@@ -1,7 +1,7 @@
 import type { HttpRequest, HttpResponse } from './messages.ts'
 
 /** A text answer as Go's `http.Error` gives it: trailing newline, nosniff. */
-export function answerError(response: HttpResponse, status: number, text: string): void {
+export function sendError(response: HttpResponse, status: number, text: string): void {
   response.statusCode = status
   response.setHeader('Content-Type', 'text/plain; charset=utf-8')
   response.setHeader('X-Content-Type-Options', 'nosniff')
@@ -9,23 +9,23 @@ export function answerError(response: HttpResponse, status: number, text: string
 }
 
 /** 405 with the methods that would do, unless the request's method is one of them. @returns whether it answered */
-export function refusesMethod(
+export function rejectsMethod(
   request: HttpRequest,
   response: HttpResponse,
   allowed: readonly string[],
 ): boolean {
   if (allowed.includes(request.method ?? '')) return false
   response.setHeader('Allow', allowed.join(','))
-  answerError(response, 405, 'Method Not Allowed')
+  sendError(response, 405, 'Method Not Allowed')
   return true
 }
 
-export function answerNotFound(response: HttpResponse): void {
-  answerError(response, 404, '404 page not found')
+export function sendNotFound(response: HttpResponse): void {
+  sendError(response, 404, '404 page not found')
 }
 
 /** 200 with a body whose content type is the given one. */
-export function answer(response: HttpResponse, contentType: string, body: string): void {
+export function sendOk(response: HttpResponse, contentType: string, body: string): void {
   response.statusCode = 200
   response.setHeader('Content-Type', contentType)
   response.end(body)

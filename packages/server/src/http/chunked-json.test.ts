@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { type AnyCodec, etcdserverpb, formatJson } from '@etcd-ts/api'
-import { PiecewiseJson } from './piecewise-json.ts'
+import { ChunkedJson } from './chunked-json.ts'
 
 /** Where fields begin, also those of inner messages. All tags and lengths here are single bytes. */
 function* cuts(codec: AnyCodec, bytes: Uint8Array, at: number, end: number): Generator<number> {
@@ -34,10 +34,10 @@ void test('a message that is cut anywhere between two fields has the JSON that i
   const places = [...cuts(codec, bytes, 0, bytes.length), bytes.length]
   for (const [i, first] of places.entries()) {
     for (const second of places.slice(i)) {
-      const json = new PiecewiseJson(codec)
+      const json = new ChunkedJson(codec)
       const pieces = [bytes.subarray(0, first), bytes.subarray(first, second), bytes.subarray(second)]
       assert.equal(pieces.map((piece) => json.add(piece)).join('') + json.end(), expected)
     }
   }
-  assert.equal(new PiecewiseJson(codec).end(), '{}')
+  assert.equal(new ChunkedJson(codec).end(), '{}')
 })

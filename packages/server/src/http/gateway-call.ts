@@ -5,15 +5,15 @@ import type { Scheduler, Task } from '@etcd-ts/platform'
 import { statusOf } from '../rpc/respond.ts'
 import type { Exchange } from './exchange.ts'
 import { errorEnding, httpStatusOf, streamErrorBody } from './json-status.ts'
-import { PiecewiseJson } from './piecewise-json.ts'
+import { ChunkedJson } from './chunked-json.ts'
 
-export interface GatewayAnswerOptions extends Omit<LocalCallOptions, 'path'> {
+export interface GatewayCallOptions extends Omit<LocalCallOptions, 'path'> {
   /** Turns large messages into JSON. */
   readonly scheduler: Scheduler
 }
 
 /** The client's side of one call: turns what the service answers into JSON. */
-export class GatewayAnswer implements LocalCaller {
+export class GatewayCall implements LocalCaller {
   readonly call: LocalCall
   /** Set by the owner to learn, once, that the call has ended, however it did. */
   onDone: (() => void) | undefined
@@ -21,28 +21,28 @@ export class GatewayAnswer implements LocalCaller {
   readonly #method: ServiceMethod
   readonly #exchange: Exchange
   /** Whether the service has the call: its errors look different on a stream. */
-  #begun = false
+  #started = false
   /** The answer of a unary call. */
   #body = '{}'
   readonly #scheduler: Scheduler
   /** Set while a large message of a stream is sent. Later messages and the end wait behind it. */
   #sending: Promise<unknown> | undefined
   /** Lets a large message go on, which waits for its client. */
-  #goOn = (): void => undefined
+  #resumeSending = (): void => undefined
   #isGone = false
 
-  constructor(method: ServiceMethod, exchange: Exchange, options: GatewayAnswerOptions) {
+  constructor(method: ServiceMethod, exchange: Exchange, options: GatewayCallOptions) {
     this.#method = method
     this.#exchange = exchange
     this.#scheduler = options.scheduler
     this.call = new LocalCall(this, { ...options, path: method.path })
     exchange.onDrain = () => {
-      this.#goOn()
+      this.#resumeSending()
       if (this.#sending === undefined) this.call.drained()
     }
     exchange.onGone = () => {
       this.#isGone = true
-      this.#goOn()
+      this.#resumeSending()
       if (this.call.ended) return
       this.call.cancel('disconnected')
       this.onDone?.()
@@ -51,7 +51,7 @@ export class GatewayAnswer implements LocalCaller {
 
   /** From now on the service answers. */
   begin(): void {
-    this.#begun = true
+    this.#started = true
   }
 
   /**
@@ -59,7 +59,7 @@ export class GatewayAnswer implements LocalCaller {
    *
    * @param isLast whether the connection ends, too
    */
-  refuse(status: Status, isLast = false): void {
+  reject(status: Status, isLast = false): void {
     if (this.call.ended) return
     this.call.cancel('cancelled')
     this.#exchange.end({ ...errorEnding(status), isLast })
@@ -114,12 +114,12 @@ export class GatewayAnswer implements LocalCaller {
    * @returns the end of the message, which is not sent yet; undefined if the client has gone
    */
   async #sendPieces(opening: string, pieces: readonly Uint8Array[]): Promise<string | undefined> {
-    const json = new PiecewiseJson(this.#method.response)
+    const json = new ChunkedJson(this.#method.response)
     for (const piece of pieces) {
       const text = await this.#scheduler.run(textOf(piece, json), { priority: 'request' })
       if (this.#isGone) return undefined
       const isTaken = this.#exchange.writePart(opening + text, this.call.headers)
-      if (!isTaken) await new Promise<void>((resolve) => (this.#goOn = resolve))
+      if (!isTaken) await new Promise<void>((resolve) => (this.#resumeSending = resolve))
       opening = ''
     }
     return this.#isGone ? undefined : opening + json.end()
@@ -137,7 +137,7 @@ export class GatewayAnswer implements LocalCaller {
   #end(status: Status, byService: boolean): void {
     const { headers, trailers } = this.call
     const { code } = status
-    if (this.#method.serverStreaming && this.#begun) {
+    if (this.#method.serverStreaming && this.#started) {
       const body = code === Code.Ok ? '' : streamErrorBody(status)
       this.#exchange.end({ status: httpStatusOf(code), body })
     } else if (code !== Code.Ok) {
@@ -154,6 +154,6 @@ export class GatewayAnswer implements LocalCaller {
 }
 
 // oxlint-disable-next-line require-yield -- a single step: the client may have to read before the next one
-function* textOf(piece: Uint8Array, json: PiecewiseJson): Task<string> {
+function* textOf(piece: Uint8Array, json: ChunkedJson): Task<string> {
   return json.add(piece)
 }

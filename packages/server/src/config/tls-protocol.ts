@@ -1,5 +1,6 @@
 import { quote } from '@etcd-ts/api'
-import { ConfigError } from './errors.ts'
+import { ConfigError } from './diagnostics.ts'
+import type { ServerConfig, TlsVersion } from './server-config.ts'
 
 /**
  * OpenSSL's names for the names that `--cipher-suites` accepts. null marks suites that the runtime no longer has: old
@@ -49,4 +50,31 @@ export function opensslCiphers(names: readonly string[]): readonly string[] {
   const available = ciphers.filter((cipher) => cipher !== null)
   // An empty list would allow the default suites. One of TLS 1.3 leaves none for TLS 1.2.
   return available.length === 0 && names.length > 0 ? ['TLS_AES_128_GCM_SHA256'] : available
+}
+
+/**
+ * Reads `--tls-min-version` and `--tls-max-version`; either may be empty.
+ *
+ * @throws ConfigError if they contradict each other or the cipher suites
+ */
+export function tlsVersions(
+  min: string,
+  max: string,
+  cipherSuites: readonly string[],
+): Pick<ServerConfig, 'tlsMinVersion' | 'tlsMaxVersion'> {
+  const versions = { tlsMinVersion: versionOf(min) ?? 'TLSv1.2', tlsMaxVersion: versionOf(max) }
+  if (min === 'TLS1.3' && max === 'TLS1.2') {
+    throw new ConfigError(`min version (${min}) is greater than max version (${max})`)
+  }
+  if (min === 'TLS1.3' && cipherSuites.length > 0) {
+    throw new ConfigError('cipher suites cannot be configured when only TLS1.3 is enabled')
+  }
+  return versions
+}
+
+function versionOf(text: string): TlsVersion | null {
+  if (text === '') return null
+  if (text === 'TLS1.2') return 'TLSv1.2'
+  if (text === 'TLS1.3') return 'TLSv1.3'
+  throw new ConfigError(`unexpected TLS version ${quote(text)} (must be one of: TLS1.2, TLS1.3)`)
 }

@@ -6,7 +6,7 @@ import type { RaftLoop } from '../raft/raft-loop.ts'
 import { KEYS_ROOT } from './keys-request.ts'
 
 /** Answers with JSON. */
-export function answerJson(response: HttpResponse, status: number, body: string): void {
+export function sendJson(response: HttpResponse, status: number, body: string): void {
   response.statusCode = status
   response.setHeader('Content-Type', 'application/json')
   response.setHeader('Content-Length', Buffer.byteLength(body))
@@ -26,8 +26,8 @@ export function setStoreHeaders(
 }
 
 /** Answers with an error: `{"message":...}`, without a newline. Errors of keys have another form. */
-export function answerMessage(response: HttpResponse, status: number, message: string): void {
-  answerJson(response, status, `{"message":${formatJson(message)}}`)
+export function sendMessage(response: HttpResponse, status: number, message: string): void {
+  sendJson(response, status, `{"message":${formatJson(message)}}`)
 }
 
 const STATUS: Readonly<Record<number, number>> = {
@@ -42,7 +42,7 @@ const STATUS: Readonly<Record<number, number>> = {
 }
 
 /** Answers a request for keys with an error of the store; any other error gets etcd's code 300. */
-export function answerKeyError(response: HttpResponse, error: unknown): void {
+export function sendKeyError(response: HttpResponse, error: unknown): void {
   const shown =
     error instanceof V2Error
       ? error
@@ -51,11 +51,11 @@ export function answerKeyError(response: HttpResponse, error: unknown): void {
   const { code, message, cause, index } = shown
   const about = formatJson(cause.startsWith(KEYS_ROOT) ? cause.slice(KEYS_ROOT.length) : cause)
   const line = `{"errorCode":${code},"message":${formatJson(message)},"cause":${about},"index":${index}}\n`
-  answerJson(response, STATUS[code] ?? 400, line)
+  sendJson(response, STATUS[code] ?? 400, line)
 }
 
 /** Calls `onDone` with `value`: at once, or when the promise resolves. */
-export function whenKnown<Value>(
+export function whenResolved<Value>(
   value: Value | Promise<Value>,
   onDone: (value: Value) => void,
   onFailed: (error: unknown) => void,
@@ -79,11 +79,11 @@ export function collectJson(
   const semicolon = given.indexOf(';')
   const type = semicolon < 0 ? given : given.slice(0, semicolon).toLowerCase().trim()
   if (type !== 'application/json') {
-    answerMessage(response, 415, `Bad Content-Type ${type}, accept application/json`)
+    sendMessage(response, 415, `Bad Content-Type ${type}, accept application/json`)
     return
   }
   collectBody(request, JSON_BYTES_MAX, (body) => {
-    if (body === undefined) answerMessage(response, 400, 'http: request body too large')
+    if (body === undefined) sendMessage(response, 400, 'http: request body too large')
     else onText(body.toString())
   })
 }

@@ -1,0 +1,91 @@
+import { during } from '../bootstrap/start-failure.ts'
+import {
+  type EndpointUrl,
+  type ServerConfig,
+  clientsUseTls,
+  formatInitialCluster,
+  isSecure,
+  parseInitialCluster,
+} from '../config/index.ts'
+import { ConnectionLimit } from '../listen/connection-limit.ts'
+import { Listener, type ListenerOptions } from '../listen/listener.ts'
+import type { TlsHelpers } from '../listen/tls-gate.ts'
+import type { TlsSource } from '../listen/tls-source.ts'
+import { clientListenerTls, peerListenerTls } from '../listen/tls.ts'
+
+/** The listeners of a member, bound at once and served once the member is ready. */
+export interface Listeners {
+  readonly client: readonly Listener[]
+  readonly clientHttp: readonly Listener[]
+  readonly peer: readonly Listener[]
+  readonly metrics: readonly Listener[]
+}
+
+/**
+ * Binds every address of the configuration.
+ *
+ * @param helpers do the TLS of clients, unless this process does
+ * @throws Error with etcd's text when one cannot be bound
+ */
+export async function openListeners(
+  config: ServerConfig,
+  source: TlsSource,
+  helpers: TlsHelpers | undefined,
+): Promise<Listeners> {
+  const opened: Listener[] = []
+  const clientTls = clientsUseTls(config) ? during('tls', () => clientListenerTls(config, source)) : undefined
+  const peerTls = during('tls', () => peerListenerTls(config, source))
+  const { listenPeerUrls, listenClientUrls, listenClientHttpUrls, listenMetricsUrls } = config
+  const others = [...listenPeerUrls, ...listenClientUrls, ...listenClientHttpUrls, ...listenMetricsUrls]
+  const openAll = async (
+    urls: readonly EndpointUrl[],
+    tls: typeof clientTls,
+    options?: ListenerOptions,
+  ): Promise<Listener[]> => {
+    const listeners: Listener[] = []
+    for (const url of urls) {
+      // One address may be listed as http and as https: the plain listener then serves both.
+      const twin = urls.find((other) => other.host === url.host && isSecure(other) !== isSecure(url))
+      if (twin !== undefined && isSecure(url)) continue
+      const listener = await Listener.open(url, tls, { ...options, others, alsoTls: twin !== undefined })
+      opened.push(listener)
+      listeners.push(listener)
+    }
+    return listeners
+  }
+  const limit = new ConnectionLimit()
+  try {
+    return {
+      peer: await openAll(config.listenPeerUrls, peerTls),
+      client: await openAll(config.listenClientUrls, clientTls, { helpers, limit }),
+      clientHttp: await openAll(config.listenClientHttpUrls, clientTls, { helpers, limit }),
+      metrics: await openAll(config.listenMetricsUrls, clientTls, { helpers }),
+    }
+  } catch (error) {
+    for (const listener of opened) listener.close()
+    throw error
+  }
+}
+
+/** Releases the addresses of a member that could not be opened. */
+export function closeListeners(listeners: Listeners): void {
+  for (const listener of Object.values(listeners).flat() as Listener[]) listener.close()
+}
+
+/** The configuration with the ports that the system has chosen, where a member advertises port 0 on which it listens. */
+export function withBoundPorts(config: ServerConfig, { client, peer }: Listeners): ServerConfig {
+  if (![...client, ...peer].some(({ url, boundUrl }) => url !== boundUrl)) return config
+  const cluster = [...parseInitialCluster(config.initialCluster)]
+  return {
+    ...config,
+    advertiseClientUrls: boundUrls(config.advertiseClientUrls, client),
+    advertisePeerUrls: boundUrls(config.advertisePeerUrls, peer),
+    initialCluster: formatInitialCluster(
+      new Map(cluster.map(([name, urls]) => [name, name === config.name ? boundUrls(urls, peer) : urls])),
+    ),
+  }
+}
+
+function boundUrls(urls: readonly EndpointUrl[], listeners: readonly Listener[]): readonly EndpointUrl[] {
+  return urls.map((url) => listeners.find((listener) => listener.url.text === url.text)?.boundUrl ?? url)
+}
