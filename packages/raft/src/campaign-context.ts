@@ -1,9 +1,9 @@
-/** What a request for a vote says about its cause. */
+/** Contexts of vote requests, which tell the voter why the election was started. */
 import type { Message } from './messages.ts'
 
-/** The leader has asked for it: the vote is given even while that leader is alive. */
-export const leaderHandsOver = contextOf('CampaignTransfer')
-/** The requester knows that the leader's process has ended. Members of etcd take no notice. */
+/** A leadership transfer. Voters respond even though they still hear from the leader. */
+export const leaderTransfer = contextOf('CampaignTransfer')
+/** The candidate saw the leader's process exit. etcd members ignore this context. */
 export const leaderIsGone = contextOf('CampaignLeaderGone')
 
 export function hasContext({ context }: Message, expected: Uint8Array): boolean {

@@ -19,9 +19,9 @@ export interface Membership {
 }
 
 /**
- * Changes that alter at most one voter and so need no joint configuration.
+ * Applies changes that alter at most one voter, and therefore need no joint configuration.
  *
- * @param lastIndex of the log; new members are first probed there
+ * @param lastIndex the last index of the log, at which new members are first probed
  * @throws ConfChangeError
  */
 export function changeSimply(
@@ -91,15 +91,15 @@ export function restoreMembership(tracker: Tracker, lastIndex: number, state: Co
 }
 
 function newMember(tracker: Tracker, lastIndex: number, isLearner: boolean): Progress {
-  // The newest entry is the first probe. It will be refused by a member that has no log yet, whose hint then
-  // says where to start; an older log gets what it lacks and no more.
+  // Probe at the newest entry. A member without that entry rejects the append, and its hint tells the leader where
+  // the logs match, so only the missing entries are sent.
   const progress = tracker.newProgress(Math.max(lastIndex, 1), isLearner)
-  // Otherwise the next quorum check would count it as lost before it had a chance to speak.
+  // Otherwise the next quorum check could count the member as inactive before it has had time to respond.
   progress.recentActive = true
   return progress
 }
 
-/** A configuration while it is being changed. */
+/** A mutable copy of a configuration, to which changes are applied. */
 class Draft {
   readonly #tracker: Tracker
   readonly #lastIndex: number
@@ -124,7 +124,7 @@ class Draft {
 
   apply(changes: readonly ConfChangeSingle[]): void {
     for (const { type, nodeId } of changes) {
-      // A driver replaces the id of a committed change that it will not have by 0: then it does nothing.
+      // The driver sets the id to 0 to turn a committed change that it rejects into a no-op.
       if (nodeId === 0n) continue
       switch (type) {
         case ConfChangeType.ConfChangeAddNode:
@@ -183,7 +183,8 @@ class Draft {
       this.#remove(id)
       this.#progress.set(id, progress)
     }
-    // One that still votes in the outgoing half has to wait until that is dropped.
+    // A member cannot be a voter and a learner at the same time. A voter of the outgoing half becomes a learner when
+    // the joint configuration is left.
     if (this.outgoing.includes(id)) {
       this.#learnersNext = withId(this.#learnersNext, id)
     } else {
@@ -199,7 +200,7 @@ class Draft {
     if (!this.outgoing.includes(id)) this.#progress.delete(id)
   }
 
-  /** Keeps what is known of a member when its role changes: it is the same log. */
+  /** Changes a member's role. An existing member keeps its progress, because its log is unchanged. */
   #setRole(id: bigint, isLearner: boolean): void {
     const progress = this.#progress.get(id)
     if (progress === undefined) this.#progress.set(id, newMember(this.#tracker, this.#lastIndex, isLearner))
@@ -207,7 +208,7 @@ class Draft {
   }
 }
 
-/** How many ids are in one list only. */
+/** Returns the size of the symmetric difference of two sets of voters. */
 function differences(a: Voters, b: Voters): number {
   return a.filter((id) => !b.includes(id)).length + b.filter((id) => !a.includes(id)).length
 }

@@ -114,7 +114,7 @@ function writeBytes(out: number[], number: number, bytes: ArrayLike<number>): vo
   for (let i = 0; i < bytes.length; i++) out.push(bytes[i]!)
 }
 
-/** One field as read: `value` for wire types 0, 1 and 5, `bytes` (a view) for type 2. */
+/** A decoded field: `value` for wire types 0, 1 and 5, `bytes` (a view) for type 2. */
 interface Field {
   readonly number: number
   readonly value: bigint | undefined

@@ -8,18 +8,18 @@ export const ConfChangeType = {
 } as const
 export type ConfChangeType = (typeof ConfChangeType)[keyof typeof ConfChangeType]
 
-/** Says whether a change needs a joint configuration, and how the group leaves it again. */
+/** Whether a change uses a joint configuration, and how the group leaves it. */
 export const ConfChangeTransition = {
   /** Uses a joint configuration only if the change needs one, and leaves it automatically. */
   ConfChangeTransitionAuto: 0,
   /** Always uses a joint configuration, and leaves it automatically. */
   ConfChangeTransitionJointImplicit: 1,
-  /** Always uses a joint configuration, and leaves it when somebody proposes an empty `ConfChangeV2`. */
+  /** Always uses a joint configuration, and leaves it when the application proposes an empty `ConfChangeV2`. */
   ConfChangeTransitionJointExplicit: 2,
 } as const
 export type ConfChangeTransition = (typeof ConfChangeTransition)[keyof typeof ConfChangeTransition]
 
-/** Changes one member. The proposer can recognise its proposal by `id`. With `nodeId` 0n nothing changes. */
+/** Changes one member. `id` identifies the proposal to its proposer. A `nodeId` of 0n makes it a no-op. */
 export interface ConfChange {
   id: bigint
   type: ConfChangeType
@@ -44,7 +44,7 @@ export function isConfChangeV2(change: AnyConfChange): change is ConfChangeV2 {
   return 'changes' in change
 }
 
-/** The entry type under which `change` travels: members before 3.4 know the first form only. */
+/** Returns the entry type for `change`. Members older than etcd 3.4 understand only `EntryConfChange`. */
 export function confChangeEntryType(change: AnyConfChange): EntryType {
   return isConfChangeV2(change) ? EntryType.EntryConfChangeV2 : EntryType.EntryConfChange
 }
@@ -65,12 +65,12 @@ export type ConfChangeKind = 'simple' | 'enterJoint' | 'leaveJoint'
 export function kindOfConfChange({ transition, changes }: ConfChangeV2): ConfChangeKind {
   const isAuto = transition === ConfChangeTransition.ConfChangeTransitionAuto
   if (isAuto && changes.length === 0) return 'leaveJoint'
-  // More changes than one could do without a joint configuration in some cases (two learners, say), but which
-  // these are depends on the configuration they meet; joint is always right.
+  // Some multi-member changes (two learners, for example) would be safe without a joint configuration, but that
+  // depends on the configuration they are applied to. A joint configuration is always safe.
   return !isAuto || changes.length > 1 ? 'enterJoint' : 'simple'
 }
 
 /** Whether the joint configuration that `change` enters is left without a further proposal. */
-export function leavesJointByItself({ transition }: ConfChangeV2): boolean {
+export function autoLeavesJoint({ transition }: ConfChangeV2): boolean {
   return transition !== ConfChangeTransition.ConfChangeTransitionJointExplicit
 }

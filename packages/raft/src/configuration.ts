@@ -1,10 +1,13 @@
-/** Puts membership changes into force. That happens when they are applied, at the same index on every member. */
+/**
+ * Configuration changes take effect when they are applied, not when they are appended, and so at the same index on
+ * every member.
+ */
 import { type Membership, changeSimply, enterJoint, leaveJoint } from './changer.ts'
 import {
   type AnyConfChange,
   type ConfChangeV2,
   kindOfConfChange,
-  leavesJointByItself,
+  autoLeavesJoint,
   toConfChangeV2,
 } from './conf-change.ts'
 import { describeConfig } from './describe-config.ts'
@@ -26,7 +29,7 @@ function nextMembership({ tracker, log }: RaftCore, change: ConfChangeV2): Membe
     case 'leaveJoint':
       return leaveJoint(tracker, log.lastIndex)
     case 'enterJoint':
-      return enterJoint(tracker, log.lastIndex, leavesJointByItself(change), change.changes)
+      return enterJoint(tracker, log.lastIndex, autoLeavesJoint(change), change.changes)
     case 'simple':
       return changeSimply(tracker, log.lastIndex, change.changes)
     default:
@@ -34,7 +37,7 @@ function nextMembership({ tracker, log }: RaftCore, change: ConfChangeV2): Membe
   }
 }
 
-/** Puts `membership` in force and lets a leader act on it. */
+/** Installs a configuration. A leader then commits and replicates whatever the new quorum allows. */
 export function switchConfig(raft: RaftCore, { config, progress }: Membership): ConfState {
   const { tracker } = raft
   tracker.replace(config, progress)
@@ -44,14 +47,14 @@ export function switchConfig(raft: RaftCore, { config, progress }: Membership): 
   if (role.kind !== 'leader') return confState
   const own = tracker.progress.get(raft.id)
   if (own === undefined || own.isLearner) {
-    // Otherwise it goes on leading, without a vote of its own, until another one is elected.
+    // Without this option, it remains leader, not counting towards the quorum, until another one is elected.
     if (raft.options.stepDownOnRemoval) raft.becomeFollower(raft.term, NONE)
     return confState
   }
   if (maybeCommit(raft, role)) {
     broadcastAppend(raft)
   } else {
-    // New members need not wait for the next proposal or heartbeat.
+    // Probe new members now rather than at the next proposal or heartbeat.
     for (const id of tracker.ids) if (id !== raft.id) maybeSendAppend(raft, id, false)
   }
   if (role.transferee !== NONE && !tracker.isVoter(role.transferee)) role.transferee = NONE

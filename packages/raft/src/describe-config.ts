@@ -62,12 +62,12 @@ export function describeConfChanges(changes: readonly ConfChangeSingle[]): strin
   return changes.map(({ type, nodeId }) => `${changeLetters[type] ?? 'unknown'}${nodeId}`).join(' ')
 }
 
-/** Why `parseConfChanges` could not read its text. */
+/** The text given to `parseConfChanges` is malformed. */
 export class ConfChangeTextError extends Error {
   override readonly name = 'ConfChangeTextError'
 }
 
-/** Reads the form of `describeConfChanges`. @throws ConfChangeTextError */
+/** Parses the format of `describeConfChanges`. @throws ConfChangeTextError */
 export function parseConfChanges(text: string): ConfChangeSingle[] {
   const changes: ConfChangeSingle[] = []
   if (text.trim() === '') return changes

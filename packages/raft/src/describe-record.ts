@@ -10,10 +10,13 @@ function namesOf(values: Readonly<Record<string, number>>): ReadonlyMap<number, 
   return new Map(Object.entries(values).map(([name, value]) => [value, name]))
 }
 
-/** The membership change of `entry`, which can be read, in protobuf's text form: `type:ConfChangeAddNode node_id:3`. */
+/**
+ * Formats the membership change in `entry`, which must be decodable, as protobuf text: `type:ConfChangeAddNode
+ * node_id:3`.
+ */
 export function describeConfChangeRecord(entry: Entry): string {
   const change = confChangeOf(entry)
-  // No data is a message with nothing set, which has no text.
+  // Empty data decodes to a message with no fields set, whose text form is empty.
   if (change === undefined || entry.data === undefined || entry.data.length === 0) return ''
   const parts: string[] = []
   if (isConfChangeV2(change)) {
@@ -29,7 +32,7 @@ export function describeConfChangeRecord(entry: Entry): string {
   return parts.join(' ')
 }
 
-/** `state` in the same form: `voters:1 voters:2 learners:3`. */
+/** Formats `state` as protobuf text: `voters:1 voters:2 learners:3`. */
 export function describeConfStateRecord(state: ConfState): string {
   const { voters, learners, votersOutgoing, learnersNext, autoLeave } = state
   const list = (name: string, ids: readonly bigint[]): string[] => ids.map((id) => `${name}:${id}`)

@@ -1,4 +1,4 @@
-/** Describes Raft's inputs and outputs as text, for people and for tests. */
+/** Formats Raft's inputs and outputs as text, for debugging and for tests. */
 import { confChangeOf } from './conf-change-codec.ts'
 import { toConfChangeV2 } from './conf-change.ts'
 import { describeConfChanges, describeConfState } from './describe-config.ts'
@@ -66,7 +66,7 @@ export function describeSnapshot({ metadata: { index, term, confState } }: Snaps
   return `Index:${index} Term:${term} ConfState:${describeConfState(confState)}`
 }
 
-/** `1->2 MsgApp Term:1 Log:1/11 Commit:11 Entries:[...]`, on several lines if it holds several things. */
+/** `1->2 MsgApp Term:1 Log:1/11 Commit:11 Entries:[...]`; multiple entries or responses get a line each. */
 export function describeMessage(message: Message): string {
   return describeIndented('', message)
 }

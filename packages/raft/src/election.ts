@@ -1,4 +1,7 @@
-/** Runs elections: asks for votes, gives them and counts them (section 5.2; for pre-votes, section 9.6 of the dissertation). */
+/**
+ * Leader election: requesting, granting and counting votes (section 5.2; for pre-votes, section 9.6 of the
+ * dissertation).
+ */
 import { hasContext, leaderIsGone } from './campaign-context.ts'
 import { handleAppend, handleHeartbeat, handleSnapshot } from './follower.ts'
 import { hex } from './logger.ts'
@@ -12,7 +15,7 @@ import type { Candidate, PreCandidate } from './role.ts'
 
 type VoteRequest = typeof MessageType.MsgVote | typeof MessageType.MsgPreVote
 
-/** Starts an election, or asks how one would end. `context` goes along with the requests. */
+/** Starts an election or a pre-vote. `context` is sent with each vote request. */
 export function campaign(raft: RaftCore, kind: 'preVote' | 'vote', context: Uint8Array | undefined): void {
   const isPreVote = kind === 'preVote'
   if (isPreVote) raft.becomePreCandidate()
@@ -20,17 +23,22 @@ export function campaign(raft: RaftCore, kind: 'preVote' | 'vote', context: Uint
   const request = isPreVote ? MessageType.MsgPreVote : MessageType.MsgVote
   for (const id of votersOfBoth(raft.tracker.config.voters)) {
     if (id === raft.id) {
-      // Its own vote counts when it is on disk, like that of any other.
+      // The candidate's own vote counts only once it is durable, like any other.
       const response = newMessage(responseOf(request), id)
       response.term = termOf(raft, request)
       raft.send(response)
     } else {
-      askForVote(raft, request, id, context)
+      requestVote(raft, request, id, context)
     }
   }
 }
 
-function askForVote(raft: RaftCore, request: VoteRequest, id: bigint, context: Uint8Array | undefined): void {
+function requestVote(
+  raft: RaftCore,
+  request: VoteRequest,
+  id: bigint,
+  context: Uint8Array | undefined,
+): void {
   raft.logger.info?.(
     `${raft.name} [${raft.describeLast()}] sent ${messageTypeName(request)} request to ${hex(id)} at term ${raft.term}`,
   )
@@ -42,7 +50,7 @@ function askForVote(raft: RaftCore, request: VoteRequest, id: bigint, context: U
   raft.send(message)
 }
 
-/** The term that a candidate asks for: with a pre-vote, the one that would come. */
+/** Returns the term of a vote request. A pre-vote asks about the next term, without entering it. */
 function termOf({ term }: RaftCore, request: VoteRequest): number {
   return request === MessageType.MsgPreVote ? term + 1 : term
 }
@@ -51,20 +59,23 @@ function responseOf(request: MessageType): MessageType {
   return request === MessageType.MsgVote ? MessageType.MsgVoteResp : MessageType.MsgPreVoteResp
 }
 
-/** Answers MsgVote and MsgPreVote, in whatever role. A learner votes as well: it may not know yet that it is a voter. */
+/**
+ * Handles MsgVote and MsgPreVote in any role. Learners vote too: a learner may have been promoted by an entry that it
+ * has not applied yet.
+ */
 export function handleVoteRequest(raft: RaftCore, message: Message): void {
   const { type, from, term, index, logTerm } = message
   const isPreVote = type === MessageType.MsgPreVote
   const isFree =
     raft.vote === from || (raft.vote === NONE && raft.lead === NONE) || (isPreVote && term > raft.term)
-  const isRival = goesBefore(raft, message)
+  const isRival = hasPrecedence(raft, message)
   const isGranted = isFree && raft.log.isUpToDate(index, logTerm) && !isRival
   raft.logger.info?.(
     `${raft.name} [${raft.describeLast()}, vote: ${hex(raft.vote)}] ${isGranted ? 'cast' : 'rejected'} ${messageTypeName(type)} ${isGranted ? 'for' : 'from'} ${hex(from)} [logterm: ${logTerm}, index: ${index}] at term ${raft.term}`,
   )
   const response = newMessage(responseOf(type), from)
-  // A candidate takes answers of the term it asked for, which for a pre-vote is not this member's; a refusal
-  // tells it the term of a member that is ahead.
+  // A granted vote carries the requested term, or a pre-candidate would drop it as stale. A rejection carries the
+  // local term, so that a candidate that is behind learns of it.
   response.term = isGranted ? term : raft.term
   response.reject = !isGranted
   raft.send(response)
@@ -72,19 +83,19 @@ export function handleVoteRequest(raft: RaftCore, message: Message): void {
     raft.electionElapsed = 0
     raft.vote = from
   }
-  // It may have refused this member as long as it had the leader.
-  if (isRival) askForVote(raft, MessageType.MsgPreVote, from, leaderIsGone)
+  // The rival may have ignored our request while it still had a leader, so ask again.
+  if (isRival) requestVote(raft, MessageType.MsgPreVote, from, leaderIsGone)
 }
 
 /**
- * Whether this member should lead in place of the one that asks. All followers of a leader see its end at the same moment, and
- * would split the votes: so the one with the newest log goes first, and of two alike, the one with the higher id.
+ * Breaks the tie between pre-candidates that saw the leader exit. All followers notice that at the same time and
+ * would split the vote, so the one with the most recent log wins, and between equal logs the higher id.
  */
-function goesBefore({ id, role, log }: RaftCore, message: Message): boolean {
+function hasPrecedence({ id, role, log }: RaftCore, message: Message): boolean {
   if (role.kind !== 'preCandidate' || !hasContext(message, leaderIsGone)) return false
   const { from, index, logTerm } = message
-  const isAlike = index === log.lastIndex && logTerm === log.lastTerm
-  return isAlike ? id > from : !log.isUpToDate(index, logTerm)
+  const isEqual = index === log.lastIndex && logTerm === log.lastTerm
+  return isEqual ? id > from : !log.isUpToDate(index, logTerm)
 }
 
 export function stepCandidate(
@@ -112,7 +123,7 @@ export function stepCandidate(
       if (role.kind === 'candidate') countVote(raft, role, message)
       return undefined
     case MessageType.MsgPreVoteResp:
-      // A candidate may still get answers to the pre-vote that it has won.
+      // A candidate may still receive responses to the pre-vote that it has already won.
       if (role.kind === 'preCandidate') countVote(raft, role, message)
       return undefined
     case MessageType.MsgTimeoutNow:
@@ -130,7 +141,7 @@ function countVote(raft: RaftCore, role: Candidate | PreCandidate, { type, from,
   raft.logger.info?.(
     `${raft.name} received ${name}${reject ? ' rejection' : ''} from ${hex(from)} at term ${raft.term}`,
   )
-  // A member's first answer stands.
+  // Only a member's first response counts.
   if (!role.votes.has(from)) role.votes.set(from, !reject)
   const [granted, rejected] = countVotes(raft, role.votes)
   raft.logger.info?.(`${raft.name} has received ${granted} ${name} votes and ${rejected} vote rejections`)
@@ -144,14 +155,14 @@ function countVote(raft: RaftCore, role: Candidate | PreCandidate, { type, from,
       }
       break
     case 'lost':
-      // The refusal of a pre-vote may have a higher term than this member; its own stays what it is.
+      // Keep the local term: a pre-vote response may carry a future one.
       raft.becomeFollower(raft.term, NONE)
       break
     case 'pending':
   }
 }
 
-/** Votes of present voters; a member that a change removed meanwhile may have answered too. */
+/** Counts the votes of current voters only. A member may have responded and been removed since. */
 function countVotes(
   raft: RaftCore,
   votes: ReadonlyMap<bigint, boolean>,

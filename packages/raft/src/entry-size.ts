@@ -30,7 +30,7 @@ export function entriesSize(entries: readonly Entry[]): number {
   return size
 }
 
-/** Returns the payload of `entries` in bytes. The limits on inflight and uncommitted data count this. */
+/** Returns the total payload of `entries` in bytes, which is what the inflight and uncommitted limits count. */
 export function payloadsSize(entries: readonly Entry[]): number {
   let size = 0
   for (let i = 0; i < entries.length; i++) size += entries[i]!.data?.length ?? 0
@@ -38,8 +38,8 @@ export function payloadsSize(entries: readonly Entry[]): number {
 }
 
 /**
- * Returns how many entries of `[from, to)` fit into `sizeMax` bytes. It is at least one, so that an entry above the limit still
- * gets through.
+ * Returns how many entries of `[from, to)` fit into `sizeMax` bytes. A non-empty range yields at least one, so that
+ * an oversized entry cannot block replication.
  */
 export function countWithin(entries: readonly Entry[], from: number, to: number, sizeMax: number): number {
   if (from >= to) return 0

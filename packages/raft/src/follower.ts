@@ -1,4 +1,4 @@
-/** Handles a follower's messages: those of its leader (sections 5.3 and 7), and those that it forwards to the leader. */
+/** The follower role: handles the leader's messages (sections 5.3 and 7), and forwards proposals and reads to it. */
 import { describeConfStateRecord } from './describe-record.ts'
 import { broken } from './invariant.ts'
 import { hex } from './logger.ts'
@@ -48,7 +48,7 @@ export function stepFollower(raft: RaftCore, role: Follower, message: Message): 
       raft.logger.info?.(
         `${raft.name} [term ${raft.term}] received MsgTimeoutNow from ${hex(message.from)} and starts an election to get leadership.`,
       )
-      // Never with a pre-vote: this member knows that it was not cut off.
+      // A transfer skips the pre-vote: this member is known not to be recovering from a partition.
       raft.campaignForTransfer()
       return undefined
     case MessageType.MsgReadIndex:
@@ -71,15 +71,15 @@ function hearFrom(raft: RaftCore, role: Follower, leader: bigint): void {
   role.lead = leader
 }
 
-/** Sends on what only a leader can do; the sender stays who it was, so that the answer finds it. */
+/** Forwards a request to the leader. `from` is preserved, so the response goes to the original sender. */
 function forward(raft: RaftCore, lead: bigint, message: Message): void {
   raft.send({ ...message, to: lead, term: 0 })
 }
 
-/** A driver that knows the leader to be gone can so vote for another without waiting for an election timeout. */
+/** Allows this follower to vote immediately, for a driver that knows that the leader is down. */
 function forgetLeader(raft: RaftCore, role: Follower): void {
   if (raft.options.readOnlyOption === 'leaseBased') {
-    // The leader counts on its followers to stay with it.
+    // Lease-based reads rely on followers not voting until the lease has expired.
     raft.logger.error?.('ignoring MsgForgetLeader due to ReadOnlyLeaseBased')
     return
   }
@@ -121,8 +121,8 @@ export function handleAppend(raft: RaftCore, message: Message): void {
   raft.logger.debug?.(
     `${raft.name} [logterm: ${log.termOrZero(index)}, index: ${index}] rejected MsgApp [logterm: ${logTerm}, index: ${index}] from ${hex(from)}`,
   )
-  // The leader need not go back one entry at a time: where this log's terms are newer than the leader's at
-  // `index`, they cannot agree, and the term at the hint lets the leader skip its own in the same way.
+  // Save the leader from probing one entry at a time. Our entries with a term above the leader's term at `index`
+  // cannot match, so the hint skips them. The hint's term lets the leader skip its own entries in the same way.
   const hint = log.findConflictByTerm(Math.min(index, log.lastIndex), logTerm)
   response.index = index
   response.reject = true
@@ -131,7 +131,7 @@ export function handleAppend(raft: RaftCore, message: Message): void {
   raft.send(response)
 }
 
-/** Whether the entries follow `index` without a gap, with terms that a log of a leader of that term can have. */
+/** Whether the entries are contiguous from `index`, with terms that never decrease or exceed the leader's. */
 function isWellFormed({ index, logTerm, term, entries }: Message): boolean {
   let last = logTerm
   for (let i = 0; i < entries.length; i++) {
@@ -145,7 +145,8 @@ function isWellFormed({ index, logTerm, term, entries }: Message): boolean {
 export function handleHeartbeat(raft: RaftCore, message: Message): void {
   if (message.commit <= raft.log.lastIndex) raft.log.commitTo(message.commit)
   else {
-    // The leader tells a member no more than it has acknowledged. What came since is sent again: see `Progress`.
+    // A heartbeat never commits beyond what the follower acknowledged, so our disk has lost entries. The leader
+    // resends them once an append is rejected: see `Progress.maybeDecrease`.
     raft.logger.error?.(
       `${raft.name} has lost entries: ${message.commit} is committed, the log ends at ${raft.log.lastIndex}`,
     )
@@ -168,13 +169,17 @@ export function handleSnapshot(raft: RaftCore, { from, snapshot }: Message): voi
   raft.send(response)
 }
 
-/** Replaces log and configuration by `snapshot`. @returns false if there is no need to, or it is not for this member */
+/**
+ * Replaces the log and the configuration with `snapshot`.
+ *
+ * @returns false if the snapshot is obsolete, the log already contains it, or it does not include this member
+ */
 function restore(raft: RaftCore, snapshot: Snapshot): boolean {
   const { log, name, logger } = raft
   const { index, term, confState } = snapshot.metadata
   if (index <= log.committed) return false
   const { voters, learners, votersOutgoing } = confState
-  // Those of `learnersNext` are among the outgoing voters.
+  // `learnersNext` needs no check: it is a subset of the outgoing voters.
   if (!voters.includes(raft.id) && !learners.includes(raft.id) && !votersOutgoing.includes(raft.id)) {
     logger.warn?.(
       `${name} attempted to restore snapshot but it is not in the ConfState ${describeConfStateRecord(confState)}; should never happen`,
@@ -190,7 +195,7 @@ function restore(raft: RaftCore, snapshot: Snapshot): boolean {
     log.commitTo(index)
     return false
   }
-  // A membership change among them would be applied on top of the snapshot's newer configuration.
+  // A configuration change among those entries would be applied on top of the snapshot's newer configuration.
   if (log.applied < log.applying)
     broken(`${name} got a snapshot while its driver holds the entries (${log.applied}, ${log.applying}]`)
   log.restore(snapshot)

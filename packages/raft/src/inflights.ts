@@ -1,14 +1,14 @@
 import { broken } from './invariant.ts'
 
 /**
- * Remembers the appends that one follower has not acknowledged yet: the index of the last entry and the payload of each, in the
- * order in which they were sent. Their number is limited, and so are their bytes, but the append that crosses `bytesMax` is
- * still accepted.
+ * The flow-control window for one follower: the last index and payload size of each unacknowledged append, in the
+ * order sent. Both the count and the bytes are limited. The byte limit is soft: the append that crosses it is
+ * accepted.
  */
 export class Inflights {
   readonly #countMax: number
   readonly #bytesMax: number
-  // A ring that grows up to `countMax`: most followers never have many appends under way.
+  // A ring buffer that grows on demand up to `countMax`, because most followers have few appends in flight.
   #indexes: number[] = []
   #sizes: number[] = []
   #start = 0
@@ -24,7 +24,7 @@ export class Inflights {
     return this.#count
   }
 
-  /** Payload of all of them. */
+  /** Total payload in flight. */
   get bytes(): number {
     return this.#bytes
   }
@@ -33,7 +33,7 @@ export class Inflights {
     return this.#count >= this.#countMax || this.#bytes >= this.#bytesMax
   }
 
-  /** Adds an append whose last entry is at `index`; indexes ascend. */
+  /** Records an append whose last entry is at `index`. Indexes must be increasing. */
   add(index: number, bytes: number): void {
     if (this.isFull) broken('cannot add into a Full inflights')
     if (this.#count === this.#indexes.length) this.#grow()
@@ -44,7 +44,7 @@ export class Inflights {
     this.#bytes += bytes
   }
 
-  /** Drops those that an acknowledgement up to `index` covers. */
+  /** Frees the appends whose entries are acknowledged up to `index`. */
   freeUpTo(index: number): void {
     while (this.#count > 0 && this.#indexes[this.#start]! <= index) {
       this.#bytes -= this.#sizes[this.#start]!

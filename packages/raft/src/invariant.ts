@@ -1,11 +1,9 @@
-/**
- * Something that Raft relies on is not true. The member must stop, because nothing that it could do now is known to be safe.
- */
+/** A Raft invariant is violated. The member must stop, because no further action is known to be safe. */
 export class InvariantError extends Error {
   override readonly name = 'InvariantError'
 }
 
-/** Marks code that, as the compiler proves, is never reached. */
+/** Asserts at compile time that a switch is exhaustive. */
 export function unreachable(value: never): never {
   throw new InvariantError(`unexpected ${String(value)}`)
 }

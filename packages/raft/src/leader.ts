@@ -1,4 +1,4 @@
-/** Handles a leader's ticks, its proposals and requests to transfer the leadership. */
+/** The leader role: ticks, proposals and leadership transfer. */
 import { type AnyConfChange, toConfChangeV2 } from './conf-change.ts'
 import { ConfChangeDecodeError, confChangeOf } from './conf-change-codec.ts'
 import { describeConfChangeRecord } from './describe-record.ts'
@@ -64,7 +64,7 @@ export function tickLeader(raft: RaftCore, role: Leader): void {
   if (raft.electionElapsed >= electionTicks) {
     raft.electionElapsed = 0
     if (checkQuorum) checkActiveQuorum(raft)
-    // A transfer that takes this long has failed: the group must not go without proposals for longer.
+    // Proposals are dropped during a transfer, so it is aborted after one election timeout.
     abortTransfer(role)
   }
   if (raft.role !== role || role.heartbeatElapsed < heartbeatTicks) return
@@ -80,10 +80,10 @@ function checkActiveQuorum(raft: RaftCore): void {
   for (const [id, progress] of raft.tracker.progress) if (id !== raft.id) progress.recentActive = false
 }
 
-/** Takes `entries`, which become raft's own, into the log and sends them out. */
+/** Appends `entries` to the log and replicates them. Takes ownership of the array. */
 export function propose(raft: RaftCore, role: Leader, entries: Entry[]): Refusal | undefined {
   if (entries.length === 0) return 'proposalDropped'
-  // A leader that was removed would replicate what it could not be part of committing.
+  // A leader that has been removed from the configuration accepts no new proposals.
   if (!raft.tracker.progress.has(raft.id)) return 'proposalDropped'
   if (role.transferee !== NONE) {
     raft.logger.debug?.(
@@ -101,10 +101,10 @@ export function propose(raft: RaftCore, role: Leader, entries: Entry[]): Refusal
 }
 
 /**
- * Lets the membership change at `entries[at]` into the log if none is under way and it suits the present
- * configuration; otherwise an empty entry takes its place.
+ * Admits the configuration change at `entries[at]` if no other is pending and it is valid for the current
+ * configuration. Otherwise replaces it with an empty entry.
  *
- * @returns false if it is none that could be read
+ * @returns false if the entry cannot be decoded
  */
 function admitConfChange(raft: RaftCore, role: Leader, entries: Entry[], at: number): boolean {
   const entry = entries[at]!
@@ -116,19 +116,19 @@ function admitConfChange(raft: RaftCore, role: Leader, entries: Entry[], at: num
     throw error
   }
   if (change === undefined) return false
-  const fault = raft.options.disableConfChangeValidation ? undefined : confChangeFault(raft, role, change)
-  if (fault === undefined) {
+  const problem = raft.options.disableConfChangeValidation ? undefined : confChangeError(raft, role, change)
+  if (problem === undefined) {
     role.pendingConfIndex = raft.log.lastIndex + at + 1
     return true
   }
   raft.logger.info?.(
-    `${raft.name} ignoring conf change ${describeConfChangeRecord(entry)} at config ${describeConfig(raft.tracker.config)}: ${fault}`,
+    `${raft.name} ignoring conf change ${describeConfChangeRecord(entry)} at config ${describeConfig(raft.tracker.config)}: ${problem}`,
   )
   entries[at] = newEntry(EntryType.EntryNormal, undefined)
   return true
 }
 
-function confChangeFault(raft: RaftCore, role: Leader, change: AnyConfChange): string | undefined {
+function confChangeError(raft: RaftCore, role: Leader, change: AnyConfChange): string | undefined {
   const { applied } = raft.log
   if (role.pendingConfIndex > applied) {
     return `possible unapplied conf change at index ${role.pendingConfIndex} (applied to ${applied})`
@@ -140,10 +140,11 @@ function confChangeFault(raft: RaftCore, role: Leader, change: AnyConfChange): s
   return wantsToLeave ? 'not in joint state; refusing empty conf change' : undefined
 }
 
-/** Gives `entries` term and index and appends them. @returns false if too much is uncommitted already */
+/** Assigns term and index to `entries` and appends them. @returns false if the uncommitted size limit is exceeded */
 export function appendAsLeader(raft: RaftCore, role: Leader, entries: readonly Entry[]): boolean {
   const size = payloadsSize(entries)
-  // Whatever its size, something gets in when nothing is uncommitted; and what has no size always does.
+  // An oversized proposal is accepted when nothing is uncommitted, or it could never succeed. Empty entries are
+  // always accepted, because a new leader must be able to append one.
   if (size > 0 && role.uncommittedSize > 0 && role.uncommittedSize + size > raft.options.maxUncommittedSize) {
     raft.logger.warn?.(
       `${raft.name} appending new entries to log would exceed uncommitted entry size limit; dropping proposal`,
@@ -157,14 +158,14 @@ export function appendAsLeader(raft: RaftCore, role: Leader, entries: readonly E
     entry.term = raft.term
     entry.index = next + i
   }
-  // This leader's own copy counts towards the quorum when it is on disk, like that of any other.
+  // The leader's own copy counts towards the quorum only once it is durable, like a follower's.
   const own = newMessage(MessageType.MsgAppResp, raft.id)
   own.index = raft.log.append(entries)
   raft.send(own)
   return true
 }
 
-/** Entries with `size` bytes of payload are committed and applied. */
+/** Subtracts applied entries, with `size` bytes of payload, from the uncommitted size. */
 export function releaseUncommitted(role: Leader, size: number): void {
   role.uncommittedSize = Math.max(role.uncommittedSize - size, 0)
 }
@@ -202,7 +203,7 @@ function startTransfer(raft: RaftCore, role: Leader, progress: Progress, transfe
     return
   }
   logger.info?.(`${name} [term ${term}] starts to transfer leadership to ${hex(transferee)}`)
-  // It has one election timeout from now on.
+  // The transfer gets one full election timeout.
   raft.electionElapsed = 0
   role.transferee = transferee
   if (progress.match === raft.log.lastIndex) {

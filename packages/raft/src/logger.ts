@@ -1,7 +1,4 @@
-/**
- * Receives Raft's log lines. A driver that filters by level passes only the methods of the levels that it keeps. Then the texts
- * of the other levels are not even built, so they cost nothing.
- */
+/** Receives Raft's log messages. Omit the methods of disabled levels: their messages are then never formatted. */
 export interface Logger {
   debug?(text: string): void
   info?(text: string): void

@@ -12,7 +12,7 @@ import {
 } from './messages.ts'
 import type { Storage } from './storage.ts'
 
-/** The reason why `MemoryStorage` cannot do what it was asked to. */
+/** Why a `MemoryStorage` call failed. */
 export type StorageErrorReason = 'compacted' | 'unavailable' | 'snapshotOutOfDate'
 
 const storageErrorText: Record<StorageErrorReason, string> = {
@@ -31,14 +31,14 @@ export class StorageError extends Error {
   }
 }
 
-/** Takes the place of a dropped entry, whose memory is free then. */
+/** Placeholder for a compacted entry, so that its data can be garbage collected. */
 const DROPPED = newEntry(EntryType.EntryNormal, undefined)
 
 /**
- * Keeps the log in memory, for a driver that also writes it to a disk.
+ * An in-memory log, for a driver that also persists the entries.
  *
- * Compaction is cheap. It only counts the dropped entries, and shortens the array when half of it has been dropped. So a
- * dropped entry costs at most two copied pointers, and the array is at most twice as long as necessary.
+ * Compaction only advances an offset, and shrinks the array once half of it is unused. Each compacted entry therefore
+ * costs at most two pointer copies, and the array is at most twice the size of the log.
  */
 export class MemoryStorage implements Storage {
   #hardState: HardState = { term: 0, vote: NONE, commit: 0 }
@@ -46,7 +46,7 @@ export class MemoryStorage implements Storage {
   /** `#entries[#dropped + i]` has the index `#baseIndex + 1 + i`. */
   #entries: Entry[] = []
   #dropped = 0
-  /** The entry before the first one: compacted away or replaced by a snapshot. */
+  /** Index and term of the entry before the first one, which was compacted or replaced by a snapshot. */
   #baseIndex = 0
   #baseTerm = 0
 
@@ -104,7 +104,10 @@ export class MemoryStorage implements Storage {
     for (let i = skipped; i < entries.length; i++) this.#entries.push(entries[i]!)
   }
 
-  /** Replaces the whole log with `snapshot`. @throws StorageError `snapshotOutOfDate` if the storage has one that is as new */
+  /**
+   * Replaces the whole log with `snapshot`. @throws StorageError `snapshotOutOfDate` unless it is newer than the
+   * current one
+   */
   applySnapshot(snapshot: Snapshot): void {
     const { index, term } = snapshot.metadata
     if (index <= this.#snapshot.metadata.index) throw new StorageError('snapshotOutOfDate')
@@ -116,10 +119,10 @@ export class MemoryStorage implements Storage {
   }
 
   /**
-   * Makes `data` the snapshot at `index`. The log must still have that entry, and keeps all its entries.
+   * Records `data` as the snapshot at `index`, which must be in the log. Does not compact the log.
    *
-   * @param confState the configuration in force at `index`; if undefined, that of the previous snapshot
-   * @throws StorageError `snapshotOutOfDate` if the storage has one that is as new
+   * @param confState the configuration at `index`; if undefined, that of the previous snapshot
+   * @throws StorageError `snapshotOutOfDate` unless it is newer than the current snapshot
    */
   createSnapshot(index: number, confState: ConfState | undefined, data: Uint8Array | undefined): Snapshot {
     if (index <= this.#snapshot.metadata.index) throw new StorageError('snapshotOutOfDate')
@@ -137,7 +140,7 @@ export class MemoryStorage implements Storage {
     return this.#snapshot
   }
 
-  /** Drops the entries up to and including `index`. @throws StorageError `compacted` if they were dropped before */
+  /** Discards the entries up to and including `index`. @throws StorageError `compacted` if they are already gone */
   compact(index: number): void {
     if (index <= this.#baseIndex) throw new StorageError('compacted')
     if (index > this.lastIndex()) broken(`compact ${index} is out of bound lastindex(${this.lastIndex()})`)

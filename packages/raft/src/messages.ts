@@ -1,9 +1,9 @@
 /**
- * Defines the data that Raft exchanges with its driver: the messages between members, and the records that go to the disk.
+ * The data that Raft exchanges with its driver: messages between members, and records to persist.
  *
- * The types have the fields of etcd's `raftpb`, so decoded messages can be passed to Raft as they are. Ids are `bigint`; terms
- * and indexes count up from 0 and are `number`. Nothing is copied: once an object has been passed to Raft, or has come from it,
- * neither side changes it any more.
+ * The types have the fields of etcd's `raftpb`, so decoded messages can be passed to Raft unchanged. Ids are
+ * `bigint`; terms and indexes are `number`. Nothing is copied: neither side may mutate an object after handing it to
+ * the other.
  */
 
 export const EntryType = {
@@ -41,7 +41,7 @@ export const MessageType = {
 } as const
 export type MessageType = (typeof MessageType)[keyof typeof MessageType]
 
-/** An entry of the log. `data` is undefined in the empty entry that begins a term. */
+/** A log entry. `data` is undefined in the empty entry that a leader appends at the start of its term. */
 export interface Entry {
   type: EntryType
   term: number
@@ -49,7 +49,7 @@ export interface Entry {
   data: Uint8Array | undefined
 }
 
-/** A member must find this on its disk after a restart: the term, its vote in that term (0n: none) and the commit index. */
+/** The state that must survive a restart: the term, the vote cast in that term (0n: none) and the commit index. */
 export interface HardState {
   term: number
   vote: bigint
@@ -65,7 +65,7 @@ export interface ConfState {
   autoLeave: boolean
 }
 
-/** Says which state a snapshot holds. `index` 0 means that there is no snapshot. */
+/** The log position and configuration of a snapshot. An `index` of 0 means that there is no snapshot. */
 export interface SnapshotMetadata {
   confState: ConfState
   index: number
@@ -95,7 +95,7 @@ export interface Message {
   responses: Message[]
 }
 
-/** Stands for no member. */
+/** The id that means "no member". */
 export const NONE = 0n
 /** The target of `MsgStorageAppend`: the part of the driver that writes the log. */
 export const LOCAL_APPEND_THREAD = 0xffff_ffff_ffff_ffffn
@@ -107,11 +107,11 @@ export const NO_LIMIT = Infinity
 
 const noEntries: Entry[] = []
 const noResponses: Message[] = []
-// One empty list serves all messages, so nobody may grow it.
+// All messages share these empty arrays, so they must never be mutated.
 Object.freeze(noEntries)
 Object.freeze(noResponses)
 
-/** Makes a message that has only a type and a target. */
+/** Creates a message with only its type and recipient set. */
 export function newMessage(type: MessageType, to: bigint): Message {
   return {
     type,
@@ -131,7 +131,7 @@ export function newMessage(type: MessageType, to: bigint): Message {
   }
 }
 
-/** Makes an entry for a proposal. The leader sets its term and index. */
+/** Creates an entry for a proposal. The leader assigns its term and index. */
 export function newEntry(type: EntryType, data: Uint8Array | undefined): Entry {
   return { type, term: 0, index: 0, data }
 }
@@ -170,7 +170,7 @@ export function isLocalType(type: MessageType): boolean {
   }
 }
 
-/** Types that answer something this member sent. */
+/** Types that respond to a message from this member. */
 export function isResponseType(type: MessageType): boolean {
   switch (type) {
     case MessageType.MsgAppResp:
@@ -187,8 +187,8 @@ export function isResponseType(type: MessageType): boolean {
   }
 }
 
-/** Types that are of no term, or of whichever the receiver is in: what is forwarded, and committed state. */
-export function isOfNoTerm(type: MessageType): boolean {
+/** Types that may arrive without a term: forwarded requests, and snapshots, which hold only committed state. */
+export function mayLackTerm(type: MessageType): boolean {
   switch (type) {
     case MessageType.MsgProp:
     case MessageType.MsgReadIndex:
@@ -201,12 +201,12 @@ export function isOfNoTerm(type: MessageType): boolean {
   }
 }
 
-/** Requests for a vote. */
+/** Vote and pre-vote requests. */
 export function isElectionType(type: MessageType): boolean {
   return type === MessageType.MsgVote || type === MessageType.MsgPreVote
 }
 
-/** Types that only a leader sends, to those who follow it. */
+/** Types that only a leader sends. */
 export function isLeaderType(type: MessageType): boolean {
   return type === MessageType.MsgApp || type === MessageType.MsgHeartbeat || type === MessageType.MsgSnap
 }

@@ -2,29 +2,29 @@ import type { Inflights } from './inflights.ts'
 import { broken } from './invariant.ts'
 
 /**
- * How a leader sends entries to a follower:
- * - `probe`: it looks for the place where the two logs agree, with one append for each answer or heartbeat;
- * - `replicate`: it sends appends without waiting for answers, up to a limit;
- * - `snapshot`: the follower needs entries that the leader no longer has, and gets no appends until it has a snapshot.
+ * How a leader replicates to a follower:
+ * - `probe`: it searches for the last matching index, with one append per response or heartbeat;
+ * - `replicate`: it pipelines appends, up to the inflight limit;
+ * - `snapshot`: the follower needs compacted entries, so appends are paused until it has a snapshot.
  */
 export type ProgressState = 'probe' | 'replicate' | 'snapshot'
 
-/** What a leader knows about one member. `match` is always below `next`. */
+/** The leader's view of one member's log. Invariant: `match < next`. */
 export class Progress {
-  /** The last index known to be equal on that member's disk. */
+  /** The highest index up to which the member's durable log is known to match the leader's. */
   match = 0
-  /** The next index to send; everything before it is acknowledged or under way. */
+  /** The next index to send. Entries in `(match, next)` are in flight. */
   next: number
   state: ProgressState = 'probe'
-  /** Index of the snapshot that is under way in state `snapshot`. */
+  /** In state `snapshot`, the index of the snapshot in flight. */
   pendingSnapshot = 0
-  /** Heard from since the last quorum check. */
+  /** Whether the member has responded since the last quorum check. */
   recentActive = false
-  /** No append until something is heard: a probe is out, or the bound on appends under way is reached. */
+  /** Appends are paused until the next response: a probe is outstanding, or the inflight window is full. */
   isFlowPaused = false
   readonly isLearner: boolean
   inflights: Inflights
-  /** The highest commit index that was sent; the follower's own is at most this. */
+  /** The highest commit index sent to the member, which is an upper bound of its own. */
   #sentCommit = 0
   readonly #newInflights: () => Inflights
 
@@ -35,12 +35,12 @@ export class Progress {
     this.inflights = newInflights()
   }
 
-  /** The same progress of the same member in another role; `inflights` is shared, so only one may live on. */
+  /** Returns this progress with another role. The two share `inflights`, so the original must be discarded. */
   as(isLearner: boolean): Progress {
     return this.#copy(isLearner, this.inflights)
   }
 
-  /** A copy that nothing changes any more. */
+  /** Returns an independent copy. */
   copy(): Progress {
     return this.#copy(this.isLearner, this.inflights.copy())
   }
@@ -62,7 +62,7 @@ export class Progress {
   }
 
   becomeProbe(): void {
-    // A snapshot that got through is where to go on; one that failed has been set to 0.
+    // After a delivered snapshot, probe from its index. A failed one has reset `pendingSnapshot` to 0.
     const from = this.state === 'snapshot' ? Math.max(this.match, this.pendingSnapshot) : this.match
     this.#reset('probe')
     this.next = from + 1
@@ -88,7 +88,7 @@ export class Progress {
     this.inflights = this.#newInflights()
   }
 
-  /** Notes that an append of `count` entries from `next` on went out, with `bytes` of payload. */
+  /** Records that `count` entries starting at `next` were sent, with `bytes` of payload. */
   sentEntries(count: number, bytes: number): void {
     if (this.state === 'replicate') {
       if (count > 0) {
@@ -107,12 +107,12 @@ export class Progress {
     this.#sentCommit = index
   }
 
-  /** Whether telling the member of commit index `index` can move its own. */
+  /** Whether sending commit index `index` could advance the member's commit index. */
   canBumpCommit(index: number): boolean {
     return index > this.#sentCommit && this.#sentCommit < this.next - 1
   }
 
-  /** The member has everything up to `index`. @returns false if that is not news */
+  /** Records that the member has acknowledged `index`. @returns false if the acknowledgement is stale */
   maybeUpdate(index: number): boolean {
     if (index <= this.match) return false
     this.match = index
@@ -122,9 +122,9 @@ export class Progress {
   }
 
   /**
-   * The member refused an append after `rejected` and suggests to go on after `hint`.
+   * Handles the rejection of an append that followed index `rejected`. `hint` is the highest index that may match.
    *
-   * @returns false if the refusal is stale
+   * @returns false if the rejection is stale
    */
   maybeDecrease(rejected: number, hint: number): boolean {
     if (this.state === 'replicate') {
@@ -133,9 +133,9 @@ export class Progress {
       this.#lowerSentCommit()
       return true
     }
-    // A probing leader has one append out, the one after `next - 1`.
+    // Only one probe is outstanding, at `next - 1`. Any other rejection is stale.
     if (this.next - 1 !== rejected) return false
-    // It does not have what it had acknowledged: its disk went back in time. It gets that again.
+    // The member has lost entries that it had acknowledged, for example because its disk was restored. Resend them.
     if (rejected === this.match && hint < this.match) this.match = hint
     this.next = Math.max(Math.min(rejected, hint + 1), this.match + 1)
     this.#lowerSentCommit()
@@ -143,7 +143,7 @@ export class Progress {
     return true
   }
 
-  /** What went out with the appends that are taken back was probably not seen. */
+  /** The commit index carried by the abandoned appends has probably not arrived. */
   #lowerSentCommit(): void {
     this.#sentCommit = Math.min(this.#sentCommit, this.next - 1)
   }

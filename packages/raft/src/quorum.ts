@@ -1,6 +1,6 @@
 /**
- * Finds out what a majority has decided. During a joint change there are two sets of voters, and a decision needs a majority of
- * each (the Raft dissertation, section 4.3). Sets of ids are sorted lists without duplicates, and are never changed in place.
+ * Quorum calculations. A joint configuration has two sets of voters, and a decision needs a majority of each (the
+ * Raft dissertation, section 4.3). Sets of ids are immutable sorted lists without duplicates.
  */
 
 /** Ids in ascending order. */
@@ -14,17 +14,17 @@ export interface JointVoters {
 
 export type VoteResult = 'won' | 'lost' | 'pending'
 
-/** The highest index that a voter is known to have on its disk; undefined if it never said. */
+/** Returns the highest index that a voter has acknowledged as durable, or undefined if it has not responded. */
 export type AckedIndex = (id: bigint) => number | undefined
 
-/** The highest index that a majority has; an empty set of voters commits everything. */
+/** Returns the highest index acknowledged by a majority. An empty set imposes no limit. */
 export function majorityCommitted(voters: Voters, acked: AckedIndex): number {
   const count = voters.length
   if (count === 0) return Infinity
   if (count === 1) return acked(voters[0]!) ?? 0
   const indexes: number[] = []
   for (let i = 0; i < count; i++) {
-    // Insertion keeps the list sorted: there are seldom more than seven voters.
+    // Insertion sort: there are rarely more than seven voters.
     const index = acked(voters[i]!) ?? 0
     let at = i
     while (at > 0 && indexes[at - 1]! > index) {
@@ -41,10 +41,13 @@ export function jointCommitted({ incoming, outgoing }: JointVoters, acked: Acked
   return outgoing.length === 0 ? index : Math.min(index, majorityCommitted(outgoing, acked))
 }
 
-/** Who voted, and how. */
+/** For each member that has responded, whether it granted its vote. */
 export type Votes = ReadonlyMap<bigint, boolean>
 
-/** An empty set of voters wins, which makes half of a joint configuration that is not there agree with the other. */
+/**
+ * An empty set of voters always wins, so that a configuration without an outgoing half behaves like a simple
+ * majority.
+ */
 export function majorityVote(voters: Voters, votes: Votes): VoteResult {
   if (voters.length === 0) return 'won'
   let granted = 0

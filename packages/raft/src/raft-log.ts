@@ -5,21 +5,21 @@ import { type Entry, EntryType, NO_LIMIT, type Snapshot } from './messages.ts'
 import type { Storage } from './storage.ts'
 import { Unstable } from './unstable.ts'
 
-/** Answer of `RaftLog.term` for an index that is compacted away or not there yet. No entry has a negative term. */
+/** Returned by `RaftLog.term` for an index that is compacted or beyond the log. Real terms are never negative. */
 export const TERM_UNKNOWN = -1
 
-/** Where a log agrees with another one at the latest: see `RaftLog.findConflictByTerm`. */
+/** The last position at which two logs can match: see `RaftLog.findConflictByTerm`. */
 export interface LogPosition {
   readonly index: number
-  /** 0 if it is not known. */
+  /** 0 if unknown. */
   readonly term: number
 }
 
 /**
- * The log of one member: first the entries in storage, then those that are not known to be on the disk yet.
+ * A member's log: the entries in storage, followed by the unstable ones, which may not be durable yet.
  *
- * Always `applied <= applying <= committed <= lastIndex`. Entries up to `applying` have been handed to the
- * state machine, those up to `applied` it has acknowledged.
+ * Invariant: `applied <= applying <= committed <= lastIndex`. Entries up to `applying` have been handed to the state
+ * machine, and it has acknowledged those up to `applied`.
  */
 export class RaftLog {
   readonly storage: Storage
@@ -27,10 +27,10 @@ export class RaftLog {
   committed: number
   applying: number
   applied: number
-  /** The most that may be handed over and not acknowledged as applied, in encoded bytes. */
+  /** Limit on the encoded bytes of entries that are handed to the state machine but not yet acknowledged. */
   readonly #applyingSizeMax: number
   #applyingSize = 0
-  /** Set while more waits to be applied than may be handed over. */
+  /** Set while that limit holds back committed entries. */
   #isApplyingPaused = false
   readonly #logger: Logger
 
@@ -38,7 +38,7 @@ export class RaftLog {
     this.storage = storage
     this.#logger = logger
     this.unstable = new Unstable(storage.lastIndex() + 1, logger)
-    // What a snapshot stands for is committed and applied; the hard state may say more, the driver too.
+    // Everything in the snapshot is committed and applied. The hard state and the `applied` option may advance these.
     const snapshotIndex = storage.firstIndex() - 1
     this.committed = snapshotIndex
     this.applying = snapshotIndex
@@ -71,12 +71,12 @@ export class RaftLog {
   term(index: number): number {
     const unstable = this.unstable.term(index)
     if (unstable !== undefined) return unstable
-    // The entry that a snapshot ends with is gone, but its term is not.
+    // The term of the snapshot's last entry is retained, although the entry is not.
     if (index + 1 < this.firstIndex || index > this.lastIndex) return TERM_UNKNOWN
     return this.storage.term(index)
   }
 
-  /** The same for texts and comparisons: 0 where the term is not known. */
+  /** Like `term`, but returns 0 for an unknown term. */
   termOrZero(index: number): number {
     return Math.max(this.term(index), 0)
   }
@@ -85,13 +85,13 @@ export class RaftLog {
     return this.term(index) === term
   }
 
-  /** Whether a log that ends with an entry of `index` and `term` holds all that this one has committed (section 5.4.1). */
+  /** Whether a log that ends at `index` and `term` is at least as up-to-date as this one (section 5.4.1). */
   isUpToDate(index: number, term: number): boolean {
     const { lastTerm } = this
     return term > lastTerm || (term === lastTerm && index >= this.lastIndex)
   }
 
-  /** Appends entries that the leader made itself. @returns the new last index */
+  /** Appends entries, replacing any uncommitted ones at the same indexes. @returns the new last index */
   append(entries: readonly Entry[]): number {
     if (entries.length === 0) return this.lastIndex
     const after = entries[0]!.index - 1
@@ -101,10 +101,10 @@ export class RaftLog {
   }
 
   /**
-   * Appends a leader's `entries`, which follow the entry of `prevIndex` and `prevTerm`, and moves the commit
-   * index as far as the leader's and the entries allow. What is there already is not written again.
+   * Appends the leader's `entries` if this log matches at `prevIndex` and `prevTerm`, and advances the commit index
+   * up to the last of them. Entries that are already present are not rewritten.
    *
-   * @returns the last index now known to equal the leader's, or undefined if the logs differ before it
+   * @returns the last index now known to match the leader's log, or undefined if the logs do not match at `prevIndex`
    */
   maybeAppend(
     prevIndex: number,
@@ -126,7 +126,7 @@ export class RaftLog {
     return last
   }
 
-  /** Index of the first of `entries` that is not in this log, or is there with another term. */
+  /** Returns the index of the first entry that is missing from this log or has a different term there. */
   #findConflict(entries: readonly Entry[]): number | undefined {
     for (let i = 0; i < entries.length; i++) {
       const { index, term } = entries[i]!
@@ -142,8 +142,8 @@ export class RaftLog {
   }
 
   /**
-   * The largest index up to `index` where this log's term is at most `term`: beyond it a log that has `term`
-   * at `index` cannot agree with this one. Where this log ends or begins, anything may agree.
+   * Returns the largest index up to `index` whose term is at most `term`. A log that has `term` at `index` cannot
+   * match this one beyond that position. An index with an unknown term counts as a possible match.
    */
   findConflictByTerm(index: number, term: number): LogPosition {
     for (let at = index; at > 0; at--) {
@@ -154,7 +154,10 @@ export class RaftLog {
     return { index: 0, term: 0 }
   }
 
-  /** Moves the commit index forward, never back. @throws InvariantError beyond the last index: entries were lost */
+  /**
+   * Advances the commit index; it never decreases. @throws InvariantError if `index` is beyond the log, which means
+   * that entries were lost
+   */
   commitTo(index: number): void {
     if (index <= this.committed) return
     const { lastIndex } = this
@@ -166,13 +169,16 @@ export class RaftLog {
     this.committed = index
   }
 
-  /** Entries from `low` on, up to `sizeMax` encoded bytes but at least one if there is one. */
+  /** Returns the entries from `low`, limited to `sizeMax` encoded bytes but at least one if any exists. */
   entries(low: number, sizeMax: number): Entry[] {
     const last = this.lastIndex
     return low > last ? [] : this.slice(low, last + 1, sizeMax)
   }
 
-  /** Entries of `[low, high)`, up to `sizeMax` encoded bytes but at least one; the array is the caller's. */
+  /**
+   * Returns the entries of `[low, high)`, limited to `sizeMax` encoded bytes but at least one. The caller owns the
+   * array.
+   */
   slice(low: number, high: number, sizeMax: number): Entry[] {
     if (low > high) broken(`invalid slice ${low} > ${high}`)
     const { firstIndex, lastIndex, unstable } = this
@@ -188,7 +194,7 @@ export class RaftLog {
     const left = sizeMax - entriesSize(stored)
     if (left <= 0) return stored
     const rest = this.#unstableWithin(cut, high, left)
-    // At least one entry is promised of the whole, not of its second part.
+    // The first entry may exceed the limit only if it is the first of the whole result.
     if (rest.length === 1 && entriesSize(rest) > left) return stored
     return stored.concat(rest)
   }
@@ -199,12 +205,15 @@ export class RaftLog {
     return this.unstable.slice(low, low + count)
   }
 
-  /** Whether a snapshot waits to be installed or is being installed; until then nothing after it can be applied. */
+  /** Whether a snapshot is waiting to be installed. No entry can be applied until it is. */
   get hasPendingSnapshot(): boolean {
     return this.unstable.snapshot !== undefined
   }
 
-  /** The last index that may be applied; entries that may still be lost count only if `allowUnstable`. */
+  /**
+   * Returns the last index that may be applied. Entries that are not yet durable locally count only if
+   * `allowUnstable`.
+   */
   #appliableTo(allowUnstable: boolean): number {
     return allowUnstable ? this.committed : Math.min(this.committed, this.unstable.offset - 1)
   }
@@ -214,7 +223,7 @@ export class RaftLog {
     return this.applying < this.#appliableTo(allowUnstable)
   }
 
-  /** The committed entries that are next to be applied, as many as may be handed over at once. */
+  /** Returns the next committed entries to apply, within the size limit. */
   nextCommitted(allowUnstable: boolean): Entry[] {
     if (!this.hasNextCommitted(allowUnstable)) return []
     const room = this.#applyingSizeMax - this.#applyingSize
@@ -224,7 +233,7 @@ export class RaftLog {
     return this.slice(this.applying + 1, this.#appliableTo(allowUnstable) + 1, room)
   }
 
-  /** The entries up to `index`, of `size` encoded bytes together, have been handed to the state machine. */
+  /** Records that the entries up to `index`, `size` encoded bytes in total, have been handed to the state machine. */
   acceptApplying(index: number, size: number, allowUnstable: boolean): void {
     if (index > this.committed) {
       broken(
@@ -233,12 +242,12 @@ export class RaftLog {
     }
     this.applying = index
     this.#applyingSize += size
-    // If the size limit cut the entries short, the next one does not fit either.
+    // If the size limit truncated this batch, the next entry does not fit either.
     this.#isApplyingPaused =
       this.#applyingSize >= this.#applyingSizeMax || index < this.#appliableTo(allowUnstable)
   }
 
-  /** The state machine has applied everything up to `index`; `size` of it was handed over by `acceptApplying`. */
+  /** Records that the state machine has applied the log up to `index`, releasing `size` bytes of the limit. */
   appliedTo(index: number, size: number): void {
     if (index > this.committed || index < this.applied) {
       broken(`applied(${index}) is out of range [prevApplied(${this.applied}), committed(${this.committed})]`)
@@ -249,7 +258,7 @@ export class RaftLog {
     this.#isApplyingPaused = this.#applyingSize >= this.#applyingSizeMax
   }
 
-  /** Whether committed entries that are not applied yet change the configuration. */
+  /** Whether any committed but unapplied entry is a configuration change. */
   hasUnappliedConfChange(): boolean {
     const end = this.committed + 1
     let low = this.applied + 1
@@ -265,7 +274,7 @@ export class RaftLog {
     return this.unstable.snapshot ?? this.storage.snapshot()
   }
 
-  /** Replaces the whole log by `snapshot`. */
+  /** Replaces the whole log with `snapshot`. */
   restore(snapshot: Snapshot): void {
     const { index, term } = snapshot.metadata
     this.#logger.info?.(

@@ -3,47 +3,51 @@ import { NONE, NO_LIMIT, isLocalTarget } from './messages.ts'
 import type { ReadOnlyOption } from './read-only.ts'
 import type { Storage } from './storage.ts'
 
-/** The options of a member. Sizes are in bytes. Sizes and counts that are left out have no limit. */
+/** The options of a member. Sizes are in bytes. Omitted sizes and counts are unlimited. */
 export interface RaftOptions {
   /** The id of this member. It must be neither `NONE` nor one of the local targets. */
   readonly id: bigint
   /**
-   * A follower starts an election when it has not heard from a leader for this many ticks, plus a random number of up to as
-   * many.
+   * The minimum election timeout. A follower campaigns after a random timeout in `[electionTicks, 2 * electionTicks)`
+   * without a message from a leader.
    */
   readonly electionTicks: number
-  /** A leader sends heartbeats each time this many ticks have passed. It must be below `electionTicks`. */
+  /** The heartbeat interval. It must be less than `electionTicks`. */
   readonly heartbeatTicks: number
   readonly storage: Storage
-  /** Decides the election timeouts, the only random thing in Raft. `below` returns a whole number in `[0, bound)`. */
+  /** Randomizes election timeouts, the only randomness in Raft. `below` returns an integer in `[0, bound)`. */
   readonly random: { below(bound: number): number }
-  /** The last index that the state machine contains already. Raft will hand over the entries after it again. */
+  /** The last index that the state machine has already applied. Only later entries are handed to it. */
   readonly applied?: number | undefined
   /**
-   * Raft sends work for the storage as messages to `LOCAL_APPEND_THREAD` and `LOCAL_APPLY_THREAD`. The driver delivers their
-   * `responses` when the work is done, and does not call `advance`. So several appends can run at the same time, and beside
-   * applying. The example in raw-node.ts works this way.
+   * Raft sends storage work as messages to `LOCAL_APPEND_THREAD` and `LOCAL_APPLY_THREAD`. The driver delivers their
+   * `responses` when the work is done, and does not call `advance`. Appends can then be pipelined and overlap with
+   * apply. See the example in raw-node.ts.
    */
   readonly asyncStorageWrites?: boolean | undefined
-  /** Largest size of the encoded entries in one append. A single entry may be larger. */
+  /** Maximum encoded size of the entries in one append. A single entry may exceed it. */
   readonly maxSizePerMessage?: number | undefined
-  /** Largest size of the encoded entries that are being applied at a time. Default: `maxSizePerMessage`. */
+  /** Maximum encoded size of the entries being applied at one time. Default: `maxSizePerMessage`. */
   readonly maxCommittedSizePerReady?: number | undefined
-  /** A leader refuses proposals while its uncommitted entries have more payload than this. */
+  /** The leader drops proposals while the payload of its uncommitted entries exceeds this. */
   readonly maxUncommittedSize?: number | undefined
-  /** Largest number of unacknowledged appends to one follower. */
+  /** Maximum number of unacknowledged appends per follower. */
   readonly maxInflightMessages?: number | undefined
-  /** Largest payload of the unacknowledged appends to one follower. */
+  /** Maximum payload of the unacknowledged appends per follower. */
   readonly maxInflightBytes?: number | undefined
   /**
-   * A leader steps down when it has not heard from a quorum for `electionTicks`, and voters stay with a leader that they hear.
+   * The leader steps down if it has not heard from a quorum for `electionTicks`, and followers ignore vote requests
+   * while they hear from a leader.
    */
   readonly checkQuorum?: boolean | undefined
-  /** Before an election, a member asks the others whether it would win. */
+  /**
+   * A member first checks that it could win an election, so that one returning from a partition does not disrupt the
+   * leader.
+   */
   readonly preVote?: boolean | undefined
   /** Default: `safe`. */
   readonly readOnlyOption?: ReadOnlyOption | undefined
-  /** Followers refuse proposals instead of forwarding them to the leader. */
+  /** Followers drop proposals instead of forwarding them to the leader. */
   readonly disableProposalForwarding?: boolean | undefined
   /** Accepts every configuration change into the log. The driver has to check that it fits the current configuration. */
   readonly disableConfChangeValidation?: boolean | undefined
@@ -52,12 +56,12 @@ export interface RaftOptions {
   readonly logger?: Logger | undefined
 }
 
-/** The options are not valid. The message says why. */
+/** The options are invalid; the message says why. */
 export class RaftOptionsError extends Error {
   override readonly name = 'RaftOptionsError'
 }
 
-/** `RaftOptions` with a default for each option that was left out. */
+/** `RaftOptions` with the defaults filled in. */
 export type CompleteOptions = {
   readonly [Name in keyof RaftOptions]-?: Exclude<RaftOptions[Name], undefined>
 }
@@ -86,12 +90,12 @@ export function completeOptions(given: RaftOptions): CompleteOptions {
     stepDownOnRemoval: given.stepDownOnRemoval ?? false,
     logger: given.logger ?? {},
   }
-  const fault = faultOf(options)
-  if (fault !== undefined) throw new RaftOptionsError(fault)
+  const problem = validationError(options)
+  if (problem !== undefined) throw new RaftOptionsError(problem)
   return options
 }
 
-function faultOf(options: CompleteOptions): string | undefined {
+function validationError(options: CompleteOptions): string | undefined {
   if (options.id === NONE) return 'cannot use none as id'
   if (isLocalTarget(options.id)) return 'cannot use local target as id'
   if (options.heartbeatTicks <= 0) return 'heartbeat tick must be greater than 0'

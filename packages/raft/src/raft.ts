@@ -1,4 +1,4 @@
-import { hasContext, leaderHandsOver, leaderIsGone } from './campaign-context.ts'
+import { hasContext, leaderTransfer, leaderIsGone } from './campaign-context.ts'
 import { type Membership, restoreMembership } from './changer.ts'
 import { switchConfig } from './configuration.ts'
 import { describeConfState } from './describe-config.ts'
@@ -33,13 +33,13 @@ import { type Leader, type RaftState, type Role, candidate, follower, leader, pr
 import { Tracker } from './tracker.ts'
 
 /**
- * The state of one member, and its transitions. Functions in the modules of the roles handle the messages, and leave their
- * answers in `messages` and `messagesAfterAppend`.
+ * The Raft state machine of one member. The modules for each role handle messages, and queue their output in
+ * `messages` and `messagesAfterAppend`.
  */
 export class Raft implements RaftCore {
   readonly options: CompleteOptions
   readonly id: bigint
-  /** This member in log lines. */
+  /** The id as it appears in log messages. */
   readonly name: string
   readonly logger: Logger
   readonly log: RaftLog
@@ -48,16 +48,18 @@ export class Raft implements RaftCore {
   term = 0
   vote = NONE
   role: Role = follower(NONE)
-  /** Ticks since a leader was heard from, a vote was given or a campaign began; of a leader, since its last quorum check. */
+  /**
+   * Ticks since the last message from the leader, granted vote or campaign. On a leader, since the last quorum check.
+   */
   electionElapsed = 0
-  /** Drawn anew from `[electionTicks, 2 * electionTicks)` at every change of role or term. */
+  /** Redrawn from `[electionTicks, 2 * electionTicks)` whenever the role or term changes. */
   randomizedElectionTimeout = 0
 
-  /** To be sent at once. */
+  /** Messages that may be sent immediately. */
   messages: Message[] = []
-  /** To be sent once all that is in the log and the hard state by now is on disk: they promise it. */
+  /** Messages that may be sent only once the current log and hard state are durable. */
   messagesAfterAppend: Message[] = []
-  /** Reads that may go ahead. */
+  /** Confirmed read requests, for the next Ready. */
   readStates: ReadState[] = []
 
   constructor(options: CompleteOptions) {
@@ -93,13 +95,13 @@ export class Raft implements RaftCore {
     return { term: this.term, vote: this.vote, commit: this.log.committed }
   }
 
-  /** Whether this member may lead: a voter whose log is all there. */
+  /** Whether this member may become leader: it is a voter, and is not installing a snapshot. */
   get isPromotable(): boolean {
     const progress = this.tracker.progress.get(this.id)
     return progress !== undefined && !progress.isLearner && !this.log.hasPendingSnapshot
   }
 
-  /** `[logterm: 1, index: 2]` of this member's last entry, as log lines have it, without the brackets. */
+  /** Formats the last entry for log messages: `logterm: 1, index: 2`. */
   describeLast(): string {
     return `logterm: ${this.log.lastTerm}, index: ${this.log.lastIndex}`
   }
@@ -120,7 +122,7 @@ export class Raft implements RaftCore {
     this.logger.info?.(`${this.name} became candidate at term ${this.term}`)
   }
 
-  /** Changes nothing that others could notice: neither term nor vote. */
+  /** Leaves the term and the vote unchanged, so a failed pre-vote has no effect on other members. */
   becomePreCandidate(): void {
     if (this.role.kind === 'leader') broken('invalid transition [leader -> pre-candidate]')
     this.role = preCandidate()
@@ -136,7 +138,7 @@ export class Raft implements RaftCore {
     if (own === undefined) broken(`${this.name} leads a group that it does not belong to`)
     own.becomeReplicate()
     own.recentActive = true
-    // An entry of its own term is what lets a leader commit those of earlier ones (section 5.4.2).
+    // A leader can commit entries of earlier terms only by committing one of its own (section 5.4.2).
     if (!appendAsLeader(this, role, [newEntry(EntryType.EntryNormal, undefined)])) {
       broken('empty entry was dropped')
     }
@@ -160,7 +162,7 @@ export class Raft implements RaftCore {
 
   // ---- output ----
 
-  /** Queues `message`, with this member as its sender and its term where that belongs. */
+  /** Queues `message`, filling in the sender and, for most types, the current term. */
   send(message: Message): void {
     const { type } = message
     if (message.from === NONE) message.from = this.id
@@ -170,7 +172,7 @@ export class Raft implements RaftCore {
       if (message.term !== 0) {
         broken(`term should not be set when sending ${messageTypeName(type)} (was ${message.term})`)
       }
-      // What is forwarded to a leader is not of the sender's term.
+      // Forwarded requests carry no term: the leader treats them as its own.
       if (type !== MessageType.MsgProp && type !== MessageType.MsgReadIndex) message.term = this.term
     }
     if (
@@ -178,8 +180,8 @@ export class Raft implements RaftCore {
       type === MessageType.MsgVoteResp ||
       type === MessageType.MsgPreVoteResp
     ) {
-      // These promise what is only in memory as yet: an entry, a vote, or the term itself. Those to this
-      // member itself are its own vote and its own copy of the entries.
+      // These responses vouch for an entry, vote or term that may not be durable yet. That includes self-addressed
+      // ones, which count this member's own vote and its own copy of the entries.
       this.messagesAfterAppend.push(message)
       return
     }
@@ -201,25 +203,26 @@ export class Raft implements RaftCore {
     }
   }
 
-  /** Stands for election, if this member may. */
+  /** Starts an election, if this member is eligible. */
   campaign(): void {
     this.#hup(this.options.preVote ? 'preVote' : 'vote', undefined)
   }
 
-  /** The same because the leader asks for it: at once, and heard even by those who still hear that leader. */
+  /** Starts an election at the leader's request: without a pre-vote, and overriding the followers' leader lease. */
   campaignForTransfer(): void {
-    this.#hup('vote', leaderHandsOver)
+    this.#hup('vote', leaderTransfer)
   }
 
   /**
-   * Stands for election without waiting for a timeout because the process of `lost`, its leader, has ended. Others vote as
-   * soon as they have lost the leader, too, so a false alarm changes nothing.
+   * Starts a pre-vote without waiting for the election timeout, because the process of the leader `lost` has exited.
+   * Other members grant it only if they have lost the leader too, so a false alarm is harmless.
    */
   replaceLeader(lost: bigint): void {
     const { role } = this
     if (role.kind !== 'follower' || role.lead === NONE || role.lead !== lost) return
     const { preVote, checkQuorum, readOnlyOption } = this.options
-    // Without these a false alarm could depose a leader; and one that reads by its lease counts on its followers.
+    // Without pre-vote and check-quorum, a false alarm could depose a healthy leader. Lease-based reads rely on
+    // followers waiting out the timeout.
     if (!preVote || !checkQuorum || readOnlyOption === 'leaseBased') return
     role.lead = NONE
     if (this.isPromotable) this.#hup('preVote', leaderIsGone)
@@ -234,7 +237,7 @@ export class Raft implements RaftCore {
       this.logger.warn?.(`${this.name} is unpromotable and can not campaign`)
       return
     }
-    // It could win by a configuration that a committed entry has changed already.
+    // It could otherwise win with the quorum of a configuration that is already superseded.
     if (this.log.hasUnappliedConfChange()) {
       this.logger.warn?.(
         `${this.name} cannot campaign at term ${this.term} since there are still pending configuration changes to apply`,
@@ -246,11 +249,11 @@ export class Raft implements RaftCore {
   }
 
   step(message: Message): Refusal | undefined {
-    // Term 0: from this member itself, or forwarded.
+    // Local and forwarded messages have term 0.
     if (message.term > this.term) {
-      if (!this.#meetHigherTerm(message)) return undefined
+      if (!this.#handleHigherTerm(message)) return undefined
     } else if (message.term !== 0 && message.term < this.term) {
-      this.#meetLowerTerm(message)
+      this.#handleLowerTerm(message)
       return undefined
     }
     switch (message.type) {
@@ -281,23 +284,23 @@ export class Raft implements RaftCore {
     }
   }
 
-  /** @returns false if the message is to be ignored */
-  #meetHigherTerm(message: Message): boolean {
+  /** @returns false if the message must be ignored */
+  #handleHigherTerm(message: Message): boolean {
     const { type, from, term } = message
     if (isElectionType(type)) {
       const { checkQuorum, electionTicks } = this.options
       const hasLease = checkQuorum && this.lead !== NONE && this.electionElapsed < electionTicks
-      if (hasLease && !hasContext(message, leaderHandsOver)) {
-        // A leader that was heard from within the shortest election timeout is not given up for a member that
-        // was cut off, or removed.
+      if (hasLease && !hasContext(message, leaderTransfer)) {
+        // A follower that heard from its leader within the minimum election timeout neither votes nor updates its
+        // term. This keeps partitioned or removed members from disrupting the cluster.
         this.logger.info?.(
           `${this.name} [${this.describeLast()}, vote: ${hex(this.vote)}] ignored ${messageTypeName(type)} from ${hex(from)} [logterm: ${message.logTerm}, index: ${message.index}] at term ${this.term}: lease is not expired (remaining ticks: ${electionTicks - this.electionElapsed})`,
         )
         return false
       }
     }
-    // A pre-vote is asked for a term that does not exist yet, and so is its answer; only a refusal has the
-    // term of a member that is ahead.
+    // A pre-vote request and a granted response carry a future term, which must not be adopted. Only a rejection
+    // carries the sender's actual term.
     if (type === MessageType.MsgPreVote) return true
     if (type === MessageType.MsgPreVoteResp && !message.reject) return true
     this.logger.info?.(
@@ -307,15 +310,16 @@ export class Raft implements RaftCore {
     return true
   }
 
-  #meetLowerTerm(message: Message): void {
+  #handleLowerTerm(message: Message): void {
     const { type, from, term } = message
     const { checkQuorum, preVote } = this.options
     if ((checkQuorum || preVote) && (type === MessageType.MsgHeartbeat || type === MessageType.MsgApp)) {
-      // This member's term grew while it was cut off, or before it restarted, and since others ignore its
-      // requests as long as they hear a leader, only that leader can resolve it: by learning of the term.
+      // Our term advanced during a partition, and the other members ignore our vote requests while they have a
+      // leader. Respond with the higher term, so that the leader steps down and this member can rejoin.
       this.send(newMessage(MessageType.MsgAppResp, from))
     } else if (type === MessageType.MsgPreVote) {
-      // Unanswered, members that were updated to pre-vote one by one could wait for each other for ever.
+      // Reject explicitly. If stale pre-votes were dropped, a cluster that is enabling pre-vote member by member
+      // could deadlock.
       this.logger.info?.(
         `${this.name} [${this.describeLast()}, vote: ${hex(this.vote)}] rejected ${messageTypeName(type)} from ${hex(from)} [logterm: ${message.logTerm}, index: ${message.index}] at term ${this.term}`,
       )
@@ -325,13 +329,13 @@ export class Raft implements RaftCore {
       this.send(response)
     } else if (type === MessageType.MsgStorageAppendResp) {
       if (message.index !== 0) {
-        // The entries may have been replaced in the unstable log by equal-looking ones of a later term whose
-        // own write is still under way.
+        // The unstable entries may have been replaced and then restored since, with those later writes still in
+        // flight. Only an acknowledgement of the current term proves what is on disk.
         this.logger.info?.(
           `${this.name} [term: ${this.term}] ignored entry appends from a ${messageTypeName(type)} message with lower term [term: ${term}]`,
         )
       }
-      // A snapshot holds committed state, which no term takes back.
+      // A snapshot holds only committed state, so it is valid in any term.
       if (message.snapshot !== undefined) this.#snapshotApplied(message.snapshot)
     } else {
       this.logger.info?.(
@@ -360,8 +364,8 @@ export class Raft implements RaftCore {
     this.log.appliedTo(applied, size)
     const { role } = this
     if (role.kind !== 'leader' || !this.tracker.config.autoLeave) return
-    // The entry that entered the joint configuration is applied, by this leader or before it took over. A
-    // proposal that a leadership transfer refuses is made again with the next applied entry, or by the next leader.
+    // The entry that entered the joint configuration has been applied, so leave it. If a leadership transfer drops
+    // the proposal, it is retried after the next applied entry, or by the next leader.
     if (applied >= role.pendingConfIndex) proposeAutoLeave(this, role)
   }
 
@@ -376,7 +380,7 @@ export class Raft implements RaftCore {
     this.vote = state.vote
   }
 
-  /** Puts `state`, in which a snapshot was taken, in force. */
+  /** Installs the configuration of a snapshot. */
   restoreConfig(state: ConfState): void {
     let membership: Membership
     try {
@@ -388,7 +392,7 @@ export class Raft implements RaftCore {
   }
 }
 
-/** Vote messages are of the term they are about; all others of the sender's. */
+/** Vote messages carry the term of the election. All others carry the sender's current term. */
 function carriesOwnTerm(type: MessageType): boolean {
   return (
     type === MessageType.MsgVote ||

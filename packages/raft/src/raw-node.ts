@@ -14,7 +14,7 @@
  *   }
  * }
  *
- * // The next write may begin while this one is under way, but they must become durable in the order of the calls.
+ * // Writes may overlap, but must become durable in the order of the calls.
  * async function append({ term, vote, commit, entries, snapshot, responses }) {
  *   const hardState = isEmptyHardState({ term, vote, commit }) ? undefined : { term, vote, commit }
  *   if (snapshot !== undefined) storage.applySnapshot(snapshot)
@@ -22,7 +22,7 @@
  *   storage.append(entries)
  *   await disk.write({ hardState, entries, snapshot })
  *   if (snapshot !== undefined) stateMachine.restore(snapshot)
- *   answer(responses)
+ *   deliver(responses)
  *   work()
  * }
  *
@@ -32,10 +32,10 @@
  *     if (change === undefined) stateMachine.apply(entry)
  *     else node.applyConfChange(change)
  *   }
- *   answer(responses)
+ *   deliver(responses)
  * }
  *
- * function answer(responses) {
+ * function deliver(responses) {
  *   for (const response of responses) {
  *     if (response.to === id) node.step(response)
  *     else network.send(response)
@@ -43,8 +43,8 @@
  * }
  * ```
  *
- * The network reports what it could not deliver (`reportUnreachable`), and how each snapshot fared (`reportSnapshot`). The
- * other fields of a Ready say who leads and which reads are confirmed.
+ * The transport reports failed sends (`reportUnreachable`) and the outcome of each snapshot (`reportSnapshot`). The
+ * other fields of a Ready carry the current leader and the confirmed reads.
  */
 import { applyConfChange } from './configuration.ts'
 import { type AnyConfChange, type ConfChange, ConfChangeType, confChangeEntryType } from './conf-change.ts'
@@ -66,7 +66,7 @@ import {
   isLeaderType,
   isLocalTarget,
   isLocalType,
-  isOfNoTerm,
+  mayLackTerm,
   isResponseType,
   newEntry,
   newMessage,
@@ -85,11 +85,11 @@ export interface Peer {
 }
 
 /**
- * One member of a Raft group. A driver provides time, network, disk and state machine.
+ * One member of a Raft group. A driver provides the clock, network, storage and state machine.
  *
- * The member is deterministic: the same calls in the same order have the same results. It works only during these calls, and
- * all its results come from `ready`. While `hasReady` returns true, the driver calls `ready`, does what the result asks for
- * (see `Ready`), and reports back.
+ * The member is deterministic: the same calls in the same order give the same results. It has no background activity,
+ * and all its output comes from `ready`. While `hasReady` returns true, the driver calls `ready`, does the work that
+ * it describes (see `Ready`), and reports completion.
  *
  * @see "In Search of an Understandable Consensus Algorithm" (the sections that comments cite) and Ongaro's
  *   dissertation, "Consensus: Bridging Theory and Practice"
@@ -98,7 +98,7 @@ export class RawNode {
   /** The state machine itself, for tests and tools. */
   readonly raft: Raft
   readonly #isAsync: boolean
-  /** The messages that `advance` stands for: this member's answers to itself, and those of its storage. */
+  /** The messages that `advance` delivers: this member's responses to itself, and those of its storage. */
   #stepsOnAdvance: Message[] = []
   // The values in the last Ready.
   #lead: bigint
@@ -107,7 +107,7 @@ export class RawNode {
   #vote: bigint
   #commit: number
 
-  /** @throws RaftOptionsError @throws InvariantError if the storage contradicts itself */
+  /** @throws RaftOptionsError @throws InvariantError if the storage is inconsistent */
   constructor(options: RaftOptions) {
     const raft = new Raft(completeOptions(options))
     this.raft = raft
@@ -119,7 +119,7 @@ export class RawNode {
     this.#commit = raft.log.committed
   }
 
-  /** Tells the member that one unit of time has passed. */
+  /** Advances the logical clock by one tick. */
   tick(): void {
     this.raft.tick()
   }
@@ -129,14 +129,14 @@ export class RawNode {
     this.raft.campaign()
   }
 
-  /** Proposes an entry with `data`, which now belongs to Raft. A follower forwards it to its leader. */
+  /** Proposes an entry, taking ownership of `data`. A follower forwards it to the leader. */
   propose(data: Uint8Array): Refusal | undefined {
     return this.proposeEntries([newEntry(EntryType.EntryNormal, data)])
   }
 
   /**
-   * Proposes entries that must follow each other in the log: it gets all of them or none. Array and entries now belong to Raft,
-   * which sets terms and indexes, and puts an empty entry in the place of a membership change that it refuses.
+   * Proposes a batch of entries, which are appended contiguously or not at all. Raft takes ownership of the array and
+   * the entries: it assigns terms and indexes, and replaces a rejected configuration change with an empty entry.
    */
   proposeEntries(entries: Entry[]): Refusal | undefined {
     const message = newMessage(MessageType.MsgProp, NONE)
@@ -146,21 +146,22 @@ export class RawNode {
   }
 
   /**
-   * Proposes a membership change. An empty `ConfChangeV2` leaves a joint configuration. Only one change can be under way at a
-   * time. If this one is not possible now, an empty entry takes its place, and this call reports no error.
+   * Proposes a configuration change. An empty `ConfChangeV2` leaves a joint configuration. Only one change may be
+   * pending at a time. A change that is not allowed now is replaced with an empty entry, and no error is returned.
    */
   proposeConfChange(change: AnyConfChange): Refusal | undefined {
     return this.proposeEntries([newEntry(confChangeEntryType(change), encodeConfChange(change))])
   }
 
   /**
-   * Puts a committed membership change into force. The driver calls this for each change, in order, when it applies the entry.
-   * To refuse a change, it passes it with `nodeId` 0n.
+   * Applies a committed configuration change. The driver calls this for each change, in log order, when it applies
+   * the entry. To reject a change, it passes it with a `nodeId` of 0n.
    *
-   * The configuration of a snapshot comes into force when `step` receives the MsgSnap. So with asynchronous storage writes a
-   * driver has to apply all entries that it was given before it passes a MsgSnap to `step`, which asserts that.
+   * A snapshot's configuration takes effect as soon as `step` receives the MsgSnap. With asynchronous storage writes,
+   * the driver must therefore finish applying all entries it was given before it steps a MsgSnap. `step` asserts
+   * this.
    *
-   * @returns the new configuration, for snapshots that are taken from now on
+   * @returns the new configuration, to be stored in later snapshots
    * @throws ConfChangeError
    */
   applyConfChange(change: AnyConfChange): ConfState {
@@ -168,16 +169,16 @@ export class RawNode {
   }
 
   /**
-   * Handles a message from another member, or a response of this member's own storage. The message now belongs to Raft. The
-   * driver has to make sure that no other member uses the id of a local target in `from`.
+   * Handles a message from a peer, or a response from local storage, and takes ownership of it. The driver must
+   * reject peer messages whose `from` is a local target.
    */
   step(message: Message): Refusal | undefined {
     const { from, term, type } = message
     if (!isLocalTarget(from)) {
       if (isLocalType(type)) return 'localMessage'
       if (isResponseType(type) && !this.raft.tracker.progress.has(from)) return 'peerNotFound'
-      if (term === 0 && !isOfNoTerm(type)) return 'localMessage'
-      // Nobody leads itself, or asks itself for a vote, by message.
+      if (term === 0 && !mayLackTerm(type)) return 'localMessage'
+      // A member never sends appends, heartbeats or vote requests to itself.
       const isRequest = isLeaderType(type) || isElectionType(type)
       if (isRequest && (from === NONE || from === this.raft.id)) return 'localMessage'
     }
@@ -185,7 +186,8 @@ export class RawNode {
   }
 
   /**
-   * Asks for the index at which a linearizable read may run. If there is a leader, the answer is a `ReadState` with `context`.
+   * Requests the index at which a linearizable read may be served. The result is a `ReadState` with `context`. The
+   * request can be lost, for example when there is no leader, so the caller must retry.
    */
   readIndex(context: Uint8Array): void {
     const message = newMessage(MessageType.MsgReadIndex, NONE)
@@ -198,7 +200,7 @@ export class RawNode {
     this.#stepFrom(MessageType.MsgTransferLeader, transferee, false)
   }
 
-  /** Lets this follower vote for another member, even if it has just heard from its leader. */
+  /** Allows this follower to vote for another member, even if it has just heard from its leader. */
   forgetLeader(): void {
     this.#stepFrom(MessageType.MsgForgetLeader, NONE, false)
   }
@@ -208,12 +210,15 @@ export class RawNode {
     this.#stepFrom(MessageType.MsgUnreachable, id, false)
   }
 
-  /** Reports that the process of `id` has ended. If it led, the group can elect another leader at once. */
+  /** Reports that the process of `id` has exited. If it was the leader, an election starts immediately. */
   reportGone(id: bigint): void {
     this.raft.replaceLeader(id)
   }
 
-  /** Reports whether the snapshot for `id` has arrived. Call this for every MsgSnap: without it that member waits forever. */
+  /**
+   * Reports whether a snapshot was delivered to `id`. Call this for every MsgSnap, or replication to that member
+   * stays paused.
+   */
   reportSnapshot(id: bigint, isDelivered: boolean): void {
     this.#stepFrom(MessageType.MsgSnapStatus, id, !isDelivered)
   }
@@ -226,8 +231,8 @@ export class RawNode {
   }
 
   /**
-   * Founds a group: fills an empty log with an entry for each member, committed in term 1. Every founding member must get the
-   * same peers in the same order.
+   * Bootstraps a new group: fills an empty log with one entry per member, committed in term 1. Every founding member
+   * must be given the same peers in the same order.
    *
    * @throws Error if storage is not empty or there are no peers
    */
@@ -235,7 +240,7 @@ export class RawNode {
     const { raft } = this
     if (peers.length === 0) throw new Error('must provide at least one peer to Bootstrap')
     if (raft.log.storage.lastIndex() !== 0) throw new Error("can't bootstrap a nonempty Storage")
-    // So that the first Ready has a hard state even if it is that of term 1.
+    // Ensures that the first Ready contains a hard state.
     this.#term = 0
     this.#vote = NONE
     this.#commit = 0
@@ -249,12 +254,12 @@ export class RawNode {
       }),
     )
     raft.log.committed = peers.length
-    // The entries are handed over to be applied all the same, which changes nothing then; but a member can
-    // take part in an election before that.
+    // Apply the changes now, so that the member can campaign immediately. The driver applies them again, which is
+    // idempotent.
     for (const change of changes) applyConfChange(raft, change)
   }
 
-  /** Whether there is work for the driver: then it calls `ready`. */
+  /** Whether `ready` has work for the driver. */
   hasReady(): boolean {
     const { raft } = this
     return (
@@ -269,7 +274,7 @@ export class RawNode {
     )
   }
 
-  /** Returns the work for the driver, and assumes that it will be done: no later call returns it again. */
+  /** Returns the pending work and marks it as in progress: no later call returns it again. */
   ready(): Ready {
     const { raft } = this
     const { log } = raft
@@ -287,9 +292,10 @@ export class RawNode {
     const applied = committedEntries.length > 0 ? this.#applyResponse(committedEntries) : undefined
 
     if (isAsync) {
-      const hasNews = entries.length > 0 || hardState !== undefined || snapshot !== undefined
-      if (hasNews || messagesAfterAppend.length > 0) {
-        // The answers of this member to itself come before the storage's: the terms they are about are then still at hand.
+      const hasWrites = entries.length > 0 || hardState !== undefined || snapshot !== undefined
+      if (hasWrites || messagesAfterAppend.length > 0) {
+        // Self-addressed responses go before the storage's, while the terms that they look up are still in the
+        // unstable log.
         if (appended !== undefined) messagesAfterAppend.push(appended)
         messages.push(this.#appendRequest(entries, snapshot, hardState, messagesAfterAppend))
       }
@@ -357,7 +363,7 @@ export class RawNode {
     return raft.log.committed !== this.#commit || raft.term !== this.#term || raft.vote !== this.#vote
   }
 
-  /** Asks the storage to write, and then to send `responses`. */
+  /** Builds the message that asks storage to persist, and then to deliver `responses`. */
   #appendRequest(
     entries: Entry[],
     snapshot: Snapshot | undefined,
@@ -386,12 +392,11 @@ export class RawNode {
   }
 
   /**
-   * The storage's answer once everything unstable is written, or undefined if raft does not have to hear of it.
+   * Builds the storage's acknowledgement of all unstable entries, or returns undefined if none is needed.
    *
-   * It is about the last entry even if this Ready has none: earlier writes, still under way, may hold
-   * entries that look the same but were replaced in between (written in term 1, overwritten in term 2, written
-   * again in term 1's form by term 3's leader), and only the answer to the last write, of the last term,
-   * says which of them the disk holds in the end.
+   * It names the last entry even if this Ready has no entries, to avoid an ABA problem. An entry may be written in
+   * term 1, overwritten in term 2, and restored by the leader of term 3, with all three writes in flight. Only the
+   * acknowledgement of the last write, in the current term, proves what is on disk.
    */
   #appendResponse(snapshot: Snapshot | undefined): Message | undefined {
     const { raft } = this
@@ -399,7 +404,7 @@ export class RawNode {
     if (entries.length === 0 && snapshot === undefined) return undefined
     const message = newMessage(MessageType.MsgStorageAppendResp, raft.id)
     message.from = LOCAL_APPEND_THREAD
-    // Ignored in a later term.
+    // The response is ignored if the term has changed by then.
     message.term = raft.term
     if (entries.length > 0) {
       message.index = raft.log.lastIndex

@@ -1,13 +1,13 @@
 import type { Message } from './messages.ts'
 
-/** The way in which a leader makes sure that it still leads, before it answers a reader with its commit index. */
+/** How a leader confirms that it is still the leader before it serves a read at its commit index. */
 export type ReadOnlyOption =
-  /** By a round of heartbeats, which is right whatever the clocks do. */
+  /** With a round of heartbeats. This does not depend on clocks. */
   | 'safe'
-  /** By its lease, which is right as long as no clock runs much faster than another. This needs `checkQuorum`. */
+  /** With the leader lease, which is safe only if clock drift is bounded. Requires `checkQuorum`. */
   | 'leaseBased'
 
-/** Allows a read once `index` is applied. `requestCtx` is the context that the reader passed to `readIndex`. */
+/** A read may be served once `index` is applied. `requestCtx` is the context that was passed to `readIndex`. */
 export interface ReadState {
   readonly index: number
   readonly requestCtx: Uint8Array
@@ -22,34 +22,34 @@ export interface ConfirmedRead {
 interface PendingRead extends ConfirmedRead {
   readonly key: string
   readonly round: number
-  /** `round` as heartbeats carry it. */
+  /** `round`, encoded for heartbeats. */
   readonly context: Uint8Array
   readonly acks: Map<bigint, boolean>
 }
 
 /**
- * Reads that wait for a round of heartbeats, oldest first, in one term of one leader. A round that a quorum
- * answers confirms its own read and all older ones: their indexes are no newer.
+ * The reads of the current term that wait for a round of heartbeats, oldest first. When a quorum acknowledges a
+ * round, its read and all older ones are confirmed.
  *
- * Heartbeats carry the number of the round, which followers send back as it is. What the reader asked with
- * would not do: a request that arrives twice would start two rounds that look the same, and late answers to
- * the first one, from before another leader was elected, would confirm the second.
+ * Heartbeats carry the round number, which followers echo. The reader's own context would be unsafe: a duplicated
+ * request would start two indistinguishable rounds, and delayed responses to the first, sent before a new leader was
+ * elected, would confirm the second.
  */
 export class PendingReads {
   #queue: PendingRead[] = []
   readonly #byKey = new Map<string, PendingRead>()
   #rounds = 0
 
-  /** What heartbeats carry: the newest round, so that one whose heartbeats were lost gets another chance. */
+  /** The context for periodic heartbeats: the newest round, which is thereby retried if its heartbeats were lost. */
   get newestContext(): Uint8Array | undefined {
     return this.#queue.at(-1)?.context
   }
 
   /**
-   * Starts a round for `request`, unless one is under way for it already.
+   * Starts a round for `request`, unless it already has one.
    *
-   * @param self this leader, whose own answer is no question
-   * @returns what the heartbeats of its round have to carry
+   * @param self the leader's id, which counts as acknowledged
+   * @returns the context for the heartbeats of that round
    */
   add(request: Message, index: number, self: bigint): Uint8Array {
     const key = keyOf(request)
@@ -69,19 +69,19 @@ export class PendingReads {
     return read.context
   }
 
-  /** Member `from` answered the round of `context`. @returns all who did, undefined if no read waits for it */
+  /** Records that `from` acknowledged a round. @returns all its acknowledgements, or undefined if it is not pending */
   acknowledge(from: bigint, context: Uint8Array): ReadonlyMap<bigint, boolean> | undefined {
     return this.#queue[this.#positionOf(context)]?.acks.set(from, true)
   }
 
-  /** Takes out the read of the round of `context` and all older ones. */
+  /** Removes and returns the reads of the given round and of all older ones. */
   take(context: Uint8Array): readonly ConfirmedRead[] {
     const taken = this.#queue.splice(0, this.#positionOf(context) + 1)
     for (const { key } of taken) this.#byKey.delete(key)
     return taken
   }
 
-  /** Rounds in the queue follow each other. @returns -1 if this one is not there */
+  /** Round numbers in the queue are consecutive. @returns -1 if the round is not pending */
   #positionOf(context: Uint8Array): number {
     const first = this.#queue[0]
     if (first === undefined || context.length !== CONTEXT_LENGTH) return -1

@@ -11,13 +11,13 @@ export function handleReadIndex(raft: RaftCore, role: Leader, request: Message):
   } else if (hasCommittedInTerm(raft)) {
     confirm(raft, role, request)
   } else {
-    // Entries of earlier terms may have been committed, and answered for, without this leader knowing; even
-    // the only voter may have lost its commit index in a crash.
+    // Until it commits an entry of its own term, the leader's commit index may be behind writes that a previous
+    // leader acknowledged. That holds even for a single voter, which may have lost its commit index in a crash.
     role.earlyReads.push(request)
   }
 }
 
-/** After the first commit of the term: serves the reads that had to wait for it. */
+/** Serves the reads that were waiting for the first commit of this term. */
 export function releaseEarlyReads(raft: RaftCore, role: Leader): void {
   if (role.earlyReads.length === 0 || !hasCommittedInTerm(raft)) return
   const requests = role.earlyReads
@@ -25,16 +25,16 @@ export function releaseEarlyReads(raft: RaftCore, role: Leader): void {
   for (const request of requests) confirm(raft, role, request)
 }
 
-/** Whether this leader's commit index is up to date: it knows that of earlier terms once one of its own is committed. */
+/** Whether the leader has committed an entry in its term, and so knows everything committed in earlier terms. */
 function hasCommittedInTerm(raft: RaftCore): boolean {
   return raft.log.term(raft.log.committed) === raft.term
 }
 
 function confirm(raft: RaftCore, role: Leader, request: Message): void {
   const { committed } = raft.log
-  // If this is the only voter, nobody else can have been elected.
+  // With a single voter, no other leader can have been elected.
   if (raft.options.readOnlyOption === 'leaseBased' || raft.tracker.isOnlyVoter(raft.id)) {
-    answer(raft, request, committed)
+    respond(raft, request, committed)
     return
   }
   broadcastHeartbeat(raft, role.reads.add(request, committed, raft.id))
@@ -48,7 +48,7 @@ export function handleHeartbeatResponse(
 ): void {
   progress.recentActive = true
   progress.isFlowPaused = false
-  // Even if a member lacks nothing: the answer to an empty append is what ends its probing.
+  // Send an append even if the member is caught up: only an append response moves it out of the probe state.
   if (progress.match < raft.log.lastIndex || progress.state === 'probe') {
     maybeSendAppend(raft, message.from, true)
   }
@@ -56,11 +56,11 @@ export function handleHeartbeatResponse(
   if (raft.options.readOnlyOption !== 'safe' || context === undefined) return
   const acks = role.reads.acknowledge(from, context)
   if (acks === undefined || raft.tracker.tally(acks) !== 'won') return
-  for (const { request, index } of role.reads.take(context)) answer(raft, request, index)
+  for (const { request, index } of role.reads.take(context)) respond(raft, request, index)
 }
 
-/** Tells the reader, here or at the member that forwarded the request, which index it has to wait for. */
-function answer(raft: RaftCore, request: Message, index: number): void {
+/** Delivers the read index to the local reader, or to the follower that forwarded the request. */
+function respond(raft: RaftCore, request: Message, index: number): void {
   const { from, entries } = request
   const requestCtx = entries[0]?.data
   if (requestCtx === undefined) return

@@ -2,7 +2,7 @@ import type { Entry, HardState, Message, Snapshot } from './messages.ts'
 import type { ReadState } from './read-only.ts'
 import type { RaftState } from './role.ts'
 
-/** The leader, as far as this member knows (0n: none), and the role of this member. Nobody writes this to a disk. */
+/** Volatile state: the known leader (0n: none) and this member's role. It is not persisted. */
 export interface SoftState {
   readonly lead: bigint
   readonly raftState: RaftState
@@ -11,10 +11,10 @@ export interface SoftState {
 /**
  * The work that Raft has for its driver. The driver owns all arrays.
  *
- * Without asynchronous storage writes the driver proceeds in this order. It writes `hardState`, and `snapshot` or `entries`, to
- * the disk, and syncs them if `mustSync` is true. It sends `messages` and applies `committedEntries`. Then it calls `advance`.
- * A leader's appends may be sent before the disk is done. With asynchronous storage writes all work is in `messages`, and the
- * other fields only tell what is in them.
+ * Without asynchronous storage writes, the driver first persists `hardState` and `snapshot` or `entries`, syncing if
+ * `mustSync` is set. It then sends `messages`, applies `committedEntries`, and calls `advance`. A leader may send its
+ * appends in parallel with its own write. With asynchronous storage writes, all work is in `messages`, and the other
+ * fields are informational.
  */
 export interface Ready {
   /** Undefined if it has not changed since the last Ready. */
@@ -22,7 +22,7 @@ export interface Ready {
   /** Undefined if it has not changed since the last Ready. */
   readonly hardState: HardState | undefined
   readonly readStates: ReadState[]
-  /** Entries to append to the log on the disk. They replace existing ones from the first one's index on. */
+  /** Entries to persist. They replace any existing entries from the index of the first one. */
   readonly entries: Entry[]
   /** Replaces the log and the state machine. */
   readonly snapshot: Snapshot | undefined

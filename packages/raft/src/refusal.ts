@@ -1,10 +1,10 @@
-/** The reason why Raft has refused a proposal or a message. */
+/** Why Raft rejected a proposal or a message. */
 export type Refusal =
-  /** There is no leader, or it accepts no proposals at the moment. The caller may propose it again. */
+  /** There is no leader, or it is not accepting proposals. The caller may retry. */
   | 'proposalDropped'
-  /** The message is an answer from a member that is not in the configuration. */
+  /** The message is a response from a member that is not in the configuration. */
   | 'peerNotFound'
-  /** Other members must not send messages of this kind. */
+  /** The message is of a kind that peers must not send. */
   | 'localMessage'
 
 export const refusalText: Readonly<Record<Refusal, string>> = {

@@ -1,4 +1,4 @@
-/** Replicates a leader's log (section 5.3): decides what to send to each member. */
+/** Log replication (section 5.3): decides what the leader sends to each member. */
 import { describeProgress } from './describe-config.ts'
 import { payloadsSize } from './entry-size.ts'
 import { broken } from './invariant.ts'
@@ -9,7 +9,7 @@ import type { RaftCore } from './raft-core.ts'
 import { TERM_UNKNOWN } from './raft-log.ts'
 import type { Leader } from './role.ts'
 
-/** Sends everyone what they lack, and an empty append to those who lack nothing. */
+/** Sends each follower its missing entries, or an empty append that carries the commit index. */
 export function broadcastAppend(raft: RaftCore): void {
   const { ids } = raft.tracker
   for (let i = 0; i < ids.length; i++) {
@@ -19,10 +19,10 @@ export function broadcastAppend(raft: RaftCore): void {
 }
 
 /**
- * Sends `to` the next entries, or a snapshot if they are gone, unless its flow is paused.
+ * Sends `to` its next entries, or a snapshot if they are compacted, unless replication to it is paused.
  *
- * @param sendIfEmpty for the commit index alone, too
- * @returns whether something was sent
+ * @param sendIfEmpty whether to send an append without entries, to convey the commit index
+ * @returns whether a message was sent
  */
 export function maybeSendAppend(raft: RaftCore, to: bigint, sendIfEmpty: boolean): boolean {
   const progress = raft.tracker.progress.get(to)
@@ -31,7 +31,7 @@ export function maybeSendAppend(raft: RaftCore, to: bigint, sendIfEmpty: boolean
   const prevIndex = progress.next - 1
   const prevTerm = log.term(prevIndex)
   if (prevTerm === TERM_UNKNOWN) return maybeSendSnapshot(raft, to, progress)
-  // If all that is under way to a member was lost, an empty append, refused, is what gets it going again.
+  // With a full window, send an empty append. If all inflight appends were lost, its rejection restarts replication.
   const isStalled = progress.state === 'replicate' && progress.inflights.isFull
   const entries: Entry[] = isStalled ? [] : log.entries(progress.next, raft.options.maxSizePerMessage)
   if (entries.length === 0 && !sendIfEmpty) return false
@@ -72,7 +72,7 @@ function maybeSendSnapshot(raft: RaftCore, to: bigint, progress: Progress): bool
   return true
 }
 
-/** @param context of a read that waits for the answers */
+/** @param context identifies the round of reads that the responses confirm */
 export function broadcastHeartbeat(raft: RaftCore, context: Uint8Array | undefined): void {
   const { ids, progress } = raft.tracker
   for (let i = 0; i < ids.length; i++) {
@@ -80,7 +80,7 @@ export function broadcastHeartbeat(raft: RaftCore, context: Uint8Array | undefin
     if (id === raft.id) continue
     const member = progress.get(id)!
     const message = newMessage(MessageType.MsgHeartbeat, id)
-    // Beyond its match the member may have entries that are not this leader's.
+    // Never send a commit index beyond `match`: the follower's later entries may differ from the leader's.
     message.commit = Math.min(member.match, raft.log.committed)
     message.context = context
     raft.send(message)

@@ -9,8 +9,10 @@ import { broadcastAppend, maybeSendAppend, sendTimeoutNow } from './replication.
 import type { Leader } from './role.ts'
 
 /**
- * Moves the commit index to what a quorum has, if that is of this term (section 5.4.2), and serves the reads
- * that waited for it. @returns whether it moved
+ * Advances the commit index to what a quorum has acknowledged, if that entry is of the current term (section 5.4.2),
+ * and serves the reads that waited for it.
+ *
+ * @returns whether the commit index advanced
  */
 export function maybeCommit(raft: RaftCore, role: Leader): boolean {
   const index = raft.tracker.committed()
@@ -33,10 +35,10 @@ export function handleAppendResponse(
   }
   progress.recentActive = true
   if (reject) {
-    handleAppendRefusal(raft, progress, message)
+    handleAppendRejection(raft, progress, message)
     return
   }
-  // The answer to a probe that finds nothing missing is not news, but ends the probing.
+  // A response to a probe at `match` acknowledges nothing new, but still ends the probe state.
   const isUseful = progress.maybeUpdate(index) || (progress.match === index && progress.state === 'probe')
   if (!isUseful) return
   if (progress.state === 'probe') {
@@ -44,7 +46,7 @@ export function handleAppendResponse(
   } else if (progress.state === 'replicate') {
     progress.inflights.freeUpTo(index)
   } else if (progress.match + 1 >= raft.log.firstIndex) {
-    // Whichever snapshot it has installed, from here on the log will do.
+    // The follower is within reach of the log again, whichever snapshot it installed.
     raft.logger.debug?.(
       `${raft.name} recovered from needing snapshot, resumed sending replication messages to ${hex(from)} [${describeProgress(progress)}]`,
     )
@@ -54,7 +56,7 @@ export function handleAppendResponse(
   if (maybeCommit(raft, role)) {
     broadcastAppend(raft)
   } else if (from !== raft.id && progress.canBumpCommit(raft.log.committed)) {
-    // Heartbeats would tell it as well, but later.
+    // Send the commit index now rather than with the next heartbeat.
     maybeSendAppend(raft, from, true)
   }
   if (from !== raft.id) while (maybeSendAppend(raft, from, false));
@@ -64,12 +66,12 @@ export function handleAppendResponse(
   }
 }
 
-function handleAppendRefusal(raft: RaftCore, progress: Progress, message: Message): void {
+function handleAppendRejection(raft: RaftCore, progress: Progress, message: Message): void {
   const { from, index, rejectHint, logTerm } = message
   raft.logger.debug?.(
     `${raft.name} received MsgAppResp(rejected, hint: (index ${rejectHint}, term ${logTerm})) from ${hex(from)} for index ${index}`,
   )
-  // Without a term, from a member of etcd 3.4 or one with an empty log, the hint is taken as it is.
+  // etcd 3.4 members and members with an empty log send no term, so their hint is used as is.
   const next = logTerm > 0 ? raft.log.findConflictByTerm(rejectHint, logTerm).index : rejectHint
   if (!progress.maybeDecrease(index, next)) return
   raft.logger.debug?.(`${raft.name} decreased progress of ${hex(from)} to [${describeProgress(progress)}]`)
@@ -77,7 +79,7 @@ function handleAppendRefusal(raft: RaftCore, progress: Progress, message: Messag
   maybeSendAppend(raft, from, true)
 }
 
-/** What was under way to a member that cannot be reached is probably lost. */
+/** Falls back to probing, because the appends in flight to an unreachable member are probably lost. */
 export function handleUnreachable(raft: RaftCore, progress: Progress, from: bigint): void {
   if (progress.state === 'replicate') progress.becomeProbe()
   raft.logger.debug?.(
@@ -92,6 +94,6 @@ export function handleSnapshotStatus(raft: RaftCore, progress: Progress, message
   raft.logger.debug?.(
     `${raft.name} snapshot ${message.reject ? 'failed' : 'succeeded'}, resumed sending replication messages to ${hex(message.from)} [${describeProgress(progress)}]`,
   )
-  // After success its answer is about to come; after failure the next try waits for a heartbeat.
+  // After a success, wait for the follower's append response. After a failure, retry at the next heartbeat.
   progress.isFlowPaused = true
 }

@@ -1,18 +1,18 @@
 import { type Message, NONE } from './messages.ts'
 import { PendingReads } from './read-only.ts'
 
-/** The role that a member has in the group, with the state that belongs to the role. */
+/** A member's role, with the state that exists only in that role. */
 export type Role = Follower | PreCandidate | Candidate | Leader
 
 export type RaftState = Role['kind']
 
 export interface Follower {
   readonly kind: 'follower'
-  /** NONE while it has not heard of one in this term. */
+  /** NONE until a leader of this term is known. */
   lead: bigint
 }
 
-/** Asks whether an election would be won, without disturbing anybody's term. */
+/** Checks whether it could win an election, without incrementing any member's term. */
 export interface PreCandidate {
   readonly kind: 'preCandidate'
   readonly votes: Map<bigint, boolean>
@@ -26,17 +26,17 @@ export interface Candidate {
 export interface Leader {
   readonly kind: 'leader'
   heartbeatElapsed: number
-  /** The member that is to lead next; while there is one, nothing can be proposed. */
+  /** The target of a leadership transfer, or NONE. Proposals are dropped during a transfer. */
   transferee: bigint
   /**
-   * The newest entry that may change the configuration; another change may be proposed once this is applied.
-   * A new leader does not search its log for one, but takes the last index.
+   * An upper bound on the index of the latest configuration change. A new change is allowed only once this index is
+   * applied. A new leader conservatively uses its last index instead of scanning the log.
    */
   pendingConfIndex: number
-  /** Payload of the entries that are not known to be committed; an estimate that is never too high. */
+  /** Payload bytes of the uncommitted entries. It may underestimate, but never overestimates. */
   uncommittedSize: number
   readonly reads: PendingReads
-  /** Reads that came before the first commit of this term, when the commit index may still be out of date. */
+  /** Reads received before the first commit of this term, while the commit index may be stale. */
   earlyReads: Message[]
 }
 

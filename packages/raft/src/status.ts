@@ -17,6 +17,6 @@ export interface BasicStatus {
 
 export interface Status extends BasicStatus {
   readonly config: Config
-  /** What a leader knows about each member, by ascending id. It is a copy, and empty on other members. */
+  /** A copy of the leader's progress for each member, by ascending id. Empty unless this member is the leader. */
   readonly progress: ReadonlyMap<bigint, Progress>
 }

@@ -1,10 +1,10 @@
 import type { ConfState, Entry, HardState, Snapshot } from './messages.ts'
 
 /**
- * Gives Raft the entries that it has handed to its driver before.
+ * Gives Raft read access to the entries that the driver has stored.
  *
- * The storage has all entries of `[firstIndex, lastIndex]`. It also knows the term of `firstIndex - 1`, the last entry that the
- * snapshot contains. All calls are synchronous, so a driver keeps the log in memory, too.
+ * The storage has all entries of `[firstIndex, lastIndex]`, and the term of `firstIndex - 1`, the last compacted
+ * entry. All calls are synchronous, so a driver also keeps the log in memory.
  */
 export interface Storage {
   initialState(): { hardState: HardState; confState: ConfState }
@@ -17,6 +17,6 @@ export interface Storage {
    * returns fewer, but at least one. The caller owns the array.
    */
   entries(low: number, high: number, sizeMax: number): Entry[]
-  /** Returns the newest snapshot. If it is undefined, because there is none at the moment, Raft will ask again. */
+  /** Returns the latest snapshot, or undefined if it is temporarily unavailable; Raft then retries. */
   snapshot(): Snapshot | undefined
 }

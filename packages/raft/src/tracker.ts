@@ -22,7 +22,7 @@ export interface Config {
   readonly voters: JointVoters
   readonly learners: Voters
   readonly learnersNext: Voters
-  /** The leader proposes to leave the joint configuration as soon as it is in force. */
+  /** The leader proposes to leave the joint configuration as soon as it has applied it. */
   readonly autoLeave: boolean
 }
 
@@ -49,7 +49,7 @@ export function confStateOf({ voters, learners, learnersNext, autoLeave }: Confi
   }
 }
 
-/** Holds the configuration in force, and what is known about each of its members. */
+/** Holds the active configuration and the progress of each of its members. */
 export class Tracker {
   readonly #inflightMessagesMax: number
   readonly #inflightBytesMax: number
@@ -72,12 +72,12 @@ export class Tracker {
     return this.#progress
   }
 
-  /** All members, learners too, in ascending order: the order in which they are sent to. */
+  /** All voters and learners in ascending order, so that messages are sent in a deterministic order. */
   get ids(): Voters {
     return this.#ids
   }
 
-  /** Puts another configuration in force, with the progress of its members and of nobody else. */
+  /** Installs a configuration. `progress` must have exactly its members. */
   replace(config: Config, progress: ProgressMap): void {
     this.#config = config
     this.#progress = progress
@@ -88,7 +88,7 @@ export class Tracker {
     return new Progress(next, isLearner, this.#newInflights)
   }
 
-  /** Starts everybody's progress anew, as a new leader must. */
+  /** Resets the progress of all members, because it is valid only within one term. */
   reset(next: number): void {
     const progress = new Map<bigint, Progress>()
     for (const id of this.#ids) progress.set(id, this.newProgress(next, this.#progress.get(id)!.isLearner))
@@ -99,13 +99,13 @@ export class Tracker {
     return isVoter(this.#config.voters, id)
   }
 
-  /** Whether `id` decides alone. */
+  /** Whether `id` is a quorum by itself. */
   isOnlyVoter(id: bigint): boolean {
     const { incoming, outgoing } = this.#config.voters
     return incoming.length === 1 && incoming[0] === id && outgoing.length === 0
   }
 
-  /** The highest index that the configuration's majorities have on their disks. */
+  /** Returns the highest index that a quorum has acknowledged as durable. */
   committed(): number {
     return jointCommitted(this.#config.voters, this.#matchOf)
   }
@@ -114,7 +114,7 @@ export class Tracker {
     return jointVote(this.#config.voters, votes)
   }
 
-  /** Whether a quorum was heard from since the last check. */
+  /** Whether a quorum has responded since the last check. */
   isQuorumActive(): boolean {
     const active = new Map<bigint, boolean>()
     for (const [id, progress] of this.#progress)

@@ -3,11 +3,11 @@ import type { Logger } from './logger.ts'
 import type { Entry, Snapshot } from './messages.ts'
 
 /**
- * The end of the log that is not known to be on the disk: the entries from `offset` on, and sometimes a snapshot that replaces
+ * The tail of the log that may not be durable yet: the entries from `offset`, and optionally a snapshot that replaces
  * everything before them.
  *
- * Entries before `offsetInProgress` are in progress: the driver is writing them, but has not acknowledged them yet. They stay
- * here until then, and a new leader can still replace them.
+ * Entries before `offsetInProgress` have been handed to the driver, which has not acknowledged them yet. They stay
+ * here until it does, and a new leader can still overwrite them.
  */
 export class Unstable {
   snapshot: Snapshot | undefined
@@ -24,13 +24,13 @@ export class Unstable {
     this.#logger = logger
   }
 
-  /** The last index, if it is known here. */
+  /** The last index, or undefined if there is neither an entry nor a snapshot here. */
   get lastIndex(): number | undefined {
     if (this.entries.length > 0) return this.offset + this.entries.length - 1
     return this.snapshot?.metadata.index
   }
 
-  /** Term of the entry at `index`, if it is known here. */
+  /** Returns the term at `index`, or undefined if that index is not unstable. */
   term(index: number): number | undefined {
     if (index < this.offset) {
       const metadata = this.snapshot?.metadata
@@ -39,30 +39,30 @@ export class Unstable {
     return this.entries[index - this.offset]?.term
   }
 
-  /** Whether there are entries that the driver has not been given. */
+  /** Whether any entries have not been handed to the driver yet. */
   get hasNextEntries(): boolean {
     return this.offset + this.entries.length > this.offsetInProgress
   }
 
-  /** The entries that the driver has not been given; the array is the caller's. */
+  /** Returns the entries not yet handed to the driver. The caller owns the array. */
   nextEntries(): Entry[] {
     return this.hasNextEntries ? this.entries.slice(this.offsetInProgress - this.offset) : []
   }
 
-  /** The snapshot, if the driver has not been given it. */
+  /** The snapshot, unless it has been handed to the driver already. */
   get nextSnapshot(): Snapshot | undefined {
     return this.isSnapshotInProgress ? undefined : this.snapshot
   }
 
-  /** The driver has been given everything. */
+  /** Marks all entries and the snapshot as handed to the driver. */
   acceptInProgress(): void {
     this.offsetInProgress = this.offset + this.entries.length
     if (this.snapshot !== undefined) this.isSnapshotInProgress = true
   }
 
   /**
-   * Everything up to `index` is on disk, provided that what is here at `index` is what was written, of `term`:
-   * another leader may have replaced it since.
+   * Marks the entries up to `index` as durable. Does nothing unless the entry at `index` still has `term`: another
+   * leader may have overwritten it since the write started.
    */
   stableTo(index: number, term: number): void {
     const ours = this.term(index)
@@ -92,7 +92,7 @@ export class Unstable {
     this.isSnapshotInProgress = false
   }
 
-  /** Replaces the whole log by `snapshot`. */
+  /** Replaces the whole log with `snapshot`. */
   restore(snapshot: Snapshot): void {
     this.offset = snapshot.metadata.index + 1
     this.offsetInProgress = this.offset
@@ -101,7 +101,7 @@ export class Unstable {
     this.isSnapshotInProgress = false
   }
 
-  /** Appends `entries`, of which there is at least one; they replace what is here from their first index on. */
+  /** Appends one or more entries, replacing any existing ones from the index of the first. */
   truncateAndAppend(entries: readonly Entry[]): void {
     const from = entries[0]!.index
     if (from <= this.offset && from !== this.offset + this.entries.length) {
@@ -119,7 +119,7 @@ export class Unstable {
     for (let i = 0; i < entries.length; i++) this.entries.push(entries[i]!)
   }
 
-  /** Entries of `[low, high)`, all of which are here; the array is the caller's. */
+  /** Returns the entries of `[low, high)`, which must all be unstable. The caller owns the array. */
   slice(low: number, high: number): Entry[] {
     if (low > high) broken(`invalid unstable.slice ${low} > ${high}`)
     const end = this.offset + this.entries.length

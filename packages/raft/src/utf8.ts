@@ -1,7 +1,4 @@
-/**
- * Converts between text and bytes, for log lines and descriptions. JavaScript itself, without a platform, has no codec for
- * that.
- */
+/** Quotes bytes for log messages. This package has no access to `TextDecoder`, so it decodes UTF-8 itself. */
 
 const REPLACEMENT = 0xfffd
 

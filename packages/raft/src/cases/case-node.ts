@@ -21,21 +21,21 @@ class LatestSnapshotStorage extends MemoryStorage {
   }
 }
 
-/** What a node is made of, before it has an id and a log. */
+/** A node's options, without its id and storage. */
 export type NodeOptions = Omit<RaftOptions, 'id' | 'storage'>
 
-/** A raft node with its log in memory and a state machine that joins all payloads. */
+/** A Raft node with an in-memory log, and a state machine that concatenates all payloads. */
 export class CaseNode {
   readonly id: bigint
   readonly options: NodeOptions
   readonly storage: MemoryStorage
   readonly raw: RawNode
-  /** State after each applied entry, the first one being what the node started from. */
+  /** The initial state, followed by the state after each applied entry. */
   readonly #history: Snapshot[]
   readonly appendWork: Message[] = []
   readonly applyWork: Message[] = []
 
-  /** @param start the snapshot to start from; undefined for a node that knows nothing */
+  /** @param start the snapshot to start from; undefined for an empty node */
   constructor(id: bigint, options: NodeOptions, empty: Snapshot, start: Snapshot | undefined) {
     this.id = id
     this.options = options

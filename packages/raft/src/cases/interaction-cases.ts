@@ -21,7 +21,7 @@ import { CaseError, CaseOutput } from './output.ts'
 
 const encoder = new TextEncoder()
 
-/** No case takes nearly as many, but nodes that are broken may answer each other for ever. */
+/** Far more than any case needs. It stops faulty nodes that would exchange messages forever. */
 const ROUNDS_MAX = 1000
 
 type Mutable<T> = { -readonly [Key in keyof T]: T[Key] }
@@ -128,7 +128,7 @@ export class InteractionCases {
     const options: Mutable<NodeOptions> = {
       electionTicks: 3,
       heartbeatTicks: 1,
-      // Longest timeouts: who is to campaign is told to.
+      // Use the longest timeouts: the cases start elections explicitly.
       random: { below: (bound) => bound - 1 },
       maxSizePerMessage: NO_LIMIT,
       maxInflightMessages: NO_LIMIT,
@@ -359,7 +359,7 @@ function typeOfName(name: string): MessageType {
   return type
 }
 
-/** Between a member and itself or its storage nothing gets lost. */
+/** Messages from a member to itself or its storage are never dropped. */
 function isWithinMember({ from, to }: Message): boolean {
   return from === to || isLocalTarget(from) || isLocalTarget(to)
 }

@@ -53,7 +53,7 @@ export class CaseOutput {
   }
 }
 
-/** What a command answers with instead of doing what it was told. */
+/** An error that a command prints as its output. */
 export class CaseError extends Error {
   override readonly name = 'CaseError'
 }

@@ -13,7 +13,7 @@ import type { Case } from './case-file.ts'
 
 const UNKNOWN = '_'
 
-/** Runs `committed` and `vote`, and checks that other ways to the same answer lead there. */
+/** Runs `committed` and `vote`, and cross-checks each result with an alternative computation. */
 export function runQuorumCase({ command, args }: Case): string {
   const incoming: bigint[] = []
   const outgoing: bigint[] = []
@@ -75,7 +75,7 @@ function runCommitted(config: JointVoters, isJoint: boolean, indexes: ReadonlyMa
   for (const id of voters) {
     const own = acked(id) ?? 0
     if (own <= 0 || own >= index) continue
-    // One that is behind the result can fall further behind without changing it.
+    // Lowering the index of a voter that is below the result must not change the result.
     for (const lower of [own - 1, 0]) {
       const lowered: AckedIndex = (other) => (other === id ? lower : acked(other))
       expect(index, majorityCommitted(voters, lowered), `overlaying ${id}->${lower}`)

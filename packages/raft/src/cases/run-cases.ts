@@ -15,7 +15,7 @@ export function caseFilesIn(path: string): string[] {
     .flatMap((name) => caseFilesIn(join(path, name)))
 }
 
-/** A case that did not print what it should. */
+/** A case whose output differs from the expected one. */
 export interface CaseFailure {
   readonly line: number
   readonly command: string
@@ -39,7 +39,7 @@ export function runCaseFile(path: string): CaseFileResult {
   }
 }
 
-/** Writes into the file at `path` what its cases print now, to look at the difference. */
+/** Rewrites the file at `path` with the actual output of its cases, for review as a diff. */
 export function rewriteCaseFile(path: string): void {
   const text = readFileSync(path, 'utf8')
   const cases = parseCases(text)
@@ -53,7 +53,7 @@ export function rewriteCaseFile(path: string): void {
   )
 }
 
-/** Runs the cases of one file in order. Stops at one that breaks down: what follows depends on it. */
+/** Runs the cases of one file in order. Stops if one throws, because later cases depend on its state. */
 export function runCases(cases: readonly Case[]): CaseFailure[] {
   const runCase = runnerFor(cases)
   const failures: CaseFailure[] = []

@@ -3,11 +3,10 @@ import type { SimMember } from './sim-member.ts'
 import type { SimRandom } from './sim-random.ts'
 
 /**
- * A random set of members that must get along without the others: whichever of them is elected, it needs nobody else.
+ * Picks a random set of members that has a quorum on its own, whichever of them is elected.
  *
  * @param latest the members of the newest configuration
- * @returns undefined while a membership change is under way, which may put a configuration in force that needs others,
- *   and when even all of them are too few
+ * @returns undefined if they have no quorum, or while a configuration change that may need other members is pending
  */
 export function someMajority(latest: readonly SimMember[], random: SimRandom): SimMember[] | undefined {
   if (latest.some((member) => !member.isUp || hasUnappliedChange(member))) return undefined
@@ -25,7 +24,7 @@ export function someMajority(latest: readonly SimMember[], random: SimRandom): S
   return [...chosen]
 }
 
-/** Whether a change is in its log that is not in force yet. */
+/** Whether the member's log has a configuration change that is not applied yet. */
 function hasUnappliedChange({ raft: { log }, applied }: SimMember): boolean {
   if (log.unstable.snapshot !== undefined || applied + 1 < log.firstIndex) return true
   return log

@@ -17,19 +17,19 @@ export interface StoreWrite {
 }
 
 /**
- * Where a member keeps what must survive it: several processes, one after the other. A write counts once `synced` has
- * reached its number; a crash may lose the others, as a whole or in part.
+ * A member's persistent storage, which outlives its processes. A write is durable once `synced` has reached its
+ * number; a crash may lose later writes, entirely or in part.
  */
 export interface MemberStore {
-  /** Opens it for the next process. @throws StoreDamage when it holds less than it should, and knows that */
+  /** Opens the store for a new process. @throws StoreDamage if it detects that durable data is missing */
   open(): StoredState
   /** @returns the number of the write, for `sync`; the first one of a process is 1 */
   write(write: StoreWrite): number
-  /** Begins to make everything up to write number `upTo` durable. */
+  /** Starts to sync the writes up to number `upTo`. */
   sync(upTo: number): void
   /** The number of the last write that is durable. */
   readonly synced: number
-  /** Ends the process. */
+  /** Simulates a crash of the process. */
   crash(random: SimRandom): void
   /** Whether the entry of `index` and `term`, or a snapshot that includes it, would survive a crash. */
   holds(index: number, term: number): boolean
@@ -37,7 +37,7 @@ export interface MemberStore {
   readonly durableState: HardState
 }
 
-/** The store has found that something which it had made durable is gone. */
+/** The store has detected the loss of data that was durable. */
 export class StoreDamage extends Error {
   override readonly name = 'StoreDamage'
 }

@@ -12,8 +12,8 @@ import type { Plant } from './plants.ts'
 import type { SimRandom } from './sim-random.ts'
 
 /**
- * An append-only log: what is written after the last sync survives a crash in part, as a prefix of the writes
- * whose last one may be torn between two entries.
+ * An append-only log. A crash keeps a prefix of the unsynced writes, and may tear the last of them between two
+ * entries.
  */
 export class MemoryStore implements MemberStore {
   readonly #durable: StoredState = emptyState()
@@ -50,7 +50,7 @@ export class MemoryStore implements MemberStore {
 
   crash(random: SimRandom): void {
     const kept = random.below(this.#unsynced.length + 1)
-    // A group is founded by one write, which is there or is not: a driver has to see to that.
+    // The bootstrap write is never torn: a driver must make it atomic.
     const torn = isBlank(this.#durable) && kept === 0 ? undefined : this.#unsynced[kept]?.entries
     for (const write of this.#unsynced.slice(0, kept)) applyWrite(this.#durable, write)
     if (torn !== undefined) {

@@ -1,4 +1,4 @@
-/** Faults of a driver that can be planted on purpose, to see that the simulation finds them. */
+/** Driver bugs that can be injected, to verify that the simulation detects them. */
 export type Plant =
   /** Storage acknowledges before it has synced. */
   | 'ackBeforeSync'
@@ -6,13 +6,13 @@ export type Plant =
   | 'syncSkipped'
   /** The vote is left out of the hard state on disk. */
   | 'voteNotPersisted'
-  /** Leaders answer reads by their lease, with members that stand still for longer than it. */
+  /** Leaders serve reads by their lease, and members pause for longer than the lease. */
   | 'readWithoutQuorum'
-  /** The answer to any heartbeat counts for the newest read. */
+  /** A response to any heartbeat confirms the newest read. */
   | 'wrongReadConfirmed'
-  /** Heartbeats carry what the reader asked with: answers of one round count for another that was asked for alike. */
+  /** Heartbeats carry the reader's context, so responses to one round confirm a later one with the same context. */
   | 'readContextReused'
-  /** Snapshots carry the configuration of the one before. */
+  /** Snapshots carry the configuration of the previous snapshot. */
   | 'configNotStored'
 
 export const plants: readonly Plant[] = [

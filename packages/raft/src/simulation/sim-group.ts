@@ -20,17 +20,17 @@ import {
 export interface GroupOptions {
   readonly seed: number
   readonly plant?: Plant | undefined
-  /** What most of it is about, instead of what the seed would choose. */
+  /** The kind of faults to concentrate on. By default the seed chooses. */
   readonly focus?: Focus | undefined
-  /** Is given each event. */
+  /** Receives each event. */
   readonly trace?: ((text: string) => void) | undefined
   /** Makes the store of a member instead of one in memory: members then write asynchronously. */
   readonly openStore?: ((id: bigint, random: SimRandom) => MemberStore) | undefined
-  /** Whether faults are to be found by their effects alone: see `TruthOptions`. */
+  /** See `TruthOptions.checksPromises`. */
   readonly checksPromises?: boolean | undefined
 }
 
-/** Each thing that a member does is checked against the truth at once. */
+/** Checks Raft's safety properties after every action of a member. */
 export class SimGroup {
   readonly random: SimRandom
   readonly truth: Truth
@@ -39,13 +39,13 @@ export class SimGroup {
   readonly options: MemberOptions
   readonly founders: readonly bigint[]
   readonly weather: Weather
-  /** Members that stand still, and until which round. */
+  /** Paused members, and the round in which each resumes. */
   readonly paused = new Map<bigint, number>()
   /** Ticks in a hundred rounds. */
   readonly clockSpeeds = new Map<bigint, number>()
-  /** Members whose disk has lost what they had promised, and who know it: they are out for good. */
+  /** Members that have detected the loss of durable data. They never restart. */
   readonly damaged = new Set<bigint>()
-  /** Nothing goes wrong any more, and everything that can be done in a round is done. */
+  /** No more faults are injected, and all pending work completes in each round. */
   isRecovering = false
   round = 0
   /** Digest of all events. */
@@ -150,7 +150,7 @@ export class SimGroup {
     return (this.paused.get(id) ?? 0) > this.round
   }
 
-  /** Clocks do not run at the same speed: how often this one ticks in this round. */
+  /** Returns how often a member ticks in this round. Clocks run at different speeds. */
   #ticks(id: bigint): number {
     let speed = this.clockSpeeds.get(id)
     if (speed === undefined) {
@@ -199,7 +199,7 @@ export class SimGroup {
     this.act(member, () => member.step(message))
   }
 
-  /** The sender of some lost messages gets to know of it, and always of snapshots. */
+  /** Reports some lost messages to their sender, and every lost snapshot. */
   #lost(message: Message): void {
     if (message.type === MessageType.MsgSnap) {
       this.#report(message, false)
@@ -218,7 +218,7 @@ export class SimGroup {
     }
   }
 
-  /** Lets `member` do something, and checks what came of it. */
+  /** Runs an action of `member`, and checks the result. */
   act(member: SimMember, action: () => void): void {
     action()
     if (member.isUp) {

@@ -31,12 +31,12 @@ export interface Surroundings {
   readonly random: SimRandom
   readonly truth: Truth
   readonly plant: Plant | undefined
-  /** What the group is founded with; undefined for one that joins later. */
+  /** The founding members; undefined for a member that joins later. */
   readonly founders: readonly Peer[] | undefined
   readonly founderCount: number
-  /** Members ask for reads with the same few contexts again and again, and after a restart. */
+  /** Members reuse a few read contexts, also across restarts. */
   readonly reusesReadContexts: boolean
-  /** Whether a member crashes between two of the things that it does. */
+  /** Whether the member crashes between two of its steps. */
   crashesAtWork(): boolean
   send(message: Message): void
   trace(text: string): void
@@ -61,7 +61,7 @@ export class SimMember implements Observed {
   #appendWork: Message[] = []
   #applyWork: Message[] = []
   #syncs: PendingSync[] = []
-  /** What was committed when a read was asked for, by its context as an object: the bytes may come again. */
+  /** The commit index when each read was requested. The key is the context object, because its bytes may be reused. */
   #reads = new Map<Uint8Array, number>()
   #readCount = 0
   #contextOfRound = new Map<string, Uint8Array>()
@@ -70,7 +70,7 @@ export class SimMember implements Observed {
   digest = 0
   confState: ConfState = emptyConfState()
   #snapshotConfState: ConfState = emptyConfState()
-  /** For checks: as of the last one. */
+  /** The values at the previous check. */
   commitSeen = 0
   leaderTermSeen = 0
 
@@ -108,7 +108,7 @@ export class SimMember implements Observed {
     const { hardState, snapshot, entries } = stored
     const storage = new MemoryStorage()
     if (snapshot !== undefined) storage.applySnapshot(snapshot)
-    // A commit index alone is not synced, so that a snapshot may be newer than it; what it holds is committed.
+    // The commit index alone is not synced, so it may be behind the snapshot, whose contents are committed.
     const commit = Math.max(hardState.commit, snapshot?.metadata.index ?? 0)
     if (!isBlank(stored)) storage.setHardState({ ...hardState, commit })
     const first = storage.firstIndex()
@@ -164,7 +164,7 @@ export class SimMember implements Observed {
     const isEarly = plant === 'ackBeforeSync'
     if (isEarly) for (const message of messages) this.#send(message)
     const write = this.#write({ hardState, entries, snapshot })
-    // A crash can fall before the sync: nothing has been promised yet.
+    // A crash before the sync is safe: nothing has been acknowledged yet.
     if (this.#around.crashesAtWork()) {
       this.crash()
       return
@@ -199,7 +199,7 @@ export class SimMember implements Observed {
     return true
   }
 
-  /** A sync begins, of the first few writes that wait for one, or has ended. @returns whether it has */
+  /** Starts or completes a sync of the oldest unsynced writes. @returns whether one completed */
   finishSync(): boolean {
     const [first] = this.#syncs
     if (first === undefined) return false
@@ -234,7 +234,7 @@ export class SimMember implements Observed {
 
   #send(message: Message): void {
     this.#around.truth.sent(message, this)
-    // Raft's snapshot may be one in which the receiver was no member yet; the state of now is as good and newer.
+    // Raft's snapshot may predate the receiver's membership, so send the current state instead.
     if (message.type === MessageType.MsgSnap) message.snapshot = this.#snapshotNow()
     this.#around.send(message)
   }
@@ -283,9 +283,9 @@ export class SimMember implements Observed {
   }
 
   /**
-   * A change that does not suit by now is applied as none; all members find the same. So is one that keeps less
-   * than a majority of the voters: some of those who stay may not know yet that the change is committed, need
-   * votes of those who went, and not get them because these have entries that they lack.
+   * Every member turns a change that is no longer valid into a no-op. It also rejects one that keeps less than a
+   * majority of the voters: remaining members that do not know yet that it is committed would need the votes of
+   * removed members, whose logs may be more recent than theirs.
    */
   #applyConfChange(change: AnyConfChange): ConfState {
     try {
@@ -296,7 +296,7 @@ export class SimMember implements Observed {
     return this.node.applyConfChange({ id: 0n, type: 0, nodeId: NONE, context: undefined })
   }
 
-  /** Makes the present state a snapshot and drops the entries up to `keep` before it. */
+  /** Snapshots the current state and compacts the log, retaining `keep` entries. */
   takeSnapshot(keep: number): void {
     const storage = this.#storage
     if (this.applied <= storage.snapshot().metadata.index) return
@@ -320,7 +320,7 @@ export class SimMember implements Observed {
 
   #readDone(index: number, requestCtx: Uint8Array): void {
     const committedThen = this.#reads.get(requestCtx)
-    // Answers can come twice, and to a member that has restarted since.
+    // Responses can be duplicated, or arrive after a restart.
     if (committedThen === undefined) return
     this.#reads.delete(requestCtx)
     this.#around.truth.read(this.id, index, committedThen)
@@ -334,7 +334,7 @@ export class SimMember implements Observed {
     if (message.type === MessageType.MsgReadIndex) this.#noteRound(message.entries[0]?.data)
   }
 
-  /** For `readContextReused`: which round is the newest for what a reader asked with. */
+  /** For `readContextReused`: records the newest round for each reader's context. */
   #noteRound(context: Uint8Array | undefined): void {
     const { role } = this.raft
     if (this.#around.plant !== 'readContextReused' || role.kind !== 'leader' || context === undefined) return
@@ -342,7 +342,7 @@ export class SimMember implements Observed {
     if (round !== undefined) this.#contextOfRound.set(`${this.raft.term}/${String(round)}`, context)
   }
 
-  /** Plants that make answers to heartbeats count for another read. */
+  /** Injects the bugs that credit a heartbeat response to the wrong read. */
   #confuse(message: Message): void {
     const { role, term } = this.raft
     if (role.kind !== 'leader') return

@@ -1,14 +1,16 @@
 import { type Entry, type Message, MessageType } from '../messages.ts'
 import type { SimRandom } from './sim-random.ts'
 
-/** How bad a network is, in percent and rounds. */
+/** The faults of a network, in percent and rounds. */
 export interface NetworkOptions {
   lossPercent: number
   duplicatePercent: number
   delayMax: number
-  /** How many messages take up to sixty times as long, so that they arrive in another term, after a crash, or a change. */
+  /**
+   * Messages that are delayed up to sixtyfold, so that they arrive after an election, crash or configuration change.
+   */
   stragglerPercent: number
-  /** How many answers to heartbeats arrive twice, some of them late. */
+  /** Heartbeat responses that are duplicated, some with a delay. */
   echoPercent: number
 }
 
@@ -28,7 +30,7 @@ export class SimNetwork {
   #now = 0
   #order = 0
 
-  /** @param lost is told of messages whose sender can know that they did not get through */
+  /** @param lost called for messages whose sender can detect the failure */
   constructor(options: NetworkOptions, random: SimRandom, lost: (message: Message) => void) {
     this.options = options
     this.#random = random
@@ -40,7 +42,7 @@ export class SimNetwork {
     const { lossPercent, delayMax, stragglerPercent, echoPercent } = this.options
     const isEcho = message.type === MessageType.MsgHeartbeatResp && random.chance(echoPercent)
     const duplicatePercent = isEcho ? 100 : this.options.duplicatePercent
-    // What is under way already when a link is cut still arrives.
+    // Messages already in flight when a link is cut still arrive.
     if (this.#cut.has(`${message.from}>${message.to}`) || random.chance(lossPercent)) {
       this.#lost(message)
       return
@@ -70,7 +72,7 @@ export class SimNetwork {
     }
   }
 
-  /** Loses all that is under way. */
+  /** Drops all messages in flight. */
   clear(): void {
     const lost = this.#inFlight
     this.#inFlight = []
@@ -81,10 +83,10 @@ export class SimNetwork {
     this.#cut = new Set()
   }
 
-  /** One round passes. @returns what arrives in it, in order; what is for members that stand still has to wait */
-  advance(standsStill: (id: bigint) => boolean): Message[] {
+  /** Advances one round. @returns the messages that arrive, in order; those for paused members are held back */
+  advance(isPaused: (id: bigint) => boolean): Message[] {
     this.#now++
-    const arrives = ({ due, message }: InFlight): boolean => due <= this.#now && !standsStill(message.to)
+    const arrives = ({ due, message }: InFlight): boolean => due <= this.#now && !isPaused(message.to)
     const arrived = this.#inFlight.filter(arrives)
     this.#inFlight = this.#inFlight.filter((one) => !arrives(one))
     arrived.sort((a, b) => a.due - b.due || a.order - b.order)
@@ -96,7 +98,7 @@ function copyOf(message: Message): Message {
   return {
     ...message,
     entries: message.entries.map((entry): Entry => ({ ...entry })),
-    // Between members an append never has one, a snapshot always.
+    // On the wire, only MsgSnap has a snapshot.
     snapshot: message.type === MessageType.MsgSnap ? message.snapshot : undefined,
   }
 }

@@ -10,7 +10,7 @@ export class SimRandom {
     for (let i = 0; i < 16; i++) this.below(1)
   }
 
-  /** A whole number in `[0, bound)`. */
+  /** Returns an integer in `[0, bound)`. */
   below(bound: number): number {
     const sum = (this.#a + this.#b + this.#counter) | 0
     this.#counter = (this.#counter + 1) | 0
@@ -20,7 +20,7 @@ export class SimRandom {
     return Math.floor(((sum >>> 0) / 2 ** 32) * bound)
   }
 
-  /** A whole number in `[low, high]`. */
+  /** Returns an integer in `[low, high]`. */
   between(low: number, high: number): number {
     return low + this.below(high - low + 1)
   }

@@ -9,7 +9,7 @@ import { Violation } from './truth.ts'
 import { calm } from './weather.ts'
 
 export interface SimulationOptions extends GroupOptions {
-  /** How long things go wrong; default: `ROUNDS`. */
+  /** For how many rounds faults are injected. Default: `ROUNDS`. */
   readonly rounds?: number | undefined
 }
 
@@ -32,7 +32,7 @@ export interface SimulationResult {
 export const ROUNDS = 500
 /** A tick of each clock a round. */
 const ROUNDS_TO_SETTLE_MAX = 2_000
-/** After these no proposal is on its way any more. */
+/** After this many rounds, no proposal is still in flight. */
 const ROUNDS_TO_CALM_DOWN = 5
 const MEMBERS_MAX = 9
 
@@ -100,7 +100,7 @@ export class Simulation {
     }
   }
 
-  // ---- what goes wrong ----
+  // ---- faults ----
 
   #disturb(): void {
     const random = this.#random
@@ -170,7 +170,7 @@ export class Simulation {
     }
   }
 
-  // ---- what it is used for ----
+  // ---- workload ----
 
   #use(): void {
     const random = this.#random
@@ -201,7 +201,7 @@ export class Simulation {
     for (const member of up) this.#missLeader(member)
   }
 
-  /** A member finds that its leader's process has ended, sooner or later; now and then it is wrong. */
+  /** A member notices, after some delay, that its leader has exited. Occasionally it is a false alarm. */
   #missLeader(member: SimMember): void {
     if (!member.isUp || this.#group.isPaused(member.id)) return
     const { lead } = member.raft
@@ -247,14 +247,14 @@ export class Simulation {
     member.node.proposeConfChange(change(random.pick([0, 1, 2] as const), changes))
   }
 
-  /** A member that is to join is started, with nothing. */
+  /** Starts a joining member with empty storage. */
   #ensureMember(id: bigint): void {
     if (!this.#group.members.has(id)) this.#group.start(this.#group.addMember(id))
   }
 
   // ---- recovery ----
 
-  /** Everything works again: a majority finds a leader without the others soon, and then all members catch up. */
+  /** Stops the faults. A majority must elect a leader on its own, and then all members must catch up. */
   *#recover(): Generator<undefined> {
     this.#group.note('recovery')
     this.#group.isRecovering = true
@@ -283,7 +283,7 @@ export class Simulation {
     yield* this.#settle()
   }
 
-  /** Whether those that are left could decide anything. */
+  /** Whether the surviving members have a quorum. */
   #canRecover(): boolean {
     if (this.#group.damaged.size === 0) return true
     const votes = new Map([...this.#group.members].map(([id, { isUp }]) => [id, isUp]))
@@ -291,22 +291,22 @@ export class Simulation {
     return members.length > 0 && members.every(({ raft }) => raft.tracker.tally(votes) === 'won')
   }
 
-  /** @param alone members that have to find together without the others; all of them otherwise */
+  /** @param alone the members that must converge without the others. Default: all. */
   *#settle(alone?: readonly SimMember[]): Generator<undefined> {
     let goal = 0
     for (let rounds = 0; rounds < ROUNDS_TO_SETTLE_MAX; rounds++) {
       if (alone === undefined) this.#startAndStop()
       yield* this.#calmRound()
-      // A membership change that was under way may need one that is out for good.
+      // A pending configuration change may need a member that is permanently down.
       if (!this.#canRecover()) return
       const leader = this.#group.leader(alone)
       if (leader === undefined) continue
       if (goal === 0) {
-        // The next entry that is committed from here on is one of this calm time.
+        // The next committed entry proves progress after the faults have stopped.
         if (leader.node.propose(Uint8Array.of(1)) === undefined) goal = leader.raft.log.lastIndex
         continue
       }
-      // A joint configuration may have been left meanwhile, and some of them with it.
+      // Leaving a joint configuration may have removed some of them.
       const members = this.#latestMembers().filter((member) => alone?.includes(member) ?? true)
       if (hasConverged(members, goal)) return
       // A leader that was elected in between may have lost the entry.
@@ -320,7 +320,9 @@ export class Simulation {
     yield
   }
 
-  /** Members are up; those that were removed go once the others know of it, for whom they might have to vote. */
+  /**
+   * Starts all members. A removed one stops only when the others know of its removal, because they may need its vote.
+   */
   #startAndStop(): void {
     const latest = this.#latestMembers()
     const applied = Math.max(...latest.map((member) => member.applied))
@@ -335,7 +337,7 @@ export class Simulation {
     }
   }
 
-  /** Members of the newest configuration that anybody has applied, but for those out for good. */
+  /** The members of the newest configuration that any member has applied, except those permanently down. */
   #latestMembers(): SimMember[] {
     let latest: SimMember | undefined
     for (const member of this.#group.members.values()) {

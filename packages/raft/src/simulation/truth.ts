@@ -3,7 +3,7 @@ import { type ConfState, type Entry, type HardState, type Message, MessageType }
 import type { Raft } from '../raft.ts'
 import { TERM_UNKNOWN } from '../raft-log.ts'
 
-/** Raft has broken one of its promises. */
+/** A safety property of Raft is violated. */
 export class Violation extends Error {
   override readonly name = 'Violation'
 }
@@ -29,8 +29,8 @@ export interface TruthOptions {
   /** Entries up to this index are in every log of a founder from the start. */
   readonly founderCount: number
   /**
-   * Whether a promise that is given too early is a violation at once. Without it only what comes of it is: a driver's
-   * faults are to be found by their effects.
+   * Whether acknowledging data before it is durable is a violation in itself. If false, such bugs must be detected by
+   * their consequences.
    */
   readonly checksPromises: boolean
 }
@@ -78,7 +78,7 @@ export class Truth {
 
   /** `message` leaves `sender`. */
   sent({ type, from, to, term, logTerm, index, entries, reject }: Message, sender: Observed): void {
-    // They may never get to the leader's own disk, if it stops leading first.
+    // These entries may never reach the leader's own disk, if it loses leadership first.
     if (type === MessageType.MsgApp) this.appended(from, logTerm, entries)
     if (type === MessageType.MsgAppResp && !reject && this.#options.checksPromises) {
       this.#acknowledged(sender, term, index)
@@ -97,10 +97,10 @@ export class Truth {
     this.#votes.set(key, to)
   }
 
-  /** `member` says that its disk has what the leader of `term` has up to `index`. */
+  /** `member` acknowledges that its durable log matches that of the leader of `term` up to `index`. */
   #acknowledged(member: Observed, term: number, index: number): void {
     const { id, raft } = member
-    // What was written since may have replaced it.
+    // A later write may have replaced the entry.
     if (index === 0 || raft.term !== term) return
     const entryTerm = raft.log.term(index)
     if (entryTerm === TERM_UNKNOWN || member.holdsDurably(index, entryTerm)) return
@@ -126,7 +126,10 @@ export class Truth {
     }
   }
 
-  /** A member has done something: `previousCommit` and `wasLeaderOf` are its commit index and term of leadership before. */
+  /**
+   * Checks a member after an action. `previousCommit` and `wasLeaderOf` are its commit index and leader term before
+   * it.
+   */
   observe(member: Observed, all: readonly Observed[], previousCommit: number, wasLeaderOf: number): void {
     const { raft, id } = member
     const { log, term } = raft
@@ -142,7 +145,7 @@ export class Truth {
       this.#commit(id, index, log.slice(index, index + 1, Infinity)[0]!, term)
     }
     if (!isLeader) return
-    // Later checks would need the entry; and what a follower learns of, a leader has decided.
+    // Record new commits now: later checks need the entries, and a follower only learns what a leader committed.
     if (log.committed > previousCommit) {
       if (wasLeaderOf === term && log.term(log.committed) !== term) {
         throw new Violation(
@@ -168,7 +171,7 @@ export class Truth {
       const isOfLaterTerm = other.durableState.term > leaderTerm
       if (match === 0 || isOfLaterTerm || !this.#options.checksPromises) continue
       const term = log.term(match)
-      // Entries of its own that an earlier term has left decide nothing: see the check of the term above.
+      // The leader's own entries of earlier terms commit nothing: see the check of the term above.
       const isOldOfItsOwn = other.id === id && term < leaderTerm
       if (term === TERM_UNKNOWN || isOldOfItsOwn || other.holdsDurably(match, term)) continue
       throw new Violation(
@@ -184,7 +187,7 @@ export class Truth {
     this.#leaders.set(term, id)
     for (let index = log.firstIndex; index <= this.#committed.length; index++) {
       const committed = this.#committed[index - 1]!
-      // The votes for it may have been late: then a later leader has gone on without it.
+      // Its votes may have been delayed, and a later leader may have committed entries in the meantime.
       if (committed.decidedIn >= term) break
       const own = log.term(index)
       if (own === TERM_UNKNOWN || own !== committed.term) {
@@ -199,7 +202,7 @@ export class Truth {
     const known = this.#committed[index - 1]
     const digest = digestOf(0, entry)
     if (known === undefined) {
-      // A member can start from a snapshot, but then those who made it have committed what it stands for.
+      // A member can start from a snapshot, but the member that took it has already committed its entries.
       if (index !== this.#committed.length + 1) {
         throw new Violation(`member ${id} commits ${index}, but nobody committed ${index - 1}`)
       }
@@ -235,7 +238,7 @@ export class Truth {
     this.#confStates.set(index, text)
   }
 
-  /** A read that was asked for when `committedThen` was committed may be served from `index` on. */
+  /** A read that was requested at commit index `committedThen` is confirmed at `index`. */
   read(id: bigint, index: number, committedThen: number): void {
     this.reads++
     if (index < committedThen) {

@@ -41,7 +41,7 @@ const fair: Weather = {
   apply: 60,
 }
 
-/** Members that ask again after a restart, leaders that stand still and do not know that they lead no more. */
+/** Members reuse read contexts after a restart, and paused leaders do not know that they are deposed. */
 const readers: Weather = {
   ...fair,
   crash: 4,
@@ -55,20 +55,20 @@ const readers: Weather = {
 const weathers: readonly Weather[] = [
   fair,
   fair,
-  // Leaders come and go before they have got anywhere.
+  // Leaders change before they can commit.
   { ...fair, crash: 6, restart: 15, partition: 5, heal: 10, transfer: 8, confChange: 1 },
-  // What is written and applied is far behind.
+  // Storage and apply lag far behind.
   { ...fair, disk: 8, apply: 8, transfer: 8 },
   // Always in the middle of a membership change.
   { ...fair, confChange: 15, crash: 3, restart: 12, apply: 20 },
-  // Power is lost everywhere, again and again.
+  // Repeated power loss on all members.
   { ...fair, blackout: 2, restart: 20, disk: 30 },
-  // Whoever was away for a while needs a snapshot.
+  // Members that were down for a while need a snapshot.
   { ...fair, snapshot: 25, crash: 3, partition: 3, propose: 80 },
   readers,
 ]
 
-/** Reads above all: their contexts come again, and each answer to a heartbeat arrives twice. */
+/** `reads`: read contexts are reused, and every heartbeat response is duplicated. */
 export type Focus = 'reads'
 
 export function chooseWeather(random: SimRandom, focus: Focus | undefined): Weather {
