@@ -30,7 +30,7 @@ async function fail(error: unknown, io: Io): Promise<number> {
   return ExitCode.Error
 }
 
-/** Runs the command line of this process, and ends it. */
+/** Runs the command line of this process and exits. */
 export function main(): Promise<never> {
   return runProcess('etcdctl', run)
 }

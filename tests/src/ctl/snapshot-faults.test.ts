@@ -131,7 +131,7 @@ for (const { name, args, error } of [
   {
     name: 'a snapshot as a folder',
     args: ['full'],
-    error: /full is a folder: name a file in it, or add --every/,
+    error: /full is a directory: specify a file, or add --every/,
   },
   {
     name: 'backups in a file',

@@ -1,7 +1,4 @@
-/**
- * The tree of commands. A command is found by its name or by a prefix of that name alone, and has the help and the
- * error texts that etcdctl's users know. Its file is loaded when the command runs or its help is printed.
- */
+/** The command tree of etcdctl and etcdutl. Commands are loaded lazily, when they run or their help is printed. */
 import { editDistance, quote } from '@etcd-ts/api'
 import { messageOf } from '@etcd-ts/platform/error-texts'
 import { ExitCode, ExitError } from '../process/exit.ts'
@@ -13,17 +10,17 @@ export interface Command {
   readonly name: string
   /** The usage line after the parent's path: `get [options] <key> [range_end]`. */
   readonly use: string
-  /** One line for lists. */
+  /** One-line summary for command lists. */
   readonly short: string
-  /** Paragraphs for its own help. */
+  /** Longer text for the command's own help. */
   readonly long?: string
-  /** Paragraphs where etcdctl 3.4 has none, which stand below the usage line. */
+  /** Like `long`, for a command without a DESCRIPTION in etcdctl 3.4. Printed below the usage line. */
   readonly notes?: string
   readonly flags?: readonly FlagSpec[]
-  /** Flags that its commands accept as well. */
+  /** Flags that its subcommands accept as well. */
   readonly sharedFlags?: readonly FlagSpec[]
   readonly commands?: readonly CommandEntry[]
-  /** Of a root: its help has the plain layout of newer programs. */
+  /** Set on a root command to use the help layout of etcdutl instead of that of etcdctl 3.4. */
   readonly hasPlainHelp?: true
   /** The command takes no arguments. */
   readonly noArguments?: true
@@ -34,9 +31,9 @@ export interface Command {
 export interface CommandEntry {
   readonly name: string
   readonly load: () => Promise<Command>
-  /** Lists and completions leave it out. */
+  /** Omitted from the help and from shell completion. */
   readonly isHidden?: true
-  /** Etcd 3.4 does not have it. What is short for one of its commands, or close to it, goes on to mean that one. */
+  /** etcdctl 3.4 lacks this command. Abbreviations and suggestions prefer the older commands, to keep their meaning. */
   readonly isNewer?: true
 }
 
@@ -44,14 +41,14 @@ export interface CommandEntry {
 export interface Invocation {
   readonly args: readonly string[]
   readonly flags: FlagSet
-  /** Flags of the root: those that environment variables may set. */
+  /** The global flags, which environment variables can also set. */
   readonly globals: readonly FlagSpec[]
   readonly command: Command
   readonly root: Command
   readonly io: Io
 }
 
-/** A command that was found: itself after its parents, and the arguments left for it. */
+/** A resolved command: the path from the root to it, and the remaining arguments. */
 export interface Found {
   readonly path: readonly Command[]
   readonly args: readonly string[]
@@ -102,7 +99,7 @@ export async function helpOf(path: readonly Command[]): Promise<string> {
     : (await import('./help.ts')).usageOf(path)
 }
 
-/** Says what is wrong with the flags of a command, and how it is used. */
+/** Prints a flag error and the command's usage. */
 async function refuse(path: readonly Command[], text: string, io: Io): Promise<never> {
   io.err(`Error: ${text}\n`)
   if (path[0]?.hasPlainHelp === true) io.err(await (await import('./plain-help.ts')).plainUsageOf(path))
@@ -120,15 +117,15 @@ export function flagsOf(path: readonly Command[]): FlagSet {
   return flags
 }
 
-/** The words that call the last command of `path`. */
+/** The full name of the last command of `path`, such as `etcdctl member add`. */
 export function pathOf(path: readonly Command[]): string {
   return path.map((command) => command.name).join(' ')
 }
 
 /**
- * Finds the command that `args` ask for. Flags may stand before and between the words of its path.
+ * Resolves the command in `args` by name or unique prefix. Flags may appear before and between the command words.
  *
- * @throws Error when the first word is no command of the root
+ * @throws Error if the first word is not a top-level command
  */
 export async function find(root: Command, args: readonly string[]): Promise<Found> {
   const path = [root]
@@ -149,7 +146,7 @@ export async function find(root: Command, args: readonly string[]): Promise<Foun
   }
 }
 
-/** Index of the first argument that is neither a flag nor the value of one; the length when there is none. */
+/** The index of the first positional argument, or `args.length` if there is none. */
 function firstWord(args: readonly string[], flags: FlagSet): number {
   for (let at = 0; at < args.length; at++) {
     const arg = args[at]!
@@ -158,7 +155,7 @@ function firstWord(args: readonly string[], flags: FlagSet): number {
     if (arg === '') continue
     if (!arg.startsWith('-')) return at
     const hasValueAfter = !arg.includes('=') && (long || arg.length === 2)
-    if (hasValueAfter && !flags.standsAlone(arg.slice(long ? 2 : 1))) at++ // unknown flags are taken to have a value
+    if (hasValueAfter && !flags.standsAlone(arg.slice(long ? 2 : 1))) at++ // an unknown flag is assumed to take a value
   }
   return args.length
 }
@@ -170,7 +167,7 @@ function match(entries: readonly CommandEntry[], word: string): CommandEntry | u
   return meant.length === 1 ? meant[0] : undefined
 }
 
-/** Those of `entries` that etcd 3.4 has, or all if it has none. */
+/** The entries that etcdctl 3.4 also has, or all of them if there are no such entries. */
 function oldestOf(entries: readonly CommandEntry[]): readonly CommandEntry[] {
   const old = entries.filter((entry) => entry.isNewer !== true)
   return old.length > 0 ? old : entries

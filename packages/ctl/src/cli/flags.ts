@@ -1,21 +1,20 @@
 /**
- * Command-line flags in the forms that etcdctl accepts: `--name VALUE`, `--name=VALUE`, `-n VALUE`, `-nVALUE`, truth values
- * without a value, anywhere before `--`. Error texts are those of Go's pflag, which users' scripts match.
+ * Parses flags as etcdctl does: `--name VALUE`, `--name=VALUE`, `-n VALUE`, `-nVALUE`, and booleans without a value,
+ * anywhere before `--`. Error messages are those of Go's pflag, because scripts match them.
  */
 import { bytesOf, formatDuration, parseBool, parseDuration, parseInteger, quote } from '@etcd-ts/api'
 
 export type FlagType = 'bool' | 'string' | 'int' | 'int64' | 'uint' | 'duration' | 'strings'
 
-/** What a command declares about one flag. */
 export interface FlagSpec {
   readonly name: string
-  /** One letter. */
+  /** The single-letter shorthand. */
   readonly short?: string
   readonly type: FlagType
-  /** As on the command line; empty: the empty value of the type. */
+  /** In command-line syntax. If absent, the default is the zero value of the type. */
   readonly default?: string
   readonly usage: string
-  /** The command needs a value. */
+  /** The command fails unless the flag is set. */
   readonly required?: true
   /** etcdctl 3.4 lacks this flag, so the help lists it in its notes (see `help.ts`). */
   readonly newer?: true
@@ -37,9 +36,9 @@ const EMPTY: Readonly<Record<FlagType, Value>> = {
 export class FlagSet {
   readonly #specs = new Map<string, FlagSpec>()
   readonly #shorts = new Map<string, FlagSpec>()
-  /** Only of flags that were set. */
+  /** Holds only the flags that were set explicitly. */
   readonly #values = new Map<string, Value>()
-  /** How many of the arguments that `parse` returned stood before `--`; undefined when there was none. */
+  /** The number of positional arguments before `--`, or undefined if `parse` saw no `--`. */
   dashAt: number | undefined
 
   add(specs: readonly FlagSpec[]): void {
@@ -79,13 +78,13 @@ export class FlagSet {
     return this.#values.has(name)
   }
 
-  /** Whether the flag with that name or letter never takes its value from the next argument. False for unknown flags. */
+  /** Whether the flag is a boolean, which never consumes the next argument. False for unknown flags. */
   standsAlone(nameOrLetter: string): boolean {
     const spec = nameOrLetter.length === 1 ? this.#shorts.get(nameOrLetter) : this.#specs.get(nameOrLetter)
     return spec?.type === 'bool'
   }
 
-  /** Sets a flag from text. The first list replaces the default, later ones are added to it. @throws Error */
+  /** Parses and sets a flag. For a list, the first call replaces the default and later calls append. @throws Error */
   set(name: string, text: string): void {
     const spec = this.#specs.get(name)!
     const value = parseValue(spec, text)
@@ -98,7 +97,7 @@ export class FlagSet {
     return shownValue(spec, this.#values.get(spec.name) ?? defaultOf(spec))
   }
 
-  /** Reads the flags out of `args` and returns the other arguments. @throws Error at the first bad flag */
+  /** Consumes the flags in `args` and returns the positional arguments. @throws Error at the first invalid flag */
   parse(args: readonly string[]): string[] {
     const rest: string[] = []
     const queue = [...args]
@@ -158,7 +157,7 @@ export class FlagSet {
   }
 }
 
-/** The first byte of a letter in single quotes, like in etcdctl. */
+/** Quotes the first byte of a shorthand, as etcdctl does in its errors. */
 function quotedLetter(letter: string): string {
   if (letter === '"' || letter === "'") return letter === '"' ? `'"'` : `'\\''`
   return `'${quote(String.fromCharCode(bytesOf(letter)[0]!)).slice(1, -1)}'`
@@ -198,7 +197,7 @@ export function shownDefault(spec: FlagSpec): string {
   return shownValue(spec, defaultOf(spec))
 }
 
-/** One line of comma-separated values; values with commas or quotes in them stand between double quotes. */
+/** Parses one CSV record. A value that contains commas or quotes must be double-quoted. */
 function splitList(line: string): string[] {
   if (line === '') return []
   const values: string[] = []

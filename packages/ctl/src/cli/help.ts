@@ -1,6 +1,6 @@
 /**
- * The help texts: a command's usage, its commands and its flags, in the layout of etcdctl 3.4. Tools compare and read
- * these lists, so what 3.4 does not have stands between them, as notes below the usage line.
+ * Help output in the layout of etcdctl 3.4. Tools parse its sections, so anything that 3.4 lacks is printed outside them,
+ * as notes below the usage line.
  */
 import { API_VERSION, COMPAT_VERSION } from '@etcd-ts/api'
 import { pathOf, type Command } from './command.ts'
@@ -43,10 +43,10 @@ function notesOf(command: Command): string {
   )
   const notes = command.notes === undefined ? '' : `\n${command.notes.replace(/^(?=.)/gm, NOTE_INDENT)}\n`
   if (newer.length === 0) return notes
-  return `${notes}\n${NOTE_INDENT}Flags that etcdctl 3.4 does not have:\n${columns(flagRows(newer), NOTE_INDENT)}`
+  return `${notes}\n${NOTE_INDENT}Flags added since etcdctl 3.4:\n${columns(flagRows(newer), NOTE_INDENT)}`
 }
 
-/** The flags listed as a command's own: with those it shares with its commands, and `--help`. */
+/** The flags under OPTIONS: the command's own, those that it shares with its subcommands, and `--help`. */
 function ownFlags(path: readonly Command[]): FlagSpec[] {
   const command = path.at(-1)!
   const help: FlagSpec = { name: 'help', short: 'h', type: 'bool', usage: `help for ${command.name}` }
@@ -59,7 +59,7 @@ function inheritedFlags(path: readonly Command[]): FlagSpec[] {
 
 type Row = readonly [left: string, right: string]
 
-/** Commands with their descriptions, in order; for the root the commands of its groups in their place. */
+/** Subcommands and their summaries, sorted by name. With `deep`, each group is replaced by its subcommands. */
 async function commandRows(command: Command, deep: boolean, prefix: string): Promise<Row[]> {
   const entries = (command.commands ?? []).toSorted((a, b) => (a.name < b.name ? -1 : 1))
   const rows = entries.map(async (entry): Promise<Row[]> => {
@@ -81,7 +81,7 @@ function flagRows(specs: readonly FlagSpec[]): Row[] {
     })
 }
 
-/** Rows whose second column is lined up with tabs of 8. */
+/** Aligns the second column with tab stops of 8. */
 function columns(rows: readonly Row[], indent: string): string {
   const width = Math.ceil((Math.max(...rows.map(([left]) => left.length)) + 1) / 8) * 8
   return rows
@@ -89,7 +89,7 @@ function columns(rows: readonly Row[], indent: string): string {
     .join('')
 }
 
-/** The usage that a command of a transaction shows after a bad flag. */
+/** The usage printed when an operation inside `txn` has an invalid flag. */
 export function shortUsage(command: Command): string {
   const specs = ownFlags([command])
     .filter((spec) => spec.newer !== true)

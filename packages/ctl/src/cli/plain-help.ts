@@ -1,15 +1,15 @@
-/** The help texts of etcdutl: what the command does, its usage, its commands and its flags. */
+/** Help output in the layout of etcdutl. */
 import { pathOf, type Command } from './command.ts'
 import { shownDefault, type FlagSpec } from './flags.ts'
 
-/** The help of the last command of `path`. That of a group only lists its commands. */
+/** The help of the last command of `path`. For a group, it only lists the subcommands. */
 export async function plainHelpOf(path: readonly Command[]): Promise<string> {
   const { short, long = short, notes, run } = path.at(-1)!
   if (run === undefined) return plainUsageOf(path)
   return `${[long, ...(notes === undefined ? [] : [notes])].join('\n\n')}\n\n${await plainUsageOf(path)}`
 }
 
-/** The part of the help that also follows an error. */
+/** The part of the help that is also printed after an error. */
 export async function plainUsageOf(path: readonly Command[]): Promise<string> {
   const command = path.at(-1)!
   const words = pathOf(path)
@@ -31,12 +31,12 @@ export async function plainUsageOf(path: readonly Command[]): Promise<string> {
   return sections.join('\n')
 }
 
-/** The least width of the names in a list of commands. */
+/** The minimum width of the name column in a command list. */
 const NAME_WIDTH = 11
 
 type Row = readonly [left: string, right: string]
 
-/** One line for each flag, in the order of their names: `  -w, --write-out string   purpose (default "simple")`. */
+/** One line per flag, sorted by name: `  -w, --write-out string   purpose (default "simple")`. */
 function flagLines(specs: readonly FlagSpec[]): string {
   const rows = specs
     .toSorted((a, b) => (a.name < b.name ? -1 : 1))

@@ -1,12 +1,12 @@
 import type { Io } from '../process/io.ts'
 
 /**
- * Reads lines with commands. A double-quoted string can span several lines, which are joined by the escape `\n`. A quote that
- * is never closed is an ordinary character of its line, like in etcd.
+ * Reads commands from standard input. A double-quoted string may span lines, which are then joined with an escaped
+ * newline. As in etcd, a quote that is never closed is an ordinary character.
  */
 export class CommandLines {
   readonly #io: Pick<Io, 'readLine'>
-  /** Lines that were read in search of a closing quote. */
+  /** Lines read ahead while searching for a closing quote. */
   readonly #ahead: string[] = []
 
   constructor(io: Pick<Io, 'readLine'>) {
@@ -35,7 +35,7 @@ export class CommandLines {
   }
 }
 
-/** Whether a line ends inside a string. `broken`: the string from the previous lines does not end like one. */
+/** Whether a line ends inside a string. `broken` means that a string continued from earlier lines is malformed. */
 type State = 'inside' | 'outside' | 'broken'
 
 function follow(line: string, before: 'inside' | 'outside'): State {

@@ -6,7 +6,7 @@ import { openSession } from '../connection/session.ts'
 export const compaction: Command = {
   name: 'compaction',
   use: 'compaction [options] <revision>',
-  short: 'Discards the history before a revision',
+  short: 'Compacts the key history, discarding everything before a revision',
   flags: [
     { name: 'physical', type: 'bool', usage: 'wait until the history has been removed from the database' },
   ],

@@ -7,10 +7,10 @@ import { memberEndpoints } from './endpoint/member-endpoints.ts'
 export const defrag: Command = {
   name: 'defrag',
   use: 'defrag',
-  short: "Returns unused space in the members' databases to the file system",
+  short: 'Defragments the database of each endpoint to reclaim disk space',
   flags: [
     { name: 'cluster', type: 'bool', usage: 'use the endpoints of all members' },
-    { name: 'data-dir', type: 'string', usage: 'data directory of a stopped member' },
+    { name: 'data-dir', type: 'string', usage: 'defragment this data directory of a stopped member instead' },
   ],
   run,
 }

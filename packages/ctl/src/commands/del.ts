@@ -36,7 +36,7 @@ async function run(invocation: Invocation): Promise<void> {
   })
 }
 
-/** The request that the flags and arguments of `del` ask for. @throws ExitError */
+/** Builds the request from the flags and arguments of `del`. @throws ExitError */
 export function deleteRequest(flags: FlagSet, args: readonly string[]): etcdserverpb.DeleteRangeRequestInit {
   const [key, end] = args
   if (key === undefined || args.length > 2) {

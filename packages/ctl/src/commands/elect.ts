@@ -11,13 +11,12 @@ import { rangeViews } from './lock.ts'
 export const elect: Command = {
   name: 'elect',
   use: 'elect <election-name> [proposal]',
-  short: 'Takes part in an election, or watches one',
+  short: 'Campaigns in a leader election, or observes one',
   notes: [
-    'With a proposal, becomes a candidate, prints the key and the proposal once elected, and leads until SIGINT or',
-    'SIGTERM. With -l, prints each leader and its proposals instead.',
+    'With a proposal, campaigns until elected, prints the leader key and the proposal, and resigns on SIGINT or', 'SIGTERM. With -l, prints each leader and its proposals instead.',
   ].join('\n'),
   flags: [
-    { name: 'listen', short: 'l', type: 'bool', usage: 'watch who leads, without becoming a candidate' },
+    { name: 'listen', short: 'l', type: 'bool', usage: 'observe the election without campaigning' },
   ],
   run,
 }
@@ -40,7 +39,7 @@ async function run(invocation: Invocation): Promise<void> {
 
 interface Parts {
   readonly client: Client
-  /** Of the election. */
+  /** The name of the election. */
   readonly name: Uint8Array
   readonly session: Session
   readonly io: Io
@@ -51,7 +50,7 @@ async function observe({ client, name, session, io, interrupted: signal }: Parts
   try {
     for await (const leader of observeLeaders(client, name, { signal })) {
       display(io, session.format, rangeViews(leader, session))
-      // A slow reader of the output slows the watcher down.
+      // Apply backpressure if stdout is read slowly.
       await io.flush()
     }
   } catch (error) {

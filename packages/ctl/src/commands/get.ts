@@ -10,10 +10,10 @@ import { type Session, openSession } from '../connection/session.ts'
 
 const { RangeResponse, SortOrder, SortTarget } = etcdserverpb
 
-/** The end of a range without an end. */
+/** As `rangeEnd`, a single zero byte means no upper bound. */
 export const NO_END: Uint8Array = Buffer.of(0)
 
-/** A timer cannot wait longer. */
+/** The longest delay that `setTimeout` supports. */
 const TIMER_MS_MAX = 2 ** 31 - 1
 
 const TARGETS: Readonly<Record<string, etcdserverpb.SortTarget>> = {
@@ -47,7 +47,7 @@ export const get: Command = {
     { name: 'limit', type: 'int64', usage: 'maximum number of results; 0: no limit' },
     { name: 'prefix', type: 'bool', usage: 'all keys that start with <key>' },
     { name: 'from-key', type: 'bool', usage: '<key> and all keys after it' },
-    { name: 'rev', type: 'int64', usage: 'revision to read; 0: the newest' },
+    { name: 'rev', type: 'int64', usage: 'revision to read at; 0: the current revision' },
     { name: 'keys-only', type: 'bool', usage: 'print only the keys' },
     {
       name: 'count-only',
@@ -56,15 +56,15 @@ export const get: Command = {
       usage: 'print only the number of keys; requires --write-out=fields',
     },
     { name: 'print-value-only', type: 'bool', usage: 'print only the values; requires --write-out=simple' },
-    { name: 'min-create-rev', type: 'int64', newer: true, usage: 'lowest create revision' },
-    { name: 'max-create-rev', type: 'int64', newer: true, usage: 'highest create revision; 0: no limit' },
-    { name: 'min-mod-rev', type: 'int64', newer: true, usage: 'lowest modification revision' },
-    { name: 'max-mod-rev', type: 'int64', newer: true, usage: 'highest modification revision; 0: no limit' },
+    { name: 'min-create-rev', type: 'int64', newer: true, usage: 'minimum create revision' },
+    { name: 'max-create-rev', type: 'int64', newer: true, usage: 'maximum create revision; 0: no limit' },
+    { name: 'min-mod-rev', type: 'int64', newer: true, usage: 'minimum modification revision' },
+    { name: 'max-mod-rev', type: 'int64', newer: true, usage: 'maximum modification revision; 0: no limit' },
     {
       name: 'stream',
       type: 'bool',
       newer: true,
-      usage: 'receive and print the results in parts, for ranges of any size',
+      usage: 'stream the results in chunks, so that the range can be of any size',
     },
   ],
   run,
@@ -78,7 +78,7 @@ async function run(invocation: Invocation): Promise<void> {
   const valuesOnly = flags.bool('print-value-only')
   const simple = (pairs: readonly mvccpb.KeyValue[]): Uint8Array =>
     pairLines(pairs, { hex: session.hex, valuesOnly })
-  const parts = flags.bool('stream') ? partsOf(client, request, session) : undefined
+  const parts = flags.bool('stream') ? streamRange(client, request, session) : undefined
   if (parts !== undefined && session.format === 'simple' && !flags.bool('count-only')) {
     for await (const { kvs } of parts) {
       io.out(simple(kvs))
@@ -100,8 +100,8 @@ async function run(invocation: Invocation): Promise<void> {
   })
 }
 
-/** A range in parts. Each has to come within the time for a command. */
-async function* partsOf(
+/** Streams a range in chunks. `--command-timeout` applies to each chunk separately. */
+async function* streamRange(
   client: Client,
   request: etcdserverpb.RangeRequestInit,
   { timeoutMs }: Session,
@@ -122,7 +122,7 @@ async function* partsOf(
   }
 }
 
-/** The parts as one answer. The last one has everything but the pairs of the others. */
+/** Merges the chunks into one response. The last chunk carries the header, `more` and `count`. */
 async function joined(parts: AsyncIterable<etcdserverpb.RangeResponse>): Promise<etcdserverpb.RangeResponse> {
   const pairs: mvccpb.KeyValue[] = []
   let last = RangeResponse.create()
@@ -130,7 +130,7 @@ async function joined(parts: AsyncIterable<etcdserverpb.RangeResponse>): Promise
   return { ...last, kvs: pairs }
 }
 
-/** The request that the flags and arguments of `get` ask for. @throws ExitError */
+/** Builds the request from the flags and arguments of `get`. @throws ExitError */
 export function rangeRequest(flags: FlagSet, args: readonly string[]): etcdserverpb.RangeRequestInit {
   const [key, end] = args
   if (key === undefined) {
@@ -164,7 +164,7 @@ function sortOf(flags: FlagSet): Pick<etcdserverpb.RangeRequestInit, 'sortOrder'
   const target = TARGETS[flags.text('sort-by').toUpperCase()]
   if (target === undefined)
     throw new ExitError(ExitCode.BadFeature, `bad sort target ${flags.text('sort-by')}`)
-  // Results are in ascending order of their keys anyway.
+  // Ascending key order is the default, so the server need not sort.
   const isNatural = target === SortTarget.KEY && order === SortOrder.ASCEND
   return { sortOrder: isNatural ? SortOrder.NONE : order, sortTarget: target }
 }
@@ -191,14 +191,14 @@ function revisionBounds(flags: FlagSet): etcdserverpb.RangeRequestInit {
   }
 }
 
-/** Refuses `--prefix` together with `--from-key`. */
+/** Rejects `--prefix` combined with `--from-key`. */
 export function checkRangeFlags(flags: FlagSet): void {
   if (flags.bool('prefix') && flags.bool('from-key')) {
     throw badArguments('`--prefix` and `--from-key` cannot be set at the same time, choose one')
   }
 }
 
-/** The keys that KEY, RANGE_END, `--prefix` and `--from-key` mean. @throws ExitError */
+/** Resolves KEY, RANGE_END, `--prefix` and `--from-key` to a key range. @throws ExitError */
 export function keyRange(
   flags: FlagSet,
   key: string,

@@ -1,14 +1,14 @@
 import type { FlagSpec } from '../cli/flags.ts'
 
-/** The flags of every command. Each can also be set by a variable: `--dial-timeout` is `ETCDCTL_DIAL_TIMEOUT`. */
+/** The global flags. Each has an environment variable: `--dial-timeout` is `ETCDCTL_DIAL_TIMEOUT`. */
 export const globalFlags: readonly FlagSpec[] = [
   {
     name: 'endpoints',
     type: 'strings',
     default: '127.0.0.1:2379',
-    usage: 'addresses of members, separated by commas',
+    usage: 'comma-separated client addresses of the members',
   },
-  { name: 'debug', type: 'bool', usage: 'log what the client does to stderr' },
+  { name: 'debug', type: 'bool', usage: 'write client debug logs to stderr' },
   {
     name: 'write-out',
     short: 'w',
@@ -17,20 +17,20 @@ export const globalFlags: readonly FlagSpec[] = [
     usage: 'output format: simple, json, protobuf, table or fields',
   },
   { name: 'hex', type: 'bool', usage: 'print bytes as \\xNN, and member IDs in JSON as hexadecimal' },
-  { name: 'dial-timeout', type: 'duration', default: '2s', usage: 'timeout for connecting; 0: none' },
+  { name: 'dial-timeout', type: 'duration', default: '2s', usage: 'timeout for establishing a connection; 0: no timeout' },
   {
     name: 'command-timeout',
     type: 'duration',
     default: '5s',
-    usage: 'timeout for short commands, not counting the time to connect',
+    usage: 'timeout for short-running commands, excluding the dial timeout',
   },
   {
     name: 'keepalive-time',
     type: 'duration',
     default: '2s',
-    usage: 'interval between pings on a connection; 0: no pings',
+    usage: 'interval between keepalive pings; 0: no pings',
   },
-  { name: 'keepalive-timeout', type: 'duration', default: '6s', usage: 'timeout for the answer to a ping' },
+  { name: 'keepalive-timeout', type: 'duration', default: '6s', usage: 'timeout for the response to a keepalive ping' },
   {
     name: 'max-request-bytes',
     type: 'int',
@@ -41,7 +41,7 @@ export const globalFlags: readonly FlagSpec[] = [
     name: 'max-recv-bytes',
     type: 'int',
     newer: true,
-    usage: 'maximum size of a response in bytes; 0: the maximum of gRPC',
+    usage: 'maximum size of a response in bytes; 0: the gRPC maximum',
   },
   {
     name: 'insecure-transport',
@@ -49,20 +49,20 @@ export const globalFlags: readonly FlagSpec[] = [
     default: 'true',
     usage: 'connect without TLS to endpoints without a scheme, unless a certificate is given',
   },
-  { name: 'insecure-discovery', type: 'bool', default: 'true', usage: 'accept SRV records without TLS' },
+  { name: 'insecure-discovery', type: 'bool', default: 'true', usage: 'accept SRV records of endpoints without TLS' },
   {
     name: 'insecure-skip-tls-verify',
     type: 'bool',
     usage: "skip verification of the server's certificate (for tests only)",
   },
-  { name: 'cert', type: 'string', usage: "file with the client's certificate" },
-  { name: 'key', type: 'string', usage: "file with the key of the client's certificate" },
-  { name: 'cacert', type: 'string', usage: 'file with the certificate authorities to trust' },
+  { name: 'cert', type: 'string', usage: 'TLS client certificate file' },
+  { name: 'key', type: 'string', usage: 'TLS client key file' },
+  { name: 'cacert', type: 'string', usage: 'CA bundle for verifying server certificates' },
   {
     name: 'auth-jwt-token',
     type: 'string',
     newer: true,
-    usage: 'token to use instead of a user and a password',
+    usage: 'JWT to authenticate with, instead of a user name and password',
   },
   {
     name: 'user',
@@ -74,7 +74,7 @@ export const globalFlags: readonly FlagSpec[] = [
     name: 'discovery-srv',
     short: 'd',
     type: 'string',
-    usage: 'domain whose SRV records name the endpoints',
+    usage: 'domain whose DNS SRV records list the endpoints',
   },
   { name: 'discovery-srv-name', type: 'string', usage: 'suffix of the SRV service name' },
 ]

@@ -11,10 +11,9 @@ import { checkRangeFlags, keyRange } from './get.ts'
 export const history: Command = {
   name: 'history',
   use: 'history [options] <key> [range_end]',
-  short: 'Shows every change of a key or a range of keys',
+  short: 'Shows the change history of a key or a range of keys',
   notes:
-    'Before each change is its revision. Deleted keys have their changes, too. Of the time before the last compaction,\n' +
-    'each key has only the value that it had then.',
+    'Prints each change with its revision, including the changes of deleted keys. For compacted revisions, only the\n' + 'value that each key had at the last compaction remains.',
   flags: [
     { name: 'prefix', type: 'bool', usage: 'all keys that start with <key>' },
     { name: 'from-key', type: 'bool', usage: '<key> and all keys after it' },

@@ -15,11 +15,11 @@ const { RangeResponse } = etcdserverpb
 export const lock: Command = {
   name: 'lock',
   use: 'lock <lockname> [exec-command arg1 arg2 ...]',
-  short: 'Acquires and holds a lock',
+  short: 'Acquires and holds a distributed lock',
   notes: [
     'Waits for the lock, prints its key and holds the lock until SIGINT or SIGTERM. If a command is given, holds the',
-    'lock while the command runs, and exits with its exit code. The command gets the key in ETCD_LOCK_KEY and, in',
-    'ETCD_LOCK_REV, a revision that is higher for each new holder:',
+    'lock while the command runs, and exits with its exit code. The command receives the key in ETCD_LOCK_KEY and a',
+    'fencing token, a revision that increases with each new holder, in ETCD_LOCK_REV:',
     '',
     '\t$ etcdctl lock <lockname> -- sh -c \'echo "$ETCD_LOCK_KEY $ETCD_LOCK_REV"\'',
     '',
@@ -30,7 +30,7 @@ export const lock: Command = {
       name: 'ttl',
       type: 'int',
       default: '10',
-      usage: 'seconds until the lock of a dead holder is released',
+      usage: 'TTL of the session lease in seconds; the lock is released when it expires',
     },
   ],
   run,
@@ -65,7 +65,7 @@ async function run(invocation: Invocation): Promise<void> {
   await mutex.unlock()
 }
 
-/** The formats of a key that the command itself reads. */
+/** The output formats for the key that `lock` or `elect` holds. */
 export function rangeViews(answer: etcdserverpb.RangeResponse, { hex }: Session): Views {
   return {
     ...messageViews(RangeResponse, answer),
@@ -82,7 +82,7 @@ async function runHolding(mutex: Mutex, program: readonly string[], io: Io): Pro
   }
   const failure = await runProgram(program, variables, io)
   await mutex.unlock().catch((error: unknown) => {
-    if (failure === undefined) throw error // else what the program says counts for more
+    if (failure === undefined) throw error // otherwise the command's failure takes precedence
   })
   if (failure !== undefined) throw new ExitError(failure.exitCode, failure.text)
 }

@@ -4,16 +4,15 @@ import { badArguments } from '../process/exit.ts'
 import { Mirror } from './mirror.ts'
 import { accessOf, openSession } from '../connection/session.ts'
 
-/** The interval between prints of the count. */
+/** How often the number of mirrored keys is printed. */
 const COUNT_INTERVAL_MS = 30_000
 
 export const makeMirror: Command = {
   name: 'make-mirror',
   use: 'make-mirror [options] <destination>',
-  short: 'Copies keys to another cluster and keeps them up to date',
+  short: 'Mirrors keys to another cluster continuously',
   notes: [
-    'Copies all keys, or those that start with --prefix, to the member at <destination>, then applies every change',
-    'there until it is interrupted. Every 30 seconds, prints the number of keys written and deleted so far.',
+    'Copies all keys, or those under --prefix, to the endpoint <destination>, and then replicates every change until', 'interrupted. Every 30 seconds, prints the number of keys written and deleted so far.',
   ].join('\n'),
   flags: [
     { name: 'prefix', type: 'string', usage: 'copy only keys that start with this prefix' },
@@ -21,23 +20,23 @@ export const makeMirror: Command = {
       name: 'rev',
       type: 'int64',
       newer: true,
-      usage: 'apply the changes from this revision on, without copying first; 0: copy first',
+      usage: 'start at this revision and skip the initial copy; 0: copy first',
     },
     {
       name: 'max-txn-ops',
       type: 'uint',
       default: '128',
       newer: true,
-      usage: 'maximum number of changes in a transaction; 0: no limit',
+      usage: 'maximum number of operations per transaction; 0: no limit',
     },
     { name: 'dest-prefix', type: 'string', usage: 'prefix that replaces --prefix at the destination' },
     { name: 'no-dest-prefix', type: 'bool', usage: 'remove --prefix from the keys at the destination' },
-    { name: 'dest-cert', type: 'string', usage: "file with the client's certificate for the destination" },
-    { name: 'dest-key', type: 'string', usage: 'file with the key of that certificate' },
+    { name: 'dest-cert', type: 'string', usage: 'TLS client certificate file for the destination' },
+    { name: 'dest-key', type: 'string', usage: 'TLS client key file for the destination' },
     {
       name: 'dest-cacert',
       type: 'string',
-      usage: 'file with the certificate authorities to trust for the destination',
+      usage: 'CA bundle for verifying the destination',
     },
     {
       name: 'dest-insecure-transport',

@@ -1,9 +1,9 @@
 import { mvccpb, type etcdserverpb } from '@etcd-ts/api'
 import { prefixEnd, type Client } from '@etcd-ts/client'
 
-/** The number of keys in one read. */
+/** Page size of the initial copy. */
 const PAGE_KEYS = 1000
-/** As a key: the first possible one. As the end of a range: no end. */
+/** As a key, the smallest possible one. As `rangeEnd`, no upper bound. */
 const ZERO = Buffer.of(0)
 
 export interface MirrorOptions {
@@ -13,9 +13,9 @@ export interface MirrorOptions {
   readonly prefix: Uint8Array
   /** Replaces the prefix at the destination. */
   readonly destinationPrefix: Uint8Array
-  /** Mirrors only the changes from this revision on; 0: first all keys, then their changes. */
+  /** The first revision to mirror. With 0, all keys are copied first and then watched. */
   readonly fromRevision: bigint
-  /** Maximum number of changes in one transaction. The changes of one revision stay together if they fit; 0: always. */
+  /** Maximum number of operations per transaction, or 0 for no limit. A revision is split only if it exceeds this. */
   readonly operationsMax: number
 }
 
@@ -32,10 +32,11 @@ export class Mirror {
   }
 
   /**
-   * Mirrors until it fails. It survives restarts of the source, but not a lost connection to the destination while the
-   * outcome of a write is unknown.
+   * Mirrors until an error occurs. A restart of the source is tolerated. Losing the destination during a write is
+   * not, because the outcome of that write is unknown.
    *
-   * @throws ApiError `compacted` if changes of the source are lost; the error of a failed call or watcher
+   * @throws ApiError `compacted` if the source compacted unmirrored changes, or the error of a failed request or
+   *   watch
    */
   async run(): Promise<void> {
     const { source, fromRevision } = this.#options
@@ -51,7 +52,7 @@ export class Mirror {
     return prefix.length === 0 ? ZERO : prefix
   }
 
-  /** @returns the revision whose keys were copied */
+  /** @returns the revision at which the keys were read */
   async #copyAll(): Promise<bigint> {
     const { source, destination } = this.#options
     const request = { rangeEnd: this.#rangeEnd, limit: BigInt(PAGE_KEYS) }

@@ -20,7 +20,7 @@ export const put: Command = {
     '',
     '\t$ etcdctl put <key> < file',
     '',
-    'Put -- before a key or value that starts with -, so that it is not taken for a flag:',
+    'Put -- before a key or value that starts with -, so that it is not parsed as a flag:',
     '',
     '\t$ etcdctl put <key> -- <value>',
     '\t$ etcdctl put -- <key> <value>',
@@ -47,7 +47,7 @@ async function run(invocation: Invocation): Promise<void> {
   })
 }
 
-/** The request that the flags and arguments of `put` ask for. @throws ExitError */
+/** Builds the request from the flags and arguments of `put`. @throws ExitError */
 export async function putRequest(
   flags: FlagSet,
   args: readonly string[],

@@ -1,13 +1,13 @@
 import type { Command } from '../cli/command.ts'
 import { globalFlags } from './global-flags.ts'
 
-/** The program `etcdctl`. Each command has one line here and one file, which is loaded when it is needed. */
+/** The root command of `etcdctl`. Subcommands are loaded lazily to keep start-up fast. */
 export const root: Command = {
   name: 'etcdctl',
   use: 'etcdctl',
   short: 'Reads, writes and manages an etcd cluster.',
   sharedFlags: globalFlags,
-  // In the order in which suggestions name them.
+  // "Did you mean this?" lists suggestions in this order.
   commands: [
     { name: 'get', load: async () => (await import('./get.ts')).get },
     { name: 'put', load: async () => (await import('./put.ts')).put },

@@ -71,8 +71,10 @@ interface Scanned {
   readonly complete: boolean
 }
 
-/** Reads `"KEY") OPERATOR "VALUE"` as far as it goes; blanks must stand around OPERATOR, may stand
- * before the key, and may not stand before `)`. */
+/**
+ * Parses as much of `"KEY") OPERATOR "VALUE"` as possible. Whitespace is required around OPERATOR, optional before
+ * the key, and not allowed before `)`.
+ */
 function scan(text: string): Scanned {
   const quotedKey = readQuoted(text)
   if (!quotedKey) return { key: '', operator: '', value: '', complete: false }
@@ -93,13 +95,14 @@ function readQuoted(text: string): { readonly value: string; readonly rest: stri
 const WORD = /"(?:[^"\\]|\\.)*"|'[^']*'|[^'"\t\n\f\r ][^\t\n\f\r ]*|['"]/g
 
 /**
- * Splits an operation into words. A double-quoted word can contain Go's escapes; a single-quoted word is taken as it is.
+ * Splits an operation into words. Double-quoted words may contain Go escapes; single-quoted words are literal.
  *
  * @throws ExitError
  */
 export function splitWords(line: string): string[] {
   return (line.match(WORD) ?? []).map((word) => {
-    // etcd skips it, and so takes `del '/my key` for the range from `/my` to `key`.
+    // etcd ignores an unclosed quote, so that `del '/my key` deletes the range from `/my` to `key`. Reject it
+    // instead.
     if (word === "'" || word === '"') throw invalid(`missing closing quote (${word}) in: ${line}`)
     if (word.startsWith("'")) return word.slice(1, -1)
     if (!word.startsWith('"')) return word

@@ -17,17 +17,17 @@ const { TxnResponse } = etcdserverpb
 export const txn: Command = {
   name: 'txn',
   use: 'txn [options]',
-  short: 'Compares keys and runs one of two lists of operations in a transaction',
+  short: 'Runs an atomic if/then/else transaction',
   notes: [
-    'Reads three parts from standard input, each followed by an empty line: comparisons, the operations to run if',
+    'Reads three sections from standard input, each followed by an empty line: comparisons, the operations to run if',
     'all of them are true, and the operations to run otherwise.',
     '',
     '\tcomparison: TARGET("KEY") OPERATOR "VALUE"',
     '\t            TARGET: value, version, create (revision), mod (revision), lease (its ID, or 0)',
     '\t            OPERATOR: = != < >',
-    '\toperation:  put, get or del with their flags and arguments; "double quotes" around blanks and newlines',
+    '\toperation:  put, get or del with their flags and arguments; "double quotes" around spaces and newlines',
   ].join('\n'),
-  flags: [{ name: 'interactive', short: 'i', type: 'bool', usage: 'print a prompt before each part' }],
+  flags: [{ name: 'interactive', short: 'i', type: 'bool', usage: 'print a prompt before each section' }],
   run,
 }
 
@@ -49,12 +49,12 @@ async function run(invocation: Invocation): Promise<void> {
   }
   const lines = new CommandLines(io)
   prompt('compares:')
-  const compare = await readPart(lines, (line) => Promise.resolve(parseCompare(line)))
+  const compare = await readSection(lines, (line) => Promise.resolve(parseCompare(line)))
   prompt('success requests (get, put, del):')
-  const success = await readPart(lines, (line) => parseOperation(line, io))
+  const success = await readSection(lines, (line) => parseOperation(line, io))
   prompt('failure requests (get, put, del):')
-  const failure = await readPart(lines, (line) => parseOperation(line, io), { isLast: true })
-  // Like etcdctl, this waits for a member without a timeout.
+  const failure = await readSection(lines, (line) => parseOperation(line, io), { isLast: true })
+  // As in etcdctl, this request has no timeout.
   const answer = await client.kv.txn({ compare, success, failure })
   display(io, session.format, {
     ...messageViews(TxnResponse, answer),
@@ -63,8 +63,8 @@ async function run(invocation: Invocation): Promise<void> {
   })
 }
 
-/** Reads lines up to an empty one. The last part can also end with the input; an earlier end is an error. */
-async function readPart<Item>(
+/** Reads one section, up to an empty line. Only the last section may be terminated by EOF instead. */
+async function readSection<Item>(
   lines: CommandLines,
   parse: (line: string) => Promise<Item>,
   { isLast = false } = {},
@@ -100,14 +100,14 @@ async function parseOperation(line: string, io: Io): Promise<etcdserverpb.Reques
   if (flags.bool('help')) throw invalid
   if (command === get) return { request: { case: 'requestRange', value: rangeRequest(flags, args) } }
   if (command === del) return { request: { case: 'requestDeleteRange', value: deleteRequest(flags, args) } }
-  // The rest of the input belongs to the transaction, so it cannot contain a value.
+  // Standard input holds the rest of the transaction, so `put` cannot read its value from there.
   const value = await putRequest(flags, args, () => Promise.resolve(new Uint8Array()))
   return { request: { case: 'requestPut', value } }
 }
 
-function txnLines(answer: etcdserverpb.TxnResponse, hex: boolean): Uint8Array {
-  const parts: Uint8Array[] = [Buffer.from(answer.succeeded ? 'SUCCESS\n' : 'FAILURE\n')]
-  for (const { response } of answer.responses) {
+function txnLines(txnResponse: etcdserverpb.TxnResponse, hex: boolean): Uint8Array {
+  const parts: Uint8Array[] = [Buffer.from(txnResponse.succeeded ? 'SUCCESS\n' : 'FAILURE\n')]
+  for (const { response } of txnResponse.responses) {
     parts.push(Buffer.from('\n'))
     if (response?.case === 'responseRange') parts.push(pairLines(response.value.kvs, { hex }))
     else if (response?.case === 'responsePut') parts.push(putLines(response.value, hex))
@@ -117,12 +117,12 @@ function txnLines(answer: etcdserverpb.TxnResponse, hex: boolean): Uint8Array {
   return Buffer.concat(parts)
 }
 
-function txnFields(answer: etcdserverpb.TxnResponse): string {
-  const operations = answer.responses.map(({ response }) => {
+function txnFields(txnResponse: etcdserverpb.TxnResponse): string {
+  const operations = txnResponse.responses.map(({ response }) => {
     if (response?.case === 'responseRange') return rangeFields(response.value)
     if (response?.case === 'responsePut') return putFields(response.value)
     if (response?.case === 'responseDeleteRange') return deleteFields(response.value)
     return response?.case === 'responseTxn' ? txnFields(response.value) : ''
   })
-  return headerFields(answer.header) + fieldLine('Succeeded', answer.succeeded) + operations.join('')
+  return headerFields(txnResponse.header) + fieldLine('Succeeded', txnResponse.succeeded) + operations.join('')
 }

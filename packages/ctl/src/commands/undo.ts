@@ -9,15 +9,14 @@ import { checkRangeFlags, keyRange } from './get.ts'
 export const undo: Command = {
   name: 'undo',
   use: 'undo [options] <key> [range_end]',
-  short: 'Puts keys back as they were at a revision',
+  short: 'Reverts keys to their values at an earlier revision',
   notes:
-    'Without --apply, it shows what would change, like diff. A key that another program changes meanwhile is not\n' +
-    'overwritten, and a key whose lease has ended does not come back.',
+    'Without --apply, does a dry run and prints the changes like diff. Keys that are modified concurrently are not\n' + 'overwritten, and keys whose lease has expired are not restored.',
   flags: [
-    { name: 'rev', type: 'int64', usage: 'revision to go back to' },
+    { name: 'rev', type: 'int64', usage: 'revision to revert to' },
     { name: 'prefix', type: 'bool', usage: 'all keys that start with <key>' },
     { name: 'from-key', type: 'bool', usage: '<key> and all keys after it' },
-    { name: 'apply', type: 'bool', usage: 'change the keys' },
+    { name: 'apply', type: 'bool', usage: 'apply the changes instead of printing them' },
   ],
   run,
 }
@@ -30,7 +29,7 @@ async function run(invocation: Invocation): Promise<void> {
   }
   checkRangeFlags(flags)
   const from = flags.integer('rev')
-  if (from <= 0n) throw badArguments('undo command needs --rev, the revision to go back to')
+  if (from <= 0n) throw badArguments('undo command needs --rev, the revision to revert to')
   const session = await openSession(invocation)
   const client = await session.connect()
   const changes = changesBetween(client.kv, keyRange(flags, key, end), { from })
@@ -38,7 +37,7 @@ async function run(invocation: Invocation): Promise<void> {
     const planned = (await allOf(changes)).map(reversed)
     display(io, session.format, changeViews(planned, session))
     if (planned.length > 0) {
-      io.err(`${countOf(planned.length)} would change; add --apply to do it\n`)
+      io.err(`${countOf(planned.length)} would change; add --apply to make the changes\n`)
     }
     return
   }
@@ -51,9 +50,9 @@ async function run(invocation: Invocation): Promise<void> {
   undone = await undoChanges(client, changes)
   const { refused, expired } = undone
   display(io, session.format, views)
-  if (expired > 0) io.err(`left alone, because their leases have ended: ${countOf(expired)}\n`)
+  if (expired > 0) io.err(`${countOf(expired)} skipped: lease expired\n`)
   if (refused > 0) {
-    const text = `left alone, because another program has changed one of them: ${countOf(refused)}. Try again`
+    const text = `${countOf(refused)} skipped because of a concurrent write; try again`
     throw new ExitError(ExitCode.Error, text)
   }
 }

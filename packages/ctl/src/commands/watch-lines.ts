@@ -5,7 +5,7 @@ import type { FlagSet } from '../cli/flags.ts'
 import { badArguments } from '../process/exit.ts'
 import { NO_END } from './get.ts'
 
-/** The variables that can replace the key and the end of the range. */
+/** Environment variables that can supply the key and the range end. */
 export const WATCH_KEY = 'ETCDCTL_WATCH_KEY'
 export const WATCH_RANGE_END = 'ETCDCTL_WATCH_RANGE_END'
 
@@ -44,7 +44,7 @@ export function watchWords(
   if (dashAt !== undefined && program.length === 0) {
     throw badArguments('bad number of arguments (found separator --, but no commands)')
   }
-  // A typed line with a program can add the end of the range to a key from the environment.
+  // In interactive mode, a line with a command to execute may add a range end to the key from the environment.
   const mayAdd = interactive && program.length > 0
   if (inherited.length > 0 && own.length > 0 && !mayAdd) {
     throw badArguments('bad number of arguments (found conflicting environment key)')
@@ -53,7 +53,7 @@ export function watchWords(
   return { range: [...inherited, ...own], program }
 }
 
-/** Makes the request for a range. @throws ExitError */
+/** Builds the watch request for a range. @throws ExitError */
 export function watchRequest(flags: FlagSet, range: readonly string[]): WatchRequest {
   const [key, end] = range
   if (key === undefined) throw badArguments('bad number of arguments')

@@ -23,18 +23,18 @@ import {
 
 const { ResponseHeader, WatchResponse } = etcdserverpb
 
-/** Like etcdctl, a watch ends when the cluster loses its leader. */
+/** As in etcdctl, a watch is canceled when the cluster loses its leader. */
 const WATCH_OPTIONS = { requireLeader: true, endWithoutLeader: true }
 
-/** Typed lines have no help. */
+/** Interactive commands do not support `--help`. */
 const ASKS_FOR_HELP = /^unknown (flag: --help$|shorthand flag: 'h')/
 
 export const watch: Command = {
   name: 'watch',
   use: 'watch [options] [key or prefix] [range_end] [--] [exec-command arg1 arg2 ...]',
-  short: 'Prints the changes of a key or a range of keys',
+  short: 'Watches a key or a range of keys and prints the events',
   notes: [
-    'Runs until it is interrupted. If a command follows --, it runs once for each change, with the change in the',
+    'Runs until interrupted. A command after -- is executed once per event, with the event in the environment',
     'variables ETCD_WATCH_REVISION, ETCD_WATCH_EVENT_TYPE, ETCD_WATCH_KEY and ETCD_WATCH_VALUE:',
     '',
     '\t$ etcdctl watch foo -- sh -c \'echo "$ETCD_WATCH_KEY changed"\'',
@@ -44,18 +44,18 @@ export const watch: Command = {
     'With -i, each line of standard input is a command with its own flags:',
     '',
     '\twatch [options] <key or prefix> [range_end] [-- exec-command arg1 ...]',
-    '\tprogress\t(prints the revision up to which all changes have been received)',
+    '\tprogress\t(prints the revision up to which all events have been received)',
   ].join('\n'),
   flags: [
     { name: 'interactive', short: 'i', type: 'bool', usage: 'read watch commands from standard input' },
     { name: 'prefix', type: 'bool', usage: 'all keys that start with <key>' },
-    { name: 'rev', type: 'int64', usage: 'first revision to watch; 0: only new changes' },
-    { name: 'prev-kv', type: 'bool', usage: 'also print the key and value before each change' },
+    { name: 'rev', type: 'int64', usage: 'revision to start watching at; 0: only new events' },
+    { name: 'prev-kv', type: 'bool', usage: 'also print the previous key-value pair of each event' },
     {
       name: 'progress-notify',
       type: 'bool',
       newer: true,
-      usage: 'periodically print the revision up to which all changes have been received',
+      usage: 'periodically print the revision up to which all events have been received',
     },
   ],
   run,
@@ -77,7 +77,7 @@ async function run(invocation: Invocation): Promise<void> {
   }
 }
 
-/** Runs the typed commands until the input ends or the output of a watcher fails. */
+/** Runs interactive commands until EOF, or until printing a watcher's events fails. */
 async function watchLines(
   client: Client,
   session: Session,
@@ -114,7 +114,10 @@ interface TypedWatch {
   readonly request: ReturnType<typeof watchRequest>
 }
 
-/** Parses a typed line; prints an error and returns undefined if it is invalid. @throws ExitError for bad flags */
+/**
+ * Parses an interactive command. Prints an error and returns undefined if it is invalid. @throws ExitError for bad
+ * flags
+ */
 function readLine(line: string, inherited: readonly string[], io: Io): TypedWatch | 'progress' | undefined {
   const refuse = (text: string): undefined => io.err(`Invalid command ${text}\n`) as undefined
   const [command, ...rest] = splitWords(line)
@@ -146,14 +149,14 @@ function parseLine(flags: FlagSet, words: readonly string[]): string[] {
   }
 }
 
-/** Prints the changes, and runs the program on each, until the watcher ends. @throws ExitError */
+/** Prints each event and runs the command for it, until the watch is canceled. @throws ExitError */
 async function follow(watcher: Watcher, { program }: WatchWords, session: Session, io: Io): Promise<void> {
   try {
     for await (const response of watcher) {
       if (response.events.length === 0) io.out(`progress notify: ${response.header?.revision ?? 0}\n`)
       show(response, session, io)
       if (program.length > 0) await runOnEach(response, program, io)
-      // A slow reader of the output slows the watcher down.
+      // Apply backpressure if stdout is read slowly.
       await io.flush()
     }
   } catch (error) {
@@ -173,12 +176,12 @@ function show(response: etcdserverpb.WatchResponse, { format, hex }: Session, io
   })
 }
 
-/** The reason for a watcher's end in the words of its member, which can be a whole status. */
+/** The server's reason for canceling a watch, which may be a complete gRPC status string. */
 function endText(error: unknown): string {
   return messageOf(error instanceof ApiError && error.cause !== undefined ? error.cause : error)
 }
 
-/** Prints the end of a watcher as a response, like etcdctl. */
+/** Prints the cancellation as a watch response, as etcdctl does. */
 function showEnd(error: unknown, session: Session, io: Io): void {
   const { compactRevision, header } = error instanceof CompactedError ? error : {}
   const end = WatchResponse.create({ header, compactRevision, canceled: true })
@@ -190,7 +193,7 @@ function showEnd(error: unknown, session: Session, io: Io): void {
   })
 }
 
-/** @param events their JSON */
+/** @param events already encoded as JSON */
 function watchJson(response: etcdserverpb.WatchResponse, events: string): string {
   const { header, compactRevision, canceled, created } = response
   const shownHeader = messageJson(ResponseHeader, header ?? {})

@@ -2,10 +2,10 @@ import { ApiError } from '@etcd-ts/api'
 import { statusText } from '@etcd-ts/client'
 import { messageOf } from '@etcd-ts/platform/error-texts'
 
-/** Errors that etcdctl prints as they are. For all others, it prints the whole status. */
+/** Errors for which etcdctl prints only the message. For all others, it prints the whole gRPC status. */
 const PLAIN = /^(etcdserver: (?!request cancelled)|context |mutex: |election: )/
 
-/** The text that etcdctl prints for the error of a call. */
+/** The message that etcdctl prints for a failed request. */
 export function callErrorText(error: unknown): string {
   if (!(error instanceof ApiError) || PLAIN.test(error.message)) return messageOf(error)
   return statusText(error.code, error.message)

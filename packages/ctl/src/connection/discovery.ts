@@ -11,10 +11,10 @@ export interface DiscoveryOptions {
 }
 
 /**
- * The client URLs that the SRV records of `domain` name: `_etcd-client-ssl._tcp` with https,
- * `_etcd-client._tcp` with http.
+ * Resolves client URLs from the SRV records of `domain`: `_etcd-client-ssl._tcp` for https and `_etcd-client._tcp`
+ * for http.
  *
- * @throws ExitError when there are none
+ * @throws ExitError if there are no records
  */
 export async function discover(
   domain: string,

@@ -5,10 +5,10 @@ import { ExitCode, ExitError } from '../process/exit.ts'
 import type { Io } from '../process/io.ts'
 
 const PREFIX = 'ETCDCTL_'
-/** Selects the API. The program reads it before any flag. */
+/** Selects the v2 or v3 API. It is read before any flag is parsed. */
 const API_VARIABLE = 'ETCDCTL_API'
 
-/** The variable of a flag. */
+/** The name of a flag's environment variable. */
 export function variableOf(flag: FlagSpec): string {
   return PREFIX + flag.name.toUpperCase().replaceAll('-', '_')
 }
@@ -53,7 +53,7 @@ export function applyEnvironment(
   }
 }
 
-/** A line of the program's log, in the JSON of zap. */
+/** Writes a log line to stderr in zap's JSON format. */
 export function logLine(
   io: Io,
   level: 'info' | 'warn' | 'error' | 'fatal',

@@ -1,6 +1,6 @@
 import { getServers } from 'node:dns'
 
-/** The text ` on SERVER:PORT` that Go appends to a name that it looked up. */
+/** The suffix ` on SERVER:PORT` that Go adds to DNS lookup errors. */
 export function onNameServer(): string {
   const [server] = getServers()
   if (server === undefined) return ''

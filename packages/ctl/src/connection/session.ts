@@ -13,18 +13,18 @@ export interface Session {
   readonly format: Format
   /** Whether bytes, and IDs in JSON, are printed in hexadecimal. */
   readonly hex: boolean
-  /** `--command-timeout`, for one call. */
+  /** `--command-timeout`, which applies to each request. */
   readonly timeoutMs: number
   readonly endpoints: readonly string[]
   readonly tls: TlsOptions | undefined
-  /** Creates a client of `endpoints`, which lives as long as the program. Default: the endpoints of the flags. */
+  /** Creates a client that stays open until the process exits. `endpoints` defaults to those of the flags. */
   connect(endpoints?: readonly string[], options?: ConnectOptions): Promise<Client>
 }
 
 export interface ConnectOptions {
-  /** Default: that of the flags. */
+  /** Defaults to the TLS settings and credentials of the global flags. */
   readonly access?: Access
-  /** Whether a warning is logged for each call that fails. Default: true */
+  /** Whether to log a warning for each failed request. Default: true */
   readonly warns?: boolean
 }
 
@@ -115,7 +115,7 @@ function refuseEmptyFiles(flags: FlagSet): void {
   }
 }
 
-/** TLS settings, or undefined when endpoints without a scheme are to be reached in plain text. */
+/** Returns the TLS settings, or undefined if endpoints without a scheme use plaintext. */
 async function readTls(flags: FlagSet, prefix = ''): Promise<TlsOptions | undefined> {
   const cert = flags.text(`${prefix}cert`)
   const key = flags.text(`${prefix}key`)
@@ -134,7 +134,7 @@ async function readTls(flags: FlagSet, prefix = ''): Promise<TlsOptions | undefi
   }
 }
 
-/** Loaded when there are files, since most commands need no TLS. @throws ExitError */
+/** Imports the TLS code lazily, because most commands do not need it. @throws ExitError */
 async function readFiles(
   cert: string,
   key: string,
@@ -151,7 +151,7 @@ async function readFiles(
   }
 }
 
-/** User and password, or token; asks for a password that is not given. */
+/** Returns a token, or a user name and password. Prompts for the password if it is missing. */
 async function credentialsOf(
   { flags, io }: Invocation,
   prompt: string,
@@ -169,14 +169,17 @@ async function credentialsOf(
       : colon >= 0
         ? [user.slice(0, colon), user.slice(colon + 1)]
         : [user, await io.readSecret(prompt)]
-  // With only one of the two, etcdctl sends neither, and the members decide about a call without a user.
+  // If either is empty, etcdctl sends no credentials and the server treats the request as unauthenticated.
   return name === '' || password === '' ? undefined : { name, password }
 }
 
-/** gRPC's default timeout for the answer to a ping. */
+/** gRPC's default keepalive timeout. */
 const PING_TIMEOUT_MS = 20_000
 
-/** The limits of connections and messages. A value of 0 or less sets none: no timeout, no pings, gRPC's default. */
+/**
+ * Connection and message limits. A value of 0 or less means no dial timeout, no pings, or gRPC's default,
+ * respectively.
+ */
 export function limitsOf(
   flags: FlagSet,
 ): Pick<ClientOptions, 'dialTimeoutMs' | 'keepalive' | 'maxSendBytes' | 'maxReceiveBytes'> {

@@ -21,10 +21,10 @@ function readTlsFile(path: string): Buffer {
 const KEY_AMONG_AUTHORITIES = 'x509: malformed tbs certificate'
 
 /**
- * Reads the certificates of a file.
+ * Reads a CA bundle.
  *
- * @param options `mayHoldKeys`: a key beside them is ignored. Default: false, like in etcd
- * @returns PEM
+ * @param options `mayHoldKeys`: ignore private keys in the file. By default they are an error, as in etcd
+ * @returns the certificates as PEM
  * @throws Error
  */
 export function readAuthorities(path: string, { mayHoldKeys = false } = {}): Buffer {
@@ -35,13 +35,13 @@ export function readAuthorities(path: string, { mayHoldKeys = false } = {}): Buf
   return pemOf(parseCertificates(file, textWithout))
 }
 
-/** Both in PEM, the client's own certificate first. */
+/** A certificate chain, leaf first, and its private key, both as PEM. */
 export interface KeyPair {
   readonly certificate: Buffer
   readonly key: Buffer
 }
 
-/** @throws Error also when they do not belong together */
+/** @throws Error if a file is invalid or the key does not match the certificate */
 export function readKeyPair(certificatePath: string, keyPath: string): KeyPair {
   const certificateFile = readTlsFile(certificatePath)
   const keyFile = readTlsFile(keyPath)
@@ -59,7 +59,7 @@ function pemOf(certificates: readonly X509Certificate[]): Buffer {
   return Buffer.from(certificates.map(String).join(''))
 }
 
-/** @param textWithout makes the error text for a file without certificates from the labels of its blocks */
+/** @param textWithout builds the error message for a file without certificates from its PEM labels */
 function parseCertificates(
   file: Buffer,
   textWithout: (labels: readonly string[]) => string,

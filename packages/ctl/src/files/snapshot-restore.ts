@@ -23,7 +23,7 @@ import { loggerOf } from './logger.ts'
 export const restoreFlags: readonly FlagSpec[] = [
   ...momentFlags,
   { name: 'data-dir', type: 'string', usage: 'data directory to create' },
-  { name: 'wal-dir', type: 'string', usage: 'log directory to create, if it is to be elsewhere' },
+  { name: 'wal-dir', type: 'string', usage: 'WAL directory to create, if separate' },
   {
     name: 'initial-cluster',
     type: 'string',
@@ -40,31 +40,31 @@ export const restoreFlags: readonly FlagSpec[] = [
     name: 'initial-advertise-peer-urls',
     type: 'string',
     default: 'http://localhost:2380',
-    usage: "this member's URLs for the others",
+    usage: "this member's peer URLs",
   },
   { name: 'name', type: 'string', default: 'default', usage: "this member's name" },
   {
     name: 'skip-hash-check',
     type: 'bool',
-    usage: 'accept a file without a checksum: a database that was copied from a data directory',
+    usage: 'accept a file without a checksum, such as a database copied from a data directory',
   },
   {
     name: 'bump-revision',
     type: 'uint',
     newer: true,
-    usage: 'raise the newest revision by so much, so that no client sees a revision twice',
+    usage: 'add this amount to the latest revision, so that clients never see the revision decrease',
   },
   {
     name: 'mark-compacted',
     type: 'bool',
     newer: true,
-    usage: 'count all revisions before as compacted, so that watchers notice (with --bump-revision)',
+    usage: 'mark all earlier revisions as compacted, which cancels stale watches (requires --bump-revision)',
   },
   {
     name: 'initial-memory-map-size',
     type: 'uint',
     newer: true,
-    usage: 'accepted for scripts; the memory map grows by itself',
+    usage: 'accepted for compatibility; the memory map grows automatically',
   },
 ]
 

@@ -7,14 +7,13 @@ import { textLine } from './pairs.ts'
 const MINUS = Buffer.from('-')
 const PLUS = Buffer.from('+')
 
-/** Collects changes, to show them together. */
 export async function allOf(changes: AsyncIterable<KeyChange>): Promise<KeyChange[]> {
   const all: KeyChange[] = []
   for await (const change of changes) all.push(change)
   return all
 }
 
-/** Changes of keys in each format that has them. */
+/** The output formats of `diff` and `undo`. */
 export function changeViews(changes: readonly KeyChange[], { hex }: { readonly hex: boolean }): Views {
   return {
     simple: () => Buffer.concat(changes.map((change) => changeLines(change, hex))),
@@ -22,7 +21,7 @@ export function changeViews(changes: readonly KeyChange[], { hex }: { readonly h
   }
 }
 
-/** The key, its value before after a `-`, and its value after that after a `+`. */
+/** Prints the key, then the old value after `-` and the new value after `+`. */
 function changeLines({ key, before, after }: KeyChange, hex: boolean): Uint8Array {
   const parts: Uint8Array[] = [...textLine(key, hex)]
   if (before !== undefined) parts.push(MINUS, ...textLine(before.value, hex))

@@ -3,7 +3,7 @@ import type { Io } from '../process/io.ts'
 import { type Format, display, messageViews } from './display.ts'
 import { headerFields } from './fields.ts'
 
-/** A response that says only that the request succeeded. */
+/** A response that has only a header. */
 interface Done {
   readonly header: etcdserverpb.ResponseHeader | undefined
 }

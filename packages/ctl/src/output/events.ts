@@ -1,4 +1,4 @@
-/** Changes of keys, as watches and histories tell them. */
+/** Output formats of the events that `watch` and `history` print. */
 import { mvccpb } from '@etcd-ts/api'
 import { keyValueFields } from './fields.ts'
 import { messageJson } from './json.ts'
@@ -11,7 +11,7 @@ export function typeName(type: mvccpb.EventType): string {
   return type === EventType.DELETE ? 'DELETE' : 'PUT'
 }
 
-/** The simple format: the type, the pair before (if it was asked for), and the pair. */
+/** The simple format: the event type, the previous key-value pair if it was requested, and the new pair. */
 export function eventLines({ type, kv, prevKv }: mvccpb.Event, hex: boolean): Uint8Array {
   const pairs = [prevKv, kv].filter((pair) => pair !== undefined)
   return Buffer.concat([Buffer.from(`${typeName(type)}\n`), pairLines(pairs, { hex })])
@@ -22,7 +22,6 @@ export function eventFields({ type, kv, prevKv }: mvccpb.Event): string {
   return `"Type" : ${typeName(type)}\n${prevKv === undefined ? '' : keyValueFields(prevKv, 'Prev')}${pair}`
 }
 
-/** A JSON array. */
 export function eventsJson(events: readonly mvccpb.Event[]): string {
   return `[${events.map((event) => messageJson(Event, event)).join(',')}]`
 }

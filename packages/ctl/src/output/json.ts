@@ -6,7 +6,7 @@ import type { AnyCodec, Field } from '@etcd-ts/api'
 
 type Message = Readonly<Record<string, unknown>>
 
-/** Returns the JSON of a field's value, or undefined for the usual JSON. */
+/** Overrides the JSON of a field's value. Returns undefined to keep the default encoding. */
 export type Replace = (field: Field, value: unknown) => string | undefined
 
 /** A message as one JSON object. */

@@ -1,7 +1,7 @@
 /** The `table` format: centred headings in capitals, right-aligned cells, and long cells on several lines. */
 
 const CELL_WIDTH_MAX = 30
-/** Cost of a line that is longer than allowed. */
+/** The penalty for a line that exceeds the width. */
 const TOO_LONG = 1e5
 
 /** Draws a table with a frame. */
@@ -39,8 +39,8 @@ function widthOf(text: string): number {
 }
 
 /**
- * Breaks a cell into lines at blanks, so that the sum of the squares of the unused widths is minimal, not counting the
- * last line. If a word is longer than a line, all lines can be as long as that word.
+ * Wraps a cell at spaces with minimum raggedness: the sum of the squared unused widths of all lines but the last is
+ * minimal. A word longer than the limit raises the limit for the whole cell.
  */
 function wrap(text: string): string[] {
   const words = text.replaceAll('\n', ' ').split(' ')

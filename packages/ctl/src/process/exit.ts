@@ -11,7 +11,7 @@ export const ExitCode = {
 } as const
 export type ExitCode = (typeof ExitCode)[keyof typeof ExitCode]
 
-/** Ends the program with an exit code and `Error: TEXT` on stderr, or nothing if the text is empty. */
+/** Makes the process exit with `code` after printing `Error: TEXT` to stderr. An empty text prints nothing. */
 export class ExitError extends Error {
   override readonly name = 'ExitError'
   readonly code: number

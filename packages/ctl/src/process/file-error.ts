@@ -1,9 +1,9 @@
 import { messageOf } from '@etcd-ts/platform/error-texts'
 
-/** Go's names for system calls, where Node has others. */
+/** Go's names for the system calls that Node names differently. */
 const SYSTEM_CALLS: Readonly<Record<string, string>> = { access: 'open', scandir: 'open' }
 
-/** The text of an error in the words of etcd's tools: `open snap.db: no such file or directory` if a file is at fault. */
+/** Formats an error as etcd's tools do. File errors read `open snap.db: no such file or directory`. */
 export function fileErrorText(error: unknown): string {
   const text = messageOf(error)
   const reason = /^E[A-Z0-9]+: ([^,]*)/.exec(text)?.[1]

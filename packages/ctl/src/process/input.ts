@@ -5,16 +5,16 @@ const LINE_FEED = 0x0a
 const CARRIAGE_RETURN = 0x0d
 const BYTE_ORDER_MARK = '\ufeff'
 
-/** Reads input as lines, in any encoding that editors and shells write, or as unchanged bytes. */
+/** Reads input as raw bytes, or as lines in UTF-8 or UTF-16 with any line ending. */
 export class Input {
   readonly #next: () => Promise<Uint8Array | undefined>
   #held: Uint8Array = new Uint8Array()
-  /** The encoding of the whole input, known from its first line on. */
+  /** Detected from the first line, and used for the whole input. */
   #encoding: ReturnType<typeof encodingOf> | undefined
-  /** What ends lines, after an optional carriage return. Undefined until the first one has ended. */
+  /** The line terminator, which a carriage return may precede. Undefined until the first line is complete. */
   #lineEnd: number | undefined
 
-  /** @param next the next bytes, or undefined at the end */
+  /** @param next returns the next chunk, or undefined at EOF */
   constructor(next: () => Promise<Uint8Array | undefined>) {
     this.#next = next
   }
@@ -26,7 +26,7 @@ export class Input {
     return Buffer.concat(chunks)
   }
 
-  /** The next line without its end, which the last one need not have; undefined after that. */
+  /** Reads a line without its terminator, which the last line may lack. Returns undefined at EOF. */
   async readLine(): Promise<string | undefined> {
     for (let searched = 0; ;) {
       const length = this.#lineLength(searched)
@@ -39,7 +39,7 @@ export class Input {
       if (chunk !== undefined) {
         this.#held = Buffer.concat([this.#held, chunk])
       } else if (this.#lineEnd === undefined && searched > 0) {
-        // Without a single line feed, carriage returns end the lines.
+        // The input has no line feed at all, so treat carriage returns as terminators.
         this.#lineEnd = CARRIAGE_RETURN
         searched = 0
       } else {
@@ -48,7 +48,7 @@ export class Input {
     }
   }
 
-  /** @returns the bytes of the next line with its end, or 0 when that has not come yet */
+  /** @returns the length in bytes of the next line including its terminator, or 0 if the line is incomplete */
   #lineLength(from: number): number {
     const held = this.#held
     const end = this.#lineEnd ?? LINE_FEED
@@ -61,7 +61,7 @@ export class Input {
     return 0
   }
 
-  /** Bytes that are not UTF-8 are kept, since keys and values may hold them. */
+  /** Invalid UTF-8 is preserved, because keys and values are arbitrary bytes. */
   #decode(line: Uint8Array): string {
     const encoding = this.#encoding ?? 'utf-8'
     if (encoding !== 'utf-8') return new TextDecoder(encoding).decode(line)

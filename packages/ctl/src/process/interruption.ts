@@ -1,8 +1,8 @@
 import { ApiError } from '@etcd-ts/api'
 
 /**
- * Returns a signal that aborts at SIGINT or SIGTERM, or at those named. The first of them does not end the process, so that
- * the command can release its locks; the second one does.
+ * Returns a signal that aborts on one of the process signals `names`. The first one does not terminate the process,
+ * so that the command can release its locks. The second one does.
  */
 export function interruption(names: readonly NodeJS.Signals[] = ['SIGINT', 'SIGTERM']): AbortSignal {
   const abort = new AbortController()
@@ -29,7 +29,7 @@ export async function unlessInterrupted<Result>(
   return Promise.race([work, aborted])
 }
 
-/** Resolves when one of `signals` aborts, with that one. */
+/** Resolves with the first of `signals` that aborts. */
 export function firstAborted(signals: readonly AbortSignal[]): Promise<AbortSignal> {
   return new Promise((resolve) => {
     for (const signal of signals) {

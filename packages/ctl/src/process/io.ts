@@ -1,6 +1,6 @@
 /** The input, output and environment of a command. Tests pass their own. */
 export interface Io {
-  /** The program's name, which its log tells. */
+  /** The program name, used in log lines. */
   readonly program: string
   readonly env: Readonly<Record<string, string | undefined>>
   out(chunk: string | Uint8Array): void
@@ -9,8 +9,8 @@ export interface Io {
   flush(): Promise<void>
   /** Reads all of standard input. */
   readAll(): Promise<Uint8Array>
-  /** The next line without its end, which the last one need not have; undefined after that. */
+  /** Reads a line without its terminator, which the last line may lack. Returns undefined at EOF. */
   readLine(): Promise<string | undefined>
-  /** Prints `prompt` and reads a line, without echo on a terminal and without the blanks around it. */
+  /** Prints `prompt` and reads a trimmed line. A terminal does not echo it. */
   readSecret(prompt: string): Promise<string>
 }

@@ -36,7 +36,7 @@ export class ProcessIo implements Io {
     return (await this.#openInput()).readLine()
   }
 
-  /** Loads what input needs with the first read. */
+  /** Imports the input decoder on the first read, because most commands read nothing. */
   #openInput(): Promise<Input> {
     this.#input ??= import('./input.ts').then(({ Input }) => new Input(nextChunk))
     return this.#input
@@ -44,7 +44,7 @@ export class ProcessIo implements Io {
 
   async readSecret(prompt: string): Promise<string> {
     const { stdin } = process
-    // Before the prompt, after which somebody may type at once.
+    // Disable echo before printing the prompt, since input may follow it immediately.
     if (stdin.isTTY) stdin.setRawMode(true)
     try {
       this.out(prompt)
@@ -57,8 +57,8 @@ export class ProcessIo implements Io {
 }
 
 /**
- * Standard output or standard error. Writes to the file descriptor, because Node's streams take a while to load, and uses such
- * a stream from the moment when a full pipe refuses to block.
+ * Standard output or standard error. Writes directly to the file descriptor, because Node's streams are slow to load,
+ * and switches to a stream once a full non-blocking pipe returns EAGAIN.
  */
 class Output {
   readonly #descriptor: number
@@ -101,12 +101,12 @@ class Output {
   }
 }
 
-/** Ends the program when nobody reads its output any more. */
+/** Exits when the reader has closed the output pipe. */
 function endWithoutReader(): never {
   process.exit(1)
 }
 
-/** Reads the next bytes of standard input, or undefined at its end. @throws Error if it cannot be read */
+/** Reads the next chunk of standard input, or undefined at EOF. @throws Error if the read fails */
 async function nextChunk(): Promise<Uint8Array | undefined> {
   const { stdin } = process
   for (;;) {

@@ -11,7 +11,7 @@ export async function rawArguments(args: readonly string[]): Promise<string[]> {
   try {
     line = await readFile('/proc/self/cmdline')
   } catch {
-    return [...args] // no such file on this system: the decoded arguments are all there is
+    return [...args] // no /proc on this system, so the original bytes are lost
   }
   const raw = textOf(line).split('\0').slice(0, -1)
   return raw.slice(raw.length - args.length)

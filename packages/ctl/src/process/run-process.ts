@@ -3,10 +3,9 @@ import { ProcessIo } from './process-io.ts'
 import { rawArguments } from './raw-arguments.ts'
 
 /**
- * Runs the command line of this process and ends the process, which closes all connections.
+ * Runs the command line of this process and exits, which also closes all connections.
  *
- * @param program its name
- * @param run runs one command and returns the exit code
+ * @param run runs one command and returns its exit code
  */
 export async function runProcess(
   program: string,

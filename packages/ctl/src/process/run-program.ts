@@ -1,11 +1,11 @@
-/** Runs programs for `lock`, `watch` and `exec-watch`. */
+/** Runs the child processes of `lock`, `watch` and `exec-watch`. */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { accessSync, constants } from 'node:fs'
 import { join } from 'node:path'
 import { systemTexts } from '@etcd-ts/platform/error-texts'
 import type { Io } from './io.ts'
 
-/** Go's names for the signals that end programs. */
+/** Go's descriptions of fatal signals. */
 const SIGNALS: Readonly<Record<string, string>> = {
   SIGHUP: 'hangup',
   SIGINT: 'interrupt',
@@ -24,9 +24,8 @@ const SIGNALS: Readonly<Record<string, string>> = {
   SIGTERM: 'terminated',
 }
 
-/** The failure of a program. */
 export interface ProgramFailure {
-  /** etcdctl's text. */
+  /** The message that etcdctl prints. */
   readonly text: string
   /** The program's exit code; 255 after a signal, 1 if it could not be started. */
   readonly exitCode: number
@@ -34,10 +33,10 @@ export interface ProgramFailure {
 }
 
 /**
- * Runs a program on our standard output and error, without input.
+ * Runs a child process that inherits stdout and stderr and has no stdin.
  *
  * @param variables added to the environment of this process
- * @returns undefined if it succeeded
+ * @returns undefined on success
  */
 export async function runProgram(
   words: readonly string[],
@@ -46,10 +45,10 @@ export async function runProgram(
 ): Promise<ProgramFailure | undefined> {
   const [program = '', ...args] = words
   if (program === '') return { text: 'exec: no command', exitCode: 1, started: false }
-  // The program's output has to follow ours.
+  // Flush first, so that the child's output appears after ours.
   await io.flush()
   const env = { ...io.env, ...variables }
-  // This variable selects our API and does not concern other programs.
+  // The variable selects the API of this process and must not leak to the child.
   delete env['ETCDCTL_API']
   return new Promise((resolve) => {
     const onError = (error: NodeJS.ErrnoException): void => {
@@ -59,7 +58,7 @@ export async function runProgram(
     try {
       child = spawn(program, args, { stdio: ['ignore', 'inherit', 'inherit'], env })
     } catch (error) {
-      onError(error as NodeJS.ErrnoException) // one that Node does not emit
+      onError(error as NodeJS.ErrnoException) // Node throws some spawn errors instead of emitting them
       return
     }
     child.on('error', onError)
@@ -73,15 +72,15 @@ export async function runProgram(
 
 function spawnFailure(
   program: string,
-  folders: string | undefined,
+  dirs: string | undefined,
   { code = '', message }: NodeJS.ErrnoException,
 ): string {
-  const path = program.includes('/') ? program : find(program, folders)
+  const path = program.includes('/') ? program : find(program, dirs)
   if (path === undefined) return `exec: "${program}": executable file not found in $PATH`
   return `fork/exec ${path}: ${systemTexts[code] ?? message}`
 }
 
-function find(program: string, folders = ''): string | undefined {
+function find(program: string, dirs = ''): string | undefined {
   const isExecutable = (path: string): boolean => {
     try {
       accessSync(path, constants.X_OK)
@@ -90,8 +89,8 @@ function find(program: string, folders = ''): string | undefined {
       return false
     }
   }
-  return folders
+  return dirs
     .split(':')
-    .map((folder) => join(folder, program))
+    .map((dir) => join(dir, program))
     .find(isExecutable)
 }

@@ -17,7 +17,7 @@ export async function run(args: readonly string[], io: Io): Promise<number> {
   }
 }
 
-/** Runs the command line of this process, and ends it. */
+/** Runs the command line of this process and exits. */
 export function main(): Promise<never> {
   return runProcess('etcdutl', run)
 }

@@ -1,11 +1,11 @@
 import type { Command } from '../cli/command.ts'
 
-/** The program `etcdutl`, which works on the files of stopped members. Each command has a file, loaded when it is needed. */
+/** The root command of `etcdutl`. Subcommands are loaded lazily. */
 export const root: Command = {
   name: 'etcdutl',
   use: 'etcdutl',
   short:
-    'Works on snapshot files and on the data directories of stopped members, of this project or of etcd.',
+    'Works offline on snapshot files and data directories of etcd-ts and etcd.',
   hasPlainHelp: true,
   sharedFlags: [
     {
@@ -19,7 +19,7 @@ export const root: Command = {
       name: 'timeout',
       type: 'duration',
       usage:
-        'how long to wait for a member that is still running; 0: for ever (default: refuse its directory at once)',
+        'how long to wait for a running member to stop; 0: forever (default: fail immediately)',
     },
   ],
   commands: [

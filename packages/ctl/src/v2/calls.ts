@@ -1,4 +1,4 @@
-/** Calls for members, users and roles. An unexpected response becomes an error with the server's message. */
+/** Requests for members, users and roles. An unexpected response becomes an error with the server's message. */
 import { JsonReader } from '@etcd-ts/api'
 import { messageOf } from '@etcd-ts/platform/error-texts'
 import type { Action, Client } from './client.ts'
@@ -8,12 +8,12 @@ import { ExitCode, Failure } from './failure.ts'
 import { openClient } from './open-client.ts'
 import type { HttpAnswer } from './transport.ts'
 
-/** @throws Failure unless there are none */
+/** @throws Failure if the command has arguments */
 export function refuseArguments({ args }: Invocation): void {
   if (args.length > 0) throw new Failure(ExitCode.BadArguments, 'No arguments accepted')
 }
 
-/** The one argument of a command. @throws Failure with `missing` unless it is the only one */
+/** Returns the single argument. @throws Failure with the message `missing` unless there is exactly one */
 export function onlyArgument({ args }: Invocation, missing: string): string {
   const [word] = args
   if (word === undefined || args.length !== 1) throw new Failure(ExitCode.BadArguments, missing)
@@ -35,7 +35,7 @@ export async function askAuth(client: Client, { globals }: Invocation, action: A
   return answer
 }
 
-/** The server's error message. If the response is not JSON, because the server lacks this API, it is Go's error. */
+/** The server's error message. A server without this API does not respond with JSON; Go's parse error is used then. */
 function refusalOf(answer: HttpAnswer): string {
   const reader = new JsonReader(answer.body.toString(), 'unexpected end of JSON input')
   try {
@@ -52,7 +52,7 @@ function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
   return typeof value === 'object' && value !== null
 }
 
-/** The error for a refused change of the membership, whose response has a message only for some statuses. */
+/** The message for a rejected membership change. Only responses with one of `statuses` carry a message. */
 export function memberRefusal(answer: HttpAnswer, statuses: readonly number[]): string {
   return statuses.includes(answer.status) ? refusalOf(answer) : unexpectedStatus(answer)
 }

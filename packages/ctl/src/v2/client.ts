@@ -1,36 +1,36 @@
-/** A client of the v2 API, which tries the endpoints of a cluster in turn until one responds. */
+/** A v2 API client that tries each endpoint of the cluster until one responds. */
 import { messageOf } from '@etcd-ts/platform/error-texts'
 import { DeadlineError } from './deadline.ts'
 import { roundTrip, type HttpAnswer, type HttpRequest, type TransportOptions } from './transport.ts'
 import { TransportError } from './transport-error.ts'
 import { below, encodeForm, parseUrl, urlText, type HttpUrl } from './url.ts'
 
-/** A request to any endpoint. */
+/** A request that is not yet bound to an endpoint. */
 export interface Action {
   readonly method: string
-  /** The path of the API without escapes: `/v2/keys/a b`. */
+  /** The unescaped path, such as `/v2/keys/a b`. */
   readonly path: string
   readonly query?: Readonly<Record<string, string>>
   /** The body, as a form or as JSON. */
   readonly form?: Readonly<Record<string, string>>
   readonly json?: unknown
-  /** Whether the response waits for an event, so that it has no timeout. */
+  /** Whether this is a long poll, which has no timeout. */
   readonly waits?: boolean
-  /** Whether to send the request only once, because it must not take effect twice. */
+  /** Whether the request is not idempotent and must not be retried. */
   readonly once?: boolean
 }
 
 export interface ClientOptions {
   readonly endpoints: readonly string[]
   readonly transport: TransportOptions
-  /** Limit for the head of an answer; 0 or less: none. */
+  /** Timeout for the response headers; 0 or less disables it. */
   readonly headTimeoutMs: number
   readonly credentials?: { readonly name: string; readonly password: string } | undefined
   /** Called with every request before it is sent. */
   readonly onRequest?: ((request: HttpRequest) => void) | undefined
 }
 
-/** The error for a request that no endpoint answered, with one error for each. */
+/** Thrown when every endpoint failed. Holds one error per endpoint. */
 export class ClusterError extends Error {
   override readonly name = 'ClusterError'
   readonly errors: readonly Error[]
@@ -63,7 +63,7 @@ export class Client {
   /** The endpoint to try first: the one that responded last. */
   #first = 0
 
-  /** @throws Error when an endpoint is no URL */
+  /** @throws Error if an endpoint is not a valid URL */
   constructor(options: ClientOptions) {
     this.#options = options
     this.#endpoints = shuffled(options.endpoints.map(parseUrl))
@@ -73,7 +73,7 @@ export class Client {
     return this.#endpoints.map(urlText)
   }
 
-  /** Takes the client URLs of the members in place of its endpoints, when they are others. @throws as `do` */
+  /** Replaces the endpoints with the members' client URLs, unless they are the same set. @throws NoEndpointsError */
   async sync(signal: AbortSignal): Promise<void> {
     const { listMembers } = await import('./members.ts')
     const members = await listMembers(this, signal)
@@ -86,9 +86,10 @@ export class Client {
   }
 
   /**
-   * The answer of the first endpoint that gives one other than 5xx.
+   * Returns the first response with a status other than 5xx.
    *
-   * @throws ClusterError when there is none; what `signal` aborts with; for an action that is done once only, the endpoint's own error
+   * @throws ClusterError if all endpoints fail, the abort reason of `signal`, or the endpoint's error if
+   *   `action.once` is set
    */
   async do(action: Action, signal: AbortSignal): Promise<HttpAnswer> {
     const endpoints = this.#endpoints
@@ -108,7 +109,10 @@ export class Client {
     throw new ClusterError(errors)
   }
 
-  /** What one URL answers, whatever that is. @throws Error in the words of Go's client; what `signal` aborts with */
+  /**
+   * Fetches one URL and returns the response whatever its status. @throws Error with Go's message, or the abort
+   * reason
+   */
   async get(url: string, signal: AbortSignal): Promise<HttpAnswer> {
     const { transport } = this.#options
     const request = { method: 'GET', url: parseUrl(url) }
@@ -120,7 +124,7 @@ export class Client {
     }
   }
 
-  /** @throws Error also for an answer of 5xx */
+  /** Follows redirects. @throws Error on a transport error or a 5xx status */
   async #ask(endpoint: HttpUrl, action: Action, signal: AbortSignal): Promise<HttpAnswer> {
     let request = this.#requestOf(endpoint, action)
     const { transport, headTimeoutMs, onRequest } = this.#options
@@ -181,7 +185,7 @@ function parseLocation(location: string): HttpUrl {
   }
 }
 
-/** Did the cluster not answer because no connection could be made or time was over, whichever endpoint was asked? */
+/** Whether every endpoint failed with a connection error or a timeout. */
 export function isConnectionError(error: unknown): boolean {
   if (error instanceof ClusterError) return error.errors.every(isConnectionError)
   return error instanceof DeadlineError || (error instanceof TransportError && error.isConnection)

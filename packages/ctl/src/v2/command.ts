@@ -1,33 +1,29 @@
-/**
- * The tree of commands of API 2, with the error texts that etcdctl's users know. The program's flags stand before the
- * command, a command's own among its arguments. A command's file is loaded when it is run or its help is shown.
- */
+/** The command tree of etcdctl for the v2 API. Commands are loaded lazily, when they run or their help is printed. */
 import { COMPAT_VERSION } from '@etcd-ts/api'
 import { messageOf } from '@etcd-ts/platform/error-texts'
 import type { Io } from '../process/io.ts'
 import { ExitCode, Failure } from './failure.ts'
 import { Flags, type FlagSpec } from './flags.ts'
 
-/** One command. */
 export interface Command {
   readonly name: string
-  /** One line for lists. */
+  /** One-line summary for command lists. */
   readonly usage: string
-  /** What stands behind its name: `<key> <value>`; a blank: nothing. */
+  /** The arguments in the usage line, such as `<key> <value>`. A single space means none. */
   readonly argsUsage: string
-  /** Paragraphs for its own help. */
+  /** Longer text for the command's own help. */
   readonly description?: string
   readonly flags?: readonly FlagSpec[]
   /** @throws Failure */
   readonly run: (invocation: Invocation) => Promise<void> | void
 }
 
-/** Commands under one word; the program itself is the outermost group. */
+/** A command with subcommands. The program itself is the root group. */
 export interface Group {
   readonly name: string
   readonly usage: string
   readonly commands: readonly CommandEntry[]
-  /** Of the program alone. */
+  /** Only the root group has flags. */
   readonly flags?: readonly FlagSpec[]
 }
 
@@ -40,14 +36,14 @@ export interface CommandEntry {
 /** The parameters of a command's `run`. */
 export interface Invocation {
   readonly args: readonly string[]
-  /** Its own flags. */
+  /** The command's flags. */
   readonly flags: Flags
-  /** Those of the program. */
+  /** The global flags. */
   readonly globals: Flags
   readonly io: Io
 }
 
-/** Groups from the program to the one that a word is looked up in. */
+/** The groups from the root down to the current one. */
 export type GroupPath = readonly [Group, ...Group[]]
 
 export const HELP_FLAG: FlagSpec = { names: ['help', 'h'], type: 'bool', usage: 'show help' }
@@ -112,7 +108,7 @@ async function runCommand(path: GroupPath, command: Command, { args, globals, io
   else await command.run({ args: rest, flags, globals, io })
 }
 
-/** The help of what `word` names. @throws Failure when that is nothing */
+/** Returns the help for the command or group `word`. @throws Failure if there is none */
 async function topicHelp(path: GroupPath, word: string): Promise<string> {
   const { commandHelp, groupHelp } = await import('./help.ts')
   if (word === '') return groupHelp(path)

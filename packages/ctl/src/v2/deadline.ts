@@ -10,7 +10,7 @@ export class DeadlineError extends Error {
   }
 }
 
-/** The longest delay of a timer. */
+/** The longest delay that `setTimeout` supports. */
 const DELAY_MS_MAX = 2 ** 31 - 1
 
 /** Returns a signal that aborts with a `DeadlineError` after `--total-timeout`. */

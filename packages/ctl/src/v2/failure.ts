@@ -1,4 +1,4 @@
-/** Exit codes of etcdctl with API 2. */
+/** Exit codes of etcdctl for the v2 API. */
 export const ExitCode = {
   BadArguments: 1,
   BadConnection: 2,
@@ -8,7 +8,7 @@ export const ExitCode = {
 } as const
 export type ExitCode = (typeof ExitCode)[keyof typeof ExitCode]
 
-/** Ends the program with an exit code and a line on stderr, or nothing if the text is empty. */
+/** Makes the process exit with `code` after printing a line to stderr. An empty text prints nothing. */
 export class Failure extends Error {
   override readonly name = 'Failure'
   readonly code: ExitCode
@@ -19,13 +19,12 @@ export class Failure extends Error {
   }
 }
 
-/** An error with details beside its message. */
 interface Detailed extends Error {
-  /** Lines, each with its newline. */
+  /** Additional lines, each terminated by a newline. */
   readonly detail: string
 }
 
-/** Makes the failure that most commands print: `Error:`, two blanks, the text of the error, and its details. */
+/** Builds the failure that most commands print: `Error:`, two spaces, the message, and any details. */
 export function failed(code: ExitCode, cause: Error | string): Failure {
   if (typeof cause === 'string') return new Failure(code, `Error:  ${cause}`)
   const { detail } = cause as Partial<Detailed>

@@ -1,18 +1,17 @@
 /**
- * Flags of API 2: `-name` and `--name` are the same, with a value in the same argument behind `=` or in the next one, up
- * to the first argument that is no flag. Error texts are those of Go's `flag`, which users' scripts match.
+ * Parses flags for the v2 API like Go's `flag` package, whose error messages scripts match. `-name` and `--name` are
+ * equivalent, a value follows `=` or is the next argument, and parsing stops at the first positional argument.
  */
 import { formatDuration, parseBool, parseDuration, parseInteger, quote } from '@etcd-ts/api'
 import { messageOf } from '@etcd-ts/platform/error-texts'
 
-/** What the program, or a command, declares about one flag. */
 export interface FlagSpec {
-  /** Its name, and other forms of it. */
+  /** The name, followed by its aliases. */
   readonly names: readonly [string, ...string[]]
   readonly type: 'bool' | 'string' | 'int' | 'duration' | 'strings'
-  /** As on the command line; default: the empty value of the type. */
+  /** In command-line syntax. If absent, the default is the zero value of the type. */
   readonly default?: string
-  /** One line for the help. Its first words between back quotes are what the value is called. */
+  /** One line of help. The first text in backticks names the flag's value. */
   readonly usage: string
 }
 
@@ -23,11 +22,11 @@ const EMPTY = { bool: false, string: '', int: 0n, duration: 0n, strings: [] } as
   Value
 >
 
-/** The flags that the program, or a command, accepts, and their values. */
+/** The flags of the program or of one command, and their values. */
 export class Flags {
   readonly #specs: readonly FlagSpec[]
   readonly #values = new Map<FlagSpec, Value>()
-  /** The forms that stood on the command line. */
+  /** The names and aliases used on the command line. */
   readonly #seen = new Set<string>()
 
   constructor(specs: readonly FlagSpec[]) {
@@ -43,7 +42,7 @@ export class Flags {
     return String(this.#valueOf(name))
   }
 
-  /** What was given, in order, each time that the flag stood there. */
+  /** The values of a repeatable flag, in order. */
   texts(name: string): readonly string[] {
     return this.#valueOf(name) as readonly string[]
   }
@@ -53,7 +52,7 @@ export class Flags {
     return this.#valueOf(name) as bigint
   }
 
-  /** Reads the flags that `args` begin with and returns the other arguments. @throws Error at the first bad flag */
+  /** Consumes the leading flags of `args` and returns the rest. @throws Error at the first invalid flag */
   parse(args: readonly string[]): string[] {
     const queue = [...args]
     for (let arg = queue[0]; arg !== undefined && arg.length > 1 && arg.startsWith('-'); arg = queue[0]) {
@@ -64,7 +63,7 @@ export class Flags {
     return queue
   }
 
-  /** @throws Error when a flag was given in two of its forms */
+  /** @throws Error if a flag was given under two of its names */
   refuseTwoForms(): void {
     for (const { names } of this.#specs) {
       const [first, second] = names.filter((name) => this.#seen.has(name))
@@ -73,9 +72,8 @@ export class Flags {
   }
 
   /**
-   * Puts the flags among `args`, with the arguments behind them, in front of the other arguments. A flag without a value
-   * takes what stands behind it along, too, unless that is a flag. Nothing behind `--` is a flag; it comes to stand
-   * behind the flags itself.
+   * Moves the flags and their values in front of the positional arguments. A boolean flag also takes the next
+   * argument along, unless that is a flag. `--` ends the flags and is placed directly after them.
    */
   toFront(args: readonly string[]): string[] {
     const front: string[] = []
@@ -153,7 +151,7 @@ function defaultOf(spec: FlagSpec): Value {
   return spec.default === undefined ? EMPTY[spec.type] : parseValue(spec, spec.default)
 }
 
-/** A flag in two columns, as the help lists it: its forms, and what it does. */
+/** The two help columns of a flag: its names and its description. */
 export function flagRow(spec: FlagSpec): [forms: string, meaning: string] {
   const [, before = '', quoted, after = ''] = /^([^`]*)`([^`]*)`(.*)$/s.exec(spec.usage) ?? []
   const value = spec.type === 'bool' ? '' : ` ${quoted ?? 'value'}`

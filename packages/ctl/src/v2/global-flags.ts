@@ -1,12 +1,12 @@
 import type { FlagSpec } from './flags.ts'
 
-/** Flags of the program, which stand before the command. */
+/** The global flags, which must precede the command. */
 export const globalFlags: readonly FlagSpec[] = [
   { names: ['debug'], type: 'bool', usage: 'print each request to stderr as a curl command' },
   {
     names: ['no-sync'],
     type: 'bool',
-    usage: 'use only the given endpoints, instead of asking the cluster for all of them',
+    usage: 'use only the given endpoints, instead of fetching the member list',
   },
   {
     names: ['output', 'o'],
@@ -14,18 +14,18 @@ export const globalFlags: readonly FlagSpec[] = [
     default: 'simple',
     usage: 'output format (`simple`, `extended` or `json`)',
   },
-  { names: ['discovery-srv', 'D'], type: 'string', usage: 'domain whose SRV records name the endpoints' },
-  { names: ['insecure-discovery'], type: 'bool', usage: 'accept SRV records without TLS' },
+  { names: ['discovery-srv', 'D'], type: 'string', usage: 'domain whose DNS SRV records list the endpoints' },
+  { names: ['insecure-discovery'], type: 'bool', usage: 'accept SRV records of endpoints without TLS' },
   { names: ['peers', 'C'], type: 'string', usage: 'DEPRECATED - use "--endpoints"' },
   { names: ['endpoint'], type: 'string', usage: 'DEPRECATED - use "--endpoints"' },
   {
     names: ['endpoints'],
     type: 'string',
-    usage: 'URLs of members, separated by commas (default: "http://127.0.0.1:2379,http://127.0.0.1:4001")',
+    usage: 'comma-separated client URLs (default: "http://127.0.0.1:2379,http://127.0.0.1:4001")',
   },
-  { names: ['cert-file'], type: 'string', usage: "file with the client's certificate" },
-  { names: ['key-file'], type: 'string', usage: "file with the key of the client's certificate" },
-  { names: ['ca-file'], type: 'string', usage: 'file with the certificate authorities to trust' },
+  { names: ['cert-file'], type: 'string', usage: 'TLS client certificate file' },
+  { names: ['key-file'], type: 'string', usage: 'TLS client key file' },
+  { names: ['ca-file'], type: 'string', usage: 'CA bundle for verifying server certificates' },
   {
     names: ['username', 'u'],
     type: 'string',

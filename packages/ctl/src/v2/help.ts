@@ -1,11 +1,11 @@
-/** The help texts of API 2, in the layout of etcdctl 3.4: of the program, of a group of commands, of one command. */
+/** Help output for the v2 API, in the layout of etcdctl 3.4. */
 import { COMPAT_VERSION } from '@etcd-ts/api'
 import { HELP_FLAG, VERSION_FLAG, type Command, type Group, type GroupPath } from './command.ts'
 import { flagRow, type FlagSpec } from './flags.ts'
 
 type Row = readonly [left: string, right: string]
 
-/** The help of the program, and what `help` within a group says. */
+/** The help of the program. `GROUP help` uses the same layout. */
 export async function programHelp(path: GroupPath): Promise<string> {
   return [
     heading(path),
@@ -26,9 +26,9 @@ export async function groupHelp(path: GroupPath): Promise<string> {
   ].join('\n')
 }
 
-/** The help of one command among those of `path`, and what `help GROUP` says of a group. */
+/** The help of one command in the group `path`. `help GROUP` uses the same layout. */
 export function commandHelp(path: GroupPath, command: Command | Group): string {
-  // The program's own `help` has no name there, as in etcdctl.
+  // As in etcdctl, the top-level `help` command is printed without a name.
   const name = command.name === 'help' && path.length === 1 ? '' : `${nameOf(path)} ${command.name}`
   const { flags = [], argsUsage = '[arguments...]', description } = 'run' in command ? command : {}
   const options = flags.length > 0 ? ' [command options]' : ''
@@ -54,7 +54,7 @@ function flagsOf(path: GroupPath): FlagSpec[] {
 async function commandRows(path: GroupPath): Promise<Row[]> {
   const loaded = await Promise.all(path.at(-1)!.commands.map((entry) => entry.load()))
   const rows = loaded.map(({ name, usage }): Row => [name, usage])
-  // Groups have it, too, and do not list it.
+  // Groups accept `help` too, but do not list it.
   if (path.length === 1) rows.push(['help, h', 'Shows a list of commands or help for one command'])
   return rows
 }

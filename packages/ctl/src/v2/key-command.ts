@@ -1,4 +1,4 @@
-/** The parts that the key commands share. */
+/** Flags, argument parsing and requests shared by the key commands. */
 import { messageOf } from '@etcd-ts/platform/error-texts'
 import type { Invocation } from './command.ts'
 import { totalTimeout } from './deadline.ts'
@@ -7,13 +7,13 @@ import type { FlagSpec } from './flags.ts'
 import type { KeysAnswer } from './keys.ts'
 import { textOf } from '@etcd-ts/api'
 
-export const ttlFlag: FlagSpec = { names: ['ttl'], type: 'int', usage: 'time to live in seconds' }
+export const ttlFlag: FlagSpec = { names: ['ttl'], type: 'int', usage: 'TTL in seconds' }
 export const sortFlag: FlagSpec = { names: ['sort'], type: 'bool', usage: 'sort by name' }
-export const quorumFlag: FlagSpec = { names: ['quorum', 'q'], type: 'bool', usage: 'read through consensus' }
+export const quorumFlag: FlagSpec = { names: ['quorum', 'q'], type: 'bool', usage: 'do a quorum (linearizable) read' }
 export const recursiveFlag: FlagSpec = {
   names: ['recursive', 'r'],
   type: 'bool',
-  usage: 'also include everything below the key',
+  usage: 'include all keys under the directory',
 }
 
 export const afterIndexFlag: FlagSpec = {
@@ -22,14 +22,14 @@ export const afterIndexFlag: FlagSpec = {
   usage: 'only changes after this index',
 }
 
-/** The key that a command is given, or `otherwise`. @throws Failure when there is neither */
+/** Returns the key argument, or `otherwise`. @throws Failure if there is neither */
 export function keyOf({ args: [key] }: Invocation, otherwise?: string): string {
   const found = key ?? otherwise
   if (found === undefined) throw failed(ExitCode.BadArguments, 'key required')
   return found
 }
 
-/** The value behind the key, or all of standard input. @throws Failure when both are missing */
+/** Returns the value argument, or all of standard input. @throws Failure if both are missing */
 export async function valueOf({ args: [, value], io }: Invocation): Promise<string> {
   const found = value ?? textOf(await io.readAll())
   if (value === undefined && found === '') throw failed(ExitCode.BadArguments, 'value required')
@@ -38,12 +38,12 @@ export async function valueOf({ args: [, value], io }: Invocation): Promise<stri
 
 const NANOSECONDS = 1_000_000_000n
 
-/** Seconds of `--ttl`, as far as etcdctl can count their nanoseconds. */
+/** `--ttl` in seconds. It overflows as in etcdctl, which converts it to 64-bit nanoseconds. */
 export function ttlOf({ flags }: Invocation): bigint {
   return BigInt.asIntN(64, flags.integer('ttl') * NANOSECONDS) / NANOSECONDS
 }
 
-/** Makes one call within `--total-timeout`. @throws Failure with the exit code for server errors */
+/** Sends one request within `--total-timeout`. @throws Failure with the exit code for server errors */
 export async function ask(
   { globals }: Invocation,
   call: (signal: AbortSignal) => Promise<KeysAnswer>,

@@ -1,4 +1,4 @@
-/** The calls of the v2 keys API and their responses. */
+/** Requests and responses of the v2 keys API. */
 import type { Action, Client } from './client.ts'
 import type { HttpAnswer } from './transport.ts'
 import { parseJson } from './members.ts'
@@ -8,42 +8,42 @@ export interface Node {
   readonly key: string
   readonly dir: boolean
   readonly value: string
-  /** What is in a directory, when it was asked for. */
+  /** The children of a directory, if they were requested. */
   readonly nodes: readonly Node[] | undefined
   readonly createdIndex: number
   readonly modifiedIndex: number
   /** RFC 3339. */
   readonly expiration: string | undefined
-  /** Seconds left; 0: no end. */
+  /** Remaining TTL in seconds, or 0 if the node does not expire. */
   readonly ttl: number
 }
 
-/** What was done, or has happened. */
+/** The result of a request, or a watch event. */
 export interface KeysAnswer {
   readonly action: string
   readonly node: Node
   readonly prevNode: Node | undefined
-  /** The store's index when the answer was made. */
+  /** The store's index at the time of the response (`X-Etcd-Index`). */
   readonly index: string
 }
 
-/** The error for a request that the store refuses. */
+/** An error response from the store. */
 export class KeysError extends Error {
   override readonly name = 'KeysError'
 }
 
-/** The conditions and the lifetime of a write. */
+/** The preconditions of a write. */
 export interface WriteConditions {
   readonly prevValue?: string
-  /** 0: any. */
+  /** 0 matches any index. */
   readonly prevIndex?: bigint
   readonly prevExist?: boolean
 }
 
 export interface WriteOptions extends WriteConditions {
-  /** A directory, which has no value. */
+  /** Write a directory instead of a value. */
   readonly dir?: boolean
-  /** Seconds to live; 0 or less: for ever. */
+  /** TTL in seconds. With 0 or less, the node does not expire. */
   readonly ttl?: bigint
 }
 
@@ -60,7 +60,7 @@ export interface DeleteOptions extends WriteConditions {
 
 export interface WatchOptions {
   readonly recursive: boolean
-  /** 0: what happens from now on. */
+  /** 0 watches from the current index. */
   readonly afterIndex: bigint
 }
 
@@ -90,7 +90,7 @@ export function writeKey(
   return call(client, { method: 'PUT', path: pathOf(key), query, form, once }, signal)
 }
 
-/** Makes a numbered key in the directory `key`. */
+/** Creates an in-order key in the directory `key`. */
 export function createInOrder(
   client: Client,
   key: string,
@@ -115,7 +115,7 @@ export function deleteKey(
   return call(client, { method: 'DELETE', path: pathOf(key), query, once: true }, signal)
 }
 
-/** Yields the changes of a key, without end. */
+/** Yields the changes of a key until `signal` aborts. */
 export async function* watchKey(
   client: Client,
   key: string,
@@ -126,7 +126,7 @@ export async function* watchKey(
   for (;;) {
     const query = { wait: 'true', waitIndex: String(waitIndex), recursive: String(recursive) }
     const answer = await client.do({ method: 'GET', path: pathOf(key), query, waits: true }, signal)
-    // A member ends a long wait with an empty response.
+    // The server closes an idle long poll with an empty response.
     if (isSuccess(answer) && answer.body.length === 0) continue
     const change = decode(answer)
     yield change
@@ -161,7 +161,7 @@ function isSuccess({ status }: HttpAnswer): boolean {
   return status === 200 || status === 201
 }
 
-/** @throws KeysError for a refusal, Error for what is no answer of the API */
+/** @throws KeysError for an error response, Error if the body is not a v2 API response */
 function decode(answer: HttpAnswer): KeysAnswer {
   const message = parseMessage(answer)
   if (!isSuccess(answer)) {

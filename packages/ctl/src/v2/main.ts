@@ -4,7 +4,7 @@ import { execute } from './command.ts'
 import { ExitCode, Failure } from './failure.ts'
 import { root } from './root.ts'
 
-/** Runs one command of API 2. @returns the exit code */
+/** Runs one v2 command. @returns the exit code */
 export async function runV2(args: readonly string[], io: Io): Promise<number> {
   try {
     await execute(root, args, io)

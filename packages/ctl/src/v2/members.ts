@@ -10,7 +10,7 @@ export interface Member {
   readonly clientURLs: readonly string[] | null
 }
 
-/** @throws Error as `Client.do`, or when the answer is none */
+/** @throws Error like `Client.do`, or if the response is not a member list */
 export async function listMembers(client: Client, signal: AbortSignal): Promise<Member[]> {
   const answer = await client.do({ method: 'GET', path: '/v2/members' }, signal)
   if (answer.status !== 200) throw new Error(`unexpected status code ${answer.status}`)

@@ -1,4 +1,4 @@
-/** Turns the global flags and their variables into a client of the cluster. */
+/** Creates a client from the global flags and their environment variables. */
 import { milliseconds, quote } from '@etcd-ts/api'
 import { Client, NoEndpointsError, isConnectionError } from './client.ts'
 import { readAuthorities, readKeyPair } from '../connection/tls-files.ts'
@@ -12,15 +12,11 @@ const DEFAULT_ENDPOINTS = 'http://127.0.0.1:2379,http://127.0.0.1:4001'
 const DIAL_TIMEOUT_MS = 30_000
 
 export interface OpenOptions {
-  /** Ask the cluster for its endpoints first, unless `--no-sync` is given; default: true. */
+  /** Fetch the endpoints from the cluster first, unless `--no-sync` is set. Default: true */
   readonly sync?: boolean
 }
 
-/**
- * A client of the cluster that the flags name.
- *
- * @throws Error when they cannot be used; Failure when no endpoint can be reached
- */
+/** @throws Error if the flags are invalid, Failure if no endpoint is reachable */
 export async function openClient(
   { globals, io }: Pick<Invocation, 'globals' | 'io'>,
   { sync = true }: OpenOptions = {},
@@ -58,7 +54,7 @@ async function syncEndpoints(client: Client, { globals, io }: Call): Promise<voi
       throw failed(ExitCode.ServerError, error)
     }
     if (isConnectionError(error)) throw failed(ExitCode.BadConnection, error as Error)
-    // Otherwise the given endpoints stay, and the command itself will show what is wrong.
+    // On any other error, keep the configured endpoints. The command's own request will report the problem.
   }
 }
 
@@ -67,7 +63,7 @@ function curlCommand({ method, url, body }: HttpRequest): string {
   return `curl -X ${method} ${urlText(url)}${body === undefined ? '' : ` -d ${quote(body)}`}`
 }
 
-/** A flag, or its variable when it was not given. */
+/** The value of a flag, falling back to its environment variable. */
 function setting({ globals, io }: Call, flag: string, variable: string): string {
   const given = globals.text(flag)
   return given === '' ? (io.env[variable] ?? '') : given

@@ -1,12 +1,12 @@
 import type { Group } from './command.ts'
 import { globalFlags } from './global-flags.ts'
 
-/** `etcdctl` with API 2. Each command has one line here and one file, which is loaded when it is needed. */
+/** The root command of `etcdctl` for the v2 API. */
 export const root: Group = {
   name: 'etcdctl',
   usage: 'Reads, writes and manages the v2 keys of an etcd cluster.',
   flags: globalFlags,
-  // In the order in which the help lists them.
+  // The help lists the commands in this order.
   commands: [
     { name: 'backup', load: async () => (await import('./commands/backup.ts')).backup },
     {

@@ -7,10 +7,10 @@ export interface TransportErrorOptions extends ErrorOptions {
   readonly isConnection?: boolean
 }
 
-/** The error for a request without a response, with Go's text. */
+/** A request failed without a response. The message matches Go's. */
 export class TransportError extends Error {
   override readonly name = 'TransportError'
-  /** No connection could be made, or it was lost. */
+  /** Whether the connection could not be established or was lost. */
   readonly isConnection: boolean
 
   constructor(text: string, { isConnection = false, ...options }: TransportErrorOptions = {}) {
@@ -29,7 +29,7 @@ interface SocketError extends Error {
   readonly hostname?: string
 }
 
-/** @param ends of the request's connection, as `HOST:PORT->HOST:PORT`, if there was one when `error` came */
+/** @param ends the connection's addresses as `HOST:PORT->HOST:PORT`, if it was established */
 export function transportError(error: Error, ends: string | undefined): TransportError {
   if (error instanceof TransportError) return error
   const first: SocketError = firstAttempt(error)
@@ -49,11 +49,11 @@ export function transportError(error: Error, ends: string | undefined): Transpor
   if (syscall === 'read' && ends !== undefined) {
     return new TransportError(`read tcp ${ends}: read: ${text}`, connection)
   }
-  // Node's own error for a connection that was closed in place of an answer.
+  // Node reports ECONNRESET when the server closes the connection without responding.
   if (code === 'ECONNRESET') return new TransportError('EOF', { cause: error })
   const alert = alertText(first)
   if (alert !== undefined) return new TransportError(alert, { cause: error })
-  // Its code is EPROTO if the answer comes while the greeting is being written.
+  // Match the message, because the code is EPROTO if the response arrives while the ClientHello is being written.
   if (first.message.includes('wrong version number')) return new TransportError(WITHOUT_TLS, { cause: error })
   return new TransportError(text, { cause: error })
 }

@@ -17,7 +17,6 @@ export interface HttpRequest {
   readonly method: string
   readonly url: HttpUrl
   readonly headers?: Readonly<Record<string, string>>
-  /** Undefined: the request has none. */
   readonly body?: string
 }
 
@@ -32,20 +31,19 @@ export interface TransportOptions {
   readonly authorities?: Buffer
   readonly certificate?: Buffer
   readonly key?: Buffer
-  /** The name that a member's certificate must have; default: its host. */
+  /** The name to verify in the server certificate. Defaults to the host. */
   readonly serverName?: string
-  /** Limit for making a connection. */
   readonly dialTimeoutMs: number
 }
 
 export interface RoundTripOptions extends TransportOptions {
-  /** Limit for the answer's head; undefined: none. */
+  /** Timeout for the response headers, or undefined for none. */
   readonly headTimeoutMs: number | undefined
-  /** Ends the request; what it aborts with is thrown. */
+  /** Cancels the request, which then throws the abort reason. */
   readonly signal: AbortSignal
 }
 
-/** The header by which our members refuse a client's certificate after the TLS handshake. */
+/** The header with which an etcd-ts member rejects a client certificate after the TLS handshake. */
 const ALERT_HEADER = 'x-etcd-tls-alert'
 
 const SCHEMES = new Set(['http', 'https', 'unix', 'unixs'])
@@ -88,7 +86,7 @@ function send({ method, url, headers, body }: HttpRequest, options: TransportOpt
     ...(url.user !== '' && { auth: unescape(url.user.includes(':') ? url.user : `${url.user}:`) }),
     ...(isUnix ? { socketPath: url.host } : address),
   }
-  // Each request has a connection of its own, which cannot have been closed since the last one.
+  // Use a new connection for each request, so that a stale pooled connection cannot fail it.
   const sent = isTls
     ? requestTls({
         ...target,
@@ -106,7 +104,7 @@ function addressOf({ host }: HttpUrl, isTls: boolean): { host: string; port: num
   }
 }
 
-/** The answer as soon as its head is there. */
+/** Resolves as soon as the response headers have arrived. */
 function headOf(
   sent: ClientRequest,
   { url }: HttpRequest,
@@ -128,7 +126,7 @@ function headOf(
     let ends: string | undefined
     sent.on('socket', (socket) => {
       socket.on('connect', () => {
-        // A lost socket no longer has them.
+        // Record the addresses now, because a closed socket no longer reports them.
         ends = endsOf(socket)
         clearTimeout(timers[0])
       })

@@ -4,19 +4,19 @@ import { bytesOf, quote } from '@etcd-ts/api'
 export interface HttpUrl {
   /** Lower case; not always http or https. */
   readonly scheme: string
-  /** `name` or `name:password`, escaped; empty: none. */
+  /** Escaped `name` or `name:password`, or empty. */
   readonly user: string
   /** With the port, if it has one, and brackets around an IPv6 address. */
   readonly host: string
-  /** Escaped, with its slash; empty: none. */
+  /** Escaped, with the leading slash, or empty. */
   readonly path: string
-  /** Escaped, without its question mark; empty: none. */
+  /** Escaped, without the question mark, or empty. */
   readonly query: string
-  /** What stands behind the scheme of a URL like `localhost:2379`, which has no host. */
+  /** The text after the scheme of a URL without a host, such as `localhost:2379`. */
   readonly opaque: string
 }
 
-/** Reads a URL. One without a scheme is taken to be http, and then its first segment to be the host. @throws Error */
+/** Parses a URL. Without a scheme, http is assumed and the first segment is the host. @throws Error */
 export function parseUrl(text: string): HttpUrl {
   const refuse = (reason: string): Error => new Error(`parse ${quote(text)}: ${reason}`)
   // oxlint-disable-next-line no-control-regex -- control characters are what this refuses
@@ -61,19 +61,19 @@ export function urlText({ scheme, user, host, path, query, opaque }: HttpUrl): s
   return `${scheme}:${location}${query === '' ? '' : `?${query}`}`
 }
 
-/** The URL of `path` (not escaped, with its slash) below `base`, with `query` in the order of its names. */
+/** Appends the unescaped absolute `path` to `base`, and sets `query`, sorted by name. */
 export function below(base: HttpUrl, path: string, query: Readonly<Record<string, string>> = {}): HttpUrl {
   return { ...base, path: cleanPath(base.path + escaped(path, PATH_LETTER)), query: encodeForm(query) }
 }
 
-/** Names and values as the body of a form, or a query, in the order of the names. */
+/** Encodes a form body or query string, sorted by name. */
 export function encodeForm(values: Readonly<Record<string, string>>): string {
   const escape = (text: string): string => escaped(text, QUERY_LETTER).replaceAll('%20', '+')
   const pairs = Object.entries(values).toSorted(([a], [b]) => (a < b ? -1 : 1))
   return pairs.map(([name, value]) => `${escape(name)}=${escape(value)}`).join('&')
 }
 
-/** What stands for itself in a path and in a query. */
+/** Characters that need no escaping in a path and in a query. */
 const PATH_LETTER = /[A-Za-z0-9\-_.~$&+,/:;=@]/
 const QUERY_LETTER = /[A-Za-z0-9\-_.~]/
 
@@ -84,7 +84,7 @@ function escaped(text: string, plain: RegExp): string {
   }).join('')
 }
 
-/** Takes out `.`, `..` and empty segments, but keeps a slash at the end. */
+/** Resolves `.`, `..` and empty segments. A trailing slash is kept. */
 function cleanPath(path: string): string {
   const kept: string[] = []
   for (const segment of path.split('/')) {

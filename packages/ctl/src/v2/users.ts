@@ -4,7 +4,7 @@ import type { Client } from './client.ts'
 import type { Invocation } from './command.ts'
 import { parseJson } from './members.ts'
 
-/** The fields of a change to a user, beside its name. */
+/** The fields of a user update, apart from the name. */
 export interface UserChange {
   readonly password?: string
   readonly grant?: readonly string[]
@@ -23,13 +23,13 @@ export interface Role {
 
 const NONE: Permissions = { kv: { read: null, write: null } }
 
-/** A client, and the user that the command is about. @throws Failure unless one is named */
+/** Returns a client and the user name argument. @throws Failure unless there is exactly one argument */
 export async function openForUser(invocation: Invocation): Promise<{ client: Client; name: string }> {
   const name = onlyArgument(invocation, 'Please provide a username')
   return { client: await openAuthClient(invocation), name }
 }
 
-/** A client, and the role that the command is about. @throws Failure unless one is named */
+/** Returns a client and the role name argument. @throws Failure unless there is exactly one argument */
 export async function openForRole(invocation: Invocation): Promise<{ client: Client; name: string }> {
   const name = onlyArgument(invocation, 'Please provide a role name')
   return { client: await openAuthClient(invocation), name }
@@ -43,7 +43,7 @@ export function rolePath(name: string): string {
   return `/v2/auth/roles/${name}`
 }
 
-/** Makes a user, or changes it. @throws Error with the server's message */
+/** Creates or updates a user. @throws Error with the server's message */
 export async function putUser(
   client: Client,
   invocation: Invocation,
@@ -61,7 +61,7 @@ export async function putUser(
   return { isNew: status === 201 }
 }
 
-/** Makes a role, or changes what it may do. @throws Error with the server's message */
+/** Creates a role or updates its permissions. @throws Error with the server's message */
 export async function putRole(
   client: Client,
   invocation: Invocation,
@@ -75,7 +75,7 @@ export async function putRole(
 /** @throws Error with the server's message, also when there is no such role */
 export async function readRole(client: Client, invocation: Invocation, name: string): Promise<Role> {
   const answer = await askAuth(client, invocation, { method: 'GET', path: rolePath(name) })
-  // What is said of no name at all is the list of all.
+  // For an empty name, the server returns the list of roles, which has neither field.
   const { role = '', permissions = NONE } = parseJson(answer) as Partial<Role>
   return { role, permissions }
 }

@@ -5,9 +5,9 @@ import { writeKey } from './keys.ts'
 import { openClient } from './open-client.ts'
 
 /**
- * Creates a directory, or changes its time to live.
+ * Creates a directory or updates its TTL.
  *
- * @param prevExist must it exist, or not? Undefined: either
+ * @param prevExist whether the directory must or must not exist; undefined for either
  * @throws Failure
  */
 export async function writeDirectory(invocation: Invocation, prevExist: boolean | undefined): Promise<void> {

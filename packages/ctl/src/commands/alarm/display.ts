@@ -18,8 +18,8 @@ export function displayAlarms(io: Io, format: Format, answer: etcdserverpb.Alarm
 }
 
 function alarmFields({ header, alarms }: etcdserverpb.AlarmResponse): string {
-  // Members before 3.5 send none, and etcdctl exits with the same code.
-  if (!header) throw new ExitError(ExitCode.BadConnection, 'the answer has no header to show as fields')
+  // Members before 3.5 send no header. etcdctl exits with the same code in that case.
+  if (!header) throw new ExitError(ExitCode.BadConnection, 'the response has no header to print as fields')
   const lines = alarms.map(({ memberID, alarm }) => {
     return `${fieldLine('MemberID', memberID)}"AlarmType" : ${alarmName(alarm)}\n\n`
   })

@@ -4,7 +4,7 @@ import { basename, dirname, extname, join } from 'node:path'
 import { createGunzip } from 'node:zlib'
 import { Input } from '../../process/input.ts'
 
-/** A line of an audit file: see docs/operations/security.md. */
+/** One entry of the audit log. docs/operations/security.md describes the fields. */
 export interface AuditLine {
   readonly time: string
   readonly user?: string
@@ -13,25 +13,25 @@ export interface AuditLine {
   readonly address?: string
   readonly method: string
   readonly request: object
-  /** Which operations of a transaction ran. */
+  /** Which branch of a transaction ran. */
   readonly succeeded?: boolean
   readonly revision?: number
-  /** False if there was nothing to change. */
+  /** False if the request was a no-op. */
   readonly changed?: boolean
-  /** The same for API 2. */
+  /** The v2 API's counterpart of `revision`. */
   readonly index?: number
   readonly result: string
 }
 
-/** What follows the name of a full file: `-2006-01-02T15-04-05.000`. */
+/** The timestamp in the name of a rotated file: `-2006-01-02T15-04-05.000`. */
 const TIME = /^-\d{4}-\d\d-\d\dT\d\d-\d\d-\d\d\.\d{3}$/
 const COMPRESSED = '.gz'
 
 /**
- * Reads an audit file, after the full ones that were renamed to make room for it.
+ * Reads the rotated files of an audit log, oldest first, and then the current file.
  *
- * @param warn is told of lines that are damaged, as after a loss of power
- * @throws Error when a file cannot be read
+ * @param warn called for each malformed line, such as one truncated by a power loss
+ * @throws Error if a file cannot be read
  */
 export async function* auditLines(path: string, warn: (text: string) => void): AsyncGenerator<AuditLine> {
   for (const file of [...(await olderThan(path)), path]) {
@@ -45,13 +45,13 @@ export async function* auditLines(path: string, warn: (text: string) => void): A
       number++
       if (text.trim() === '') continue
       const line = parseLine(text)
-      if (line === undefined) warn(`${file}:${number}: not a line of an audit file`)
+      if (line === undefined) warn(`${file}:${number}: malformed audit log entry`)
       else yield line
     }
   }
 }
 
-/** The full files, oldest first. */
+/** The rotated files, oldest first. */
 async function olderThan(path: string): Promise<string[]> {
   const extension = extname(path)
   const prefix = basename(path, extension)

@@ -98,7 +98,7 @@ void describe('etcdctl audit', () => {
     const io = new MemoryIo()
     assert.equal(await run(['audit', damaged, '-w', 'json'], io), 0)
     assert.equal(io.stdout, textOf(0, 2))
-    assert.equal(io.stderr, `${damaged}:2: not a line of an audit file\n`)
+    assert.equal(io.stderr, `${damaged}:2: malformed audit log entry\n`)
   })
 
   void test('a file that is not there', async () => {

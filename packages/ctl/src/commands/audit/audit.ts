@@ -7,25 +7,24 @@ import { checkRangeFlags, keyRange } from '../get.ts'
 import { type AuditLine, auditLines } from './audit-lines.ts'
 import { isAbout } from './line-keys.ts'
 
-/** The calls that can make a revision. All others tell the revision that they found. */
-const MAKERS: ReadonlySet<string> = new Set(['Put', 'DeleteRange', 'Txn', 'LeaseRevoke'])
+/** The methods that can create a revision. Entries of other methods record the revision that was current. */
+const WRITE_METHODS: ReadonlySet<string> = new Set(['Put', 'DeleteRange', 'Txn', 'LeaseRevoke'])
 
 export const audit: Command = {
   name: 'audit',
   use: 'audit [options] <filename> [key] [range_end]',
-  short: 'Shows who has changed keys, users or members, and who was refused',
+  short: 'Shows writes and denied requests from an audit log',
   notes:
-    'Reads the file of --audit-file, which each member writes for its own clients, and the older files beside it. With a key,\n' +
-    'only the lines about it are shown.',
+    'Reads the --audit-file of one member, which records the requests of its own clients, including the rotated files.\n' + 'With a key, shows only the entries for that key or range.',
   flags: [
     { name: 'prefix', type: 'bool', usage: 'all keys that start with [key]' },
     { name: 'from-key', type: 'bool', usage: '[key] and all keys after it' },
     {
       name: 'by',
       type: 'string',
-      usage: 'only what this user, or the owner of this certificate, has asked for',
+      usage: 'only requests by this user or certificate common name',
     },
-    { name: 'rev', type: 'int64', usage: 'only what has made this revision; 0: any' },
+    { name: 'rev', type: 'int64', usage: 'only the request that created this revision; 0: any' },
   ],
   run,
 }
@@ -44,16 +43,16 @@ async function run({ args, flags, globals, io }: Invocation): Promise<void> {
   if (format !== 'simple' && format !== 'json')
     throw new ExitError(ExitCode.BadFeature, `${format} not supported as output format`)
 
-  const hasMade = (line: AuditLine): boolean =>
-    line.revision === revision && line.changed !== false && MAKERS.has(line.method)
+  const createdRevision = (line: AuditLine): boolean =>
+    line.revision === revision && line.changed !== false && WRITE_METHODS.has(line.method)
   const isWanted = (line: AuditLine): boolean =>
-    (revision === 0 || hasMade(line)) &&
+    (revision === 0 || createdRevision(line)) &&
     (by === '' || line.user === by || line.certificate === by) &&
     (range === undefined || isAbout(line, range))
   try {
     for await (const line of auditLines(path, (warning) => io.err(`${warning}\n`))) {
       if (!isWanted(line)) continue
-      io.out(format === 'json' ? `${JSON.stringify(line)}\n` : sentenceOf(line))
+      io.out(format === 'json' ? `${JSON.stringify(line)}\n` : formatEntry(line))
       await io.flush()
     }
   } catch (error) {
@@ -61,8 +60,8 @@ async function run({ args, flags, globals, io }: Invocation): Promise<void> {
   }
 }
 
-/** `TIME USER ADDRESS: CALL REQUEST: RESULT`. */
-function sentenceOf({ time, user, certificate, address, method, request, ...end }: AuditLine): string {
+/** Formats an entry as `TIME USER ADDRESS: METHOD REQUEST: RESULT`. */
+function formatEntry({ time, user, certificate, address, method, request, ...end }: AuditLine): string {
   const who = [user ?? certificate ?? 'somebody', ...(address === undefined ? [] : [address])].join(' ')
   const { result, revision, index, changed } = end
   const change = revision === undefined ? index && `index ${index}` : `revision ${revision}`

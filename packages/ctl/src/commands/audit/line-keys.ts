@@ -2,17 +2,17 @@ import { bytesOf, isOpenEnd } from '@etcd-ts/api'
 import { prefixEnd } from '@etcd-ts/client'
 import type { AuditLine } from './audit-lines.ts'
 
-/** As in a request: without an end, the key alone. */
+/** As in a request, a missing `rangeEnd` means the single key. */
 interface Range {
   readonly key: Uint8Array
   readonly rangeEnd?: Uint8Array
 }
 
 const V2_KEYS = '/v2/keys'
-/** The parts of a transaction that change nothing. */
+/** The read-only fields of a transaction. */
 const READS = ['compare', 'request_range']
 
-/** Whether a line tells of a change to one of the keys, or of somebody who was refused one. */
+/** Whether the entry records a write to a key in `range`, or a denied request for one. */
 export function isAbout(line: AuditLine, range: Range): boolean {
   return rangesOf(line).some((other) => overlap(other, range))
 }
@@ -20,12 +20,12 @@ export function isAbout(line: AuditLine, range: Range): boolean {
 function rangesOf({ method, request, result, succeeded }: AuditLine): Range[] {
   const { path, success, failure, ...fields } = request as Record<string, unknown>
   if (typeof path === 'string') return path.startsWith(V2_KEYS) ? v2Ranges(method, path) : []
-  // One branch of a transaction has run. Of those within it, nothing is known.
+  // Only one branch ran. The log does not record the outcome of nested transactions, so both of their branches count.
   const branches = succeeded === undefined ? { success, failure } : succeeded ? { success } : { failure }
   return rangesIn({ ...fields, ...branches }, result === 'ok' ? READS : [])
 }
 
-/** Every key and range in a part of a request. @param skipped names of fields */
+/** Collects the keys and ranges of a request recursively. @param skipped names of fields to ignore */
 function rangesIn(part: unknown, skipped: readonly string[]): Range[] {
   if (typeof part !== 'object' || part === null) return []
   const { key, range_end: rangeEnd } = part as { key?: unknown; range_end?: unknown }
@@ -36,7 +36,7 @@ function rangesIn(part: unknown, skipped: readonly string[]): Range[] {
   return ranges
 }
 
-/** The end of a directory of API 2 is the end of all that it holds. */
+/** Deleting a v2 directory also deletes every key under it. */
 function v2Ranges(method: string, path: string): Range[] {
   const key = bytesOf(path.slice(V2_KEYS.length))
   const below = Buffer.concat([key, Buffer.from('/')])

@@ -5,8 +5,8 @@ import { badArguments } from '../../process/exit.ts'
 export const disable: Command = {
   name: 'disable',
   use: 'disable',
-  short: 'Turns authentication off',
-  notes: 'Everybody who reaches a member may then do everything. Users and roles are kept.',
+  short: 'Disables authentication',
+  notes: 'Any client that can reach a member then has full access. Users and roles are kept.',
   run,
 }
 

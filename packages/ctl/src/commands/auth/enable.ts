@@ -4,16 +4,15 @@ import type { Command, Invocation } from '../../cli/command.ts'
 import { type Session, openSession } from '../../connection/session.ts'
 import { badArguments } from '../../process/exit.ts'
 
-/** The name of the user who may do everything, and of the role that allows it. */
+/** The name of the superuser and of its role. */
 const ROOT = 'root'
 
 export const enable: Command = {
   name: 'enable',
   use: 'enable',
-  short: 'Turns authentication on',
+  short: 'Enables authentication',
   notes: [
-    'From then on, every request needs a user. The user root has to exist; if it lacks the role root, that role is',
-    'created and granted first.',
+    'Every request must then be authenticated. The root user must exist. If it lacks the root role, that role is', 'created and granted first.',
   ].join('\n'),
   run,
 }

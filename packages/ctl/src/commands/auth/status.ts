@@ -8,8 +8,8 @@ import { badArguments } from '../../process/exit.ts'
 export const status: Command = {
   name: 'status',
   use: 'status',
-  short: 'Tells whether authentication is on',
-  notes: 'The revision grows with every change of users and roles. Members answer from etcd 3.5 on.',
+  short: 'Shows whether authentication is enabled',
+  notes: 'The auth revision increases with every change to users or roles. Requires etcd 3.5 or later.',
   run,
 }
 

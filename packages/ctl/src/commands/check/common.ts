@@ -7,7 +7,7 @@ import type { Io } from '../../process/io.ts'
 import type { Session } from '../../connection/session.ts'
 import { NO_END } from '../get.ts'
 
-/** Other names of the loads. */
+/** The long names that `--load` accepts. */
 const ALIASES: Readonly<Record<string, string>> = { small: 's', medium: 'm', large: 'l', xLarge: 'xl' }
 
 export function checkFlags(prefix: string, loadUsage: string): readonly FlagSpec[] {
@@ -24,7 +24,7 @@ export function checkFlags(prefix: string, loadUsage: string): readonly FlagSpec
   ]
 }
 
-/** The load that `--load` names. @throws ExitError */
+/** The workload that `--load` selects. @throws ExitError */
 export function loadOf<Load>(loads: Readonly<Record<string, Load>>, flags: FlagSet): Load {
   const name = flags.text('load')
   const load = loads[ALIASES[name] ?? name]
@@ -32,12 +32,12 @@ export function loadOf<Load>(loads: Readonly<Record<string, Load>>, flags: FlagS
   return load
 }
 
-/** Opens clients, each with a connection of its own. */
+/** Opens `count` clients, each with its own connection. */
 export function connectMany(session: Session, count: number): Promise<Client[]> {
   return Promise.all(Array.from({ length: count }, () => session.connect()))
 }
 
-/** Refuses a prefix with keys, which would be deleted together with the written ones. @throws ExitError */
+/** Rejects a prefix that already has keys, because the cleanup would delete them too. @throws ExitError */
 export async function refuseUsedPrefix(client: Client, prefix: string): Promise<void> {
   const { kvs } = await client.kv.range({ ...rangeOf(prefix), limit: 1n })
   if (kvs.length === 0) return
@@ -61,7 +61,7 @@ export async function tidy(client: Client, prefix: string, flags: FlagSet, io: I
   if (!flags.bool('auto-defrag')) return
   for (const endpoint of client.endpoints) {
     io.out(`Defragmenting ${quote(endpoint)}\n`)
-    // Defragmenting takes as long as it takes, but the member has to be reachable.
+    // Defragmentation has no timeout, so check first that the member is reachable.
     await client.maintenance.status(endpoint, { timeoutMs: milliseconds(flags.integer('dial-timeout')) })
     await client.maintenance.defragment(endpoint)
     io.out(`Defragmented ${quote(endpoint)}\n`)

@@ -25,12 +25,11 @@ const loads = {
 export const datascale: Command = {
   name: 'datascale',
   use: 'datascale [options]',
-  short: 'Measures how much memory an endpoint needs for a number of keys',
+  short: 'Measures the memory usage of a member under a workload',
   long: [
-    'Writes keys, compares the resident memory of the first endpoint before and after, as its /metrics report it,',
-    'and deletes the keys again.',
+    'Writes keys, reports how much the resident memory of the first endpoint grew according to its /metrics, and', 'then deletes the keys.',
   ].join('\n'),
-  flags: checkFlags('/etcdctl-check-datascale/', 'keys of 1 kB: s 10000, m 100000, l 1000000, xl 3000000'),
+  flags: checkFlags('/etcdctl-check-datascale/', 'number of 1 kB key-value pairs: s 10000, m 100000, l 1000000, xl 3000000'),
   run,
 }
 

@@ -10,28 +10,27 @@ export interface LoadOptions {
   readonly valueBytes: number
   /** Default: as fast as the clients can write. */
   readonly writesPerSecond?: number
-  /** Ends after this time, */
+  /** Stop after this many seconds. */
   readonly seconds?: number
-  /** or after this many writes. */
+  /** Stop after this many writes. */
   readonly count?: number
   /** Called several times a second. */
   readonly onTick: (seconds: number, writes: number) => void
 }
 
-/** The results of a load. */
 export interface LoadReport {
   readonly writesPerSecond: number
   readonly slowestSeconds: number
-  /** Standard deviation of the writes' durations. */
+  /** Standard deviation of the write latency. */
   readonly deviationSeconds: number
-  /** The number of errors by text. */
+  /** Error counts by message. */
   readonly errors: ReadonlyMap<string, number>
 }
 
 const RANDOM_BYTES = 16
 const TICK_MS = 200
 
-/** Writes keys below a prefix, one at a time from each client. */
+/** Writes random keys under a prefix. Each client has one request in flight. */
 export async function runLoad(clients: readonly Client[], options: LoadOptions): Promise<LoadReport> {
   const { writesPerSecond = Infinity, seconds = Infinity, count = Infinity } = options
   const prefix = bytesOf(options.prefix)
@@ -47,7 +46,7 @@ export async function runLoad(clients: readonly Client[], options: LoadOptions):
 
   const work = async (client: Client): Promise<void> => {
     while (tickets < count) {
-      // The first write waits for its turn as well, so that no load exceeds its rate.
+      // Even the first write waits for its slot, so the target rate is never exceeded.
       const waitMs = (++tickets / writesPerSecond - elapsed()) * 1000
       if (elapsed() + Math.max(0, waitMs) / 1000 >= seconds) return
       if (waitMs > 0) await sleep(waitMs)
@@ -78,7 +77,7 @@ export async function runLoad(clients: readonly Client[], options: LoadOptions):
   }
   const mean = sum / writes
   return {
-    // The time after the last write counts as well.
+    // A timed run is measured over its full duration, including the time after the last write.
     writesPerSecond: writes / Math.max(elapsed(), seconds === Infinity ? 0 : seconds),
     slowestSeconds: slowest,
     deviationSeconds: Math.sqrt(Math.max(0, squares / writes - mean * mean)),

@@ -5,7 +5,7 @@ import { TlsDialer } from '@etcd-ts/platform/tls'
 
 const METRIC = /^process_resident_memory_bytes (\S+)$/m
 
-/** Resident memory of the member behind an endpoint, or undefined when it does not tell. */
+/** Reads the member's resident memory from `/metrics`. Returns undefined if the metric is unavailable. */
 export async function residentBytes(
   endpoint: string,
   tls: TlsOptions | undefined,
@@ -32,6 +32,6 @@ export async function residentBytes(
     const bytes = Number(METRIC.exec(text)?.[1])
     return Number.isFinite(bytes) ? bytes : undefined
   } catch {
-    return undefined // the caller says what that means
+    return undefined // the caller reports the failure
   }
 }

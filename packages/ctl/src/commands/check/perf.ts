@@ -22,7 +22,7 @@ const loads = {
   xl: { writesPerSecond: 15_000, clients: 1_000 },
 } as const satisfies Record<string, Load>
 
-/** The throughput that a cluster has to reach. */
+/** The fraction of the target rate that the cluster must reach. */
 const THROUGHPUT_MIN = 0.9
 const SLOWEST_MAX_SECONDS = 0.5
 const DEVIATION_MAX_SECONDS = 0.1
@@ -31,7 +31,7 @@ export const perf: Command = {
   name: 'perf',
   use: 'perf [options]',
   short: 'Checks throughput and latency by writing for 60 seconds',
-  flags: checkFlags('/etcdctl-check-perf/', 'writes a second: s 150, m 1000, l 8000, xl 15000'),
+  flags: checkFlags('/etcdctl-check-perf/', 'writes per second: s 150, m 1000, l 8000, xl 15000'),
   run,
 }
 
@@ -60,7 +60,7 @@ async function run(invocation: Invocation): Promise<void> {
   io.out('PASS\n')
 }
 
-/** Prints the results of the load. @returns whether they are good enough */
+/** Prints the results. @returns whether all checks passed */
 function judge(report: LoadReport, { writesPerSecond }: Load, io: Io): boolean {
   const verdicts: boolean[] = [report.errors.size === 0]
   const say = (good: boolean, pass: string, failure: string): void => {

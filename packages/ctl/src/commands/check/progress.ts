@@ -3,7 +3,7 @@ import type { Io } from '../../process/io.ts'
 
 const BAR_WIDTH = 40
 
-/** A progress line that is rewritten in place: the share that is done and the time that is left. */
+/** A progress line, redrawn in place, with the percentage done and the estimated time left. */
 export class Progress {
   readonly #io: Io
   readonly #total: number

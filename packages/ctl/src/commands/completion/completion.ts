@@ -6,7 +6,6 @@ import { choicesOf, type Choices } from './places.ts'
 import { zshScript } from './zsh.ts'
 
 export interface ScriptOptions {
-  /** The name of the program whose words are completed. */
   readonly program: string
   /** Whether the script describes each command and flag. */
   readonly descriptions: boolean
@@ -14,7 +13,7 @@ export interface ScriptOptions {
 
 type Script = (choices: Choices, options: ScriptOptions) => string
 
-/** Each shell, with its script and the line that uses the script; PROGRAM stands for the name of the program. */
+/** Each shell's script generator, and the command that loads the script. PROGRAM is replaced by the program name. */
 const scripts: readonly (readonly [name: string, script: Script, use: string])[] = [
   ['bash', bashScript, 'source <(PROGRAM completion bash)'],
   ['zsh', zshScript, 'source <(PROGRAM completion zsh)'],
@@ -27,8 +26,8 @@ export function completionOf(program: string): Command {
   return {
     name: 'completion',
     use: 'completion',
-    short: 'Prints a shell script that completes commands and flags',
-    long: 'The help of each command explains how to use its script.',
+    short: 'Generates a shell completion script',
+    long: 'The help of each subcommand explains how to load its script.',
     commands: scripts.map(([name, script, use]) => ({
       name,
       load: () => Promise.resolve(commandOf(name, script, use.replace('PROGRAM', program))),
@@ -41,8 +40,8 @@ function commandOf(name: string, script: Script, use: string): Command {
     name,
     use: name,
     short: `Prints the completion script for ${name}`,
-    long: `To use it in the current shell:\n\n\t${use}`,
-    flags: [{ name: 'no-descriptions', type: 'bool', usage: 'leave out the descriptions' }],
+    long: `To load it in the current shell:\n\n\t${use}`,
+    flags: [{ name: 'no-descriptions', type: 'bool', usage: 'omit the descriptions of commands and flags' }],
     noArguments: true,
     async run({ root, flags, io }) {
       const descriptions = !flags.bool('no-descriptions')

@@ -1,7 +1,6 @@
 import type { ScriptOptions } from './completion.ts'
 import type { Choice, Choices } from './places.ts'
 
-/** The script for fish. */
 export function fishScript({ places, globals }: Choices, { program, descriptions }: ScriptOptions): string {
   const about = (choice: Choice): string => (descriptions ? ` -d ${quoted(choice.about)}` : '')
   const flag = (choice: Choice): string =>

@@ -1,33 +1,32 @@
 import type { Command } from '../../cli/command.ts'
 
-/** A word that can be typed, and its purpose. */
+/** A completion candidate and its description. */
 export interface Choice {
   readonly word: string
   readonly about: string
-  /** A flag whose value is the next word. */
+  /** Whether this is a flag that consumes the next word. */
   readonly hasValue: boolean
 }
 
-/** The words that can follow one path of commands. */
+/** The candidates that can follow one command path. */
 export interface Place {
-  /** The commands typed so far, joined by blanks; empty after the program's name. */
+  /** The commands typed so far, separated by spaces. Empty directly after the program name. */
   readonly path: string
   readonly commands: readonly Choice[]
-  /** Without those that may stand anywhere. */
+  /** Excludes the global flags. */
   readonly flags: readonly Choice[]
 }
 
-/** Everything that may be typed. */
+/** All completion candidates of a program. */
 export interface Choices {
-  /** Every path, each before those that go on from it. */
+  /** Every command path, parents before their subcommands. */
   readonly places: readonly Place[]
-  /** Flags that may stand anywhere. */
+  /** Flags that are valid at any position. */
   readonly globals: readonly Choice[]
 }
 
 const HELP: Choice = { word: '--help', about: 'print help', hasValue: false }
 
-/** What may be typed after `root`. */
 export async function choicesOf(root: Command): Promise<Choices> {
   const { sharedFlags, ...bare } = root
   return { places: await walk(bare, '', []), globals: [HELP, ...flagChoices(sharedFlags)] }

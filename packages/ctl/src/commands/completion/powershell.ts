@@ -1,7 +1,6 @@
 import type { ScriptOptions } from './completion.ts'
 import type { Choice, Choices } from './places.ts'
 
-/** The script for PowerShell. */
 export function powershellScript(
   { places, globals }: Choices,
   { program, descriptions }: ScriptOptions,

@@ -1,7 +1,6 @@
 import type { ScriptOptions } from './completion.ts'
 import type { Choice, Choices } from './places.ts'
 
-/** The script for zsh. */
 export function zshScript({ places, globals }: Choices, { program, descriptions }: ScriptOptions): string {
   const items = (choices: readonly Choice[]): string =>
     choices.map(({ word, about }) => quoted(descriptions ? `${word}:${about}` : word)).join(' ')

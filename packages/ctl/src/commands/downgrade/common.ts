@@ -1,4 +1,3 @@
-/** The parts that the downgrade commands share. */
 import { etcdserverpb } from '@etcd-ts/api'
 import type { Invocation } from '../../cli/command.ts'
 import { badArguments } from '../../process/exit.ts'
@@ -8,7 +7,7 @@ import { openSession } from '../../connection/session.ts'
 
 const { DowngradeAction, DowngradeResponse } = etcdserverpb
 
-/** The only argument as a version. @throws ExitError */
+/** Returns the single TARGET_VERSION argument. @throws ExitError */
 export function targetVersionOf(args: readonly string[]): string {
   const [version] = args
   if (version === undefined) throw badArguments('TARGET_VERSION not provided')

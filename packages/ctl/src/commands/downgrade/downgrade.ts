@@ -3,7 +3,7 @@ import type { Command } from '../../cli/command.ts'
 export const downgrade: Command = {
   name: 'downgrade',
   use: 'downgrade <subcommand>',
-  short: 'Commands for downgrading to the previous minor version',
+  short: 'Downgrades the cluster to the previous minor version',
   commands: [
     { name: 'validate', load: async () => (await import('./validate.ts')).validate },
     { name: 'enable', load: async () => (await import('./enable.ts')).enable },

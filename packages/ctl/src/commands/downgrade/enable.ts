@@ -4,6 +4,6 @@ import { requestDowngrade, targetVersionOf } from './common.ts'
 export const enable: Command = {
   name: 'enable',
   use: 'enable <TARGET_VERSION>',
-  short: 'Starts a downgrade to a version (such as 3.4), whose members may then join',
+  short: 'Starts a downgrade to a version (such as 3.4), so that members of that version can join',
   run: (invocation) => requestDowngrade(invocation, 'ENABLE', targetVersionOf(invocation.args)),
 }

@@ -3,7 +3,7 @@ import type { Command } from '../../cli/command.ts'
 export const endpoint: Command = {
   name: 'endpoint',
   use: 'endpoint <subcommand>',
-  short: 'Commands about individual endpoints',
+  short: 'Inspects individual endpoints',
   sharedFlags: [{ name: 'cluster', type: 'bool', usage: 'use the endpoints of all members' }],
   commands: [
     { name: 'health', load: async () => (await import('./health.ts')).health },

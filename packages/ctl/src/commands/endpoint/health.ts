@@ -10,7 +10,7 @@ import { table } from '../../output/table.ts'
 import { openSession, type Session } from '../../connection/session.ts'
 import { memberEndpoints } from './member-endpoints.ts'
 
-/** The key that is read. It need not exist. */
+/** The key that the health check reads. It need not exist. */
 const PROBE = Buffer.from('health')
 
 const { NOSPACE, CORRUPT } = etcdserverpb.AlarmType
@@ -34,7 +34,7 @@ async function run(invocation: Invocation): Promise<void> {
   const { flags, io } = invocation
   const session = await openSession(invocation)
   const endpoints = await memberEndpoints(session, flags)
-  // In the order of the answers.
+  // Results are listed in the order in which they arrive.
   const results: Health[] = []
   await Promise.all(
     endpoints.map(async (endpoint) => {
@@ -54,7 +54,10 @@ async function run(invocation: Invocation): Promise<void> {
   if (!results.every(({ healthy }) => healthy)) throw new ExitError(ExitCode.Error, 'unhealthy cluster')
 }
 
-/** An endpoint is healthy if it answers a linearizable read, even with a refusal, and the cluster has no alarm. */
+/**
+ * An endpoint is healthy if it serves a linearizable read and no alarm is active. "Permission denied" counts as
+ * served.
+ */
 async function probe(session: Session, endpoint: string): Promise<Health> {
   let started = process.hrtime.bigint()
   const took = (): string => formatDuration(process.hrtime.bigint() - started)

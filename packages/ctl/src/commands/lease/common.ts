@@ -1,4 +1,4 @@
-/** The parts that the lease commands share: their arguments and the formats of their responses. */
+/** Argument parsing and output formats shared by the lease commands. */
 import { etcdserverpb, parseInteger } from '@etcd-ts/api'
 import { messageOf } from '@etcd-ts/platform/error-texts'
 import { callErrorText } from '../../connection/call-error.ts'
@@ -9,7 +9,7 @@ import { messageJson } from '../../output/json.ts'
 
 const { ResponseHeader } = etcdserverpb
 
-/** Reads the only argument as a lease ID. @throws ExitError, with the text `missing` unless there is exactly one */
+/** Parses the single lease ID argument. @throws ExitError with the message `missing` unless there is exactly one */
 export function leaseIdOf(args: readonly string[], missing: string): bigint {
   const [text] = args
   if (text === undefined || args.length > 1) throw badArguments(missing)
@@ -20,20 +20,20 @@ export function leaseIdOf(args: readonly string[], missing: string): bigint {
   }
 }
 
-/** A lease in 16 columns. */
+/** Formats a lease ID like Go's `%016x`. */
 export function hexLease(id: bigint): string {
   return id < 0n ? `-${(-id).toString(16).padStart(15, '0')}` : id.toString(16).padStart(16, '0')
 }
 
-/** The fields of a response beside its header, in each format. */
+/** The fields of a response other than its header, in each format. */
 export interface LeaseViews {
   readonly simple: string | Uint8Array
-  /** JSON, which stands beside the members of the header; even zeros are shown. */
+  /** JSON members, printed at the same level as those of the header. Zero values are included. */
   readonly json: string
   readonly fields: string
 }
 
-/** The formats of a response about a lease. In protobuf, it is only the header. */
+/** The output formats of a lease response. The protobuf format has only the header. */
 export function leaseViews(
   header: etcdserverpb.ResponseHeader | undefined,
   { simple, json, fields }: LeaseViews,
@@ -47,7 +47,7 @@ export function leaseViews(
   }
 }
 
-/** Awaits a call whose failure always counts as a bad connection. @throws ExitError */
+/** Awaits a request and maps any failure to the exit code for a bad connection. @throws ExitError */
 export async function answerOf<Answer>(call: Promise<Answer>): Promise<Answer> {
   try {
     return await call

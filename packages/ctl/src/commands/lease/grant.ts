@@ -12,7 +12,7 @@ import { hexLease, leaseViews } from './common.ts'
 export const grant: Command = {
   name: 'grant',
   use: 'grant <ttl>',
-  short: 'Creates a lease with a time to live of <ttl> seconds',
+  short: 'Grants a lease with a TTL of <ttl> seconds',
   run,
 }
 

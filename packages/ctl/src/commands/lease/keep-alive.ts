@@ -11,7 +11,7 @@ import { answerOf, hexLease, leaseIdOf, leaseViews } from './common.ts'
 export const keepAlive: Command = {
   name: 'keep-alive',
   use: 'keep-alive [options] <leaseID>',
-  short: 'Renews a lease until it is interrupted',
+  short: 'Keeps a lease alive until interrupted',
   flags: [{ name: 'once', type: 'bool', usage: 'renew the lease once, then exit' }],
   run,
 }
@@ -43,7 +43,7 @@ async function run(invocation: Invocation): Promise<void> {
   if (session.format === 'simple') io.out(`lease ${hexLease(leaseId)} expired or revoked.\n`)
 }
 
-/** @returns why it was lost. @throws what `show` throws */
+/** Renews the lease until that fails. @returns the error that ended the renewals @throws whatever `show` throws */
 function keepAliveUntilLost(
   client: Client,
   leaseId: bigint,

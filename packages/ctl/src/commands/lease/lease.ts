@@ -3,7 +3,7 @@ import type { Command } from '../../cli/command.ts'
 export const lease: Command = {
   name: 'lease',
   use: 'lease <subcommand>',
-  short: 'Commands for leases',
+  short: 'Manages leases',
   commands: [
     { name: 'grant', load: async () => (await import('./grant.ts')).grant },
     { name: 'revoke', load: async () => (await import('./revoke.ts')).revoke },

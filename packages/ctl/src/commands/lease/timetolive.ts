@@ -5,13 +5,13 @@ import { fieldLine } from '../../output/fields.ts'
 import { openSession } from '../../connection/session.ts'
 import { answerOf, hexLease, leaseIdOf, leaseViews } from './common.ts'
 
-/** The time to live of a lease that does not exist. */
+/** The TTL reported for a lease that does not exist. */
 const NONE = -1n
 
 export const timetolive: Command = {
   name: 'timetolive',
   use: 'timetolive <leaseID> [options]',
-  short: 'Shows the remaining time of a lease',
+  short: 'Shows the remaining TTL of a lease',
   flags: [{ name: 'keys', type: 'bool', usage: 'also print the keys attached to the lease' }],
   run,
 }

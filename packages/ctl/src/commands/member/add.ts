@@ -11,8 +11,8 @@ export const add: Command = {
   use: 'add <memberName> [options]',
   short: 'Adds a member to the cluster and prints the settings for starting it',
   flags: [
-    peerUrlsFlag('the new member'),
-    { name: 'learner', type: 'bool', usage: 'add the member as a learner, which has no vote' },
+    peerUrlsFlag('peer URLs of the new member'),
+    { name: 'learner', type: 'bool', usage: 'add the member as a learner (a non-voting member)' },
   ],
   run,
 }
@@ -45,7 +45,7 @@ function guesses(args: readonly string[]): string {
   return urls.map((url) => `, did you mean --peer-urls=${url}`).join('')
 }
 
-/** The URLs of all members. The cluster does not know the name of the new member before it starts. */
+/** Builds `ETCD_INITIAL_CLUSTER`. The cluster learns a new member's name only when it starts, hence `newName`. */
 function initialCluster(
   { members }: etcdserverpb.MemberAddResponse,
   memberId: bigint,

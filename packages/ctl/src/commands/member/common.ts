@@ -1,4 +1,4 @@
-/** The parts that the member commands share: their arguments and the formats of their responses. */
+/** Argument parsing and output formats shared by the member commands. */
 import { type AnyCodec, type etcdserverpb, type Field, parseInteger } from '@etcd-ts/api'
 import { messageOf } from '@etcd-ts/platform/error-texts'
 import type { FlagSet, FlagSpec } from '../../cli/flags.ts'
@@ -8,7 +8,7 @@ import { display, messageViews } from '../../output/display.ts'
 import { messageJson } from '../../output/json.ts'
 import type { Session } from '../../connection/session.ts'
 
-/** The only argument as a member's id. @throws ExitError */
+/** Parses the single member ID argument. @throws ExitError */
 export function memberIdOf(args: readonly string[]): bigint {
   const [text] = args
   if (text === undefined || args.length > 1) throw badArguments('member ID is not provided')
@@ -19,24 +19,23 @@ export function memberIdOf(args: readonly string[]): bigint {
   }
 }
 
-/** The flag `--peer-urls` of `member`. */
-export function peerUrlsFlag(member: string): FlagSpec {
-  return { name: 'peer-urls', type: 'string', usage: `peer URLs of ${member}, separated by commas` }
+export function peerUrlsFlag(what: string): FlagSpec {
+  return { name: 'peer-urls', type: 'string', usage: `${what}, comma-separated` }
 }
 
-/** The value of `--peer-urls`. @throws ExitError when there is none */
+/** Returns the URLs of `--peer-urls`. @throws ExitError if the flag is empty */
 export function peerUrlsOf(flags: FlagSet): string[] {
   const text = flags.text('peer-urls')
   if (text === '') throw badArguments('member peer urls not provided')
   return text.split(',')
 }
 
-/** The response to a change of the membership. */
+/** The response to a membership change. */
 interface ChangeAnswer {
   readonly header: etcdserverpb.ResponseHeader | undefined
 }
 
-/** Prints `answer`; in the simple format as `Member ID CHANGE CLUSTER-ID`, followed by the lines of `more`. */
+/** Prints a membership change. The simple format is `Member ID CHANGE cluster CLUSTER-ID`, followed by `more`. */
 export function displayChange(
   { format, hex }: Session,
   io: Io,
@@ -51,7 +50,7 @@ export function displayChange(
   })
 }
 
-/** The formats of a response with members that need only its message. */
+/** The JSON and protobuf formats of a response that lists members. With `hex`, JSON has hexadecimal IDs. */
 export function memberViews(
   codec: AnyCodec,
   answer: object,
@@ -61,13 +60,13 @@ export function memberViews(
   return hex ? { ...views, json: () => `${messageJson(codec, answer, hexId)}\n` } : views
 }
 
-/** Writes IDs as strings of hexadecimal digits, like all other formats. */
+/** Writes an ID as a hexadecimal string, as the other formats do. */
 export function hexId(field: Field, value: unknown): string | undefined {
   const isId = field.name === 'ID' || field.name === 'cluster_id' || field.name === 'member_id'
   return isId && typeof value === 'bigint' ? `"${value.toString(16)}"` : undefined
 }
 
-/** 16 columns, filled with blanks. */
+/** Formats an ID like Go's `%16x`. */
 function padded(id: bigint): string {
   return id.toString(16).padStart(16)
 }

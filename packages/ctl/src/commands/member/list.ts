@@ -21,10 +21,10 @@ export const list: Command = {
     {
       name: 'consistency',
       type: 'string',
-      // The list matters most while a cluster has no quorum.
+      // Serializable by default, because the list is needed most when the cluster has lost its quorum.
       default: 's',
       newer: true,
-      usage: 'l for the list that the cluster agrees on, s for the list that the endpoint has',
+      usage: 'l for a linearizable read, s for a serializable one, which works without a quorum',
     },
   ],
   run,

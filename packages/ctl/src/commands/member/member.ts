@@ -3,7 +3,7 @@ import type { Command } from '../../cli/command.ts'
 export const member: Command = {
   name: 'member',
   use: 'member <subcommand>',
-  short: 'Commands for cluster members',
+  short: 'Manages cluster membership',
   commands: [
     { name: 'add', load: async () => (await import('./add.ts')).add },
     { name: 'remove', load: async () => (await import('./remove.ts')).remove },

@@ -20,7 +20,7 @@ export const promote: Command = {
       name: 'all',
       type: 'bool',
       newer: true,
-      usage: 'promote every learner, and wait until it has caught up',
+      usage: 'promote all learners, waiting for each to catch up',
     },
   ],
   run,
@@ -32,7 +32,7 @@ async function run(invocation: Invocation): Promise<void> {
   if (isAll && args.length > 0) throw badArguments('--all takes no member ID')
   const memberId = isAll ? undefined : memberIdOf(args)
   const session = await openSession(invocation)
-  // With --all, a learner that is not ready is no failure.
+  // With --all, "learner not ready" is expected and retried, so it is not logged.
   const client = await session.connect(undefined, { warns: !isAll })
   if (memberId === undefined) await promoteAll(client, session, io)
   else await promoteOne(memberId, client, session, io)
@@ -46,7 +46,7 @@ async function promoteOne(memberId: bigint, client: Client, session: Session, io
   })
 }
 
-/** Returns when there is no learner any more. */
+/** Retries until every learner has been promoted. */
 async function promoteAll(client: Client, session: Session, io: Io): Promise<void> {
   for (let told = ''; ; await setTimeout(ROUND_MS)) {
     const { members } = await client.cluster.memberList({}, session)

@@ -7,7 +7,7 @@ export const update: Command = {
   name: 'update',
   use: 'update <memberID> [options]',
   short: 'Changes the peer URLs of a member',
-  flags: [peerUrlsFlag('the member from now on')],
+  flags: [peerUrlsFlag('new peer URLs of the member')],
   run,
 }
 

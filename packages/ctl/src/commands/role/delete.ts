@@ -7,7 +7,7 @@ import { badArguments } from '../../process/exit.ts'
 export const deleteRole: Command = {
   name: 'delete',
   use: 'delete <role name>',
-  short: 'Deletes a role and takes it from its users',
+  short: 'Deletes a role and revokes it from its users',
   run,
 }
 

@@ -53,7 +53,7 @@ function roleLines(role: string, permissions: readonly authpb.Permission[]): str
 }
 
 function permissionFields({ permType, key, rangeEnd }: authpb.Permission): string {
-  // etcdctl prints two blanks here.
+  // etcdctl prints two spaces here.
   const type = `"PermType" :  ${typeNames.get(permType) ?? permType}\n`
   return type + fieldLine('Key', key) + fieldLine('RangeEnd', rangeEnd)
 }

@@ -10,7 +10,7 @@ const types: ReadonlyMap<string, authpb.PermissionType> = new Map(Object.entries
 export const grantPermission: Command = {
   name: 'grant-permission',
   use: 'grant-permission [options] <role name> <permission type> <key> [endkey]',
-  short: 'Grants access to a key or a range of keys to a role',
+  short: 'Grants a role permission on a key or a range of keys',
   notes: 'The permission type is read, write or readwrite.',
   flags: rangeFlags,
   run,

@@ -1,13 +1,13 @@
-/** The keys of a permission: as flags and arguments name them, and as they are printed. */
+/** Parses and prints the key range of a permission. */
 import { bytesOf, isOpenEnd, textOf } from '@etcd-ts/api'
 import { prefixEnd } from '@etcd-ts/client'
 import type { FlagSet, FlagSpec } from '../../cli/flags.ts'
 import { badArguments } from '../../process/exit.ts'
 
-/** One zero byte: the first key of all, and as the end of a range no end. */
+/** As a key, the smallest possible one. As `rangeEnd`, no upper bound. */
 const ZERO: Uint8Array = Buffer.of(0)
 
-/** Keys from `key` up to `rangeEnd`, or `key` alone if that is empty. */
+/** The range `[key, rangeEnd)`, or the single `key` if `rangeEnd` is empty. */
 export interface PermissionRange {
   readonly key: Uint8Array
   readonly rangeEnd: Uint8Array
@@ -18,13 +18,13 @@ export const rangeFlags: readonly FlagSpec[] = [
   { name: 'from-key', type: 'bool', usage: '<key> and all keys after it' },
 ]
 
-/** The keys that `<key> [endkey]`, `--prefix` and `--from-key` mean. @throws ExitError */
+/** Resolves `<key> [endkey]`, `--prefix` and `--from-key` to a key range. @throws ExitError */
 export function permissionRange(flags: FlagSet, key: string, end: string | undefined): PermissionRange {
   const isPrefix = flags.bool('prefix')
   const isFromKey = flags.bool('from-key')
   if (isPrefix && isFromKey && (key === '' || end === undefined))
     throw badArguments('--from-key and --prefix flags are mutually exclusive')
-  // A permission for the empty key would allow nothing, so the range begins with the first key.
+  // The empty key cannot exist, so the range starts at the smallest valid key.
   if (key === '') return { key: ZERO, rangeEnd: isPrefix || isFromKey ? ZERO : new Uint8Array() }
   if (end !== undefined && (isPrefix || isFromKey))
     throw badArguments(`unexpected endkey argument with --${isPrefix ? 'prefix' : 'from-key'} flag`)

@@ -8,8 +8,8 @@ import { permissionRange, rangeFlags, rangeText } from './permission-range.ts'
 export const revokePermission: Command = {
   name: 'revoke-permission',
   use: 'revoke-permission <role name> <key> [endkey]',
-  short: 'Takes access to a key or a range of keys from a role',
-  notes: 'The keys have to be named exactly as they were granted.',
+  short: "Revokes a role's permission on a key or a range of keys",
+  notes: 'The key or range must match the granted one exactly.',
   flags: rangeFlags,
   run,
 }

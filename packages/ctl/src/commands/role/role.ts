@@ -3,7 +3,7 @@ import type { Command } from '../../cli/command.ts'
 export const role: Command = {
   name: 'role',
   use: 'role <subcommand>',
-  short: 'Commands for roles',
+  short: 'Manages roles and their permissions',
   commands: [
     { name: 'add', load: async () => (await import('./add.ts')).add },
     { name: 'delete', load: async () => (await import('./delete.ts')).deleteRole },

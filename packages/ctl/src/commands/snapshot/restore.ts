@@ -4,7 +4,7 @@ import { restoreFlags, restoreFromFile } from '../../files/snapshot-restore.ts'
 export const restore: Command = {
   name: 'restore',
   use: 'restore <filename> [options]',
-  short: 'Creates the data directory of a new member from a snapshot file',
+  short: 'Restores a snapshot or a continuous backup into a new data directory',
   flags: restoreFlags,
   run: restoreFromFile,
 }

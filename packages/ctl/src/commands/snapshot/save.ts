@@ -19,30 +19,28 @@ const EVERY_MS_MIN = 1000
 export const save: Command = {
   name: 'save',
   use: 'save <filename>',
-  short: 'Saves the database of a member to a file',
+  short: 'Saves a snapshot of a member to a file, or runs a continuous backup',
   notes:
-    'The file gets its name when it is complete and its checksum is right.\n\n' +
-    'With --every, <filename> is a folder, and the program runs until it is interrupted: it saves a snapshot now and then,\n' +
-    'and all changes as they come. `snapshot restore` can then go back to any revision or moment.',
+    'Downloads to <filename>.part and renames the file once its checksum has been verified.\n\n' + 'With --every, runs a continuous backup into the directory <filename> until interrupted: periodic snapshots plus\n' + 'every change in between. `snapshot restore` can then restore any revision or point in time.',
   flags: [
     {
       name: 'every',
       type: 'duration',
       newer: true,
-      usage: 'keep backups in a folder, with a new snapshot after this time',
+      usage: 'run a continuous backup, taking a full snapshot at this interval',
     },
     {
       name: 'keep',
       type: 'duration',
       default: '168h',
       newer: true,
-      usage: 'with --every: for how long one can go back to any moment; 0: for ever',
+      usage: 'with --every: retention period for point-in-time recovery; 0: forever',
     },
     {
       name: 'metrics-file',
       type: 'string',
       newer: true,
-      usage: "with --every: file for the textfile collector of Prometheus' node exporter, such as etcd.prom",
+      usage: "with --every: write metrics to this file for the node exporter's textfile collector, such as etcd.prom",
     },
   ],
   run,
@@ -57,12 +55,12 @@ async function run(invocation: Invocation): Promise<void> {
     if (flags.changed(name)) throw badArguments(`--${name} needs --every`)
   }
   if (systemDisk.stat(path)?.kind === 'directory') {
-    const text = `${path} is a folder: name a file in it, or add --every=1h to keep backups there`
+    const text = `${path} is a directory: specify a file, or add --every=1h for a continuous backup`
     throw new ExitError(ExitCode.Interrupted, text)
   }
   const session = await openSession(invocation)
   const part = `${path}.part`
-  // A transfer may take long, so only a limit that somebody has set ends it.
+  // A transfer can take long, so `--command-timeout` applies only if it is set explicitly.
   const limit = flags.changed('command-timeout') ? AbortSignal.timeout(session.timeoutMs) : undefined
   const signal = AbortSignal.any([interruption(), ...(limit ? [limit] : [])])
   try {
@@ -77,7 +75,7 @@ async function run(invocation: Invocation): Promise<void> {
   io.out(`Snapshot saved at ${path}\n`)
 }
 
-/** Keeps backups in a folder until the program is interrupted. */
+/** Runs a continuous backup into a directory until SIGINT or SIGTERM. */
 async function keep(invocation: Invocation, folder: string): Promise<void> {
   const { flags, io } = invocation
   const everyMs = milliseconds(flags.integer('every'))
@@ -85,11 +83,12 @@ async function keep(invocation: Invocation, folder: string): Promise<void> {
   if (everyMs < EVERY_MS_MIN) throw badArguments('--every must be 1s or more')
   if (keepMs < 0) throw badArguments('--keep must not be negative')
   if (systemDisk.stat(folder)?.kind === 'file') {
-    throw new ExitError(ExitCode.Interrupted, `${folder} is a file: --every needs a folder`)
+    throw new ExitError(ExitCode.Interrupted, `${folder} is a file: --every needs a directory`)
   }
   const { keepBackups } = await import('../../backups/keep-backups.ts')
   const session = await openSession(invocation)
-  // Some requests are meant to fail, such as reads that look for the last compaction. The backup logs real failures itself.
+  // Some requests are expected to fail, such as the reads that probe for the compaction revision. The backup logs
+  // real failures itself.
   const client = await session.connect(session.endpoints, { warns: false })
   try {
     await keepBackups({
@@ -114,18 +113,18 @@ function failureText(error: unknown, part: string, limit: AbortSignal | undefine
   return text.startsWith('open ') ? `could not open ${part} (${text})` : text
 }
 
-/** Also notices a member that does not answer, because a stream would wait for it. */
+/** Also detects an unreachable member, for which the snapshot stream would wait forever. */
 async function databaseSize(client: Client, endpoint: string, session: Session): Promise<number> {
   try {
     return (await client.maintenance.status(endpoint, session)).dbSize
   } catch (error) {
-    // Who does not say who he is gets no snapshot either, and etcdctl tells that refusal.
+    // The snapshot request will fail for an unauthenticated client too, and that is the error that etcdctl reports.
     if (error instanceof ApiError && error.reason === 'userEmpty') return 0
     throw error
   }
 }
 
-/** The database of the one endpoint, followed by its checksum. Progress is logged. */
+/** Streams the database of the single endpoint, followed by its checksum, and logs the progress. */
 async function* databaseOf(session: Session, io: Io, signal: AbortSignal): AsyncGenerator<Uint8Array> {
   const [endpoint = ''] = session.endpoints
   if (session.endpoints.length !== 1) {

@@ -3,7 +3,7 @@ import type { Command } from '../../cli/command.ts'
 export const snapshot: Command = {
   name: 'snapshot',
   use: 'snapshot <subcommand>',
-  short: 'Saves the database of a member, and restores it',
+  short: 'Saves, inspects and restores snapshots',
   commands: [
     { name: 'save', load: async () => (await import('./save.ts')).save },
     { name: 'restore', load: async () => (await import('./restore.ts')).restore },

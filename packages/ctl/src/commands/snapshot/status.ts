@@ -5,7 +5,7 @@ import { printSnapshotStatus } from '../../files/snapshot-status.ts'
 export const status: Command = {
   name: 'status',
   use: 'status <filename>',
-  short: 'Shows hash, revision, number of keys and size of a snapshot file',
+  short: 'Shows the hash, revision, key count and size of a snapshot file',
   run: (invocation) => {
     applyEnvironment(invocation.flags, invocation.globals, invocation.io)
     return printSnapshotStatus(invocation)

@@ -9,14 +9,14 @@ export const add: Command = {
   name: 'add',
   use: 'add <user name or user:password> [options]',
   short: 'Creates a user',
-  notes: 'Prompts for the password unless an argument or a flag tells it.',
+  notes: 'Prompts for the password unless it is given as an argument or a flag.',
   flags: [
     interactiveFlag,
     { name: 'new-user-password', type: 'string', usage: 'password of the new user' },
     {
       name: 'no-password',
       type: 'bool',
-      usage: 'create a user who can only authenticate with a client certificate of that name',
+      usage: 'create a user that can authenticate only with a client certificate (by common name)',
     },
   ],
   run,

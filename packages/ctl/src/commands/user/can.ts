@@ -6,16 +6,14 @@ import { fieldLine } from '../../output/fields.ts'
 import { ExitCode, ExitError, badArguments } from '../../process/exit.ts'
 import { type PermissionRange, permissionRange, rangeFlags } from '../role/permission-range.ts'
 
-/** The role that allows everything. It need not exist to be granted. */
+/** The superuser role. It can be granted without having been created. */
 const ROOT = 'root'
 
 export const can: Command = {
   name: 'can',
   use: 'can [options] <user name> <read or write> <key> [endkey]',
-  short: 'Tells whether a user may read or write keys',
-  notes: [
-    'Prints yes and the role that allows it, or several that do so together, or prints no and exits with code 1.',
-  ].join('\n'),
+  short: 'Checks whether a user has permission to read or write keys',
+  notes: 'Prints "yes" and the roles that grant the permission, or prints "no" and exits with code 1.',
   flags: rangeFlags,
   run,
 }

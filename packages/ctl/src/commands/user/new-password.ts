@@ -9,9 +9,12 @@ export const interactiveFlag: FlagSpec = {
   usage: 'prompt for the password, twice; false: read it from standard input, once',
 }
 
-/** Reads a new password for `user`, in the way that `--interactive` asks for. @throws ExitError */
+/**
+ * Reads a new password for `user` from a prompt or from standard input, depending on `--interactive`. @throws
+ * ExitError
+ */
 export async function readNewPassword({ flags, io }: Invocation, user: string): Promise<string> {
-  // Without the blanks around it, like every password that is typed at a prompt.
+  // Trimmed, like a password typed at a prompt.
   if (!flags.bool('interactive')) return ((await io.readLine()) ?? '').trim()
   const password = await io.readSecret(`Password of ${user}: `)
   if (password === '') throw badArguments('empty password')

@@ -7,7 +7,7 @@ import { badArguments } from '../../process/exit.ts'
 export const revokeRole: Command = {
   name: 'revoke-role',
   use: 'revoke-role <user name> <role name>',
-  short: 'Takes a role from a user',
+  short: 'Revokes a role from a user',
   run,
 }
 

@@ -3,7 +3,7 @@ import type { Command } from '../../cli/command.ts'
 export const user: Command = {
   name: 'user',
   use: 'user <subcommand>',
-  short: 'Commands for users',
+  short: 'Manages users',
   commands: [
     { name: 'add', load: async () => (await import('./add.ts')).add },
     { name: 'can', load: async () => (await import('./can.ts')).can },

@@ -6,19 +6,19 @@ import { waitUntilStopped } from '../../files/wait-until-stopped.ts'
 export const backup: Command = {
   name: 'backup',
   use: 'backup',
-  short: 'Copies a data directory without the membership of its cluster',
+  short: 'Copies a data directory without its cluster membership',
   notes:
-    'Start a member on the copy with --force-new-cluster. For API 3 alone, prefer `etcdctl snapshot save`.',
+    'Start a member on the copy with --force-new-cluster. If you use only the v3 API, prefer `etcdctl snapshot save`.',
   flags: [
     { name: 'data-dir', type: 'string', required: true, usage: 'data directory of a member' },
-    { name: 'wal-dir', type: 'string', usage: 'its log directory, if it is elsewhere' },
+    { name: 'wal-dir', type: 'string', usage: 'WAL directory of the member, if separate' },
     { name: 'backup-dir', type: 'string', required: true, usage: 'data directory to create' },
-    { name: 'backup-wal-dir', type: 'string', usage: 'log directory to create, if it is to be elsewhere' },
+    { name: 'backup-wal-dir', type: 'string', usage: 'WAL directory to create, if separate' },
     {
       name: 'with-v3',
       type: 'bool',
       default: 'true',
-      usage: 'also copy the keys of API 3; the member must be stopped',
+      usage: 'also copy the v3 data; the member must be stopped',
     },
   ],
   run: async ({ flags, io }) => {

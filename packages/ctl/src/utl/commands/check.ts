@@ -5,17 +5,17 @@ import { ExitCode, ExitError } from '../../process/exit.ts'
 export const check: Command = {
   name: 'check',
   use: 'check',
-  short: 'Checks properties of a data directory',
+  short: 'Checks a data directory',
   commands: [{ name: 'v2store', load: () => Promise.resolve(v2store) }],
 }
 
 const v2store: Command = {
   name: 'v2store',
   use: 'v2store',
-  short: 'Looks for keys of API 2, which etcd 3.6 does not accept',
+  short: 'Checks for v2 data, which etcd 3.6 does not accept',
   flags: [
     { name: 'data-dir', type: 'string', required: true, usage: 'data directory of a member' },
-    { name: 'wal-dir', type: 'string', usage: 'its log directory, if it is elsewhere' },
+    { name: 'wal-dir', type: 'string', usage: 'WAL directory of the member, if separate' },
   ],
   run,
 }

@@ -5,7 +5,7 @@ import { waitUntilStopped } from '../../files/wait-until-stopped.ts'
 export const defrag: Command = {
   name: 'defrag',
   use: 'defrag',
-  short: "Returns unused space in a stopped member's database to the file system",
+  short: "Defragments a stopped member's database to reclaim disk space",
   flags: [{ name: 'data-dir', type: 'string', required: true, usage: 'data directory of a stopped member' }],
   run: async ({ flags }) => {
     const dataDir = flags.text('data-dir')

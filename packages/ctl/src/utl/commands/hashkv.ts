@@ -23,7 +23,7 @@ async function run({ args, flags, io }: Invocation): Promise<void> {
   const format = formatOf(flags)
   const { hash, revision, compactRevision } = await hashKvOf(path, flags.integer('rev')).catch(
     (error: unknown) => {
-      // The history's errors name the server, which has no part in this.
+      // mvcc errors start with "etcdserver:", although no server is involved here.
       const text = fileErrorText(error).replace(/^etcdserver: /, '')
       throw new ExitError(ExitCode.Error, text, { cause: error })
     },

@@ -10,20 +10,20 @@ const MINOR_MIN = 5
 export const migrate: Command = {
   name: 'migrate',
   use: 'migrate',
-  short: "Makes a stopped member's data directory one for a release of etcd",
-  notes: 'This is the way from etcd-ts back to etcd. The servers of both start on the result.',
+  short: "Converts a stopped member's data directory for a given etcd version",
+  notes: 'Use this to move from etcd-ts back to etcd. Both servers can start on the converted directory.',
   flags: [
     { name: 'data-dir', type: 'string', required: true, usage: 'data directory of a stopped member' },
     {
       name: 'target-version',
       type: 'string',
       required: true,
-      usage: 'release of etcd, such as 3.6; at least 3.5',
+      usage: 'etcd version, such as 3.6; 3.5 or later',
     },
     {
       name: 'force',
       type: 'bool',
-      usage: 'migrate even if the release may not be able to read the directory',
+      usage: 'migrate even if that version may not be able to read the directory',
     },
   ],
   run,

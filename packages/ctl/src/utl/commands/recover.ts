@@ -18,23 +18,23 @@ import { badArguments } from '../../process/exit.ts'
 export const recover: Command = {
   name: 'recover',
   use: 'recover <data directory>... [options]',
-  short: 'Makes a new cluster from what is left of one that has lost its quorum',
+  short: 'Recovers from quorum loss by creating a new cluster from the surviving data directories',
   notes:
-    'Shows what the directories of the stopped members hold and what it would do; does it with --yes. It leaves these directories as they are.',
+    'Inspects the data directories of the stopped members and prints a recovery plan. With --yes, also creates the new\n' + 'data directory. The original directories are not modified.',
   flags: [
     { name: 'data-dir', type: 'string', default: 'recovered.etcd', usage: 'data directory to create' },
     {
       name: 'wal-dir',
       type: 'strings',
       usage:
-        'log directories of the members, if they are elsewhere: one for each data directory, in the same order',
+        'WAL directories of the members, if separate: one per data directory, in the same order',
     },
     {
       name: 'initial-advertise-peer-urls',
       type: 'string',
-      usage: "the member's URLs for others (default: those that it had)",
+      usage: 'peer URLs of the recovered member (default: its previous ones)',
     },
-    { name: 'yes', type: 'bool', usage: 'create the directory' },
+    { name: 'yes', type: 'bool', usage: 'create the data directory instead of only printing the plan' },
   ],
   run,
 }
@@ -55,18 +55,18 @@ async function run({ args, flags, io }: Invocation): Promise<void> {
   displayRecovery(io, format, { surveys, plan, cluster })
   const isForPeople = format === 'simple' || format === 'table'
   if (!flags.bool('yes')) {
-    if (isForPeople) io.out('\nTo have the first step done, add --yes.\n')
+    if (isForPeople) io.out('\nAdd --yes to perform step 1.\n')
     return
   }
-  // The member that applies the log takes longer to load than all the rest.
+  // Imported lazily, because the server takes longer to load than all of etcdutl.
   const { applyLog } = await import('@etcd-ts/server')
   await recoverCluster({ ...cluster, plan, applyLog, logger: loggerOf(io) })
-  if (isForPeople) io.out('\nThe first step is done.\n')
+  if (isForPeople) io.out('\nStep 1 is done.\n')
 }
 
 function clusterOf({ survivor, members }: RecoveryPlan, dataDir: string, urls: string): NewCluster {
   const given = urls === '' ? [] : parseUrlList(urls).map(({ text }) => text)
-  // The state may go to the host of another member.
+  // The recovered state may be placed on another member's host.
   const place = members.find((member) => member.peerUrls.some((url) => given.includes(url))) ?? survivor
   return {
     dataDir,

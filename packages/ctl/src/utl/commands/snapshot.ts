@@ -6,7 +6,7 @@ import { badArguments } from '../../process/exit.ts'
 export const snapshot: Command = {
   name: 'snapshot',
   use: 'snapshot',
-  short: 'Inspects snapshot files and restores them',
+  short: 'Inspects and restores snapshots',
   commands: [
     { name: 'restore', load: () => Promise.resolve(restore) },
     { name: 'save', load: () => Promise.resolve(save), isHidden: true },
@@ -17,16 +17,16 @@ export const snapshot: Command = {
 const restore: Command = {
   name: 'restore',
   use: 'restore <filename> --data-dir {output dir} [options]',
-  short: 'Creates the data directory of a new member from a snapshot file',
+  short: 'Restores a snapshot or a continuous backup into a new data directory',
   flags: restoreFlags.map((flag) => (flag.name === 'data-dir' ? { ...flag, required: true } : flag)),
   run: restoreFromFile,
 }
 
-/** Without it, a script that calls it would get the help and no snapshot. */
+/** Exists so that a script that calls it fails, instead of printing the help and exiting with 0. */
 const save: Command = {
   name: 'save',
   use: 'save <filename>',
-  short: 'Refers to etcdctl, which can reach a running member',
+  short: 'Deprecated: use etcdctl snapshot save',
   run: ({ io }) => {
     io.err('Command "save" is deprecated, Use `etcdctl snapshot save` to download snapshot\n')
     return Promise.reject(badArguments('In order to download snapshot use: `etcdctl snapshot save ...`'))
@@ -36,6 +36,6 @@ const save: Command = {
 const status: Command = {
   name: 'status',
   use: 'status <filename>',
-  short: 'Shows hash, revision, number of keys and size of a snapshot file',
+  short: 'Shows the hash, revision, key count and size of a snapshot file',
   run: printSnapshotStatus,
 }

@@ -6,14 +6,14 @@ import { ExitCode, Failure } from '../failure.ts'
 
 export const backup: Command = {
   name: 'backup',
-  usage: 'copies a data directory without the membership of its cluster',
+  usage: 'copies a data directory without its cluster membership',
   argsUsage: ' ',
   flags: [
     { names: ['data-dir'], type: 'string', usage: 'data directory of a member' },
-    { names: ['wal-dir'], type: 'string', usage: 'its log directory, if it is elsewhere' },
+    { names: ['wal-dir'], type: 'string', usage: 'WAL directory of the member, if separate' },
     { names: ['backup-dir'], type: 'string', usage: 'data directory to create' },
-    { names: ['backup-wal-dir'], type: 'string', usage: 'log directory to create, if it is to be elsewhere' },
-    { names: ['with-v3'], type: 'bool', usage: 'also copy the keys of API 3; the member must be stopped' },
+    { names: ['backup-wal-dir'], type: 'string', usage: 'WAL directory to create, if separate' },
+    { names: ['with-v3'], type: 'bool', usage: 'also copy the v3 data; the member must be stopped' },
   ],
   async run({ flags, io }) {
     const note = (text: string): void => logLine(io, text)
@@ -31,7 +31,7 @@ export const backup: Command = {
   },
 }
 
-/** A line of the log, as etcdctl has them on stderr. */
+/** Writes a line to stderr in the log format of etcdctl v2. */
 function logLine(io: Io, text: string): void {
   const now = new Date()
   const part = (value: number, digits = 2): string => String(value).padStart(digits, '0')

@@ -9,7 +9,7 @@ import { listMembers, parseJson, type Member } from '../members.ts'
 import { openClient } from '../open-client.ts'
 
 const PAUSE_MS = 10_000
-/** Like in etcd, `--total-timeout` limits connecting alone here, and 0 does not. */
+/** As in etcd, `--total-timeout` limits only the dial for this command, and 0 sets no limit. */
 const NEVER = new AbortController().signal
 
 export const clusterHealth: Command = {
@@ -49,7 +49,7 @@ interface Health {
   readonly lines: readonly string[]
 }
 
-/** What the first of a member's client URLs that answers says. */
+/** Queries `/health` on the member's client URLs until one responds. */
 async function check(client: Client, { id, clientURLs }: Member, signal: AbortSignal): Promise<Health> {
   const urls = clientURLs ?? []
   if (urls.length === 0) {

@@ -9,7 +9,7 @@ import { openClient } from '../open-client.ts'
 
 export const execWatch: Command = {
   name: 'exec-watch',
-  usage: 'runs a program at each change of a key',
+  usage: 'watches a key and runs a command on each change',
   argsUsage: '<key> <command> [args...]',
   flags: [afterIndexFlag, recursiveFlag],
   async run(invocation) {
@@ -30,7 +30,7 @@ export const execWatch: Command = {
           io.err(`Ignored dir ${change.node.key} change\n`)
           continue
         }
-        // The next change does not wait for the program's end, and how it ends is its own business.
+        // The command runs concurrently with later events, and its exit status is ignored.
         runProgram(program, variablesOf(change), io).then(
           (failure) => failure?.started === false && giveUp(failure.text),
           (error: unknown) => giveUp(messageOf(error)),
@@ -46,8 +46,8 @@ export const execWatch: Command = {
 }
 
 /**
- * With `--` among the arguments, which is left there only when flags are given, the key is the first of them; without
- * it, the last.
+ * Splits the arguments into key and command. The key comes first if they contain `--`, which flag parsing leaves in
+ * place only when flags are given. Otherwise it comes last.
  *
  * @throws Failure
  */

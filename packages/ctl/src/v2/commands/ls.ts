@@ -31,7 +31,7 @@ export const ls: Command = {
   },
 }
 
-/** The keys of `nodes`, each before those below it. */
+/** Yields the keys of `nodes` in pre-order. */
 function* keysOf(nodes: readonly Node[], behindDirectories: string): Generator<string> {
   for (const { key, dir, nodes: children = [] } of nodes) {
     yield dir ? key + behindDirectories : key

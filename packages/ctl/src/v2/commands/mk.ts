@@ -6,10 +6,10 @@ import { openClient } from '../open-client.ts'
 
 export const mk: Command = {
   name: 'mk',
-  usage: 'writes a key that does not exist yet',
+  usage: 'creates a key; fails if it exists',
   argsUsage: '<key> <value>',
   flags: [
-    { names: ['in-order'], type: 'bool', usage: 'create a numbered key in the directory <key>' },
+    { names: ['in-order'], type: 'bool', usage: 'create an in-order key in the directory <key>' },
     ttlFlag,
   ],
   async run(invocation) {

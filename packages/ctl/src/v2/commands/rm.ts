@@ -10,7 +10,7 @@ export const rm: Command = {
     { names: ['dir'], type: 'bool', usage: 'delete a key or an empty directory' },
     recursiveFlag,
     { names: ['with-value'], type: 'string', usage: 'only if the key has this value' },
-    { names: ['with-index'], type: 'int', usage: 'only if the key was last written at this index' },
+    { names: ['with-index'], type: 'int', usage: 'only if the key has this modified index' },
   ],
   run: (invocation) =>
     removeKey(invocation, {

@@ -11,14 +11,14 @@ export const set: Command = {
   description: [
     'Without <value> the value is read from standard input.',
     '',
-    "A <value> that begins with '-' stands behind '--' where it could be a flag:",
+    "Put '--' before a <value> that starts with '-', so that it is not parsed as a flag:",
     '',
     '$ set -- <key> <value>',
   ].join('\n'),
   flags: [
     ttlFlag,
     { names: ['swap-with-value'], type: 'string', usage: 'only if the key has this value' },
-    { names: ['swap-with-index'], type: 'int', usage: 'only if the key was last written at this index' },
+    { names: ['swap-with-index'], type: 'int', usage: 'only if the key has this modified index' },
   ],
   async run(invocation) {
     const { flags, globals, io } = invocation

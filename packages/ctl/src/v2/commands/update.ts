@@ -6,7 +6,7 @@ import { openClient } from '../open-client.ts'
 
 export const update: Command = {
   name: 'update',
-  usage: 'writes a key that exists',
+  usage: 'updates an existing key',
   argsUsage: '<key> <value>',
   flags: [ttlFlag],
   async run(invocation) {

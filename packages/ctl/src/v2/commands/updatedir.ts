@@ -4,7 +4,7 @@ import { writeDirectory } from '../write-directory.ts'
 
 export const updatedir: Command = {
   name: 'updatedir',
-  usage: 'changes the time to live of a directory',
+  usage: 'updates the TTL of a directory',
   argsUsage: '<key> <value>',
   flags: [ttlFlag],
   run: (invocation) => writeDirectory(invocation, true),

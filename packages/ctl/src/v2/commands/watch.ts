@@ -7,7 +7,7 @@ import { openClient } from '../open-client.ts'
 
 export const watch: Command = {
   name: 'watch',
-  usage: 'waits for a change of a key',
+  usage: 'watches a key for changes',
   argsUsage: '<key>',
   flags: [
     { names: ['forever', 'f'], type: 'bool', usage: 'continue after the first change until interrupted' },
@@ -27,7 +27,7 @@ export const watch: Command = {
         if (recursive) io.out(`[${change.action}] ${change.node.key}\n`)
         showAnswer(change, globals.text('output'), io)
         if (!flags.bool('forever')) return
-        // Whoever reads our output slowly holds the watch back.
+        // Apply backpressure if stdout is read slowly.
         await io.flush()
       }
     } catch (error) {

@@ -3,14 +3,14 @@ import type { Command, Invocation } from '../../command.ts'
 
 export const enable: Command = {
   name: 'enable',
-  usage: 'turns authentication on',
+  usage: 'enables authentication',
   argsUsage: ' ',
   run: (invocation) => change(invocation, 'PUT', 'Enabled'),
 }
 
 export const disable: Command = {
   name: 'disable',
-  usage: 'turns authentication off',
+  usage: 'disables authentication',
   argsUsage: ' ',
   run: (invocation) => change(invocation, 'DELETE', 'Disabled'),
 }

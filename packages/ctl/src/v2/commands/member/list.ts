@@ -21,7 +21,7 @@ export const list: Command = {
   },
 }
 
-/** Its id. */
+/** Returns the leader's ID. */
 async function leaderOf(client: Client, signal: AbortSignal): Promise<string> {
   try {
     const answer = await client.do({ method: 'GET', path: '/v2/members/leader' }, signal)
@@ -34,7 +34,7 @@ async function leaderOf(client: Client, signal: AbortSignal): Promise<string> {
 
 function lineOf({ id, name, peerURLs, clientURLs }: Member, leader: string): string {
   const peers = (peerURLs ?? []).join()
-  // One that has not been started yet has no name.
+  // A member has no name until it first starts.
   if (name === '') return `${id}[unstarted]: peerURLs=${peers}`
   return `${id}: name=${name} peerURLs=${peers} clientURLs=${(clientURLs ?? []).join()} isLeader=${id === leader}`
 }

@@ -33,7 +33,7 @@ export const remove: Command = {
   },
 }
 
-/** Names need not be unique, so they are not taken for ids. */
+/** Names need not be unique, so a name is not accepted in place of an ID. */
 function idInstead({ name, id }: Member): string {
   return `Found a member named ${name}; if this is correct, please use its ID, eg:\n\tetcdctl member remove ${id}\n`
 }

@@ -8,7 +8,7 @@ export const add: Command = {
   argsUsage: '<role>',
   async run(invocation) {
     const { client, name } = await openForRole(invocation)
-    // Where reading it fails, whatever is wrong shows once more.
+    // A read error can be ignored: the write below reports the same problem.
     const existing = await readRole(client, invocation, name).catch(() => undefined)
     if (existing !== undefined) throw new Failure(ExitCode.BadArguments, `Role ${name} already exists`)
     await putRole(client, invocation, name, {})

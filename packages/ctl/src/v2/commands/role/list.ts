@@ -15,7 +15,7 @@ export const list: Command = {
       { method: 'GET', path: '/v2/auth/roles' },
       totalTimeout(invocation.globals),
     )
-    // The one call of users and roles whose refusal etcdctl does not look into.
+    // This is the only auth request for which etcdctl ignores the server's error message.
     if (answer.status !== 200) throw new Error(unexpectedStatus(answer))
     const { roles } = parseJson(answer) as { roles: Role[] | null }
     invocation.io.out((roles ?? []).map(({ role }) => `${role}\n`).join(''))

@@ -41,7 +41,7 @@ async function change(invocation: Invocation, how: 'grant' | 'revoke'): Promise<
   invocation.io.out(`Role ${name} updated\n`)
 }
 
-/** What the flags say. @throws Failure when that is not one path and one way to use it */
+/** Builds the permission from the flags. @throws Failure unless they give one canonical path and one access type */
 function permissionsOf({ flags: given }: Invocation): Permissions {
   const path = given.text('path')
   if (path === '') throw new Failure(ExitCode.BadArguments, 'No path specified; please use `--path`')
@@ -58,7 +58,7 @@ function permissionsOf({ flags: given }: Invocation): Permissions {
   return { kv: { read: way === 'write' ? null : [path], write: way === 'read' ? null : [path] } }
 }
 
-/** With a slash in front, and without empty and dotted parts; a slash at its end stays. */
+/** Adds a leading slash and removes empty, `.` and `..` segments. A trailing slash is kept. */
 function canonicalPath(path: string): string {
   const clean = posix.normalize(path.startsWith('/') ? path : `/${path}`)
   return path.endsWith('/') || clean === '/' ? clean : clean.replace(/\/$/, '')

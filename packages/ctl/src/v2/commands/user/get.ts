@@ -12,7 +12,7 @@ export const get: Command = {
     const answer = await askAuth(client, invocation, { method: 'GET', path: userPath(name) })
     const { user = '', roles } = parseJson(answer) as { user?: string; roles?: { role: string }[] | null }
     const names = (roles ?? []).map(({ role }) => role)
-    // etcdctl prints as many blanks first as there are roles.
+    // etcdctl prints one leading space per role.
     invocation.io.out(`User: ${user}\nRoles: ${' '.repeat(names.length)}${names.join(' ')}\n`)
   },
 }

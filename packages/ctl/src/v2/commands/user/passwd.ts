@@ -11,7 +11,7 @@ export const passwd: Command = {
     const password = await invocation.io.readSecret('New password: ')
     const { isNew } = await putUser(client, invocation, name, { password })
     if (isNew) {
-      // A user that did not exist has been made; all that etcdctl has to say about it is an empty line.
+      // The request created the user instead of updating it. etcdctl reports that with an empty line.
       invocation.io.err('\n')
       throw new Failure(ExitCode.BadArguments, '')
     }
