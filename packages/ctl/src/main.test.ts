@@ -13,16 +13,16 @@ const { ClusterService, KVService, MaintenanceService } = etcdserverpb
 /** A member that answers with fixed messages; gives its endpoint and the requests it gets. */
 async function startMember(
   t: TestContext,
-  answers: readonly (readonly [path: string, answer: Uint8Array])[],
+  responses: readonly (readonly [path: string, response: Uint8Array])[],
 ): Promise<{ readonly endpoint: string; readonly requests: Uint8Array[] }> {
   const requests: Uint8Array[] = []
-  const methods = answers.map(([path, answer]): StubMethod => [
+  const methods = responses.map(([path, response]): StubMethod => [
     path,
     {
       kind: 'unary',
       handle(call, request) {
         requests.push(Uint8Array.from(request))
-        call.respond(answer)
+        call.respond(response)
       },
     },
   ])
@@ -84,8 +84,8 @@ void test('an unknown format is refused before the call', async (t) => {
 })
 
 void test('put takes a value from standard input whole', async (t) => {
-  const answer = KVService.Put.response.encode({ header })
-  const { endpoint, requests } = await startMember(t, [[KVService.Put.path, answer]])
+  const response = KVService.Put.response.encode({ header })
+  const { endpoint, requests } = await startMember(t, [[KVService.Put.path, response]])
   const io = new MemoryIo({}, 'line\n')
   assert.equal(await run(['--endpoints', endpoint, 'put', 'k', '--lease', '1f'], io), 0)
   assert.equal(io.stdout, 'OK\n')
@@ -94,12 +94,12 @@ void test('put takes a value from standard input whole', async (t) => {
 })
 
 void test('a transaction is read from standard input', async (t) => {
-  const answer = KVService.Txn.response.encode({
+  const response = KVService.Txn.response.encode({
     header,
     succeeded: true,
     responses: [{ response: { case: 'responsePut', value: {} } }],
   })
-  const { endpoint, requests } = await startMember(t, [[KVService.Txn.path, answer]])
+  const { endpoint, requests } = await startMember(t, [[KVService.Txn.path, response]])
   const io = new MemoryIo({}, 'value("a") = "1"\n\np b 2 --prev-kv\nget c d\n\ndel e --from-key\n\n')
   assert.equal(await run(['--endpoints', endpoint, 'txn', '-i'], io), 0)
   const prompts = 'compares:\nsuccess requests (get, put, del):\nfailure requests (get, put, del):\n'
@@ -133,8 +133,8 @@ for (const { name, input, value = 'one\n\ntwo' } of [
   { name: 'in UTF-16', input: Buffer.from(typed, 'utf16le') },
 ])
   void test(`the input of a transaction ${name}`, async (t) => {
-    const answer = KVService.Txn.response.encode({ header })
-    const { endpoint, requests } = await startMember(t, [[KVService.Txn.path, answer]])
+    const response = KVService.Txn.response.encode({ header })
+    const { endpoint, requests } = await startMember(t, [[KVService.Txn.path, response]])
     const io = new MemoryIo({}, input)
     assert.equal(await run(['--endpoints', endpoint, 'txn'], io), 0, io.stderr)
     const { compare, success, failure } = KVService.Txn.request.decode(requests[0]!)
@@ -211,8 +211,8 @@ for (const { name, args, stdout } of [
 
 void test('a learner is asked for, and bad URLs are not sent', async (t) => {
   const { MemberAdd } = ClusterService
-  const answer = MemberAdd.response.encode({ header, member: newMember, members })
-  const { endpoint, requests } = await startMember(t, [[MemberAdd.path, answer]])
+  const response = MemberAdd.response.encode({ header, member: newMember, members })
+  const { endpoint, requests } = await startMember(t, [[MemberAdd.path, response]])
   const io = new MemoryIo({ ETCDCTL_ENDPOINTS: endpoint })
   assert.equal(await run(['member', 'add', 'm2', '--learner', '--peer-urls=http://c:1'], io), 0)
   assert.deepEqual(MemberAdd.request.decode(requests[0]!), { peerURLs: ['http://c:1'], isLearner: true })
@@ -240,8 +240,8 @@ for (const { args, request, stdout } of [
 ]) {
   void test(`downgrade ${args.join(' ')}`, async (t) => {
     const { Downgrade } = MaintenanceService
-    const answer = Downgrade.response.encode({ header, version: '3.5' })
-    const { endpoint, requests } = await startMember(t, [[Downgrade.path, answer]])
+    const response = Downgrade.response.encode({ header, version: '3.5' })
+    const { endpoint, requests } = await startMember(t, [[Downgrade.path, response]])
     const io = new MemoryIo({ ETCDCTL_ENDPOINTS: endpoint })
     assert.equal(await run(['downgrade', ...args], io), 0)
     assert.equal(io.stdout, stdout)
@@ -351,8 +351,8 @@ void test('help lists the flags that etcdctl 3.4 knows; the others stand in note
 
 void test('member list needs no quorum unless it is asked for', async (t) => {
   const { MemberList } = ClusterService
-  const answer = MemberList.response.encode({ header, members })
-  const { endpoint, requests } = await startMember(t, [[MemberList.path, answer]])
+  const response = MemberList.response.encode({ header, members })
+  const { endpoint, requests } = await startMember(t, [[MemberList.path, response]])
   const io = new MemoryIo({ ETCDCTL_ENDPOINTS: endpoint })
   assert.equal(await run(['member', 'list'], io), 0)
   assert.equal(await run(['member', 'list', '--consistency=l'], io), 0)

@@ -1,4 +1,4 @@
-import { execute } from './cli/command.ts'
+import { execute } from './cli/execute.ts'
 import { root } from './commands/root.ts'
 import { ExitCode, ExitError } from './process/exit.ts'
 import type { Io } from './process/io.ts'

@@ -262,7 +262,10 @@ void test('what does not fit is refused by name', { skip: skipLong }, async (t) 
   assert.match((await save(world.server.endpoint, '--every=1h', world.folder)).stderr, /in use by process/)
   await keeper.end('SIGTERM')
   assert.match((await save(other.endpoint, '--every=1h', world.folder)).stderr, /backups of another cluster/)
-  assert.match((await save(other.endpoint, '--every=1h', file)).stderr, /is a file: --every needs a directory/)
+  assert.match(
+    (await save(other.endpoint, '--every=1h', file)).stderr,
+    /is a file: --every needs a directory/,
+  )
   assert.match((await save(other.endpoint, '--every=1ms', world.folder)).stderr, /--every must be 1s or more/)
   assert.match((await save(other.endpoint, '--keep=1h', file)).stderr, /--keep needs --every/)
   assert.match((await restore(file, '--rev=3')).stderr, /need a folder/)

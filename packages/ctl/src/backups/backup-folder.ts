@@ -24,13 +24,13 @@ export const momentFlags: readonly FlagSpec[] = [
     name: 'rev',
     type: 'int64',
     newer: true,
-    usage: 'revision to go back to, in a folder of `snapshot save --every`; default: the newest',
+    usage: 'revision to restore from a continuous backup (`snapshot save --every`); default: the latest',
   },
   {
     name: 'time',
     type: 'string',
     newer: true,
-    usage: 'moment to go back to, in such a folder, like 2026-12-20T04:15:00Z',
+    usage: 'point in time to restore from a continuous backup, such as 2026-12-20T04:15:00Z',
   },
 ]
 

@@ -28,11 +28,11 @@ async function run(invocation: Invocation): Promise<void> {
   const request = deleteRequest(flags, args)
   const session = await openSession(invocation)
   const client = await session.connect()
-  const answer = await client.kv.deleteRange(request, session)
+  const response = await client.kv.deleteRange(request, session)
   display(io, session.format, {
-    ...messageViews(DeleteRangeResponse, answer),
-    simple: () => deleteLines(answer, session.hex),
-    fields: () => deleteFields(answer),
+    ...messageViews(DeleteRangeResponse, response),
+    simple: () => deleteLines(response, session.hex),
+    fields: () => deleteFields(response),
   })
 }
 
@@ -47,12 +47,12 @@ export function deleteRequest(flags: FlagSet, args: readonly string[]): etcdserv
 }
 
 /** The `simple` format of a deletion. */
-export function deleteLines(answer: etcdserverpb.DeleteRangeResponse, hex: boolean): Uint8Array {
-  return Buffer.concat([Buffer.from(`${answer.deleted}\n`), pairLines(answer.prevKvs, { hex })])
+export function deleteLines(response: etcdserverpb.DeleteRangeResponse, hex: boolean): Uint8Array {
+  return Buffer.concat([Buffer.from(`${response.deleted}\n`), pairLines(response.prevKvs, { hex })])
 }
 
 /** The `fields` format of a deletion. */
-export function deleteFields(answer: etcdserverpb.DeleteRangeResponse): string {
-  const before = answer.prevKvs.map((kv) => keyValueFields(kv, 'Prev')).join('')
-  return headerFields(answer.header) + fieldLine('Deleted', answer.deleted) + before
+export function deleteFields(response: etcdserverpb.DeleteRangeResponse): string {
+  const before = response.prevKvs.map((kv) => keyValueFields(kv, 'Prev')).join('')
+  return headerFields(response.header) + fieldLine('Deleted', response.deleted) + before
 }

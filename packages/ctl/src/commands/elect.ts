@@ -13,11 +13,10 @@ export const elect: Command = {
   use: 'elect <election-name> [proposal]',
   short: 'Campaigns in a leader election, or observes one',
   notes: [
-    'With a proposal, campaigns until elected, prints the leader key and the proposal, and resigns on SIGINT or', 'SIGTERM. With -l, prints each leader and its proposals instead.',
+    'With a proposal, campaigns until elected, prints the leader key and the proposal, and resigns on SIGINT or',
+    'SIGTERM. With -l, prints each leader and its proposals instead.',
   ].join('\n'),
-  flags: [
-    { name: 'listen', short: 'l', type: 'bool', usage: 'observe the election without campaigning' },
-  ],
+  flags: [{ name: 'listen', short: 'l', type: 'bool', usage: 'observe the election without campaigning' }],
   run,
 }
 

@@ -78,15 +78,15 @@ async function run(invocation: Invocation): Promise<void> {
   const valuesOnly = flags.bool('print-value-only')
   const simple = (pairs: readonly mvccpb.KeyValue[]): Uint8Array =>
     pairLines(pairs, { hex: session.hex, valuesOnly })
-  const parts = flags.bool('stream') ? streamRange(client, request, session) : undefined
-  if (parts !== undefined && session.format === 'simple' && !flags.bool('count-only')) {
-    for await (const { kvs } of parts) {
+  const chunks = flags.bool('stream') ? streamRange(client, request, session) : undefined
+  if (chunks !== undefined && session.format === 'simple' && !flags.bool('count-only')) {
+    for await (const { kvs } of chunks) {
       io.out(simple(kvs))
       await io.flush()
     }
     return
   }
-  const answer = parts === undefined ? await client.kv.range(request, session) : await joined(parts)
+  const response = chunks === undefined ? await client.kv.range(request, session) : await mergeChunks(chunks)
   if (flags.bool('count-only') && session.format !== 'fields') {
     throw badArguments('--count-only is only for `--write-out=fields`')
   }
@@ -94,9 +94,9 @@ async function run(invocation: Invocation): Promise<void> {
     throw badArguments('print-value-only is only for `--write-out=simple`')
   }
   display(io, session.format, {
-    ...messageViews(RangeResponse, answer),
-    simple: () => simple(answer.kvs),
-    fields: () => rangeFields(answer),
+    ...messageViews(RangeResponse, response),
+    simple: () => simple(response.kvs),
+    fields: () => rangeFields(response),
   })
 }
 
@@ -106,27 +106,29 @@ async function* streamRange(
   request: etcdserverpb.RangeRequestInit,
   { timeoutMs }: Session,
 ): AsyncGenerator<etcdserverpb.RangeResponse, void, undefined> {
-  const late = new AbortController()
-  const wait = (): NodeJS.Timeout => setTimeout(() => late.abort(), Math.min(timeoutMs, TIMER_MS_MAX))
+  const timeout = new AbortController()
+  const wait = (): NodeJS.Timeout => setTimeout(() => timeout.abort(), Math.min(timeoutMs, TIMER_MS_MAX))
   let timer = wait()
   try {
-    for await (const part of client.kv.rangeStream(request, { signal: late.signal })) {
+    for await (const chunk of client.kv.rangeStream(request, { signal: timeout.signal })) {
       clearTimeout(timer)
-      yield part
+      yield chunk
       timer = wait()
     }
   } catch (error) {
-    throw late.signal.aborted ? new ApiError('contextDeadlineExceeded', { cause: error }) : error
+    throw timeout.signal.aborted ? new ApiError('contextDeadlineExceeded', { cause: error }) : error
   } finally {
     clearTimeout(timer)
   }
 }
 
 /** Merges the chunks into one response. The last chunk carries the header, `more` and `count`. */
-async function joined(parts: AsyncIterable<etcdserverpb.RangeResponse>): Promise<etcdserverpb.RangeResponse> {
+async function mergeChunks(
+  chunks: AsyncIterable<etcdserverpb.RangeResponse>,
+): Promise<etcdserverpb.RangeResponse> {
   const pairs: mvccpb.KeyValue[] = []
   let last = RangeResponse.create()
-  for await (last of parts) for (const pair of last.kvs) pairs.push(pair)
+  for await (last of chunks) for (const pair of last.kvs) pairs.push(pair)
   return { ...last, kvs: pairs }
 }
 
@@ -218,9 +220,12 @@ export function keyRange(
 }
 
 /** The `fields` format of a range. */
-export function rangeFields(answer: etcdserverpb.RangeResponse): string {
-  const pairs = answer.kvs.map((kv) => keyValueFields(kv)).join('')
+export function rangeFields(response: etcdserverpb.RangeResponse): string {
+  const pairs = response.kvs.map((kv) => keyValueFields(kv)).join('')
   return (
-    headerFields(answer.header) + pairs + fieldLine('More', answer.more) + fieldLine('Count', answer.count)
+    headerFields(response.header) +
+    pairs +
+    fieldLine('More', response.more) +
+    fieldLine('Count', response.count)
   )
 }

@@ -17,7 +17,12 @@ export const globalFlags: readonly FlagSpec[] = [
     usage: 'output format: simple, json, protobuf, table or fields',
   },
   { name: 'hex', type: 'bool', usage: 'print bytes as \\xNN, and member IDs in JSON as hexadecimal' },
-  { name: 'dial-timeout', type: 'duration', default: '2s', usage: 'timeout for establishing a connection; 0: no timeout' },
+  {
+    name: 'dial-timeout',
+    type: 'duration',
+    default: '2s',
+    usage: 'timeout for establishing a connection; 0: no timeout',
+  },
   {
     name: 'command-timeout',
     type: 'duration',
@@ -30,7 +35,12 @@ export const globalFlags: readonly FlagSpec[] = [
     default: '2s',
     usage: 'interval between keepalive pings; 0: no pings',
   },
-  { name: 'keepalive-timeout', type: 'duration', default: '6s', usage: 'timeout for the response to a keepalive ping' },
+  {
+    name: 'keepalive-timeout',
+    type: 'duration',
+    default: '6s',
+    usage: 'timeout for the response to a keepalive ping',
+  },
   {
     name: 'max-request-bytes',
     type: 'int',
@@ -49,7 +59,12 @@ export const globalFlags: readonly FlagSpec[] = [
     default: 'true',
     usage: 'connect without TLS to endpoints without a scheme, unless a certificate is given',
   },
-  { name: 'insecure-discovery', type: 'bool', default: 'true', usage: 'accept SRV records of endpoints without TLS' },
+  {
+    name: 'insecure-discovery',
+    type: 'bool',
+    default: 'true',
+    usage: 'accept SRV records of endpoints without TLS',
+  },
   {
     name: 'insecure-skip-tls-verify',
     type: 'bool',

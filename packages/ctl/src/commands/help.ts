@@ -1,4 +1,5 @@
-import { find, helpOf, type Command } from '../cli/command.ts'
+import { find, helpOf } from '../cli/execute.ts'
+import type { Command } from '../cli/command.ts'
 
 export const help: Command = {
   name: 'help',

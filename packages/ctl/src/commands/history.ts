@@ -13,7 +13,8 @@ export const history: Command = {
   use: 'history [options] <key> [range_end]',
   short: 'Shows the change history of a key or a range of keys',
   notes:
-    'Prints each change with its revision, including the changes of deleted keys. For compacted revisions, only the\n' + 'value that each key had at the last compaction remains.',
+    'Prints each change with its revision, including the changes of deleted keys. For compacted revisions, only the\n' +
+    'value that each key had at the last compaction remains.',
   flags: [
     { name: 'prefix', type: 'bool', usage: 'all keys that start with <key>' },
     { name: 'from-key', type: 'bool', usage: '<key> and all keys after it' },

@@ -53,12 +53,12 @@ class QueueMember {
   #methods(): readonly StubMethod[] {
     const unary = <Request, Response>(
       { path, request, response }: Codec<Request, Response>,
-      answer: (request: Request) => Response,
+      respond: (request: Request) => Response,
     ): StubMethod => [
       path,
       {
         kind: 'unary',
-        handle: (call, bytes) => call.respond(response.encode(answer(request.decode(Buffer.from(bytes))))),
+        handle: (call, bytes) => call.respond(response.encode(respond(request.decode(Buffer.from(bytes))))),
       },
     ]
     const keepAlive: StubMethod = [
@@ -138,7 +138,7 @@ async function interrupt({ io, exit }: Running, text: string, signal: 'SIGINT' |
 }
 
 const ownJson = '"key":"cS9hYmM=","create_revision":7,"mod_revision":7,"version":1'
-const answer = KVService.Range.response.encode({ header, kvs: [own], count: 1 })
+const response = KVService.Range.response.encode({ header, kvs: [own], count: 1 })
 
 for (const { format, stdout } of [
   { format: 'simple', stdout: 'q/abc\n\n' },
@@ -155,7 +155,7 @@ for (const { format, stdout } of [
       '"Key" : "q/abc"\n"CreateRevision" : 7\n"ModRevision" : 7\n"Version" : 1\n"Value" : ""\n"Lease" : 2748\n' +
       '"More" : false\n"Count" : 1\n',
   },
-  { format: 'protobuf', stdout: Buffer.from(answer).toString('latin1') },
+  { format: 'protobuf', stdout: Buffer.from(response).toString('latin1') },
 ]) {
   void test(`lock shows its key as ${format}, and gives it back when it is interrupted`, async (t) => {
     const member = await QueueMember.start(t)

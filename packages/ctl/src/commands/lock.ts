@@ -56,9 +56,9 @@ async function run(invocation: Invocation): Promise<void> {
     await runHolding(mutex, program, io)
     return
   }
-  const answer = await client.kv.range({ key: mutex.key })
-  if (answer.kvs.length === 0) throw new ExitError(ExitCode.Error, 'lock lost on init')
-  display(io, session.format, rangeViews(answer, session))
+  const response = await client.kv.range({ key: mutex.key })
+  if (response.kvs.length === 0) throw new ExitError(ExitCode.Error, 'lock lost on init')
+  display(io, session.format, rangeViews(response, session))
   if ((await firstAborted([interrupted, holder.lost])) === holder.lost) {
     throw new ExitError(ExitCode.Error, 'session expired')
   }
@@ -66,11 +66,11 @@ async function run(invocation: Invocation): Promise<void> {
 }
 
 /** The output formats for the key that `lock` or `elect` holds. */
-export function rangeViews(answer: etcdserverpb.RangeResponse, { hex }: Session): Views {
+export function rangeViews(response: etcdserverpb.RangeResponse, { hex }: Session): Views {
   return {
-    ...messageViews(RangeResponse, answer),
-    simple: () => pairLines(answer.kvs, { hex }),
-    fields: () => rangeFields(answer),
+    ...messageViews(RangeResponse, response),
+    simple: () => pairLines(response.kvs, { hex }),
+    fields: () => rangeFields(response),
   }
 }
 

@@ -12,7 +12,8 @@ export const makeMirror: Command = {
   use: 'make-mirror [options] <destination>',
   short: 'Mirrors keys to another cluster continuously',
   notes: [
-    'Copies all keys, or those under --prefix, to the endpoint <destination>, and then replicates every change until', 'interrupted. Every 30 seconds, prints the number of keys written and deleted so far.',
+    'Copies all keys, or those under --prefix, to the endpoint <destination>, and then replicates every change until',
+    'interrupted. Every 30 seconds, prints the number of keys written and deleted so far.',
   ].join('\n'),
   flags: [
     { name: 'prefix', type: 'string', usage: 'copy only keys that start with this prefix' },

@@ -29,9 +29,9 @@ async function run(invocation: Invocation): Promise<void> {
     })
     const memberId = status.header?.memberId ?? 0n
     if (status.leader !== memberId) continue
-    const answer = await client.maintenance.moveLeader(endpoint, targetID, session)
+    const response = await client.maintenance.moveLeader(endpoint, targetID, session)
     display(io, session.format, {
-      ...messageViews(MoveLeaderResponse, answer),
+      ...messageViews(MoveLeaderResponse, response),
       simple: () => `Leadership transferred from ${hex(memberId)} to ${hex(targetID)}\n`,
     })
     return

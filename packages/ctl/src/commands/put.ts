@@ -39,11 +39,11 @@ async function run(invocation: Invocation): Promise<void> {
   const request = await putRequest(flags, args, () => io.readAll())
   const session = await openSession(invocation)
   const client = await session.connect()
-  const answer = await client.kv.put(request, session)
+  const response = await client.kv.put(request, session)
   display(io, session.format, {
-    ...messageViews(PutResponse, answer),
-    simple: () => putLines(answer, session.hex),
-    fields: () => putFields(answer),
+    ...messageViews(PutResponse, response),
+    simple: () => putLines(response, session.hex),
+    fields: () => putFields(response),
   })
 }
 
@@ -86,12 +86,12 @@ function leaseId(text: string): bigint {
 }
 
 /** The `simple` format of a put. */
-export function putLines(answer: etcdserverpb.PutResponse, hex: boolean): Uint8Array {
-  const pairs = answer.prevKv ? [answer.prevKv] : []
+export function putLines(response: etcdserverpb.PutResponse, hex: boolean): Uint8Array {
+  const pairs = response.prevKv ? [response.prevKv] : []
   return Buffer.concat([Buffer.from('OK\n'), pairLines(pairs, { hex })])
 }
 
 /** The `fields` format of a put. */
-export function putFields(answer: etcdserverpb.PutResponse): string {
-  return headerFields(answer.header) + (answer.prevKv ? keyValueFields(answer.prevKv, 'Prev') : '')
+export function putFields(response: etcdserverpb.PutResponse): string {
+  return headerFields(response.header) + (response.prevKv ? keyValueFields(response.prevKv, 'Prev') : '')
 }

@@ -18,7 +18,7 @@ export const root: Command = {
     { name: 'diff', load: async () => (await import('./diff.ts')).diff, isNewer: true },
     { name: 'undo', load: async () => (await import('./undo.ts')).undo, isNewer: true },
     { name: 'audit', load: async () => (await import('./audit/audit.ts')).audit, isNewer: true },
-    { name: 'alarm', load: async () => (await import('./alarm/alarm.ts')).alarm },
+    { name: 'alarm', load: async () => (await import('./alarm.ts')).alarm },
     { name: 'defrag', load: async () => (await import('./defrag.ts')).defrag },
     { name: 'endpoint', load: async () => (await import('./endpoint/endpoint.ts')).endpoint },
     { name: 'move-leader', load: async () => (await import('./move-leader.ts')).moveLeader },
@@ -29,7 +29,7 @@ export const root: Command = {
     { name: 'elect', load: async () => (await import('./elect.ts')).elect },
     {
       name: 'downgrade',
-      load: async () => (await import('./downgrade/downgrade.ts')).downgrade,
+      load: async () => (await import('./downgrade.ts')).downgrade,
       isNewer: true,
     },
     { name: 'member', load: async () => (await import('./member/member.ts')).member },

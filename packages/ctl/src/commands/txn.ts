@@ -1,5 +1,6 @@
 import { etcdserverpb } from '@etcd-ts/api'
-import { find, flagsOf, type Command, type Invocation } from '../cli/command.ts'
+import { find, flagsOf } from '../cli/execute.ts'
+import type { Command, Invocation } from '../cli/command.ts'
 import { CommandLines } from './command-lines.ts'
 import { ExitCode, ExitError, badArguments } from '../process/exit.ts'
 import type { Io } from '../process/io.ts'
@@ -55,11 +56,11 @@ async function run(invocation: Invocation): Promise<void> {
   prompt('failure requests (get, put, del):')
   const failure = await readSection(lines, (line) => parseOperation(line, io), { isLast: true })
   // As in etcdctl, this request has no timeout.
-  const answer = await client.kv.txn({ compare, success, failure })
+  const response = await client.kv.txn({ compare, success, failure })
   display(io, session.format, {
-    ...messageViews(TxnResponse, answer),
-    simple: () => txnLines(answer, session.hex),
-    fields: () => txnFields(answer),
+    ...messageViews(TxnResponse, response),
+    simple: () => txnLines(response, session.hex),
+    fields: () => txnFields(response),
   })
 }
 
@@ -124,5 +125,7 @@ function txnFields(txnResponse: etcdserverpb.TxnResponse): string {
     if (response?.case === 'responseDeleteRange') return deleteFields(response.value)
     return response?.case === 'responseTxn' ? txnFields(response.value) : ''
   })
-  return headerFields(txnResponse.header) + fieldLine('Succeeded', txnResponse.succeeded) + operations.join('')
+  return (
+    headerFields(txnResponse.header) + fieldLine('Succeeded', txnResponse.succeeded) + operations.join('')
+  )
 }

@@ -11,7 +11,8 @@ export const undo: Command = {
   use: 'undo [options] <key> [range_end]',
   short: 'Reverts keys to their values at an earlier revision',
   notes:
-    'Without --apply, does a dry run and prints the changes like diff. Keys that are modified concurrently are not\n' + 'overwritten, and keys whose lease has expired are not restored.',
+    'Without --apply, does a dry run and prints the changes like diff. Keys that are modified concurrently are not\n' +
+    'overwritten, and keys whose lease has expired are not restored.',
   flags: [
     { name: 'rev', type: 'int64', usage: 'revision to revert to' },
     { name: 'prefix', type: 'bool', usage: 'all keys that start with <key>' },

@@ -27,7 +27,7 @@ const { ResponseHeader, WatchResponse } = etcdserverpb
 const WATCH_OPTIONS = { requireLeader: true, endWithoutLeader: true }
 
 /** Interactive commands do not support `--help`. */
-const ASKS_FOR_HELP = /^unknown (flag: --help$|shorthand flag: 'h')/
+const HELP_FLAG_ERROR = /^unknown (flag: --help$|shorthand flag: 'h')/
 
 export const watch: Command = {
   name: 'watch',
@@ -119,16 +119,16 @@ interface TypedWatch {
  * flags
  */
 function readLine(line: string, inherited: readonly string[], io: Io): TypedWatch | 'progress' | undefined {
-  const refuse = (text: string): undefined => io.err(`Invalid command ${text}\n`) as undefined
+  const invalid = (text: string): undefined => io.err(`Invalid command ${text}\n`) as undefined
   const [command, ...rest] = splitWords(line)
   if (command === undefined) {
     io.err(`Invalid command: ${line} (watch and progress supported)\n`)
     return undefined
   }
   if (command === 'progress') return 'progress'
-  if (command !== 'watch') return refuse(`${line} (only support watch)`)
+  if (command !== 'watch') return invalid(`${line} (only support watch)`)
   if (rest.length === 0 && inherited.length === 0) {
-    return refuse(`${line} (command type or key is not provided)`)
+    return invalid(`${line} (command type or key is not provided)`)
   }
   const flags = new FlagSet()
   flags.add(watch.flags ?? [])
@@ -136,7 +136,7 @@ function readLine(line: string, inherited: readonly string[], io: Io): TypedWatc
   try {
     return { words, request: watchRequest(flags, words.range) }
   } catch (error) {
-    return refuse(`${line} (${messageOf(error)})`)
+    return invalid(`${line} (${messageOf(error)})`)
   }
 }
 
@@ -145,7 +145,7 @@ function parseLine(flags: FlagSet, words: readonly string[]): string[] {
     return flags.parse(words)
   } catch (error) {
     const text = messageOf(error)
-    throw badArguments(ASKS_FOR_HELP.test(text) ? 'pflag: help requested' : text)
+    throw badArguments(HELP_FLAG_ERROR.test(text) ? 'pflag: help requested' : text)
   }
 }
 

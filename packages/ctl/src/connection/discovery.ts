@@ -25,7 +25,7 @@ export async function discover(
   const lookUp = async (service: string, scheme: string): Promise<string[]> => {
     const name = `_${service}${suffix}._tcp.${domain}`
     const records = await resolver.resolveSrv(name).catch((error: unknown) => {
-      throw new Error(`lookup ${name}${onNameServer()}: ${lookUpFault(error)}`, { cause: error })
+      throw new Error(`lookup ${name}${onNameServer()}: ${lookupErrorText(error)}`, { cause: error })
     })
     records.sort((a, b) => a.priority - b.priority || b.weight - a.weight)
     return records.map(({ name: target, port }) => `${scheme}://${target.replace(/\.$/, '')}:${port}`)
@@ -37,13 +37,13 @@ export async function discover(
   const found = secure.status === 'fulfilled' ? secure.value : []
   if (insecure && plain.status === 'fulfilled') found.push(...plain.value)
   if (found.length > 0) return found
-  const faults = [secure, plain].flatMap((look) =>
+  const errors = [secure, plain].flatMap((look) =>
     look.status === 'rejected' ? [messageOf(look.reason)] : [],
   )
-  throw new ExitError(ExitCode.Error, `dns lookup errors: ${faults.join(' and ')}`)
+  throw new ExitError(ExitCode.Error, `dns lookup errors: ${errors.join(' and ')}`)
 }
 
-function lookUpFault(error: unknown): string {
+function lookupErrorText(error: unknown): string {
   const { code } = error as NodeJS.ErrnoException
   return code === 'ENOTFOUND' || code === 'ENODATA' ? 'no such host' : messageOf(error)
 }

@@ -49,7 +49,7 @@ export async function openSession(invocation: Invocation, options?: EnvironmentO
     }
   }
   const endpoints = await endpointsOf(flags)
-  refuseEmptyFiles(flags)
+  checkFileFlags(flags)
   const credentials = await credentialsOf(invocation, 'Password: ')
   const format = formatOf(flags)
   const tls = await readTls(flags)
@@ -107,7 +107,7 @@ export async function accessOf(invocation: Invocation, prefix: string, prompt: s
   }
 }
 
-function refuseEmptyFiles(flags: FlagSet): void {
+function checkFileFlags(flags: FlagSet): void {
   for (const name of ['cert', 'key', 'cacert']) {
     if (flags.text(name) === '' && flags.changed(name)) {
       throw badArguments(`empty string is passed to --${name} option`)
@@ -140,11 +140,11 @@ async function readFiles(
   key: string,
   cacert: string,
 ): Promise<Pick<TlsOptions, 'certificate' | 'key' | 'authorities'>> {
-  const { readAuthorities, readKeyPair } = await import('./tls-files.ts')
+  const { readCaBundle, readKeyPair } = await import('./tls-files.ts')
   try {
     return {
       ...(cert !== '' && readKeyPair(cert, key)),
-      ...(cacert !== '' && { authorities: readAuthorities(cacert, { mayHoldKeys: true }) }),
+      ...(cacert !== '' && { authorities: readCaBundle(cacert, { mayHoldKeys: true }) }),
     }
   } catch (error) {
     throw badArguments(messageOf(error))

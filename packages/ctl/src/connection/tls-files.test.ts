@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
 import { fileURLToPath } from 'node:url'
-import { readAuthorities, readKeyPair } from './tls-files.ts'
+import { readCaBundle, readKeyPair } from './tls-files.ts'
 
 const CERTIFICATE = fileURLToPath(new URL('../../../client/testdata/server.crt', import.meta.url))
 const KEY = fileURLToPath(new URL('../../../client/testdata/server.key', import.meta.url))
@@ -63,25 +63,25 @@ void test('refused: the key of another certificate', (t) => {
 
 void test('authorities are certificates, and nothing else', (t) => {
   const certificate = readFileSync(CERTIFICATE, 'utf8')
-  assert.equal(readAuthorities(CERTIFICATE).toString(), certificate)
+  assert.equal(readCaBundle(CERTIFICATE).toString(), certificate)
   const withKey = writeTemp(t, `${certificate}${readFileSync(KEY, 'utf8')}`)
-  assert.throws(() => readAuthorities(withKey), { message: 'x509: malformed tbs certificate' })
+  assert.throws(() => readCaBundle(withKey), { message: 'x509: malformed tbs certificate' })
   const cut = writeTemp(t, '-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n')
-  assert.throws(() => readAuthorities(cut), { message: 'x509: malformed certificate' })
+  assert.throws(() => readCaBundle(cut), { message: 'x509: malformed certificate' })
   assert.throws(() => readKeyPair(cut, KEY), { message: 'x509: malformed certificate' })
 })
 
 void test('authorities may have a key beside them where that is allowed', (t) => {
   const certificate = readFileSync(CERTIFICATE, 'utf8')
   const both = writeTemp(t, `${readFileSync(KEY, 'utf8')}${certificate}`)
-  assert.equal(readAuthorities(both, { mayHoldKeys: true }).toString(), certificate)
+  assert.equal(readCaBundle(both, { mayHoldKeys: true }).toString(), certificate)
   const text = { message: 'x509: malformed tbs certificate' }
-  assert.throws(() => readAuthorities(KEY, { mayHoldKeys: true }), text)
+  assert.throws(() => readCaBundle(KEY, { mayHoldKeys: true }), text)
 })
 
 void test('refused: authorities without a certificate', (t) => {
   const other = writeTemp(t, 'text\n')
-  assert.throws(() => readAuthorities(other), { message: `found no certificate in ${other}` })
+  assert.throws(() => readCaBundle(other), { message: `found no certificate in ${other}` })
 })
 
 const derOf = (pem: string): Buffer => Buffer.from(pem.replace(/-----.*?-----/g, ''), 'base64')
@@ -97,11 +97,11 @@ for (const { name, save } of [
       return writeTemp(t, save(readFileSync(path, 'utf8')))
     })
     assert.deepEqual(readKeyPair(certificate!, key!), readKeyPair(CERTIFICATE, KEY))
-    assert.deepEqual(readAuthorities(certificate!), readAuthorities(CERTIFICATE))
+    assert.deepEqual(readCaBundle(certificate!), readCaBundle(CERTIFICATE))
   })
 }
 
 void test('files that cannot be read', () => {
-  assert.throws(() => readAuthorities('no/such'), { message: 'open no/such: no such file or directory' })
-  assert.throws(() => readAuthorities('/'), { message: 'read /: is a directory' })
+  assert.throws(() => readCaBundle('no/such'), { message: 'open no/such: no such file or directory' })
+  assert.throws(() => readCaBundle('/'), { message: 'read /: is a directory' })
 })

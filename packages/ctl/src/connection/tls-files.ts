@@ -3,7 +3,7 @@ import type { KeyObject, X509Certificate } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { certificatesIn, chainOf, decodeText, encodingOf, messageOf, privateKeyIn } from '@etcd-ts/platform'
 
-const READ_FAULTS: Readonly<Record<string, (path: string) => string>> = {
+const READ_ERRORS: Readonly<Record<string, (path: string) => string>> = {
   ENOENT: (path) => `open ${path}: no such file or directory`,
   EACCES: (path) => `open ${path}: permission denied`,
   EISDIR: (path) => `read ${path}: is a directory`,
@@ -14,11 +14,11 @@ function readTlsFile(path: string): Buffer {
     return readFileSync(path)
   } catch (error) {
     const { code = '', message } = error as NodeJS.ErrnoException
-    throw new Error(READ_FAULTS[code]?.(path) ?? `open ${path}: ${message}`, { cause: error })
+    throw new Error(READ_ERRORS[code]?.(path) ?? `open ${path}: ${message}`, { cause: error })
   }
 }
 
-const KEY_AMONG_AUTHORITIES = 'x509: malformed tbs certificate'
+const KEY_IN_CA_BUNDLE = 'x509: malformed tbs certificate'
 
 /**
  * Reads a CA bundle.
@@ -27,11 +27,11 @@ const KEY_AMONG_AUTHORITIES = 'x509: malformed tbs certificate'
  * @returns the certificates as PEM
  * @throws Error
  */
-export function readAuthorities(path: string, { mayHoldKeys = false } = {}): Buffer {
+export function readCaBundle(path: string, { mayHoldKeys = false } = {}): Buffer {
   const file = readTlsFile(path)
-  if (!mayHoldKeys && labelsIn(file).some(isKey)) throw new Error(KEY_AMONG_AUTHORITIES)
+  if (!mayHoldKeys && labelsIn(file).some(isKey)) throw new Error(KEY_IN_CA_BUNDLE)
   const textWithout = (labels: readonly string[]): string =>
-    labels.some(isKey) ? KEY_AMONG_AUTHORITIES : `found no certificate in ${path}`
+    labels.some(isKey) ? KEY_IN_CA_BUNDLE : `found no certificate in ${path}`
   return pemOf(parseCertificates(file, textWithout))
 }
 
@@ -45,7 +45,7 @@ export interface KeyPair {
 export function readKeyPair(certificatePath: string, keyPath: string): KeyPair {
   const certificateFile = readTlsFile(certificatePath)
   const keyFile = readTlsFile(keyPath)
-  const certificates = parseCertificates(certificateFile, certificateFault)
+  const certificates = parseCertificates(certificateFile, certificateErrorText)
   const key = parseKey(keyFile)
   const chain = chainOf(key, certificates)
   if (chain === undefined) throw new Error('tls: private key does not match public key')
@@ -68,8 +68,8 @@ function parseCertificates(
     return certificatesIn(file)
   } catch (error) {
     const labels = labelsIn(file)
-    const isDamaged = labels.includes('CERTIFICATE')
-    throw new Error(isDamaged ? 'x509: malformed certificate' : textWithout(labels), { cause: error })
+    const isMalformed = labels.includes('CERTIFICATE')
+    throw new Error(isMalformed ? 'x509: malformed certificate' : textWithout(labels), { cause: error })
   }
 }
 
@@ -78,7 +78,7 @@ function parseKey(file: Buffer): KeyObject {
     return privateKeyIn(file)
   } catch (error) {
     const labels = labelsIn(file)
-    throw new Error(`tls: ${labels.some(isKey) ? messageOf(error) : keyFault(labels)}`, { cause: error })
+    throw new Error(`tls: ${labels.some(isKey) ? messageOf(error) : keyErrorText(labels)}`, { cause: error })
   }
 }
 
@@ -90,7 +90,7 @@ function labelsIn(file: Buffer): string[] {
 
 const isKey = (label: string): boolean => label.endsWith('PRIVATE KEY')
 
-function certificateFault(labels: readonly string[]): string {
+function certificateErrorText(labels: readonly string[]): string {
   if (labels.length === 0) return 'tls: failed to find any PEM data in certificate input'
   const found = 'tls: failed to find certificate PEM data in certificate input'
   return labels.some(isKey)
@@ -98,7 +98,7 @@ function certificateFault(labels: readonly string[]): string {
     : found
 }
 
-function keyFault(labels: readonly string[]): string {
+function keyErrorText(labels: readonly string[]): string {
   if (labels.length === 0) return 'failed to find any PEM data in key input'
   if (labels.includes('CERTIFICATE'))
     return 'found a certificate rather than a key in the PEM for the private key'

@@ -1,8 +1,9 @@
-import type { AnyCodec } from '@etcd-ts/api'
+import { type AnyCodec, bytesOf, type etcdserverpb } from '@etcd-ts/api'
 import type { FlagSet } from '../cli/flags.ts'
 import { ExitCode, ExitError } from '../process/exit.ts'
 import type { Io } from '../process/io.ts'
 import { messageJson } from './json.ts'
+import { headerFields } from './fields.ts'
 
 const FORMATS = ['simple', 'json', 'fields', 'table', 'protobuf'] as const
 export type Format = (typeof FORMATS)[number]
@@ -39,4 +40,18 @@ export function messageViews<Message extends object>(
     json: () => `${messageJson(codec, message)}\n`,
     protobuf: () => codec.encode(message),
   }
+}
+
+/** A response that has only a header. */
+interface Done {
+  readonly header: etcdserverpb.ResponseHeader | undefined
+}
+
+/** Prints `line` in the simple format, and the header of the response in the others. */
+export function displayDone(io: Io, format: Format, codec: AnyCodec, response: Done, line: string): void {
+  display(io, format, {
+    ...messageViews(codec, response),
+    simple: () => bytesOf(`${line}\n`),
+    fields: () => headerFields(response.header),
+  })
 }

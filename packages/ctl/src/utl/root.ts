@@ -4,8 +4,7 @@ import type { Command } from '../cli/command.ts'
 export const root: Command = {
   name: 'etcdutl',
   use: 'etcdutl',
-  short:
-    'Works offline on snapshot files and data directories of etcd-ts and etcd.',
+  short: 'Works offline on snapshot files and data directories of etcd-ts and etcd.',
   hasPlainHelp: true,
   sharedFlags: [
     {
@@ -18,8 +17,7 @@ export const root: Command = {
     {
       name: 'timeout',
       type: 'duration',
-      usage:
-        'how long to wait for a running member to stop; 0: forever (default: fail immediately)',
+      usage: 'how long to wait for a running member to stop; 0: forever (default: fail immediately)',
     },
   ],
   commands: [

@@ -6,10 +6,10 @@ import type { Invocation } from './command.ts'
 import { totalTimeout } from './deadline.ts'
 import { ExitCode, Failure } from './failure.ts'
 import { openClient } from './open-client.ts'
-import type { HttpAnswer } from './transport.ts'
+import type { HttpResponse } from './transport.ts'
 
 /** @throws Failure if the command has arguments */
-export function refuseArguments({ args }: Invocation): void {
+export function expectNoArguments({ args }: Invocation): void {
   if (args.length > 0) throw new Failure(ExitCode.BadArguments, 'No arguments accepted')
 }
 
@@ -29,20 +29,24 @@ export async function openAuthClient(invocation: Invocation): Promise<Client> {
 }
 
 /** Sends a request about users or roles, within `--total-timeout`. @throws Error with the server's message */
-export async function askAuth(client: Client, { globals }: Invocation, action: Action): Promise<HttpAnswer> {
-  const answer = await client.do(action, totalTimeout(globals))
-  if (answer.status !== 200 && answer.status !== 201) throw new Error(refusalOf(answer))
-  return answer
+export async function authRequest(
+  client: Client,
+  { globals }: Invocation,
+  action: Action,
+): Promise<HttpResponse> {
+  const response = await client.do(action, totalTimeout(globals))
+  if (response.status !== 200 && response.status !== 201) throw new Error(errorTextOf(response))
+  return response
 }
 
 /** The server's error message. A server without this API does not respond with JSON; Go's parse error is used then. */
-function refusalOf(answer: HttpAnswer): string {
-  const reader = new JsonReader(answer.body.toString(), 'unexpected end of JSON input')
+function errorTextOf(response: HttpResponse): string {
+  const reader = new JsonReader(response.body.toString(), 'unexpected end of JSON input')
   try {
     const value = reader.next()
     reader.end()
     const message = isObject(value) ? value['message'] : undefined
-    return typeof message === 'string' && message !== '' ? message : unexpectedStatus(answer)
+    return typeof message === 'string' && message !== '' ? message : unexpectedStatus(response)
   } catch (error) {
     return messageOf(error)
   }
@@ -53,10 +57,10 @@ function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
 }
 
 /** The message for a rejected membership change. Only responses with one of `statuses` carry a message. */
-export function memberRefusal(answer: HttpAnswer, statuses: readonly number[]): string {
-  return statuses.includes(answer.status) ? refusalOf(answer) : unexpectedStatus(answer)
+export function memberErrorText(response: HttpResponse, statuses: readonly number[]): string {
+  return statuses.includes(response.status) ? errorTextOf(response) : unexpectedStatus(response)
 }
 
-export function unexpectedStatus({ status }: HttpAnswer): string {
+export function unexpectedStatus({ status }: HttpResponse): string {
   return `unexpected status code ${status}`
 }

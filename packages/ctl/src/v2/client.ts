@@ -1,7 +1,7 @@
 /** A v2 API client that tries each endpoint of the cluster until one responds. */
 import { messageOf } from '@etcd-ts/platform/error-texts'
 import { DeadlineError } from './deadline.ts'
-import { roundTrip, type HttpAnswer, type HttpRequest, type TransportOptions } from './transport.ts'
+import { roundTrip, type HttpResponse, type HttpRequest, type TransportOptions } from './transport.ts'
 import { TransportError } from './transport-error.ts'
 import { below, encodeForm, parseUrl, urlText, type HttpUrl } from './url.ts'
 
@@ -24,7 +24,7 @@ export interface ClientOptions {
   readonly endpoints: readonly string[]
   readonly transport: TransportOptions
   /** Timeout for the response headers; 0 or less disables it. */
-  readonly headTimeoutMs: number
+  readonly headerTimeoutMs: number
   readonly credentials?: { readonly name: string; readonly password: string } | undefined
   /** Called with every request before it is sent. */
   readonly onRequest?: ((request: HttpRequest) => void) | undefined
@@ -74,10 +74,8 @@ export class Client {
   }
 
   /** Replaces the endpoints with the members' client URLs, unless they are the same set. @throws NoEndpointsError */
-  async sync(signal: AbortSignal): Promise<void> {
-    const { listMembers } = await import('./members.ts')
-    const members = await listMembers(this, signal)
-    const urls = members.flatMap(({ clientURLs }) => clientURLs ?? []).map(parseUrl)
+  setEndpoints(clientUrls: readonly string[]): void {
+    const urls = clientUrls.map(parseUrl)
     if (urls.length === 0) throw new NoEndpointsError()
     const setOf = (some: readonly HttpUrl[]): string => some.map(urlText).toSorted().join()
     if (setOf(urls) === setOf(this.#endpoints)) return
@@ -91,16 +89,16 @@ export class Client {
    * @throws ClusterError if all endpoints fail, the abort reason of `signal`, or the endpoint's error if
    *   `action.once` is set
    */
-  async do(action: Action, signal: AbortSignal): Promise<HttpAnswer> {
+  async do(action: Action, signal: AbortSignal): Promise<HttpResponse> {
     const endpoints = this.#endpoints
     const errors: Error[] = []
     for (let i = this.#first; i < this.#first + endpoints.length; i++) {
       const at = i % endpoints.length
       const endpoint = endpoints[at]!
       try {
-        const answer = await this.#ask(endpoint, action, signal)
+        const response = await this.#send(endpoint, action, signal)
         this.#first = at
-        return answer
+        return response
       } catch (error) {
         if (signal.aborted || action.once === true) throw error
         errors.push(error as Error)
@@ -113,11 +111,11 @@ export class Client {
    * Fetches one URL and returns the response whatever its status. @throws Error with Go's message, or the abort
    * reason
    */
-  async get(url: string, signal: AbortSignal): Promise<HttpAnswer> {
+  async get(url: string, signal: AbortSignal): Promise<HttpResponse> {
     const { transport } = this.#options
     const request = { method: 'GET', url: parseUrl(url) }
     try {
-      return await roundTrip(request, { ...transport, headTimeoutMs: undefined, signal })
+      return await roundTrip(request, { ...transport, headerTimeoutMs: undefined, signal })
     } catch (error) {
       signal.throwIfAborted()
       throw new Error(`Get "${url}": ${messageOf(error)}`, { cause: error })
@@ -125,20 +123,20 @@ export class Client {
   }
 
   /** Follows redirects. @throws Error on a transport error or a 5xx status */
-  async #ask(endpoint: HttpUrl, action: Action, signal: AbortSignal): Promise<HttpAnswer> {
+  async #send(endpoint: HttpUrl, action: Action, signal: AbortSignal): Promise<HttpResponse> {
     let request = this.#requestOf(endpoint, action)
-    const { transport, headTimeoutMs, onRequest } = this.#options
+    const { transport, headerTimeoutMs, onRequest } = this.#options
     for (let redirects = 0; redirects <= REDIRECTS_MAX; redirects++) {
       onRequest?.(request)
       const limits = {
-        headTimeoutMs: action.waits === true || headTimeoutMs <= 0 ? undefined : headTimeoutMs,
+        headerTimeoutMs: action.waits === true || headerTimeoutMs <= 0 ? undefined : headerTimeoutMs,
       }
-      const answer = await roundTrip(request, { ...transport, ...limits, signal })
-      if (Math.floor(answer.status / 100) !== 3) {
-        refuseServerError(endpoint, answer.status)
-        return answer
+      const response = await roundTrip(request, { ...transport, ...limits, signal })
+      if (Math.floor(response.status / 100) !== 3) {
+        checkServerError(endpoint, response.status)
+        return response
       }
-      const { location = '' } = answer.headers
+      const { location = '' } = response.headers
       if (location === '') throw new Error('location header not set')
       request = { ...request, url: parseLocation(location) }
     }
@@ -163,7 +161,7 @@ export class Client {
   }
 }
 
-function refuseServerError(endpoint: HttpUrl, status: number): void {
+function checkServerError(endpoint: HttpUrl, status: number): void {
   if (status < 500) return
   const member = `client: etcd member ${urlText(endpoint)}`
   if (status === 500 || status === 503) throw new Error(`${member} has no leader`)

@@ -61,7 +61,7 @@ for (const { args, text } of [
 void test('a flag is refused in two of its forms', () => {
   const flags = new Flags(SPECS)
   flags.parse(['-r', '--recursive'])
-  assert.throws(() => flags.refuseTwoForms(), {
+  assert.throws(() => flags.checkAliases(), {
     message: 'Cannot use two forms of the same flag: r recursive',
   })
 })

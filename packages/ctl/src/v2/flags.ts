@@ -64,7 +64,7 @@ export class Flags {
   }
 
   /** @throws Error if a flag was given under two of its names */
-  refuseTwoForms(): void {
+  checkAliases(): void {
     for (const { names } of this.#specs) {
       const [first, second] = names.filter((name) => this.#seen.has(name))
       if (second !== undefined) throw new Error(`Cannot use two forms of the same flag: ${second} ${first}`)

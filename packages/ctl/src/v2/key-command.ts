@@ -1,15 +1,21 @@
 /** Flags, argument parsing and requests shared by the key commands. */
 import { messageOf } from '@etcd-ts/platform/error-texts'
+import { textOf } from '@etcd-ts/api'
 import type { Invocation } from './command.ts'
 import { totalTimeout } from './deadline.ts'
 import { ExitCode, failed } from './failure.ts'
 import type { FlagSpec } from './flags.ts'
-import type { KeysAnswer } from './keys.ts'
-import { textOf } from '@etcd-ts/api'
+import { type KeysResponse, deleteKey, type DeleteOptions, writeKey } from './keys.ts'
+import { printResponse } from './keys-output.ts'
+import { openClient } from './open-client.ts'
 
 export const ttlFlag: FlagSpec = { names: ['ttl'], type: 'int', usage: 'TTL in seconds' }
 export const sortFlag: FlagSpec = { names: ['sort'], type: 'bool', usage: 'sort by name' }
-export const quorumFlag: FlagSpec = { names: ['quorum', 'q'], type: 'bool', usage: 'do a quorum (linearizable) read' }
+export const quorumFlag: FlagSpec = {
+  names: ['quorum', 'q'],
+  type: 'bool',
+  usage: 'do a quorum (linearizable) read',
+}
 export const recursiveFlag: FlagSpec = {
   names: ['recursive', 'r'],
   type: 'bool',
@@ -44,14 +50,38 @@ export function ttlOf({ flags }: Invocation): bigint {
 }
 
 /** Sends one request within `--total-timeout`. @throws Failure with the exit code for server errors */
-export async function ask(
+export async function keysRequest(
   { globals }: Invocation,
-  call: (signal: AbortSignal) => Promise<KeysAnswer>,
-): Promise<KeysAnswer> {
+  call: (signal: AbortSignal) => Promise<KeysResponse>,
+): Promise<KeysResponse> {
   return call(totalTimeout(globals)).catch(serverError)
 }
 
 /** @throws Failure, always */
 export function serverError(error: unknown): never {
   throw failed(ExitCode.ServerError, error instanceof Error ? error : messageOf(error))
+}
+
+/** Deletes a key or a directory. For a directory, the simple format prints nothing. @throws Failure */
+export async function removeKey(invocation: Invocation, options: DeleteOptions): Promise<void> {
+  const client = await openClient(invocation)
+  const key = keyOf(invocation)
+  const response = await keysRequest(invocation, (signal) => deleteKey(client, key, options, signal))
+  const format = invocation.globals.text('output')
+  if (!response.node.dir || format !== 'simple') printResponse(response, format, invocation.io)
+}
+
+/**
+ * Creates a directory or updates its TTL.
+ *
+ * @param prevExist whether the directory must or must not exist; undefined for either
+ * @throws Failure
+ */
+export async function writeDirectory(invocation: Invocation, prevExist: boolean | undefined): Promise<void> {
+  const client = await openClient(invocation)
+  const key = keyOf(invocation)
+  const options = { dir: true, ttl: ttlOf(invocation), ...(prevExist !== undefined && { prevExist }) }
+  const response = await keysRequest(invocation, (signal) => writeKey(client, key, '', options, signal))
+  const format = invocation.globals.text('output')
+  if (format !== 'simple') printResponse(response, format, invocation.io)
 }

@@ -1,26 +1,26 @@
 import type { Io } from '../process/io.ts'
 import { textJson } from '../output/json.ts'
-import type { KeysAnswer, Node } from './keys.ts'
+import type { KeysResponse, Node } from './keys.ts'
 
 /** Prints a response in the format of `--output`. */
-export function showAnswer(answer: KeysAnswer, format: string, io: Io): void {
+export function printResponse(response: KeysResponse, format: string, io: Io): void {
   switch (format) {
     case 'simple':
-      return io.out(simple(answer))
+      return io.out(simple(response))
     case 'extended':
-      return io.out(extended(answer))
+      return io.out(extended(response))
     case 'json':
-      return io.out(`${answerJson(answer)}\n`)
+      return io.out(`${responseJson(response)}\n`)
     default:
       io.err(`Unsupported output format: ${format}\n`)
   }
 }
 
-function simple({ action, node, prevNode }: KeysAnswer): string {
+function simple({ action, node, prevNode }: KeysResponse): string {
   return action === 'delete' ? `PrevNode.Value: ${prevNode?.value ?? ''}\n` : `${node.value}\n`
 }
 
-function extended({ action, node, prevNode, index }: KeysAnswer): string {
+function extended({ action, node, prevNode, index }: KeysResponse): string {
   const lines = [
     `Key: ${node.key}`,
     `Created-Index: ${node.createdIndex}`,
@@ -33,7 +33,7 @@ function extended({ action, node, prevNode, index }: KeysAnswer): string {
   return lines.map((line) => `${line}\n`).join('')
 }
 
-function answerJson({ action, node, prevNode }: KeysAnswer): string {
+function responseJson({ action, node, prevNode }: KeysResponse): string {
   const before = prevNode === undefined ? 'null' : nodeJson(prevNode)
   return `{"action":${textJson(action)},"node":${nodeJson(node)},"prevNode":${before}}`
 }

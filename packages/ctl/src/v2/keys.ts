@@ -1,6 +1,6 @@
 /** Requests and responses of the v2 keys API. */
 import type { Action, Client } from './client.ts'
-import type { HttpAnswer } from './transport.ts'
+import type { HttpResponse } from './transport.ts'
 import { parseJson } from './members.ts'
 
 /** A key or a directory. */
@@ -19,7 +19,7 @@ export interface Node {
 }
 
 /** The result of a request, or a watch event. */
-export interface KeysAnswer {
+export interface KeysResponse {
   readonly action: string
   readonly node: Node
   readonly prevNode: Node | undefined
@@ -71,7 +71,7 @@ export function readKey(
   key: string,
   { recursive, sorted, quorum }: ReadOptions,
   signal: AbortSignal,
-): Promise<KeysAnswer> {
+): Promise<KeysResponse> {
   const query = { recursive: String(recursive), sorted: String(sorted), quorum: String(quorum) }
   return call(client, { method: 'GET', path: pathOf(key), query }, signal)
 }
@@ -83,7 +83,7 @@ export function writeKey(
   value: string,
   { dir = false, ttl = 0n, ...conditions }: WriteOptions,
   signal: AbortSignal,
-): Promise<KeysAnswer> {
+): Promise<KeysResponse> {
   const query = { ...conditionsQuery(conditions), ...(dir && { dir: 'true' }) }
   const form = { ...(!dir && { value }), ...ttlForm(ttl) }
   const once = conditions.prevExist === false
@@ -97,7 +97,7 @@ export function createInOrder(
   value: string,
   ttl: bigint,
   signal: AbortSignal,
-): Promise<KeysAnswer> {
+): Promise<KeysResponse> {
   return call(client, { method: 'POST', path: pathOf(key), form: { value, ...ttlForm(ttl) } }, signal)
 }
 
@@ -106,7 +106,7 @@ export function deleteKey(
   key: string,
   { dir, recursive, ...conditions }: DeleteOptions,
   signal: AbortSignal,
-): Promise<KeysAnswer> {
+): Promise<KeysResponse> {
   const query: Query = {
     ...conditionsQuery(conditions),
     ...(dir && { dir: 'true' }),
@@ -121,14 +121,14 @@ export async function* watchKey(
   key: string,
   { recursive, afterIndex }: WatchOptions,
   signal: AbortSignal,
-): AsyncGenerator<KeysAnswer> {
+): AsyncGenerator<KeysResponse> {
   let waitIndex = afterIndex > 0n ? afterIndex + 1n : 0n
   for (;;) {
     const query = { wait: 'true', waitIndex: String(waitIndex), recursive: String(recursive) }
-    const answer = await client.do({ method: 'GET', path: pathOf(key), query, waits: true }, signal)
+    const response = await client.do({ method: 'GET', path: pathOf(key), query, waits: true }, signal)
     // The server closes an idle long poll with an empty response.
-    if (isSuccess(answer) && answer.body.length === 0) continue
-    const change = decode(answer)
+    if (isSuccess(response) && response.body.length === 0) continue
+    const change = decode(response)
     yield change
     waitIndex = BigInt(change.node.modifiedIndex) + 1n
   }
@@ -151,26 +151,26 @@ function ttlForm(ttl: bigint): Query {
   return ttl > 0n ? { ttl: String(ttl) } : {}
 }
 
-async function call(client: Client, action: Action, signal: AbortSignal): Promise<KeysAnswer> {
-  const answer = await client.do(action, signal)
-  if (isSuccess(answer) && answer.body.length === 0) throw new Error('client: response body is empty')
-  return decode(answer)
+async function call(client: Client, action: Action, signal: AbortSignal): Promise<KeysResponse> {
+  const response = await client.do(action, signal)
+  if (isSuccess(response) && response.body.length === 0) throw new Error('client: response body is empty')
+  return decode(response)
 }
 
-function isSuccess({ status }: HttpAnswer): boolean {
+function isSuccess({ status }: HttpResponse): boolean {
   return status === 200 || status === 201
 }
 
 /** @throws KeysError for an error response, Error if the body is not a v2 API response */
-function decode(answer: HttpAnswer): KeysAnswer {
-  const message = parseMessage(answer)
-  if (!isSuccess(answer)) {
+function decode(response: HttpResponse): KeysResponse {
+  const message = parseMessage(response)
+  if (!isSuccess(response)) {
     const { errorCode = 0, message: text = '', cause = '', index = 0 } = message as Partial<WireError>
     throw new KeysError(`${errorCode}: ${text} (${cause}) [${index}]`)
   }
-  const { action = '', node, prevNode } = message as Partial<WireAnswer>
+  const { action = '', node, prevNode } = message as Partial<WireResponse>
   if (node === undefined) throw notEtcd()
-  const index = answer.headers['x-etcd-index']
+  const index = response.headers['x-etcd-index']
   return {
     action,
     node: nodeOf(node),
@@ -186,7 +186,7 @@ interface WireError {
   readonly index: number
 }
 
-interface WireAnswer {
+interface WireResponse {
   readonly action: string
   readonly node: WireNode
   readonly prevNode: WireNode
@@ -196,10 +196,10 @@ interface WireNode extends Partial<Omit<Node, 'nodes'>> {
   readonly nodes?: readonly WireNode[]
 }
 
-function parseMessage(answer: HttpAnswer): object {
+function parseMessage(response: HttpResponse): object {
   let message: unknown
   try {
-    message = parseJson(answer)
+    message = parseJson(response)
   } catch (error) {
     throw notEtcd(error)
   }

@@ -119,8 +119,8 @@ for (const { roles, line } of [
   void test(`user get prints ${roles.length} roles with the blanks of etcdctl`, async (t) => {
     const user = { user: 'u', roles: roles.map((role) => ({ role })) }
     const { url } = await startStubMember(t, () => ({ body: user }))
-    const answer = await call(['--no-sync', '--endpoints', url, 'user', 'get', 'u'])
-    assert.deepEqual(answer, printed(`User: u\n${line}\n`))
+    const response = await call(['--no-sync', '--endpoints', url, 'user', 'get', 'u'])
+    assert.deepEqual(response, printed(`User: u\n${line}\n`))
   })
 }
 
@@ -154,29 +154,29 @@ void test('watch goes on behind the change it has shown, passes by directories, 
 const refused = { errorCode: 100, message: 'Key not found', cause: '/k', index: 4 }
 const NOT_ETCD = 'client: response is invalid json. The endpoint is probably not valid etcd cluster endpoint'
 
-for (const { name, answer, exit, stderr } of [
+for (const { name, response, exit, stderr } of [
   {
     name: 'a refusal',
-    answer: { status: 404, body: refused },
+    response: { status: 404, body: refused },
     exit: 4,
     stderr: 'Error:  100: Key not found (/k) [4]\n',
   },
   {
     name: 'an answer of something else',
-    answer: { status: 404, body: '404 page not found\n' },
+    response: { status: 404, body: '404 page not found\n' },
     exit: 4,
     stderr: `Error:  ${NOT_ETCD}\n`,
   },
-  { name: 'no body', answer: {}, exit: 4, stderr: 'Error:  client: response body is empty\n' },
+  { name: 'no body', response: {}, exit: 4, stderr: 'Error:  client: response body is empty\n' },
   {
     name: 'a directory',
-    answer: { body: { action: 'get', node: { key: '/k', dir: true } } },
+    response: { body: { action: 'get', node: { key: '/k', dir: true } } },
     exit: 1,
     stderr: '/k: is a directory\n',
   },
 ]) {
   void test(`get of ${name}`, async (t) => {
-    const { url } = await startStubMember(t, () => answer)
+    const { url } = await startStubMember(t, () => response)
     assert.deepEqual(await call(['--no-sync', '--endpoints', url, 'get', '/k']), { exit, stdout: '', stderr })
   })
 }

@@ -1,6 +1,6 @@
 import { messageOf } from '@etcd-ts/platform/error-texts'
 import type { Io } from '../process/io.ts'
-import { execute } from './command.ts'
+import { execute } from './execute.ts'
 import { ExitCode, Failure } from './failure.ts'
 import { root } from './root.ts'
 

@@ -1,10 +1,11 @@
 /** Creates a client from the global flags and their environment variables. */
 import { milliseconds, quote } from '@etcd-ts/api'
 import { Client, NoEndpointsError, isConnectionError } from './client.ts'
-import { readAuthorities, readKeyPair } from '../connection/tls-files.ts'
+import { readCaBundle, readKeyPair } from '../connection/tls-files.ts'
 import type { Invocation } from './command.ts'
 import { totalTimeout } from './deadline.ts'
 import { ExitCode, failed } from './failure.ts'
+import { listMembers } from './members.ts'
 import type { HttpRequest, TransportOptions } from './transport.ts'
 import { parseUrl, urlText } from './url.ts'
 
@@ -29,7 +30,7 @@ export async function openClient(
     endpoints: (await endpointsOf(call)).map((endpoint) => urlText(parseUrl(endpoint))),
     transport: await transportOf(call),
     credentials: await credentialsOf(call),
-    headTimeoutMs: milliseconds(globals.integer('timeout')),
+    headerTimeoutMs: milliseconds(globals.integer('timeout')),
     onRequest: (request) => debug(`cURL Command: ${curlCommand(request)}`),
   })
   if (sync && !globals.bool('no-sync')) {
@@ -45,7 +46,8 @@ type Call = Pick<Invocation, 'globals' | 'io'>
 
 async function syncEndpoints(client: Client, { globals, io }: Call): Promise<void> {
   try {
-    await client.sync(totalTimeout(globals))
+    const members = await listMembers(client, totalTimeout(globals))
+    client.setEndpoints(members.flatMap(({ clientURLs }) => clientURLs ?? []))
   } catch (error) {
     if (error instanceof NoEndpointsError) {
       const tried = client.endpoints.join(',')
@@ -109,7 +111,7 @@ async function transportOf(call: Call): Promise<TransportOptions> {
   if ((cert === '') !== (key === '')) {
     throw new Error(`KeyFile and CertFile must both be present[key: ${key}, cert: ${cert}]`)
   }
-  const authorities = ca === '' ? undefined : readAuthorities(ca)
+  const authorities = ca === '' ? undefined : readCaBundle(ca)
   const { domain, insecure } = discoveryOf(call)
   const totalMs = milliseconds(call.globals.integer('total-timeout'))
   return {

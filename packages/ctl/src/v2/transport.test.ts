@@ -26,7 +26,7 @@ async function startMember(t: TestContext, options: ServerOptions = {}): Promise
 }
 
 async function ask(url: string, options: Partial<TransportOptions> = {}): Promise<string> {
-  const limits = { dialTimeoutMs: 60_000, headTimeoutMs: undefined, signal: new AbortController().signal }
+  const limits = { dialTimeoutMs: 60_000, headerTimeoutMs: undefined, signal: new AbortController().signal }
   const { body } = await roundTrip({ method: 'GET', url: parseUrl(url) }, { ...limits, ...options })
   return body.toString()
 }
@@ -109,8 +109,8 @@ for (const { name, error, text, isConnection = true } of [
   },
 ]) {
   void test(`the words for ${name}`, () => {
-    const told = transportError(Object.assign(new Error('in the words of Node'), error), undefined)
-    assert.deepEqual([told.message, told.isConnection], [text, isConnection])
+    const logged = transportError(Object.assign(new Error('in the words of Node'), error), undefined)
+    assert.deepEqual([logged.message, logged.isConnection], [text, isConnection])
   })
 }
 
@@ -118,6 +118,6 @@ void test('of several addresses the first is told', () => {
   const errors = ['::1', '127.0.0.1'].map((address) =>
     Object.assign(new Error('no'), { syscall: 'connect', code: 'ECONNREFUSED', address, port: 1 }),
   )
-  const told = transportError(new AggregateError(errors), undefined)
-  assert.equal(told.message, 'dial tcp [::1]:1: connect: connection refused')
+  const logged = transportError(new AggregateError(errors), undefined)
+  assert.equal(logged.message, 'dial tcp [::1]:1: connect: connection refused')
 })

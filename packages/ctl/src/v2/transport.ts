@@ -20,7 +20,7 @@ export interface HttpRequest {
   readonly body?: string
 }
 
-export interface HttpAnswer {
+export interface HttpResponse {
   readonly status: number
   readonly headers: IncomingHttpHeaders
   readonly body: Buffer
@@ -38,7 +38,7 @@ export interface TransportOptions {
 
 export interface RoundTripOptions extends TransportOptions {
   /** Timeout for the response headers, or undefined for none. */
-  readonly headTimeoutMs: number | undefined
+  readonly headerTimeoutMs: number | undefined
   /** Cancels the request, which then throws the abort reason. */
   readonly signal: AbortSignal
 }
@@ -49,7 +49,7 @@ const ALERT_HEADER = 'x-etcd-tls-alert'
 const SCHEMES = new Set(['http', 'https', 'unix', 'unixs'])
 
 /** @throws TransportError, or the reason of `signal` */
-export async function roundTrip(request: HttpRequest, options: RoundTripOptions): Promise<HttpAnswer> {
+export async function roundTrip(request: HttpRequest, options: RoundTripOptions): Promise<HttpResponse> {
   const { url } = request
   const { signal } = options
   signal.throwIfAborted()
@@ -63,10 +63,10 @@ export async function roundTrip(request: HttpRequest, options: RoundTripOptions)
   const stop = (): void => void sent.destroy(signal.reason as Error)
   signal.addEventListener('abort', stop)
   try {
-    const answer = await headOf(sent, request, options)
-    const alert = answer.headers[ALERT_HEADER]
+    const response = await headOf(sent, request, options)
+    const alert = response.headers[ALERT_HEADER]
     if (typeof alert === 'string') throw new TransportError(`remote error: tls: ${alert}`)
-    return { status: answer.statusCode ?? 0, headers: answer.headers, body: await bodyOf(answer) }
+    return { status: response.statusCode ?? 0, headers: response.headers, body: await bodyOf(response) }
   } catch (error) {
     signal.throwIfAborted()
     throw error
@@ -108,15 +108,15 @@ function addressOf({ host }: HttpUrl, isTls: boolean): { host: string; port: num
 function headOf(
   sent: ClientRequest,
   { url }: HttpRequest,
-  { dialTimeoutMs, headTimeoutMs }: RoundTripOptions,
+  { dialTimeoutMs, headerTimeoutMs }: RoundTripOptions,
 ): Promise<IncomingMessage> {
   const timers = [
     setTimeout(() => fail(`dial tcp ${url.host}: i/o timeout`, true), dialTimeoutMs),
-    headTimeoutMs === undefined
+    headerTimeoutMs === undefined
       ? undefined
       : setTimeout(
           () => fail(`client: endpoint ${endpointText(url)} exceeded header timeout`),
-          headTimeoutMs,
+          headerTimeoutMs,
         ),
   ]
   const fail = (text: string, isConnection = false): void => {
@@ -138,10 +138,10 @@ function headOf(
   })
 }
 
-async function bodyOf(answer: IncomingMessage): Promise<Buffer> {
+async function bodyOf(response: IncomingMessage): Promise<Buffer> {
   const chunks: Uint8Array[] = []
   try {
-    for await (const chunk of answer) chunks.push(chunk as Uint8Array)
+    for await (const chunk of response) chunks.push(chunk as Uint8Array)
   } catch (error) {
     throw new TransportError('unexpected EOF', { cause: error })
   }

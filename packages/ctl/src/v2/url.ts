@@ -18,14 +18,14 @@ export interface HttpUrl {
 
 /** Parses a URL. Without a scheme, http is assumed and the first segment is the host. @throws Error */
 export function parseUrl(text: string): HttpUrl {
-  const refuse = (reason: string): Error => new Error(`parse ${quote(text)}: ${reason}`)
+  const invalid = (reason: string): Error => new Error(`parse ${quote(text)}: ${reason}`)
   // oxlint-disable-next-line no-control-regex -- control characters are what this refuses
-  if (/[\x00-\x1f\x7f]/.test(text)) throw refuse('net/url: invalid control character in URL')
+  if (/[\x00-\x1f\x7f]/.test(text)) throw invalid('net/url: invalid control character in URL')
   const [prefix = '', typed = ''] = /^([a-zA-Z][a-zA-Z0-9+.-]*):/.exec(text) ?? []
   const [, rest = '', query = ''] = /^([^?#]*)\??([^#]*)/.exec(text.slice(prefix.length))!
-  if (prefix === '' && rest.startsWith(':')) throw refuse('missing protocol scheme')
+  if (prefix === '' && rest.startsWith(':')) throw invalid('missing protocol scheme')
   if (prefix === '' && !rest.startsWith('/') && /^[^/]*:/.test(rest)) {
-    throw refuse('first path segment in URL cannot contain colon')
+    throw invalid('first path segment in URL cannot contain colon')
   }
   const scheme = prefix === '' ? 'http' : typed.toLowerCase()
   if (prefix !== '' && !rest.startsWith('/')) {
@@ -35,23 +35,23 @@ export function parseUrl(text: string): HttpUrl {
   const at = authority.lastIndexOf('@')
   const user = authority.slice(0, Math.max(at, 0))
   const host = authority.slice(at + 1)
-  const fault = hostFault(host) ?? escapeFault(path) ?? escapeFault(user)
-  if (fault !== undefined) throw refuse(fault)
+  const problem = hostError(host) ?? escapeError(path) ?? escapeError(user)
+  if (problem !== undefined) throw invalid(problem)
   return { scheme, user, host, path, query, opaque: '' }
 }
 
-function hostFault(host: string): string | undefined {
+function hostError(host: string): string | undefined {
   const isBracketed = host.startsWith('[')
   if (isBracketed && !host.includes(']')) return "missing ']' in host"
   const port = isBracketed ? host.slice(host.lastIndexOf(']') + 1) : (/:[^:]*$/.exec(host)?.[0] ?? '')
   if (!/^(:\d*)?$/.test(port)) return `invalid port ${quote(port)} after host`
-  const escape = escapeFault(host)
+  const escape = escapeError(host)
   if (escape !== undefined) return escape
   const foreign = /[ "<>\\^`{|}]/.exec(host)
   return foreign ? `invalid character ${quote(foreign[0])} in host name` : undefined
 }
 
-function escapeFault(text: string): string | undefined {
+function escapeError(text: string): string | undefined {
   const escape = /%(?![0-9a-fA-F]{2}).{0,2}/.exec(text)
   return escape ? `invalid URL escape ${quote(escape[0])}` : undefined
 }

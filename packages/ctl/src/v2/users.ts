@@ -1,5 +1,5 @@
 /** Users and roles in the form of the v2 API. */
-import { askAuth, onlyArgument, openAuthClient } from './calls.ts'
+import { authRequest, onlyArgument, openAuthClient } from './calls.ts'
 import type { Client } from './client.ts'
 import type { Invocation } from './command.ts'
 import { parseJson } from './members.ts'
@@ -57,7 +57,7 @@ export async function putUser(
     roles: null,
     ...rest,
   }
-  const { status } = await askAuth(client, invocation, { method: 'PUT', path: userPath(name), json })
+  const { status } = await authRequest(client, invocation, { method: 'PUT', path: userPath(name), json })
   return { isNew: status === 201 }
 }
 
@@ -69,13 +69,13 @@ export async function putRole(
   change: { readonly grant?: Permissions; readonly revoke?: Permissions },
 ): Promise<void> {
   const json = { role: name, permissions: NONE, ...change }
-  await askAuth(client, invocation, { method: 'PUT', path: rolePath(name), json })
+  await authRequest(client, invocation, { method: 'PUT', path: rolePath(name), json })
 }
 
 /** @throws Error with the server's message, also when there is no such role */
 export async function readRole(client: Client, invocation: Invocation, name: string): Promise<Role> {
-  const answer = await askAuth(client, invocation, { method: 'GET', path: rolePath(name) })
+  const response = await authRequest(client, invocation, { method: 'GET', path: rolePath(name) })
   // For an empty name, the server returns the list of roles, which has neither field.
-  const { role = '', permissions = NONE } = parseJson(answer) as Partial<Role>
+  const { role = '', permissions = NONE } = parseJson(response) as Partial<Role>
   return { role, permissions }
 }

@@ -15,7 +15,8 @@ export const audit: Command = {
   use: 'audit [options] <filename> [key] [range_end]',
   short: 'Shows writes and denied requests from an audit log',
   notes:
-    'Reads the --audit-file of one member, which records the requests of its own clients, including the rotated files.\n' + 'With a key, shows only the entries for that key or range.',
+    'Reads the --audit-file of one member, which records the requests of its own clients, including the rotated files.\n' +
+    'With a key, shows only the entries for that key or range.',
   flags: [
     { name: 'prefix', type: 'bool', usage: 'all keys that start with [key]' },
     { name: 'from-key', type: 'bool', usage: '[key] and all keys after it' },

@@ -12,7 +12,8 @@ export const enable: Command = {
   use: 'enable',
   short: 'Enables authentication',
   notes: [
-    'Every request must then be authenticated. The root user must exist. If it lacks the root role, that role is', 'created and granted first.',
+    'Every request must then be authenticated. The root user must exist. If it lacks the root role, that role is',
+    'created and granted first.',
   ].join('\n'),
   run,
 }

@@ -18,10 +18,10 @@ async function run(invocation: Invocation): Promise<void> {
   if (args.length > 0) throw badArguments('auth status command does not accept any arguments')
   const session = await openSession(invocation)
   const client = await session.connect()
-  const answer = await client.auth.authStatus(session)
-  const { header, enabled, authRevision } = answer
+  const response = await client.auth.authStatus(session)
+  const { header, enabled, authRevision } = response
   display(io, session.format, {
-    ...messageViews(etcdserverpb.AuthStatusResponse, answer),
+    ...messageViews(etcdserverpb.AuthStatusResponse, response),
     simple: () => `Authentication Status: ${enabled}\nAuthRevision: ${authRevision}\n`,
     fields: () =>
       headerFields(header) + fieldLine('Enabled', enabled) + fieldLine('AuthRevision', authRevision),

@@ -38,7 +38,7 @@ export function connectMany(session: Session, count: number): Promise<Client[]> 
 }
 
 /** Rejects a prefix that already has keys, because the cleanup would delete them too. @throws ExitError */
-export async function refuseUsedPrefix(client: Client, prefix: string): Promise<void> {
+export async function checkPrefixUnused(client: Client, prefix: string): Promise<void> {
   const { kvs } = await client.kv.range({ ...rangeOf(prefix), limit: 1n })
   if (kvs.length === 0) return
   // An empty prefix stays unquoted, as in etcd: a pasted hint must not delete every key.

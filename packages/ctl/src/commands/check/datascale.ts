@@ -1,7 +1,7 @@
 import type { Command, Invocation } from '../../cli/command.ts'
 import { ExitCode, ExitError } from '../../process/exit.ts'
 import { openSession } from '../../connection/session.ts'
-import { checkFlags, connectMany, loadOf, refuseUsedPrefix, tidy } from './common.ts'
+import { checkFlags, connectMany, loadOf, checkPrefixUnused, tidy } from './common.ts'
 import { residentBytes } from './metrics.ts'
 import { Progress } from './progress.ts'
 import { runLoad } from './load.ts'
@@ -27,9 +27,13 @@ export const datascale: Command = {
   use: 'datascale [options]',
   short: 'Measures the memory usage of a member under a workload',
   long: [
-    'Writes keys, reports how much the resident memory of the first endpoint grew according to its /metrics, and', 'then deletes the keys.',
+    'Writes keys, reports how much the resident memory of the first endpoint grew according to its /metrics, and',
+    'then deletes the keys.',
   ].join('\n'),
-  flags: checkFlags('/etcdctl-check-datascale/', 'number of 1 kB key-value pairs: s 10000, m 100000, l 1000000, xl 3000000'),
+  flags: checkFlags(
+    '/etcdctl-check-datascale/',
+    'number of 1 kB key-value pairs: s 10000, m 100000, l 1000000, xl 3000000',
+  ),
   run,
 }
 
@@ -39,7 +43,7 @@ async function run(invocation: Invocation): Promise<void> {
   const prefix = flags.text('prefix')
   const session = await openSession(invocation)
   const clients = await connectMany(session, load.clients)
-  await refuseUsedPrefix(clients[0]!, prefix)
+  await checkPrefixUnused(clients[0]!, prefix)
   const memory = () => residentBytes(session.endpoints[0]!, session.tls)
   const fail = (text: string): never => {
     io.out(`FAIL: ${text}\n`)

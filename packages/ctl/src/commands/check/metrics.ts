@@ -15,7 +15,7 @@ export async function residentBytes(
   const address = path === undefined ? { host, port } : { socketPath: path }
   const request = { ...address, path: '/metrics', headers: { connection: 'close' } }
   try {
-    const answer = await new Promise<IncomingMessage>((resolve, reject) => {
+    const response = await new Promise<IncomingMessage>((resolve, reject) => {
       const sent = isSecure(parsed, tls)
         ? getTls(
             {
@@ -28,7 +28,7 @@ export async function residentBytes(
       sent.on('error', reject)
     })
     let text = ''
-    for await (const chunk of answer.setEncoding('utf8')) text += String(chunk)
+    for await (const chunk of response.setEncoding('utf8')) text += String(chunk)
     const bytes = Number(METRIC.exec(text)?.[1])
     return Number.isFinite(bytes) ? bytes : undefined
   } catch {

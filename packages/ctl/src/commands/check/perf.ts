@@ -2,7 +2,7 @@ import type { Command, Invocation } from '../../cli/command.ts'
 import { ExitCode, ExitError } from '../../process/exit.ts'
 import type { Io } from '../../process/io.ts'
 import { openSession } from '../../connection/session.ts'
-import { checkFlags, connectMany, loadOf, refuseUsedPrefix, tidy } from './common.ts'
+import { checkFlags, connectMany, loadOf, checkPrefixUnused, tidy } from './common.ts'
 import { Progress } from './progress.ts'
 import { runLoad, type LoadReport } from './load.ts'
 
@@ -41,7 +41,7 @@ async function run(invocation: Invocation): Promise<void> {
   const prefix = flags.text('prefix')
   const session = await openSession(invocation)
   const clients = await connectMany(session, load.clients)
-  await refuseUsedPrefix(clients[0]!, prefix)
+  await checkPrefixUnused(clients[0]!, prefix)
   const progress = new Progress(io, SECONDS)
   const report = await runLoad(clients, {
     prefix,

@@ -1,5 +1,4 @@
-import type { ScriptOptions } from './completion.ts'
-import type { Choice, Choices } from './places.ts'
+import type { ScriptOptions, Choice, Choices } from './places.ts'
 
 /** The completion script for bash, which cannot show descriptions. */
 export function bashScript({ places, globals }: Choices, { program }: ScriptOptions): string {

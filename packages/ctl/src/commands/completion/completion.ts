@@ -2,14 +2,8 @@ import type { Command } from '../../cli/command.ts'
 import { bashScript } from './bash.ts'
 import { fishScript } from './fish.ts'
 import { powershellScript } from './powershell.ts'
-import { choicesOf, type Choices } from './places.ts'
+import { choicesOf, type Choices, type ScriptOptions } from './places.ts'
 import { zshScript } from './zsh.ts'
-
-export interface ScriptOptions {
-  readonly program: string
-  /** Whether the script describes each command and flag. */
-  readonly descriptions: boolean
-}
 
 type Script = (choices: Choices, options: ScriptOptions) => string
 

@@ -55,3 +55,9 @@ function flagChoices(flags: Command['flags'] = []): Choice[] {
     hasValue: type !== 'bool',
   }))
 }
+
+export interface ScriptOptions {
+  readonly program: string
+  /** Whether the script describes each command and flag. */
+  readonly descriptions: boolean
+}

@@ -1,5 +1,4 @@
-import type { ScriptOptions } from './completion.ts'
-import type { Choice, Choices } from './places.ts'
+import type { ScriptOptions, Choice, Choices } from './places.ts'
 
 export function zshScript({ places, globals }: Choices, { program, descriptions }: ScriptOptions): string {
   const items = (choices: readonly Choice[]): string =>

@@ -19,7 +19,7 @@ export const hashkv: Command = {
 
 interface Hash {
   readonly endpoint: string
-  readonly answer: etcdserverpb.HashKVResponse
+  readonly response: etcdserverpb.HashKVResponse
 }
 
 async function run(invocation: Invocation): Promise<void> {
@@ -31,8 +31,8 @@ async function run(invocation: Invocation): Promise<void> {
   let failure: string | undefined
   for (const endpoint of endpoints) {
     try {
-      const answer = await client.maintenance.hashKv(endpoint, flags.integer('rev'), session)
-      results.push({ endpoint, answer })
+      const response = await client.maintenance.hashKv(endpoint, flags.integer('rev'), session)
+      results.push({ endpoint, response })
     } catch (error) {
       failure = callErrorText(error)
       io.err(`Failed to get the hash of endpoint ${endpoint} (${failure})\n`)
@@ -47,14 +47,14 @@ async function run(invocation: Invocation): Promise<void> {
   if (failure !== undefined) throw new ExitError(ExitCode.Error, failure)
 }
 
-function row({ endpoint, answer }: Hash): string[] {
-  return [endpoint, String(answer.hash)]
+function row({ endpoint, response }: Hash): string[] {
+  return [endpoint, String(response.hash)]
 }
 
-function hashJson({ endpoint, answer }: Hash): string {
-  return `{"Endpoint":${textJson(endpoint)},"HashKV":${messageJson(etcdserverpb.HashKVResponse, answer)}}`
+function hashJson({ endpoint, response }: Hash): string {
+  return `{"Endpoint":${textJson(endpoint)},"HashKV":${messageJson(etcdserverpb.HashKVResponse, response)}}`
 }
 
-function hashFields({ endpoint, answer }: Hash): string {
-  return `${headerFields(answer.header)}${fieldLine('Endpoint', endpoint)}${fieldLine('Hash', answer.hash)}\n`
+function hashFields({ endpoint, response }: Hash): string {
+  return `${headerFields(response.header)}${fieldLine('Endpoint', endpoint)}${fieldLine('Hash', response.hash)}\n`
 }

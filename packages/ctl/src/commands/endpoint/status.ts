@@ -23,7 +23,7 @@ export const status: Command = {
 
 interface Status {
   readonly endpoint: string
-  readonly answer: etcdserverpb.StatusResponse
+  readonly response: etcdserverpb.StatusResponse
 }
 
 const HEADINGS = [
@@ -47,7 +47,7 @@ async function run(invocation: Invocation): Promise<void> {
   const results: Status[] = []
   for (const endpoint of endpoints) {
     try {
-      results.push({ endpoint, answer: await client.maintenance.status(endpoint, session) })
+      results.push({ endpoint, response: await client.maintenance.status(endpoint, session) })
     } catch (error) {
       io.err(`Failed to get the status of endpoint ${endpoint} (${callErrorText(error)})\n`)
     }
@@ -61,36 +61,36 @@ async function run(invocation: Invocation): Promise<void> {
   if (results.length < endpoints.length) throw new ExitError(ExitCode.Error, '')
 }
 
-function row({ endpoint, answer }: Status): string[] {
-  const { header } = answer
+function row({ endpoint, response }: Status): string[] {
+  const { header } = response
   return [
     endpoint,
     (header?.memberId ?? 0n).toString(16),
-    answer.version,
-    humanSize(answer.dbSize),
-    String(answer.leader === header?.memberId),
-    String(answer.isLearner),
-    String(answer.raftTerm),
-    String(answer.raftIndex),
-    String(answer.raftAppliedIndex),
-    answer.errors.join(', '),
+    response.version,
+    humanSize(response.dbSize),
+    String(response.leader === header?.memberId),
+    String(response.isLearner),
+    String(response.raftTerm),
+    String(response.raftIndex),
+    String(response.raftAppliedIndex),
+    response.errors.join(', '),
   ]
 }
 
-function statusJson({ endpoint, answer }: Status): string {
-  return `{"Endpoint":${textJson(endpoint)},"Status":${messageJson(etcdserverpb.StatusResponse, answer)}}`
+function statusJson({ endpoint, response }: Status): string {
+  return `{"Endpoint":${textJson(endpoint)},"Status":${messageJson(etcdserverpb.StatusResponse, response)}}`
 }
 
-function statusFields({ endpoint, answer }: Status): string {
+function statusFields({ endpoint, response }: Status): string {
   return [
-    headerFields(answer.header),
-    fieldLine('Version', answer.version),
-    fieldLine('DBSize', answer.dbSize),
-    fieldLine('Leader', answer.leader),
-    fieldLine('IsLearner', answer.isLearner),
-    fieldLine('RaftIndex', answer.raftIndex),
-    fieldLine('RaftAppliedIndex', answer.raftAppliedIndex),
-    `"Errors" : [${answer.errors.join(' ')}]\n`,
+    headerFields(response.header),
+    fieldLine('Version', response.version),
+    fieldLine('DBSize', response.dbSize),
+    fieldLine('Leader', response.leader),
+    fieldLine('IsLearner', response.isLearner),
+    fieldLine('RaftIndex', response.raftIndex),
+    fieldLine('RaftAppliedIndex', response.raftAppliedIndex),
+    `"Errors" : [${response.errors.join(' ')}]\n`,
     fieldLine('Endpoint', endpoint),
     '\n',
   ].join('')

@@ -48,7 +48,7 @@ export function leaseViews(
 }
 
 /** Awaits a request and maps any failure to the exit code for a bad connection. @throws ExitError */
-export async function answerOf<Answer>(call: Promise<Answer>): Promise<Answer> {
+export async function orBadConnection<Result>(call: Promise<Result>): Promise<Result> {
   try {
     return await call
   } catch (error) {

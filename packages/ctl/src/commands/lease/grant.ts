@@ -23,11 +23,11 @@ async function run(invocation: Invocation): Promise<void> {
   const seconds = secondsOf(text)
   const session = await openSession(invocation)
   const client = await session.connect()
-  const answer = await client.lease.grant({ TTL: seconds }, session).catch((error: unknown) => {
-    const refusal = `failed to grant lease (${callErrorText(error)})`
-    throw new ExitError(ExitCode.Error, refusal, { cause: error })
+  const response = await client.lease.grant({ TTL: seconds }, session).catch((error: unknown) => {
+    const message = `failed to grant lease (${callErrorText(error)})`
+    throw new ExitError(ExitCode.Error, message, { cause: error })
   })
-  const { header, ID, TTL, error } = answer
+  const { header, ID, TTL, error } = response
   const views = leaseViews(header, {
     simple: `lease ${hexLease(ID)} granted with TTL(${TTL}s)\n`,
     json: `"ID":${ID},"TTL":${TTL},"Error":${textJson(error)}`,

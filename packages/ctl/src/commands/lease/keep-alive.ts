@@ -6,7 +6,7 @@ import { ExitCode, ExitError } from '../../process/exit.ts'
 import { display } from '../../output/display.ts'
 import { fieldLine } from '../../output/fields.ts'
 import { openSession } from '../../connection/session.ts'
-import { answerOf, hexLease, leaseIdOf, leaseViews } from './common.ts'
+import { orBadConnection, hexLease, leaseIdOf, leaseViews } from './common.ts'
 
 export const keepAlive: Command = {
   name: 'keep-alive',
@@ -32,7 +32,7 @@ async function run(invocation: Invocation): Promise<void> {
     display(io, session.format, views)
   }
   if (flags.bool('once')) {
-    show(await answerOf(client.lease.keepAliveOnce(leaseId)))
+    show(await orBadConnection(client.lease.keepAliveOnce(leaseId)))
     return
   }
   const error = await keepAliveUntilLost(client, leaseId, show)

@@ -2,7 +2,7 @@ import type { Command, Invocation } from '../../cli/command.ts'
 import { display } from '../../output/display.ts'
 import { fieldLine } from '../../output/fields.ts'
 import { openSession } from '../../connection/session.ts'
-import { answerOf, hexLease, leaseViews } from './common.ts'
+import { orBadConnection, hexLease, leaseViews } from './common.ts'
 
 export const list: Command = {
   name: 'list',
@@ -14,7 +14,7 @@ export const list: Command = {
 async function run(invocation: Invocation): Promise<void> {
   const session = await openSession(invocation)
   const client = await session.connect()
-  const { header, leases } = await answerOf(client.lease.list())
+  const { header, leases } = await orBadConnection(client.lease.list())
   const lines = leases.map(({ ID }) => `${hexLease(ID)}\n`)
   const views = leaseViews(header, {
     simple: `found ${leases.length} leases\n${lines.join('')}`,

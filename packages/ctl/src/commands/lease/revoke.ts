@@ -22,20 +22,20 @@ async function run(invocation: Invocation): Promise<void> {
   const leaseId = leaseIdOf(args, 'lease revoke command needs 1 argument')
   const session = await openSession(invocation)
   const client = await session.connect()
-  const answer = await client.lease.revoke({ ID: leaseId }, session).catch((error: unknown) => {
-    const refusal = `failed to revoke lease (${callErrorText(error)})`
-    throw new ExitError(ExitCode.Error, refusal, { cause: error })
+  const response = await client.lease.revoke({ ID: leaseId }, session).catch((error: unknown) => {
+    const message = `failed to revoke lease (${callErrorText(error)})`
+    throw new ExitError(ExitCode.Error, message, { cause: error })
   })
   display(io, session.format, {
     simple: () => `lease ${hexLease(leaseId)} revoked\n`,
-    json: () => `${messageJson(LeaseRevokeResponse, answer)}\n`,
-    fields: () => headerFields(answer.header),
-    protobuf: () => refuseProtobuf(answer),
+    json: () => `${messageJson(LeaseRevokeResponse, response)}\n`,
+    fields: () => headerFields(response.header),
+    protobuf: () => failProtobuf(response),
   })
 }
 
 /** etcdctl's error for a response that it cannot encode. */
-function refuseProtobuf({ header }: etcdserverpb.LeaseRevokeResponse): never {
+function failProtobuf({ header }: etcdserverpb.LeaseRevokeResponse): never {
   const members = Object.entries({
     cluster_id: header?.clusterId,
     member_id: header?.memberId,

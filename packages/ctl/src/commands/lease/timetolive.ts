@@ -3,7 +3,7 @@ import type { Command, Invocation } from '../../cli/command.ts'
 import { display } from '../../output/display.ts'
 import { fieldLine } from '../../output/fields.ts'
 import { openSession } from '../../connection/session.ts'
-import { answerOf, hexLease, leaseIdOf, leaseViews } from './common.ts'
+import { orBadConnection, hexLease, leaseIdOf, leaseViews } from './common.ts'
 
 /** The TTL reported for a lease that does not exist. */
 const NONE = -1n
@@ -22,12 +22,12 @@ async function run(invocation: Invocation): Promise<void> {
   const withKeys = flags.bool('keys')
   const session = await openSession(invocation)
   const client = await session.connect()
-  const answer = await answerOf(client.lease.timeToLive({ ID: leaseId, keys: withKeys }))
-  const { header, ID, TTL, grantedTTL, keys } = answer
+  const response = await orBadConnection(client.lease.timeToLive({ ID: leaseId, keys: withKeys }))
+  const { header, ID, TTL, grantedTTL, keys } = response
   const encoded = keys.map((key) => `"${Buffer.from(key).toString('base64')}"`)
   const keysJson = keys.length === 0 ? 'null' : `[${encoded.join(',')}]`
   const views = leaseViews(header, {
-    simple: bytesOf(simpleLine(answer, withKeys)),
+    simple: bytesOf(simpleLine(response, withKeys)),
     json: `"id":${ID},"ttl":${TTL},"granted-ttl":${grantedTTL},"keys":${keysJson}`,
     fields: [
       fieldLine('ID', ID),

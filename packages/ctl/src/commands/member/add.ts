@@ -25,15 +25,15 @@ async function run(invocation: Invocation): Promise<void> {
   const peerURLs = peerUrlsOf(flags)
   const session = await openSession(invocation)
   const client = await session.connect()
-  const answer = await client.cluster.memberAdd({ peerURLs, isLearner: flags.bool('learner') }, session)
-  const memberId = answer.member?.ID ?? 0n
-  displayChange(session, io, MemberAddResponse, answer, {
+  const response = await client.cluster.memberAdd({ peerURLs, isLearner: flags.bool('learner') }, session)
+  const memberId = response.member?.ID ?? 0n
+  displayChange(session, io, MemberAddResponse, response, {
     memberId,
     change: 'added to',
     more: [
       '',
       `ETCD_NAME=${quote(name)}`,
-      `ETCD_INITIAL_CLUSTER=${quote(initialCluster(answer, memberId, name))}`,
+      `ETCD_INITIAL_CLUSTER=${quote(initialCluster(response, memberId, name))}`,
       `ETCD_INITIAL_ADVERTISE_PEER_URLS=${quote(flags.text('peer-urls'))}`,
       'ETCD_INITIAL_CLUSTER_STATE="existing"\n',
     ].join('\n'),

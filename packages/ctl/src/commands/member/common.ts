@@ -31,7 +31,7 @@ export function peerUrlsOf(flags: FlagSet): string[] {
 }
 
 /** The response to a membership change. */
-interface ChangeAnswer {
+interface ChangeResponse {
   readonly header: etcdserverpb.ResponseHeader | undefined
 }
 
@@ -40,12 +40,12 @@ export function displayChange(
   { format, hex }: Session,
   io: Io,
   codec: AnyCodec,
-  answer: ChangeAnswer,
+  response: ChangeResponse,
   { memberId, change, more = '' }: { memberId: bigint; change: string; more?: string },
 ): void {
-  const clusterId = answer.header?.clusterId ?? 0n
+  const clusterId = response.header?.clusterId ?? 0n
   display(io, format, {
-    ...memberViews(codec, answer, hex),
+    ...memberViews(codec, response, hex),
     simple: () => `Member ${padded(memberId)} ${change} cluster ${padded(clusterId)}\n${more}`,
   })
 }
@@ -53,11 +53,11 @@ export function displayChange(
 /** The JSON and protobuf formats of a response that lists members. With `hex`, JSON has hexadecimal IDs. */
 export function memberViews(
   codec: AnyCodec,
-  answer: object,
+  response: object,
   hex: boolean,
 ): ReturnType<typeof messageViews<object>> {
-  const views = messageViews(codec, answer)
-  return hex ? { ...views, json: () => `${messageJson(codec, answer, hexId)}\n` } : views
+  const views = messageViews(codec, response)
+  return hex ? { ...views, json: () => `${messageJson(codec, response, hexId)}\n` } : views
 }
 
 /** Writes an ID as a hexadecimal string, as the other formats do. */

@@ -38,13 +38,13 @@ async function run(invocation: Invocation): Promise<void> {
   }
   const session = await openSession(invocation)
   const client = await session.connect()
-  const answer = await client.cluster.memberList({ linearizable: consistency === 'l' }, session)
-  const rows = answer.members.map(row)
+  const response = await client.cluster.memberList({ linearizable: consistency === 'l' }, session)
+  const rows = response.members.map(row)
   display(io, session.format, {
-    ...memberViews(MemberListResponse, answer, session.hex),
+    ...memberViews(MemberListResponse, response, session.hex),
     simple: () => rows.map((cells) => `${cells.join(', ')}\n`).join(''),
     table: () => table(['ID', 'status', 'name', 'peer addrs', 'client addrs', 'is learner'], rows),
-    fields: () => memberFields(answer),
+    fields: () => memberFields(response),
   })
 }
 
@@ -53,8 +53,8 @@ function row({ ID, name, peerURLs, clientURLs, isLearner }: etcdserverpb.Member)
   return [ID.toString(16), state, name, peerURLs.join(','), clientURLs.join(','), String(isLearner)]
 }
 
-function memberFields(answer: etcdserverpb.MemberListResponse): string {
-  const members = answer.members.map((member) => {
+function memberFields(response: etcdserverpb.MemberListResponse): string {
+  const members = response.members.map((member) => {
     return [
       fieldLine('ID', member.ID),
       fieldLine('Name', member.name),
@@ -64,5 +64,5 @@ function memberFields(answer: etcdserverpb.MemberListResponse): string {
       '\n',
     ].join('')
   })
-  return headerFields(answer.header) + members.join('')
+  return headerFields(response.header) + members.join('')
 }

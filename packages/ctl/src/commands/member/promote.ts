@@ -39,8 +39,8 @@ async function run(invocation: Invocation): Promise<void> {
 }
 
 async function promoteOne(memberId: bigint, client: Client, session: Session, io: Io): Promise<void> {
-  const answer = await client.cluster.memberPromote({ ID: memberId }, session)
-  displayChange(session, io, etcdserverpb.MemberPromoteResponse, answer, {
+  const response = await client.cluster.memberPromote({ ID: memberId }, session)
+  displayChange(session, io, etcdserverpb.MemberPromoteResponse, response, {
     memberId,
     change: 'promoted in',
   })
@@ -48,7 +48,7 @@ async function promoteOne(memberId: bigint, client: Client, session: Session, io
 
 /** Retries until every learner has been promoted. */
 async function promoteAll(client: Client, session: Session, io: Io): Promise<void> {
-  for (let told = ''; ; await setTimeout(ROUND_MS)) {
+  for (let logged = ''; ; await setTimeout(ROUND_MS)) {
     const { members } = await client.cluster.memberList({}, session)
     const waiting: string[] = []
     for (const { ID, isLearner, name, peerURLs } of members) {
@@ -61,7 +61,8 @@ async function promoteAll(client: Client, session: Session, io: Io): Promise<voi
       }
     }
     if (waiting.length === 0) return
-    if (waiting.join() !== told) logLine(io, 'info', 'waiting for learners to catch up', { members: waiting })
-    told = waiting.join()
+    if (waiting.join() !== logged)
+      logLine(io, 'info', 'waiting for learners to catch up', { members: waiting })
+    logged = waiting.join()
   }
 }

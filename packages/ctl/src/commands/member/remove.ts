@@ -14,8 +14,8 @@ async function run(invocation: Invocation): Promise<void> {
   const memberId = memberIdOf(invocation.args)
   const session = await openSession(invocation)
   const client = await session.connect()
-  const answer = await client.cluster.memberRemove({ ID: memberId }, session)
-  displayChange(session, invocation.io, etcdserverpb.MemberRemoveResponse, answer, {
+  const response = await client.cluster.memberRemove({ ID: memberId }, session)
+  displayChange(session, invocation.io, etcdserverpb.MemberRemoveResponse, response, {
     memberId,
     change: 'removed from',
   })

@@ -16,8 +16,8 @@ async function run(invocation: Invocation): Promise<void> {
   const peerURLs = peerUrlsOf(invocation.flags)
   const session = await openSession(invocation)
   const client = await session.connect()
-  const answer = await client.cluster.memberUpdate({ ID: memberId, peerURLs }, session)
-  displayChange(session, invocation.io, etcdserverpb.MemberUpdateResponse, answer, {
+  const response = await client.cluster.memberUpdate({ ID: memberId, peerURLs }, session)
+  displayChange(session, invocation.io, etcdserverpb.MemberUpdateResponse, response, {
     memberId,
     change: 'updated in',
   })

@@ -1,7 +1,7 @@
 import { etcdserverpb } from '@etcd-ts/api'
 import type { Command, Invocation } from '../../cli/command.ts'
 import { openSession } from '../../connection/session.ts'
-import { displayDone } from '../../output/done.ts'
+import { displayDone } from '../../output/display.ts'
 import { badArguments } from '../../process/exit.ts'
 
 export const add: Command = {
@@ -18,6 +18,6 @@ async function run(invocation: Invocation): Promise<void> {
     throw badArguments('role add command requires role name as its argument')
   const session = await openSession(invocation)
   const client = await session.connect()
-  const answer = await client.auth.roleAdd({ name }, session)
-  displayDone(io, session.format, etcdserverpb.AuthRoleAddResponse, answer, `Role ${name} created`)
+  const response = await client.auth.roleAdd({ name }, session)
+  displayDone(io, session.format, etcdserverpb.AuthRoleAddResponse, response, `Role ${name} created`)
 }

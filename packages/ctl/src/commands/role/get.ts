@@ -32,12 +32,12 @@ export function displayRole(
   io: Io,
   format: Format,
   role: string,
-  answer: etcdserverpb.AuthRoleGetResponse,
+  response: etcdserverpb.AuthRoleGetResponse,
 ): void {
   display(io, format, {
-    ...messageViews(etcdserverpb.AuthRoleGetResponse, answer),
-    simple: () => bytesOf(roleLines(role, answer.perm)),
-    fields: () => headerFields(answer.header) + answer.perm.map(permissionFields).join(''),
+    ...messageViews(etcdserverpb.AuthRoleGetResponse, response),
+    simple: () => bytesOf(roleLines(role, response.perm)),
+    fields: () => headerFields(response.header) + response.perm.map(permissionFields).join(''),
   })
 }
 

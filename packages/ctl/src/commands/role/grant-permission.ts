@@ -1,7 +1,7 @@
 import { authpb, etcdserverpb } from '@etcd-ts/api'
 import type { Command, Invocation } from '../../cli/command.ts'
 import { openSession } from '../../connection/session.ts'
-import { displayDone } from '../../output/done.ts'
+import { displayDone } from '../../output/display.ts'
 import { badArguments } from '../../process/exit.ts'
 import { permissionRange, rangeFlags } from './permission-range.ts'
 
@@ -29,7 +29,7 @@ async function run(invocation: Invocation): Promise<void> {
   const perm = { permType, ...permissionRange(flags, key, end) }
   const session = await openSession(invocation)
   const client = await session.connect()
-  const answer = await client.auth.roleGrantPermission({ name, perm }, session)
+  const response = await client.auth.roleGrantPermission({ name, perm }, session)
   const codec = etcdserverpb.AuthRoleGrantPermissionResponse
-  displayDone(io, session.format, codec, answer, `Role ${name} updated`)
+  displayDone(io, session.format, codec, response, `Role ${name} updated`)
 }

@@ -17,10 +17,10 @@ async function run(invocation: Invocation): Promise<void> {
   if (args.length > 0) throw badArguments('role list command requires no arguments')
   const session = await openSession(invocation)
   const client = await session.connect()
-  const answer = await client.auth.roleList(session)
-  const { header, roles } = answer
+  const response = await client.auth.roleList(session)
+  const { header, roles } = response
   display(io, session.format, {
-    ...messageViews(etcdserverpb.AuthRoleListResponse, answer),
+    ...messageViews(etcdserverpb.AuthRoleListResponse, response),
     simple: () => roles.map((role) => `${role}\n`).join(''),
     fields: () => `${headerFields(header)}"Roles" :${roles.map((role) => ` ${quote(role)}`).join('')}\n`,
   })

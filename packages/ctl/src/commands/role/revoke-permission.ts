@@ -1,7 +1,7 @@
 import { etcdserverpb } from '@etcd-ts/api'
 import type { Command, Invocation } from '../../cli/command.ts'
 import { openSession } from '../../connection/session.ts'
-import { displayDone } from '../../output/done.ts'
+import { displayDone } from '../../output/display.ts'
 import { badArguments } from '../../process/exit.ts'
 import { permissionRange, rangeFlags, rangeText } from './permission-range.ts'
 
@@ -23,8 +23,8 @@ async function run(invocation: Invocation): Promise<void> {
   const range = permissionRange(flags, key, end)
   const session = await openSession(invocation)
   const client = await session.connect()
-  const answer = await client.auth.roleRevokePermission({ role, ...range }, session)
+  const response = await client.auth.roleRevokePermission({ role, ...range }, session)
   const keys = range.rangeEnd.length === 0 ? `key ${key}` : `range ${rangeText(key, range.rangeEnd)}`
   const line = `Permission of ${keys} is revoked from role ${role}`
-  displayDone(io, session.format, etcdserverpb.AuthRoleRevokePermissionResponse, answer, line)
+  displayDone(io, session.format, etcdserverpb.AuthRoleRevokePermissionResponse, response, line)
 }

@@ -21,7 +21,9 @@ export const save: Command = {
   use: 'save <filename>',
   short: 'Saves a snapshot of a member to a file, or runs a continuous backup',
   notes:
-    'Downloads to <filename>.part and renames the file once its checksum has been verified.\n\n' + 'With --every, runs a continuous backup into the directory <filename> until interrupted: periodic snapshots plus\n' + 'every change in between. `snapshot restore` can then restore any revision or point in time.',
+    'Downloads to <filename>.part and renames the file once its checksum has been verified.\n\n' +
+    'With --every, runs a continuous backup into the directory <filename> until interrupted: periodic snapshots plus\n' +
+    'every change in between. `snapshot restore` can then restore any revision or point in time.',
   flags: [
     {
       name: 'every',
@@ -40,7 +42,8 @@ export const save: Command = {
       name: 'metrics-file',
       type: 'string',
       newer: true,
-      usage: "with --every: write metrics to this file for the node exporter's textfile collector, such as etcd.prom",
+      usage:
+        "with --every: write metrics to this file for the node exporter's textfile collector, such as etcd.prom",
     },
   ],
   run,

@@ -1,7 +1,7 @@
 import { etcdserverpb } from '@etcd-ts/api'
 import type { Command, Invocation } from '../../cli/command.ts'
 import { openSession } from '../../connection/session.ts'
-import { displayDone } from '../../output/done.ts'
+import { displayDone } from '../../output/display.ts'
 import { badArguments } from '../../process/exit.ts'
 import { interactiveFlag, readNewPassword } from './new-password.ts'
 
@@ -30,8 +30,8 @@ async function run(invocation: Invocation): Promise<void> {
   const request = await newUser(invocation, argument)
   const session = await openSession(invocation)
   const client = await session.connect()
-  const answer = await client.auth.userAdd(request, session)
-  displayDone(io, session.format, etcdserverpb.AuthUserAddResponse, answer, `User ${request.name} created`)
+  const response = await client.auth.userAdd(request, session)
+  displayDone(io, session.format, etcdserverpb.AuthUserAddResponse, response, `User ${request.name} created`)
 }
 
 async function newUser(

@@ -1,7 +1,7 @@
 import { etcdserverpb } from '@etcd-ts/api'
 import type { Command, Invocation } from '../../cli/command.ts'
 import { openSession } from '../../connection/session.ts'
-import { displayDone } from '../../output/done.ts'
+import { displayDone } from '../../output/display.ts'
 import { badArguments } from '../../process/exit.ts'
 
 export const deleteUser: Command = {
@@ -18,6 +18,6 @@ async function run(invocation: Invocation): Promise<void> {
     throw badArguments('user delete command requires user name as its argument')
   const session = await openSession(invocation)
   const client = await session.connect()
-  const answer = await client.auth.userDelete({ name }, session)
-  displayDone(io, session.format, etcdserverpb.AuthUserDeleteResponse, answer, `User ${name} deleted`)
+  const response = await client.auth.userDelete({ name }, session)
+  displayDone(io, session.format, etcdserverpb.AuthUserDeleteResponse, response, `User ${name} deleted`)
 }

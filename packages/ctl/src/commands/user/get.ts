@@ -20,16 +20,16 @@ async function run(invocation: Invocation): Promise<void> {
     throw badArguments('user get command requires user name as its argument')
   const session = await openSession(invocation)
   const client = await session.connect()
-  const answer = await client.auth.userGet({ name }, session)
+  const response = await client.auth.userGet({ name }, session)
   if (!flags.bool('detail')) {
     display(io, session.format, {
-      ...messageViews(etcdserverpb.AuthUserGetResponse, answer),
-      simple: () => `User: ${name}\nRoles:${answer.roles.map((role) => ` ${role}`).join('')}\n`,
+      ...messageViews(etcdserverpb.AuthUserGetResponse, response),
+      simple: () => `User: ${name}\nRoles:${response.roles.map((role) => ` ${role}`).join('')}\n`,
     })
     return
   }
   io.out(`User: ${name}\n`)
-  for (const role of answer.roles) {
+  for (const role of response.roles) {
     io.out('\n')
     displayRole(io, session.format, role, await client.auth.roleGet({ role }, session))
   }

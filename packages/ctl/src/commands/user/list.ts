@@ -16,9 +16,9 @@ async function run(invocation: Invocation): Promise<void> {
   if (args.length > 0) throw badArguments('user list command requires no arguments')
   const session = await openSession(invocation)
   const client = await session.connect()
-  const answer = await client.auth.userList(session)
+  const response = await client.auth.userList(session)
   display(io, session.format, {
-    ...messageViews(etcdserverpb.AuthUserListResponse, answer),
-    simple: () => answer.users.map((name) => `${name}\n`).join(''),
+    ...messageViews(etcdserverpb.AuthUserListResponse, response),
+    simple: () => response.users.map((name) => `${name}\n`).join(''),
   })
 }

@@ -1,7 +1,7 @@
 import { etcdserverpb } from '@etcd-ts/api'
 import type { Command, Invocation } from '../../cli/command.ts'
 import { openSession } from '../../connection/session.ts'
-import { displayDone } from '../../output/done.ts'
+import { displayDone } from '../../output/display.ts'
 import { badArguments } from '../../process/exit.ts'
 import { interactiveFlag, readNewPassword } from './new-password.ts'
 
@@ -21,6 +21,6 @@ async function run(invocation: Invocation): Promise<void> {
   const password = await readNewPassword(invocation, name)
   const session = await openSession(invocation)
   const client = await session.connect()
-  const answer = await client.auth.userChangePassword({ name, password }, session)
-  displayDone(io, session.format, etcdserverpb.AuthUserChangePasswordResponse, answer, 'Password updated')
+  const response = await client.auth.userChangePassword({ name, password }, session)
+  displayDone(io, session.format, etcdserverpb.AuthUserChangePasswordResponse, response, 'Password updated')
 }

@@ -1,7 +1,7 @@
 import { etcdserverpb } from '@etcd-ts/api'
 import type { Command, Invocation } from '../../cli/command.ts'
 import { openSession } from '../../connection/session.ts'
-import { displayDone } from '../../output/done.ts'
+import { displayDone } from '../../output/display.ts'
 import { badArguments } from '../../process/exit.ts'
 
 export const revokeRole: Command = {
@@ -18,7 +18,7 @@ async function run(invocation: Invocation): Promise<void> {
     throw badArguments('user revoke-role requires user name and role name as its argument')
   const session = await openSession(invocation)
   const client = await session.connect()
-  const answer = await client.auth.userRevokeRole({ name, role }, session)
+  const response = await client.auth.userRevokeRole({ name, role }, session)
   const line = `Role ${role} is revoked from user ${name}`
-  displayDone(io, session.format, etcdserverpb.AuthUserRevokeRoleResponse, answer, line)
+  displayDone(io, session.format, etcdserverpb.AuthUserRevokeRoleResponse, response, line)
 }

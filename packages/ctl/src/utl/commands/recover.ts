@@ -20,14 +20,14 @@ export const recover: Command = {
   use: 'recover <data directory>... [options]',
   short: 'Recovers from quorum loss by creating a new cluster from the surviving data directories',
   notes:
-    'Inspects the data directories of the stopped members and prints a recovery plan. With --yes, also creates the new\n' + 'data directory. The original directories are not modified.',
+    'Inspects the data directories of the stopped members and prints a recovery plan. With --yes, also creates the new\n' +
+    'data directory. The original directories are not modified.',
   flags: [
     { name: 'data-dir', type: 'string', default: 'recovered.etcd', usage: 'data directory to create' },
     {
       name: 'wal-dir',
       type: 'strings',
-      usage:
-        'WAL directories of the members, if separate: one per data directory, in the same order',
+      usage: 'WAL directories of the members, if separate: one per data directory, in the same order',
     },
     {
       name: 'initial-advertise-peer-urls',
@@ -53,15 +53,15 @@ async function run({ args, flags, io }: Invocation): Promise<void> {
   const plan = planRecovery(surveys)
   const cluster = clusterOf(plan, flags.text('data-dir'), flags.text('initial-advertise-peer-urls'))
   displayRecovery(io, format, { surveys, plan, cluster })
-  const isForPeople = format === 'simple' || format === 'table'
+  const isHumanReadable = format === 'simple' || format === 'table'
   if (!flags.bool('yes')) {
-    if (isForPeople) io.out('\nAdd --yes to perform step 1.\n')
+    if (isHumanReadable) io.out('\nAdd --yes to perform step 1.\n')
     return
   }
   // Imported lazily, because the server takes longer to load than all of etcdutl.
   const { applyLog } = await import('@etcd-ts/server')
   await recoverCluster({ ...cluster, plan, applyLog, logger: loggerOf(io) })
-  if (isForPeople) io.out('\nStep 1 is done.\n')
+  if (isHumanReadable) io.out('\nStep 1 is done.\n')
 }
 
 function clusterOf({ survivor, members }: RecoveryPlan, dataDir: string, urls: string): NewCluster {

@@ -4,7 +4,7 @@ import { interruption } from '../../process/interruption.ts'
 import type { Command } from '../command.ts'
 import { ExitCode, Failure, failed } from '../failure.ts'
 import { afterIndexFlag, recursiveFlag, serverError } from '../key-command.ts'
-import { watchKey, type KeysAnswer } from '../keys.ts'
+import { watchKey, type KeysResponse } from '../keys.ts'
 import { openClient } from '../open-client.ts'
 
 export const execWatch: Command = {
@@ -57,7 +57,7 @@ function wordsOf(args: readonly string[]): { readonly key: string; readonly prog
   return { key: args.at(-1)!, program: args.slice(0, -1) }
 }
 
-function variablesOf({ action, node }: KeysAnswer): Record<string, string> {
+function variablesOf({ action, node }: KeysResponse): Record<string, string> {
   return {
     ETCD_WATCH_ACTION: action,
     ETCD_WATCH_KEY: node.key,

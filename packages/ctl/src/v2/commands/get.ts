@@ -1,7 +1,7 @@
 import type { Command } from '../command.ts'
 import { ExitCode, Failure } from '../failure.ts'
-import { ask, keyOf, quorumFlag, sortFlag } from '../key-command.ts'
-import { showAnswer } from '../keys-output.ts'
+import { keysRequest, keyOf, quorumFlag, sortFlag } from '../key-command.ts'
+import { printResponse } from '../keys-output.ts'
 import { readKey } from '../keys.ts'
 import { openClient } from '../open-client.ts'
 
@@ -15,8 +15,8 @@ export const get: Command = {
     const client = await openClient(invocation)
     const key = keyOf(invocation)
     const options = { recursive: false, sorted: flags.bool('sort'), quorum: flags.bool('quorum') }
-    const answer = await ask(invocation, (signal) => readKey(client, key, options, signal))
-    if (answer.node.dir) throw new Failure(ExitCode.BadArguments, `${answer.node.key}: is a directory`)
-    showAnswer(answer, globals.text('output'), io)
+    const response = await keysRequest(invocation, (signal) => readKey(client, key, options, signal))
+    if (response.node.dir) throw new Failure(ExitCode.BadArguments, `${response.node.key}: is a directory`)
+    printResponse(response, globals.text('output'), io)
   },
 }

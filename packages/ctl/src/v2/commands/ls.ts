@@ -1,6 +1,6 @@
 import type { Command } from '../command.ts'
-import { ask, keyOf, quorumFlag, recursiveFlag, sortFlag } from '../key-command.ts'
-import { showAnswer } from '../keys-output.ts'
+import { keysRequest, keyOf, quorumFlag, recursiveFlag, sortFlag } from '../key-command.ts'
+import { printResponse } from '../keys-output.ts'
 import { readKey, type Node } from '../keys.ts'
 import { openClient } from '../open-client.ts'
 
@@ -23,18 +23,18 @@ export const ls: Command = {
       sorted: flags.bool('sort'),
       quorum: flags.bool('quorum'),
     }
-    const answer = await ask(invocation, (signal) => readKey(client, key, options, signal))
-    if (globals.text('output') !== 'simple') return showAnswer(answer, globals.text('output'), io)
-    const { node } = answer
+    const response = await keysRequest(invocation, (signal) => readKey(client, key, options, signal))
+    if (globals.text('output') !== 'simple') return printResponse(response, globals.text('output'), io)
+    const { node } = response
     const shown = node.dir ? (node.nodes ?? []) : [node]
     io.out([...keysOf(shown, flags.bool('p') ? '/' : '')].map((line) => `${line}\n`).join(''))
   },
 }
 
 /** Yields the keys of `nodes` in pre-order. */
-function* keysOf(nodes: readonly Node[], behindDirectories: string): Generator<string> {
+function* keysOf(nodes: readonly Node[], directorySuffix: string): Generator<string> {
   for (const { key, dir, nodes: children = [] } of nodes) {
-    yield dir ? key + behindDirectories : key
-    yield* keysOf(children, behindDirectories)
+    yield dir ? key + directorySuffix : key
+    yield* keysOf(children, directorySuffix)
   }
 }

@@ -1,6 +1,6 @@
 import type { Command } from '../command.ts'
-import { ask, keyOf, ttlFlag, ttlOf, valueOf } from '../key-command.ts'
-import { showAnswer } from '../keys-output.ts'
+import { keysRequest, keyOf, ttlFlag, ttlOf, valueOf } from '../key-command.ts'
+import { printResponse } from '../keys-output.ts'
 import { createInOrder, writeKey } from '../keys.ts'
 import { openClient } from '../open-client.ts'
 
@@ -18,11 +18,11 @@ export const mk: Command = {
     const key = keyOf(invocation)
     const value = await valueOf(invocation)
     const ttl = ttlOf(invocation)
-    const answer = await ask(invocation, (signal) =>
+    const response = await keysRequest(invocation, (signal) =>
       flags.bool('in-order')
         ? createInOrder(client, key, value, ttl, signal)
         : writeKey(client, key, value, { ttl, prevExist: false }, signal),
     )
-    showAnswer(answer, globals.text('output'), io)
+    printResponse(response, globals.text('output'), io)
   },
 }

@@ -1,6 +1,5 @@
 import type { Command } from '../command.ts'
-import { removeKey } from '../remove-key.ts'
-import { recursiveFlag } from '../key-command.ts'
+import { removeKey, recursiveFlag } from '../key-command.ts'
 
 export const rm: Command = {
   name: 'rm',

@@ -1,5 +1,5 @@
 import type { Command } from '../command.ts'
-import { removeKey } from '../remove-key.ts'
+import { removeKey } from '../key-command.ts'
 
 export const rmdir: Command = {
   name: 'rmdir',

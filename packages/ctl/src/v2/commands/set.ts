@@ -1,6 +1,6 @@
 import type { Command } from '../command.ts'
-import { ask, keyOf, ttlFlag, ttlOf, valueOf } from '../key-command.ts'
-import { showAnswer } from '../keys-output.ts'
+import { keysRequest, keyOf, ttlFlag, ttlOf, valueOf } from '../key-command.ts'
+import { printResponse } from '../keys-output.ts'
 import { writeKey } from '../keys.ts'
 import { openClient } from '../open-client.ts'
 
@@ -30,7 +30,7 @@ export const set: Command = {
       prevValue: flags.text('swap-with-value'),
       prevIndex: flags.integer('swap-with-index'),
     }
-    const answer = await ask(invocation, (signal) => writeKey(client, key, value, options, signal))
-    showAnswer(answer, globals.text('output'), io)
+    const response = await keysRequest(invocation, (signal) => writeKey(client, key, value, options, signal))
+    printResponse(response, globals.text('output'), io)
   },
 }

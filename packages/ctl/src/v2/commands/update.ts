@@ -1,6 +1,6 @@
 import type { Command } from '../command.ts'
-import { ask, keyOf, ttlFlag, ttlOf, valueOf } from '../key-command.ts'
-import { showAnswer } from '../keys-output.ts'
+import { keysRequest, keyOf, ttlFlag, ttlOf, valueOf } from '../key-command.ts'
+import { printResponse } from '../keys-output.ts'
 import { writeKey } from '../keys.ts'
 import { openClient } from '../open-client.ts'
 
@@ -14,7 +14,7 @@ export const update: Command = {
     const key = keyOf(invocation)
     const value = await valueOf(invocation)
     const options = { ttl: ttlOf(invocation), prevExist: true }
-    const answer = await ask(invocation, (signal) => writeKey(client, key, value, options, signal))
-    showAnswer(answer, invocation.globals.text('output'), invocation.io)
+    const response = await keysRequest(invocation, (signal) => writeKey(client, key, value, options, signal))
+    printResponse(response, invocation.globals.text('output'), invocation.io)
   },
 }

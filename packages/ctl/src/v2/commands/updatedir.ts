@@ -1,6 +1,5 @@
 import type { Command } from '../command.ts'
-import { ttlFlag } from '../key-command.ts'
-import { writeDirectory } from '../write-directory.ts'
+import { ttlFlag, writeDirectory } from '../key-command.ts'
 
 export const updatedir: Command = {
   name: 'updatedir',

@@ -1,7 +1,7 @@
 import { interruption } from '../../process/interruption.ts'
 import type { Command } from '../command.ts'
 import { afterIndexFlag, keyOf, recursiveFlag, serverError } from '../key-command.ts'
-import { showAnswer } from '../keys-output.ts'
+import { printResponse } from '../keys-output.ts'
 import { watchKey } from '../keys.ts'
 import { openClient } from '../open-client.ts'
 
@@ -25,7 +25,7 @@ export const watch: Command = {
       for await (const change of watchKey(client, key, options, interrupted)) {
         if (change.node.dir) continue
         if (recursive) io.out(`[${change.action}] ${change.node.key}\n`)
-        showAnswer(change, globals.text('output'), io)
+        printResponse(change, globals.text('output'), io)
         if (!flags.bool('forever')) return
         // Apply backpressure if stdout is read slowly.
         await io.flush()

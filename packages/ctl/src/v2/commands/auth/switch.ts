@@ -1,4 +1,4 @@
-import { askAuth, openAuthClient, refuseArguments } from '../../calls.ts'
+import { authRequest, openAuthClient, expectNoArguments } from '../../calls.ts'
 import type { Command, Invocation } from '../../command.ts'
 
 export const enable: Command = {
@@ -16,8 +16,8 @@ export const disable: Command = {
 }
 
 async function change(invocation: Invocation, method: string, done: string): Promise<void> {
-  refuseArguments(invocation)
+  expectNoArguments(invocation)
   const client = await openAuthClient(invocation)
-  await askAuth(client, invocation, { method, path: '/v2/auth/enable' })
+  await authRequest(client, invocation, { method, path: '/v2/auth/enable' })
   invocation.io.out(`Authentication ${done}\n`)
 }

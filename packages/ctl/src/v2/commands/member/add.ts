@@ -1,5 +1,5 @@
 import { quote } from '@etcd-ts/api'
-import { memberRefusal } from '../../calls.ts'
+import { memberErrorText } from '../../calls.ts'
 import type { Command } from '../../command.ts'
 import { totalTimeout } from '../../deadline.ts'
 import { ExitCode, Failure } from '../../failure.ts'
@@ -17,9 +17,12 @@ export const add: Command = {
       throw new Failure(ExitCode.BadArguments, 'Provide a name and a single member peerURL')
     const client = await openClient(invocation)
     const signal = totalTimeout(globals)
-    const answer = await client.do({ method: 'POST', path: '/v2/members', json: { peerURLs: [url] } }, signal)
-    if (answer.status !== 201) throw new Error(memberRefusal(answer, [400, 409]))
-    const { id } = parseJson(answer) as Member
+    const response = await client.do(
+      { method: 'POST', path: '/v2/members', json: { peerURLs: [url] } },
+      signal,
+    )
+    if (response.status !== 201) throw new Error(memberErrorText(response, [400, 409]))
+    const { id } = parseJson(response) as Member
     io.out(`Added member named ${name} with ID ${id} to cluster\n`)
     const members = await listMembers(client, signal)
     const cluster = members.flatMap((member) =>

@@ -1,5 +1,5 @@
 import { messageOf } from '@etcd-ts/platform/error-texts'
-import { refuseArguments, unexpectedStatus } from '../../calls.ts'
+import { expectNoArguments, unexpectedStatus } from '../../calls.ts'
 import type { Client } from '../../client.ts'
 import type { Command } from '../../command.ts'
 import { totalTimeout } from '../../deadline.ts'
@@ -12,7 +12,7 @@ export const list: Command = {
   usage: 'lists the members',
   argsUsage: ' ',
   async run(invocation) {
-    refuseArguments(invocation)
+    expectNoArguments(invocation)
     const client = await openClient(invocation)
     const signal = totalTimeout(invocation.globals)
     const members = await listMembers(client, signal)
@@ -24,9 +24,9 @@ export const list: Command = {
 /** Returns the leader's ID. */
 async function leaderOf(client: Client, signal: AbortSignal): Promise<string> {
   try {
-    const answer = await client.do({ method: 'GET', path: '/v2/members/leader' }, signal)
-    if (answer.status !== 200) throw new Error(unexpectedStatus(answer))
-    return (parseJson(answer) as Member).id
+    const response = await client.do({ method: 'GET', path: '/v2/members/leader' }, signal)
+    if (response.status !== 200) throw new Error(unexpectedStatus(response))
+    return (parseJson(response) as Member).id
   } catch (error) {
     throw new Failure(ExitCode.BadArguments, `Failed to get leader:  ${messageOf(error)}`, { cause: error })
   }

@@ -1,5 +1,5 @@
 import { messageOf } from '@etcd-ts/platform/error-texts'
-import { memberRefusal, onlyArgument } from '../../calls.ts'
+import { memberErrorText, onlyArgument } from '../../calls.ts'
 import type { Command } from '../../command.ts'
 import { totalTimeout } from '../../deadline.ts'
 import { ExitCode, Failure } from '../../failure.ts'
@@ -24,9 +24,9 @@ export const remove: Command = {
       const text = `Couldn't find a member in the cluster with an ID of ${id}.`
       throw new Failure(ExitCode.BadArguments, text)
     }
-    const answer = await client.do({ method: 'DELETE', path: `/v2/members/${id}` }, signal)
-    if (answer.status !== 204) {
-      const reason = memberRefusal(answer, [410])
+    const response = await client.do({ method: 'DELETE', path: `/v2/members/${id}` }, signal)
+    if (response.status !== 204) {
+      const reason = memberErrorText(response, [410])
       throw new Failure(ExitCode.BadArguments, `Received an error trying to remove member ${id}: ${reason}`)
     }
     io.out(`Removed member ${id} from cluster\n`)

@@ -1,4 +1,4 @@
-import { memberRefusal } from '../../calls.ts'
+import { memberErrorText } from '../../calls.ts'
 import type { Command } from '../../command.ts'
 import { totalTimeout } from '../../deadline.ts'
 import { ExitCode, Failure } from '../../failure.ts'
@@ -17,11 +17,11 @@ export const update: Command = {
     if (id === undefined || urls === undefined || args.length !== 2)
       throw new Failure(ExitCode.BadArguments, USAGE)
     const client = await openClient(invocation)
-    const answer = await client.do(
+    const response = await client.do(
       { method: 'PUT', path: `/v2/members/${id}`, json: { peerURLs: urls.split(',') } },
       totalTimeout(globals),
     )
-    if (answer.status !== 204) throw new Error(memberRefusal(answer, [400, 404, 409]))
+    if (response.status !== 204) throw new Error(memberErrorText(response, [400, 404, 409]))
     io.out(`Updated member with ID ${id} in cluster\n`)
   },
 }

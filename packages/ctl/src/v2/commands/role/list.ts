@@ -1,4 +1,4 @@
-import { openAuthClient, refuseArguments, unexpectedStatus } from '../../calls.ts'
+import { openAuthClient, expectNoArguments, unexpectedStatus } from '../../calls.ts'
 import type { Command } from '../../command.ts'
 import { totalTimeout } from '../../deadline.ts'
 import { parseJson } from '../../members.ts'
@@ -9,15 +9,15 @@ export const list: Command = {
   usage: 'lists the roles',
   argsUsage: ' ',
   async run(invocation) {
-    refuseArguments(invocation)
+    expectNoArguments(invocation)
     const client = await openAuthClient(invocation)
-    const answer = await client.do(
+    const response = await client.do(
       { method: 'GET', path: '/v2/auth/roles' },
       totalTimeout(invocation.globals),
     )
     // This is the only auth request for which etcdctl ignores the server's error message.
-    if (answer.status !== 200) throw new Error(unexpectedStatus(answer))
-    const { roles } = parseJson(answer) as { roles: Role[] | null }
+    if (response.status !== 200) throw new Error(unexpectedStatus(response))
+    const { roles } = parseJson(response) as { roles: Role[] | null }
     invocation.io.out((roles ?? []).map(({ role }) => `${role}\n`).join(''))
   },
 }

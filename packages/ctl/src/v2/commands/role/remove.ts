@@ -1,4 +1,4 @@
-import { askAuth } from '../../calls.ts'
+import { authRequest } from '../../calls.ts'
 import type { Command } from '../../command.ts'
 import { openForRole, rolePath } from '../../users.ts'
 
@@ -8,7 +8,7 @@ export const remove: Command = {
   argsUsage: '<role>',
   async run(invocation) {
     const { client, name } = await openForRole(invocation)
-    await askAuth(client, invocation, { method: 'DELETE', path: rolePath(name) })
+    await authRequest(client, invocation, { method: 'DELETE', path: rolePath(name) })
     invocation.io.out(`Role ${name} removed\n`)
   },
 }

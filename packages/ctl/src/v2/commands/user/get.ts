@@ -1,4 +1,4 @@
-import { askAuth } from '../../calls.ts'
+import { authRequest } from '../../calls.ts'
 import type { Command } from '../../command.ts'
 import { parseJson } from '../../members.ts'
 import { openForUser, userPath } from '../../users.ts'
@@ -9,8 +9,8 @@ export const get: Command = {
   argsUsage: '<user>',
   async run(invocation) {
     const { client, name } = await openForUser(invocation)
-    const answer = await askAuth(client, invocation, { method: 'GET', path: userPath(name) })
-    const { user = '', roles } = parseJson(answer) as { user?: string; roles?: { role: string }[] | null }
+    const response = await authRequest(client, invocation, { method: 'GET', path: userPath(name) })
+    const { user = '', roles } = parseJson(response) as { user?: string; roles?: { role: string }[] | null }
     const names = (roles ?? []).map(({ role }) => role)
     // etcdctl prints one leading space per role.
     invocation.io.out(`User: ${user}\nRoles: ${' '.repeat(names.length)}${names.join(' ')}\n`)

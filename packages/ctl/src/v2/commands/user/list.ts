@@ -1,4 +1,4 @@
-import { askAuth, openAuthClient, refuseArguments } from '../../calls.ts'
+import { authRequest, openAuthClient, expectNoArguments } from '../../calls.ts'
 import type { Command } from '../../command.ts'
 import { parseJson } from '../../members.ts'
 
@@ -7,10 +7,10 @@ export const list: Command = {
   usage: 'lists the users',
   argsUsage: '<user>',
   async run(invocation) {
-    refuseArguments(invocation)
+    expectNoArguments(invocation)
     const client = await openAuthClient(invocation)
-    const answer = await askAuth(client, invocation, { method: 'GET', path: '/v2/auth/users' })
-    const { users } = parseJson(answer) as { users: { user: string }[] | null }
+    const response = await authRequest(client, invocation, { method: 'GET', path: '/v2/auth/users' })
+    const { users } = parseJson(response) as { users: { user: string }[] | null }
     invocation.io.out((users ?? []).map(({ user }) => `${user}\n`).join(''))
   },
 }

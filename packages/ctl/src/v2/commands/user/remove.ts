@@ -1,4 +1,4 @@
-import { askAuth } from '../../calls.ts'
+import { authRequest } from '../../calls.ts'
 import type { Command } from '../../command.ts'
 import { openForUser, userPath } from '../../users.ts'
 
@@ -8,7 +8,7 @@ export const remove: Command = {
   argsUsage: '<user>',
   async run(invocation) {
     const { client, name } = await openForUser(invocation)
-    await askAuth(client, invocation, { method: 'DELETE', path: userPath(name) })
+    await authRequest(client, invocation, { method: 'DELETE', path: userPath(name) })
     invocation.io.out(`User ${name} removed\n`)
   },
 }

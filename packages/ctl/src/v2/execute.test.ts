@@ -2,7 +2,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { COMPAT_VERSION } from '@etcd-ts/api'
 import { MemoryIo } from '../testing/memory-io.ts'
-import { execute, type Command, type Group } from './command.ts'
+import { execute } from './execute.ts'
+import type { Command, Group } from './command.ts'
 import { Failure } from './failure.ts'
 
 const put: Command = {

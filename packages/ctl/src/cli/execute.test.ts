@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { find, pathOf, type Command } from './command.ts'
+import { find } from './execute.ts'
+import { pathOf, type Command } from './command.ts'
 
 function leaf(name: string): Command {
   return { name, use: name, short: '', run: () => Promise.resolve() }

@@ -1,0 +1,66 @@
+import { etcdserverpb } from '@etcd-ts/api'
+import type { Command, Invocation } from '../cli/command.ts'
+import { badArguments } from '../process/exit.ts'
+import { display, messageViews } from '../output/display.ts'
+import { fieldLine, headerFields } from '../output/fields.ts'
+import { openSession } from '../connection/session.ts'
+
+const { DowngradeAction, DowngradeResponse } = etcdserverpb
+
+export const downgrade: Command = {
+  name: 'downgrade',
+  use: 'downgrade <subcommand>',
+  short: 'Downgrades the cluster to the previous minor version',
+  commands: [
+    { name: 'validate', load: () => Promise.resolve(validate) },
+    { name: 'enable', load: () => Promise.resolve(enable) },
+    { name: 'cancel', load: () => Promise.resolve(cancel) },
+  ],
+}
+
+const validate: Command = {
+  name: 'validate',
+  use: 'validate <TARGET_VERSION>',
+  short: 'Checks whether the cluster can be downgraded to a version (such as 3.4)',
+  run: (invocation) => requestDowngrade(invocation, 'VALIDATE', targetVersionOf(invocation.args)),
+}
+
+const enable: Command = {
+  name: 'enable',
+  use: 'enable <TARGET_VERSION>',
+  short: 'Starts a downgrade to a version (such as 3.4), so that members of that version can join',
+  run: (invocation) => requestDowngrade(invocation, 'ENABLE', targetVersionOf(invocation.args)),
+}
+
+const cancel: Command = {
+  name: 'cancel',
+  use: 'cancel',
+  short: 'Cancels a downgrade',
+  run: (invocation) => requestDowngrade(invocation, 'CANCEL', ''),
+}
+
+/** Returns the single TARGET_VERSION argument. @throws ExitError */
+function targetVersionOf(args: readonly string[]): string {
+  const [version] = args
+  if (version === undefined) throw badArguments('TARGET_VERSION not provided')
+  if (args.length > 1) throw badArguments('too many arguments')
+  if (version === '') throw badArguments('target version not provided')
+  return version
+}
+
+/** Requests one step of a downgrade and prints the response. */
+async function requestDowngrade(
+  invocation: Invocation,
+  action: keyof typeof DowngradeAction,
+  version: string,
+): Promise<void> {
+  const session = await openSession(invocation)
+  const client = await session.connect()
+  const request = { action: DowngradeAction[action], version }
+  const response = await client.maintenance.downgrade(request, session)
+  display(invocation.io, session.format, {
+    ...messageViews(DowngradeResponse, response),
+    simple: () => `Downgrade ${action.toLowerCase()} success, cluster version ${response.version}\n`,
+    fields: () => headerFields(response.header) + fieldLine('Version', response.version),
+  })
+}
