@@ -133,7 +133,7 @@ void test('a damaged member is replaced', { skip }, async (t) => {
   await client.call(KVService.Put, pair)
   await servers[0]!.kill()
   const folder = makeTempDir(t, 'operations')
-  const [inCluster = '', onHost = ''] = blocksOf('Damaged or lost member')
+  const [inCluster = '', onHost = ''] = blocksOf('Replacing a failed member')
   await type(inCluster, folder, servers)
   startAs(t, onHost, folder, servers)
   const joined = clientOf(t, servers[0]!)
@@ -173,7 +173,7 @@ void test('different data', { skip }, async (t) => {
   const alarm = { memberID: header!.memberId, alarm: AlarmType.CORRUPT }
   await client.call(MaintenanceService.Alarm, { action: AlarmAction.ACTIVATE, ...alarm })
   await assert.rejects(client.call(KVService.Put, pair), /corrupt cluster/)
-  assert.match(await type(commandsOf('Different data'), makeTempDir(t), [server]), /alarm:CORRUPT/)
+  assert.match(await type(commandsOf('Data inconsistency'), makeTempDir(t), [server]), /alarm:CORRUPT/)
   await client.call(KVService.Put, pair)
 })
 
