@@ -2,21 +2,24 @@ import { ApiError, authpb, type etcdserverpb } from '@etcd-ts/api'
 import { type Backend, KEY_BYTES_MAX } from '@etcd-ts/backend'
 import { KeyRanges } from './key-ranges.ts'
 
-/** The user without whom authentication cannot be on, and the role that may do everything. */
+/** Name of the user that must exist to enable authentication, and of the role that has every permission. */
 export const ROOT = 'root'
 
 const ENABLED = Buffer.from('authEnabled')
 const REVISION = Buffer.from('authRevision')
 const NO_BYTES = new Uint8Array(0)
 
-/** Who asks for something. */
+/** The authenticated user of a request. */
 export interface Requester {
   readonly user: string
-  /** The revision at which the user was recognised. A request that is older than the last change of any right is refused. */
+  /**
+   * Auth revision at which the user was authenticated. Key permission checks reject a revision older than the current
+   * one.
+   */
   readonly authRevision: number
 }
 
-/** What the roles of a user allow. */
+/** The union of the permissions of a user's roles. */
 interface UserPermissions {
   readonly isRoot: boolean
   readonly read: KeyRanges
@@ -24,15 +27,16 @@ interface UserPermissions {
 }
 
 /**
- * Users, roles and the switch that turns authentication on, in the rows of etcd:
+ * Users, roles and the enabled flag, stored in etcd's buckets:
  *
  *     auth       authEnabled   01 or 00
  *                authRevision  8 bytes, big-endian
  *     authUsers  <name>        authpb.User
  *     authRoles  <name>        authpb.Role
  *
- * Changes come from the log and are the same on every member. Each raises the revision by one, except that turning
- * authentication on does not. The checks take a few comparisons: the rights of a user are put together once a revision.
+ * All mutations come from applied entries, so every member has the same state. Each increments the auth revision,
+ * except `enable`. A user's merged permissions are cached until the revision changes, so a check costs only a few key
+ * comparisons.
  */
 export class AuthStore {
   readonly #backend: Backend
@@ -42,14 +46,17 @@ export class AuthStore {
   #isEnabled = false
   #revision = 0
 
-  /** Reads the rows. Like etcd, writes the first revision, so that all members count from there. */
+  /**
+   * Loads the store. Like etcd, initializes an empty one to revision 1, so that all members count from the same
+   * value.
+   */
   constructor(backend: Backend) {
     this.#backend = backend
     this.reload()
     if (this.#revision === 0) this.#changed()
   }
 
-  /** Reads the rows again, after a snapshot has replaced them. */
+  /** Reloads from the backend after a snapshot has replaced it. */
   reload(): void {
     this.#users.clear()
     this.#roles.clear()
@@ -63,7 +70,6 @@ export class AuthStore {
     this.#revision = revision === undefined ? 0 : Number(Buffer.from(revision).readBigUInt64BE())
   }
 
-  /** Whether requests are checked. */
   get isEnabled(): boolean {
     return this.#isEnabled
   }
@@ -72,13 +78,13 @@ export class AuthStore {
     return this.#revision
   }
 
-  // ---- checks: they pass while authentication is off
+  // ---- permission checks; all pass while authentication is disabled
 
   /**
-   * Checks the right to read all of `[key, rangeEnd)`.
+   * Requires read permission on all of `[key, rangeEnd)`.
    *
-   * @param rangeEnd as in a request: empty for the key alone
-   * @throws ApiError `userEmpty` when nobody asks, `authOldRevision`, `permissionDenied`
+   * @param rangeEnd as in a request: empty means the single key
+   * @throws ApiError `userEmpty` if there is no requester, `authOldRevision`, `permissionDenied`
    */
   checkRead(requester: Requester | undefined, key: Uint8Array, rangeEnd: Uint8Array = NO_BYTES): void {
     if (!this.#isEnabled) return
@@ -86,7 +92,7 @@ export class AuthStore {
     if (!isRoot && !read.covers(key, rangeEnd)) throw new ApiError('permissionDenied')
   }
 
-  /** Checks the right to write all of `[key, rangeEnd)`, as `checkRead` does. */
+  /** Requires write permission on all of `[key, rangeEnd)`. Throws the same errors as `checkRead`. */
   checkWrite(requester: Requester | undefined, key: Uint8Array, rangeEnd: Uint8Array = NO_BYTES): void {
     if (!this.#isEnabled) return
     const { isRoot, write } = this.#permissionsOfUser(requester)
@@ -94,9 +100,9 @@ export class AuthStore {
   }
 
   /**
-   * Checks the right to administer the cluster. An older revision does not matter here.
+   * Requires the root role. Unlike the key checks, accepts an old auth revision.
    *
-   * @throws ApiError `userEmpty` when nobody asks, `userNotFound`, `permissionDenied`
+   * @throws ApiError `userEmpty` if there is no requester, `userNotFound`, `permissionDenied`
    */
   checkRoot(requester: Requester | undefined): void {
     if (!this.#isEnabled) return
@@ -123,7 +129,7 @@ export class AuthStore {
     return merged
   }
 
-  // ---- the switch
+  // ---- enabling and disabling
 
   /** @throws ApiError `rootUserNotExist`, `rootRoleNotExist` */
   enable(): void {
@@ -159,8 +165,9 @@ export class AuthStore {
   }
 
   /**
-   * @param password its hash; ignored for a user who has none
-   * @throws ApiError `userEmpty`, `userAlreadyExist`, `requestTooLarge` for a name that no row can have
+   * @param password the password hash; ignored with `noPassword`
+   * @throws ApiError `userEmpty`, `userAlreadyExist`, `requestTooLarge` if the name exceeds the backend's key size
+   *   limit
    */
   addUser(name: string, password: Uint8Array, { noPassword }: authpb.UserAddOptions): void {
     if (name === '') throw new ApiError('userEmpty')
@@ -175,7 +182,7 @@ export class AuthStore {
     this.#changed()
   }
 
-  /** @throws ApiError `userNotFound`; `invalidAuthManagement` for user `root` while authentication is on */
+  /** @throws ApiError `userNotFound`; `invalidAuthManagement` for the root user while authentication is enabled */
   deleteUser(name: string): void {
     if (this.#isEnabled && name === ROOT) throw new ApiError('invalidAuthManagement')
     this.#user(name)
@@ -184,14 +191,19 @@ export class AuthStore {
     this.#changed()
   }
 
-  /** Users who have no password stay without. @param password its hash @throws ApiError `userNotFound` */
+  /**
+   * A user created with `noPassword` remains without a password.
+   *
+   * @param password the password hash
+   * @throws ApiError `userNotFound`
+   */
   changePassword(name: string, password: Uint8Array): void {
     const user = this.#user(name)
     this.#storeUser({ ...user, password: user.options?.noPassword === true ? NO_BYTES : password })
     this.#changed()
   }
 
-  /** The role `root` need not exist. @throws ApiError `userNotFound`, `roleNotFound` */
+  /** The root role can be granted without having been created. @throws ApiError `userNotFound`, `roleNotFound` */
   grantRole(name: string, role: string): void {
     const user = this.#user(name)
     if (role !== ROOT) this.#role(role)
@@ -201,8 +213,8 @@ export class AuthStore {
   }
 
   /**
-   * @throws ApiError `userNotFound`, `roleNotGranted`; `invalidAuthManagement` for role `root` of user `root` while
-   * authentication is on
+   * @throws ApiError `userNotFound`, `roleNotGranted`; `invalidAuthManagement` for the root user's root role while
+   *   authentication is enabled
    */
   revokeRole(name: string, role: string): void {
     if (this.#isEnabled && name === ROOT && role === ROOT) throw new ApiError('invalidAuthManagement')
@@ -219,12 +231,15 @@ export class AuthStore {
     return [...this.#roles.keys()].sort(compareNames)
   }
 
-  /** In the order of their keys. @throws ApiError `roleNotFound` */
+  /** A role's permissions, sorted by key. @throws ApiError `roleNotFound` */
   permissionsOf(role: string): readonly authpb.Permission[] {
     return this.#role(role).keyPermission
   }
 
-  /** @throws ApiError `roleEmpty`, `roleAlreadyExist`, `requestTooLarge` for a name that no row can have */
+  /**
+   * @throws ApiError `roleEmpty`, `roleAlreadyExist`, `requestTooLarge` if the name exceeds the backend's key size
+   *   limit
+   */
   addRole(name: string): void {
     if (name === '') throw new ApiError('roleEmpty')
     if (this.#roles.has(name)) throw new ApiError('roleAlreadyExist')
@@ -233,7 +248,11 @@ export class AuthStore {
     this.#changed()
   }
 
-  /** Takes the role from all users, too. @throws ApiError `roleNotFound`; `invalidAuthManagement` as `deleteUser` does */
+  /**
+   * Also revokes the role from every user.
+   *
+   * @throws ApiError `roleNotFound`; `invalidAuthManagement` for the root role while authentication is enabled
+   */
   deleteRole(name: string): void {
     if (this.#isEnabled && name === ROOT) throw new ApiError('invalidAuthManagement')
     this.#role(name)
@@ -244,11 +263,11 @@ export class AuthStore {
     this.#changed()
   }
 
-  /** @param permission see `checkPermission` @throws ApiError `roleNotFound` */
+  /** @param permission must have passed `checkPermission` @throws ApiError `roleNotFound` */
   grantPermission(name: string, permission: authpb.Permission): void {
     const role = this.#role(name)
     const keyPermission = [...role.keyPermission]
-    // Etcd looks only at the first permission that begins with the key. Whoever replaced more would decide otherwise.
+    // etcd considers only the first permission with this start key. Replacing any other would make replicas diverge.
     const place = keyPermission.findIndex(({ key }) => Buffer.compare(key, permission.key) >= 0)
     const found = keyPermission[place]
     if (found !== undefined && isSameRange(found, permission)) {
@@ -261,7 +280,9 @@ export class AuthStore {
     this.#changed()
   }
 
-  /** @throws ApiError `roleNotFound`, `permissionNotGranted` unless the role has one with just this range */
+  /**
+   * @throws ApiError `roleNotFound`; `permissionNotGranted` unless the role has a permission with exactly this range
+   */
   revokePermission({ role: name, key, rangeEnd }: etcdserverpb.AuthRoleRevokePermissionRequest): void {
     const role = this.#role(name)
     const keyPermission = role.keyPermission.filter(
@@ -272,7 +293,7 @@ export class AuthStore {
     this.#changed()
   }
 
-  // ---- rows
+  // ---- storage
 
   #user(name: string): authpb.User {
     const user = this.#users.get(name)
@@ -286,7 +307,7 @@ export class AuthStore {
     return role
   }
 
-  /** Keeps what the row holds, not parts of the log entry. */
+  /** Caches a copy decoded from the row, so that the cache does not retain the log entry's buffer. */
   #storeUser(user: authpb.User): void {
     const row = authpb.User.encode(user)
     this.#users.set(Buffer.from(user.name).toString(), authpb.User.decode(row))
@@ -322,7 +343,7 @@ function isSameRange(a: Range, b: Range): boolean {
   return Buffer.compare(a.key, b.key) === 0 && Buffer.compare(a.rangeEnd, b.rangeEnd) === 0
 }
 
-/** Compares names by their bytes in UTF-8, which is the order of their rows. */
+/** Orders names by their UTF-8 bytes, as the backend does. */
 export function compareNames(a: string, b: string): number {
   return Buffer.compare(Buffer.from(a), Buffer.from(b))
 }

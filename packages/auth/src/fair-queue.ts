@@ -1,37 +1,37 @@
 import { ApiError } from '@etcd-ts/api'
 
-/** How many may wait in one queue. */
+/** Maximum queue length per address. */
 const WAITING_MAX = 256
-/** Once so many wait in all, a queue holds one at most, and there are at most so many queues. */
+/** With this many waiters in total, each address may queue only one. Also the maximum number of queues. */
 const OVERLOAD_THRESHOLD = 2048
 
-/** Who wants something done. */
+/** The client on whose behalf a job runs. */
 export interface Client {
-  /** Clients of one address share a queue. */
+  /** Clients with the same address share a queue. */
   readonly address: string
-  /** False once he has left: then he loses his place. */
+  /** False once the client has disconnected. Its queued job is then dropped. */
   isWaiting(): boolean
 }
 
 interface Waiter {
   readonly client: Client
-  /** @param isTurn false when he has left */
+  /** @param isAdmitted false if the client disconnected while it was queued */
   end(isAdmitted: boolean): void
 }
 
 /**
- * Does one thing at a time for clients who have to wait. There is a queue for each address, and each of them in turn has its
- * first one served, so that a flood from one host delays the others by one thing at most.
+ * Runs jobs one at a time. Each client address has its own queue, and the queues are served round-robin, so a flood
+ * from one host delays other hosts by at most one job per round.
  */
 export class FairQueue {
-  /** By address. The first one is next, and none is empty. */
+  /** By address, in the order in which they are served. Invariant: no queue is empty. */
   readonly #queues = new Map<string, Waiter[]>()
   #waiting = 0
   #isRunning = false
 
   /**
-   * @returns the result of `work`, or undefined when the client has left before his turn
-   * @throws ApiError `tooManyRequests` (as a rejection) when too many of his address wait, or too many addresses
+   * @returns the result of `work`, or undefined if the client disconnected while it was queued
+   * @throws ApiError `tooManyRequests` (as a rejection) if the address's queue is full or there are too many queues
    */
   async run<Result>(client: Client, work: () => Promise<Result> | Result): Promise<Result | undefined> {
     if (this.#isRunning && !(await this.#enqueue(client))) return undefined
@@ -55,7 +55,7 @@ export class FairQueue {
     return new Promise((end) => queue.push({ client, end }))
   }
 
-  /** @returns whether there was anybody */
+  /** @returns whether a waiter was admitted */
   #admitNext(): boolean {
     for (const [address, queue] of this.#queues) {
       this.#queues.delete(address)

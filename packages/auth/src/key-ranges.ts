@@ -1,24 +1,24 @@
 import { ApiError, type authpb, isOpenEnd } from '@etcd-ts/api'
 
-/** Compares two keys, as `Buffer.compare` does. For keys of the usual length, calling that takes longer. */
+/** Equivalent to `Buffer.compare`, whose call overhead dominates for keys of typical length. */
 function compareKeys(a: Uint8Array, b: Uint8Array): number {
   const length = Math.min(a.length, b.length)
   for (let i = 0; i < length; i++) if (a[i] !== b[i]) return a[i]! - b[i]!
   return a.length - b.length
 }
 
-/** Behind a key, it makes the next possible key. */
+/** Appended to a key, gives its immediate successor. */
 const NEXT = Uint8Array.of(0)
 
 interface KeyRange {
   readonly from: Uint8Array
-  /** Exclusive; undefined for no upper end. */
+  /** Exclusive. Undefined means unbounded. */
   to: Uint8Array | undefined
 }
 
 /**
- * Checks a permission before it is granted. Etcd before 3.4.25 and 3.5.8 granted those with an empty range, too; they cover
- * nothing.
+ * Validates a permission before it is granted. etcd before 3.4.25 and 3.5.8 accepted empty ranges, so stored roles
+ * may contain them; they cover no keys.
  *
  * @throws ApiError `permissionNotGiven`, `invalidAuthManagement`
  */
@@ -27,15 +27,18 @@ export function checkPermission(permission: authpb.Permission | undefined): asse
   if (!hasKeys(permission)) throw new ApiError('invalidAuthManagement')
 }
 
-/** Whether a permission is for a key, a range that is not empty, or everything from a key on. */
+/** Whether the permission names a single key, a non-empty range or an open-ended range. */
 function hasKeys({ key, rangeEnd }: authpb.Permission): boolean {
   if (key.length === 0) return false
   return rangeEnd.length === 0 || isOpenEnd(rangeEnd) || compareKeys(key, rangeEnd) < 0
 }
 
-/** The keys that some permissions cover together: ranges that overlap or touch are one. */
+/**
+ * The union of a set of permissions. Overlapping and adjacent ranges are merged, so a covered range lies within a
+ * single one.
+ */
 export class KeyRanges {
-  /** In ascending order, with a gap between any two. */
+  /** Invariant: sorted, disjoint and not adjacent. */
   readonly #ranges: KeyRange[] = []
 
   constructor(permissions: readonly authpb.Permission[]) {
@@ -49,7 +52,7 @@ export class KeyRanges {
     }
   }
 
-  /** Whether all of `[key, rangeEnd)` is covered. @param rangeEnd as in a request: empty for the key alone */
+  /** Whether all of `[key, rangeEnd)` is covered. @param rangeEnd as in a request: empty means the single key */
   covers(key: Uint8Array, rangeEnd: Uint8Array): boolean {
     const range = this.#lastFrom(key)
     if (range === undefined) return false
@@ -58,7 +61,7 @@ export class KeyRanges {
     return rangeEnd.length === 0 || (!isOpenEnd(rangeEnd) && compareKeys(rangeEnd, range.to) <= 0)
   }
 
-  /** The last range that begins at `key` or before it. */
+  /** The last range that starts at or before `key`. */
   #lastFrom(key: Uint8Array): KeyRange | undefined {
     let low = 0
     let high = this.#ranges.length

@@ -6,27 +6,33 @@ import { type Client, FairQueue } from './fair-queue.ts'
 const COST = 10
 const COST_MIN = 4
 const COST_MAX = 31
-/** How many passwords are remembered as right, so that bcrypt need not run again. */
+/** Size of the cache of verified passwords, which skip bcrypt. */
 const CACHED_MAX = 1000
-/** How many clients may wait for one check. */
+/** Maximum number of requests that share one check. */
 const SHARING_MAX = 10_000
-/** The hash of no password: checking it makes a wrong name take as long as a wrong password. */
+/** Compared against when the user does not exist, so that response time does not reveal which names exist. */
 const DUMMY_HASH = '$2a$10$N9qo8uLOickgx2ZMRZoMyeIjZAgcfl7p92ldGxad68LJZdL17lhWy'
-/** Bcrypt ignores the bytes of a password beyond these. */
+/** bcrypt ignores everything after this many bytes of a password. */
 export const PASSWORD_BYTES_MAX = 72
-/** Cost with salt, and digest. Go ignores the version (`$2a$`, `$2b$`, `$2y$` of PHP and htpasswd) and what follows the digest. */
+/**
+ * Captures cost and salt, then the digest. Go ignores the version (`$2a$`, `$2b$`, or `$2y$` from PHP and htpasswd)
+ * and any trailing text.
+ */
 const HASH_PARTS = /^\$2[a-z]?\$(\d\d\$[./\w]{22})([./\w]{31})/
-/** From this length on, the library's `$2a$` counts a password's bytes modulo 256, unlike Go's. */
+/** From this length on, the library's `$2a$` takes the password length modulo 256. Go's does not. */
 const WRAPPING_BYTES = 255
 
 const significant = (password: string): Buffer => Buffer.from(password).subarray(0, PASSWORD_BYTES_MAX)
 
-/** Whether Go's bcrypt accepts the password, or an earlier build hashed it without cutting it short. */
+/**
+ * Whether the password matches as in Go's bcrypt, or matches a hash that an earlier build computed without truncating
+ * it.
+ */
 async function compare(password: string, passwordHash: string): Promise<boolean> {
   const [, salt, digest = ''] = HASH_PARTS.exec(passwordHash) ?? []
   if (salt === undefined) return false
   const matches = async (input: Buffer | string): Promise<boolean> => {
-    // The library rejects a cost or salt that bcrypt does not have.
+    // The library throws on an invalid cost or salt, which counts as a mismatch.
     const computed = await hash(input, `$2a$${salt}`).catch(() => undefined)
     return (
       computed !== undefined &&
@@ -39,10 +45,13 @@ async function compare(password: string, passwordHash: string): Promise<boolean>
   )
 }
 
-/** For passwords that this member is to know, whoever waits. */
+/** For work that runs to completion whether or not a client is still connected. */
 const NO_CLIENT: Client = { address: '', isWaiting: () => true }
 
-/** The clients of one address who have sent the same password. They wait for one check, until the last of them has left. */
+/**
+ * Requests from one address with the same password share one bcrypt run. It stays queued until all of them have
+ * disconnected.
+ */
 class SharedCheck implements Client {
   readonly address: string
   readonly clients: Client[] = []
@@ -58,20 +67,25 @@ class SharedCheck implements Client {
 }
 
 /**
- * Hashes passwords with bcrypt and checks them, one at a time on the thread pool: each takes some fifty milliseconds.
+ * Hashes and verifies passwords with bcrypt. Each run takes about 50 ms, so they are serialized and run on the thread
+ * pool.
  *
- * A right one is remembered as a digest under a key of this process, together with its hash, and stays right for as long as
- * the user has that hash. The v2 API needs that, because its clients send their password with each request.
+ * A verified password is cached as an HMAC under a per-process key. The cache is keyed by the stored hash, so
+ * changing the password invalidates the entry. The v2 API depends on this cache, because its clients send their
+ * password with every request.
  */
 export class Passwords {
   readonly #cost: number
   readonly #key = randomBytes(32)
   readonly #cache = new Map<string, Buffer>()
-  /** Those under way, by address and digest. */
+  /** Checks in flight, by address and digest. */
   readonly #checks = new Map<string, SharedCheck>()
   readonly #queue = new FairQueue()
 
-  /** @param cost each step doubles the time that a hash takes; one that bcrypt does not have means the usual one, as in etcd */
+  /**
+   * @param cost bcrypt cost; each increment doubles the hashing time. As in etcd, an invalid value selects the
+   *   default.
+   */
   constructor(cost = COST) {
     this.#cost = cost >= COST_MIN && cost <= COST_MAX ? cost : COST
   }
@@ -83,16 +97,16 @@ export class Passwords {
     return (await hashed)!
   }
 
-  /** Hashes a password at once, on this thread: for log entries, which cannot wait. */
+  /** Hashes synchronously, blocking the event loop. Only for apply, which cannot wait. */
   hashNow(password: string): string {
     return hashSync(significant(password), genSaltSync(this.#cost, 'a'))
   }
 
   /**
-   * Whether a password is right.
+   * Verifies a password. Returns synchronously if it is cached.
    *
-   * @param passwordHash undefined when the user does not exist
-   * @throws ApiError `tooManyRequests` (as a rejection) as `Turns.take` does
+   * @param passwordHash undefined if the user does not exist
+   * @throws ApiError `tooManyRequests` (as a rejection) if the queue is full
    */
   check(
     password: string,
@@ -105,7 +119,7 @@ export class Passwords {
     if (this.#isCached(passwordHash, digest)) return true
     const name = `${client.address} ${digest.toString('latin1')}`
     let check = this.#checks.get(name)
-    // One that nobody waits for may have lost its place.
+    // A check whose clients have all disconnected may already have been dropped from the queue.
     if (check?.isWaiting() !== true) {
       check = new SharedCheck(client.address)
       this.#checks.set(name, check)
@@ -119,7 +133,7 @@ export class Passwords {
 
   async #compare(password: string, passwordHash: string, digest: Buffer, client: Client): Promise<boolean> {
     const isMatch = await this.#queue.run(client, () => {
-      // Clients elsewhere may have sent the same.
+      // A request from another address may have verified the same password while this one was queued.
       return this.#isCached(passwordHash, digest) || compare(password, passwordHash)
     })
     if (isMatch === true) this.#remember(passwordHash, digest)

@@ -6,7 +6,7 @@ import { type Requesters, addressOf } from '../auth/requesters.ts'
 import type { LogRotation } from '../config/log-settings.ts'
 import { RotatingFileSink } from '../log/rotating-file-sink.ts'
 
-/** 1 GiB in all. */
+/** At most 1 GiB in total. */
 const rotation: LogRotation = {
   sizeMegabytesMax: 64,
   ageDaysMax: 0,
@@ -15,7 +15,7 @@ const rotation: LogRotation = {
   compress: false,
 }
 
-/** The file of `--audit-file`, with one JSON object a line. */
+/** The file named by `--audit-file`: one JSON object per line. */
 export class AuditFile {
   readonly #sink: RotatingFileSink
   readonly #clock: Clock
@@ -26,9 +26,9 @@ export class AuditFile {
     this.#clock = clock
   }
 
-  /** Writes a line with the time and `fields`, which must not have values, passwords or tokens. */
+  /** Appends a timestamped record. `fields` must not contain values, passwords or tokens. */
   write(fields: object): void {
-    // oxlint-disable-next-line no-restricted-globals -- formats a time that the clock gave
+    // oxlint-disable-next-line no-restricted-globals -- formats a time from the injected clock
     const time = new Date(this.#clock.wallMs()).toISOString()
     this.#sink.write(`${JSON.stringify({ time, ...fields })}\n`)
   }
@@ -38,32 +38,32 @@ export class AuditFile {
   }
 }
 
-/** Where a request comes from. */
+/** The source of a request. */
 export interface Origin {
-  /** The common name of the client's certificate. */
+  /** Common name of the client certificate. */
   readonly certificate: string | undefined
   readonly address: string | undefined
 }
 
-/** What became of a request. */
+/** A request and its outcome. */
 export interface AuditedEnd {
-  /** The name of the call, such as `Put`, or the method of HTTP. */
+  /** The gRPC method, such as `Put`, or the HTTP method. */
   readonly method: string
-  /** The request without values, passwords and tokens. */
+  /** The request with values, passwords and tokens removed. */
   readonly request: object
-  /** Which operations of a transaction ran: those for success, or those for failure. */
+  /** For a transaction: whether the success branch ran. */
   readonly succeeded?: boolean | undefined
-  /** The revision of the store after a change. */
+  /** Store revision after the write. */
   readonly revision?: number | undefined
-  /** False if there was nothing to change, so that an earlier call made the revision. */
+  /** Set to false if the request was a no-op, in which case `revision` belongs to an earlier write. */
   readonly changed?: false
-  /** The same for API 2. */
+  /** For the v2 API: the store index after the write. */
   readonly index?: number | undefined
-  /** `ok`, or the error that the client gets. */
+  /** `ok`, or the error returned to the client. */
   readonly result: string
 }
 
-/** Writes who has made a request, and what became of it, into the audit file. */
+/** Writes the user, origin and outcome of requests to the audit file. */
 export class Audit {
   readonly #file: AuditFile
   readonly #requesters: Pick<Requesters, 'of'>
@@ -74,13 +74,15 @@ export class Audit {
     this.#requesters = requesters
   }
 
-  /** Remembers who makes a call. What it does may end his token, or turn authentication off. */
+  /**
+   * Resolves the user before the call runs, because the call may invalidate its own token or disable authentication.
+   */
   identify(call: CallContext): void {
     const user = this.#userOf(call)
     if (user !== undefined) this.#users.set(call, user)
   }
 
-  /** @param origin has to be asked for before the client can leave */
+  /** @param origin must be captured while the client is still connected */
   writeCall(call: CallContext, end: AuditedEnd, origin = originOfCall(call)): void {
     this.write(this.#users.get(call) ?? this.#userOf(call), origin, end)
   }
@@ -93,7 +95,7 @@ export class Audit {
     try {
       return this.#requesters.of(call)?.user
     } catch {
-      return undefined // the result tells why nobody is known
+      return undefined // the record's result holds the authentication error
     }
   }
 }

@@ -9,7 +9,7 @@ import {
 } from '@etcd-ts/grpc'
 import type { AuditedEnd } from './audit.ts'
 
-/** What audited calls of both kinds hand on as it is. */
+/** Base of the unary and stream wrappers: delegates the `CallContext` members. */
 abstract class AuditedContext<Call extends CallContext> implements CallContext {
   protected readonly call: Call
 
@@ -46,19 +46,19 @@ abstract class AuditedContext<Call extends CallContext> implements CallContext {
   }
 }
 
-/** What an answer says of a change. */
+/** The fields of an audit record that are read from the response. */
 type Outcome = Pick<AuditedEnd, 'revision' | 'succeeded' | 'changed'>
 
-/** Of the field `succeeded` of TxnResponse, which is left out when it is false. */
+/** Tag of `TxnResponse.succeeded`. The field is omitted when false. */
 const SUCCEEDED_TAG = 0x10
 
-/** A call whose end is told before its client learns of it. */
+/** Wraps a unary call so that its outcome is recorded before the client receives it. */
 export class AuditedCall extends AuditedContext<UnaryCall> implements UnaryCall {
   readonly #isChange: boolean
   readonly #onEnd: (result: string, outcome?: Outcome) => void
   #isRecorded = false
 
-  /** @param isChange then the end is told even if the client has left before it */
+  /** @param isChange whether the call is a write, whose outcome is recorded even if the client has disconnected */
   constructor(call: UnaryCall, isChange: boolean, onEnd: (result: string, outcome?: Outcome) => void) {
     super(call)
     this.#isChange = isChange
@@ -91,7 +91,7 @@ export class AuditedCall extends AuditedContext<UnaryCall> implements UnaryCall 
     this.#onEnd(result, outcome)
   }
 
-  /** A change goes on until its result is known. */
+  /** A write stays active after a disconnect, until its outcome is known. */
   override get ended(): boolean {
     return this.#isChange ? this.#isRecorded : super.ended
   }
@@ -111,7 +111,10 @@ function outcomeOf(path: string, encoded: Uint8Array): Outcome {
   return { succeeded: response.succeeded, revision, ...changedBy(hasChanged(response)) }
 }
 
-/** The response is too large to decode. Its first piece is the header, and the next one begins with the field after it. */
+/**
+ * For a response that is too large to decode. The first chunk is the header, and the second starts with the next
+ * field.
+ */
 function outcomeOfPieces(path: string, [header, next]: readonly Uint8Array[]): Outcome {
   const revision = header && revisionOf(header)
   if (path !== etcdserverpb.KVService.Txn.path) return { revision }
@@ -141,20 +144,20 @@ function hasChanged({ responses }: etcdserverpb.TxnResponse): boolean {
   })
 }
 
-/** Every response begins like this one: with a header. */
+/** Every response has its header in field 1, so the smallest response type can decode it. */
 function revisionOf(encoded: Uint8Array): number | undefined {
   return etcdserverpb.AuthEnableResponse.decode(encoded).header?.revision
 }
 
-/** A stream that tells how its service has ended it. */
+/** Wraps a stream to report the status with which the service ends it. */
 export class AuditedStream extends AuditedContext<StreamCall> implements StreamCall {
   readonly #onEnd: (result: string, request: Uint8Array | undefined) => void
   #requests = 0
   #request: Uint8Array | undefined
-  /** As the service has set it. A service may read it back, so the getter must not return the wrapper around it. */
+  /** The listener that the service set. A service may read it back, so the getter must not return the wrapper. */
   #onMessage: StreamCall['onMessage']
 
-  /** @param onEnd gets the request, too, if there was only one */
+  /** @param onEnd also receives the request, if the stream carried exactly one */
   constructor(call: StreamCall, onEnd: (result: string, request: Uint8Array | undefined) => void) {
     super(call)
     this.#onEnd = onEnd

@@ -8,7 +8,7 @@ import { auditedRequest } from './audited-request.ts'
 const { AuthService, ClusterService, KVService, LeaseService, MaintenanceService, WatchService } =
   etcdserverpb
 
-/** Calls that change nothing. */
+/** Read-only methods. */
 const readers: ReadonlySet<string> = new Set([
   KVService.Range.path,
   LeaseService.LeaseTimeToLive.path,
@@ -25,7 +25,7 @@ const readers: ReadonlySet<string> = new Set([
   AuthService.RoleList.path,
 ])
 
-/** What is told to those who lack a right. */
+/** Errors that indicate failed authentication or authorization. */
 const denials: ReadonlySet<ErrorReason | undefined> = new Set<ErrorReason>([
   'permissionDenied',
   'userEmpty',
@@ -42,7 +42,7 @@ interface NamedMethod extends ServiceMethod {
   readonly name: string
 }
 
-/** By path. Locks and elections make calls of these themselves. */
+/** By path. Lock and election methods are left out: they are audited through the calls that they make to these. */
 const methodsByPath: ReadonlyMap<string, NamedMethod> = new Map(
   Object.entries(services)
     .filter(([service]) => service.startsWith('etcdserverpb.'))
@@ -50,7 +50,7 @@ const methodsByPath: ReadonlyMap<string, NamedMethod> = new Map(
     .map(([name, method]) => [method.path, { name, ...method }]),
 )
 
-/** Has the audit file tell of every change, and of every call that is refused for want of a right. */
+/** Wraps `methods` so that every write, and every request that fails authentication or authorization, is audited. */
 export function audited(
   methods: readonly (readonly [path: string, method: Method])[],
   audit: Audit | undefined,
@@ -58,7 +58,7 @@ export function audited(
   if (audit === undefined) return methods
   return methods.map(([path, method]) => {
     const known = methodsByPath.get(path)
-    // A watch stream goes on after a refusal, and tells of it itself.
+    // A watch stream survives a denied request, so it writes its own audit records.
     if (known === undefined || path === WatchService.Watch.path) return [path, method]
     return [
       path,
@@ -94,7 +94,7 @@ function auditedMethod(
       try {
         message = codec.decode(bytes)
       } catch {
-        method.handle(call, bytes) // refuses what cannot be read
+        method.handle(call, bytes) // the method rejects a malformed request
         return
       }
       const request = auditedRequest(codec, message)
@@ -109,7 +109,7 @@ function auditedMethod(
   }
 }
 
-/** Whether a request changes nothing though its call can. */
+/** Whether this request to a mutating method is in fact read-only. */
 function changesNothing(path: string, message: unknown): boolean {
   if (path === KVService.Txn.path) return isReadOnlyTxn(message as etcdserverpb.TxnRequest)
   const isAlarm = path === MaintenanceService.Alarm.path

@@ -1,6 +1,6 @@
 import { type AnyCodec, type Field, textOf } from '@etcd-ts/api'
 
-/** The fields that the audit file may have. All others stay out: values, passwords, tokens. */
+/** Allowlist of audited fields. Everything else is omitted, including values, passwords and tokens. */
 const SHOWN: ReadonlySet<string> = new Set([
   'ID',
   'action',
@@ -20,7 +20,7 @@ const SHOWN: ReadonlySet<string> = new Set([
   'version',
 ])
 
-/** A request as the audit file shows it. Ids are hexadecimal, as in `etcdctl`. */
+/** Converts a request to its audit form. Ids are hexadecimal, as in `etcdctl`. */
 export function auditedRequest(codec: AnyCodec, message: unknown): Record<string, unknown> {
   const shown: Record<string, unknown> = {}
   for (const field of codec.fields) {

@@ -1,18 +1,20 @@
 /**
- * Who may make which request while authentication is on: a row for every gRPC method and every HTTP route.
+ * Authorization requirements while authentication is enabled, with one row per gRPC method and HTTP route.
  *
- * Access is denied by default. A member does not start with a method that has no row, and responds 404 to a path that has none.
+ * Access is denied by default: a method without a row prevents the member from starting, and a path without one
+ * returns 404.
  */
 import { etcdserverpb, healthpb, v3electionpb, v3lockpb } from '@etcd-ts/api'
 
 /**
- * What a call needs.
+ * The requirement of a gRPC method.
  *
- * - `nothing`
- * - `keys`: permissions for the keys in the request. The service checks them as it reads, and `apply/` as it writes.
- * - `user`: a user. The service may demand more, depending on the request.
- * - `root`: the role `root`.
- * - `rootInLog`: the same, but checked by the service or by `apply/` against the newest state, which this member may not have yet.
+ * - `nothing`: no credentials.
+ * - `keys`: permissions on the keys in the request. The service checks reads; `apply/` checks writes.
+ * - `user`: any authenticated user. The service may require more, depending on the request.
+ * - `root`: the root role.
+ * - `rootInLog`: the root role, checked by the service or by `apply/` against the latest state, which this member may
+ *   not have applied yet.
  */
 export type MethodNeed = 'nothing' | 'keys' | 'user' | 'root' | 'rootInLog'
 
@@ -22,7 +24,7 @@ const { LockService: Lock } = v3lockpb
 const { ElectionService: Election } = v3electionpb
 const { HealthService: Health } = healthpb
 
-/** By the path of the method. */
+/** By method path. */
 export const methodNeeds: ReadonlyMap<string, MethodNeed> = new Map<string, MethodNeed>([
   [KV.Range.path, 'keys'],
   [KV.RangeStream.path, 'keys'],
@@ -71,7 +73,7 @@ export const methodNeeds: ReadonlyMap<string, MethodNeed> = new Map<string, Meth
   [Auth.RoleGrantPermission.path, 'rootInLog'],
   [Auth.RoleRevokePermission.path, 'rootInLog'],
 
-  // These call the services above with the credentials of their caller.
+  // These call the services above with their caller's credentials.
   [Lock.Lock.path, 'keys'],
   [Lock.Unlock.path, 'keys'],
   [Election.Campaign.path, 'keys'],
@@ -85,15 +87,16 @@ export const methodNeeds: ReadonlyMap<string, MethodNeed> = new Map<string, Meth
 ])
 
 /**
- * What a request of the v2 API needs of v3 authentication. The users and roles of the v2 API are checked after it.
+ * The requirement of a v2 request while v3 authentication is enabled. The v2 API's own users and roles are checked
+ * afterwards.
  *
- * - `openV2`: the v2 API is open (`v2/v2-gate.ts`).
- * - `openV2OrUser`: the same, or a v3 user.
- * - `root`: a v3 user with the role `root`.
+ * - `openV2`: the v2 API is open (see `v2/v2-gate.ts`).
+ * - `openV2OrUser`: the v2 API is open, or the request has v3 credentials.
+ * - `root`: a v3 user with the root role.
  */
 export type V2Need = 'openV2' | 'openV2OrUser' | 'root'
 
-/** A route is its path and everything below that. */
+/** A route matches its path and every path below it. */
 interface Route {
   readonly path: string
 }
@@ -113,7 +116,7 @@ export type ClientRoute =
       readonly needs: 'nothing'
     })
 
-/** The HTTP routes of client URLs. */
+/** The HTTP routes served on client URLs. */
 export const clientRoutes: readonly ClientRoute[] = [
   { path: '/v2/keys', servedBy: 'v2', read: 'openV2', write: 'openV2' },
   { path: '/v3', servedBy: 'gateway', needs: 'rowOfMethod' },
@@ -133,13 +136,13 @@ export const clientRoutes: readonly ClientRoute[] = [
 
 export interface PeerRoute extends Route {
   /**
-   * - `peerPort`: nothing but a connection. The protocol between members has no users: peer TLS decides who may connect.
-   * - `rootOrMember`: the credentials of `root`, or the headers by which members name themselves in Raft messages.
+   * - `peerPort`: any connection. The peer protocol has no users; peer TLS controls who can connect.
+   * - `rootOrMember`: root credentials, or the headers with which members identify themselves in Raft requests.
    */
   readonly needs: 'peerPort' | 'rootOrMember'
 }
 
-/** The HTTP routes of peer URLs. The first one that matches counts. */
+/** The HTTP routes served on peer URLs. The first match wins. */
 export const peerRoutes: readonly PeerRoute[] = [
   { path: '/raft', needs: 'peerPort' },
   { path: '/leases', needs: 'peerPort' },
@@ -149,7 +152,7 @@ export const peerRoutes: readonly PeerRoute[] = [
   { path: '/version', needs: 'peerPort' },
 ]
 
-/** The row for the path of a request; undefined if it has none. */
+/** The first route that matches `path`, if any. */
 export function routeOf<Row extends Route>(routes: readonly Row[], path: string): Row | undefined {
   for (const route of routes) {
     const { length } = route.path

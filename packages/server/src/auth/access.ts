@@ -11,7 +11,7 @@ export interface AccessParts {
 }
 
 /**
- * The rights that requests for keys and leases need. Everything passes while authentication is off; the checks throw the
+ * Permission checks for key-value and lease requests. All pass while authentication is disabled. They throw the
  * errors of `AuthStore.checkRead`.
  */
 export class Access {
@@ -21,7 +21,10 @@ export class Access {
     this.#parts = parts
   }
 
-  /** A put needs the right to write the key, and all keys of its lease, whose end it could cause; `prev_kv`, to read it. */
+  /**
+   * A put requires write permission on the key and on every key attached to its lease. With `prev_kv` it also
+   * requires read permission.
+   */
   put(requester: Requester | undefined, { key, lease, prevKv }: etcdserverpb.PutRequest): void {
     const { authStore } = this.#parts
     if (!authStore.isEnabled) return
@@ -39,7 +42,10 @@ export class Access {
     if (prevKv) authStore.checkRead(requester, key, rangeEnd)
   }
 
-  /** A txn needs the rights to all compares and operations, nested ones too, whichever branch will run. */
+  /**
+   * A txn requires the permissions of all its compares and operations, including nested ones, regardless of which
+   * branch runs.
+   */
   txn(requester: Requester | undefined, { compare, success, failure }: etcdserverpb.TxnRequest): void {
     const { authStore } = this.#parts
     if (!authStore.isEnabled) return
@@ -54,8 +60,8 @@ export class Access {
   }
 
   /**
-   * Checks a txn before it is proposed, if applying it will not check everything: see `appliedTxn`. Otherwise apply decides,
-   * because this member may not know the latest permissions yet.
+   * Checks a txn before it is proposed, but only if `appliedTxn` will not check it fully. Otherwise the check is left
+   * to apply, because this member's permissions may be stale.
    */
   proposedTxn(requester: Requester | undefined, request: etcdserverpb.TxnRequest): void {
     const { authStore, cluster } = this.#parts
@@ -63,9 +69,9 @@ export class Access {
   }
 
   /**
-   * Checks a txn of the log. Members of etcd 3.4 look neither into nested txns nor at the lease and `prev_kv` of a put, and
-   * a member that refused more than they do would have other data. So while the cluster has their version, this is checked
-   * only where a client asks one of our members.
+   * Checks a txn during apply. etcd 3.4 ignores nested txns and the lease and `prev_kv` of a put, and a member that
+   * rejected more would diverge from it. While the cluster version is below 3.5, those checks therefore run only in
+   * `proposedTxn`.
    */
   appliedTxn(requester: Requester | undefined, request: etcdserverpb.TxnRequest): void {
     const { authStore, cluster } = this.#parts
@@ -83,19 +89,25 @@ export class Access {
     this.txn(requester, { compare, success: success.flatMap(known), failure: failure.flatMap(known) })
   }
 
-  /** Checks the right to write all keys of a lease, which its end deletes. A lease that does not exist has none. */
+  /**
+   * Requires write permission on every key attached to a lease, since revoking it deletes them. Passes if the lease
+   * does not exist.
+   */
   writeLease(requester: Requester | undefined, leaseId: bigint): void {
     const { authStore } = this.#parts
     if (authStore.isEnabled) this.#checkKeys(leaseId, (key, end) => authStore.checkWrite(requester, key, end))
   }
 
-  /** Checks the right to read the names of all keys of a lease. */
+  /** Requires read permission on every key attached to a lease. */
   readLease(requester: Requester | undefined, leaseId: bigint): void {
     const { authStore } = this.#parts
     if (authStore.isEnabled) this.#checkKeys(leaseId, (key, end) => authStore.checkRead(requester, key, end))
   }
 
-  /** A lease may have very many keys, and most users have the right to everything between the first and the last. */
+  /**
+   * A lease can have very many keys. Most users' permissions cover the whole span, so spans are tried before
+   * individual keys.
+   */
   #checkKeys(leaseId: bigint, check: KeyCheck): void {
     const lease = this.#parts.lessor.find(leaseId)
     const span = lease?.span()
@@ -107,10 +119,10 @@ export class Access {
   }
 }
 
-/** @throws ApiError unless there is the right to the key, or to the range */
+/** @throws ApiError unless the key or range is permitted */
 type KeyCheck = (key: Uint8Array, end?: Uint8Array) => void
 
-/** Whether there is the right to two keys and everything between them. */
+/** Whether `check` permits the closed range from `first` to `last`. */
 function allowsSpan(check: KeyCheck, first: string, last: string): boolean {
   try {
     check(Buffer.from(first, 'latin1'), first === last ? undefined : Buffer.from(`${last}\0`, 'latin1'))

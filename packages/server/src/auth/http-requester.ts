@@ -12,17 +12,17 @@ export interface HttpRequesterParts {
   readonly loop: Pick<RaftLoop, 'catchUp'>
 }
 
-/** What tells who makes an HTTP request. */
+/** The credentials of an HTTP request. */
 export interface HttpCredentials {
-  /** The value of the header `Authorization`. */
+  /** The `Authorization` header. */
   readonly authorization: string | undefined
-  /** The connection: its address, and its certificate. */
+  /** Provides the client's address and certificate. */
   readonly socket: Socket
 }
 
 /**
- * The v3 user who makes an HTTP request that is no gRPC call: by name and password (`Basic`), by a token, or by the common name
- * of a certificate, as for gRPC. Undefined while authentication is off.
+ * Authenticates a plain HTTP request as a v3 user: by Basic authentication, or by token or certificate common name as
+ * for gRPC. Undefined while authentication is disabled.
  *
  * @throws ApiError `userEmpty`, `invalidAuthToken`, `authFailed`, `tooManyRequests`
  */
@@ -36,7 +36,7 @@ export async function httpRequester(
     await requesters.learn(call)
     return requesters.of(call)
   }
-  // An old password must not count at a member that lags behind.
+  // Linearize first, so that a lagging member does not accept a password that has been changed.
   await loop.catchUp()
   const user = authStore.findUser(basic.name)
   const hasPassword = user !== undefined && user.options?.noPassword !== true
@@ -47,7 +47,7 @@ export async function httpRequester(
   return { user: basic.name, authRevision: authStore.revision }
 }
 
-/** Reads name and password from an `Authorization: Basic ...` header (RFC 7617); undefined when it is invalid. */
+/** Parses an `Authorization: Basic ...` header (RFC 7617). Undefined if it is malformed. */
 export function parseBasic(header: string): { name: string; password: string } | undefined {
   const [, encoded] =
     /^basic ((?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?)$/i.exec(header) ?? []

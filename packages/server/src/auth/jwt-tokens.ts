@@ -7,19 +7,19 @@ import { type Authentication, Tokens } from './tokens.ts'
 export interface JwtTokensParts {
   readonly authStore: Pick<AuthStore, 'revision'>
   readonly clock: Clock
-  /** The one algorithm that tokens may be signed with, such as RS256. */
+  /** The only accepted signing algorithm, such as RS256. */
   readonly signMethod: string
-  /** Undefined where tokens can only be checked. */
+  /** Undefined if this member can only verify tokens. */
   readonly signingKey: KeyObject | undefined
   readonly verifyingKey: KeyObject
   readonly ttlMs: number
 }
 
-/** How many tokens are known to be good, so that their signatures need not be checked again. */
+/** Size of the cache of verified tokens, which skip the signature check. */
 const KNOWN_MAX = 10_000
-/** Their total length. A client can spell a good token in many ways, and at any length. */
+/** Limit on the total length of cached tokens. A client can encode one valid token in many ways, at any length. */
 const KNOWN_CHARS_MAX = 16 * 1024 * 1024
-/** The total length of the names of changed users. Beyond it, all older tokens become invalid instead. */
+/** Limit on the total length of the names in `#changedAt`. Above it, all existing tokens are invalidated instead. */
 const CHANGED_CHARS_MAX = 256 * 1024
 
 interface Verified extends Requester {
@@ -27,13 +27,13 @@ interface Verified extends Requester {
 }
 
 /**
- * JSON Web Tokens with the claims of etcd: `username`, `revision` (of users and roles) and `exp`. Any member that has the key
- * can check them, and any change of a right makes them too old for keys.
+ * JSON Web Tokens with etcd's claims: `username`, `revision` (the auth revision) and `exp`. Any member with the key
+ * can verify them. After any change to users or roles, key requests reject them with `authOldRevision`.
  */
 export class JwtTokens extends Tokens {
   readonly #parts: JwtTokensParts
   readonly #known = new Map<string, Verified>()
-  /** The revisions at which users got another password, and at which all older tokens became invalid. */
+  /** The auth revision of each user's last password change or deletion, and of the last invalidation of all tokens. */
   readonly #changedAt = new Map<string, number>()
   #clearedAt = 0
   #knownChars = 0
@@ -66,7 +66,7 @@ export class JwtTokens extends Tokens {
     return this.#known.has(token) ? undefined : this.#verify(token)
   }
 
-  /** Remembers a good token. All others stay unknown, whatever is wrong with them. */
+  /** Caches the token if it is valid. An invalid token simply stays unknown. */
   async #verify(token: string): Promise<void> {
     const { signMethod, verifyingKey } = this.#parts
     try {
@@ -77,7 +77,7 @@ export class JwtTokens extends Tokens {
       if (typeof revision !== 'number' || !Number.isSafeInteger(revision) || revision < 1) return
       this.#remember(token, { user: username, authRevision: revision, expiryMs: exp * 1000 })
     } catch {
-      // Its text, which the error may repeat, belongs in no log.
+      // Not logged: the error may contain the token.
     }
   }
 
@@ -98,7 +98,10 @@ export class JwtTokens extends Tokens {
     if (this.#changedChars > CHANGED_CHARS_MAX) this.clear()
   }
 
-  /** Nobody remembers whose password was changed last. Tokens that are older than the last change open no key anyway. */
+  /**
+   * Password changes are not recorded in a snapshot, so all older tokens are invalidated. Key requests would reject
+   * them anyway.
+   */
   override usersReplaced(): void {
     this.clear()
   }

@@ -8,14 +8,14 @@ import { SimpleTokens, type SimpleTokensParts } from './simple-tokens.ts'
 import { Tokens } from './tokens.ts'
 
 export interface OpenTokensParts extends Omit<SimpleTokensParts, 'ttlSeconds' | 'tokenPath'> {
-  /** The folder of all that this member keeps. */
+  /** The `member` directory within the data directory. */
   readonly memberFolder: string
   readonly config: Pick<ServerConfig, 'authToken' | 'authTokenTtlSeconds'>
 }
 
 type Jwt = Extract<AuthToken, { readonly kind: 'jwt' }>
 
-/** Makes the tokens that `--auth-token` names. @throws Error naming the file of a key that cannot be used */
+/** Creates the token provider selected by `--auth-token`. @throws Error naming the file if a key is unusable */
 export function openTokens(parts: OpenTokensParts): Tokens {
   const { authToken, authTokenTtlSeconds: ttlSeconds } = parts.config
   if (authToken.kind === 'simple')
@@ -27,7 +27,7 @@ export function openTokens(parts: OpenTokensParts): Tokens {
   return new JwtTokens({ ...parts, ...authToken, ...keys })
 }
 
-/** Nobody signs in: only client certificates say who asks. */
+/** Issues no tokens. Clients can authenticate only by certificate. */
 class NoTokens extends Tokens {
   override issue(): never {
     throw new ApiError('authFailed')
@@ -38,7 +38,7 @@ class NoTokens extends Tokens {
   }
 }
 
-/** The keys that the methods need, apart from those with a shared secret. */
+/** The key type required by each asymmetric signing method. */
 const keyTypes: Readonly<Record<string, string>> = {
   RS256: 'rsa',
   RS384: 'rsa',
@@ -52,9 +52,9 @@ const keyTypes: Readonly<Record<string, string>> = {
   EdDSA: 'ed25519',
 }
 
-/** RFC 7518 requires this size, and the library signs with no smaller key. */
+/** RFC 7518 requires at least this size, and the library does not sign with a smaller key. */
 const RSA_BITS_MIN = 2048
-/** A token's expiry is rounded down to a whole second. */
+/** `exp` is rounded down to a whole second. */
 const TTL_MS_MIN = 1000
 
 function typeOf({ asymmetricKeyType, asymmetricKeyDetails }: KeyObject): string | undefined {
@@ -62,7 +62,7 @@ function typeOf({ asymmetricKeyType, asymmetricKeyDetails }: KeyObject): string 
   return curve === undefined ? asymmetricKeyType : `${asymmetricKeyType} ${curve}`
 }
 
-/** @throws Error if the method cannot use the key */
+/** @throws Error if the key is unsuitable for the signing method */
 function checkKey(key: KeyObject, signMethod: string): void {
   const needed = keyTypes[signMethod]
   if (typeOf(key) !== needed)

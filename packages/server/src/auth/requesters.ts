@@ -5,7 +5,7 @@ import type { ServerConfig } from '../config/index.ts'
 import { commonNameOf } from './common-name.ts'
 import type { Tokens } from './tokens.ts'
 
-/** The parts of a call that tell who makes it. */
+/** The fields of a call that carry credentials. */
 type Credentials = Pick<CallContext, 'metadata' | 'socket'>
 
 export interface RequestersParts {
@@ -15,8 +15,8 @@ export interface RequestersParts {
 }
 
 /**
- * Tells who makes a call: the user whose token it carries or, with `--client-cert-auth`, the user whose name is the common
- * name of the client's certificate. A call through the JSON gateway has no certificate.
+ * Authenticates calls: by token or, with `--client-cert-auth`, by the common name of the client certificate. Calls
+ * through the JSON gateway have no certificate.
  */
 export class Requesters {
   readonly #parts: RequestersParts
@@ -26,9 +26,9 @@ export class Requesters {
   }
 
   /**
-   * Who makes `call`; undefined while authentication is off.
+   * The authenticated user of `call`, or undefined while authentication is disabled.
    *
-   * @throws ApiError `userEmpty` when the call does not say, `invalidAuthToken`
+   * @throws ApiError `userEmpty` if the call has no credentials, `invalidAuthToken`
    */
   of(call: Credentials): Requester | undefined {
     const { authStore, tokens, config } = this.#parts
@@ -44,7 +44,10 @@ export class Requesters {
     return { user, authRevision: authStore.revision }
   }
 
-  /** What has to be waited for before `of` knows the call's token; undefined when it knows. */
+  /**
+   * Returns a promise to await before calling `of` if the token cannot be resolved synchronously, otherwise
+   * undefined.
+   */
   learn(call: Credentials): Promise<void> | undefined {
     const { authStore, tokens } = this.#parts
     if (!authStore.isEnabled) return undefined
@@ -53,13 +56,16 @@ export class Requesters {
   }
 }
 
-/** Clients of gRPC send a bare token; HTTP has `Authorization: Bearer TOKEN`, and etcd takes it without the first word. */
+/**
+ * gRPC clients send a bare token, and HTTP clients `Authorization: Bearer TOKEN`. As in etcd, the `Bearer` prefix is
+ * optional.
+ */
 export function tokenOf({ metadata }: Credentials): string | undefined {
   const token = metadata.get('token') ?? metadata.get('authorization')
   return token?.startsWith('Bearer ') === true ? token.slice('Bearer '.length) : token
 }
 
-/** The address that a call comes from. The JSON gateway puts the one of its client behind those that the client names. */
+/** The client's address. The JSON gateway appends it to `x-forwarded-for`; only that last element can be trusted. */
 export function addressOf({
   socket,
   metadata,

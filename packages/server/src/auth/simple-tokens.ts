@@ -14,43 +14,42 @@ export interface SimpleTokensParts {
   readonly clock: Clock
   readonly random: Random
   readonly disk: Pick<Disk, 'exists' | 'readFile' | 'writeFile' | 'rename'>
-  /** Where the tokens outlive a restart. */
+  /** File in which tokens are saved across restarts. */
   readonly tokenPath: string
   readonly ttlSeconds: number
   readonly logger: Logger
 }
 
 const ALPHABET = 'abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ'
-/** 136 bits; etcd has 16 letters. */
+/** 136 bits of entropy. etcd uses 16 letters. */
 const PREFIX_LENGTH = 24
 const TOKENS_MAX = 100_000
-/** Of these, the newest are written down. */
+/** Only this many of the newest tokens are saved. */
 const SAVED_MAX = 10_000
-/** How often expired tokens are looked for, at most. */
+/** Minimum interval between sweeps for expired tokens. */
 const SWEEP_MS = 1000
 
 interface TokenRecord {
   readonly digest: string
   readonly user: string
-  /** The user's hash at the time: a token ends with its user's password. */
+  /** The user's password hash when the token was issued. Changing the password invalidates the token. */
   readonly password: Uint8Array
   readonly index: number
   expiryMs: number
-  /** What the token stood for when it was last looked at. */
+  /** Cached until the auth revision changes. */
   requester: Requester
 }
 
 /**
- * Tokens that members remember: random letters, a dot, and the index of the log entry by which all members have learnt them.
- * Each member lets a token expire when nobody has shown it there for a while.
+ * Stateful tokens of the form `<random prefix>.<index>`, where the index identifies the log entry that replicated the
+ * token. Each member expires a token independently, once it has gone unused on that member for the TTL.
  */
 export class SimpleTokens extends Tokens {
   readonly #parts: SimpleTokensParts
-  /** By their letters. */
   readonly #byPrefix = new Map<string, TokenRecord>()
-  /** The same by the whole tokens that clients have shown lately, which takes no time to look up. */
+  /** Recently used tokens by their full text, so that a lookup needs no parsing. */
   readonly #byToken = new Map<string, TokenRecord>()
-  /** Those of the last run that nobody has shown since, by the digests of their letters. */
+  /** Tokens loaded from disk and not used since, by the digest of their prefix. */
   readonly #saved = new Map<string, TokenRecord>()
   #sweptMs = 0
   #isDirty = false
@@ -86,7 +85,7 @@ export class SimpleTokens extends Tokens {
     this.#isDirty = true
   }
 
-  /** Members of 3.4 count the entry itself, later ones the entry before it, so that they refuse each other's tokens. */
+  /** etcd 3.4 uses the entry's index and later versions the index before it, so they reject each other's tokens. */
   override issue({ prefix, index }: Authentication): string {
     return `${prefix}.${isBefore35(this.#parts.cluster.version) ? index : index - 1}`
   }
@@ -111,7 +110,7 @@ export class SimpleTokens extends Tokens {
     const dot = token.indexOf('.')
     const prefix = token.slice(0, dot)
     const record = this.#byPrefix.get(prefix) ?? this.#findSaved(prefix)
-    // Compared as text: each other spelling of the number would be one more entry in `#shown`.
+    // Compare as strings: each alternative spelling of the number would add an entry to `#byToken`.
     const index = token.slice(dot + 1)
     if (record === undefined || (index !== `${record.index}` && index !== `${record.index - 1}`))
       return undefined
@@ -129,7 +128,7 @@ export class SimpleTokens extends Tokens {
     return record
   }
 
-  /** Another member may have applied more of the log, and the token may be from there. */
+  /** The token may have been issued by a member that has applied more of the log than this one. */
   override learn(token: string): Promise<void> | undefined {
     if (this.#byToken.has(token) || this.#find(token) !== undefined) return undefined
     const { loop } = this.#parts

@@ -1,8 +1,8 @@
 /**
- * The file in which a member keeps its simple tokens while it restarts: a line of JSON for each. It has digests in place of
- * tokens and passwords.
+ * The file that preserves simple tokens across restarts: one JSON object per line. It holds only digests, never
+ * tokens or password hashes.
  *
- *     {"digest":"<SHA-256 of the letters>","user":"alice","password":"<SHA-256 of the hash>","index":7,"expiryMs":<wall time>}
+ *     {"digest":"<SHA-256 of the prefix>","user":"alice","password":"<SHA-256 of the hash>","index":7,"expiryMs":<wall time>}
  */
 import { createHash } from 'node:crypto'
 import type { Disk } from '@etcd-ts/platform'
@@ -19,14 +19,14 @@ export function digestOf(secret: string | Uint8Array): string {
   return createHash('sha256').update(secret).digest('base64')
 }
 
-/** The tokens of the last run. Without a whole file, the users sign in again. */
+/** Loads the saved tokens. A missing or corrupt file yields none, and clients have to authenticate again. */
 export function readTokens(disk: Pick<Disk, 'exists' | 'readFile'>, path: string): SavedToken[] {
   if (!disk.exists(path)) return []
   const lines = Buffer.from(disk.readFile(path)).toString().split('\n').slice(0, -1)
   try {
     return lines.map((line) => JSON.parse(line) as SavedToken)
   } catch {
-    return [] // the machine has lost power while it was written
+    return [] // torn by a power failure during the write
   }
 }
 

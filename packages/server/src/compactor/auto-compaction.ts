@@ -5,7 +5,7 @@ import type { Logger } from '../log/index.ts'
 import type { Proposer } from '../raft/proposer.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 
-/** The parts of a member that compactors use. Only the leader compacts. */
+/** The compactors run on every member, but only the leader proposes compactions. */
 export interface CompactorParts {
   readonly store: Pick<MvccStore, 'revision'>
   readonly loop: Pick<RaftLoop, 'isLeader'>
@@ -15,14 +15,14 @@ export interface CompactorParts {
 }
 
 const HOUR_MS = 3_600_000
-/** The interval of the revision compactor. */
+/** Interval of the revision compactor. */
 const REVISION_CHECK_MS = 300_000
-/** Samples per compaction interval of the periodic compactor. */
+/** How often the periodic compactor samples the revision in each compaction interval. */
 const SAMPLES_PER_INTERVAL = 10
 
 /**
- * Keeps the history of the last `periodMs`: compacts up to the revision of that time, once per period, or once an hour if
- * the period is longer. Runs until `signal` aborts.
+ * Retains `periodMs` of history by compacting to the revision that was current that long ago. Compacts once per
+ * period, or hourly if the period is longer. Runs until `signal` aborts.
  */
 export async function runPeriodicCompaction(
   periodMs: number,
@@ -34,7 +34,7 @@ export async function runPeriodicCompaction(
   const sampleMs = intervalMs / SAMPLES_PER_INTERVAL
   const samplesMax = Math.floor(periodMs / sampleMs) + 1
   const samples: number[] = [store.revision]
-  // The first compaction comes after a whole period.
+  // No sample is old enough until a full period has passed.
   let dueMs = clock.monotonicMs() + periodMs
   while (await clock.sleep(sampleMs, signal)) {
     const nowMs = clock.monotonicMs()
@@ -56,7 +56,7 @@ export async function runPeriodicCompaction(
   }
 }
 
-/** Keeps the last `keep` revisions: compacts every five minutes. Runs until `signal` aborts. */
+/** Retains the last `keep` revisions, compacting every five minutes. Runs until `signal` aborts. */
 export async function runRevisionCompaction(
   keep: number,
   parts: CompactorParts,
@@ -77,7 +77,7 @@ export async function runRevisionCompaction(
   }
 }
 
-/** Runs the compactor that the configuration asks for until `signal` aborts. */
+/** Runs the configured compactor, if any, until `signal` aborts. */
 export async function runAutoCompaction(
   config: AutoCompaction,
   parts: CompactorParts,

@@ -1,4 +1,4 @@
-/** Locks and elections act as clients of their own member, in the name of whoever called them. */
+/** The lock and election services are in-process clients of their own member, and use their caller's credentials. */
 import type { Codec } from '@etcd-ts/api'
 import { RpcError, TransportClient } from '@etcd-ts/client'
 import { Code, type CallContext, type Method, type ServiceTable, type UnaryCall } from '@etcd-ts/grpc'
@@ -6,18 +6,22 @@ import type { Clock } from '@etcd-ts/platform'
 import { LocalTransport } from '../rpc/local-transport.ts'
 import { unary } from '../rpc/respond.ts'
 
-/** Makes the client that acts for a caller. */
+/** Creates a client that acts on behalf of `call`. */
 export type ClientFor = (call: CallContext) => TransportClient
 
-/** The life of the lease for a caller that brings none; nobody renews it. */
+/** TTL of the lease granted to a caller that supplies none. It is never renewed. */
 const OWN_LEASE_SECONDS = 60n
-/** Of each watcher: there may be thousands of callers who do not read. */
+/** Per watcher. Kept small, because thousands of callers may have stopped reading. */
 const WATCH_BUFFER_BYTES = 4 * 1024
 
-/** Clients of the member that has these services. What fails in the member fails its caller, who may ask another one. */
+/**
+ * Creates in-process clients for `services`. They do not retry: errors go to the caller, which can fail over to
+ * another member.
+ */
 export function clientsOf(services: () => ServiceTable, clock: Clock): ClientFor {
   return (call) => {
-    // The transport sends the caller's token. The client needs it to know whether a retry can help after permissions have changed.
+    // The transport sends the caller's token. The client needs it only to decide whether a retry can succeed after a
+    // permission change.
     const token = call.metadata.get('token') ?? call.metadata.get('authorization')
     return new TransportClient({
       ...(token !== undefined && { credentials: { token } }),
@@ -29,19 +33,19 @@ export function clientsOf(services: () => ServiceTable, clock: Clock): ClientFor
   }
 }
 
-/** `lease`, or a new one when it is 0. */
+/** Returns `lease`, or grants a new lease if it is 0. */
 export async function leaseOf(client: TransportClient, lease: bigint): Promise<bigint> {
   return lease === 0n ? (await client.lease.grant({ TTL: OWN_LEASE_SECONDS })).ID : lease
 }
 
-/** A signal that aborts when the caller is gone or out of time. */
+/** A signal that aborts when the call is cancelled or its deadline passes. */
 export function callerGone(call: CallContext): AbortSignal {
   const gone = new AbortController()
   call.onCancel = () => gone.abort()
   return gone.signal
 }
 
-/** A unary method whose work acts for its caller; whatever fails in it is Unknown, with its text. */
+/** Defines a unary method that runs `handle` on behalf of its caller. Every error is returned as Unknown. */
 export function unaryFor<Request, RequestInit, Response, ResponseInit>(
   clientFor: ClientFor,
   method: {
@@ -61,7 +65,7 @@ export function unaryFor<Request, RequestInit, Response, ResponseInit>(
   return [method.path, unary((call, bytes) => void run(call, method.request.decode(Uint8Array.from(bytes))))]
 }
 
-/** The status of a failure, which keeps its text and loses its code, as in etcd. */
+/** Converts an error to a status. As in etcd, the message is kept and the code becomes Unknown. */
 export function unknown(error: unknown): { code: Code; message: string } {
   if (error instanceof RpcError) return { code: Code.Unknown, message: error.detail }
   return { code: Code.Unknown, message: error instanceof Error ? error.message : String(error) }

@@ -1,11 +1,11 @@
-/** The Election service: leaders that are known by keys, each of which lasts as long as its lease. */
+/** The Election service. Each candidate is a key attached to a lease, and the oldest key is the leader. */
 import { ApiError, v3electionpb } from '@etcd-ts/api'
 import { Contender, leaderOf, observeLeaders, proclaim, resign, type TransportClient } from '@etcd-ts/client'
 import { Code, type Method, type StreamCall } from '@etcd-ts/grpc'
 import { type ClientFor, callerGone, leaseOf, unaryFor, unknown } from './caller.ts'
 
 const { ElectionService } = v3electionpb
-/** As gRPC ends a call of a client that ends its side without having asked for anything. */
+/** The status that grpc-go returns when a client half-closes without sending a request. */
 const NO_REQUEST = { code: Code.Unknown, message: 'EOF' }
 
 export function electionService(clientFor: ClientFor): [path: string, method: Method][] {
@@ -31,7 +31,7 @@ function given(leader: v3electionpb.LeaderKey | undefined): v3electionpb.LeaderK
   return leader
 }
 
-/** A candidate who is gone leaves the queue; one who fails otherwise stays in it. */
+/** A cancelled campaign deletes the candidate's key. After any other failure the key remains. */
 async function campaign(
   client: TransportClient,
   request: v3electionpb.CampaignRequest,
@@ -40,7 +40,7 @@ async function campaign(
   const { name, value } = request
   const lease = await leaseOf(client, request.lease)
   const contender = new Contender(client, name, lease)
-  // Not cut short when the caller goes: the key has to be there before it can be deleted.
+  // Not cancellable: the key must exist before the cleanup below can delete it.
   const place = await contender.enter(value)
   const leader = { name, key: contender.key, rev: BigInt(place.createRevision), lease }
   try {
@@ -55,7 +55,7 @@ async function campaign(
   return { header: place.header, leader }
 }
 
-/** Sends each leader, and each of its proposals, until the caller is gone. */
+/** Streams every new leader and every proclaimed value until the call is cancelled. */
 function observe(call: StreamCall, client: TransportClient): void {
   const gone = callerGone(call)
   const { request, response } = ElectionService.Observe

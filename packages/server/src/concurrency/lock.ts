@@ -1,4 +1,4 @@
-/** The Lock service: locks that are held by keys, each of which lasts as long as its lease. */
+/** The Lock service. Each waiter is a key attached to a lease, and the oldest key holds the lock. */
 import { ApiError, v3lockpb } from '@etcd-ts/api'
 import { Contender, type TransportClient } from '@etcd-ts/client'
 import type { Method } from '@etcd-ts/grpc'
@@ -17,7 +17,7 @@ export function lockService(clientFor: ClientFor): [path: string, method: Method
   ]
 }
 
-/** A caller that fails to get the lock leaves the queue. */
+/** If the lock is not acquired, for any reason, the caller's key is deleted. */
 async function lock(
   client: TransportClient,
   { name, lease }: v3lockpb.LockRequest,
@@ -25,7 +25,7 @@ async function lock(
 ): Promise<v3lockpb.LockResponseInit> {
   const contender = new Contender(client, name, await leaseOf(client, lease))
   const { key } = contender
-  // Not cut short when the caller goes: the key has to be there before it can be deleted.
+  // Not cancellable: the key must exist before the cleanup below can delete it.
   const place = await contender.enter(NOTHING)
   try {
     const header = place.isFirst ? place.header : await contender.waitForTurn(place, gone)

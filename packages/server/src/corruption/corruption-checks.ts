@@ -28,7 +28,7 @@ export interface CorruptionParts extends Omit<PeerHashesParts, 'clusterId'> {
   readonly clock: Clock
 }
 
-/** The member in an alarm when no majority agrees, and nobody knows whose data is wrong. */
+/** Member id in an alarm when there is no majority, so the corrupt member cannot be identified. */
 const UNKNOWN_MEMBER = 0n
 
 const missingHashWarnings: Readonly<Record<NoHash, string | undefined>> = {
@@ -39,21 +39,21 @@ const missingHashWarnings: Readonly<Record<NoHash, string | undefined>> = {
 }
 
 /**
- * Compares the stores of all members by their hashes, which are equal when the members hold the same pairs. A member whose
- * store differs gets the CORRUPT alarm, which stops all writes until an operator disarms it.
+ * Detects divergence by comparing the members' KV hashes. A member whose hash differs gets the CORRUPT alarm, which
+ * blocks all writes until an operator disarms it.
  *
- * Hashes are comparable only at the same revision and after the same compaction; the checks skip all others.
+ * Hashes are comparable only at the same revision and the same compact revision. All other pairs are skipped.
  */
 export class CorruptionChecks {
   readonly #parts: CorruptionParts
-  /** Up to this revision, the hashes of compactions were equal on all members. */
+  /** Highest revision at which the compaction hashes of all members matched. */
   #checkedRevision = 0
 
   constructor(parts: CorruptionParts) {
     this.#parts = parts
   }
 
-  /** Checks the data of a member that restarts, before it joins. @throws Error when it differs from that of another member */
+  /** Compares a restarting member's data with its peers' before it joins. @throws Error if a peer's hash differs */
   async initialCheck(): Promise<void> {
     const { memberId, store, logger } = this.#parts
     const local = { 'local-member-id': hexId(memberId) }
@@ -82,7 +82,7 @@ export class CorruptionChecks {
     logger.info('initial corruption checking passed; no corruption', local)
   }
 
-  /** Runs the checks that the configuration turns on, until `signal` aborts. Only the leader checks. */
+  /** Runs the configured checks until `signal` aborts. They are skipped unless this member is the leader. */
   async run(signal: AbortSignal): Promise<void> {
     const { corruptCheckIntervalMs, compactHashCheckIntervalMs, features } = this.#parts.config
     await Promise.all([
@@ -91,13 +91,13 @@ export class CorruptionChecks {
     ])
   }
 
-  /** Compares the newest state of all members every `intervalMs`, until `signal` aborts. */
+  /** Compares the current hashes of all members every `intervalMs`, until `signal` aborts. */
   runPeriodic(intervalMs: number, signal: AbortSignal): Promise<void> {
     const texts = { enabled: 'enabled corruption checking', failed: 'failed to check hash KV' }
     return this.#repeat(intervalMs, signal, texts, () => this.periodicCheck())
   }
 
-  /** Compares the hashes taken at compactions every `intervalMs`, until `signal` aborts. */
+  /** Compares the hashes recorded during compactions every `intervalMs`, until `signal` aborts. */
   runAtCompactions(intervalMs: number, signal: AbortSignal): Promise<void> {
     const texts = {
       enabled: 'enabled compaction hash checking',
@@ -106,7 +106,7 @@ export class CorruptionChecks {
     return this.#repeat(intervalMs, signal, texts, () => this.compactionCheck())
   }
 
-  /** @param intervalMs 0 for never */
+  /** @param intervalMs 0 disables the check */
   async #repeat(
     intervalMs: number,
     signal: AbortSignal,
@@ -126,12 +126,12 @@ export class CorruptionChecks {
     }
   }
 
-  /** One round of `runPeriodic`. @throws when this member cannot read its own state, or has lost leadership */
+  /** One round of `runPeriodic`. @throws if this member cannot read its own state or has lost leadership */
   async periodicCheck(): Promise<void> {
     const { memberId, store, logger } = this.#parts
     const own = await store.hashKv(0n)
     const responses = await this.#requestHashes(own.revision)
-    // By now this member has applied everything that the others had applied when they answered.
+    // After this read barrier, no peer's response can legitimately be ahead of this member.
     await this.#parts.loop.catchUp()
     const again = await store.hashKv(0n)
     const currentRevision = store.revision
@@ -169,7 +169,7 @@ export class CorruptionChecks {
       })
       mismatched.add(`${mismatch} ${result.compactRevision} ${result.hash}`, member.id)
     }
-    // If most members are at odds with this one, and agree with each other, then it is this one whose data is wrong.
+    // If a majority agrees on a state that differs from the leader's, the leader is the corrupt member.
     const majority = mismatched.majorityOf(responses.length + 1)
     if (majority !== undefined) suspects.add(memberId)
     for (const [, ids] of mismatched) if (ids !== majority) for (const id of ids) suspects.add(id)
@@ -177,7 +177,7 @@ export class CorruptionChecks {
     logger.info('finished peer corruption check', { 'number-of-peers-checked': checked })
   }
 
-  /** One round of `runAtCompactions`: looks for the newest compaction whose hash all members still know. */
+  /** One round of `runAtCompactions`. Checks the newest compaction for which every member still has a hash. */
   async compactionCheck(): Promise<void> {
     const { memberId, store, logger, requestTimeoutMs } = this.#parts
     logger.info('starting compact hash check', {
@@ -198,7 +198,7 @@ export class CorruptionChecks {
     logger.info('finished compaction hash check', { 'number-of-hashes-checked': count })
   }
 
-  /** @returns whether the round is over: all members were compared, or an alarm was raised */
+  /** @returns whether the round is conclusive: all members were compared, or an alarm was raised */
   async #compareAtCompaction(own: HashKvResult, responses: readonly PeerHashResponse[]): Promise<boolean> {
     const { memberId, logger } = this.#parts
     const holders = new HashGroups<number>()
@@ -257,9 +257,10 @@ export class CorruptionChecks {
   }
 
   /**
-   * The members, this one among them or not, that have the same data and are a majority; undefined if there is none.
+   * Finds a majority of members with identical data. It need not include this member.
    *
-   * @throws Error if too few members answer to tell
+   * @returns their ids, or undefined if there is no such majority
+   * @throws Error if too few members respond to decide
    */
   async majority(): Promise<readonly bigint[] | undefined> {
     const { memberId, store, loop } = this.#parts
@@ -275,7 +276,7 @@ export class CorruptionChecks {
     const missing = responses.filter(isMissing).length
     for (const { member, result } of responses) {
       if (typeof result !== 'string') add(member.id, result)
-      // They agree that a revision that this member has does not exist, or not any more.
+      // These peers agree that this member's revision does not exist yet, or has been compacted.
       else if (result === 'futureRevision' || result === 'compacted') groups.add(result, member.id)
     }
     const majority = groups.majorityOf(responses.length + 1)
@@ -288,7 +289,7 @@ export class CorruptionChecks {
     return peerHashes(others, revision, { ...this.#parts, clusterId: this.#parts.cluster.id })
   }
 
-  /** The other members. One that has not replayed its log yet knows them only from the backend. */
+  /** The cluster's members. Until the WAL has been replayed, they are known only from the backend. */
   #members(): readonly Member[] {
     const { cluster, backend } = this.#parts
     const members = cluster.members()
@@ -310,7 +311,10 @@ export class CorruptionChecks {
   }
 }
 
-/** The fault in a follower's answer, or undefined. `now` is the leader's state after it has caught up. */
+/**
+ * Describes what is inconsistent about a follower's hash, if anything. `now` is the leader's state after the read
+ * barrier.
+ */
 function mismatchOf(
   follower: PeerHash,
   own: HashKvResult,

@@ -4,24 +4,26 @@ import { messageOf } from '@etcd-ts/platform'
 import type { Logger } from '../log/index.ts'
 import type { PeerHttp, PeerResponse } from '../membership/peer-http.ts'
 
-/** The path at which members ask each other for hashes. */
+/** Peer endpoint for HashKV. */
 export const HASH_KV_PATH = '/members/hashkv'
 
-/** The hash of another member's store. */
+/** The hash of a peer's store. */
 export interface PeerHash {
-  /** The newest revision of that store. */
+  /** The peer's current revision, which may be later than the one hashed. */
   readonly currentRevision: number
   readonly hash: number
   readonly compactRevision: number
 }
 
-/** Why a hash is missing: the member is behind, has compacted the revision, is in another cluster, or did not answer. */
+/**
+ * Why a peer returned no hash: it is behind, has compacted the revision, belongs to another cluster, or did not
+ * respond.
+ */
 export type NoHash = 'futureRevision' | 'compacted' | 'clusterIdMismatch' | 'noResponse'
 
-/** The answer of one member. */
 export interface PeerHashResponse {
   readonly member: Member
-  /** The peer URL that answered. */
+  /** The last peer URL that was tried. */
   readonly endpoint: string
   readonly result: PeerHash | NoHash
 }
@@ -34,7 +36,7 @@ export interface PeerHashesParts {
   readonly requestTimeoutMs: number
 }
 
-/** Asks `members` for the hash of their stores at `revision`, each at its peer URLs in turn. */
+/** Requests the hash at `revision` from all `members` concurrently. Each member's peer URLs are tried in order. */
 export function peerHashes(
   members: readonly Member[],
   revision: number,
@@ -86,7 +88,7 @@ function reasonOf({ status, body }: PeerResponse): NoHash {
   return 'noResponse'
 }
 
-/** Reads an answer, in which members leave out zeros. @throws Error when it holds no hash */
+/** Parses a response, in which zero values are omitted. @throws Error if it is malformed */
 function readHash({ body }: PeerResponse): PeerHash {
   const value = parseJson(body.toString('utf8'))
   const { header, hash, compact_revision: compactRevision } = jsonFields(value)

@@ -2,7 +2,7 @@ import { hexId } from '@etcd-ts/api'
 import { type Member } from '@etcd-ts/data-dir'
 import type { PeerHttp } from '../membership/peer-http.ts'
 
-/** The path at which members ask each other to send their state to the member whose id follows. */
+/** Peer endpoint that requests a snapshot. The recipient's member id follows the prefix. */
 export const STATE_PATH = '/members/state/'
 
 export interface StateRequestParts {
@@ -11,14 +11,14 @@ export interface StateRequestParts {
   readonly peerHttp: PeerHttp
 }
 
-/** How long a member may take to send its state. */
+/** Timeout for the whole snapshot transfer. */
 const TRANSFER_MS = 10 * 60_000
 
 /**
- * Has a member send its state to this one.
+ * Requests a snapshot from a peer and waits until it has been sent.
  *
- * @returns whether it has; false if it cannot, because it is a member of etcd
- * @throws Error if it does not answer, or fails
+ * @returns false if the peer does not have this endpoint, because it runs etcd
+ * @throws Error if the peer does not respond or the transfer fails
  */
 export async function requestState(
   { peerUrls }: Member,

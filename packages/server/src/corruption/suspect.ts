@@ -1,4 +1,7 @@
-/** A row by which a member remembers that its state may be wrong, until it has compared that with the others'. Hashes leave it out. */
+/**
+ * A persistent marker that this member's state may have diverged. It remains until the state has been compared with
+ * the peers', and is excluded from hashes.
+ */
 import type { Backend } from '@etcd-ts/backend'
 
 const ROW = Buffer.from('stateInDoubt')

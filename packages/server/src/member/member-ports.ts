@@ -7,7 +7,7 @@ import type { Counters } from '../metrics/index.ts'
 import type { TransportOptions } from '../peer/peer-context.ts'
 import type { PeerTransport } from '../raft/transport.ts'
 
-/** The world around a member. */
+/** Everything a member needs from its environment. The simulation substitutes its own implementations. */
 export interface MemberPorts {
   readonly disk: Disk
   readonly clock: Clock
@@ -16,23 +16,23 @@ export interface MemberPorts {
   readonly random: Random
   readonly logger: Logger
   readonly metrics: Counters
-  /** Default: nothing is audited. */
+  /** Undefined disables the audit log. */
   readonly auditFile?: AuditFile | undefined
-  /** The size at which a segment of the log ends. Default: etcd's. */
+  /** Size at which a WAL segment is cut. Defaults to etcd's. */
   readonly walSegmentBytes?: number
-  /** Where the counter of request ids starts, below 2^47. Default: at random. */
+  /** Initial value of the request id counter, below 2^47. Random by default. */
   readonly firstRequestCounter?: number | undefined
   readonly openBackend: (options: LmdbBackendOptions) => Backend
-  /** Turns the bbolt file of a snapshot into a data file of the backend. */
+  /** Converts the bbolt file of a snapshot into a backend data file. */
   readonly importBackend: BackendImporter
-  /** Reaches the other members. */
+  /** Opens the transport for Raft messages. */
   readonly openTransport: (options: TransportOptions) => PeerTransport
-  /** Sends HTTP requests to the other members. */
+  /** HTTP client for all other requests to peers. */
   readonly peerHttp: PeerHttp
-  /** Ends the wait for a data folder that is in use. */
+  /** Aborts the wait for a data directory that another process has locked. */
   readonly giveUp?: AbortSignal | undefined
-  /** Called when the member has been removed from its cluster: it must be stopped, and never started again. */
+  /** Called when the member has been removed from the cluster. The owner must stop it and never restart it. */
   removed(): void
-  /** Called when the member cannot go on, after a failed sync or a broken invariant, and has stopped. */
+  /** Called after the member has stopped on an unrecoverable error, such as a failed sync or a violated invariant. */
   fatal(error: unknown): void
 }

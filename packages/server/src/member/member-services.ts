@@ -15,9 +15,9 @@ import { maintenanceService } from '../rpc/maintenance.ts'
 import { watchService } from '../rpc/watch.ts'
 import type { MemberParts } from './parts.ts'
 
-/** The gRPC services of a member, which the JSON gateway serves, too. */
+/** Builds the member's gRPC services. The JSON gateway calls the same table. */
 export function memberServices(parts: MemberParts): ServiceTable {
-  // Locks and elections call this member as clients do.
+  // The lock and election services are in-process clients of this table.
   const clientFor = clientsOf(() => services, parts.clock)
   const methods = [
     ...kvService(parts),

@@ -21,16 +21,17 @@ import { openStore } from './open-store.ts'
 import { type MemberParts, assembleParts } from './parts.ts'
 import { publish } from './publication.ts'
 
-/** What is signed in for longer outlives a crash, too. */
+/** Interval at which auth tokens are saved. A crash loses at most the tokens issued during one interval. */
 const SAVE_TOKENS_MS = 10_000
 
-/** While the member stops, it looks so often whether the others are still there. */
+/** Interval at which a member that is shutting down checks whether a quorum is still reachable. */
 const QUORUM_CHECK_MS = 20
 
 /**
- * One member of a cluster: its storage, its Raft node, its state and the services over them; no sockets.
+ * One cluster member: storage, Raft node, state machine and services. It owns no listeners.
  *
- * `Member.open` restores the state, `run` joins the cluster, `stop` ends it. Everything between runs on one thread.
+ * Lifecycle: `Member.open` restores the state, `run` joins the cluster, `stop` shuts down. All of it runs on one
+ * thread.
  */
 export class Member {
   readonly parts: MemberParts
@@ -60,20 +61,19 @@ export class Member {
     return this.parts.store
   }
 
-  /** Updates the counters that mirror this member's state. */
+  /** Refreshes the metrics that mirror this member's state. */
   fillMetrics(): void {
     fillFromMember(this.parts)
   }
 
-  /** What `/debug/vars` shows. */
   debugVars(): Readonly<Record<string, unknown>> {
     return debugVars(this.parts.loop)
   }
 
   /**
-   * Opens the data folder, or creates it, and restores the state. The member answers no one yet.
+   * Opens or creates the data directory and restores the state. No requests are served yet.
    *
-   * @throws when the folder is in use, damaged, of another cluster, or contradicts the configuration
+   * @throws if the directory is locked, is corrupt, belongs to another cluster or conflicts with the configuration
    */
   static async open(config: ServerConfig, ports: MemberPorts): Promise<Member> {
     const tasks = new Tasks(ports.clock, (error) => ports.fatal(error))
@@ -92,7 +92,7 @@ export class Member {
     }
   }
 
-  /** Joins the cluster: resolves once this member has published itself and the cluster has a version. */
+  /** Joins the cluster. Resolves once this member has published its attributes and the cluster version is known. */
   async run(): Promise<void> {
     const { parts } = this
     const { config, cluster, storage, tasks, loop, transport, versionGate } = parts
@@ -116,19 +116,19 @@ export class Member {
     if (config.becomeVoter) tasks.track(becomeVoter(parts, signal))
     await versionGate.opened(signal)
     if (tasks.isStopped) return
-    // Before the first client, the backend must name its cluster, so that a later start detects a log of another one.
+    // Persist the cluster id before serving clients, so that a restart can detect a WAL from another cluster.
     await parts.backend.commit()
     tasks.track(runAutoCompaction(config.autoCompaction, parts, signal))
   }
 
-  /** Answers a request of another member: its Raft messages, and what else it asks. @returns false for an unknown path */
+  /** Serves a request to a peer URL: Raft traffic or another peer endpoint. @returns false for an unknown path */
   handlePeerRequest(request: IncomingMessage, response: ServerResponse): boolean {
     return this.parts.transport.handle(request, response) || this.#peerEndpoints(request, response)
   }
 
   /**
-   * Transfers leadership, then ends the streams of clients, which would not end by themselves, and accepts no new ones.
-   * In this order, a client that goes on at another member finds a leader there.
+   * Transfers leadership, then closes the long-lived client streams and rejects new ones. The order matters: a client
+   * that fails over to another member should find a leader there.
    */
   async endStreams(): Promise<void> {
     if (!this.parts.tasks.isStopped) await this.parts.leaderTransfer.onStop()
@@ -136,8 +136,8 @@ export class Member {
   }
 
   /**
-   * Until `signal` aborts, fails the calls that wait for a quorum whenever there is none. When a whole cluster stops, its last
-   * members would otherwise wait for answers that can no longer come.
+   * Until `signal` aborts, fails pending proposals and reads whenever no quorum is reachable. When a whole cluster
+   * shuts down, its last members would otherwise wait for responses that can no longer arrive.
    */
   async failWithoutQuorum(signal: AbortSignal): Promise<void> {
     const { memberId, cluster, transport, loop, clock } = this.parts
@@ -149,7 +149,7 @@ export class Member {
     } while (await clock.sleep(QUORUM_CHECK_MS, signal))
   }
 
-  /** Stops answering, writes what is buffered and closes the files. */
+  /** Stops serving, flushes buffered writes and closes the files. */
   async stop(): Promise<void> {
     const { tasks, loop, streams, watches, lessor, tokens, transport, snapshots, store, storage } = this.parts
     tasks.stop()
@@ -169,12 +169,12 @@ export class Member {
     }
   }
 
-  /** Ends at once what must not go on after a failure. */
+  /** Halts the Raft loop, the watchers and the backend immediately after a fatal error. */
   #abandon(): void {
     const { tasks, loop, watches, backend } = this.parts
     loop.stop()
     watches.stop()
-    // The buffered writes may be half of an entry's effects, and must not reach the disk.
+    // The write buffer may hold a partially applied entry, so it must not reach the disk.
     tasks.track(backend.abandon().catch(() => undefined))
   }
 }

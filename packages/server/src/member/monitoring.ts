@@ -5,7 +5,10 @@ import { describeFeatures } from '../config/index.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import type { MemberParts } from './parts.ts'
 
-/** Updates the counters that mirror a member's state. Called when a client asks for the metrics. */
+/**
+ * Copies the member's current state into its metrics. Runs once per scrape, so that the hot path need not update
+ * them.
+ */
 export function fillFromMember(parts: MemberParts): void {
   const {
     memberId,
@@ -49,7 +52,7 @@ export function fillFromMember(parts: MemberParts): void {
   disk.walBytes = wal.bytesWritten
 }
 
-/** The variables that `/debug/vars` shows. */
+/** The variables served at `/debug/vars`. */
 export function debugVars(loop: Pick<RaftLoop, 'status'>): Readonly<Record<string, unknown>> {
   const { id, hardState, raftState, applied, leadTransferee, lead } = loop.status()
   return {

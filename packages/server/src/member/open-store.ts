@@ -18,7 +18,7 @@ export interface StoreParts {
   readonly metrics: Counters
 }
 
-/** Opens the store over the backend, and continues a compaction that was interrupted. */
+/** Opens the MVCC store on the backend and resumes an interrupted compaction, if any. */
 export function openStore(config: ServerConfig, parts: StoreParts): Promise<MvccStore> {
   const { backend, lessor, tasks, clock, scheduler, random, logger, metrics } = parts
   return MvccStore.open({

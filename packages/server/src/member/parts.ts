@@ -40,7 +40,7 @@ import { Resync } from '../snapshots/resync.ts'
 import { V2Expiry } from '../v2/v2-expiry.ts'
 import type { MemberPorts } from './member-ports.ts'
 
-/** The state that a member has restored from its disk, or created there. */
+/** The state restored from the data directory, or newly created in it. */
 export interface RestoredState {
   readonly config: ServerConfig
   readonly storage: OpenStorage
@@ -52,15 +52,15 @@ export interface RestoredState {
 export type MemberParts = ReturnType<typeof assembleParts>
 
 /**
- * The parts of a member, from the ground up. Each gets all the parts before it, and declares in its own file which of them it
- * uses. Nothing runs yet.
+ * Constructs the components of a member in dependency order, without starting any. Each is passed all earlier ones
+ * and declares in its own file which of them it uses.
  */
 export function assembleParts(ports: MemberPorts, restored: RestoredState) {
   const { config, storage, tasks } = restored
   const { clock, logger } = ports
   const base = { ...ports, ...restored, ...storage, ...timingOf(config), serverVersion: COMPAT_VERSION }
 
-  // The log: proposals go in, committed entries come out.
+  // Raft: proposals in, committed entries out.
   const node = newRawNode(base)
   const requestIds = new RequestIds(
     storage.memberId,
@@ -70,12 +70,12 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
   const loop = new RaftLoop({ ...base, node, requestIds, proposals })
   const proposer = new Proposer({ ...base, loop, requestIds, proposals })
 
-  // The other members.
+  // Peer transport.
   const removal = new Removal(base)
   const snapshotInbox = new ReceivedSnapshots({ ...base, loop })
   const transport = ports.openTransport({ ...base, loop, snapshotInbox, removal })
 
-  // Who may do what.
+  // Authentication and authorization.
   const authStore = new AuthStore(storage.backend)
   const passwords = new Passwords(config.bcryptCost)
   const access = new Access({ ...base, authStore })
@@ -96,7 +96,7 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
     snapshotInbox,
   }
 
-  // The work for the cluster, most of which only the leader does.
+  // Cluster-wide background tasks. Most are active only on the leader.
   const reconfiguration = new Reconfiguration(member)
   const leaderTransfer = new LeaderTransfer(member)
   const versionGate = new VersionGate(logger)
@@ -108,7 +108,7 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
   const leaseRouter = new LeaseRouter({ ...member, leaderLeases })
   const v2Expiry = new V2Expiry(member)
 
-  // The state, which only the log changes, and its watchers.
+  // The state machine, which changes only by applying entries, and its watchers.
   const alarms = new Alarms(storage.backend)
   const quota = new Quota(config.quotaBackendBytes, storage.backend)
   const spaceAlarm = new SpaceAlarm({ ...member, quota })

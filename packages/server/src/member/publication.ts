@@ -6,7 +6,7 @@ import type { Logger } from '../log/index.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import type { Proposer } from '../raft/proposer.ts'
 
-/** The pause after a failed try, which may fail at once. */
+/** Delay between attempts. A proposal can fail immediately, and the loop must not spin. */
 const RETRY_MS = 50
 
 export interface PublicationParts {
@@ -19,7 +19,10 @@ export interface PublicationParts {
   readonly logger: Logger
 }
 
-/** Publishes this member's name and client URLs: tries until that is applied here, or `signal` aborts. */
+/**
+ * Publishes this member's name and client URLs through Raft. Retries until the entry is applied locally or `signal`
+ * aborts.
+ */
 export async function publish(parts: PublicationParts, signal: AbortSignal): Promise<void> {
   const { memberId, cluster, proposer, config, requestTimeoutMs, clock, logger } = parts
   const path = `/0/members/${hexId(memberId)}/attributes`

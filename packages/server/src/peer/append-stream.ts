@@ -1,13 +1,13 @@
 /**
- * The stream type `msgappv2`, which carries nothing but `MsgApp`. All numbers are 8 bytes, big-endian.
+ * Codec of the `msgappv2` stream, which carries only `MsgApp`. All numbers are 8 bytes, big-endian.
  *
  *     0x00                                                              link heartbeat
- *     0x01 count (size Entry){count} commit                             append that continues the one before
+ *     0x01 count (size Entry){count} commit                             append that continues the previous one
  *     0x02 size Message                                                 any append
  *
- * Both ends keep a term and an index, 0 at first. 0x02 sets them to the message's term and to the index of its last entry
- * (its own index when it has none); 0x01 stands for an append of that term at that index, whose previous entry is of the
- * same term, and adds its count to the index. Sender and receiver are those of the connection.
+ * Both ends track a term and an index, initially 0. Frame 0x02 sets them to the message's term and the index of its
+ * last entry (the message's own index if it has no entries). Frame 0x01 is an append at that index whose term and log
+ * term both equal that term; it advances the index by `count`. Sender and recipient are implied by the connection.
  */
 import { type Entry, type Message, MessageType, newMessage } from '@etcd-ts/raft'
 import { raftpb, sizeOfVarint, writeVarint } from '@etcd-ts/api'
@@ -25,13 +25,13 @@ const LINK_HEARTBEAT = 0
 const APPEND_ENTRIES = 1
 const ANY_APPEND = 2
 
-/** Raft puts at most 1 MiB of entries into an append, each of six bytes or more. */
+/** Raft puts at most 1 MiB of entries into an append, and an entry takes at least six bytes. */
 const ENTRIES_MAX = 1024 * 1024
 const DATA_TAG = 0x22
-/** Type, term and index of an entry, and the tag and length of its data. */
+/** An entry's type, term and index, plus the tag and length of its data. */
 const ENTRY_HEAD_BYTES_MAX = 2 + 9 + 9 + 1 + 5
 
-/** Writes appends as frames. */
+/** Stateful: use one encoder per connection. */
 export class AppendEncoder {
   #term = 0
   #index = 0
@@ -80,7 +80,7 @@ function writeEntry(entry: Entry, out: FrameBuffer): void {
   out.addSegment(data)
 }
 
-/** Bytes that a message without a snapshot will take on a stream, or a little more. */
+/** Upper bound of the size of a message on a stream. Does not account for a snapshot. */
 export function messageSizeBound(message: Message): number {
   let size = 128 + (message.context?.length ?? 0)
   for (const { data } of message.entries) {
@@ -92,7 +92,7 @@ export function messageSizeBound(message: Message): number {
 
 type Expected = 'kind' | 'count' | 'entrySize' | 'entry' | 'commit' | 'messageSize' | 'message'
 
-/** Reads appends from the chunks of a stream. */
+/** Decodes appends incrementally. Stateful: use one decoder per connection. */
 export class AppendDecoder {
   readonly #localId: bigint
   readonly #remoteId: bigint
@@ -101,7 +101,7 @@ export class AppendDecoder {
   #term = 0
   #index = 0
   #expected: Expected = 'kind'
-  /** Size of the body that comes next, if `#expected` says that one does. */
+  /** Size of the next body; valid while `#expected` is `entry` or `message`. */
   #sizeBytes = 0
   #missing = 0
   #frameBytes = 0
@@ -114,9 +114,9 @@ export class AppendDecoder {
   }
 
   /**
-   * Takes over a chunk, into which the data of the entries will be views.
+   * Takes ownership of `chunk`: the data of decoded entries are views into it.
    *
-   * @throws ProtocolError; the stream is useless afterwards
+   * @throws ProtocolError, after which the stream must be closed
    */
   push(chunk: Uint8Array): void {
     const reader = this.#reader

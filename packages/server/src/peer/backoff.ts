@@ -1,14 +1,19 @@
 import type { Clock } from '@etcd-ts/platform'
 import { isTlsRejection } from './dial-error.ts'
 
-/** The pause is this part of the time for which attempts have failed, so it adds little to an outage of any length. */
+/**
+ * The delay is this fraction of the outage so far, so backoff extends an outage of any length by at most that
+ * fraction.
+ */
 const PAUSE_PER_OUTAGE = 1 / 4
-/** The default election timeout. It bounds how long a network that has recovered stays unused. */
+/** Equal to the default election timeout. Bounds how long a recovered network stays unused. */
 export const PAUSE_MAX_MS = 1000
-/** Each rejection costs both members a TLS handshake, and it takes an operator to end them. */
+/**
+ * Longer after a TLS rejection: each attempt costs both members a handshake, and only an operator can fix the cause.
+ */
 const REJECTED_PAUSE_MAX_MS = 4000
 
-/** Spaces out the attempts to reach another member for as long as they fail. */
+/** Backoff between failing attempts to reach a peer. */
 export class Backoff {
   readonly #clock: Clock
   readonly #pauseMinMs: number
@@ -16,7 +21,7 @@ export class Backoff {
   #attemptedMs = -Infinity
   #failingSinceMs: number | undefined
 
-  /** @param pauseMinMs the least time from the start of one attempt to that of the next, even without failures */
+  /** @param pauseMinMs minimum time between the starts of two attempts, even if none has failed */
   constructor(clock: Clock, pauseMinMs = 0) {
     this.#clock = clock
     this.#pauseMinMs = pauseMinMs
@@ -29,7 +34,7 @@ export class Backoff {
     return Math.max(0, this.#attemptedMs + pauseMs - this.#clock.monotonicMs())
   }
 
-  /** An attempt starts. */
+  /** Records the start of an attempt. */
   attempt(): void {
     this.#attemptedMs = this.#clock.monotonicMs()
   }
@@ -39,7 +44,7 @@ export class Backoff {
     this.#failingSinceMs ??= this.#clock.monotonicMs()
   }
 
-  /** An attempt has succeeded, or there is reason to expect that the next one will. */
+  /** Call after a success, or when there is evidence that the peer is reachable again. */
   reset(): void {
     this.#failingSinceMs = undefined
   }

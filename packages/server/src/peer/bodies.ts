@@ -5,11 +5,11 @@ import { Deadline } from './deadline.ts'
 import { MESSAGE_BYTES_MAX } from './message-check.ts'
 import { IDLE_TIMEOUT_MS } from './stream-writer.ts'
 
-/** Yields the body of a request as it arrives. Throws when the connection breaks before the end, or nothing arrives for a while. */
+/** Yields a request body chunk by chunk. Throws if the connection closes early or is idle for `IDLE_TIMEOUT_MS`. */
 export async function* requestChunks(request: IncomingMessage, clock: Clock): AsyncGenerator<Buffer> {
   const chunks = (request as AsyncIterable<Buffer>)[Symbol.asyncIterator]()
   for (;;) {
-    // The time that the reader spends on a chunk does not count.
+    // One deadline per chunk, so that the time the consumer takes does not count as idle.
     const deadline = new Deadline(clock, IDLE_TIMEOUT_MS, () => request.destroy(new Error('i/o timeout')))
     let chunk: IteratorResult<Buffer>
     try {
@@ -23,7 +23,7 @@ export async function* requestChunks(request: IncomingMessage, clock: Clock): As
   if (!request.complete) throw new Error('unexpected EOF')
 }
 
-/** Reads the whole body of a request. @throws Error when the connection breaks or stalls, or the body is too long */
+/** Reads a whole request body. @throws Error if the connection breaks or stalls, or the body is too large */
 export async function readRequestBody(request: IncomingMessage, clock: Clock): Promise<Uint8Array> {
   const deadline = new Deadline(clock, IDLE_TIMEOUT_MS, () => request.destroy(new Error('i/o timeout')))
   request.on('data', () => deadline.renew())
@@ -37,9 +37,9 @@ export async function readRequestBody(request: IncomingMessage, clock: Clock): P
 const BODY_BYTES_MAX = 64 * 1024
 
 /**
- * Reads a short answer as text, without the newline at its end.
+ * Reads a short response body as text, without its trailing newline.
  *
- * @throws Error when the connection breaks, or the answer is longer than any that members give
+ * @throws Error if the connection breaks or the body exceeds `BODY_BYTES_MAX`
  */
 export async function readShortBody(response: IncomingMessage): Promise<string> {
   const body = await readBody(response, BODY_BYTES_MAX)

@@ -4,23 +4,23 @@ const NOTHING = new Uint8Array(0)
 const FIRST_CARRY_BYTES = 16 * 1024
 
 /**
- * Cuts a stream into the pieces that its reader wants, whatever the chunks in which it arrives. Pieces are views into the
- * chunks; only one that straddles two chunks is copied.
+ * Reads fields of known length from a stream that arrives in arbitrary chunks. Fields are views into the chunks; only
+ * a field that spans chunks is copied.
  *
- * The reader calls `need` with a number of bytes. If they are there, it takes exactly that many from `bytes` at `at`;
- * otherwise it waits for the next `push`.
+ * The caller invokes `need(count)`. If it returns true, the caller must consume exactly `count` bytes from `bytes` at
+ * `at`. Otherwise it waits for the next `push`.
  */
 export class ChunkReader {
   bytes: Uint8Array = NOTHING
   at = 0
   #end = 0
-  /** The rest of the chunk that completed a straddling piece. */
+  /** Remainder of the chunk that completed a spanning field. */
   #rest: Uint8Array = NOTHING
   #carry: Uint8Array = NOTHING
   #carriedBytes = 0
   #wantedBytes = 0
 
-  /** Takes over a chunk, which must not change afterwards. Call it only after `need` has returned false. */
+  /** Takes ownership of `chunk`, which must not be modified afterwards. Call only after `need` has returned false. */
   push(chunk: Uint8Array): void {
     if (this.#carriedBytes === 0) {
       this.#show(chunk)
@@ -38,7 +38,7 @@ export class ChunkReader {
     this.#carry = NOTHING
   }
 
-  /** Whether the next `count` bytes are at `bytes[at]`. */
+  /** Whether the next `count` bytes are available, contiguously, at `bytes[at]`. */
   need(count: number): boolean {
     if (this.#end - this.at >= count) return true
     if (this.at === this.#end && this.#rest.length > 0) {
@@ -54,7 +54,7 @@ export class ChunkReader {
     return false
   }
 
-  /** Reads a big-endian number of eight bytes, which `need` has promised. @throws ProtocolError above `max` */
+  /** Reads a big-endian uint64. Requires a successful `need(8)`. @throws ProtocolError if the value exceeds `max` */
   takeUint64(max: number): number {
     const { bytes, at } = this
     this.at = at + 8
@@ -64,7 +64,7 @@ export class ChunkReader {
     return value
   }
 
-  /** Takes all bytes that have arrived. */
+  /** Consumes all buffered bytes. */
   takeRest(): Uint8Array {
     const rest = this.at < this.#end ? this.bytes.subarray(this.at, this.#end) : this.#rest
     this.#rest = NOTHING
@@ -78,7 +78,10 @@ export class ChunkReader {
     this.#end = bytes.length
   }
 
-  /** The carry grows with the bytes that have arrived, not with the length that the sender announced. */
+  /**
+   * The buffer grows with the bytes received, not with the announced length, so a length prefix alone cannot force a
+   * large allocation.
+   */
   #append(part: Uint8Array): void {
     const neededBytes = this.#carriedBytes + part.length
     if (neededBytes > this.#carry.length) {

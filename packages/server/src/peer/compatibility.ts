@@ -1,27 +1,27 @@
 import type { IncomingHttpHeaders } from 'node:http'
 import { hexId } from '@etcd-ts/api'
 
-/** Major and minor version: only these decide which members may talk to each other. */
+/** Only the major and minor version determine whether two members are compatible. */
 interface MinorVersion {
   readonly major: number
   readonly minor: number
 }
 
-/** How this member identifies itself in every request to another one. */
+/** What this member sends about itself in every request to a peer. */
 export interface LocalIdentity {
   readonly memberId: bigint
   readonly clusterId: bigint
-  /** `3.5.33`: exactly three numbers, because members of etcd crash on anything else. */
+  /** For example `3.5.33`. Must have exactly three numbers: etcd panics on anything else. */
   readonly serverVersion: string
   readonly minClusterVersion: string
   readonly advertisePeerUrls: readonly string[]
 }
 
-/** The version of members that send no version header. */
+/** Assumed for a peer that sends no version header. */
 const FIRST_VERSION = '2.0.0'
 const OLDEST_WITH_STREAMS: MinorVersion = { major: 2, minor: 1 }
 
-/** Major and minor of a version of three numbers, which a suffix may follow; undefined for any other text. */
+/** Parses a semantic version, ignoring the patch number and any suffix. Undefined if `text` is not one. */
 function parseVersion(text: string): MinorVersion | undefined {
   const [, major, minor] =
     /^(\d{1,9})\.(\d{1,9})\.\d{1,9}(?:-[0-9A-Za-z.-]+)?(?:\+[0-9A-Za-z.-]+)?$/.exec(text) ?? []
@@ -32,7 +32,7 @@ function isLower(a: MinorVersion, b: MinorVersion): boolean {
   return a.major < b.major || (a.major === b.major && a.minor < b.minor)
 }
 
-/** A header that comes at most once, or the first of several; empty when there is none. */
+/** The first value of a header, or the empty string if it is absent. */
 export function headerOf(headers: IncomingHttpHeaders, name: string): string {
   const value = headers[name]
   return (typeof value === 'string' ? value : value?.[0]) ?? ''
@@ -43,7 +43,7 @@ function versionOf(headers: IncomingHttpHeaders, name: string): MinorVersion | u
   return parseVersion(text === '' ? FIRST_VERSION : text)
 }
 
-/** The headers of every stream, post and snapshot that this member sends. */
+/** The headers of every stream, pipeline and snapshot request. */
 export function requestHeaders(local: LocalIdentity): Record<string, string> {
   return {
     'X-Server-From': hexId(local.memberId),
@@ -56,7 +56,7 @@ export function requestHeaders(local: LocalIdentity): Record<string, string> {
 
 export type Incompatibility = 'incompatible version' | 'cluster ID mismatch'
 
-/** The reason to refuse a request of another member, or undefined. */
+/** The reason to reject a peer's request, or undefined if it is acceptable. */
 export function incompatibilityOf(
   headers: IncomingHttpHeaders,
   local: LocalIdentity,
@@ -68,20 +68,20 @@ export function incompatibilityOf(
   if (own === undefined || ownMin === undefined || remote === undefined || remoteMin === undefined)
     return 'incompatible version'
   if (isLower(remote, ownMin) || isLower(own, remoteMin)) return 'incompatible version'
-  // As text: an id with leading zeros is another one.
+  // Compared as strings, so an id with leading zeros does not match.
   return headerOf(headers, 'x-etcd-cluster-id') === hexId(local.clusterId) ? undefined : 'cluster ID mismatch'
 }
 
 /**
- * Whether the answer to a stream request is from a member that has streams: only then does its status mean anything.
- * An answer with an invalid version, on which members of etcd crash, is not.
+ * Whether the response to a stream request comes from a version that supports streams; otherwise its status is
+ * meaningless. An invalid version, on which etcd panics, counts as unsupported.
  */
 export function supportsStreams(headers: IncomingHttpHeaders): boolean {
   const version = versionOf(headers, 'x-server-version')
   return version !== undefined && !isLower(version, OLDEST_WITH_STREAMS)
 }
 
-/** Whether an answer is from a member of this cluster, and not from another program at its address. */
+/** Whether a response comes from a member of this cluster rather than from another process at its address. */
 export function isFromCluster(headers: IncomingHttpHeaders, local: LocalIdentity): boolean {
   return headerOf(headers, 'x-etcd-cluster-id') === hexId(local.clusterId)
 }

@@ -1,8 +1,8 @@
 import type { Clock, Timer } from '@etcd-ts/platform'
 
 /**
- * Calls back when there has been no sign of life for a while. Renewing it is cheap: the timer stays where it is, and checks
- * the time of the last sign when it fires.
+ * An idle timeout. `renew` is cheap enough to call for every chunk: it only records the time, and the timer re-arms
+ * itself if it fires early.
  */
 export class Deadline {
   readonly #clock: Clock
@@ -32,7 +32,8 @@ export class Deadline {
     this.#timer = this.#clock.setTimer(delayMs, () => {
       if (this.#remainingMs() > 0) this.#arm(this.#remainingMs())
       else {
-        // After a pause of this process timers fire before the signs of life that have arrived meanwhile.
+        // After the process was paused, timers fire before pending I/O is delivered. Let that I/O renew the deadline
+        // first.
         this.#clock.soon(() => this.#expire())
       }
     })

@@ -3,27 +3,27 @@ import { handshakeErrorText } from '@etcd-ts/grpc'
 import { messageOf } from '@etcd-ts/platform'
 import { CERTIFICATE_REJECTED } from '@etcd-ts/platform/error-texts'
 
-/** The text of an error for the log: why a TLS handshake failed, or the error's own text. */
+/** Formats an error for the log, with the reason for a failed TLS handshake if there is one. */
 export function peerErrorText(error: unknown): string {
   if (!(error instanceof Error)) return String(error)
   return handshakeErrorText(error) ?? messageOf(error)
 }
 
-/** Whether the other side's system has answered that nobody listens there. */
+/** Whether the peer's host reported that no process is listening on the port. */
 export function isConnectionRefused(error: unknown): boolean {
   return error instanceof Error && 'code' in error && error.code === 'ECONNREFUSED'
 }
 
-/** Whether one side has rejected the other's certificate or TLS settings. */
+/** Whether either side rejected the other's certificate or TLS parameters. */
 export function isTlsRejection(error: unknown): boolean {
   if (error instanceof Error && 'code' in error && error.code === CERTIFICATE_REJECTED) return true
   return peerErrorText(error).startsWith('remote error: tls:')
 }
 
-/** The answer to a connection whose certificate was refused after the handshake, when it is too late for a TLS alert. */
+/** Response header for a certificate that was rejected after the handshake, when it is too late to send a TLS alert. */
 export const BAD_CERTIFICATE_HEADER = 'X-Etcd-Tls-Alert'
 
-/** Whether the answer says that the certificate was refused. */
+/** Whether the response carries `BAD_CERTIFICATE_HEADER`. */
 export function saysBadCertificate(headers: IncomingHttpHeaders): boolean {
   return headers['x-etcd-tls-alert'] === 'bad certificate'
 }

@@ -15,7 +15,7 @@ import type { SnapshotKeeper } from '../raft/driven-parts.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import { type LeaseEndpointsParts, serveLease, isLeasePath } from './lease-endpoints.ts'
 
-/** The parts of a member that answer the HTTP requests of others, apart from Raft's messages. */
+/** Dependencies of the peer endpoints other than the Raft transport. */
 export interface PeerEndpointsParts extends LeaseEndpointsParts {
   readonly cluster: Cluster
   readonly store: Pick<MvccStore, 'revision' | 'hashKv'>
@@ -30,7 +30,7 @@ const PROMOTE_PREFIX = '/members/promote/'
 const BODY_BYTES_MAX = 64 * 1024
 const UINT64_MAX = 2n ** 64n - 1n
 
-/** Makes the handler of these requests; it returns false for any other path. */
+/** Creates the handler for these endpoints. It returns false for any other path. */
 export function peerEndpoints(
   parts: PeerEndpointsParts,
 ): (request: IncomingMessage, response: ServerResponse) => boolean {
@@ -154,7 +154,7 @@ async function serveHash(
   }
 }
 
-/** Answers a request that names another cluster. @returns whether it does */
+/** Responds with 412 if the request names another cluster. @returns whether it did */
 function rejectsOtherCluster(
   { cluster }: PeerEndpointsParts,
   request: IncomingMessage,
@@ -166,7 +166,10 @@ function rejectsOtherCluster(
   return true
 }
 
-/** Sends the state to a member that doubts its own. It travels to the member's peer URL, whoever has asked. */
+/**
+ * Sends a snapshot to a member that suspects its own state. The snapshot goes to that member's registered peer URL,
+ * never to the requester's address.
+ */
 async function serveStateRequest(
   parts: PeerEndpointsParts,
   id: string,
@@ -180,13 +183,13 @@ async function serveStateRequest(
     sendError(response, 412, `${id} is no other member of this cluster`)
     return
   }
-  // The state must contain all that the other member has applied.
+  // The snapshot must include every entry that the recipient has applied.
   await loop.catchUp()
   if (await snapshots.deliver(to)) response.writeHead(204).end()
   else sendError(response, 503, 'the state could not be sent')
 }
 
-/** The answer in the form of Go's encoder, which leaves out zeros. */
+/** Formats the response like Go's JSON encoder, which omits zero values. */
 function hashJson(revision: number, hash: number, compactRevision: number): string {
   const parts = [`"header":{"revision":${revision}}`]
   if (hash !== 0) parts.push(`"hash":${hash}`)
@@ -194,7 +197,7 @@ function hashJson(revision: number, hash: number, compactRevision: number): stri
   return `{${parts.join(',')}}`
 }
 
-/** The revision that the body asks for, or undefined when it is invalid. */
+/** The revision in a HashKV request body, or undefined if the body is invalid. */
 function revisionOf(body: string): bigint | undefined {
   try {
     const { revision } = jsonFields(parseJson(body))

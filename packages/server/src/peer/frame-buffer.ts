@@ -1,36 +1,37 @@
 const BLOCK_BYTES = 64 * 1024
-/** A block that has grown for a large message is kept up to this size. */
+/** A block that grew for a large message is reused only up to this size. */
 const BLOCK_KEPT_BYTES_MAX = 1024 * 1024
-/** Payloads of this size or more are sent from where they are, without a copy. */
+/** Payloads of at least this size are sent without being copied. */
 export const OWN_SEGMENT_BYTES = 16 * 1024
 
-// A chunk of HTTP/1.1 (RFC 9112 section 7.1): size in hexadecimal, CRLF, that many bytes, CRLF.
+// An HTTP/1.1 chunk (RFC 9112, section 7.1): size in hexadecimal, CRLF, data, CRLF.
 const CHUNK_HEAD_BYTES = 10
 const CHUNK_TAIL_BYTES = 2
 const HEX = Buffer.from('0123456789abcdef', 'latin1')
 
 /**
- * Collects the next frames of a stream, and makes one HTTP chunk of them.
+ * Accumulates the frames of a stream into one HTTP chunk.
  *
- * Frames are written in place into a block; large payloads are segments of their own between its parts.
+ * Frames are encoded directly into a block. A large payload becomes a separate segment between two slices of the
+ * block.
  */
 export class FrameBuffer {
-  /** Frames are written here, at `at`, after `reserve`. */
+  /** After `reserve`, the encoder writes here at offset `at`. */
   bytes: Buffer = Buffer.allocUnsafeSlow(BLOCK_BYTES)
   at = 0
   #segments: Uint8Array[] = []
-  /** Bytes of `#segments`. */
+  /** Total size of `#segments`. */
   #closedBytes = 0
-  /** Where the part of `bytes` begins that is not in `#segments` yet. */
+  /** Offset of the first byte of `bytes` that is not in `#segments` yet. */
   #start = 0
   #isOpen = false
 
-  /** Bytes of frames collected. */
+  /** Size of the accumulated frames, without the chunk's framing. */
   get sizeBytes(): number {
     return this.#isOpen ? this.#closedBytes + this.at - this.#start - CHUNK_HEAD_BYTES : 0
   }
 
-  /** Makes room for `count` bytes at `at`. */
+  /** Ensures that `count` bytes can be written at `at`. May replace `bytes`. */
   reserve(count: number): void {
     const head = this.#isOpen ? 0 : CHUNK_HEAD_BYTES
     if (this.at + head + count + CHUNK_TAIL_BYTES > this.bytes.length) {
@@ -45,20 +46,20 @@ export class FrameBuffer {
     this.at += head
   }
 
-  /** Adds a payload without copying it: it must not change until it is sent. Call `reserve` first. */
+  /** Appends a payload by reference; it must not be modified until it is sent. Call `reserve` first. */
   addSegment(payload: Uint8Array): void {
     this.#closeSegment()
     this.#segments.push(payload)
     this.#closedBytes += payload.length
   }
 
-  /** Writes a big-endian number of 8 bytes, for which `reserve` has made room. */
+  /** Writes a big-endian uint64 into reserved space. */
   writeUint64(value: number): void {
     this.at = this.bytes.writeUInt32BE(Math.floor(value / 4_294_967_296), this.at)
     this.at = this.bytes.writeUInt32BE(value % 4_294_967_296, this.at)
   }
 
-  /** The collected frames as one HTTP chunk, in pieces; the buffer then collects the next one. */
+  /** Returns the accumulated frames as the segments of one HTTP chunk, and starts the next chunk. */
   takeChunk(): Uint8Array[] {
     let size = this.sizeBytes
     this.reserve(0)
@@ -81,7 +82,7 @@ export class FrameBuffer {
     return segments
   }
 
-  /** Starts at the beginning of the block again. Call it once everything taken from it has been sent. */
+  /** Reuses the block from its start. Call only after every segment taken from it has been sent. */
   recycle(): void {
     if (this.#isOpen) return
     if (this.bytes.length > BLOCK_KEPT_BYTES_MAX) this.bytes = Buffer.allocUnsafeSlow(BLOCK_BYTES)

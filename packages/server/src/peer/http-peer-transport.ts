@@ -16,7 +16,7 @@ import { Pipeline } from './pipeline.ts'
 import { systemPeerHttp } from './system-peer-http.ts'
 
 const DIAL_TIMEOUT_MS = 1000
-/** Any program that knows the cluster's id can pose as a new member, so their number is bounded. */
+/** Any process that knows the cluster id can claim to be a new member, so the number of remotes must be bounded. */
 const REMOTES_MAX = 64
 
 export interface HttpPeerTransportOptions extends TransportOptions, Omit<LocalIdentity, 'clusterId'> {
@@ -29,10 +29,10 @@ export interface HttpPeerTransportOptions extends TransportOptions, Omit<LocalId
 }
 
 /**
- * etcd's own protocol between members: streams and posts over HTTP/1.1 at the peer URLs.
+ * etcd's peer protocol (rafthttp): long-lived streams and pipelined POSTs over HTTP/1.1.
  *
- * It sends by connections that it opens, and by those that other members open to the peer listener, whose requests
- * `handle` answers: all messages of other members enter there, or by the streams that this member opens (`Peer`).
+ * Outgoing messages use the streams that peers dial, or POSTs from this member. Incoming messages arrive on the
+ * streams that this member dials (`Peer`), or as POSTs to `handle`.
  */
 export class HttpPeerTransport implements PeerTransport {
   readonly #options: HttpPeerTransportOptions
@@ -128,7 +128,7 @@ export class HttpPeerTransport implements PeerTransport {
 
   send(messages: readonly Message[]): void {
     for (const message of messages) {
-      // Raft addresses messages that it takes back to nobody.
+      // Raft cancels a message by clearing its recipient.
       if (message.to === NONE) continue
       const peer = this.#peers.get(message.to)
       if (peer !== undefined) peer.send(message)

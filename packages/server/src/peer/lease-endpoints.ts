@@ -11,11 +11,11 @@ export interface LeaseEndpointsParts {
   readonly clock: Clock
 }
 
-/** How long the leader may take to confirm that it leads and has applied everything committed. */
+/** Time allowed for the leader to confirm its leadership and apply all committed entries. */
 const CONFIRM_MS = 1000
 const BODY_BYTES_MAX = 64 * 1024
 
-/** Answers a question about leases; undefined when there is no such lease. */
+/** Handles one lease request. Resolves to undefined if the lease does not exist. */
 type LeaseHandler = (
   parts: LeaseEndpointsParts,
   body: Uint8Array,
@@ -32,7 +32,7 @@ export function isLeasePath(pathname: string): boolean {
   return handlers.has(pathname)
 }
 
-/** Answers the members that ask this one, as the leader, about leases for their clients: protobuf in, protobuf out. */
+/** Serves the lease requests that peers forward to the leader. Request and response bodies are protobuf. */
 export async function serveLease(
   parts: LeaseEndpointsParts,
   pathname: string,

@@ -3,15 +3,18 @@ import { DecodeError, raftpb } from '@etcd-ts/api'
 import { type Message, MessageType, NONE, isLocalTarget } from '@etcd-ts/raft'
 import type { PeerContext, TransportOptions } from './peer-context.ts'
 
-/** Longer messages are refused before they are read. */
+/** A longer message is rejected on its length prefix, before it is read. */
 export const MESSAGE_BYTES_MAX = 512 * 1024 * 1024
 
-/** Another member has sent bytes that break the peer protocol: the connection is closed. */
+/** A peer violated the protocol. The connection must be closed. */
 export class ProtocolError extends Error {
   override readonly name = 'ProtocolError'
 }
 
-/** The messages that travel in streams and posts. `MsgSnap` has a way of its own, with a database behind it. */
+/**
+ * The message types allowed on streams and in the pipeline. `MsgSnap` has its own endpoint, because a database
+ * follows it.
+ */
 const wireTypes: ReadonlySet<number> = new Set([
   MessageType.MsgProp,
   MessageType.MsgApp,
@@ -29,9 +32,9 @@ const wireTypes: ReadonlySet<number> = new Set([
 ])
 
 /**
- * Decodes one `raftpb.Message`, whose bytes fields are views into `bytes`.
+ * Decodes one `raftpb.Message`. Its byte fields are views into `bytes`.
  *
- * @throws ProtocolError when the bytes are no message, or hold a number that no term or index can have
+ * @throws ProtocolError if the message is malformed, or a term or index is out of range
  */
 export function decodeMessage(bytes: Uint8Array, start = 0, end = bytes.length): Message {
   try {
@@ -41,7 +44,7 @@ export function decodeMessage(bytes: Uint8Array, start = 0, end = bytes.length):
   }
 }
 
-/** @throws ProtocolError when there is no `raftpb.Entry` at `bytes[start, end)` */
+/** @throws ProtocolError if `bytes[start, end)` is not a valid `raftpb.Entry` */
 export function decodeEntry(bytes: Uint8Array, start: number, end: number): raftpb.Entry {
   try {
     return raftpb.Entry.decode(bytes, start, end)
@@ -54,13 +57,13 @@ function asProtocolError(error: unknown): unknown {
   return error instanceof DecodeError ? new ProtocolError(error.message, { cause: error }) : error
 }
 
-/** Whether a message only says that the link is up. */
+/** Whether the message is a stream keep-alive, which is not delivered to Raft. */
 export function isLinkHeartbeat(message: Message): boolean {
   return message.type === MessageType.MsgHeartbeat && message.from === NONE && message.to === NONE
 }
 
 /**
- * Refuses messages that members never send to each other, before they reach Raft, which trusts its input.
+ * Rejects messages that no correct peer sends. Raft trusts its input, so this must run before a message is stepped.
  *
  * @throws ProtocolError
  */
@@ -70,7 +73,7 @@ export function checkMessage(message: Message): void {
   if (message.type === MessageType.MsgApp) checkAppend(message)
 }
 
-/** The part of `checkMessage` that applies to snapshots, too. @throws ProtocolError */
+/** The checks of `checkMessage` that also apply to `MsgSnap`. @throws ProtocolError */
 export function checkSender(message: Message): void {
   if (message.from === NONE || isLocalTarget(message.from)) throw new ProtocolError('message of nobody')
   if (message.vote !== NONE || message.responses.length > 0) {
@@ -79,8 +82,8 @@ export function checkSender(message: Message): void {
 }
 
 /**
- * Whether a follower passes such a message on to its leader, under the name of the member that sent it. A member that has
- * just become the leader may so get back what it had sent to the one before.
+ * Whether a follower forwards this type of message to its leader, keeping the original sender. A newly elected leader
+ * can therefore receive a message from itself that it had sent to the previous leader.
  */
 export function isForwarded(type: MessageType): boolean {
   return (
@@ -90,7 +93,11 @@ export function isForwarded(type: MessageType): boolean {
   )
 }
 
-/** Checks that the entries of an append follow the entry before them, and each other, without a gap. @throws ProtocolError */
+/**
+ * Checks that the entries have consecutive indexes after `index`, and terms that never decrease or exceed `term`.
+ *
+ * @throws ProtocolError
+ */
 function checkAppend({ index, term, logTerm, entries }: Message): void {
   let lastTerm = logTerm
   for (let i = 0; i < entries.length; i++) {
@@ -104,7 +111,12 @@ function checkAppend({ index, term, logTerm, entries }: Message): void {
   if (index + entries.length > Number.MAX_SAFE_INTEGER) throw new ProtocolError('index out of range')
 }
 
-/** Refuses a message of a removed member, or for another member: its sender stops for good. @returns whether it did */
+/**
+ * Responds with 403 if the sender has been removed or the message is for another member. The sender treats 403 as its
+ * removal from the cluster and stops permanently.
+ *
+ * @returns whether the message was rejected
+ */
 export function rejectForbidden(
   message: Message,
   context: PeerContext,

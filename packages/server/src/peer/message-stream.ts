@@ -1,6 +1,6 @@
 /**
- * The stream type `message`, which may carry every message. A frame is a size of 8 bytes, big-endian, and that many bytes
- * of `raftpb.Message`. A `MsgHeartbeat` from and to nobody says that the link is up, and nothing more.
+ * Codec of the `message` stream, which can carry any message type. A frame is an 8-byte big-endian length followed by
+ * a `raftpb.Message`. A `MsgHeartbeat` whose sender and recipient are both 0 is a link heartbeat.
  */
 import { type Message, MessageType, newMessage } from '@etcd-ts/raft'
 import { raftpb } from '@etcd-ts/api'
@@ -10,7 +10,6 @@ import { MESSAGE_BYTES_MAX, checkMessage, decodeMessage, isLinkHeartbeat } from 
 
 const linkHeartbeat = newMessage(MessageType.MsgHeartbeat, 0n)
 
-/** Writes messages as frames. */
 export class MessageEncoder {
   linkHeartbeat(out: FrameBuffer): void {
     this.encode(linkHeartbeat, out)
@@ -24,11 +23,11 @@ export class MessageEncoder {
   }
 }
 
-/** Reads messages from the chunks of a stream. */
+/** Decodes messages incrementally from the chunks of a stream. */
 export class MessageDecoder {
   readonly #onMessage: (message: Message) => void
   readonly #reader = new ChunkReader()
-  /** Size of the next message; -1 while that is still to come. */
+  /** Size of the next message, or -1 until its length prefix has arrived. */
   #sizeBytes = -1
 
   constructor(onMessage: (message: Message) => void) {
@@ -36,9 +35,9 @@ export class MessageDecoder {
   }
 
   /**
-   * Takes over a chunk, into which the bytes of the messages will be views.
+   * Takes ownership of `chunk`: the byte fields of decoded messages are views into it.
    *
-   * @throws ProtocolError; the stream is useless afterwards
+   * @throws ProtocolError, after which the stream must be closed
    */
   push(chunk: Uint8Array): void {
     const reader = this.#reader

@@ -3,47 +3,42 @@ import { splitHostPort, unescapeZone } from '@etcd-ts/data-dir'
 import type { Clock } from '@etcd-ts/platform'
 import { type TlsDialer, dialerOf } from '@etcd-ts/platform/tls'
 
-/** The TLS settings of connections to other members. Plain http and unix URLs need none. */
+/** TLS settings for dialing peers. Not needed for `http` and `unix` URLs. */
 export interface PeerTls {
-  /** Looked up for each new connection, because it follows the files. */
+  /** Read for every new connection, because the certificate files are reloaded when they change. */
   readonly current: TlsDialer
 }
 
-/** The address of another member: one of its peer URLs, parsed. */
+/** A parsed peer URL. */
 export interface PeerAddress {
   readonly url: string
   readonly secure: boolean
-  /** The socket file of a unix URL. */
+  /** Socket path of a `unix` or `unixs` URL. */
   readonly socketFile: string | undefined
-  /** Host and port as written, which is also the `Host` header. */
+  /** Host and port as written in the URL. Sent as the `Host` header. */
   readonly authority: string
   readonly host: string
   readonly port: number
 }
 
-/** How long a connection may take. */
+/** Timeouts for establishing a connection. */
 export interface DialLimits {
   readonly connectTimeoutMs: number
   readonly handshakeTimeoutMs: number
-  /** Called with each connection that is opened, and the address that it goes to. */
+  /** Called for each new connection, with the URL that it dials. */
   readonly dialled?: ((socket: Socket, url: string) => void) | undefined
 }
 
-/** How long a TLS handshake may take. */
 export const HANDSHAKE_TIMEOUT_MS = 10_000
-/** Interval of the system's probes, which find out that a host has disappeared. */
+/** Interval of the TCP keep-alive probes that detect a host that has gone away. */
 const KEEPALIVE_MS = 30_000
 
-/**
- * Parses a URL.
- *
- * @returns the address and the path; undefined when it is not a URL of a member
- */
+/** Splits a URL into address and path. @returns undefined if it is not a valid peer URL */
 export function splitPeerUrl(
   url: string,
 ): { readonly address: PeerAddress; readonly path: string } | undefined {
   const [, scheme = '', authority = '', path = ''] = /^(https?|unixs?):\/\/([^/?#]+)(\/.*)?$/.exec(url) ?? []
-  // oxlint-disable-next-line no-control-regex -- these would end a line of the request's header
+  // oxlint-disable-next-line no-control-regex -- control characters would allow header injection
   if (authority === '' || /[^\x21-\x7e]/.test(url)) return undefined
   const secure = scheme === 'https' || scheme === 'unixs'
   const base = { url: `${scheme}://${authority}`, secure, authority }
@@ -56,8 +51,8 @@ export function splitPeerUrl(
 }
 
 /**
- * Opens a connection to another member. The socket fails when the connection takes too long, or when the other side's
- * certificate is not a member's.
+ * Connects to a peer. The socket emits an error if connecting or the TLS handshake times out, or if the peer's
+ * certificate is rejected.
  */
 export function dialPeer(
   address: PeerAddress,
@@ -88,7 +83,7 @@ export function dialPeer(
   return socket
 }
 
-/** The addresses of another member. One is in use at a time: the first, until it fails. */
+/** Selects one of a peer's URLs, and fails over to the next when it stops working. */
 export class UrlPicker {
   #addresses: readonly PeerAddress[] = []
   #picked = 0
@@ -97,7 +92,7 @@ export class UrlPicker {
     this.update(urls)
   }
 
-  /** Replaces the URLs, and starts with the first again. Invalid ones are ignored. */
+  /** Replaces the URLs, ignoring invalid ones, and selects the first in sorted order. */
   update(urls: readonly string[]): void {
     this.#addresses = [...urls].sort().flatMap((url) => splitPeerUrl(url)?.address ?? [])
     this.#picked = 0
@@ -107,12 +102,12 @@ export class UrlPicker {
     return this.#addresses
   }
 
-  /** The address in use, or undefined when the member has no valid URL. */
+  /** The selected address, or undefined if the peer has no valid URL. */
   pick(): PeerAddress | undefined {
     return this.#addresses[this.#picked]
   }
 
-  /** Moves on to the next address, if the one that failed is still in use. */
+  /** Selects the next address. No-op if `address` is no longer selected, so concurrent failures advance only once. */
   failed(address: PeerAddress): void {
     if (this.pick() === address) this.#picked = (this.#picked + 1) % this.#addresses.length
   }

@@ -9,7 +9,7 @@ import type { RaftLoop } from '../raft/raft-loop.ts'
 import type { LocalIdentity } from './compatibility.ts'
 import type { DialLimits, PeerTls } from './peer-address.ts'
 
-/** The member that a transport is opened for: its identity, and the parts that take in what arrives. */
+/** The local member as the transport sees it: its identity, and the receivers of incoming messages. */
 export interface TransportOptions {
   readonly memberId: bigint
   readonly cluster: Pick<Cluster, 'id' | 'isRemoved'>
@@ -18,13 +18,13 @@ export interface TransportOptions {
   readonly removal: Pick<Removal, 'told'>
 }
 
-/** Takes in the snapshots of other members. */
+/** Receives snapshots from peers. */
 export interface SnapshotInbox {
-  /** Takes in a `MsgSnap` with its database; resolves once both are safe. @throws when either cannot be used */
+  /** Stores a `MsgSnap` and its database, and resolves once both are safely stored. @throws if either is unusable */
   receive(message: Message, database: AsyncIterable<Uint8Array>): Promise<void>
 }
 
-/** What the connections to all other members share. */
+/** State and callbacks shared by the connections to all peers. */
 export interface PeerContext {
   readonly local: LocalIdentity
   readonly tls: PeerTls | undefined
@@ -32,19 +32,19 @@ export interface PeerContext {
   readonly http: PeerHttp
   readonly clock: Clock
   readonly logger: Logger
-  /** Appends to all members. */
+  /** Rate of `MsgApp` sent, over all peers. */
   readonly appendsSent: RequestRate
   metricsOf(id: bigint): PeerMetrics
   /**
-   * Takes in a message that came on a connection with `remoteId`.
+   * Delivers a message that arrived on a connection with `remoteId`.
    *
-   * @throws ProtocolError when it is for another member, or this member does not know the sender
+   * @throws ProtocolError if it is addressed to another member or its sender is unknown
    */
   receive(message: Message, remoteId: bigint): void
-  /** Tells Raft, in a later turn: callers may be within one. */
+  /** Reports to Raft in a later event-loop iteration, because the caller may be handling a Ready. */
   reportUnreachable(id: bigint): void
-  /** Tells Raft that the process of another member has ended. */
+  /** Reports to Raft that a peer's process has exited. */
   reportGone(id: bigint): void
-  /** @param byId the member that says so */
+  /** @param byId the peer that reported the removal */
   removedFromCluster(byId: bigint): void
 }

@@ -21,17 +21,18 @@ const streamTypes: Readonly<Record<string, StreamType>> = {
   '/raft/stream/message': 'message',
 }
 
-/** The members that requests are checked against. */
+/** The members against which requests are validated. */
 export interface KnownMembers {
   peer(id: bigint): Peer | undefined
-  /** Remembers a member that may be too new to be known. */
+  /** Registers a sender that may have joined too recently to be in the applied membership. */
   learn(id: bigint, peerUrls: readonly string[]): void
 }
 
 /**
- * The serving half of the protocol.
+ * The server side of the peer protocol.
  *
- * A member stops for good when it gets 410 for a stream or 403 for a post, so neither status is ever used for anything else.
+ * A peer that receives 410 on a stream or 403 on a POST stops permanently, so neither status may be used for any
+ * other purpose.
  */
 export class PeerRequests {
   readonly #context: PeerContext
@@ -47,7 +48,7 @@ export class PeerRequests {
     this.#snapshots = new SnapshotReceiver(context, member)
   }
 
-  /** Answers a request, if it belongs to the protocol. @returns whether it does */
+  /** Serves a request. @returns false if the path is not part of the protocol */
   handle(request: IncomingMessage, response: ServerResponse): boolean {
     const path = targetOf(request).pathname
     const isStream = path.startsWith(STREAM_PREFIX)
@@ -56,7 +57,7 @@ export class PeerRequests {
       return true
     }
     if (!isStream && path !== PIPELINE_PATH && path !== SNAPSHOT_PATH) return false
-    // The other side may close the connection at any time.
+    // The peer may close the connection at any time; an unhandled error event would crash the process.
     request.on('error', () => undefined)
     if (this.#isStopped) {
       request.socket.destroy()
@@ -95,7 +96,7 @@ export class PeerRequests {
     return true
   }
 
-  /** Ends the transfer of a member that has been removed. */
+  /** Aborts an incoming snapshot from a removed member. */
   forget(id: bigint): void {
     this.#snapshots.forget(id)
   }

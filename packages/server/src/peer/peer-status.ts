@@ -2,7 +2,7 @@ import type { Clock } from '@etcd-ts/platform'
 import type { Logger } from '../log/index.ts'
 import type { PeerMetrics } from '../metrics/index.ts'
 
-/** Whether another member can be reached, by any connection. */
+/** Tracks whether a peer is reachable over any connection. */
 export class PeerStatus {
   readonly #id: string
   readonly #clock: Clock
@@ -17,7 +17,7 @@ export class PeerStatus {
     this.#metrics = metrics
   }
 
-  /** Monotonic time since which the member has been reached, or undefined. */
+  /** Monotonic time since which the peer has been reachable, or undefined if it is not. */
   get sinceMs(): number | undefined {
     return this.#sinceMs
   }
@@ -29,7 +29,7 @@ export class PeerStatus {
     this.#logger.info('peer became active', { 'peer-id': this.#id })
   }
 
-  /** @param action what failed, as in "failed to dial stream Message" */
+  /** @param action completes "failed to …", for example "dial stream Message" */
   deactivate(action: string, error: string): void {
     if (this.#sinceMs === undefined) {
       this.#logger.debug('peer deactivated again', {
@@ -47,7 +47,7 @@ export class PeerStatus {
     })
   }
 
-  /** The member has left the cluster. */
+  /** Marks the peer inactive without reporting a failure, when it is removed from the transport. */
   end(): void {
     this.#sinceMs = undefined
     this.#metrics.active = 0

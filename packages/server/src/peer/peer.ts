@@ -16,12 +16,12 @@ import { UrlPicker } from './peer-address.ts'
 import type { PeerMetrics } from '../metrics/index.ts'
 import type { SnapshotBody } from '../raft/transport.ts'
 
-/** Dropped messages are logged no more often than this. */
+/** Minimum interval between warnings about dropped messages. */
 const DROP_REPORT_INTERVAL_MS = 10_000
 
 /**
- * Another member of the cluster, and all connections with it: two streams from it, which this member dials, two to it, which
- * it dials, and posts for the time without a stream.
+ * A remote member and all connections to it: two incoming streams, which this member dials; two outgoing streams,
+ * which the peer dials; and a pipeline of POSTs as the fallback while there is no outgoing stream.
  */
 export class Peer {
   readonly id: bigint
@@ -37,7 +37,7 @@ export class Peer {
   #messages: StreamWriter | undefined
   readonly #stopped = new AbortController()
   #dropReportedMs = -Infinity
-  /** What the last acknowledgement of entries said. */
+  /** Term and index of the highest `MsgAppResp` sent. */
   #acknowledged = { term: 0, index: 0 }
 
   constructor(id: bigint, urls: readonly string[], context: PeerContext) {
@@ -73,7 +73,7 @@ export class Peer {
     this.#prober = this.#newProber()
   }
 
-  /** Replaces the URLs. Open connections stay open. */
+  /** Replaces the peer's URLs. Existing connections stay open. */
   update(urls: readonly string[]): void {
     this.#picker.update(urls)
     this.#prober.stop()
@@ -119,8 +119,8 @@ export class Peer {
   }
 
   /**
-   * Whether the message acknowledges no more entries than the last one did, as the answer to a new commit index does. A leader learns
-   * nothing new from it, unless the last one was lost.
+   * Whether the message is a `MsgAppResp` that acknowledges no new entries, such as the response to a commit index
+   * update. It can be delayed: the leader learns nothing from it unless the previous one was lost.
    */
   #isRepeated({ type, reject, term, index }: Message): boolean {
     if (type !== MessageType.MsgAppResp || reject) return false
@@ -130,7 +130,10 @@ export class Peer {
     return false
   }
 
-  /** Answers the other member's request for a stream, which carries the messages to it from now on. */
+  /**
+   * Accepts the peer's stream request. The response becomes the outgoing stream of that type and replaces any
+   * previous one.
+   */
   attach(type: StreamType, response: ServerResponse, socket: Socket): void {
     const { clock, logger, local } = this.#context
     const previous = type === 'msgappv2' ? this.#appends : this.#messages
@@ -160,13 +163,13 @@ export class Peer {
     if (type === 'msgappv2') this.#appends = stream
     else this.#messages = stream
     previous?.close()
-    // A member that starts, or gets its network back, asks for its streams first of all.
+    // A peer dials its streams as soon as it starts or its network recovers, so it is probably reachable again.
     this.#resetBackoff()
     this.status.activate()
     logger.info('established TCP streaming connection with remote peer', fields)
   }
 
-  /** @returns whether the other member has the snapshot; the database is closed in any case */
+  /** Sends a snapshot. Always closes `database`. @returns whether the peer accepted it */
   async sendSnapshot(message: Message, database: SnapshotBody): Promise<boolean> {
     const backoff = this.#snapshotBackoff
     backoff.attempt()
@@ -175,7 +178,7 @@ export class Peer {
       return true
     }
     backoff.failed()
-    // Raft asks for the next snapshot one heartbeat after it learns of the failure.
+    // Raft retries one heartbeat after a failure is reported, so the backoff is applied by delaying the report.
     if (backoff.waitMs > 0) await this.#context.clock.sleep(backoff.waitMs, this.#stopped.signal)
     return false
   }
@@ -227,8 +230,9 @@ export class Peer {
   }
 
   /**
-   * Reports that the member's process has ended, once that is certain: nobody listens at its address, and the system has closed
-   * its connections. A network that fails does not refuse connections, and one that recovers opens them again.
+   * Reports that the peer's process has exited, once both outgoing streams are closed and both dials were refused. A
+   * network partition does not look like this: it causes timeouts rather than refusals, and the streams reconnect
+   * when it heals.
    */
   #reportIfExited(): void {
     const hasStream = this.#appends !== undefined || this.#messages !== undefined

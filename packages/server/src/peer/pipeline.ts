@@ -15,10 +15,13 @@ import { readShortBody } from './bodies.ts'
 
 const POSTERS = 4
 const QUEUED_MESSAGES_MAX = 64
-/** Others come soon, so they leave room for what does not come again: a proposal that is lost costs its caller many seconds. */
+/**
+ * Heartbeats are resent soon anyway, so they leave room for messages that are not. A dropped proposal costs its
+ * client a full timeout.
+ */
 const QUEUED_HEARTBEATS_MAX = 16
 const QUEUED_BYTES_MAX = 64 * 1024 * 1024
-/** Less than `IDLE_TIMEOUT_MS`, after which members close an idle connection: a post must not run into that. */
+/** Shorter than `IDLE_TIMEOUT_MS`, so that a POST never races with the peer closing the idle connection. */
 export const KEPT_IDLE_MS = IDLE_TIMEOUT_MS - 1000
 
 export interface PipelineOptions {
@@ -28,21 +31,21 @@ export interface PipelineOptions {
   readonly limits: DialLimits
   readonly clock: Clock
   readonly metrics: PeerMetrics
-  /** Undefined for a member that the applied membership does not hold yet. */
+  /** Undefined for a member that is not in the applied membership yet. */
   readonly status: PeerStatus | undefined
   readonly onUnreachable: () => void
   readonly onRemoved: () => void
 }
 
-/** A message that is being posted, or will be. */
+/** A queued message. */
 interface Post {
   readonly message: Message
   readonly sizeBound: number
 }
 
 /**
- * Posts messages one by one, a few at a time, to a member without a stream. While posts fail, only one is tried now and then;
- * the others fail without a connection.
+ * Sends each message as its own POST, a few concurrently, to a peer that has no stream. During backoff, messages fail
+ * immediately without a connection attempt.
  */
 export class Pipeline {
   readonly #options: PipelineOptions
@@ -58,12 +61,12 @@ export class Pipeline {
     this.#backoff = new Backoff(options.clock)
   }
 
-  /** Tries the next message at once: the other member can probably be reached again. */
+  /** Lets the next message be sent immediately, because the peer is probably reachable again. */
   resetBackoff(): void {
     this.#backoff.reset()
   }
 
-  /** @returns false when the message was dropped because too much waits already */
+  /** @returns false if the message was dropped because the queue is full */
   send(message: Message, sizeBound: number): boolean {
     const queuedMax = isHeartbeat(message) ? QUEUED_HEARTBEATS_MAX : QUEUED_MESSAGES_MAX
     if (this.#isStopped || this.#queue.length >= queuedMax) return false
@@ -166,9 +169,10 @@ function isHeartbeat({ type }: Message): boolean {
 }
 
 /**
- * Reads the answer to a post: undefined when the other member took it, else the reason why not.
+ * Reads the response to a POST.
  *
- * @param onRemoved called when the answer is that this member has been removed
+ * @param onRemoved called if the response says that this member has been removed
+ * @returns undefined if the peer accepted the message, otherwise the error
  */
 export async function readPostResponse(
   response: IncomingMessage,
@@ -183,7 +187,7 @@ export async function readPostResponse(
     case 412:
       return new Error(body)
     case 403:
-      // Another program may listen at an outdated address, and the refusal of a proxy must not end this member.
+      // A 403 from a proxy, or from an unrelated process at a stale address, must not stop this member.
       if (!isFromCluster(response.headers, local)) break
       onRemoved()
       return new Error('the member has been permanently removed from the cluster')
@@ -193,7 +197,7 @@ export async function readPostResponse(
   return new Error(`unexpected http status ${response.statusCode} while posting`)
 }
 
-/** Keeps a few connections to one address. */
+/** A small pool of keep-alive connections to one address. */
 class PipelineAgent extends Agent {
   readonly #address: PeerAddress
   readonly #options: PipelineOptions

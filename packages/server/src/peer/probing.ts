@@ -11,14 +11,14 @@ export const PROBING_PATH = '/raft/probing'
 
 const PROBE_INTERVAL_MS = 4000
 const PROBE_TIMEOUT_MS = 5000
-/** The same fault is logged no more often than this. */
+/** Minimum interval between warnings about one peer. */
 const REPORT_INTERVAL_MS = 30_000
 const CLOCK_DIFFERENCE_MS_MAX = 1000
 
-/** Answers a probe with this member's time. */
+/** Responds to a probe with this member's wall-clock time. */
 export function serveProbe(response: ServerResponse, clock: Clock): void {
   const wallMs = clock.wallMs()
-  // oxlint-disable-next-line no-restricted-globals -- the calendar of a time that the clock gave, not the clock
+  // oxlint-disable-next-line no-restricted-globals -- formats a time from the injected clock
   const now = new Date(wallMs).toISOString()
   sendOk(response, 'text/plain; charset=utf-8', `{"OK":true,"Now":"${now}"}\n`)
 }
@@ -32,7 +32,7 @@ export interface ProberOptions {
   readonly metrics: PeerMetrics
 }
 
-/** Asks every URL of another member for its time, every few seconds: measures the round trip, and compares the clocks. */
+/** Periodically probes every URL of a peer to measure round-trip time and clock drift. */
 export class Prober {
   readonly #options: ProberOptions
   #timer: Timer
@@ -64,7 +64,7 @@ export class Prober {
       if (this.#isStopped) return
       const roundTripMs = clock.monotonicMs() - startMs
       const theirMs = timeIn(body)
-      if (theirMs === undefined) throw new Error('not an answer to a probe')
+      if (theirMs === undefined) throw new Error('invalid probe response')
       metrics.roundTripSeconds.observe(roundTripMs / 1000)
       const differenceMs = clock.wallMs() - roundTripMs / 2 - theirMs
       if (Math.abs(differenceMs) > CLOCK_DIFFERENCE_MS_MAX) {
@@ -87,7 +87,7 @@ export class Prober {
   }
 }
 
-/** The time in an answer to a probe, in milliseconds since the epoch. */
+/** The time in a probe response, in milliseconds since the epoch. */
 function timeIn(body: Buffer): number | undefined {
   const [, text = ''] = /^\s*\{"OK":true,"Now":"([^"]{1,64})"\}\s*$/.exec(body.toString('latin1')) ?? []
   // oxlint-disable-next-line no-restricted-globals -- as above

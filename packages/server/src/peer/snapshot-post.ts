@@ -1,9 +1,10 @@
 /**
- * Sends a database: the body of a POST in chunks, without a length.
+ * Sends a snapshot as the chunked body of a POST:
  *
- *     size of the message (8 bytes, big-endian) | raftpb.Message of type MsgSnap | the database to the end of the body
+ *     size of the message (8 bytes, big-endian) | raftpb.Message of type MsgSnap | the database, to the end of the body
  *
- * Only the last chunk of the body says that the database is whole, so a body that is incomplete must never end regularly.
+ * The body has no length, so only the terminating chunk shows that the database is complete. A failed transfer must
+ * therefore destroy the connection rather than end the body.
  */
 import { type ClientRequest, type IncomingMessage, request as httpRequest } from 'node:http'
 import { fieldPieces, raftpb } from '@etcd-ts/api'
@@ -15,13 +16,13 @@ import { type DialLimits, type PeerAddress, type PeerTls, dialPeer } from './pee
 import { readPostResponse } from './pipeline.ts'
 import type { SnapshotBody } from '../raft/transport.ts'
 
-/** The receiver writes to its disk while it reads, so it may pause for longer than on a stream. */
+/** Longer than a stream's idle timeout, because the receiver writes to disk as it reads. */
 const STALL_TIMEOUT_MS = 60_000
-/** How long the receiver may take to store the database after its last byte. */
+/** Time allowed for the receiver to store the database after the last byte is sent. */
 const RESPONSE_TIMEOUT_MS = 10 * 60_000
-/** A larger v2 store takes too long to copy. */
+/** A larger v2 store is sent by reference, because copying it would block the event loop. */
 const COPIED_BYTES_MAX = 1024 * 1024
-/** `snapshot` of raftpb.Message, and `data` of raftpb.Snapshot. */
+/** Field numbers of `raftpb.Message.snapshot` and `raftpb.Snapshot.data`. */
 const [SNAPSHOT_FIELD, STORE_FIELD] = [9, 1]
 
 export interface SnapshotPostOptions {
@@ -31,16 +32,16 @@ export interface SnapshotPostOptions {
   readonly limits: DialLimits
   readonly clock: Clock
   readonly onRemoved: () => void
-  /** Called for all bytes that have been sent. */
+  /** Called after each write with the number of bytes sent. */
   readonly onSent: (sizeBytes: number) => void
-  /** Ends the transfer when it aborts. */
+  /** Aborts the transfer. */
   readonly signal: AbortSignal
 }
 
 /**
- * Sends a `MsgSnap` and its database to another member.
+ * Sends a `MsgSnap` and its database to a peer. Always closes `database`.
  *
- * @throws Error when the other member has not taken it; the database is closed in any case
+ * @throws Error if the peer did not accept the snapshot
  */
 export async function postSnapshot(
   message: Message,
@@ -66,7 +67,7 @@ export async function postSnapshot(
   const response = responseTo(request)
   const sending = sendBody(request, message, database, deadline, options.onSent)
   try {
-    // An answer that comes before everything is sent reports a failure, and ends the transfer.
+    // A response that arrives before the body is complete is a rejection, and aborts the transfer.
     const isSent = await Promise.race([sending.then(() => true), response.then(() => false)])
     deadline.cancel()
     await withDeadline(clock, request, async () => {
@@ -75,7 +76,7 @@ export async function postSnapshot(
       if (!isSent) throw new Error('an answer came before everything was sent')
     })
   } finally {
-    // Ends whatever is still under way.
+    // Aborts any write that is still in flight.
     request.destroy()
     deadline.cancel()
     signal.removeEventListener('abort', onAbort)
@@ -99,7 +100,7 @@ function responseTo(request: ClientRequest): Promise<IncomingMessage> {
     request.on('error', reject)
     request.once('close', () => reject(new Error('the connection was closed')))
   })
-  // Its failure also ends the sending, which may report it first.
+  // The same failure also rejects `sendBody`, which may be awaited first. Avoid an unhandled rejection.
   response.catch(() => undefined)
   return response
 }
@@ -130,7 +131,10 @@ async function sendBody(
   request.end()
 }
 
-/** The size of a message, and the message. A large v2 store follows in a second `snapshot`, which protobuf merges with the first. */
+/**
+ * Encodes the length prefix and the message. A large v2 store goes in a second `snapshot` field, which protobuf
+ * merges with the first.
+ */
 function headOf(message: Message): Uint8Array[] {
   const { data, metadata } = message.snapshot ?? {}
   const pieces =
@@ -145,7 +149,7 @@ function headOf(message: Message): Uint8Array[] {
   return [size, ...pieces]
 }
 
-/** Resolves when the connection has taken the bytes, so that memory holds one piece at a time. */
+/** Resolves once the connection has accepted the bytes, so that only one chunk is in memory at a time. */
 function write(request: ClientRequest, bytes: Uint8Array): Promise<void> {
   if (bytes.length === 0) return Promise.resolve()
   return new Promise((resolve, reject) => {

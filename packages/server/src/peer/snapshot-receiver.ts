@@ -13,10 +13,10 @@ import {
 import type { PeerContext, TransportOptions } from './peer-context.ts'
 import { requestChunks } from './bodies.ts'
 
-/** How long a connection stays open after the answer. */
+/** How long the connection stays open after an error response. */
 const LINGER_MS = 500
 
-/** Receives the snapshots that other members post, one from each member at a time. */
+/** Receives snapshots from peers, at most one per sender at a time. */
 export class SnapshotReceiver {
   readonly #context: PeerContext
   readonly #member: TransportOptions
@@ -27,7 +27,7 @@ export class SnapshotReceiver {
     this.#member = member
   }
 
-  /** @throws Error when the connection has broken */
+  /** @throws Error if the connection breaks */
   async handle(
     request: IncomingMessage,
     response: ServerResponse,
@@ -35,7 +35,7 @@ export class SnapshotReceiver {
   ): Promise<void> {
     const { clock } = this.#context
     const chunks = requestChunks(request, clock)
-    // After a failure the rest of the body is useless, but the answer needs time to arrive.
+    // After an error the rest of the body is not read, but closing immediately could lose the response.
     response.once('finish', () => {
       if (response.statusCode !== 204) clock.setTimer(LINGER_MS, () => request.destroy())
     })
@@ -70,12 +70,12 @@ export class SnapshotReceiver {
     }
   }
 
-  /** Ends the transfer of a member. */
+  /** Aborts the transfer from member `id`, if any. */
   forget(id: bigint): void {
     this.#transfers.get(id)?.request.destroy()
   }
 
-  /** Ends all transfers, and resolves once nothing is left of them. */
+  /** Aborts all transfers and resolves once they have been cleaned up. */
   async stop(): Promise<void> {
     const transfers = [...this.#transfers.values()]
     for (const { request } of transfers) request.destroy()
@@ -120,11 +120,11 @@ interface Transfer {
 
 interface Head {
   readonly message: Message
-  /** The rest of the chunk in which the message ends. */
+  /** The bytes after the message in its last chunk: the start of the database. */
   readonly rest: Uint8Array
 }
 
-/** Reads the message at the beginning of the body. */
+/** Reads the length-prefixed message at the start of the body. */
 async function readHead(chunks: AsyncGenerator<Uint8Array>): Promise<Head> {
   const reader = new ChunkReader()
   let sizeBytes = -1

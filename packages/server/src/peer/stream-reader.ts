@@ -15,19 +15,19 @@ import { readShortBody } from './bodies.ts'
 
 const REDIAL_MIN_MS = 100
 
-/** The error of a stream that the other member has ended. */
+/** Sentinel for a stream that the peer closed cleanly. */
 const END = new Error('EOF')
 
 interface Attempt {
   isOver: boolean
-  /** When the other member began to send, if it has. */
+  /** When the peer accepted the stream; undefined until then. */
   establishedMs: number | undefined
 }
 
-/** `msgappv2` carries appends alone, `message` everything else. */
+/** `msgappv2` carries only `MsgApp`; `message` carries everything else. */
 export type StreamType = 'msgappv2' | 'message'
 
-/** The names of the types in etcd's log. */
+/** The names that etcd uses for the stream types in its log. */
 export const streamTitles: Readonly<Record<StreamType, string>> = {
   msgappv2: 'stream MsgApp v2',
   message: 'stream Message',
@@ -35,7 +35,7 @@ export const streamTitles: Readonly<Record<StreamType, string>> = {
 
 const endpoints: Readonly<Record<StreamType, string>> = { msgappv2: 'msgapp', message: 'message' }
 
-/** Reads the chunks of a stream. @throws ProtocolError when the stream cannot be read any further */
+/** Consumes the chunks of a stream. `push` throws ProtocolError if the stream is malformed. */
 export interface FrameDecoder {
   push(chunk: Uint8Array): void
 }
@@ -53,21 +53,21 @@ export interface StreamReaderOptions {
   readonly metrics: PeerMetrics
   readonly newDecoder: () => FrameDecoder
   readonly onRemoved: () => void
-  /** Called when nobody listens at the other member's address. */
+  /** Called when a dial fails with ECONNREFUSED. */
   readonly onRefused: () => void
 }
 
 /**
- * The receiving end of a stream: dials the other member, again and again, and reads its messages for as long as the
- * connection lasts.
+ * The receiving end of a stream. Dials the peer, decodes messages until the connection is lost, and redials with
+ * backoff.
  */
 export class StreamReader {
-  /** Whether nobody listened at the other member's address when it was last dialled. */
+  /** Whether the last dial failed with ECONNREFUSED. */
   isRefused = false
   readonly #options: StreamReaderOptions
   #socket: Socket | undefined
   readonly #backoff: Backoff
-  /** Set between two attempts. */
+  /** Set while waiting to redial. */
   #timer: Timer | undefined
   #isStopped = false
   #lastDialError = ''
@@ -78,7 +78,7 @@ export class StreamReader {
     this.#dial()
   }
 
-  /** Cuts a long pause short: the other member can probably be reached again. */
+  /** Shortens the current backoff, because the peer is probably reachable again. */
   resetBackoff(): void {
     this.#backoff.reset()
     if (this.#timer === undefined) return
@@ -115,7 +115,7 @@ export class StreamReader {
     request.end()
   }
 
-  /** Follows one attempt to its end, and then makes the next one. */
+  /** Handles one connection attempt until it fails or its stream closes, then schedules the next. */
   #follow(request: ClientRequest, address: PeerAddress): void {
     const { clock, picker } = this.#options
     const attempt: Attempt = { isOver: false, establishedMs: undefined }
@@ -128,7 +128,7 @@ export class StreamReader {
       this.#socket?.destroy()
       if (this.#isStopped) return
       const { establishedMs } = attempt
-      // A stream that breaks at once is no better than none.
+      // A stream that closes right after it was established counts as a failed attempt.
       if (establishedMs !== undefined && clock.monotonicMs() - establishedMs >= PAUSE_MAX_MS)
         this.#backoff.reset()
       else this.#backoff.failed(error)
@@ -160,7 +160,10 @@ export class StreamReader {
     })
   }
 
-  /** The reason why the answer is not a stream, or undefined. It may also say that this member has been removed. */
+  /**
+   * Why the response is not a usable stream, or undefined if it is. Calls `onRemoved` if it says that this member has
+   * been removed.
+   */
   #errorOf(response: IncomingMessage): string | undefined {
     const { statusCode, headers } = response
     if (saysBadCertificate(headers)) return BAD_CERTIFICATE
@@ -217,11 +220,11 @@ export class StreamReader {
       ...this.#fields(),
       error: peerErrorText(error),
     })
-    // A member ends a stream when it has opened another one, or stops: that is not a failure.
+    // A clean close is not a failure: the peer has replaced the stream or is shutting down.
     if (error !== END) status.deactivate(`read ${streamTitles[type]}`, peerErrorText(error))
   }
 
-  /** Logs a fault once, although every attempt may meet it again. */
+  /** Logs a dial error once, however many consecutive attempts hit it. */
   #reportDial(reason: string): void {
     const { type, status, logger } = this.#options
     status.deactivate(`dial ${streamTitles[type]}`, reason)

@@ -5,23 +5,26 @@ import type { Message } from '@etcd-ts/raft'
 import type { PeerMetrics } from '../metrics/index.ts'
 import { FrameBuffer } from './frame-buffer.ts'
 
-/** A connection is closed when nothing moves on it for this long, in either direction. */
+/** A connection is closed after this long without progress in either direction. */
 export const IDLE_TIMEOUT_MS = 5000
 const LINK_HEARTBEAT_MS = IDLE_TIMEOUT_MS / 3
-/** How many messages may wait for the connection; more are dropped. */
+/** Queue limits. Messages beyond them are dropped. */
 const QUEUED_MESSAGES_MAX = 4096
 const QUEUED_BYTES_MAX = 32 * 1024 * 1024
-/** The largest write: the connection has to take it within `IDLE_TIMEOUT_MS`. */
+/** Maximum size of one socket write, which must complete within `IDLE_TIMEOUT_MS`. */
 const WRITE_BYTES_MAX = 256 * 1024
-/** With so many bytes a chunk is complete. A member that has missed thousands of entries gets them in several turns. */
+/**
+ * A chunk is cut at this size, so that a backlog of thousands of entries is encoded over several event-loop
+ * iterations.
+ */
 const CHUNK_BYTES = 128 * 1024
 
-/** How long a message that can wait waits for another one to leave with. */
+/** How long a deferrable message waits to be coalesced with another. */
 const HOLD_MS = 5
 
 const LAST_CHUNK = '0\r\n\r\n'
 
-/** Writes the frames of one type of stream. */
+/** Encodes the frames of one stream type. */
 export interface FrameEncoder {
   linkHeartbeat(out: FrameBuffer): void
   encode(message: Message, out: FrameBuffer): void
@@ -31,37 +34,37 @@ export interface StreamWriterOptions {
   readonly encoder: FrameEncoder
   readonly clock: Clock
   readonly metrics: PeerMetrics
-  /** @param lostMessages some messages had not been handed to the system, and are lost */
+  /** @param lostMessages whether messages were still queued or being written, and may have been lost */
   readonly onClosed: (lostMessages: boolean, error: string) => void
 }
 
 /**
- * The sending end of a stream: the endless answer to another member's request.
+ * The sending end of a stream: an unbounded chunked response to the peer's GET.
  *
- * The messages of one turn leave in one write, unless they are very many. While the connection has not taken it, later messages
- * gather for the next one, up to a bound. Messages that can wait do so for a moment, to leave with another one. This class makes
- * the HTTP chunks itself, and writes them past the response object.
+ * Messages queued in one event-loop iteration are coalesced into one write, up to `CHUNK_BYTES`. While a write is in
+ * flight, later messages accumulate in a bounded queue. This class does its own HTTP chunking and writes directly to
+ * the socket, bypassing the response object.
  */
 export class StreamWriter {
   readonly #options: StreamWriterOptions
   readonly #socket: Socket
   readonly #buffer = new FrameBuffer()
-  /** Messages that are not encoded yet, and the bytes that they will take at most. */
+  /** Messages not yet encoded, and an upper bound of their encoded size. */
   #queue: Message[] = []
   #queuedBytes = 0
-  /** The part of the chunk that has not been written yet. */
+  /** The unwritten remainder of the current chunk. */
   #segments: Uint8Array[] = []
-  /** The last chunk has left messages in the queue, for another turn of the event loop. */
+  /** Set if the last chunk was cut short. The rest of the queue is encoded in a later event-loop iteration. */
   #isCut = false
   #isWriting = false
   #writeStartMs = 0
   #isScheduled = false
   #isClosed = false
   #timer: Timer
-  /** Set while there are only messages that can wait. */
+  /** Set while the queue holds only deferrable messages. */
   #holdTimer: Timer | undefined
 
-  /** @param response still untouched; its header is sent at once */
+  /** @param response must not have been written to; its headers are sent immediately */
   constructor(response: ServerResponse, socket: Socket, options: StreamWriterOptions) {
     this.#options = options
     this.#socket = socket
@@ -73,8 +76,8 @@ export class StreamWriter {
   }
 
   /**
-   * @param canWait whether the message may leave a few milliseconds later, so that the other member need not wake up for it alone
-   * @returns false when too many messages wait already, and this one is dropped
+   * @param canWait allows a delay of up to `HOLD_MS`, so that the peer is not woken for this message alone
+   * @returns false if the message was dropped because the queue is full or the stream is closed
    */
   send(message: Message, sizeBound: number, canWait = false): boolean {
     if (this.#isClosed) return false
@@ -95,7 +98,7 @@ export class StreamWriter {
     return true
   }
 
-  /** Ends the answer regularly, and drops the messages that wait. */
+  /** Closes the stream, cleanly unless a write is in flight. Queued messages are dropped. */
   close(): void {
     if (this.#isClosed) return
     const isClean = !this.#isWriting
@@ -117,7 +120,7 @@ export class StreamWriter {
         this.#socket.destroy()
         return
       }
-      // Behind an unfinished write, a heartbeat would only lengthen the queue.
+      // A heartbeat behind a blocked write would only lengthen the queue.
       if (this.#isWriting) return
       encoder.linkHeartbeat(this.#buffer)
       this.#schedule(queueMicrotask)
@@ -165,7 +168,7 @@ export class StreamWriter {
     socket.uncork()
   }
 
-  /** The next pieces that fit into one write, or the beginning of one that is too large. */
+  /** Takes as many segments as fit in one write, or a prefix of the first if it is too large. */
   #takeSegments(): Uint8Array[] {
     const segments = this.#segments
     let count = 0
@@ -184,7 +187,7 @@ export class StreamWriter {
 
   readonly #onWritten = (error?: Error | null): void => {
     this.#isWriting = false
-    // The socket then closes by itself, and ends this stream.
+    // After a write error the socket closes, and the close handler ends this stream.
     if ((error !== undefined && error !== null) || this.#isClosed) return
     if (this.#segments.length > 0) {
       this.#writeSome()

@@ -16,13 +16,15 @@ import type { PeerHttp, PeerRequest, PeerResponse } from '../membership/peer-htt
 import { KEPT_IDLE_MS } from './pipeline.ts'
 
 const RESPONSE_BYTES_MAX = 16 * 1024 * 1024
-/** Kept connections for one URL. With more requests at a time, some wait: an answer may be slow. */
+/** Pool size per URL. Further concurrent requests queue, so it has to allow for slow responses. */
 const POOLED_CONNECTIONS_MAX = 512
 const POOLED_URLS_MAX = 64
-/** How long connecting may take for a kept connection, which outlives the request that it was opened for. */
+/**
+ * Dial timeout of a pooled connection. It is independent of the request that opens the connection, which it outlives.
+ */
 const DIAL_TIMEOUT_MS = 5000
 
-/** Sends requests to other members over the machine's network, on new connections or on kept ones. */
+/** Implements `PeerHttp` on the real network, with one-off or pooled connections. */
 export function systemPeerHttp(
   tls: PeerTls | undefined,
   clock: Clock = systemClock,
@@ -41,16 +43,16 @@ export function systemPeerHttp(
 
 type Dial = (address: PeerAddress, timeoutMs: number) => Socket
 
-/** The target of a request, and the kept connections to it. */
+/** A request's destination and, if it is pooled, its connections. */
 interface Target {
   readonly address: PeerAddress
   readonly path: string
   readonly agent?: Agent
-  /** Thousands of lease renewals may be retried at a time, and each would open a connection. */
+  /** Thousands of lease renewals may be retried concurrently. Without backoff, each would open a connection. */
   readonly backoff?: Backoff
 }
 
-/** Connections that are kept for the next request to the same URL. */
+/** Keep-alive connections, pooled by URL. */
 class ConnectionPool {
   readonly #targets = new Map<string, Target>()
   readonly #dial: Dial
@@ -74,7 +76,7 @@ class ConnectionPool {
       oldest[1].agent?.destroy()
     }
     const agent = new Agent({ keepAlive: true, maxSockets: POOLED_CONNECTIONS_MAX, timeout: KEPT_IDLE_MS })
-    // With an agent, the agent opens the connections.
+    // A request with an agent ignores its own `createConnection`, so the agent has to dial.
     Object.assign(agent, { createConnection: () => this.#dial(split.address, DIAL_TIMEOUT_MS) })
     const target = { ...split, agent, backoff: new Backoff(this.#clock) }
     this.#targets.set(url, target)
@@ -117,7 +119,7 @@ function exchange(
       readBody(response, responseBytesMax).then((responseBody) => {
         timer.cancel()
         if (!keepsConnection) outgoing.destroy()
-        // Only a rejection has this status; the headers of other responses need not be parsed.
+        // Check the status first, so that the headers of ordinary responses are never parsed.
         if (response.statusCode === 401 && saysBadCertificate(response.headers)) backoff?.failed()
         else backoff?.reset()
         resolve({
@@ -129,7 +131,7 @@ function exchange(
         })
       }, fail)
     })
-    // Members of etcd expect a length of 0 for an empty body.
+    // etcd expects `Content-Length: 0` for an empty body.
     if (body !== undefined || method !== 'GET') outgoing.setHeader('Content-Length', body?.length ?? 0)
     outgoing.end(body)
   })

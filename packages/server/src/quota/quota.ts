@@ -2,11 +2,11 @@ import type { etcdserverpb } from '@etcd-ts/api'
 import type { Backend } from '@etcd-ts/backend'
 import type { Logger } from '../log/index.ts'
 
-/** A backend that can grow this far is worth no warning, whatever the quota. */
+/** No warning is logged if the backend can grow to this size, even when the quota is larger. */
 const AMPLE_BYTES = 512 * 1024 ** 3
-/** What etcd counts for a key and its value, beside their bytes. */
+/** etcd's estimate of the storage overhead per key-value pair. */
 const KEY_VALUE_OVERHEAD_BYTES = 256
-/** What etcd counts for a lease. */
+/** etcd's estimate of the size of a lease, in bytes. */
 export const LEASE_GRANT_COST = 64
 
 export function putCost(put: etcdserverpb.PutRequest): number {
@@ -14,9 +14,9 @@ export function putCost(put: etcdserverpb.PutRequest): number {
 }
 
 /**
- * The larger of the costs of the two branches: only one of them runs.
+ * The cost of the more expensive branch, since only one of them runs.
  *
- * @param countsNested false leaves out the puts of nested txns, as etcd 3.4 and early releases of 3.5 do
+ * @param countsNested false ignores the puts of nested txns, as etcd 3.4 and early 3.5 releases do
  */
 export function txnCost(txn: etcdserverpb.TxnRequest, countsNested = true): number {
   return Math.max(branchCost(txn.success, countsNested), branchCost(txn.failure, countsNested))
@@ -31,23 +31,24 @@ function branchCost(operations: etcdserverpb.TxnRequest['success'], countsNested
   return cost
 }
 
-/** Whether releases of etcd disagree about applying the txn under a NOSPACE alarm. */
+/** Whether all of the txn's puts are nested. etcd releases disagree on whether a NOSPACE alarm rejects such a txn. */
 export function hasOnlyNestedPuts(txn: etcdserverpb.TxnRequest): boolean {
   return txnCost(txn, false) === 0 && txnCost(txn) > 0
 }
 
 /**
- * How much this member's backend file may grow (`--quota-backend-bytes`).
+ * The size limit of this member's backend (`--quota-backend-bytes`).
  *
- * The size is this member's own, so a decision made here never enters the state: the member raises the
- * NOSPACE alarm, and only that, which goes through the log, stops writes everywhere alike.
+ * Backend size differs between members, so it must never determine the result of an apply. A member that exceeds its
+ * quota raises the NOSPACE alarm instead. The alarm is replicated, and stops writes on every member at the same
+ * index.
  */
 export class Quota {
-  /** Infinite when there is no limit. */
+  /** Infinity if the quota is disabled. */
   readonly limitBytes: number
   readonly #backend: Pick<Backend, 'sizeProjected' | 'capacity'>
 
-  /** @param quotaBytes negative: no limit */
+  /** @param quotaBytes a negative value disables the quota */
   constructor(quotaBytes: number, backend: Pick<Backend, 'sizeProjected' | 'capacity'>) {
     this.limitBytes = quotaBytes < 0 ? Infinity : quotaBytes
     this.#backend = backend
@@ -64,7 +65,7 @@ export class Quota {
     })
   }
 
-  /** Whether a write of `cost` fits; one that costs nothing always does. */
+  /** Whether a write of `cost` bytes fits. A write with no cost always fits. */
   allows(cost: number): boolean {
     const roomBytes = Math.min(this.limitBytes, this.#backend.capacity()) - cost
     return cost <= 0 || this.#backend.sizeProjected(roomBytes) < roomBytes

@@ -5,7 +5,7 @@ import type { Proposer } from '../raft/proposer.ts'
 import type { Tasks } from '../raft/tasks.ts'
 import type { Quota } from './quota.ts'
 
-/** Bytes that may wait to be written to the backend: above it writes are refused until the disk has caught up. */
+/** Backpressure: writes are rejected while more than this many bytes are waiting to be committed to the backend. */
 export const BACKEND_PENDING_BYTES_MAX = 256 * 1024 * 1024
 
 export interface SpaceAlarmParts {
@@ -17,7 +17,7 @@ export interface SpaceAlarmParts {
   readonly logger: Logger
 }
 
-/** Refuses writes that this member has no room for, and raises the alarm that stops them in the whole cluster. */
+/** Rejects writes that exceed this member's quota, and raises the cluster-wide NOSPACE alarm. */
 export class SpaceAlarm {
   readonly #parts: SpaceAlarmParts
   #isBeingRaised = false
@@ -27,7 +27,10 @@ export class SpaceAlarm {
     parts.quota.warnIfUnreachable(parts.logger)
   }
 
-  /** @throws ApiError `noSpace` when a write of that cost exceeds the quota, `tooManyRequests` when the disk is behind */
+  /**
+   * @throws ApiError `noSpace` if the write would exceed the quota, `tooManyRequests` if the backend has fallen
+   *   behind
+   */
   checkRoom(cost: number): void {
     const { quota, backend } = this.#parts
     if (!quota.allows(cost)) {
@@ -37,7 +40,7 @@ export class SpaceAlarm {
     if (backend.pendingBytes() > BACKEND_PENDING_BYTES_MAX) throw new ApiError('tooManyRequests')
   }
 
-  /** Raises the NOSPACE alarm by way of the log, unless that is under way. */
+  /** Proposes the NOSPACE alarm, unless such a proposal is already in flight. */
   raise(): void {
     if (this.#isBeingRaised) return
     this.#isBeingRaised = true

@@ -2,7 +2,10 @@ import type { Task } from '@etcd-ts/platform'
 import type { Entry, Message, Snapshot } from '@etcd-ts/raft'
 import type { PeerTransport } from './transport.ts'
 
-/** The parts of a member that the log drives. They lie above this folder, and most of them use the loop in turn. */
+/**
+ * The components that the Raft loop calls. They are declared as interfaces because they live in higher layers, and
+ * most of them depend on the loop.
+ */
 export interface DrivenParts {
   readonly applier: EntryApplier
   readonly snapshots: SnapshotKeeper
@@ -10,28 +13,31 @@ export interface DrivenParts {
   readonly leaseExpiry: LeaderDuty
 }
 
-/** Turns committed entries into state. */
+/** Applies committed entries to the state machine. */
 export interface EntryApplier {
   /** Applies entries in order: in one step, unless one of them is large. */
   apply(entries: readonly Entry[]): Task<void>
 }
 
-/** Takes, sends and installs snapshots. */
+/** Creates, sends and installs snapshots. */
 export interface SnapshotKeeper {
-  /** `last` was applied last: a snapshot may be due. */
+  /** Reports the last applied entry, which may trigger a snapshot. */
   applied(last: Entry): void
-  /** Sends the state to a follower that the log does not reach any more, as a `MsgSnap` asks for. */
+  /** Handles Raft's `MsgSnap`: sends a snapshot to a follower that needs entries which have been compacted. */
   send(message: Message): void
-  /** Sends the state to another member, whatever Raft wants. @returns whether that has taken it */
+  /** Sends a snapshot that Raft did not request. @returns whether the peer accepted it */
   deliver(to: bigint): Promise<boolean>
-  /** Makes the `.snap` file of a snapshot received from the leader durable. */
+  /** Persists the `.snap` file of a snapshot received from the leader. */
   save(snapshot: Snapshot): Promise<void>
-  /** Replaces the state by that of a snapshot that log and disk hold; nothing is applied meanwhile. */
+  /**
+   * Replaces the state machine with a snapshot that is already durable in the WAL and on disk. Apply is paused until
+   * this resolves.
+   */
   install(snapshot: Snapshot): Promise<void>
 }
 
-/** Something that only the leader does. */
+/** A task that may run only on the leader. */
 export interface LeaderDuty {
-  /** Another member leads, or none. */
+  /** Called when this member observes a leader change and is not the leader afterwards. */
   leadershipLost(): void
 }

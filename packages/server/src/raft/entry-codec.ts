@@ -1,17 +1,18 @@
 /**
- * Log entries of v3 requests: `InternalRaftRequest` with one request and a header that holds the request id and, once
- * authentication is on, who asks.
+ * Encoding of v3 requests as log entries: an `InternalRaftRequest` with one request and a header. The header holds
+ * the request id and, when authentication is enabled, the user and auth revision.
  *
  *     put        22 <len> PutRequest | a2 06 <len> 08 <request id> [12 <len> <user> 18 <auth revision>]
  *     txn        32 <len> TxnRequest | the same
  *
- * Hand-written code encodes and decodes them, because every write needs it. All other fields are left to the message's codec.
+ * The envelope is encoded and decoded by hand because it is on the path of every write. All other fields use the
+ * generated codec.
  */
 import { type Codec, etcdserverpb, sizeOfVarint, writeVarint } from '@etcd-ts/api'
 import type { Requester } from '@etcd-ts/auth'
 import type { RequestIds } from './request-id.ts'
 
-/** The field numbers in `InternalRaftRequest` of the requests that this server proposes. */
+/** `InternalRaftRequest` field numbers of the requests that this server proposes. */
 export const ProposalField = {
   put: 4,
   deleteRange: 5,
@@ -24,8 +25,8 @@ export const ProposalField = {
 } as const
 
 /**
- * Whether an entry holds one of these requests, all of whose effects are in the backend. The messages of other entries begin with
- * lower or higher fields.
+ * Whether the entry holds a request listed in `ProposalField`; these affect only the backend. The first tag decides,
+ * because all other entries start with a lower or a higher field number.
  */
 export function changesOnlyBackend(bytes: Uint8Array): boolean {
   const tag = bytes[0]!
@@ -43,8 +44,8 @@ let chunk = Buffer.alloc(0)
 let chunkNext = 0
 
 /**
- * Cuts the memory of an entry out of a larger piece. The log keeps entries in their order, and lets them go in their order, so a
- * piece does not outlive its entries for long. Node's own pieces are so small that a transaction or two fill one.
+ * Allocates an entry from a shared slab. The log releases entries in the order in which they were appended, so a slab
+ * is freed soon after its entries. Node's buffer pool is too small for this: one or two transactions fill it.
  */
 function allocateEntry(length: number): Buffer {
   if (length > CHUNK_BYTES / 8) return Buffer.allocUnsafeSlow(length)
@@ -57,7 +58,10 @@ function allocateEntry(length: number): Buffer {
   return chunk.subarray(at, chunkNext)
 }
 
-/** Writes an id as a varint, from its two halves. Its groups of seven bits cross their border at bit 48. */
+/**
+ * Writes the 64-bit id `prefix << 48 | suffix` as a varint without using a bigint. The seventh byte holds bits of
+ * both halves.
+ */
 function writeRequestId(out: Uint8Array, at: number, prefix: number, suffix: number): number {
   if (prefix === 0) return writeVarint(out, at, suffix)
   let low = suffix
@@ -65,14 +69,17 @@ function writeRequestId(out: Uint8Array, at: number, prefix: number, suffix: num
     out[at++] = (low % 128) | 128
     low = Math.floor(low / 128)
   }
-  // 42 bits are out; six are left of the suffix, sixteen of the prefix.
+  // 42 bits are written; 6 bits of the suffix and 16 of the prefix remain.
   return writeVarint(out, at, low + prefix * 64)
 }
 
-/** By requester, of whom there is one for each token: all his writes have the same bytes. */
+/**
+ * Cache of encoded header fields. There is one `Requester` object per token, so all writes with that token share an
+ * entry.
+ */
 const encoded = new WeakMap<Requester, Uint8Array>()
 
-/** The fields of a header that say who asks. */
+/** Encodes the header's `username` and `auth_revision`. */
 function encodeRequester(requester: Requester): Uint8Array {
   let bytes = encoded.get(requester)
   if (bytes === undefined) {
@@ -83,10 +90,10 @@ function encodeRequester(requester: Requester): Uint8Array {
   return bytes
 }
 
-/** The requester that was decoded last. The next entry is often his, too. */
+/** One-entry cache: consecutive log entries often come from the same user. */
 let lastDecoded: { readonly bytes: Uint8Array; readonly requester: Requester | undefined } | undefined
 
-/** Reverses `encodeRequester`, for the bytes from `at` to the end. */
+/** Inverse of `encodeRequester`; reads from `at` to the end of `bytes`. */
 function decodeRequester(bytes: Uint8Array, at: number): Requester | undefined {
   if (lastDecoded === undefined || !endsWith(bytes, at, lastDecoded.bytes)) {
     const requester = requesterOf(etcdserverpb.RequestHeader.decode(bytes, at))
@@ -101,13 +108,16 @@ function endsWith(bytes: Uint8Array, at: number, end: Uint8Array): boolean {
   return true
 }
 
-/** Who asked for an entry, as its header says: nobody while authentication was off. */
+/** The user named in an entry's header, or undefined if authentication was disabled when it was proposed. */
 export function requesterOf(header: etcdserverpb.RequestHeader | undefined): Requester | undefined {
   if (header === undefined || header.username === '') return undefined
   return { user: header.username, authRevision: header.authRevision }
 }
 
-/** Makes the entry of a message of `size` bytes, with all but the message, which has to be written at `messageAt`. */
+/**
+ * Allocates an entry for a request of `size` bytes and writes the envelope. The caller writes the request at
+ * `messageAt(size)`.
+ */
 function newProposal(
   ids: RequestIds,
   requestId: number,
@@ -131,12 +141,12 @@ function newProposal(
   return out
 }
 
-/** Where the message of `size` bytes begins in its entry. */
+/** Offset of a request of `size` bytes within its entry. */
 function messageAt(size: number): number {
   return 1 + sizeOfVarint(size)
 }
 
-/** Encodes an entry that proposes `request`. Its field number must be below that of the header. */
+/** Encodes `request` as a log entry. `field` must be lower than the header's field number. */
 export function encodeProposal<Message, Init>(
   ids: RequestIds,
   requestId: number,
@@ -151,19 +161,22 @@ export function encodeProposal<Message, Init>(
   return out
 }
 
-/** A request as its client has encoded it, in the entry that may propose it. */
+/** A client's request, copied as received into the entry that may propose it. */
 export interface SentRequest<Message extends Init, Init = Message> {
   readonly field: number
   readonly codec: Codec<Message, Init>
   readonly requestId: number
   readonly entry: Uint8Array
-  /** Its bytes are those of the entry. */
+  /** Its byte fields are views into `entry`. */
   readonly request: Message
-  /** The same request, if the entry has the bytes that `codec` would write: all members read these alike. */
+  /**
+   * Equal to `request` if the client's encoding is as short as `codec`'s, so that every member decodes it
+   * identically. Otherwise undefined, and the request must be encoded again.
+   */
   readonly kept: Message | undefined
 }
 
-/** Copies a request into an entry, and decodes it there. @throws DecodeError */
+/** Copies a request into a new entry and decodes it in place. @throws DecodeError */
 export function decodeSent<Message extends Init, Init>(
   ids: RequestIds,
   field: number,
@@ -176,28 +189,29 @@ export function decodeSent<Message extends Init, Init>(
   const entry = newProposal(ids, requestId, field, length)
   entry.set(bytes, at)
   const request = codec.decode(entry, at, at + length)
-  // Defaults that are written out, unknown fields and long numbers all take more bytes.
+  // Explicit defaults, unknown fields and padded varints all make the encoding longer than the canonical one.
   const kept = codec.encodedSize(request) === length ? request : undefined
   return { field, codec, requestId, entry, request, kept }
 }
 
-/** An entry in the form of `encodeProposal`, whose message is not decoded yet. */
+/** The envelope of an entry in the format of `encodeProposal`. The request itself is not decoded yet. */
 export interface EntryParts {
   readonly messageAt: number
   readonly messageEnd: number
-  /** The counter of the id, or -1 when its prefix is not that of this member. */
+  /** Counter of the request id, or -1 if the id has another member's prefix. */
   readonly requestId: number
   readonly requester: Requester | undefined
 }
 
-/** Whether an entry in the form of `encodeProposal` is a put. */
+/** Whether an entry in the format of `encodeProposal` holds a put. */
 export function isPut(bytes: Uint8Array): boolean {
   return bytes[0] === PUT_TAG
 }
 
 /**
- * Finds the parts of a put or a transaction, as most entries are. Undefined for any other, and for one with another header, which
- * `InternalRaftRequest.decode` can read.
+ * Fast path for puts and transactions: parses the envelope without decoding the request.
+ *
+ * @returns undefined for any other request or header layout; use `InternalRaftRequest.decode` for those
  */
 export function partsOf(bytes: Uint8Array, ids: RequestIds): EntryParts | undefined {
   if (bytes[0] !== PUT_TAG && bytes[0] !== TXN_TAG) return undefined

@@ -16,9 +16,9 @@ const POLL_MS = 50
 const GIVE_UP_MS = 5000
 
 /**
- * Shortens the first election of a member (`--initial-election-tick-advance`): once it has reached several others, they would
- * have told it of a leader, so it need not wait a whole election timeout for one. Ends early when there is a leader, which would send a
- * heartbeat for each tick, or when `signal` aborts.
+ * Implements `--initial-election-tick-advance`. Once several peers are connected, an existing leader would have made
+ * itself known, so the election timer is fast-forwarded. Returns without ticking if a leader is known (a leader sends
+ * a heartbeat on every tick) or `signal` aborts.
  */
 export async function advanceFirstElection(parts: FirstElectionParts, signal: AbortSignal): Promise<void> {
   const { memberId, node, loop, transport, clock, electionTicks } = parts

@@ -4,9 +4,9 @@ import type { Wal } from '@etcd-ts/wal'
 import type { Counters } from '../metrics/index.ts'
 
 /**
- * Writes entries and hard state for Raft: into the log in memory, and into the WAL.
+ * Persists Raft's entries and hard state, in the in-memory log and in the WAL.
  *
- * A commit index alone is not worth a write: it goes with the next entries, or at the next tick.
+ * The commit index need not be durable, so a change to it alone is deferred until the next append or tick.
  */
 export class LogWriter {
   readonly #log: MemoryStorage
@@ -14,7 +14,7 @@ export class LogWriter {
   readonly #clock: Clock
   readonly #metrics: Counters
   #isCommitUnsaved = false
-  /** The number of syncs under way, and the time at which one last began or ended. */
+  /** Number of syncs in flight, and when they last made progress: the first one started, or any one completed. */
   #syncs = 0
   #syncProgressMs = 0
 
@@ -25,7 +25,7 @@ export class LogWriter {
     this.#metrics = metrics
   }
 
-  /** Writes the entries and the hard state of a `MsgStorageAppend`; `sync` makes them durable. */
+  /** Writes the entries and hard state of a `MsgStorageAppend`. They are not durable until `sync` completes. */
   append(message: Message): void {
     const hardState = hardStateOf(message)
     const previous = this.#log.initialState().hardState
@@ -44,7 +44,7 @@ export class LogWriter {
     this.#isCommitUnsaved = false
   }
 
-  /** Replaces the log before a received snapshot by its point in the log. Resolves once that is durable. */
+  /** Resets the log to the index and term of a received snapshot. Resolves once that is durable. */
   async install(message: Message, snapshot: Snapshot): Promise<void> {
     this.#log.applySnapshot(snapshot)
     const hardState = hardStateOf(message)
@@ -55,14 +55,14 @@ export class LogWriter {
     await this.#wal.sync()
   }
 
-  /** Writes the commit index that would otherwise go with the next entries. */
+  /** Writes a deferred commit index. */
   saveCommit(): void {
     if (!this.#isCommitUnsaved) return
     this.#wal.append(this.#log.initialState().hardState, [])
     this.#isCommitUnsaved = false
   }
 
-  /** Calls `done` once everything that is written by now is durable, or `failed`. */
+  /** Calls `done` once everything written so far is durable, or `failed` if the sync fails. */
   sync(done: () => void, failed: (error: unknown) => void): void {
     if (this.#syncs++ === 0) this.#syncProgressMs = this.#clock.monotonicMs()
     this.#wal.sync().then(() => {
@@ -72,18 +72,18 @@ export class LogWriter {
     }, failed)
   }
 
-  /** For how long no sync has ended, although some are under way. */
+  /** Time for which the syncs in flight have made no progress; 0 if there are none. */
   stalledMs(): number {
     return this.#syncs === 0 ? 0 : this.#clock.monotonicMs() - this.#syncProgressMs
   }
 
-  /** Counts a stall from now on, because the member has reacted to it. */
+  /** Restarts the stall timer, so that an ongoing stall is acted on only once per timeout. */
   stallHandled(): void {
     this.#syncProgressMs = this.#clock.monotonicMs()
   }
 }
 
-/** The hard state in a message, or undefined. */
+/** The hard state carried by `message`. All zeros means that it is unchanged. */
 function hardStateOf({ term, vote, commit }: Message): HardState | undefined {
   return term !== 0 || vote !== 0n || commit !== 0 ? { term, vote, commit } : undefined
 }

@@ -3,17 +3,17 @@ import { type MemoryStorage, RawNode } from '@etcd-ts/raft'
 import type { ServerConfig } from '../config/index.ts'
 import type { Logger } from '../log/index.ts'
 
-/** An eighth of etcd's: a message of more small entries would take a turn of the event loop too long. */
+/** One eighth of etcd's limit. A larger message of small entries would block the event loop for too long. */
 const MESSAGE_BYTES_MAX = 128 * 1024
 const INFLIGHT_MESSAGES_MAX = 512
-/** As in etcd. A leader with so many bytes of entries that are not applied takes no more: proposals wait, and time out. */
+/** Same as etcd. A leader with this many unapplied bytes stops accepting proposals, which then wait and time out. */
 const UNAPPLIED_BYTES_MAX = 1024 * 1024 * 1024
 
 export interface RawNodeOptions {
   readonly memberId: bigint
-  /** The log that the disk holds. */
+  /** The log as recovered from disk. */
   readonly log: MemoryStorage
-  /** Index of the newest snapshot: entries after it are applied again. */
+  /** Index of the latest snapshot. Later entries are replayed. */
   readonly snapshotIndex: number
   readonly electionTicks: number
   readonly config: Pick<ServerConfig, 'preVote'>
@@ -21,7 +21,7 @@ export interface RawNodeOptions {
   readonly logger: Logger
 }
 
-/** Creates the state machine of Raft, with the settings of etcd, but for the size of messages. */
+/** Creates the Raft node. All settings match etcd's except the maximum message size. */
 export function newRawNode(options: RawNodeOptions): RawNode {
   const { memberId, log, snapshotIndex, electionTicks, config, random, logger } = options
   return new RawNode({
@@ -37,7 +37,7 @@ export function newRawNode(options: RawNodeOptions): RawNode {
     checkQuorum: true,
     preVote: config.preVote,
     random,
-    // Its info lines are too many for the log; the loop logs changes of leadership.
+    // Raft's info messages are verbose, so they are logged at debug level. The loop logs leader changes itself.
     logger: {
       ...(logger.isEnabled('debug') ? { info: (text: string) => logger.debug(text) } : {}),
       warn: (text) => logger.warn(text),

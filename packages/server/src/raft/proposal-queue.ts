@@ -5,11 +5,11 @@ import type { Proposals } from './proposals.ts'
 import type { PeerTransport } from './transport.ts'
 
 /**
- * Entries on their way into the log. Those of one turn are proposed as one batch, which waits while no leader takes it.
+ * Batches the proposals of one event-loop iteration, and holds them while no leader accepts proposals.
  *
- * When Raft refuses entries, nothing has happened, and they are proposed again. Entries that were sent to a leader and may be
- * lost are never sent twice, because this member cannot know whether they took effect. The caller's deadline ends the wait, or
- * the death of that leader.
+ * An entry that Raft drops locally has had no effect and is retried. An entry that was sent to a leader is never sent
+ * again, because it may have been committed. Its request stays pending until it is applied, its deadline passes or
+ * that leader exits.
  */
 export class ProposalQueue {
   readonly #node: RawNode
@@ -17,9 +17,9 @@ export class ProposalQueue {
   readonly #forwarded: ForwardedProposals
   readonly #lost: LostProposals
   #entries: Entry[] = []
-  /** The request id of each entry. */
+  /** Parallel to `#entries`. */
   #requestIds: number[] = []
-  /** The entries have waited for a leader, and some callers may have given up. */
+  /** Set when the batch had to wait for a leader, so some of its requests may have been cancelled. */
   #isWaiting = false
 
   constructor(node: RawNode, proposals: Proposals, clock: Clock, electionTimeoutMs: number) {
@@ -34,12 +34,12 @@ export class ProposalQueue {
     this.#requestIds.push(requestId)
   }
 
-  /** Keeps the proposals of another member that Raft has refused. */
+  /** Buffers a peer's proposal that Raft dropped. */
   hold(message: Message): void {
     this.#forwarded.hold(message)
   }
 
-  /** The leader of `term` has ended, with the proposals that were sent to it. */
+  /** Reports that the leader of `term` has exited. Proposals already sent to it may be lost. */
   leaderGone(term: number): void {
     const unsent = new Set(this.#requestIds)
     this.#lost.replace(
@@ -48,12 +48,11 @@ export class ProposalQueue {
     )
   }
 
-  /** An entry of `term` has been applied. */
   applied(term: number): void {
     this.#lost.applied(term)
   }
 
-  /** Proposes all entries, if there is a leader that takes them. */
+  /** Hands the batch to Raft if a leader currently accepts proposals. */
   propose(transport: PeerTransport): void {
     if (this.#entries.length === 0 && this.#forwarded.isEmpty) return
     if (!this.#canPropose(transport)) {
@@ -71,13 +70,13 @@ export class ProposalQueue {
     this.#entries = []
     this.#requestIds = []
     if (this.#node.proposeEntries(entries) === undefined) return
-    // This leader was removed from the cluster: the next one gets them.
+    // This leader has been removed from the cluster. Keep the batch for the next one.
     this.#entries = entries
     this.#requestIds = requestIds
     this.#isWaiting = true
   }
 
-  /** Drops the entries whose callers have given up, as they may while there is no leader. */
+  /** Drops queued entries whose requests were cancelled or timed out while there was no leader. */
   dropAbandoned(): void {
     if (this.#entries.length === 0) return
     const kept = this.#requestIds.map((id) => this.#proposals.isAwaited(id))
@@ -85,7 +84,7 @@ export class ProposalQueue {
     this.#requestIds = this.#requestIds.filter((_, i) => kept[i])
   }
 
-  /** Whether there is a leader that takes proposals, and a connection to it. */
+  /** Whether a leader is known and reachable. If it is this member, it must not be transferring leadership. */
   #canPropose(transport: PeerTransport): boolean {
     const { role, lead } = this.#node.raft
     if (role.kind === 'leader') return role.transferee === NONE
@@ -93,13 +92,13 @@ export class ProposalQueue {
   }
 }
 
-/** Beyond this, proposals of other members are dropped, as the network may do, too. */
+/** Forwarded proposals beyond this size are dropped. That is safe: the network may drop them too. */
 const HELD_BYTES_MAX = 64 * 1024 * 1024
 
 /**
- * Proposals that other members have sent to this one as their leader, while it was transferring leadership or had just lost
- * it. They wait here for the next leader: their senders cannot know that nothing has happened, and their callers would wait
- * in vain until their time is up.
+ * Buffers proposals that peers forwarded to this member while it was transferring leadership or had just lost it,
+ * until there is a new leader. The sender cannot tell that they were dropped, so its clients would otherwise wait for
+ * the full request timeout.
  */
 export class ForwardedProposals {
   readonly #clock: Clock
@@ -110,7 +109,7 @@ export class ForwardedProposals {
 
   constructor(clock: Clock, electionTimeoutMs: number) {
     this.#clock = clock
-    // An election seldom takes longer. Later, callers that have given up would be surprised by their own writes.
+    // Elections rarely take longer. After that, a write could take effect long after its client has timed out.
     this.#waitMs = 2 * electionTimeoutMs
   }
 
@@ -118,7 +117,7 @@ export class ForwardedProposals {
     return this.#messages.length === 0
   }
 
-  /** Keeps a `MsgProp` that Raft has refused. */
+  /** Buffers a `MsgProp` that Raft dropped. */
   hold(message: Message): void {
     const bytes = message.entries.reduce((sum, { data }) => sum + (data?.length ?? 0), 0)
     if (this.#bytes + bytes > HELD_BYTES_MAX) return
@@ -127,7 +126,7 @@ export class ForwardedProposals {
     this.#bytes += bytes
   }
 
-  /** Returns the messages whose callers may still wait. They belong to Raft from now on. */
+  /** Empties the buffer. Returns its messages, or none if they are too old. Ownership passes to Raft. */
   take(): readonly Message[] {
     const messages = this.#messages
     if (messages.length === 0) return messages
@@ -138,8 +137,9 @@ export class ForwardedProposals {
 }
 
 /**
- * Proposals that were on their way to a leader when its process ended. What reached another member in time is applied before
- * the first entry of the next leader. The others are lost, and fail at that moment instead of when their time is up.
+ * Tracks proposals that were in flight when the leader's process exited. Any that survived is applied before the
+ * first entry of the next term. Those still pending at that point are failed immediately instead of at their
+ * deadline.
  */
 export class LostProposals {
   readonly #proposals: Proposals
@@ -150,16 +150,19 @@ export class LostProposals {
     this.#proposals = proposals
   }
 
-  /** The leader of `term` has ended. @param requestIds all proposals that were sent to it, or to one before it */
+  /**
+   * Records that the leader of `term` has exited. @param requestIds all pending proposals sent to it or to an earlier
+   * leader
+   */
   replace(requestIds: readonly number[], term: number): void {
     this.#requestIds = requestIds
     this.#term = term
   }
 
-  /** An entry of `term` has been applied, with all before it. */
+  /** Reports that the log has been applied up to an entry of `term`. */
   applied(term: number): void {
     if (this.#requestIds.length === 0 || term <= this.#term) return
-    // The leader may have passed them on after all: their callers are not told that nothing has happened.
+    // The old leader may still have forwarded them, so the error must leave the outcome unknown.
     for (const id of this.#requestIds) this.#proposals.fail(id, new ApiError('timeoutDueToLeaderFail'))
     this.#requestIds = []
   }

@@ -4,31 +4,34 @@ import { AscendingMap } from '@etcd-ts/platform/ascending-map'
 import { type Counters, operationName } from '../metrics/index.ts'
 import { ProposalField } from './entry-codec.ts'
 
-/** A caller that waits until its entry is applied here. Exactly one of `applied` and `failed` is called, once. */
+/**
+ * A request that waits for its entry to be applied on this member. Exactly one of `applied` and `failed` is called,
+ * once.
+ */
 export interface Waiter<Result = unknown> {
-  /** Monotonic time after which `failed` is called with a timeout. */
+  /** Monotonic time after which `failed` is called with a timeout error. */
   readonly deadlineMs: number
-  /** The data of the entry, set when it is registered. */
+  /** The proposed entry's data. Set by `register`. */
   entry: Uint8Array | undefined
-  /** The request in the entry, if whoever applies it need not decode it again. */
+  /** The decoded request, if apply may use it instead of decoding the entry again. */
   readonly request?: unknown
-  /** Whether the caller has gone away, so that an entry that still waits need not be proposed. */
+  /** True once the client has cancelled. An entry that is still queued is then not proposed. */
   readonly ended: boolean
   applied(result: Result): void
   failed(error: unknown): void
 }
 
-/** Is told of each proposal whose wait ends, before its caller is. */
+/** Called when a proposal completes or fails, before its waiter is notified. */
 export type ProposalObserver = (waiter: Waiter, isApplied: boolean) => void
 
-/** How many calls may wait for their entries, and how many bytes these may have. Beyond either, calls are refused. */
+/** Limits on the number and total size of pending proposals. Above either, new ones are rejected. */
 const WAITING_MAX = 50_000
 const WAITING_BYTES_MAX = 256 * 1024 * 1024
 
 /**
- * The calls that wait for their proposal to be applied, by request id. Nobody waits for the id -1, that of other members' proposals.
+ * The pending proposals of this member, by request id. The id -1 stands for a peer's proposal and never has a waiter.
  *
- * Proposals are registered in the order of their deadlines, so expiry looks at the oldest only.
+ * Invariant: proposals are registered in deadline order, so `expire` can stop at the first one that is not due.
  */
 export class Proposals {
   readonly #waiting = new AscendingMap<Waiter>()
@@ -43,12 +46,11 @@ export class Proposals {
     return this.#waiting.size
   }
 
-  /** The ids of all proposals whose callers wait. */
   requestIds(): number[] {
     return this.#waiting.ids()
   }
 
-  /** Registers a waiter for the entry with the data `entry`. @throws ApiError `tooManyRequests` at either limit */
+  /** Registers the waiter of the entry whose data is `entry`. @throws ApiError `tooManyRequests` at either limit */
   register(requestId: number, waiter: Waiter, entry: Uint8Array): void {
     if (this.#waiting.size >= WAITING_MAX || this.#bytes + entry.length > WAITING_BYTES_MAX) {
       throw new ApiError('tooManyRequests')
@@ -59,10 +61,10 @@ export class Proposals {
   }
 
   /**
-   * Finds the caller of a committed entry. Another member, or an earlier run of this one, may have used the same id, so the entry
-   * must also have the bytes that the caller proposed. Only then may apply use the caller's request in place of the entry's.
+   * Matches a committed entry to a pending proposal. Ids are not unique across members and restarts, so the entry's
+   * bytes must match too. Only then may apply use the waiter's decoded request.
    *
-   * @returns `requestId` if a caller waits for exactly this entry, otherwise -1
+   * @returns `requestId` if exactly this entry is pending, otherwise -1
    */
   match(requestId: number, data: Uint8Array): number {
     const proposed = requestId < 0 ? undefined : this.#waiting.get(requestId)?.entry
@@ -70,32 +72,32 @@ export class Proposals {
     return proposed === data || Buffer.compare(proposed, data) === 0 ? requestId : -1
   }
 
-  /** Gives a caller the result of applying its entry. Ids without a caller are ignored. */
+  /** Completes a proposal with the result of applying it. Unknown ids are ignored. */
   resolve(requestId: number, result: unknown): void {
     this.#take(requestId, true)?.applied(result)
   }
 
-  /** Gives a caller the error that applying its entry has led to. */
+  /** Completes a proposal with the error that applying it produced. */
   reject(requestId: number, error: unknown): void {
     this.#take(requestId, true)?.failed(error)
   }
 
-  /** Ends the wait of a caller whose entry has not been applied. */
+  /** Fails a proposal whose entry has not been applied. */
   fail(requestId: number, error: unknown): void {
     this.#take(requestId, false)?.failed(error)
   }
 
-  /** The request of a proposal if its caller has kept it. */
+  /** The decoded request of a pending proposal, if its waiter has one. */
   requestOf(requestId: number): unknown {
     return requestId < 0 ? undefined : this.#waiting.get(requestId)?.request
   }
 
-  /** Whether a caller still waits for the proposal. */
+  /** Whether the proposal is pending and its client has not cancelled. */
   isAwaited(requestId: number): boolean {
     return this.#waiting.get(requestId)?.ended === false
   }
 
-  /** Gives up on every proposal whose deadline has passed; it may still be applied. */
+  /** Fails every proposal whose deadline has passed. Its entry may still be committed and applied. */
   expire(nowMs: number, error: (deadlineMs: number) => ApiError): void {
     for (let id = this.#waiting.firstId; id !== undefined; id = this.#waiting.firstId) {
       const { deadlineMs } = this.#waiting.get(id)!
@@ -117,17 +119,17 @@ export class Proposals {
   }
 }
 
-/** Entries of the v2 API and membership changes begin with their id, which is field 1. */
+/** v2 requests and configuration changes start with their id, in field 1. */
 const ID_TAG = 0x08
 
-/** The names of the usual requests, by their field in an entry. */
+/** Metric labels of the common requests, by field number. */
 const names = new Map<number, string>(
   Object.entries(ProposalField).map(([name, field]) => [field, name.charAt(0).toUpperCase() + name.slice(1)]),
 )
 
 /**
- * Counts the proposals that fail, and times those of API 3. As in etcd, a proposal has succeeded if its caller gets the result of
- * applying it, even if that is an error.
+ * Counts failed proposals and records the latency of v3 proposals. As in etcd, a proposal counts as successful if its
+ * client receives the result of applying it, even when that result is an error.
  */
 export function proposalObserver(parts: {
   readonly clock: Clock

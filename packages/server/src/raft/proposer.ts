@@ -9,16 +9,16 @@ import type { RaftLoop } from './raft-loop.ts'
 import type { RequestIds } from './request-id.ts'
 import type { Tasks } from './tasks.ts'
 
-/** How many entries may be committed but not applied. Beyond that, new proposals are refused. */
+/** Backpressure: proposals are rejected while the applied index trails the commit index by more than this. */
 const APPLY_BACKLOG_MAX = 5000
 
-/** How many membership changes may wait for each other. */
+/** Maximum number of queued configuration changes. */
 const CONF_CHANGES_MAX = 64
 
-/** A request in the field of its kind: `{ leaseRevoke: { ID } }`. */
+/** A request, keyed by its `InternalRaftRequest` field: `{ leaseRevoke: { ID } }`. */
 export type ProposedRequest = Omit<etcdserverpb.InternalRaftRequestInit, 'header'>
 
-/** What applying a request has led to, and the revision of the store right after it. */
+/** The result of applying a request, and the store revision immediately afterwards. */
 export interface Applied<Result> {
   readonly result: Result
   readonly revision: number
@@ -33,7 +33,7 @@ export interface ProposerParts {
   readonly config: Pick<ServerConfig, 'maxRequestBytes'>
 }
 
-/** Puts requests into the log, and gives their callers the results of applying them. */
+/** Proposes requests to Raft and returns the results of applying them. */
 export class Proposer {
   readonly #parts: ProposerParts
   #lastConfChange: Promise<void> = Promise.resolve()
@@ -43,7 +43,7 @@ export class Proposer {
     this.#parts = parts
   }
 
-  /** Decodes a request that `propose` may propose. Its bytes stay valid. @throws DecodeError */
+  /** Decodes a request for `propose`. `bytes` is copied, so the result outlives it. @throws DecodeError */
   decode<Message extends Init, Init>(
     field: number,
     codec: Codec<Message, Init>,
@@ -53,10 +53,10 @@ export class Proposer {
   }
 
   /**
-   * Proposes a request that a client has sent, without encoding it again where that would change nothing.
+   * Proposes a client's request, reusing the client's encoding where possible.
    *
-   * @param waiter has `kept`, so that the request need not be decoded again either
-   * @param requester who asks, once authentication is on; the right to it is checked when the entry is applied
+   * @param waiter carries `kept` as its `request`, so that apply need not decode the entry
+   * @param requester the authenticated user; permissions are checked when the entry is applied
    * @throws ApiError `requestTooLarge`, `tooManyRequests`, `stopped`: the request was not proposed
    */
   propose<Message extends Init, Init>(
@@ -71,11 +71,16 @@ export class Proposer {
     this.#submit(requestId, data, waiter)
   }
 
-  /** Proposes a request of any kind. The codec of all kinds is slower than `propose`. @throws ApiError (as a rejection), too */
+  /**
+   * Proposes a request of any type and resolves once it is applied on this member. Slower than `propose`, because it
+   * uses the generic codec.
+   *
+   * @throws ApiError (as a rejection) if the proposal is rejected, times out or fails in apply
+   */
   proposeAndWait<Result>(request: ProposedRequest, requester?: Requester): Promise<Applied<Result>> {
     const { requestIds, store, config } = this.#parts
     return new Promise((resolve, reject) => {
-      // Not later: the rest of the batch is applied before the promise settles.
+      // Read the revision now: the rest of the batch is applied before the promise settles.
       const waiter = this.#waiter((result: Result) => resolve({ result, revision: store.revision }), reject)
       const requestId = requestIds.next()
       const data = this.#encode(requestId, request, requester)
@@ -85,8 +90,10 @@ export class Proposer {
   }
 
   /**
-   * Like `proposed`, for decisions of the leader of `term`, which no other leader may replicate.
-   * @throws ApiError `leaderChanged` (as a rejection), too
+   * Like `proposeAndWait`, for a decision that is valid only while this member is the leader of `term`. The entry is
+   * never forwarded or retried.
+   *
+   * @throws ApiError `leaderChanged` (as a rejection) if this member is not that leader
    */
   proposeAsLeader<Result>(term: number, request: ProposedRequest, requester?: Requester): Promise<Result> {
     return this.#promise((waiter: Waiter<Result>) => {
@@ -104,7 +111,7 @@ export class Proposer {
     return etcdserverpb.InternalRaftRequest.encode({ ...request, header: { ID, ...identity } })
   }
 
-  /** Proposes to raise, disarm or list alarms. */
+  /** Proposes a request that activates, deactivates or lists alarms. */
   alarm(
     request: etcdserverpb.AlarmRequest,
     requester?: Requester,
@@ -112,7 +119,10 @@ export class Proposer {
     return this.proposeAndWait({ alarm: request }, requester)
   }
 
-  /** Proposes a compaction. @returns whether the store is compacted to `revision`, by this or before */
+  /**
+   * Proposes a compaction. @returns whether the store is now compacted to `revision`, by this request or an earlier
+   * one
+   */
   async compaction(revision: number): Promise<boolean> {
     try {
       await this.proposeAndWait({ compaction: { revision: BigInt(revision) } })
@@ -123,9 +133,10 @@ export class Proposer {
   }
 
   /**
-   * Proposes a request of the v2 API, and sets its `ID`. That is faster than a copy of so many fields.
-   * @returns the result of applying it: an event, or nothing when a member publishes itself
-   * @throws V2Error (as a rejection) when the v2 store refuses it
+   * Proposes a v2 request. Sets `request.ID` in place, because copying its many fields is slow.
+   *
+   * @returns the resulting event, or nothing when a member publishes its attributes
+   * @throws V2Error (as a rejection) if the v2 store rejects the request
    */
   v2<Result>(request: etcdserverpb.RequestInit): Promise<Result> {
     return this.#promise((waiter: Waiter<Result>) => {
@@ -137,16 +148,16 @@ export class Proposer {
     })
   }
 
-  /** Proposes to set a v2 node. Members of 3.5 publish themselves and the cluster's version like this. */
+  /** Proposes a v2 PUT. etcd 3.5 publishes member attributes and the cluster version this way. */
   putV2(path: string, value: string): Promise<void> {
     return this.v2({ Method: 'PUT', Path: path, Val: value })
   }
 
   /**
-   * Proposes a membership change, and adds its `id`, once all earlier changes are done: Raft drops a change that comes while
-   * another is under way, and its caller would wait in vain.
+   * Assigns an id to a configuration change and proposes it after all earlier ones have completed. Raft silently
+   * drops a change while another is pending, so its client would time out.
    *
-   * @throws ApiError `tooManyRequests` (as a rejection) when too many wait
+   * @throws ApiError `tooManyRequests` (as a rejection) if too many are queued
    */
   async confChange<Result>(change: Omit<ConfChange, 'id'>): Promise<Result> {
     if (this.#confChanges >= CONF_CHANGES_MAX) throw new ApiError('tooManyRequests')

@@ -31,7 +31,7 @@ export interface RaftLoopOptions extends Timing {
   readonly node: RawNode
   readonly log: MemoryStorage
   readonly wal: Wal
-  /** Index of the newest snapshot: entries after it are applied again. */
+  /** Index of the latest snapshot. Later entries are replayed. */
   readonly snapshotIndex: number
   readonly requestIds: RequestIds
   readonly proposals: Proposals
@@ -42,19 +42,20 @@ export interface RaftLoopOptions extends Timing {
   readonly metrics: Counters
 }
 
-/** How often the loop looks for calls whose time is up. */
+/** Interval between checks for timed-out proposals and reads. */
 const EXPIRY_SWEEP_MS = 100
 
 /**
- * Drives Raft: everything that arrives in one turn of the event loop becomes one batch.
+ * Drives the Raft node. All input that arrives in one event-loop iteration is processed as one batch:
  *
- *     proposals of the turn -> one Raft step -> one WAL write -> (fdatasync off this thread, shared by the
- *     batches that arrive meanwhile) -> acknowledgement -> committed entries -> apply -> answers
+ *     proposals -> one Raft step -> one WAL write -> fdatasync (on another thread, shared by the batches
+ *     that arrive during the previous one) -> acknowledgement -> committed entries -> apply -> responses
  *
- * Raft runs with asynchronous storage writes: a message that promises durability is held back by its
- * `responses` until the sync it promises, and new batches are accepted while a sync is running.
+ * Raft runs with asynchronous storage writes, so new batches are accepted during a sync. Invariant: a message that
+ * implies durability is sent only after the sync that covers it; until then it is held in the `responses` of its
+ * append.
  *
- * Before `start` the loop takes in messages and calls, but does not act on them.
+ * Before `start`, messages and requests are accepted but produce no output.
  */
 export class RaftLoop {
   readonly #options: RaftLoopOptions
@@ -62,7 +63,7 @@ export class RaftLoop {
   readonly #writer: LogWriter
   readonly #reads: ReadIndex
   readonly #queue: ProposalQueue
-  /** Set by `start`, before which there are no turns. */
+  /** Set by `start`. No batch runs before that. */
   #driven!: DrivenParts
   #applyQueue!: ApplyQueue
   #isStarted = false
@@ -74,11 +75,11 @@ export class RaftLoop {
   #isFollower = true
   #leaderSinceMs = 0
   #appliedIndex: number
-  /** Set while a received snapshot is made durable and installed. */
+  /** Set while a received snapshot is being persisted and installed. */
   #installing: Promise<void> | undefined
-  /** The writes that Raft has asked for meanwhile. They have to follow the snapshot. */
+  /** Appends that Raft issued during the installation. They must reach the WAL after the snapshot. */
   #heldAppends: Message[] = []
-  /** The newest `MsgSnap` that arrived while entries were being applied. */
+  /** The latest `MsgSnap` that arrived while entries were being applied. */
   #heldSnapshot: Message | undefined
 
   constructor(options: RaftLoopOptions) {
@@ -91,14 +92,14 @@ export class RaftLoop {
     this.#appliedIndex = options.snapshotIndex
   }
 
-  // ---- what this member knows ----
+  // ---- state ----
 
-  /** The member that leads; 0n while none is known. */
+  /** Id of the current leader, or 0n if none is known. */
   get leader(): bigint {
     return this.#leader
   }
 
-  /** Monotonic time at which this member found the present leader, or the last one. */
+  /** Monotonic time at which this member last learned of a new leader. */
   get leaderSinceMs(): number {
     return this.#leaderSinceMs
   }
@@ -107,7 +108,10 @@ export class RaftLoop {
     return this.#isLeader
   }
 
-  /** Whether this member leads in `term`. Raft knows that sooner than `isLeader` does. */
+  /**
+   * Whether this member is the leader of `term`. Reads Raft's own state, which is ahead of `isLeader` until the next
+   * Ready.
+   */
   leadsIn(term: number): boolean {
     const { raft } = this.#node
     return raft.term === term && raft.raftState === 'leader'
@@ -134,29 +138,32 @@ export class RaftLoop {
     return this.#applyQueue.isBusy
   }
 
-  /** Whether a received snapshot waits for entries that are being applied. */
+  /** Whether a received snapshot is waiting for apply to finish. */
   get holdsSnapshot(): boolean {
     return this.#heldSnapshot !== undefined
   }
 
-  /** The entries of `[from, to]`, which the log must contain. They need not be applied or committed. */
+  /** The entries in `[from, to]`, committed or not. The log must contain the whole range. */
   logEntries(from: number, to: number): Entry[] {
     return this.#node.raft.log.slice(from, to + 1, NO_LIMIT)
   }
 
-  /** The state of this member and, on the leader, of the others. */
+  /** Raft's status. On the leader it includes the progress of every member. */
   status(): Status {
     return this.#node.status()
   }
 
-  /** On the leader: the index up to which a member's log is the same; undefined for an unknown member. */
+  /**
+   * Highest index known to be replicated on member `id`. Undefined for an unknown member, or if this one is not the
+   * leader.
+   */
   matchOf(id: bigint): number | undefined {
     return this.#node.status().progress.get(id)?.match
   }
 
-  // ---- from start to stop ----
+  // ---- lifecycle ----
 
-  /** Starts Raft's clock, and drives `parts` from now on. */
+  /** Starts ticking, and delivers Raft's output to `parts` from now on. */
   start(parts: DrivenParts): void {
     this.#driven = parts
     this.#applyQueue = new ApplyQueue({
@@ -172,58 +179,58 @@ export class RaftLoop {
     this.wake()
   }
 
-  /** Lets `ticks` pass at once, so that a member that starts need not wait for them. */
+  /** Fast-forwards Raft's logical clock, to shorten the first election. */
   advanceTicks(ticks: number): void {
     for (let i = 0; i < ticks; i++) this.#node.tick()
     this.wake()
   }
 
-  /** Stops at once. Calls that wait get no answer, but what the log holds is not lost. */
+  /** Stops immediately. Pending requests are left unresolved; entries already in the WAL are unaffected. */
   stop(): void {
     this.#isStopped = true
     this.#tickTimer?.cancel()
     if (this.#isStarted) this.#applyQueue.stop()
   }
 
-  /** Ends all calls that wait for the log with `error`. */
+  /** Fails all pending proposals and reads with `error`. */
   rejectAll(error: ApiError): void {
     this.#options.proposals.rejectAll(error)
     this.#reads.rejectAll(error)
   }
 
-  /** Resolves when no snapshot is being installed, and no entry applied. */
+  /** Resolves when no snapshot is being installed and no entry is being applied. */
   async idle(): Promise<void> {
     await this.#installing
     if (this.#isStarted) await this.#applyQueue.idle()
   }
 
-  /** Does `work` between two entries: none is applied meanwhile. If it fails, the member stops. */
+  /** Runs `work` at an entry boundary, with apply paused. A failure of `work` is fatal to the member. */
   async betweenEntries(work: () => Promise<void>): Promise<void> {
     while (this.#installing !== undefined || this.isApplying) await this.idle()
     await this.#applyQueue.pauseFor(work())
   }
 
-  /** Writes the commit index that would otherwise go with the next entries. */
+  /** Writes a deferred commit index, unless a snapshot is being installed. */
   saveCommit(): void {
     if (this.#installing === undefined) this.#writer.saveCommit()
   }
 
-  // ---- what others ask for ----
+  // ---- input ----
 
-  /** Monotonic time at which a call that starts now gives up. */
+  /** Monotonic deadline of a request that starts now. */
   deadlineMs(): number {
     return this.#options.clock.monotonicMs() + this.#options.requestTimeoutMs
   }
 
-  /** Proposes `entry` with the turn's batch, or as soon as a leader takes it. */
+  /** Adds `entry` to the next batch. The batch waits while no leader accepts proposals. */
   propose(requestId: number, entry: Entry): void {
     this.#queue.add(requestId, entry)
     this.wake()
   }
 
   /**
-   * Proposes a decision of the leader: `entry` enters the log in `term`, or never. The call fails with `leaderChanged` if
-   * this member does not lead in `term`, or is transferring leadership.
+   * Appends `entry` in `term` or not at all. The proposal fails with `leaderChanged` if this member is not the leader
+   * of `term` or is transferring leadership.
    */
   proposeInTerm(requestId: number, entry: Entry, term: number): void {
     this.#input(() => {
@@ -232,7 +239,11 @@ export class RaftLoop {
     })
   }
 
-  /** Calls `read` back once this member's state covers everything committed by now. @throws ApiError `stopped` */
+  /**
+   * Starts a linearizable read: `read.ready` is called once every entry committed before this call has been applied.
+   *
+   * @throws ApiError `stopped`
+   */
   read(read: PendingRead): void {
     if (this.#isStopped) throw new ApiError('stopped')
     this.#reads.add(read)
@@ -246,10 +257,10 @@ export class RaftLoop {
     })
   }
 
-  /** Takes in a message of another member. */
+  /** Steps Raft with a message from a peer. */
   receive(message: Message): void {
     if (message.type === MessageType.MsgSnap && this.#isStarted && this.isApplying) {
-      // Raft adopts the snapshot's configuration immediately, so older membership changes must be applied first.
+      // Raft adopts the snapshot's configuration immediately, so earlier configuration changes must be applied first.
       this.#heldSnapshot = message
       return
     }
@@ -258,7 +269,7 @@ export class RaftLoop {
     })
   }
 
-  /** Asks the leader to transfer leadership to `transferee`. */
+  /** Requests a leadership transfer to `transferee`. */
   transferLeader(transferee: bigint): void {
     this.#input(() => this.#node.transferLeader(transferee))
   }
@@ -267,7 +278,10 @@ export class RaftLoop {
     this.#input(() => this.#node.reportUnreachable(id))
   }
 
-  /** Reports that the process of another member has ended: if it led, the others need not wait for an election timeout. */
+  /**
+   * Reports that a peer's process has exited. If it was the leader, an election starts without waiting for the
+   * election timeout.
+   */
   reportGone(id: bigint): void {
     this.#input(() => {
       if (id === this.#node.raft.lead) this.#queue.leaderGone(this.term)
@@ -275,7 +289,7 @@ export class RaftLoop {
     })
   }
 
-  /** Reports whether another member has taken its snapshot. */
+  /** Reports the outcome of sending a snapshot to a peer. */
   reportSnapshot(id: bigint, isDelivered: boolean): void {
     this.#input(() => this.#node.reportSnapshot(id, isDelivered))
   }
@@ -290,9 +304,9 @@ export class RaftLoop {
     }
   }
 
-  // ---- turns ----
+  // ---- batches and ticks ----
 
-  /** Schedules a turn, after the events that have already arrived. */
+  /** Schedules a batch to run after the I/O events that are already pending. */
   wake(): void {
     if (this.#isScheduled || !this.#isStarted || this.#isStopped) return
     this.#isScheduled = true
@@ -318,18 +332,21 @@ export class RaftLoop {
     const armedMs = clock.monotonicMs()
     this.#tickTimer = clock.setTimer(heartbeatMs, () => {
       if (this.#isStopped) return
-      // A leader's tick sends a heartbeat to each other member. As in etcd, they are late after twice their interval.
+      // A leader sends one heartbeat per peer on each tick. As in etcd, they count as late after twice the interval.
       if (this.#isLeader && clock.monotonicMs() - armedMs > 2 * heartbeatMs)
         metrics.server.heartbeatSendFailures += this.#node.raft.tracker.progress.size - 1
       this.#node.tick()
       if (this.#isLeader) transferIfDiskStalled(this.#node, this.#writer, this.#options)
       this.#armTick()
-      // So that a copy of a quiet member's log shows that all of it is committed.
+      // Without this, the WAL of an idle member would not record that its last entries are committed.
       this.#input(() => this.saveCommit())
     })
   }
 
-  /** A single voter leads at once: there is nobody whom an election timeout would wait for. */
+  /**
+   * The only voter campaigns immediately. The election timeout exists to hear from a leader, and there can be no
+   * other.
+   */
   #leadIfAlone(): void {
     if (this.#leader !== 0n || !this.#isFollower) return
     if (!this.#node.raft.tracker.isOnlyVoter(this.#options.memberId)) return
@@ -338,7 +355,7 @@ export class RaftLoop {
     this.#handleReady()
   }
 
-  /** Fails the calls that have waited for too long. */
+  /** Fails the proposals and reads whose deadline has passed. */
   #expire(): void {
     const nowMs = this.#options.clock.monotonicMs()
     const errorOf = (deadlineMs: number): ApiError => this.#timeoutError(deadlineMs)
@@ -348,7 +365,6 @@ export class RaftLoop {
     this.wake()
   }
 
-  /** The error of a call whose deadline was `deadlineMs`. */
   #timeoutError(deadlineMs: number): ApiError {
     const { memberId, electionTimeoutMs, requestTimeoutMs } = this.#options
     const { transport } = this.#driven
@@ -357,7 +373,7 @@ export class RaftLoop {
     return timeoutError({ memberId, electionTimeoutMs, loop: this, voters, transport }, startedMs)
   }
 
-  // ---- the work that Raft asks for ----
+  // ---- Ready handling ----
 
   #handleReady(): void {
     const { memberId } = this.#options
@@ -403,7 +419,7 @@ export class RaftLoop {
     this.wake()
   }
 
-  /** Writes entries and hard state. The responses of `message` leave once that is durable. */
+  /** Persists entries and hard state, and releases `message.responses` once they are durable. */
   #append(message: Message): void {
     if (this.#installing !== undefined) {
       this.#heldAppends.push(message)
@@ -419,8 +435,9 @@ export class RaftLoop {
   }
 
   /**
-   * Installs a snapshot in an order that a crash may interrupt anywhere: its file, its point in the log with the hard state,
-   * and then the state, which was received as a file beside the old one.
+   * Installs a snapshot in three steps, with a crash possible between any two: persist the `.snap` file, record the
+   * snapshot and the hard state in the WAL, then switch to the received database, which is stored next to the old
+   * one.
    */
   async #install(message: Message, snapshot: Snapshot): Promise<void> {
     const { snapshots } = this.#driven
@@ -459,7 +476,7 @@ export class RaftLoop {
     }
   }
 
-  /** Continues after entries that took more than one turn to apply. */
+  /** Resumes after an apply that spanned several event-loop iterations. */
   #resume(): void {
     const snapshot = this.#heldSnapshot
     this.#heldSnapshot = undefined

@@ -1,50 +1,55 @@
 import type { ApiError } from '@etcd-ts/api'
 import type { RequestIds } from './request-id.ts'
 
-/** A read that waits until this member's state covers everything committed before the read began. */
+/** A linearizable read. It waits until every entry committed before it started has been applied locally. */
 export interface PendingRead {
-  /** Monotonic time after which `failed` is called with a timeout. */
+  /** Monotonic time after which `failed` is called with a timeout error. */
   readonly deadlineMs: number
   ready(): void
   /**
-   * Is called instead of `ready` while a large entry is applied, for reads that need not wait for everything up to `index`.
+   * Called while a large entry is being applied, so that a read which does not depend on the entries up to `index`
+   * can complete early.
    *
-   * @returns whether the read is done
+   * @returns whether the read has completed; if so, `ready` is not called
    */
   readyBefore?(index: number): boolean
   failed(error: unknown): void
 }
 
 interface Round {
-  /** One for each try. All were sent after the reads had begun, so the response to any of them confirms the round. */
+  /**
+   * One id per attempt. Every attempt was sent after the reads started, so a response to any of them confirms the
+   * round.
+   */
   readonly requestIds: number[]
-  /** When the last try began. */
+  /** Start of the latest attempt. */
   startedMs: number
   reads: PendingRead[]
 }
 
-/** Where rounds that go wrong are counted. */
+/** Counters for rounds that did not complete normally. */
 export interface RoundCounts {
-  /** The leader has changed before it confirmed them. */
+  /** The leader changed before it confirmed the round. */
   failed: number
-  /** A response came after its round had ended, or all the reads of a round have timed out. */
+  /** A response arrived after its round was over, or all reads of a round timed out. */
   slow: number
 }
 
-/** A round that got no answer (no leader, a lost message) is asked again after this long. */
+/** A round without a response (no leader, or a lost message) is retried after this long. */
 const RETRY_MS = 500
 
 /**
- * Linearizable reads: all reads that wait at one moment share one ReadIndex round of Raft
- * (Raft thesis 6.4); a confirmed round is released as soon as its index has been applied.
+ * Batches linearizable reads into ReadIndex rounds (Raft dissertation, section 6.4). At most one round is in flight.
+ * A read that arrives during a round waits for the next, because the current one may return an index from before the
+ * read started. The reads of a confirmed round proceed once its index has been applied.
  *
- * Raft carries a context to the leader and back: the round's request id in 8 bytes, big-endian. Its part from the member id
- * tells the leader the rounds of two members apart.
+ * The request context is the round's request id as 8 big-endian bytes. Its member prefix lets the leader distinguish
+ * the rounds of different members.
  */
 export class ReadIndex {
   #next: PendingRead[] = []
   #round: Round | undefined
-  /** Rounds that Raft has confirmed at `index`, which apply has not reached yet; by ascending index. */
+  /** Confirmed rounds whose `index` has not been applied yet, in ascending order. */
   #confirmed: { readonly index: number; reads: PendingRead[] }[] = []
   readonly #requestIds: RequestIds
   readonly #counts: RoundCounts
@@ -58,7 +63,7 @@ export class ReadIndex {
     this.#next.push(read)
   }
 
-  /** The context for the next round, or undefined when none has to start now. */
+  /** Starts or retries a round. @returns the context for `readIndex`, or undefined if nothing needs to be sent */
   startRound(nowMs: number): Uint8Array | undefined {
     if (this.#round === undefined) {
       if (this.#next.length === 0) return undefined
@@ -73,7 +78,7 @@ export class ReadIndex {
     return context
   }
 
-  /** Raft vouches that everything committed before the round of `context` started lies at or below `index`. */
+  /** Handles a ReadState: every entry committed before the round of `context` started is at or below `index`. */
   confirm(context: Uint8Array, index: number, appliedIndex: number): void {
     if (this.#round === undefined || !this.#round.requestIds.includes(this.#requestIdOf(context))) {
       this.#counts.slow++
@@ -97,7 +102,7 @@ export class ReadIndex {
     }
   }
 
-  /** Lets those reads go on that need not wait for a large entry. */
+  /** Completes the confirmed reads that need not wait for the large entry being applied. */
   passLargeEntry(): void {
     for (const confirmed of this.#confirmed) {
       const { index, reads } = confirmed
@@ -105,7 +110,7 @@ export class ReadIndex {
     }
   }
 
-  /** Fails the reads whose deadline has passed. @param error makes the error for a deadline */
+  /** Fails the reads whose deadline has passed. @param error creates the error for a given deadline */
   expire(nowMs: number, error: (deadlineMs: number) => ApiError): void {
     const expired = this.#take((read) => read.deadlineMs <= nowMs)
     if (this.#round?.reads.length === 0) {
@@ -115,7 +120,7 @@ export class ReadIndex {
     for (const read of expired) read.failed(error(read.deadlineMs))
   }
 
-  /** The old leader will not answer any more: asks the new one at once. */
+  /** The old leader will not respond, so the round is retried immediately with the new one. */
   leaderChanged(): void {
     if (this.#round === undefined) return
     this.#round.startedMs = -Infinity

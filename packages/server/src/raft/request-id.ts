@@ -1,17 +1,20 @@
-/** Counters start below this. So they ascend for four years, at a million requests a second, before they wrap. */
+/**
+ * Upper bound of the initial counter. At a million requests per second, the counter then takes at least four years to
+ * wrap.
+ */
 export const FIRST_COUNTER_LIMIT = 2 ** 47
 
 /**
- * Makes the ids of proposals: 16 bits of the member's id, as in etcd, then a 48-bit counter.
+ * Generates request ids: 16 bits of the member id, as in etcd, followed by a 48-bit counter.
  *
- * Two members can share those 16 bits. etcd starts the counter at the time of day, so the counters of members that start together
- * cross, and a clock that steps back repeats them. Here it starts at a random number. An id alone still proves nothing: see
- * `Proposals.match`.
+ * Two members can have the same 16 bits. etcd seeds the counter from the wall clock, so the ranges of members that
+ * start together overlap, and a clock that steps back repeats ids. Here the seed is random. Collisions remain
+ * possible, which is why `Proposals.match` also compares the bytes.
  *
- * On the hot path only the counter is used, a plain number; `prefix` and `full` add the rest.
+ * The hot path uses only the counter, which fits a number; `prefix` and `full` supply the rest.
  */
 export class RequestIds {
-  /** The low 16 bits of the member id, the high 16 bits of every id. */
+  /** The low 16 bits of the member id, which are the high 16 bits of every request id. */
   readonly prefix: number
   #suffix: number
 
@@ -20,18 +23,18 @@ export class RequestIds {
     this.#suffix = firstCounter
   }
 
-  /** The next id's counter. */
+  /** Returns the counter of a new id. */
   next(): number {
     this.#suffix = (this.#suffix + 1) % 2 ** 48
     return this.#suffix
   }
 
-  /** The whole id of a counter. */
+  /** The 64-bit id for a counter. */
   full(suffix: number): bigint {
     return (BigInt(this.prefix) << 48n) | BigInt(suffix)
   }
 
-  /** The counter of `id`, or -1 when its prefix is not that of this member. */
+  /** The counter of `id`, or -1 if the id has another member's prefix. */
   suffixOf(id: bigint): number {
     return Number(id >> 48n) === this.prefix ? Number(id & 0xffffffffffffn) : -1
   }

@@ -9,8 +9,8 @@ export interface StalledDiskParts {
 }
 
 /**
- * A leader whose log has finished no sync for an election timeout transfers leadership: the others can commit without it,
- * but its own clients would have to wait for its disk.
+ * Transfers leadership if no WAL sync has completed for an election timeout. The followers can still commit without
+ * this member, but its own clients would be blocked on its disk.
  */
 export function transferIfDiskStalled(
   node: RawNode,
@@ -31,8 +31,8 @@ export function transferIfDiskStalled(
 }
 
 /**
- * The active voter that has most of the leader's log. There may be none just after the leader has checked its quorum, because
- * that clears the list of active members.
+ * Picks the recently active voter with the highest match index. There may be none right after a quorum check, which
+ * resets `recentActive`.
  */
 function pickTransferee({ id: leader, progress }: Status): bigint | undefined {
   let best: { readonly id: bigint; readonly match: number } | undefined

@@ -1,13 +1,13 @@
 import type { Clock, Timer } from '@etcd-ts/platform'
 
 /**
- * The background work of a member: timers that run until it stops, promises that its end waits for, and the failure that
- * stops it at once.
+ * Owns a member's background tasks: periodic timers, promises that shutdown waits for, and the handling of fatal
+ * errors.
  */
 export class Tasks {
   /** Aborts when the member stops. */
   readonly signal: AbortSignal
-  /** Called at a failure, to stop at once whatever must not go on. */
+  /** Called synchronously on a fatal error, to halt the components that must not continue. */
   onFailure: (() => void) | undefined
   readonly #stopping = new AbortController()
   readonly #clock: Clock
@@ -15,7 +15,7 @@ export class Tasks {
   readonly #running = new Set<Promise<void>>()
   readonly #timers = new Set<Timer>()
 
-  /** @param fatal called once, after a failure has stopped the member */
+  /** @param fatal called once, after a fatal error has stopped the member */
   constructor(clock: Clock, fatal: (error: unknown) => void) {
     this.#clock = clock
     this.#fatal = fatal
@@ -26,7 +26,7 @@ export class Tasks {
     return this.#stopping.signal.aborted
   }
 
-  /** Runs `run` every `intervalMs` until the member stops. An error is a failure of the member. */
+  /** Calls `run` every `intervalMs` until the member stops. An exception is fatal to the member. */
   every(intervalMs: number, run: () => void): void {
     const timer = this.#clock.setTimer(intervalMs, () => {
       this.#timers.delete(timer)
@@ -51,7 +51,7 @@ export class Tasks {
     for (const timer of this.#timers) timer.cancel()
   }
 
-  /** Stops the member because it cannot go on: a disk has failed, or an invariant is broken. */
+  /** Stops the member on an unrecoverable error, such as a disk failure or a violated invariant. */
   fail(error: unknown): void {
     if (this.isStopped) return
     this.stop()
@@ -59,7 +59,7 @@ export class Tasks {
     this.#fatal(error)
   }
 
-  /** Resolves when all tracked work has ended. */
+  /** Resolves when all tracked work has settled. */
   async settled(): Promise<void> {
     await Promise.allSettled(this.#running)
   }

@@ -2,20 +2,20 @@ import { ApiError } from '@etcd-ts/api'
 import type { ServerConfig } from '../config/index.ts'
 import type { PeerTransport } from './transport.ts'
 
-/** A call may take this long, and two election timeouts. */
+/** The request timeout is this plus two election timeouts. */
 const REQUEST_TIMEOUT_BASE_MS = 5000
 
-/** The intervals and timeouts of a member's parts. */
+/** A member's intervals and timeouts. */
 export interface Timing {
   readonly heartbeatMs: number
   readonly electionTimeoutMs: number
-  /** The election timeout in heartbeats, which are Raft's ticks. */
+  /** The election timeout in ticks. One tick is one heartbeat interval. */
   readonly electionTicks: number
-  /** How long a call without a deadline of its own may take. */
+  /** Timeout of a request that has no deadline of its own. */
   readonly requestTimeoutMs: number
 }
 
-/** Derives the times from `--heartbeat-interval` and `--election-timeout`. */
+/** Derives the timing from `--heartbeat-interval` and `--election-timeout`. */
 export function timingOf({ heartbeatIntervalMs, electionTimeoutMs }: ServerConfig): Timing {
   return {
     heartbeatMs: heartbeatIntervalMs,
@@ -25,7 +25,7 @@ export function timingOf({ heartbeatIntervalMs, electionTimeoutMs }: ServerConfi
   }
 }
 
-/** The parts that explain why a call got no answer. */
+/** The state from which the cause of a timeout is inferred. */
 interface TimeoutParts {
   readonly memberId: bigint
   readonly electionTimeoutMs: number
@@ -35,8 +35,8 @@ interface TimeoutParts {
 }
 
 /**
- * The error of a call that has waited in vain since `startedMs`. Like etcd's, it names the cause if that is a leader that was
- * lost around that time, or a connection that has been missing since.
+ * The error for a request that started at `startedMs` and has timed out. As in etcd, it names the likely cause: a
+ * leader change shortly after the start, or a connection that has not been up for the whole time.
  */
 export function timeoutError(parts: TimeoutParts, startedMs: number): ApiError {
   const { memberId, electionTimeoutMs, loop, voters, transport } = parts

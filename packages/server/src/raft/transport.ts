@@ -2,34 +2,34 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Message } from '@etcd-ts/raft'
 
 /**
- * The network between members; `peer/` implements it over HTTP. Nothing here blocks: every queue is bounded, and a message
- * that does not fit is dropped and reported, because Raft sends it again.
+ * The transport between members, implemented over HTTP in `peer/`. No method blocks. Every queue is bounded; a
+ * message that does not fit is dropped and the peer is reported unreachable, which is safe because Raft retransmits.
  */
 export interface PeerTransport {
-  /** Connects to a member: streams, pipeline and probes. Does nothing for a known id. */
+  /** Starts the streams, pipeline and probes for a member. No-op if the id is known. */
   addPeer(id: bigint, peerUrls: readonly string[]): void
-  /** Adds a member that the applied membership does not hold yet. It gets messages through the pipeline alone. */
+  /** Adds a member that is not in the applied membership yet. Messages to it use only the pipeline. */
   addRemote(id: bigint, peerUrls: readonly string[]): void
   updatePeer(id: bigint, peerUrls: readonly string[]): void
   removePeer(id: bigint): void
   removeAllPeers(): void
-  /** Queues messages for their targets, and drops those for unknown members. `MsgSnap` needs `sendSnapshot`. */
+  /** Queues messages by recipient and drops those for unknown members. `MsgSnap` must go through `sendSnapshot`. */
   send(messages: readonly Message[]): void
-  /** Sends a `MsgSnap` and its database. @returns whether the other member has taken both */
+  /** Sends a `MsgSnap` with its database. @returns whether the peer accepted both */
   sendSnapshot(message: Message, database: SnapshotBody): Promise<boolean>
-  /** Monotonic time since which the member has been reachable, or undefined while it is not. */
+  /** Monotonic time since which the peer has been continuously reachable, or undefined if it is unreachable. */
   activeSinceMs(id: bigint): number | undefined
-  /** Answers a request of another member, if it belongs to the transport. @returns whether it does */
+  /** Serves a peer's request. @returns false if the path does not belong to the transport */
   handle(request: IncomingMessage, response: ServerResponse): boolean
-  /** Ends all streams and requests. */
+  /** Closes all streams and aborts all requests. */
   stop(): Promise<void>
 }
 
-/** A database on its way to another member: a bbolt file of known size. */
+/** The database of an outgoing snapshot: a bbolt file of known size. */
 export interface SnapshotBody {
   readonly sizeBytes: number
-  /** The file from its first byte to its last; may be read once. */
+  /** The file's contents. Can be iterated only once. */
   chunks(): AsyncIterable<Uint8Array>
-  /** Releases the file, whether it was read or not. */
+  /** Releases the file, whether or not it was read. */
   close(): void
 }
