@@ -160,7 +160,7 @@ export class SimpleTokens extends Tokens {
     try {
       writeTokens(disk, tokenPath, saved)
     } catch (error) {
-      logger.warn('failed to write down who is signed in', { path: tokenPath, error })
+      logger.warn('failed to save auth tokens', { path: tokenPath, error })
     }
   }
 

@@ -185,7 +185,7 @@ void test('nobody can tell whose data is right without a majority', async (conte
   for (const [i, node] of nodes.entries()) node.put('c', String(i))
   assert.equal(await checks.majority(), undefined)
   cluster.apply({ kind: 'add', member: sampleMember(3n, { peerUrls: ['http://127.0.0.1:1'] }) })
-  await assert.rejects(checks.majority(), { message: 'too few members tell their hashes' })
+  await assert.rejects(checks.majority(), { message: 'too few members responded with a hash' })
 })
 
 void test('a follower that is ahead of its leader gets the alarm', async (context) => {

@@ -101,7 +101,7 @@ export class CorruptionChecks {
   runAtCompactions(intervalMs: number, signal: AbortSignal): Promise<void> {
     const texts = {
       enabled: 'enabled compaction hash checking',
-      failed: 'failed to check hashes of compactions',
+      failed: 'failed to check compaction hashes',
     }
     return this.#repeat(intervalMs, signal, texts, () => this.compactionCheck())
   }
@@ -280,7 +280,7 @@ export class CorruptionChecks {
       else if (result === 'futureRevision' || result === 'compacted') groups.add(result, member.id)
     }
     const majority = groups.majorityOf(responses.length + 1)
-    if (majority === undefined && missing > 0) throw new Error('too few members tell their hashes')
+    if (majority === undefined && missing > 0) throw new Error('too few members responded with a hash')
     return majority
   }
 

@@ -102,6 +102,6 @@ function readHash({ body }: PeerResponse): PeerHash {
 function numberOf(value: JsonValue | undefined): number {
   if (value === undefined) return 0
   const number = value instanceof JsonNumber ? Number(value.text) : NaN
-  if (!Number.isSafeInteger(number)) throw new Error('the answer holds no hash')
+  if (!Number.isSafeInteger(number)) throw new Error('invalid hash response')
   return number
 }

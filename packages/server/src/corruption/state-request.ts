@@ -35,7 +35,7 @@ export async function requestState(
       })
       if (status === 204) return true
       if (status === 404) return false
-      failure = new Error(`${peerUrl} has answered ${status}: ${body.toString('utf8').trim()}`)
+      failure = new Error(`${peerUrl} responded with ${status}: ${body.toString('utf8').trim()}`)
     } catch (error) {
       failure = error
     }

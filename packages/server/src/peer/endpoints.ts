@@ -37,7 +37,7 @@ export function peerEndpoints(
   const { logger } = parts
   const run = (handling: Promise<void>, response: ServerResponse): boolean => {
     handling.catch((error: unknown) => {
-      logger.warn('failed to answer a peer request', { error: internalText(error) })
+      logger.warn('failed to handle a peer request', { error: internalText(error) })
       response.destroy()
     })
     return true
@@ -180,13 +180,13 @@ async function serveStateRequest(
   const { cluster, loop, memberId, snapshots } = parts
   const to = /^[0-9a-f]{1,16}$/.test(id) ? BigInt(`0x${id}`) : 0n
   if (to === memberId || cluster.member(to) === undefined) {
-    sendError(response, 412, `${id} is no other member of this cluster`)
+    sendError(response, 412, `${id} is not a peer of this member`)
     return
   }
   // The snapshot must include every entry that the recipient has applied.
   await loop.catchUp()
   if (await snapshots.deliver(to)) response.writeHead(204).end()
-  else sendError(response, 503, 'the state could not be sent')
+  else sendError(response, 503, 'failed to send the snapshot')
 }
 
 /** Formats the response like Go's JSON encoder, which omits zero values. */

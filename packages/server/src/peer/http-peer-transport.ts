@@ -184,10 +184,10 @@ export class HttpPeerTransport implements PeerTransport {
     if (this.#isStopped) return
     const { from, to } = message
     const { memberId } = this.#options
-    if (to !== memberId) throw new ProtocolError(`message to ${hexId(to)}`)
+    if (to !== memberId) throw new ProtocolError(`unexpected message to ${hexId(to)}`)
     const isKnown = from === remoteId || this.#peers.has(from) || this.#remotes.has(from)
     if (from === memberId ? !isForwarded(message.type) : !isKnown)
-      throw new ProtocolError(`message of ${hexId(from)}`)
+      throw new ProtocolError(`unexpected message from ${hexId(from)}`)
     if (message.type === MessageType.MsgApp) {
       const { clock, metrics } = this.#options
       metrics.network.appendsReceived.record(messageSizeBound(message), clock.monotonicMs())

@@ -75,9 +75,10 @@ export function checkMessage(message: Message): void {
 
 /** The checks of `checkMessage` that also apply to `MsgSnap`. @throws ProtocolError */
 export function checkSender(message: Message): void {
-  if (message.from === NONE || isLocalTarget(message.from)) throw new ProtocolError('message of nobody')
+  if (message.from === NONE || isLocalTarget(message.from))
+    throw new ProtocolError('message without a valid sender')
   if (message.vote !== NONE || message.responses.length > 0) {
-    throw new ProtocolError('message with fields of local storage')
+    throw new ProtocolError('message with local storage fields')
   }
 }
 

@@ -69,7 +69,7 @@ export class PeerRequests {
     response.setHeader('X-Etcd-Cluster-ID', hexId(local.clusterId))
     const incompatibility = incompatibilityOf(request.headers, local)
     if (incompatibility !== undefined) {
-      logger.warn('refused a request of another member', {
+      logger.warn('rejected a request from an incompatible peer', {
         error: incompatibility,
         path,
         'remote-peer-id': headerOf(request.headers, 'x-server-from'),
@@ -90,7 +90,7 @@ export class PeerRequests {
         ? this.#servePost(request, response, senderId)
         : this.#snapshots.handle(request, response, senderId)
     handled.catch((error: unknown) => {
-      logger.warn('failed to answer another member', { path, error })
+      logger.warn('failed to handle a Raft request from a peer', { path, error })
       request.socket.destroy()
     })
     return true

@@ -61,7 +61,7 @@ export async function postSnapshot(
     createConnection: () => dialPeer(address, tls, limits, clock),
   })
   const deadline = new Deadline(clock, STALL_TIMEOUT_MS, () => request.destroy(new Error('i/o timeout')))
-  const onAbort = (): void => void request.destroy(new Error('the transfer was given up'))
+  const onAbort = (): void => void request.destroy(new Error('the transfer was aborted'))
   signal.addEventListener('abort', onAbort, { once: true })
   if (signal.aborted) onAbort()
   const response = responseTo(request)
@@ -73,7 +73,7 @@ export async function postSnapshot(
     await withDeadline(clock, request, async () => {
       const error = await readPostResponse(await response, local, options.onRemoved)
       if (error !== undefined) throw error
-      if (!isSent) throw new Error('an answer came before everything was sent')
+      if (!isSent) throw new Error('the peer responded before the snapshot was fully sent')
     })
   } finally {
     // Aborts any write that is still in flight.
@@ -126,7 +126,7 @@ async function sendBody(
     deadline.renew()
   }
   if (sizeBytes !== database.sizeBytes) {
-    throw new Error(`the database has ${sizeBytes} bytes or more instead of ${database.sizeBytes}`)
+    throw new Error(`database size mismatch: read ${sizeBytes} bytes, expected ${database.sizeBytes}`)
   }
   request.end()
 }

@@ -44,7 +44,7 @@ export class SnapshotReceiver {
     try {
       ;({ message, rest } = await readHead(chunks))
       checkSender(message)
-      if (message.from !== senderId) throw new ProtocolError(`message of ${hexId(message.from)}`)
+      if (message.from !== senderId) throw new ProtocolError(`unexpected message from ${hexId(message.from)}`)
     } catch (error) {
       sendError(response, 400, `failed to decode raft message (${textOf(error)})`)
       return
@@ -55,7 +55,11 @@ export class SnapshotReceiver {
     }
     if (rejectForbidden(message, this.#context, this.#member, response)) return
     if (this.#transfers.has(message.from)) {
-      sendError(response, 500, 'failed to save KV snapshot (another one of this member is being received)')
+      sendError(
+        response,
+        500,
+        'failed to save KV snapshot (another snapshot from this member is in progress)',
+      )
       return
     }
     const saved = this.#save(message, rest, chunks)

@@ -220,7 +220,7 @@ for (const { name, bytes } of [
   { name: 'a commit index above 2^53', bytes: Buffer.from('010000000000000000ffffffffffffffff', 'hex') },
   { name: 'a term above 2^53', bytes: termOf2To56 },
   { name: 'another type', bytes: frame({ type: MessageType.MsgHeartbeat }) },
-  { name: 'a message of nobody', bytes: frame({ from: 0n }) },
+  { name: 'a message without a valid sender', bytes: frame({ from: 0n }) },
   { name: 'a message of the local log', bytes: frame({ from: 0xffff_ffff_ffff_ffffn }) },
   { name: 'a message of the local state machine', bytes: frame({ from: 0xffff_ffff_ffff_fffen }) },
   { name: 'a vote', bytes: frame({ vote: 1n }) },

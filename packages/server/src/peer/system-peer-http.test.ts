@@ -111,13 +111,10 @@ void test('a server that says nothing, nonsense, or is not there fails', async (
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
   freeAfter(context, () => void server.close())
   const url = urlOf(server)
-  await assert.rejects(http.request({ url: `${url}/silence`, timeoutMs: 50 }), /no answer within 50 ms/)
+  await assert.rejects(http.request({ url: `${url}/silence`, timeoutMs: 50 }), /no response within 50 ms/)
   await assert.rejects(http.request({ url: `${url}/nonsense`, timeoutMs: 60_000 }), /Parse Error/)
   await assert.rejects(http.request({ url: 'http://127.0.0.1:1/', timeoutMs: 60_000 }), /ECONNREFUSED/)
-  await assert.rejects(
-    http.request({ url: 'ftp://127.0.0.1:1/', timeoutMs: 60_000 }),
-    /not a URL of a member/,
-  )
+  await assert.rejects(http.request({ url: 'ftp://127.0.0.1:1/', timeoutMs: 60_000 }), /invalid peer URL/)
 })
 
 void test('a unix URL is the socket file of that name', async (context) => {

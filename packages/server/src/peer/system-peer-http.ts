@@ -93,10 +93,10 @@ function exchange(
   const { url, method = 'GET', headers = {}, body, timeoutMs, keepsConnection = false } = request
   const { responseBytesMax = RESPONSE_BYTES_MAX } = request
   const target: Target | undefined = keepsConnection ? pool.targetOf(url) : splitPeerUrl(url)
-  if (target === undefined) return Promise.reject(new Error(`not a URL of a member: ${url}`))
+  if (target === undefined) return Promise.reject(new Error(`invalid peer URL: ${url}`))
   const { address, path, agent, backoff } = target
   if (backoff !== undefined && backoff.waitMs > 0)
-    return Promise.reject(new Error(`${method} ${url}: not sent, because the last requests have failed`))
+    return Promise.reject(new Error(`${method} ${url}: not sent, backing off after failed requests`))
   backoff?.attempt()
   return new Promise((resolve, reject) => {
     const outgoing: ClientRequest = httpRequest({
@@ -106,7 +106,7 @@ function exchange(
       ...(agent === undefined ? { createConnection: () => dial(address, timeoutMs) } : { agent }),
     })
     const timer = clock.setTimer(timeoutMs, () => {
-      outgoing.destroy(new Error(`${method} ${url}: no answer within ${timeoutMs} ms`))
+      outgoing.destroy(new Error(`${method} ${url}: no response within ${timeoutMs} ms`))
     })
     const fail = (error: Error): void => {
       timer.cancel()

@@ -22,7 +22,7 @@ export function transferIfDiskStalled(
   const transferee = pickTransferee(node.status())
   if (transferee === undefined) return
   writer.stallHandled()
-  logger.warn("the log's disk has stalled; transferring leadership", {
+  logger.warn('WAL sync has stalled; transferring leadership', {
     'local-member-id': memberId.toString(16),
     'transferee-member-id': transferee.toString(16),
     stalled: `${stalledMs.toFixed(0)}ms`,
