@@ -92,7 +92,9 @@ exports.setServerFlags = function setServerFlags() {
     ['--heap-growing-percent=0', '--heap-growing-percent=200'],
   ]
   const sooner = optimizing[process.versions.node.split('.')[0]]
-  if (sooner !== undefined) flags.push(sooner)
+  // A value on Node's command line takes precedence.
+  const isGiven = (flag) => process.execArgv.some((word) => word.startsWith(flag.replace(/\d+$/, '')))
+  if (sooner !== undefined && !isGiven(sooner[0])) flags.push(sooner)
   for (const [, ours] of flags) setFlagsFromString(ours)
   process.prependOnceListener('exit', () => {
     for (const [usual] of flags) setFlagsFromString(usual)

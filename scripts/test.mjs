@@ -1,10 +1,11 @@
-// `npm test [-- PATTERN...]`: installs and builds what is missing, then runs every test file whose path contains one of the
-// patterns. Ends with `N passed, M failed`, and says how many tests were skipped, and why.
+// `npm test [-- --all | PATTERN...]`: installs and builds what is missing, then runs the test files whose path contains one of the
+// patterns. Without an argument and without `CI=true` it makes a quick run (tests/README.md). The last line is `N passed, M failed`.
 import { existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { availableParallelism, tmpdir } from 'node:os'
 import { basename, join, relative } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { root, setup, workspaceFolders } from './setup.mjs'
+import { isInQuickRun } from './testing/quick-run.mjs'
 import { Report } from './testing/report.mjs'
 import { runJobs } from './testing/schedule.mjs'
 import { runTestProcess } from './testing/test-process.mjs'
@@ -26,43 +27,44 @@ function testFilesIn(folder) {
   return found.toSorted((a, b) => (a < b ? -1 : 1))
 }
 
-/** The path from the root of the source that a compiled test comes from: this is what people know it by. */
+/** The source file of a compiled test, relative to the repository's root. */
 const sourceOf = (file) => relative(root, file).replace('/dist/', '/src/').replace(/\.js$/, '.ts')
 
 /**
- * Writes modules that import several of `files` each, so that these share a process. For every other file that saves half a
- * second of processor time, in which it would load the same packages again.
- *
- * @param hasOwnProcess says which files share with no other
- * @param first a module that each process loads before `node:test`
- * @returns `{ path, group }` for each module: `group` has its files
+ * Divides files into the groups that share a process. Sharing saves about a second of CPU time per file, which a new process would
+ * spend on loading and optimizing the same packages. The groups shrink towards the end, so that all CPUs finish together.
  */
-function modulesOf(files, hasOwnProcess, first) {
-  const groups = []
-  for (const file of files) {
-    const last = groups.at(-1)
-    const isShared = last !== undefined && last.length < FILES_EACH && ![last[0], file].some(hasOwnProcess)
-    if (isShared) last.push(file)
-    else groups.push([file])
-  }
-  return groups.map((group) => {
-    const path = join(target, `${relative(root, group[0]).replaceAll(/[\\/]/g, '-')}.mjs`)
-    const urls = group.map((file) => JSON.stringify(pathToFileURL(file).href))
-    const imports =
-      first === undefined
-        ? urls.map((url) => `import ${url}\n`)
-        : [`import ${JSON.stringify(first)}\n`, ...urls.map((url) => `await import(${url})\n`)]
-    writeFileSync(path, imports.join(''))
-    return { path, group }
-  })
+function groupsOf(files) {
+  const groups = files.filter(isLong).map((file) => [file])
+  const rest = files.filter((file) => !isLong(file))
+  while (rest.length > 0) groups.push(rest.splice(0, Math.min(GROUP_FILES_MAX, Math.ceil(rest.length / 4))))
+  return groups
 }
 
-/** Files that share a process. More of them would leave one processor idle at the end. */
-const FILES_EACH = 5
+/**
+ * Writes a module that imports the files of a group.
+ *
+ * @param preload URL of a module that must run before `node:test` is loaded, if any
+ * @returns the module's path
+ */
+function writeModule(group, preload) {
+  const path = join(target, `${relative(root, group[0]).replaceAll(/[\\/]/g, '-')}.mjs`)
+  const files = [join(root, 'scripts', 'testing', 'flush-events.mjs'), ...group]
+  const urls = files.map((file) => JSON.stringify(pathToFileURL(file).href))
+  const imports =
+    preload === undefined
+      ? urls.map((url) => `import ${url}\n`)
+      : [`import ${JSON.stringify(preload)}\n`, ...urls.map((url) => `await import(${url})\n`)]
+  writeFileSync(path, imports.join(''))
+  return path
+}
+
+const GROUP_FILES_MAX = 6
 const report = new Report()
 
-/** Runs a module of `modulesOf`, and reports its results. */
-async function runModule(phase, { path, group }) {
+/** Runs a group of files in one process, and reports its results. */
+async function runGroup(group, { phase, preload, timeoutFactor = 1 }) {
+  const path = writeModule(group, preload)
   const sources = group.map(sourceOf)
   const sourceOfTest = (file) =>
     // A test that a helper declares names the helper's file.
@@ -70,65 +72,67 @@ async function runModule(phase, { path, group }) {
       ? sources.join(', ')
       : sourceOf(file.startsWith('file:') ? fileURLToPath(file) : file)
   const startMs = performance.now()
-  const { results, cpuMs } = await runTestProcess(path, fileSeconds * 1000)
+  const { results, cpuMs } = await runTestProcess(path, timeoutSeconds * timeoutFactor * 1000)
   const named = results.map((result) => ({ ...result, source: sourceOfTest(result.file) }))
   report.add({ phase, sources, startMs, endMs: performance.now(), cpuMs, results: named })
 }
 
 await setup()
-const patterns = process.argv.slice(2)
-const wanted = (file) =>
+const inCi = process.env.CI === 'true'
+const isQuick = !inCi && process.argv.length === 2
+if (isQuick) process.env.ETCD_TS_QUICK = '1'
+const patterns = process.argv.slice(2).filter((word) => word !== '--all')
+const matches = (file) =>
   patterns.length === 0 ||
   patterns.some((pattern) => [sourceOf(file), relative(root, file)].some((path) => path.includes(pattern)))
-const acrossPackages = join(root, 'tests')
-const files = workspaceFolders()
+const matching = workspaceFolders()
   .flatMap((folder) => testFilesIn(join(folder, 'dist')))
   // The compiler leaves the output of a source that has been moved or removed.
   .filter((file) => existsSync(join(root, sourceOf(file))))
-  .filter(wanted)
-const isSimulation = (file) => file.includes('simulation')
-const isAcross = (file) => file.startsWith(acrossPackages) && !isSimulation(file)
-// Clusters in trouble also look at the time, so they come last, when there is less beside them.
-const isCluster = (file) => isAcross(file) && /^(cluster|mixed)-|members/.test(basename(file))
-// Files that take a minute start before the others, so that none of them is left to run alone.
-const isLong = (file) => /^(golden|mixed|ctl-members|cluster-simulation)/.test(basename(file))
-// In CI, long cases keep two processors busy. Elsewhere the cases are short.
-const inCi = process.env.CI === 'true'
+  .filter(matches)
+const files = isQuick ? matching.filter((file) => isInQuickRun(sourceOf(file))) : matching
+const isSimulation = (file) => sourceOf(file).includes('simulation')
+// Cluster tests are sensitive to timing, so they run last, with fewer processes beside them.
+const isCluster = (file) =>
+  sourceOf(file).startsWith('tests') &&
+  !isSimulation(file) &&
+  /^(cluster|mixed)-|members/.test(basename(file))
+// Files that take a minute start first, each in its own process, so that none of them is left running alone at the end.
+const isLong = (file) =>
+  !isQuick && /^(golden|mixed-(join|v2)|ctl-members|cluster-simulation|docker)\.test/.test(basename(file))
 const processors = inCi ? 2 : Math.max(2, availableParallelism())
 const target = mkdtempSync(join(tmpdir(), 'etcd-ts-tests-'))
 process.on('exit', () => rmSync(target, { recursive: true, force: true }))
-// The processes of the tests do not get the signals of the terminal. They are killed when this one exits.
+// Test processes are detached from the terminal and do not get its signals. They are killed when this process exits.
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => process.exit(1))
-// Who names files may be on a long search for faults.
-const fileSeconds = Number(process.env.ETCD_TS_FILE_SECONDS ?? (patterns.length === 0 ? 1800 : 0))
+// A scaled test may take any time.
+const timeoutSeconds = Number(process.env.ETCD_TS_TIMEOUT_SECONDS ?? (process.env.ETCD_TS_SCALE ? 0 : 300))
 
-/**
- * The jobs for those of the files that `isPart` chooses.
- *
- * @param first a module that each process loads before `node:test`
- */
-function jobsOf(phase, isPart, concurrency, first) {
-  const part = files.filter(isPart)
-  const inOrder = [...part.filter(isLong), ...part.filter((file) => !isLong(file))]
-  // In CI, files with long cases do not share a process.
-  const hasOwnProcess = (file) => inCi && (isSimulation(file) || isAcross(file))
-  return modulesOf(inOrder, hasOwnProcess, first).map((module) => ({
-    concurrency,
-    run: () => runModule(phase, module),
-  }))
+/** The jobs for the files that `isPart` selects. */
+function jobsOf(isPart, { concurrency, ...options }) {
+  return groupsOf(files.filter(isPart)).map((group) => ({ concurrency, run: () => runGroup(group, options) }))
 }
 
-const simulationProcess = new URL('testing/simulation-process.mjs', import.meta.url).href
 await Promise.all([
   runJobs([
-    // One more than there are processors: files that start servers mostly wait for them.
-    ...jobsOf(
-      'packages and single members',
-      (file) => !isSimulation(file) && !isCluster(file),
-      processors + 1,
-    ),
-    ...jobsOf('clusters', isCluster, inCi ? processors : processors + 1),
+    // One more than there are CPUs: files that start servers spend much of their time waiting.
+    ...jobsOf((file) => !isSimulation(file) && !isCluster(file), {
+      phase: 'packages and single members',
+      concurrency: processors + 1,
+    }),
+    ...jobsOf(isCluster, { phase: 'clusters', concurrency: inCi ? processors : processors + 1 }),
   ]),
-  runJobs(jobsOf('simulations, at a low priority', isSimulation, processors, simulationProcess)),
+  runJobs(
+    jobsOf(isSimulation, {
+      phase: 'simulations, at a low priority',
+      concurrency: processors,
+      preload: new URL('testing/simulation-process.mjs', import.meta.url).href,
+      // They may get a small share of the CPU only.
+      timeoutFactor: 6,
+    }),
+  ),
 ])
-process.exitCode = report.finish() ? 0 : 1
+const note =
+  `Quick run: ${matching.length - files.length} slow test files and the tests that need external programs were left out; ` +
+  '`npm test -- --all` or `npm test -- PATH` runs them.'
+process.exitCode = report.finish(isQuick ? note : undefined) ? 0 : 1

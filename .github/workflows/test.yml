@@ -1,4 +1,4 @@
-# The README's test command on each supported Node and operating system. Tests that need real etcd or a browser are skipped unless the
+# All test files, at their short length, on each supported Node and operating system. Tests that need real etcd or a browser are skipped unless the
 # runner has them; `.ci/run` installs those on Debian.
 name: test
 
@@ -28,4 +28,4 @@ jobs:
           node-version: ${{ matrix.node }}
           cache: npm
       # GitHub sets CI=true, which would select the long cases and make a missing program a failure.
-      - run: CI=false npm test
+      - run: CI=false npm test -- --all

@@ -37,10 +37,16 @@ export class Report {
     }
   }
 
-  /** Prints the summary, which ends with `N passed, M failed`. @returns whether tests ran and all of them passed */
-  finish() {
+  /**
+   * Prints the summary, which ends with `N passed, M failed`.
+   *
+   * @param note an optional line about what was not run
+   * @returns whether tests ran and all of them passed
+   */
+  finish(note) {
     this.#printTimes()
     for (const [reason, count] of this.#skipped) print(`${count} skipped: ${reason}`)
+    if (note !== undefined) print(note)
     this.#failures.forEach(print)
     const skipped = sum([...this.#skipped.values()])
     print(

@@ -1,19 +1,19 @@
-// What a process of the tests begins with in which clusters are simulated.
+// Preloaded in the test processes that run simulations.
 import hooks from 'node:async_hooks'
 import { writeFileSync } from 'node:fs'
 import { constants, setPriority } from 'node:os'
 
-// Simulations have a time of their own. They take what the others leave of the processors.
+// Simulations use a simulated clock, so they can run on whatever CPU time the other tests leave.
 try {
   setPriority(constants.priority.PRIORITY_LOW)
-  // On Linux, that priority only counts within the session, which has one of its own.
+  // On Linux, that priority only applies within the session; the session's autogroup has its own.
   writeFileSync('/proc/self/autogroup', String(constants.priority.PRIORITY_BELOW_NORMAL))
 } catch {
   // Other systems have no such file, and some sandboxes forbid both.
 }
 
-// `node:test` follows every promise, so that it knows to which test an uncaught error belongs. A simulated cluster makes millions of
-// promises, and may spend half of its time on this. Here, such an error ends the process.
+// `node:test` tracks every promise to attribute uncaught errors to a test. A simulated cluster creates millions of promises and
+// may spend half of its time on that, so the hook is disabled here, and an uncaught error exits the process.
 const { createHook } = hooks
 hooks.createHook = () => ({ enable() {}, disable() {} })
 await import('node:test')

@@ -1,11 +1,13 @@
 // Runs tests in a process that cannot hold up the whole run, and that leaves no other process behind.
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { readFileSync, writeFileSync } from 'node:fs'
+import { readFileSync, statSync, writeFileSync } from 'node:fs'
 
 const reporter = new URL('reporter.mjs', import.meta.url).href
 
-/** The process groups that run. */
+const POLLS_PER_TIMEOUT = 20
+
+/** The running process groups. */
 const groups = new Set()
 process.on('exit', () => groups.forEach(killGroup))
 
@@ -14,7 +16,7 @@ function killGroup(id) {
   try {
     process.kill(-id, 'SIGKILL')
   } catch {
-    // Nobody is left in it.
+    // The group is already empty.
   }
 }
 
@@ -25,19 +27,21 @@ function commandsIn(id) {
 }
 
 /**
- * Runs the tests of a module, and ends every process that they have started.
+ * Runs the tests of a module, then kills every process that they have started.
  *
- * The process has a session of its own. Linux usually shares the processors between sessions, so that a file which starts many
- * programs takes little from the others.
+ * The process gets its own session. Linux usually divides CPU time between sessions, so a file that starts many processes
+ * does not starve the others.
  *
- * @param module path in a temporary folder: a file with the events is written beside it
- * @param limitMs the process is killed after this time; 0: never
+ * @param module path in a temporary directory; the event log is written beside it
+ * @param timeoutMs the process is killed when no test has started or finished for this long; 0: never. Unlike `--test-timeout`, this
+ *   works alike on every Node version, and also stops a synchronous loop or a process that does not exit.
  * @returns `{ results, cpuMs }`. `results` has `{ name, suites, file, outcome }` for each test and suite. `suites` names those around
- *   it. `outcome` is `{ kind, text }` with the kind `passed`, `failed` or `skipped`; what only sums up others has none. A process
- *   that crashes or does not end is one more failure, without suites and file, and its `cpuMs` is 0.
+ *   it. `outcome` is `{ kind, text }` with the kind `passed`, `failed` or `skipped`; an entry that only aggregates others has none.
+ *   A process that crashes or times out is one more failure, without suites and file, and its `cpuMs` is 0.
  */
-export async function runTestProcess(module, limitMs) {
-  writeFileSync(`${module}.events`, '')
+export async function runTestProcess(module, timeoutMs) {
+  const events = `${module}.events`
+  writeFileSync(events, '')
   const child = spawn(process.execPath, [`--test-reporter=${reporter}`, module], {
     detached: true,
     env: { ...process.env, NODE_TEST_CONTEXT: undefined },
@@ -49,27 +53,45 @@ export async function runTestProcess(module, limitMs) {
   child.stderr.unref().on('data', (chunk) => process.stderr.write(chunk))
   /** @type {string[] | undefined} */
   let left
-  const giveUp = () => {
+  const stopWatching = watchProgress(events, timeoutMs, () => {
     left = commandsIn(child.pid)
     killGroup(child.pid)
-  }
-  const timer = limitMs > 0 ? setTimeout(giveUp, limitMs) : undefined
+  })
   const [code, signal] = await once(child, 'exit')
-  clearTimeout(timer)
+  stopWatching()
   killGroup(child.pid)
 
-  const { results, unfinished, cpuMs } = readEvents(`${module}.events`)
+  const { results, unfinished, cpuMs } = readEvents(events)
   const hasFailure = results.some(({ outcome }) => outcome?.kind === 'failed')
   if (unfinished.length === 0 && (code === 0 || (code === 1 && hasFailure))) return { results, cpuMs }
   const name =
     left === undefined
-      ? `the process ended with ${signal ?? `exit code ${code}`}`
-      : `the process did not end within ${limitMs / 1000} s (ETCD_TS_FILE_SECONDS)`
+      ? `the process exited with ${signal ?? `exit code ${code}`}`
+      : `${unfinished.at(-1) ?? 'the process'} timed out after ${timeoutMs / 1000} s (ETCD_TS_TIMEOUT_SECONDS)`
   const lines = [
     ...unfinished.map((test) => `unfinished: ${test}`),
     ...(left ?? []).map((command) => `killed: ${command}`),
   ]
   return { results: [...results, { name, outcome: { kind: 'failed', text: lines.join('\n') } }], cpuMs }
+}
+
+/**
+ * Calls `onTimeout` once the file `path` has not grown for `timeoutMs`. It counts polls instead of reading a clock, so a machine that
+ * was suspended fails no test.
+ *
+ * @returns a function that stops watching
+ */
+function watchProgress(path, timeoutMs, onTimeout) {
+  if (timeoutMs === 0) return () => {}
+  let lastSize = 0
+  let idlePolls = 0
+  const timer = setInterval(() => {
+    const { size } = statSync(path)
+    idlePolls = size === lastSize ? idlePolls + 1 : 0
+    lastSize = size
+    if (idlePolls === POLLS_PER_TIMEOUT) onTimeout()
+  }, timeoutMs / POLLS_PER_TIMEOUT)
+  return () => clearInterval(timer)
 }
 
 function readEvents(path) {

@@ -1,4 +1,4 @@
-// The runner of `npm test` counts whatever goes wrong in a process as a failure, and goes on.
+// The runner of `npm test` counts whatever goes wrong in a test process as a failure, and continues.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
@@ -14,21 +14,24 @@ interface Result {
   readonly outcome?: { readonly kind: string }
 }
 
-const script = pathToFileURL(join(repositoryRoot, 'scripts', 'testing', 'test-process.mjs'))
-const { runTestProcess } = (await import(script.href)) as {
-  runTestProcess: (module: string, limitMs: number) => Promise<{ results: Result[] }>
+const urlOf = (name: string): string => pathToFileURL(join(repositoryRoot, 'scripts', 'testing', name)).href
+const { runTestProcess } = (await import(urlOf('test-process.mjs'))) as {
+  runTestProcess: (module: string, timeoutMs: number) => Promise<{ results: Result[] }>
 }
 
-async function outcomesOf(t: TestContext, source: string, limitMs = 0): Promise<string[]> {
+async function outcomesOf(t: TestContext, source: string, timeoutMs = 0): Promise<string[]> {
   const module = join(makeTempDir(t), 'module.mjs')
-  writeFileSync(module, `import { after, suite, test } from 'node:test'\n${source}`)
-  const { results } = await runTestProcess(module, limitMs)
+  writeFileSync(
+    module,
+    `import '${urlOf('flush-events.mjs')}'\nimport { after, suite, test } from 'node:test'\n${source}`,
+  )
+  const { results } = await runTestProcess(module, timeoutMs)
   return results.flatMap(({ name, suites = [], outcome }) =>
     outcome === undefined ? [] : `${outcome.kind}: ${[...suites, name].join('/')}`,
   )
 }
 
-for (const { name, source, limitMs, outcomes } of [
+for (const { name, source, timeoutMs, outcomes } of [
   {
     name: 'each test of a suite counts once',
     source: `suite('s', () => { test('a'); test('b', () => { throw 1 }); test('c', { skip: true }) })`,
@@ -52,16 +55,32 @@ for (const { name, source, limitMs, outcomes } of [
   {
     name: 'a process that crashes is a failure',
     source: `test('a', () => process.kill(process.pid, 'SIGKILL'))`,
-    outcomes: ['failed: the process ended with SIGKILL'],
+    outcomes: ['failed: the process exited with SIGKILL'],
   },
   {
     name: 'a process that does not end is a failure',
     source: 'for (;;);',
-    limitMs: 100,
-    outcomes: ['failed: the process did not end within 0.1 s (ETCD_TS_FILE_SECONDS)'],
+    timeoutMs: 100,
+    outcomes: ['failed: the process timed out after 0.1 s (ETCD_TS_TIMEOUT_SECONDS)'],
   },
 ]) {
-  void test(name, async (t) => assert.deepEqual(await outcomesOf(t, source, limitMs), outcomes))
+  void test(name, async (t) => assert.deepEqual(await outcomesOf(t, source, timeoutMs), outcomes))
+}
+
+for (const [how, body] of [
+  ['waits', 'new Promise(() => setInterval(() => {}, 1000))'],
+  ['loops', '{ for (;;); }'],
+]) {
+  void test(`a test that ${how} forever times out under its own name`, async (t) => {
+    const source = `test('a', () => {}); suite('s', () => void test('b', () => ${body}))`
+    // On a busy machine a short timeout expires before the process reaches `b`.
+    for (const timeoutMs of [250, 1000, 4000, 16_000, 64_000]) {
+      const outcomes = await outcomesOf(t, source, timeoutMs)
+      const timedOut = `failed: b timed out after ${timeoutMs / 1000} s (ETCD_TS_TIMEOUT_SECONDS)`
+      if (outcomes.at(-1) === timedOut) return assert.deepEqual(outcomes, ['passed: a', timedOut])
+    }
+    assert.fail('no timeout named the test')
+  })
 }
 
 void test('a program that a test leaves behind is ended', async (t) => {
@@ -73,6 +92,6 @@ void test('a program that a test leaves behind is ended', async (t) => {
   const source = `
     import { spawn } from 'node:child_process'
     spawn(process.execPath, ['-e', "${program}"]).stdout.on('data', () => process.exit(3))`
-  assert.deepEqual(await outcomesOf(t, source), ['failed: the process ended with exit code 3'])
+  assert.deepEqual(await outcomesOf(t, source), ['failed: the process exited with exit code 3'])
   await gone
 })

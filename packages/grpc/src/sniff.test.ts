@@ -130,11 +130,19 @@ for (const { name, bytes } of [
     impatient.close()
   })
 
-void test('a client that leaves before it has said anything is forgotten', async () => {
-  const socket = connect()
-  socket.end('PRI')
-  socket.resume()
-  await once(socket, 'close')
+void test('a connection that the client closes inside the preface is destroyed, and reaches no handler', async (t) => {
+  const server = net.createServer({ allowHalfOpen: true })
+  const client = net.connect(await listen(server), '127.0.0.1')
+  t.after(() => {
+    client.destroy()
+    server.close()
+  })
+  const [accepted] = (await once(server, 'connection')) as [net.Socket]
+  // Long enough that the timeout cannot be what destroys the socket.
+  sniff(accepted, { onHttp2: unexpected, onHttp1: unexpected, onTls: unexpected, timeoutMs: 3_600_000 })
+  client.end('PRI')
+  await once(accepted, 'end')
+  assert.equal(accepted.destroyed, true)
 })
 
 void test('our client refuses a TLS server that does not choose HTTP/2', async () => {

@@ -74,7 +74,7 @@ void describe('clients of etcd with a user', () => {
   ])
     void test(
       `etcd's Go client, ${scheme}`,
-      { skip: goClient ? false : 'not built: .ci/run does it with Go' },
+      { skip: skipWithout(goClient, "etcd's Go client") ?? false },
       async () => {
         const endpoint = `${scheme}://localhost:${port}`
         const { stdout } = await run(goClient ?? '', [endpoint, 'alice', 'alice', ...authority])

@@ -30,7 +30,7 @@ const skip = ourServer().title === 'etcd-ts' ? false : `${ourServer().title} doe
 
 void test(
   `${points} crashes at calls to the disk lose nothing acknowledged and leave nothing in part`,
-  { skip, timeout: 900_000 },
+  { skip },
   async (t) => {
     /** Makes all calls, or as many as the server lives to answer. */
     const runCalls = async (session: ModelSession): Promise<void> => {

@@ -99,7 +99,7 @@ void test('a slow fdatasync delays answers and loses nothing', { skip: skipUnles
 
 void test(
   'a first start that fails at any call to the disk can be made again',
-  { skip: skipUnlessOurs || skipLong, timeout: 600_000 },
+  { skip: skipUnlessOurs || skipLong },
   async (t) => {
     const calls = ['open', 'write', 'fdatasync', 'fsync', 'ftruncate', 'rename', 'mkdir'] as const
     const start = async (

@@ -39,7 +39,7 @@ for (const { program, name, skip } of [
     for (const writes of [20, 400]) {
       const title = `a backup of ${name}${withV3 ? ' with the keys of API 3' : ''} after ${writes} writes is a cluster of its own`
       const isOneOfAll = withV3 && writes === 400
-      void test(title, { skip: skip || (!isOneOfAll && skipLong), timeout: 600_000 }, async (t) => {
+      void test(title, { skip: skip || (!isOneOfAll && skipLong) }, async (t) => {
         const server = await ServerProcess.start(t, { program, flags: FLAGS })
         const client = new V2Client(t, server.clientUrl)
         for (let i = 0; i < writes; i++) await client.event('PUT', `/v2/keys/dir/${i % 30}`, `value=${i}`)

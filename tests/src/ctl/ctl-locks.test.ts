@@ -193,7 +193,7 @@ void describe('etcdctl lease, lock and elect', { concurrency: true }, () => {
   ]) {
     const skip = skipWithout(realCtl, 'etcdctl') ?? skipWithout(program, 'etcd') ?? false
 
-    void test(`commands that end by themselves, on ${title}`, { skip, timeout: 600_000 }, async (t) => {
+    void test(`commands that end by themselves, on ${title}`, { skip }, async (t) => {
       const answersOf = async (ctl: readonly string[]): Promise<(readonly [string, Answer])[]> => {
         const setup = await setUp(t, program!)
         const leaseIds: string[] = []
@@ -214,7 +214,7 @@ void describe('etcdctl lease, lock and elect', { concurrency: true }, () => {
       }
     })
 
-    void test(`commands that wait, on ${title}`, { skip, timeout: 600_000 }, async (t) => {
+    void test(`commands that wait, on ${title}`, { skip }, async (t) => {
       const setup = await setUp(t, program!)
       const [theirs, ours] = await Promise.all([
         scene(t, setup, ctls.theirs, 'theirs'),
@@ -223,7 +223,7 @@ void describe('etcdctl lease, lock and elect', { concurrency: true }, () => {
       assert.deepEqual(ours, theirs)
     })
 
-    void test(`one queue of both and of our client, on ${title}`, { skip, timeout: 600_000 }, async (t) => {
+    void test(`one queue of both and of our client, on ${title}`, { skip }, async (t) => {
       const setup = await setUp(t, program!)
       const { client, endpoint } = setup
       const log = join(makeTempDir(t, 'queue'), 'log')

@@ -35,7 +35,7 @@ function describeWatch(program: ServerProgram | undefined, title: string): void 
     const skip = skipWithout(realCtl, 'etcdctl') ?? skipWithout(program, 'etcd')
     void test(
       `${ctl.title} watch ends when ${title} loses its leader`,
-      { skip: skip ?? false, timeout: 600_000 },
+      { skip: skip ?? false },
       async (t) => {
         const cluster = await ClusterProcess.start(t, { size: 2, ...(program && { program }), flags: FLAGS })
         const [member, other] = cluster.members
@@ -72,55 +72,51 @@ const bytes = (text: string): Buffer => Buffer.from(text, 'latin1')
 
 function describeMirror(from: ServerProgram | undefined, to: ServerProgram | undefined, title: string): void {
   const skip = skipWithout(real, 'etcd')
-  void test(
-    `our etcdctl mirrors ${title}, through restarts of both`,
-    { skip: skip ?? false, timeout: 600_000 },
-    async (t) => {
-      const [source, destination] = await Promise.all(
-        [from, to].map((program) => ServerProcess.start(t, { ...(program && { program }), flags: FLAGS })),
-      )
-      const [there, here] = [await connect(t, destination!.endpoint), await connect(t, source!.endpoint)]
-      const mirrored = (): Promise<true> =>
-        eventually('both to hold the same', WAIT_MS, async () => {
-          const [left, right] = [await pairsOf(here), await pairsOf(there)]
-          return left.join() === right.join() || undefined
-        })
-      const put = (key: string, value: string) => here.kv.put({ key: bytes(key), value: bytes(value) })
-
-      await put('a', '1')
-      await put('\xff\x00', '\xfe')
-      const mirror = new RunningCtl(t, ourCtlCommand(), [
-        `--endpoints=${source!.endpoint}`,
-        'make-mirror',
-        destination!.endpoint,
-      ])
-      await mirrored()
-
-      await destination!.kill()
-      await put('b', '2')
-      await destination!.start()
-      await mirrored()
-
-      await source!.kill()
-      await source!.start()
-      await here.kv.txn({
-        success: ['a', 'c'].map((key) => ({
-          request: { case: 'requestPut', value: { key: bytes(key), value: bytes('3') } },
-        })),
+  void test(`our etcdctl mirrors ${title}, through restarts of both`, { skip: skip ?? false }, async (t) => {
+    const [source, destination] = await Promise.all(
+      [from, to].map((program) => ServerProcess.start(t, { ...(program && { program }), flags: FLAGS })),
+    )
+    const [there, here] = [await connect(t, destination!.endpoint), await connect(t, source!.endpoint)]
+    const mirrored = (): Promise<true> =>
+      eventually('both to hold the same', WAIT_MS, async () => {
+        const [left, right] = [await pairsOf(here), await pairsOf(there)]
+        return left.join() === right.join() || undefined
       })
-      await here.kv.deleteRange({ key: bytes('b') })
-      await mirrored()
+    const put = (key: string, value: string) => here.kv.put({ key: bytes(key), value: bytes(value) })
 
-      // One transaction here is one transaction there.
-      const { kvs } = await there.kv.range({ key: bytes('a'), rangeEnd: bytes('d') })
-      assert.deepEqual(
-        kvs.map(({ key }) => Buffer.from(key).toString()),
-        ['a', 'c'],
-      )
-      assert.equal(kvs[0]!.modRevision, kvs[1]!.modRevision)
-      assert(mirror.running, mirror.stderr)
-    },
-  )
+    await put('a', '1')
+    await put('\xff\x00', '\xfe')
+    const mirror = new RunningCtl(t, ourCtlCommand(), [
+      `--endpoints=${source!.endpoint}`,
+      'make-mirror',
+      destination!.endpoint,
+    ])
+    await mirrored()
+
+    await destination!.kill()
+    await put('b', '2')
+    await destination!.start()
+    await mirrored()
+
+    await source!.kill()
+    await source!.start()
+    await here.kv.txn({
+      success: ['a', 'c'].map((key) => ({
+        request: { case: 'requestPut', value: { key: bytes(key), value: bytes('3') } },
+      })),
+    })
+    await here.kv.deleteRange({ key: bytes('b') })
+    await mirrored()
+
+    // One transaction here is one transaction there.
+    const { kvs } = await there.kv.range({ key: bytes('a'), rangeEnd: bytes('d') })
+    assert.deepEqual(
+      kvs.map(({ key }) => Buffer.from(key).toString()),
+      ['a', 'c'],
+    )
+    assert.equal(kvs[0]!.modRevision, kvs[1]!.modRevision)
+    assert(mirror.running, mirror.stderr)
+  })
 }
 
 void describe('etcdctl watch', { concurrency: true }, () => {

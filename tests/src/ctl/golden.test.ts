@@ -50,13 +50,19 @@ function quote(words: readonly string[]): string {
   return words.map((word) => `'${word.replaceAll("'", "'\\''")}'`).join(' ')
 }
 
-/** Runs one of the tools that came with the recording. Exit code 1 means differences. */
+/** Runs one of the tools that came with the recording. Exit code 1 means differences. They use the standard library only, and
+ * `-I -S` shortens Python's start-up. */
 function runPython(words: readonly string[]): Promise<string> {
   return new Promise((resolve, reject) => {
-    execFile(python ?? '', words, { maxBuffer: 256 * 1024 * 1024 }, (error, stdout, stderr) => {
-      if (error !== null && error.code !== 1) reject(new Error(`${stdout}${stderr}`, { cause: error }))
-      else resolve(stdout + stderr)
-    })
+    execFile(
+      python ?? '',
+      ['-I', '-S', ...words],
+      { maxBuffer: 256 * 1024 * 1024 },
+      (error, stdout, stderr) => {
+        if (error !== null && error.code !== 1) reject(new Error(`${stdout}${stderr}`, { cause: error }))
+        else resolve(stdout + stderr)
+      },
+    )
   })
 }
 
@@ -200,7 +206,7 @@ void suite('recorded answers', { concurrency: 4, skip }, () => {
       const name = `${family}: ${pair}${user === undefined ? '' : `, user ${user}`}`
       const missing =
         skipWithout(pairs[pair].etcd, 'real etcd') ?? skipWithout(pairs[pair].etcdctl, 'real etcdctl')
-      void test(name, { skip: missing ?? false, timeout: 600_000 }, (t) => compareFamily(t, repetition))
+      void test(name, { skip: missing ?? false }, (t) => compareFamily(t, repetition))
     }
   }
 })

@@ -29,7 +29,7 @@ onServers('members and maintenance', ({ connect, server, program }) => {
     assert.equal(await etcd.timeToLive(lease.id), undefined)
   })
 
-  void test('a member that is cut off from the others holds no call up', { timeout: 600_000 }, async (t) => {
+  void test('a member that is cut off from the others holds no call up', async (t) => {
     const flags = ['--heartbeat-interval=50', '--election-timeout=2000']
     const cluster = await ClusterProcess.start(t, { program, flags, links: true })
     // Shorter than a member waits for a leader.
@@ -46,7 +46,7 @@ onServers('members and maintenance', ({ connect, server, program }) => {
     }
   })
 
-  void test('members come and go, and one hands over to another', { timeout: 600_000 }, async (t) => {
+  void test('members come and go, and one hands over to another', async (t) => {
     const cluster = await ClusterProcess.start(t, { program })
     const etcd = connect(t, { endpoints: cluster.endpoints })
     const next = (await cluster.followers())[0]!

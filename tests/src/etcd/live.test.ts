@@ -71,7 +71,7 @@ onServers('live maps', ({ connect, storeFor, server, program }) => {
     assert.deepEqual(await end, { done: true, value: undefined })
   })
 
-  void test('a live map is right after compaction that it has missed', { timeout: 600_000 }, async (t) => {
+  void test('a live map is right after compaction that it has missed', async (t) => {
     const alone = await ServerProcess.start(t, { program })
     const link = await ClientLink.start(t, alone.clientPort)
     const store = connect(t, { endpoints: alone.endpoint })

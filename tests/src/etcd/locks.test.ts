@@ -79,59 +79,51 @@ onServers('locks and elections', ({ connect, storeFor, server }) => {
     assert.deepEqual([succeeded, (await store.get('b')).value], [false, '12'])
   })
 
-  void test(
-    'an owner who is cut off learns that before others have the lock',
-    { timeout: 600_000 },
-    async (t) => {
-      const store = storeFor(t)
-      const link = await ClientLink.start(t, server().clientPort)
-      const cutOff = new Etcd(link.endpoint)
-      const lock = await cutOff.at(`/${t.name}/`).lock('a', { ttl: 5 })
-      link.stall()
-      const next = await store.lock('a')
-      assert.equal(lock.signal.aborted, true)
-      await next.unlock()
-      link.heal()
-      await cutOff.close()
-    },
-  )
+  void test('an owner who is cut off learns that before others have the lock', async (t) => {
+    const store = storeFor(t)
+    const link = await ClientLink.start(t, server().clientPort)
+    const cutOff = new Etcd(link.endpoint)
+    const lock = await cutOff.at(`/${t.name}/`).lock('a', { ttl: 5 })
+    link.stall()
+    const next = await store.lock('a')
+    assert.equal(lock.signal.aborted, true)
+    await next.unlock()
+    link.heal()
+    await cutOff.close()
+  })
 
-  void test(
-    'an owner who stood still, or whose clock jumps, never believes to have it still',
-    { timeout: 600_000 },
-    async (t) => {
-      const store = storeFor(t)
-      const etcd = connect(t)
-      const path = fileURLToPath(new URL('lock-holder.js', import.meta.url))
-      const child = spawn(process.execPath, [path, server().endpoint, `/${t.name}/a`, '5'], {
-        stdio: ['ignore', 'pipe', 'inherit'],
-        env: { ...process.env, ...clockStepsEnvironment(300) },
-      })
-      freeAfter(t, () => void child.kill('SIGKILL'))
-      const exited = once(child, 'exit')
-      const lines = createInterface(child.stdout)[Symbol.asyncIterator]()
-      assert.equal((await lines.next()).value, 'locked')
-      // Steps of the clock do no harm: the lock is renewed.
-      const [place] = await store.list(prefix('a/')).all()
-      let left = Infinity
-      for (let renewals = 0; renewals < 2;) {
-        const lease = await etcd.timeToLive(place!.lease)
-        assert(lease, 'the lock is lost')
-        if (lease.left > left) renewals++
-        left = lease.left
-        await delay(100)
-      }
-      child.kill('SIGSTOP')
-      const next = await store.lock('a')
-      const ownedAt = process.hrtime.bigint()
-      child.kill('SIGCONT')
-      const last = await lines.next()
-      const until = BigInt(/^own until (\d+)$/.exec(String(last.value))![1]!)
-      assert(until < ownedAt, `both had the lock for ${until - ownedAt} ns`)
-      await next.unlock()
-      assert.deepEqual(await exited, [0, null])
-    },
-  )
+  void test('an owner who stood still, or whose clock jumps, never believes to have it still', async (t) => {
+    const store = storeFor(t)
+    const etcd = connect(t)
+    const path = fileURLToPath(new URL('lock-holder.js', import.meta.url))
+    const child = spawn(process.execPath, [path, server().endpoint, `/${t.name}/a`, '5'], {
+      stdio: ['ignore', 'pipe', 'inherit'],
+      env: { ...process.env, ...clockStepsEnvironment(300) },
+    })
+    freeAfter(t, () => void child.kill('SIGKILL'))
+    const exited = once(child, 'exit')
+    const lines = createInterface(child.stdout)[Symbol.asyncIterator]()
+    assert.equal((await lines.next()).value, 'locked')
+    // Steps of the clock do no harm: the lock is renewed.
+    const [place] = await store.list(prefix('a/')).all()
+    let left = Infinity
+    for (let renewals = 0; renewals < 2;) {
+      const lease = await etcd.timeToLive(place!.lease)
+      assert(lease, 'the lock is lost')
+      if (lease.left > left) renewals++
+      left = lease.left
+      await delay(100)
+    }
+    child.kill('SIGSTOP')
+    const next = await store.lock('a')
+    const ownedAt = process.hrtime.bigint()
+    child.kill('SIGCONT')
+    const last = await lines.next()
+    const until = BigInt(/^own until (\d+)$/.exec(String(last.value))![1]!)
+    assert(until < ownedAt, `both had the lock for ${until - ownedAt} ns`)
+    await next.unlock()
+    assert.deepEqual(await exited, [0, null])
+  })
 
   for (const [who, command] of [
     ['etcdctl', realCtl === undefined ? [] : [realCtl]],
@@ -140,7 +132,7 @@ onServers('locks and elections', ({ connect, storeFor, server }) => {
     const skip = skipWithout(command.length > 0, 'etcdctl') ?? false
     const endpoints = (): string => `--endpoints=${server().endpoint}`
 
-    void test(`locks share their queue with ${who} lock`, { skip, timeout: 600_000 }, async (t) => {
+    void test(`locks share their queue with ${who} lock`, { skip }, async (t) => {
       const store = storeFor(t)
       const lock = await store.lock('a')
       const program = new RunningCtl(t, command, [endpoints(), 'lock', `/${t.name}/a`])
@@ -154,7 +146,7 @@ onServers('locks and elections', ({ connect, storeFor, server }) => {
       await (await last).unlock()
     })
 
-    void test(`elections are those of ${who} elect`, { skip, timeout: 600_000 }, async (t) => {
+    void test(`elections are those of ${who} elect`, { skip }, async (t) => {
       const store = storeFor(t)
       assert.equal((await store.leader('e')).value, undefined)
       const seen: Entry[] = []

@@ -26,12 +26,7 @@ export function onServers(title: string, declare: (setup: Setup) => void): void 
   const [installed, built] = [realServer(), builtServer()]
   for (const { name, program, skip } of [
     { name: 'real etcd', program: installed, skip: skipWithout(installed, 'etcd') ?? false },
-    // Also in CI, where there may be no Go.
-    {
-      name: 'etcd 3.5',
-      program: built,
-      skip: built ? false : 'etcd 3.5 is not built: .ci/run does it with Go',
-    },
+    { name: 'etcd 3.5', program: built, skip: skipWithout(built, 'etcd 3.5') ?? false },
     { name: 'etcd-ts', program: ourServer(), skip: false },
   ]) {
     void describe(`${title} on ${name}`, { skip, concurrency: true }, () => {

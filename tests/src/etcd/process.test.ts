@@ -7,7 +7,7 @@ import { ClientLink, reservePort } from '@etcd-ts/testkit'
 import { onServers } from './on-servers.ts'
 
 onServers('a process', ({ server }) => {
-  void test('ends by itself when its client is closed', { timeout: 600_000 }, async (t) => {
+  void test('ends by itself when its client is closed', async (t) => {
     const program = fileURLToPath(new URL('busy-client.js', import.meta.url))
     const silent = await ClientLink.start(t, server().clientPort)
     silent.stall()

@@ -4,7 +4,7 @@ import { type Etcd, prefix } from '@etcd-ts/client'
 import { onServers } from './on-servers.ts'
 
 onServers('users and roles', (setup) => {
-  void test('users may do what their roles allow', { timeout: 600_000 }, async (t) => {
+  void test('users may do what their roles allow', async (t) => {
     const connect = (name: string, password: string): Etcd => {
       return setup.connect(t, { credentials: { name, password } })
     }

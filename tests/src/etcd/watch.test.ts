@@ -58,18 +58,14 @@ onServers('watches', ({ connect, storeFor, server, program }) => {
     assert.deepEqual(await watch.next(), { done: true, value: undefined })
   })
 
-  void test(
-    'nothing is missed or repeated, wherever a connection is cut',
-    { timeout: 600_000 },
-    async (t) => {
-      const store = storeFor(t)
-      const { first, last, lines } = await change(store)
-      await cutEverywhere(t, server().clientPort, async (etcd, place) => {
-        const watch = etcd.at(`/${t.name}/`).watch(everything, { from: first })
-        assert.deepEqual(await told(watch, last), lines, place)
-      })
-    },
-  )
+  void test('nothing is missed or repeated, wherever a connection is cut', async (t) => {
+    const store = storeFor(t)
+    const { first, last, lines } = await change(store)
+    await cutEverywhere(t, server().clientPort, async (etcd, place) => {
+      const watch = etcd.at(`/${t.name}/`).watch(everything, { from: first })
+      assert.deepEqual(await told(watch, last), lines, place)
+    })
+  })
 
   void test('a watch whose history is compacted says so and goes on', async (t) => {
     const alone = await ServerProcess.start(t, { program })
@@ -140,7 +136,7 @@ onServers('watches', ({ connect, storeFor, server, program }) => {
     assert.equal(count, 41)
   })
 
-  void test('there may be more watches than members take on one stream', { timeout: 600_000 }, async (t) => {
+  void test('there may be more watches than members take on one stream', async (t) => {
     const store = storeFor(t)
     const watches = Array.from({ length: 10_100 }, () => store.watch('a'))
     await Promise.all(watches.map(({ ready }) => ready))

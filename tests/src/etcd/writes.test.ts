@@ -25,7 +25,7 @@ onServers('writes over connections that are cut', ({ storeFor, server }) => {
     return Array.from(told, ([place, told]) => ({ told, version: puts.get(place) ?? 0 }))
   }
 
-  void test('are made once, or not, or nobody knows', { timeout: 600_000 }, async (t) => {
+  void test('are made once, or not, or nobody knows', async (t) => {
     const results = await putEverywhere(t, {})
     for (const { told, version } of results) {
       const possible = { made: [1], failed: [0], unknown: [0, 1] }[told]
@@ -34,7 +34,7 @@ onServers('writes over connections that are cut', ({ storeFor, server }) => {
     assert.deepEqual(new Set(results.map(({ told }) => told)), new Set(['made', 'unknown']))
   })
 
-  void test('are made exactly once if they have a condition', { timeout: 600_000 }, async (t) => {
+  void test('are made exactly once if they have a condition', async (t) => {
     const results = await putEverywhere(t, { ifRevision: 0 })
     assert.deepEqual(new Set(results.map(({ version }) => version)), new Set([1]))
   })

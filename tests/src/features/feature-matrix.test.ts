@@ -59,7 +59,7 @@ for (const [tokens, all] of Object.entries(inCi ? cases : { simple: cases.simple
     const members = await TwoMembers.start(t, tokens, all[0]!.audit)
     for (const features of all) {
       const title = Object.entries(features).map(([name, value]) => `${name} ${value}`)
-      await t.test(title.join(', '), { timeout: 600_000 }, (t) => checkCase(t, members, features))
+      await t.test(title.join(', '), (t) => checkCase(t, members, features))
     }
   })
 }

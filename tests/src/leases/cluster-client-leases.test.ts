@@ -19,7 +19,7 @@ interface Kept {
 
 void test(
   `${LEASES} leases that the client keeps alive survive stalled and killed members`,
-  { skip: skipLong, timeout: 600_000 },
+  { skip: skipLong },
   async (t) => {
     const cluster = await startCluster(t)
     const client = await Client.connect({ endpoints: cluster.endpoints })

@@ -9,7 +9,7 @@ const KEYS = 14
 
 void test(
   'every member names the keys of a lease, though they take more than 16 MiB',
-  { skip: skipLong, timeout: 300_000 },
+  { skip: skipLong },
   async (t) => {
     const cluster = await startCluster()
     freeAfter(t, () => cluster.close())

@@ -10,6 +10,7 @@ import {
   type UnaryMethod,
   builtServer,
   toBytes,
+  skipWithout,
 } from '@etcd-ts/testkit'
 import { QUICK_PASSWORDS, addRole, addUser, enableAuth, signIn, signInAtAll } from '../auth/users.ts'
 import { openFlags, ours, real, skipWithoutReal } from '../common/mixed-programs.ts'
@@ -33,7 +34,7 @@ for (const { title, theirs, skip } of [
   {
     title: 'etcd 3.5',
     theirs: built ?? real,
-    skip: built ? false : 'not built: .ci/run does it with Go',
+    skip: skipWithout(built, 'etcd 3.5') ?? false,
   },
 ])
   void test(

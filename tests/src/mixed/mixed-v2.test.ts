@@ -22,7 +22,7 @@ import { V2Client, type V2EventJson, withoutRemainingTime } from '../v2/v2-clien
 import { V2Generator } from '../v2/v2-requests.ts'
 
 const TREE = '/v2/keys/?recursive=true&sorted=true'
-const SETTLED = { skip: skipWithoutReal, timeout: 600_000 }
+const SETTLED = { skip: skipWithoutReal }
 
 function flags(program: ServerProgram): string[] {
   return [...quickFlags(program), '--enable-v2']

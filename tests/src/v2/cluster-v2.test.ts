@@ -96,7 +96,7 @@ async function assertEqualTrees(cluster: ClusterProcess, clients: readonly V2Cli
 
 void test(
   'who waits at any member is told the same, in order, while leaders are moved and killed',
-  { skip: skipLong, timeout: 600_000 },
+  { skip: skipLong },
   async (t) => {
     const cluster = await startCluster(t)
     const clients = cluster.members.map((member) => clientOf(t, member))
@@ -146,7 +146,7 @@ async function refreshUntil(signal: AbortSignal, client: V2Client): Promise<numb
 
 void test(
   'lives end once, on all members at the same index, whoever leads; not early, and not when they are refreshed',
-  { skip: skipLong, timeout: 600_000 },
+  { skip: skipLong },
   async (t) => {
     const cluster = await startCluster(t)
     const clients = cluster.members.map((member) => clientOf(t, member))
@@ -180,24 +180,20 @@ void test(
   },
 )
 
-void test(
-  'lives go on ending after the leader was killed and after a restart',
-  { timeout: 600_000 },
-  async (t) => {
-    const cluster = await startCluster(t)
-    const clients = cluster.members.map((member) => clientOf(t, member))
-    await clients[0]!.event('PUT', '/v2/keys/a', 'value=1&ttl=3')
-    await (await cluster.leader()).kill()
-    await persist(clients, 0, '/v2/keys/b', 'value=1&ttl=2')
-    await cluster.kill()
-    await cluster.start()
-    await eventually('both to be gone', SOON_MS, async () => {
-      const answers = await Promise.all(clients.map((client) => client.ask({ method: 'GET', path: TREE })))
-      return answers.every(({ body }) => !body.includes('"value"')) || undefined
-    })
-    await assertEqualTrees(cluster, clients)
-  },
-)
+void test('lives go on ending after the leader was killed and after a restart', async (t) => {
+  const cluster = await startCluster(t)
+  const clients = cluster.members.map((member) => clientOf(t, member))
+  await clients[0]!.event('PUT', '/v2/keys/a', 'value=1&ttl=3')
+  await (await cluster.leader()).kill()
+  await persist(clients, 0, '/v2/keys/b', 'value=1&ttl=2')
+  await cluster.kill()
+  await cluster.start()
+  await eventually('both to be gone', SOON_MS, async () => {
+    const answers = await Promise.all(clients.map((client) => client.ask({ method: 'GET', path: TREE })))
+    return answers.every(({ body }) => !body.includes('"value"')) || undefined
+  })
+  await assertEqualTrees(cluster, clients)
+})
 
 void test('one of many concurrent creations succeeds; in-order keys are unique and in order', async (t) => {
   const cluster = await startCluster(t)

@@ -154,7 +154,7 @@ for (const seed of tried) {
   const length = Math.ceil(operations / tried.length)
   void test(
     `v2 auth: ${length} random requests get the answers of real etcd, seed ${seed}`,
-    { skip: skipWithout(real, 'real etcd') ?? false, timeout: 600_000 },
+    { skip: skipWithout(real, 'real etcd') ?? false },
     async (t) => {
       const clients = await Promise.all(
         [ourServer(), real!].map(async (program) => {

@@ -90,36 +90,32 @@ function describeWatchers(program: ServerProgram | undefined, title: string): vo
   void describe(`watchers of our client on ${title}`, { skip: skip ?? false, concurrency: true }, () => {
     const server = { ...(program !== undefined && { program }), flags: FLAGS }
 
-    void test(
-      'survive the death of each member of three, restarts and new leaders',
-      { timeout: 600_000 },
-      async (t) => {
-        const cluster = await ClusterProcess.start(t, server)
-        const client = await connect(t, cluster.endpoints)
-        const watched = [{}, { requireLeader: true }, { ownStream: true }].map((options) => {
-          return client.watch({ key, rangeEnd, startRevision: 1n }, options)
-        })
-        const watch = new Etcd(client).watch(prefix('k/'), { from: 1 })
-        await Promise.all([...watched.map(({ created }) => created), watch.ready])
-        const writer = new Writer(await connect(t, cluster.endpoints))
-        for (const member of cluster.members) {
-          await member.kill()
-          await cluster.leader()
-          await member.start()
-        }
-        for (const member of cluster.members) {
-          await cluster.moveLeader(member)
-          await member.stop()
-          await member.start()
-        }
-        const last = await writer.stop()
-        const told = await Promise.all(watched.map((watcher) => changesUpTo(watcher, last)))
-        const truth = await changesUpTo(client.watch({ key, rangeEnd, startRevision: 1n }), last)
-        for (const each of [...told, await toldUpTo(watch, last)]) assert.deepEqual(each, truth)
-      },
-    )
+    void test('survive the death of each member of three, restarts and new leaders', async (t) => {
+      const cluster = await ClusterProcess.start(t, server)
+      const client = await connect(t, cluster.endpoints)
+      const watched = [{}, { requireLeader: true }, { ownStream: true }].map((options) => {
+        return client.watch({ key, rangeEnd, startRevision: 1n }, options)
+      })
+      const watch = new Etcd(client).watch(prefix('k/'), { from: 1 })
+      await Promise.all([...watched.map(({ created }) => created), watch.ready])
+      const writer = new Writer(await connect(t, cluster.endpoints))
+      for (const member of cluster.members) {
+        await member.kill()
+        await cluster.leader()
+        await member.start()
+      }
+      for (const member of cluster.members) {
+        await cluster.moveLeader(member)
+        await member.stop()
+        await member.start()
+      }
+      const last = await writer.stop()
+      const told = await Promise.all(watched.map((watcher) => changesUpTo(watcher, last)))
+      const truth = await changesUpTo(client.watch({ key, rangeEnd, startRevision: 1n }), last)
+      for (const each of [...told, await toldUpTo(watch, last)]) assert.deepEqual(each, truth)
+    })
 
-    void test('lose nothing while their reader pauses', { timeout: 600_000 }, async (t) => {
+    void test('lose nothing while their reader pauses', async (t) => {
       const alone = await ServerProcess.start(t, server)
       const client = await connect(t, [alone.endpoint])
       const watcher = client.watch({ key, rangeEnd })

@@ -65,18 +65,29 @@ void test('a deadline beyond one turn of the wheel waits for its turn', async ()
   assert.ok(far.deadlineSlot >= 0)
 })
 
-void test('a deadline may end others that are due at the same moment', async () => {
+void test('a handler may remove other items: each one that is already due still fires exactly once', async () => {
   const wheel = new DeadlineWheel()
-  const items = [10, 10, 10].map((ms) => new Item(ms))
-  for (const item of items) {
-    item.deadlineAtMs = items[0]!.deadlineAtMs
+  const due = [10, 10, 10].map((ms) => new Item(ms))
+  const atMs = due[0]!.deadlineAtMs
+  for (const item of due) item.deadlineAtMs = atMs
+  const later = new Item(60_000)
+  const items = [...due, later]
+  const fired: number[] = []
+  for (const [i, item] of items.entries()) {
     item.onFire = () => {
+      fired.push(i)
       for (const other of items) wheel.remove(other)
     }
     wheel.add(item)
   }
-  await Promise.race(items.map((item) => item.fired))
-  const after = new Item(10)
-  wheel.add(after)
-  await after.fired
+  await Promise.race(due.map((item) => item.fired))
+  // The wheel still works afterwards.
+  const last = new Item(10)
+  wheel.add(last)
+  await last.fired
+  assert.deepEqual(
+    fired.toSorted((a, b) => a - b),
+    [0, 1, 2],
+  )
+  assert.equal(later.deadlineSlot, -1)
 })

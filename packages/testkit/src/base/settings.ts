@@ -5,6 +5,9 @@ import { fileURLToPath } from 'node:url'
 /** Whether every case runs at full length, and a missing program is a failure instead of a reason to skip. */
 export const inCi = process.env['CI'] === 'true'
 
+/** Whether this is a plain `npm test`, which uses no external programs, so that its duration does not depend on what is installed. */
+export const isQuickRun = process.env['ETCD_TS_QUICK'] === '1'
+
 /** The `skip` option of a slow case that only CI runs. */
 export const skipLong = inCi ? false : 'takes long; CI=true runs it'
 

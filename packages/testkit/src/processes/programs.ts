@@ -1,7 +1,7 @@
 import { accessSync, constants, existsSync } from 'node:fs'
 import { delimiter, dirname, join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { inCi } from '../base/settings.ts'
+import { inCi, isQuickRun } from '../base/settings.ts'
 
 /** The root of this repository. */
 export const repositoryRoot = resolve(dirname(fileURLToPath(import.meta.url)), '..', '..', '..', '..')
@@ -12,6 +12,18 @@ export interface ServerProgram {
   readonly command: readonly string[]
   readonly readyLine: RegExp
 }
+
+/**
+ * V8's default threshold for optimizing a function, by Node's major version. A member lowers it unless it is on the command line
+ * (bin/program.js). The members of a test exit before that pays off: the extra compilation is a fifth of their CPU time.
+ */
+const defaultTiering: Readonly<Record<string, readonly string[]>> = {
+  20: ['--interrupt-budget=67584'],
+  22: ['--invocation-count-for-turbofan=3000'],
+}
+
+/** The first is the one that the shell line of bin/etcd passes. */
+const nodeFlags = ['--v8-pool-size=1', ...(defaultTiering[process.versions.node.split('.')[0]!] ?? [])]
 
 /** Our server, or the program that the environment variable ETCD_TS_SERVER names instead (words split at blanks). */
 export function ourServer(): ServerProgram {
@@ -25,7 +37,7 @@ export function ourServer(): ServerProgram {
   }
   return {
     title: 'etcd-ts',
-    command: [process.execPath, join(repositoryRoot, 'bin', 'etcd')],
+    command: [process.execPath, ...nodeFlags, join(repositoryRoot, 'bin', 'etcd')],
     readyLine: /ready to serve client requests/,
   }
 }
@@ -48,14 +60,13 @@ export function realServer(): ServerProgram | undefined {
 
 /** The etcd 3.5 that `.ci/run` has built, or undefined: it needs Go. */
 export function builtServer(): ServerProgram | undefined {
-  const path = join(repositoryRoot, 'tests', 'etcd-3.5', 'etcd')
-  return existsSync(path) ? realServerAt(path, 'etcd 3.5') : undefined
+  const path = findBuilt('etcd-3.5', 'etcd')
+  return path === undefined ? undefined : realServerAt(path, 'etcd 3.5')
 }
 
 /** The program with etcd's Go client that `.ci/run` has built, or undefined: see tests/etcd-3.5/sign-in/main.go. */
 export function builtGoClient(): string | undefined {
-  const path = join(repositoryRoot, 'tests', 'etcd-3.5', 'sign-in', 'sign-in')
-  return existsSync(path) ? path : undefined
+  return findBuilt('etcd-3.5', 'sign-in', 'sign-in')
 }
 
 /** The etcd 3.7 that `.ci/run` has built, or undefined. Where releases of etcd differ, this one is right. */
@@ -71,8 +82,12 @@ export function findEtcdctl37(): string | undefined {
 
 /** The path of the program that `.ci/run` has built from the directory `name` of tests/etcd-3.7, or undefined. */
 export function findGoProgram(name: string): string | undefined {
-  const path = join(repositoryRoot, 'tests', 'etcd-3.7', 'bin', name)
-  return existsSync(path) ? path : undefined
+  return findBuilt('etcd-3.7', 'bin', name)
+}
+
+function findBuilt(...names: string[]): string | undefined {
+  const path = join(repositoryRoot, 'tests', ...names)
+  return !isQuickRun && existsSync(path) ? path : undefined
 }
 
 function realServerAt(path: string, title: string): ServerProgram {
@@ -83,8 +98,9 @@ function realServerAt(path: string, title: string): ServerProgram {
   }
 }
 
-/** The path of an executable on PATH that is not part of this repository, or undefined. */
+/** The path of an executable on PATH that is not part of this repository. Always undefined in a quick run. */
 export function findProgram(name: string): string | undefined {
+  if (isQuickRun) return undefined
   for (const folder of (process.env['PATH'] ?? '').split(delimiter)) {
     const path = join(folder, name)
     if (folder === '' || !existsSync(path) || resolve(path).startsWith(repositoryRoot)) continue
@@ -114,5 +130,5 @@ export const skipWithoutShared = existsSync(sharedFolder)
 export function skipWithout(present: unknown, what: string): string | undefined {
   if (present !== undefined && present !== false && present !== '') return undefined
   if (inCi) throw new Error(`${what} is missing, and CI=true`)
-  return `${what} is missing`
+  return isQuickRun ? 'needs an external program' : `${what} is missing`
 }
