@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import test from 'node:test'
-import { type CancelReason, type StreamCall, type UnaryCall, writePieces } from './call/service.ts'
+import { type CancelReason, type StreamCall, type UnaryCall, writeChunked } from './call/service.ts'
 import { Code, type Status } from './call/status.ts'
-import { AnswerBudget } from './http2/answer-budget.ts'
+import { ResponseBudget } from './http2/response-budget.ts'
 import { ErrorCode, FrameType, Setting } from './http2/frames.ts'
 import { data, frame, headers, message, RawPeer, uint32 } from './testing/raw-peer.ts'
 import { startServer, streaming, unary } from './testing/test-server.ts'
@@ -285,7 +285,7 @@ void test('messages in pieces may wait in any amount, and arrive whole', async (
   const accepted: boolean[] = []
   const server = await startServer({
     services: streaming((call) => {
-      for (let i = 0; i < 10; i++) accepted.push(writePieces(call, pieces))
+      for (let i = 0; i < 10; i++) accepted.push(writeChunked(call, pieces))
       call.end()
     }),
     limits: { streamBufferBytesMax: 500_000 },
@@ -323,43 +323,43 @@ void test('a stream whose client grants no window ends after the stall time, and
 })
 
 void test('an answer that its client does not take is dropped, with a status that is not tried again', async () => {
-  const answerBudget = new AnswerBudget(1000)
+  const responseBudget = new ResponseBudget(1000)
   const server = await startServer({
-    services: unary((call) => void call.respondInPieces([Buffer.alloc(50_000), Buffer.alloc(50_000)])),
-    answerBudget,
+    services: unary((call) => void call.respondChunks([Buffer.alloc(50_000), Buffer.alloc(50_000)])),
+    responseBudget,
     limits: { stallTimeoutMs: 50, sweepIntervalMs: 10 },
   })
   const peer = await RawPeer.connect(server.port, [Setting.InitialWindowSize, 0])
   peer.send(headers(1, DO), data(1, message(''), true))
   await peer.headers(1)
-  assert.equal(answerBudget.usedBytes, 100_005)
+  assert.equal(responseBudget.usedBytes, 100_005)
   assert.equal((await peer.headers(1)).get('grpc-status'), String(Code.ResourceExhausted))
-  assert.equal(answerBudget.usedBytes, 0)
+  assert.equal(responseBudget.usedBytes, 0)
   peer.destroy()
   await server.stop()
 })
 
 void test('an answer in pieces arrives as one message, in the frames that the windows allow', async () => {
   const pieces = [1, 0, 70_000, 3].map((length, i) => Buffer.alloc(length, String(i)))
-  const server = await startServer({ services: unary((call) => void call.respondInPieces(pieces)) })
+  const server = await startServer({ services: unary((call) => void call.respondChunks(pieces)) })
   const answer = await server.client().unary(DO, new Uint8Array())
   assert.deepEqual(Buffer.from(answer), Buffer.concat(pieces))
   await server.stop()
 })
 
 void test('the bytes that wait for a connection are forgotten with it', async () => {
-  const answerBudget = new AnswerBudget(1000)
+  const responseBudget = new ResponseBudget(1000)
   const server = await startServer({
     services: unary((call) => call.respond(Buffer.alloc(100_000))),
-    answerBudget,
+    responseBudget,
   })
   const peer = await RawPeer.connect(server.port)
   peer.send(headers(1, DO), data(1, message(''), true))
   await peer.headers(1)
   await peer.sync()
-  assert.equal(answerBudget.usedBytes, 100_005 - 65_535)
+  assert.equal(responseBudget.usedBytes, 100_005 - 65_535)
   peer.destroy()
-  await until(() => answerBudget.usedBytes === 0)
+  await until(() => responseBudget.usedBytes === 0)
   await server.stop()
 })
 

@@ -10,7 +10,7 @@ export type {
   UnaryCall,
   UnaryMethod,
 } from './call/service.ts'
-export { writePieces } from './call/service.ts'
+export { writeChunked } from './call/service.ts'
 export {
   GrpcServer,
   type GrpcServerOptions,
@@ -29,7 +29,7 @@ export type { HttpHead, HttpStream } from './server/http-stream.ts'
 export { GrpcError, type GrpcErrorOptions } from './call/grpc-error.ts'
 export { MetadataList } from './call/metadata.ts'
 export type { MethodStats } from './server/method-table.ts'
-export { AnswerBudget, type AnswerReader } from './http2/answer-budget.ts'
+export { ResponseBudget, type ResponseReader } from './http2/response-budget.ts'
 export { isTls } from './http2/is-tls.ts'
 export { defaultLimits, type Limits } from './http2/limits.ts'
 export { sniff, type SniffHandlers } from './http2/sniff.ts'

@@ -136,7 +136,7 @@ for (const { name, args, error } of [
   {
     name: 'backups in a file',
     args: ['text.db', '--every=1h'],
-    error: /text\.db is a file: --every needs a f/,
+    error: /text\.db is a file: --every needs a directory/,
   },
 ]) {
   void test(`nobody can save ${name}, and the error says what to do`, async () => {

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { DeadlineWheel, type Deadlined } from './deadline-wheel.ts'
+import { DeadlineWheel, type DeadlineItem } from './deadline-wheel.ts'
 
-class Item implements Deadlined {
+class Item implements DeadlineItem {
   deadlineAtMs: number
-  deadlineNext: Deadlined | undefined = undefined
-  deadlinePrevious: Deadlined | undefined = undefined
+  deadlineNext: DeadlineItem | undefined = undefined
+  deadlinePrevious: DeadlineItem | undefined = undefined
   deadlineSlot = -1
   readonly fired: Promise<number>
   #fire!: (atMs: number) => void

@@ -3,11 +3,11 @@ const SLOT_MS = 10
 const SLOT_COUNT = 1024
 
 /** An item with a deadline. The links belong to the wheel. */
-export interface Deadlined {
+export interface DeadlineItem {
   /** On the clock of `performance.now()`. */
   deadlineAtMs: number
-  deadlineNext: Deadlined | undefined
-  deadlinePrevious: Deadlined | undefined
+  deadlineNext: DeadlineItem | undefined
+  deadlinePrevious: DeadlineItem | undefined
   /** Its place in the wheel, or -1 while it is in none. */
   deadlineSlot: number
   /** Called once, when the deadline has passed. The item may have ended in the same turn. */
@@ -19,14 +19,16 @@ export interface Deadlined {
  * and allocates nothing. The timer is set for the next slot that is in use, and not at all when none is.
  */
 export class DeadlineWheel {
-  readonly #slots: (Deadlined | undefined)[] = new Array<Deadlined | undefined>(SLOT_COUNT).fill(undefined)
+  readonly #slots: (DeadlineItem | undefined)[] = new Array<DeadlineItem | undefined>(SLOT_COUNT).fill(
+    undefined,
+  )
   #size = 0
   /** The next tick to look at. */
   #tick = 0
   #timer: NodeJS.Timeout | undefined
   #timerTick = Infinity
 
-  add(item: Deadlined): void {
+  add(item: DeadlineItem): void {
     const nowTick = Math.floor(performance.now() / SLOT_MS)
     if (this.#size === 0) this.#tick = nowTick
     const tick = Math.max(Math.ceil(item.deadlineAtMs / SLOT_MS), this.#tick)
@@ -42,7 +44,7 @@ export class DeadlineWheel {
     this.#wakeAt(Math.min(tick, this.#tick + SLOT_COUNT - 1))
   }
 
-  remove(item: Deadlined): void {
+  remove(item: DeadlineItem): void {
     if (item.deadlineSlot < 0) return
     const { deadlineNext: next, deadlinePrevious: previous } = item
     if (next !== undefined) next.deadlinePrevious = previous
@@ -59,15 +61,15 @@ export class DeadlineWheel {
     clearTimeout(this.#timer)
     this.#timerTick = tick
     const delayMs = Math.max(1, tick * SLOT_MS - performance.now())
-    this.#timer = setTimeout(() => this.#turn(), delayMs).unref()
+    this.#timer = setTimeout(() => this.#advance(), delayMs).unref()
   }
 
-  #turn(): void {
+  #advance(): void {
     this.#timer = undefined
     this.#timerTick = Infinity
     const nowMs = performance.now()
     const last = Math.min(Math.floor(nowMs / SLOT_MS), this.#tick + SLOT_COUNT - 1)
-    const due: Deadlined[] = []
+    const due: DeadlineItem[] = []
     for (; this.#tick <= last; this.#tick++) this.#collect(this.#slots[this.#tick % SLOT_COUNT], nowMs, due)
     this.#wakeForNext()
     for (const item of due) item.onDeadline()
@@ -83,10 +85,10 @@ export class DeadlineWheel {
   }
 
   /** Moves due items of one slot into `due` before any of them is ended: ending one call may end others. */
-  #collect(first: Deadlined | undefined, nowMs: number, due: Deadlined[]): void {
+  #collect(first: DeadlineItem | undefined, nowMs: number, due: DeadlineItem[]): void {
     let item = first
     while (item !== undefined) {
-      const next: Deadlined | undefined = item.deadlineNext
+      const next: DeadlineItem | undefined = item.deadlineNext
       if (item.deadlineAtMs <= nowMs) {
         this.remove(item)
         due.push(item)

@@ -1,6 +1,6 @@
 /** Cuts the DATA of a stream into gRPC messages. */
 import { gunzipSync } from 'node:zlib'
-import type { WindowApplicant } from '../http2/assembly-budget.ts'
+import type { WindowWaiter } from '../http2/assembly-budget.ts'
 import type { Connection } from '../http2/connection.ts'
 import { readUint32 } from '../http2/frames.ts'
 import { MESSAGE_PREFIX_BYTES } from '../http2/sender.ts'
@@ -8,10 +8,10 @@ import { Stream } from '../http2/stream.ts'
 import { Code, type Status } from './status.ts'
 
 /** The first buffer for an unfinished message. It doubles as bytes arrive, so a length alone reserves no memory. */
-const FIRST_ROOM_BYTES = 32 * 1024
+const INITIAL_CAPACITY_BYTES = 32 * 1024
 
 /** The status of a stream that ended inside a message. */
-export const CUT_MESSAGE: Status = { code: Code.Internal, message: 'unexpected EOF' }
+export const TRUNCATED_MESSAGE: Status = { code: Code.Internal, message: 'unexpected EOF' }
 
 /** A message that has arrived in part: first its prefix (flag, length), then its body. */
 class PartialMessage {
@@ -20,7 +20,7 @@ class PartialMessage {
   body: Buffer | undefined
   bodyBytes = 0
   /** True once its stream has applied for a larger window... */
-  applied = false
+  hasRequestedWindow = false
   /** ...of which the connection's budget has reserved this. */
   reserved = 0
 
@@ -29,11 +29,11 @@ class PartialMessage {
   }
 
   /** Makes room for `bytes` more of the body. */
-  makeRoom(bytes: number): Buffer {
+  ensureCapacity(bytes: number): Buffer {
     const { body } = this
     const needed = this.bodyBytes + bytes
     if (body !== undefined && body.length >= needed) return body
-    const size = Math.min(this.length, Math.max(needed, FIRST_ROOM_BYTES, this.bodyBytes * 2))
+    const size = Math.min(this.length, Math.max(needed, INITIAL_CAPACITY_BYTES, this.bodyBytes * 2))
     const grown = Buffer.allocUnsafeSlow(size)
     body?.copy(grown, 0, 0, this.bodyBytes)
     this.body = grown
@@ -45,7 +45,7 @@ class PartialMessage {
  * A stream that receives gRPC messages: `compressed (1) | length (4) | body`. A message that arrives in one frame is
  * delivered without a copy. The size limit applies to the announced length, before anything is stored.
  */
-export abstract class MessageStream extends Stream implements WindowApplicant {
+export abstract class MessageStream extends Stream implements WindowWaiter {
   declare readonly connection: Connection
   /** `grpc-encoding` of the peer's messages; empty for none. */
   protected encoding = ''
@@ -58,7 +58,7 @@ export abstract class MessageStream extends Stream implements WindowApplicant {
   #held: Buffer | undefined = undefined
   #heldBytes = 0
   /** ...and whether the end did. */
-  #endOwed = false
+  #isEndPending = false
 
   constructor(
     connection: Connection,
@@ -74,9 +74,9 @@ export abstract class MessageStream extends Stream implements WindowApplicant {
   /** One message, valid until this returns. */
   protected abstract onMessageBytes(message: Buffer): void
   /** The peer has sent something that is not an acceptable message. */
-  protected abstract onMessageFault(status: Status): void
+  protected abstract onMessageError(status: Status): void
   /** The peer has ended its half inside a message. */
-  protected abstract onCutMessage(): void
+  protected abstract onTruncatedMessage(): void
   /** The peer has ended its half and every message has been handed on. */
   protected abstract onMessagesEnd(): void
 
@@ -92,8 +92,8 @@ export abstract class MessageStream extends Stream implements WindowApplicant {
 
   onRemoteEnd(): void {
     if (!this.wantsMessages) return
-    if (this.#paused) this.#endOwed = true
-    else if (this.#partial !== undefined) this.onCutMessage()
+    if (this.#paused) this.#isEndPending = true
+    else if (this.#partial !== undefined) this.onTruncatedMessage()
     else this.onMessagesEnd()
   }
 
@@ -106,7 +106,7 @@ export abstract class MessageStream extends Stream implements WindowApplicant {
     if (held !== undefined) this.#read(held, 0, held.length)
     // The receiver of a message may pause again.
     if (this.#paused || !this.wantsMessages) return
-    if (this.#endOwed) this.onRemoteEnd()
+    if (this.#isEndPending) this.onRemoteEnd()
     else if (!this.remoteClosed) this.returnWindow()
   }
 
@@ -135,7 +135,7 @@ export abstract class MessageStream extends Stream implements WindowApplicant {
     while (end - at >= MESSAGE_PREFIX_BYTES && this.wantsMessages && !this.#paused) {
       const flag = bytes[at]!
       const length = readUint32(bytes, at + 1)
-      if (!this.#isTaken(flag, length)) return
+      if (!this.#acceptPrefix(flag, length)) return
       const bodyAt = at + MESSAGE_PREFIX_BYTES
       if (end - bodyAt < length) break
       at = bodyAt + length
@@ -155,21 +155,21 @@ export abstract class MessageStream extends Stream implements WindowApplicant {
       partial.prefixBytes += copied
       at += copied
       if (partial.prefixBytes < MESSAGE_PREFIX_BYTES) return at
-      if (!this.#isTaken(partial.prefix[0]!, partial.length)) return end
+      if (!this.#acceptPrefix(partial.prefix[0]!, partial.length)) return end
     }
     const count = Math.min(end - at, partial.length - partial.bodyBytes)
     if (count > 0) {
       if (!this.connection.store(this, count)) return end
-      bytes.copy(partial.makeRoom(count), partial.bodyBytes, at, at + count)
+      bytes.copy(partial.ensureCapacity(count), partial.bodyBytes, at, at + count)
       partial.bodyBytes += count
     }
     if (partial.bodyBytes === partial.length) {
       const body = partial.body ?? Buffer.alloc(0)
       this.#dropPartial()
       this.#deliver(partial.prefix[0]!, body)
-    } else if (!partial.applied && this.wantedWindow > 0) {
-      partial.applied = true
-      this.connection.assembly.apply(this)
+    } else if (!partial.hasRequestedWindow && this.neededWindow > 0) {
+      partial.hasRequestedWindow = true
+      this.connection.assembly.request(this)
     }
     return at + count
   }
@@ -178,7 +178,7 @@ export abstract class MessageStream extends Stream implements WindowApplicant {
     return this.#partial !== undefined && !this.#paused
   }
 
-  get wantedWindow(): number {
+  get neededWindow(): number {
     const partial = this.#partial
     if (partial === undefined || this.remoteClosed) return 0
     return Math.max(0, partial.length - partial.bodyBytes - this.receiveWindow)
@@ -186,7 +186,7 @@ export abstract class MessageStream extends Stream implements WindowApplicant {
 
   onWindowReserved(bytes: number): void {
     this.#partial!.reserved += bytes
-    this.owedWindow -= bytes
+    this.consumedWindow -= bytes
     this.connection.grantWindow(this, bytes)
   }
 
@@ -195,14 +195,14 @@ export abstract class MessageStream extends Stream implements WindowApplicant {
     if (this.wantsMessages && !this.#paused && this.#partial === undefined) super.returnWindow()
   }
 
-  #isTaken(flag: number, length: number): boolean {
-    const fault = this.#faultOf(flag, length)
-    if (fault === undefined) return true
-    this.onMessageFault(fault)
+  #acceptPrefix(flag: number, length: number): boolean {
+    const status = this.#errorOf(flag, length)
+    if (status === undefined) return true
+    this.onMessageError(status)
     return false
   }
 
-  #faultOf(flag: number, length: number): Status | undefined {
+  #errorOf(flag: number, length: number): Status | undefined {
     if (length > this.messageBytesMax)
       return {
         code: Code.ResourceExhausted,
@@ -227,7 +227,7 @@ export abstract class MessageStream extends Stream implements WindowApplicant {
     try {
       message = gunzipSync(body, { maxOutputLength: Math.max(1, this.messageBytesMax) })
     } catch (error) {
-      this.onMessageFault(inflateFault(error, this.messageBytesMax))
+      this.onMessageError(inflateError(error, this.messageBytesMax))
       return
     }
     this.onMessageBytes(message)
@@ -249,7 +249,7 @@ export abstract class MessageStream extends Stream implements WindowApplicant {
   }
 }
 
-function inflateFault(error: unknown, bytesMax: number): Status {
+function inflateError(error: unknown, bytesMax: number): Status {
   if (error instanceof Error && 'code' in error && error.code === 'ERR_BUFFER_TOO_LARGE')
     return {
       code: Code.ResourceExhausted,

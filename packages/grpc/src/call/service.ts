@@ -2,7 +2,7 @@
  * What a service sees of the calls that it serves. A service is a table of methods that take bytes and return bytes.
  */
 import type { Socket } from 'node:net'
-import type { AnswerReader } from '../http2/answer-budget.ts'
+import type { ResponseReader } from '../http2/response-budget.ts'
 import type { Status } from './status.ts'
 
 /** Request or response metadata: lower-case names; `-bin` names hold bytes, all others strings. */
@@ -42,16 +42,16 @@ export interface UnaryCall extends CallContext {
   /** Ends the call with `bytes[start, end)` as its answer. The bytes are copied or sent before this returns. */
   respond(bytes: Uint8Array, start?: number, end?: number): void
   /**
-   * Does the same with a large answer that is in several pieces, cut between fields of the message or of those in it. They are
+   * Does the same with a large answer that is in several chunks, cut between fields of the message or of those in it. They are
    * not copied, so nobody may change them any more; several calls may have the same ones.
    *
-   * @returns a promise that resolves when what was reserved for them (`AnswerBudget.reserve`) can be released
+   * @returns a promise that resolves when what was reserved for them (`ResponseBudget.reserve`) can be released
    */
-  respondInPieces(pieces: readonly Uint8Array[]): Promise<void>
+  respondChunks(chunks: readonly Uint8Array[]): Promise<void>
   /** Ends the call with an error. */
   fail(status: Status): void
   /** Who reads the answer. */
-  readonly reader: AnswerReader
+  readonly reader: ResponseReader
 }
 
 /** A call that streams in at least one direction. */
@@ -69,17 +69,17 @@ export interface StreamCall extends CallContext {
    * @returns false when more than the high-water mark now waits for the client: stop until `onDrain`.
    */
   write(bytes: Uint8Array, start?: number, end?: number): boolean
-  /** Does the same with a large message, whose pieces are like those of `UnaryCall.respondInPieces`. Call it by `writePieces`. */
-  writeInPieces?(pieces: readonly Uint8Array[]): boolean
+  /** Does the same with a large message, whose chunks are like those of `UnaryCall.respondChunks`. Call it by `writeChunked`. */
+  writeChunks?(chunks: readonly Uint8Array[]): boolean
   /** Bytes accepted by `write` that have not been handed to the socket yet. */
   readonly bufferedBytes: number
   /** Ends the call; without a status, with OK. */
   end(status?: Status): void
 }
 
-/** Sends a large message in pieces, or joined if the call cannot do that. @returns what `StreamCall.write` does */
-export function writePieces(call: StreamCall, pieces: readonly Uint8Array[]): boolean {
-  return call.writeInPieces?.(pieces) ?? call.write(Buffer.concat(pieces))
+/** Sends a large message in chunks, or joined if the call cannot do that. @returns what `StreamCall.write` does */
+export function writeChunked(call: StreamCall, chunks: readonly Uint8Array[]): boolean {
+  return call.writeChunks?.(chunks) ?? call.write(Buffer.concat(chunks))
 }
 
 export interface UnaryMethod {

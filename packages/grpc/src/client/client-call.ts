@@ -1,12 +1,12 @@
-import type { Deadlined } from '../call/deadline-wheel.ts'
-import { CUT_MESSAGE, MessageStream } from '../call/message-stream.ts'
+import type { DeadlineItem } from '../call/deadline-wheel.ts'
+import { TRUNCATED_MESSAGE, MessageStream } from '../call/message-stream.ts'
 import { MetadataList } from '../call/metadata.ts'
 import type { Metadata } from '../call/service.ts'
 import { Code, type Status } from '../call/status.ts'
 import { ErrorCode } from '../http2/frames.ts'
 import type { HpackDecoder } from '../http2/hpack/decoder.ts'
 import type { CallStream, ClientConnection } from './client-connection.ts'
-import { foreignStatus, readResponseHead, resetStatus } from './response-head.ts'
+import { nonGrpcStatus, readResponseHead, resetStatus } from './response-head.ts'
 import type { CallOptions } from '../call/transport.ts'
 
 /** The events of a call. */
@@ -31,15 +31,15 @@ export class ClientCall extends MessageStream implements CallStream {
   ended = false
 
   deadlineAtMs: number
-  deadlineNext: Deadlined | undefined = undefined
-  deadlinePrevious: Deadlined | undefined = undefined
+  deadlineNext: DeadlineItem | undefined = undefined
+  deadlinePrevious: DeadlineItem | undefined = undefined
   deadlineSlot = -1
 
   readonly #listener: CallListener
   readonly #onAbort: (() => void) | undefined
   #halfClosed = false
   /** True when the call was half-closed before it had a stream, and before any message. */
-  #endOwed = false
+  #isEndPending = false
   /** The content of the trailers. */
   #finalStatus: { status: Status; trailers: Metadata } | undefined
 
@@ -58,7 +58,7 @@ export class ClientCall extends MessageStream implements CallStream {
   /** The call has a stream: its headers are written, and waiting messages may follow. */
   onOpened(): void {
     this.connection.sender.addStreamWindow(this, this.connection.sender.initialWindow)
-    if (this.#endOwed) this.connection.sender.endStream(this)
+    if (this.#isEndPending) this.connection.sender.endStream(this)
   }
 
   /** @returns false when the call should send no more until `onDrain` */
@@ -89,7 +89,7 @@ export class ClientCall extends MessageStream implements CallStream {
     if (this.ended || this.#halfClosed) return
     this.#halfClosed = true
     if (this.id !== 0 || this.pending !== undefined) this.connection.sender.endStream(this)
-    else this.#endOwed = true
+    else this.#isEndPending = true
   }
 
   cancel(): void {
@@ -108,17 +108,17 @@ export class ClientCall extends MessageStream implements CallStream {
       this.#stop({ code: Code.Internal, message: 'peer header list size exceeded limit' })
       return
     }
-    const head = readResponseHead(decoder.fields, decoder.count, this.answered)
-    if (head === undefined || (this.answered && !endStream)) {
+    const head = readResponseHead(decoder.fields, decoder.count, this.hasResponseHeaders)
+    if (head === undefined || (this.hasResponseHeaders && !endStream)) {
       connection.resetStream(this, ErrorCode.ProtocolError)
       return
     }
     // Informational answers precede the real one (RFC 9113, 8.1).
-    if (!this.answered && head.httpStatus < 200 && !endStream) return
-    const first = !this.answered
-    this.answered = true
+    if (!this.hasResponseHeaders && head.httpStatus < 200 && !endStream) return
+    const first = !this.hasResponseHeaders
+    this.hasResponseHeaders = true
     if (first && (head.httpStatus !== 200 || !head.isGrpc)) {
-      this.#stop(foreignStatus(head))
+      this.#stop(nonGrpcStatus(head))
       return
     }
     if (!endStream) {
@@ -132,7 +132,7 @@ export class ClientCall extends MessageStream implements CallStream {
   }
 
   override onData(bytes: Buffer, start: number, end: number): void {
-    if (this.answered) super.onData(bytes, start, end)
+    if (this.hasResponseHeaders) super.onData(bytes, start, end)
     else this.connection.resetStream(this, ErrorCode.ProtocolError)
   }
 
@@ -147,14 +147,14 @@ export class ClientCall extends MessageStream implements CallStream {
     this.#listener.onMessage?.(message)
   }
 
-  protected onMessageFault(status: Status): void {
+  protected onMessageError(status: Status): void {
     this.#stop(status)
   }
 
-  protected onCutMessage(): void {
+  protected onTruncatedMessage(): void {
     // A server that fails in the middle of an answer gives the reason in its trailers.
     if (this.#finalStatus !== undefined && this.#finalStatus.status.code !== Code.Ok) this.onMessagesEnd()
-    else this.#stop(CUT_MESSAGE)
+    else this.#stop(TRUNCATED_MESSAGE)
   }
 
   protected onMessagesEnd(): void {

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net'
 import type { TLSSocket } from 'node:tls'
-import type { Deadlined, DeadlineWheel } from '../call/deadline-wheel.ts'
+import type { DeadlineItem, DeadlineWheel } from '../call/deadline-wheel.ts'
 import { encodeTimeout } from '../call/grpc-timeout.ts'
 import type { Metadata } from '../call/service.ts'
 import { Code, type Status } from '../call/status.ts'
@@ -35,7 +35,7 @@ export interface ClientSettings {
 }
 
 /** A call, as its connection drives it. */
-export interface CallStream extends Stream, Deadlined {
+export interface CallStream extends Stream, DeadlineItem {
   readonly path: string
   readonly options: CallOptions
   readonly ended: boolean
@@ -50,13 +50,13 @@ const secretNames: ReadonlySet<string> = new Set(['authorization', 'token'])
 const FIXED_FIELDS_BYTES = 512
 
 /** An encoded header block. It is valid as long as the encoder's table has the same epoch. */
-interface KnownBlock {
+interface CachedBlock {
   readonly epoch: number
   readonly bytes: Buffer
 }
 
 /** Paths whose blocks are remembered. */
-const KNOWN_BLOCKS_MAX = 256
+const CACHED_BLOCKS_MAX = 256
 
 /** The client's end of a connection. */
 export class ClientConnection extends FramedConnection<CallStream> {
@@ -67,13 +67,13 @@ export class ClientConnection extends FramedConnection<CallStream> {
   readonly #scheme: string
   readonly #decoder: HpackDecoder
   readonly #encoder = new HpackEncoder()
-  readonly #known = new Map<string, KnownBlock>()
+  readonly #cache = new Map<string, CachedBlock>()
   readonly #waiting = new Fifo<CallStream>()
   #nextId = 1
   #usable = true
   #scratch = Buffer.alloc(1024)
   /** A server opens no streams. */
-  protected readonly lastActedId = 0
+  protected readonly lastProcessedId = 0
   protected readonly withholdsWindow = false
 
   constructor(socket: Socket, settings: ClientSettings) {
@@ -161,8 +161,8 @@ export class ClientConnection extends FramedConnection<CallStream> {
 
   #writeFixedFields(path: string): number {
     const encoder = this.#encoder
-    const known = this.#known.get(path)
-    if (known !== undefined && known.epoch === encoder.table.epoch) return known.bytes.copy(this.#scratch)
+    const cached = this.#cache.get(path)
+    if (cached !== undefined && cached.epoch === encoder.table.epoch) return cached.bytes.copy(this.#scratch)
     const out = this.#scratch
     const from = encoder.begin(out, 0)
     const { epoch } = encoder.table
@@ -174,13 +174,13 @@ export class ClientConnection extends FramedConnection<CallStream> {
     at = encoder.write(out, at, 'user-agent', this.settings.userAgent)
     at = encoder.write(out, at, 'te', 'trailers')
     // A block that has changed the table would mean something else the second time.
-    if (epoch === encoder.table.epoch) this.#remember(path, epoch, out, from, at)
+    if (epoch === encoder.table.epoch) this.#addToCache(path, epoch, out, from, at)
     return at
   }
 
-  #remember(path: string, epoch: number, out: Buffer, from: number, to: number): void {
-    if (this.#known.size >= KNOWN_BLOCKS_MAX) this.#known.clear()
-    this.#known.set(path, { epoch, bytes: Buffer.from(out.subarray(from, to)) })
+  #addToCache(path: string, epoch: number, out: Buffer, from: number, to: number): void {
+    if (this.#cache.size >= CACHED_BLOCKS_MAX) this.#cache.clear()
+    this.#cache.set(path, { epoch, bytes: Buffer.from(out.subarray(from, to)) })
   }
 
   /** Ends the stream of a call, or its wait for a stream. */

@@ -154,10 +154,10 @@ export class GrpcClient {
   }
 
   #open(path: string, options: CallOptions, listener: CallListener): ClientCall | undefined {
-    const refusal = earlyStatus(options) ?? (this.#closed ? closedError() : undefined)
-    const connection = refusal === undefined ? this.#use() : undefined
+    const failure = earlyStatus(options) ?? (this.#closed ? closedError() : undefined)
+    const connection = failure === undefined ? this.#use() : undefined
     if (connection === undefined) {
-      const status = refusal ?? closedError()
+      const status = failure ?? closedError()
       queueMicrotask(() => listener.onEnd?.(status, MetadataList.empty, true))
       return undefined
     }
@@ -205,31 +205,35 @@ function earlyStatus(options: CallOptions): Status | undefined {
 
 /** Turns a call into a promise. */
 class UnaryListener implements CallListener {
-  readonly #resolve: (answer: Uint8Array) => void
+  readonly #resolve: (response: Uint8Array) => void
   readonly #reject: (error: GrpcError) => void
   readonly #authority: string
-  #answer: Uint8Array | undefined
+  #response: Uint8Array | undefined
 
-  constructor(resolve: (answer: Uint8Array) => void, reject: (error: GrpcError) => void, authority: string) {
+  constructor(
+    resolve: (response: Uint8Array) => void,
+    reject: (error: GrpcError) => void,
+    authority: string,
+  ) {
     this.#resolve = resolve
     this.#reject = reject
     this.#authority = authority
   }
 
   onMessage(message: Uint8Array): void {
-    this.#answer ??= Uint8Array.prototype.slice.call(message)
+    this.#response ??= Uint8Array.prototype.slice.call(message)
   }
 
   onEnd(status: Status, trailers: Metadata, unprocessed: boolean): void {
     if (status.code !== Code.Ok) this.#reject(this.#errorOf(status, trailers, unprocessed))
-    else if (this.#answer === undefined)
+    else if (this.#response === undefined)
       this.#reject(
         new GrpcError(
           Code.Internal,
           'cardinality violation: received no response message from non-server-streaming RPC',
         ),
       )
-    else this.#resolve(this.#answer)
+    else this.#resolve(this.#response)
   }
 
   #errorOf({ code, message, details }: Status, metadata: Metadata, unprocessed: boolean): GrpcError {

@@ -81,7 +81,7 @@ const httpCodes: Readonly<Record<number, number>> = {
 }
 
 /** The status for an answer that is not gRPC, in grpc-go's words. */
-export function foreignStatus(head: ResponseHead): Status {
+export function nonGrpcStatus(head: ResponseHead): Status {
   const parts: string[] = []
   if (head.httpStatus !== 200)
     parts.push(`unexpected HTTP status code received from server: ${head.httpStatus}`)

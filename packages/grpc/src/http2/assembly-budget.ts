@@ -1,9 +1,9 @@
 import { Fifo } from './fifo.ts'
 
 /** A stream whose unfinished message needs a larger window than streams have. */
-export interface WindowApplicant {
+export interface WindowWaiter {
   /** Bytes still wanted; 0 when the message or the stream has ended. */
-  readonly wantedWindow: number
+  readonly neededWindow: number
   /** The wanted bytes have been reserved: give them to the peer. */
   onWindowReserved(bytes: number): void
 }
@@ -15,14 +15,14 @@ export interface WindowApplicant {
 export class AssemblyBudget {
   readonly #bytesMax: number
   #reserved = 0
-  readonly #waiting = new Fifo<WindowApplicant>()
+  readonly #waiting = new Fifo<WindowWaiter>()
 
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax
   }
 
-  apply(applicant: WindowApplicant): void {
-    this.#waiting.push(applicant)
+  request(waiter: WindowWaiter): void {
+    this.#waiting.push(waiter)
     this.#serve()
   }
 
@@ -31,19 +31,19 @@ export class AssemblyBudget {
     this.#serve()
   }
 
-  #next: WindowApplicant | undefined
+  #next: WindowWaiter | undefined
 
   #serve(): void {
     for (;;) {
       this.#next ??= this.#waiting.shift()
-      const applicant = this.#next
-      if (applicant === undefined) return
-      const bytes = applicant.wantedWindow
+      const waiter = this.#next
+      if (waiter === undefined) return
+      const bytes = waiter.neededWindow
       if (bytes > 0 && this.#reserved > 0 && this.#reserved + bytes > this.#bytesMax) return
       this.#next = undefined
       if (bytes === 0) continue
       this.#reserved += bytes
-      applicant.onWindowReserved(bytes)
+      waiter.onWindowReserved(bytes)
     }
   }
 }

@@ -12,7 +12,7 @@
  */
 import type { Socket } from 'node:net'
 import { AscendingMap } from '@etcd-ts/platform/ascending-map'
-import type { AnswerBudget } from './answer-budget.ts'
+import type { ResponseBudget } from './response-budget.ts'
 import { AssemblyBudget } from './assembly-budget.ts'
 import { writeGoAway, writePing, writeRstStream, writeWindowUpdate } from './control-frames.ts'
 import { FloodGuard } from './flood-guard.ts'
@@ -24,19 +24,19 @@ import { type KeepaliveProbe, Liveness } from './liveness.ts'
 import { Output } from './output.ts'
 import { Sender } from './sender.ts'
 import type { Stream } from './stream.ts'
-import type { Swept } from './sweeper.ts'
+import type { Sweepable } from './sweeper.ts'
 
 const KEEPALIVE_PING = Buffer.from('alive\0\0\0', 'latin1')
 
 /** The reasons for giving up a connection; the second in grpc-go's words. */
-const verdictTexts = {
-  'no handshake': 'no HTTP/2 greeting in time',
-  'no ping answer': 'keepalive ping failed to receive ACK within timeout',
+const closeReasons = {
+  'handshake timeout': 'no HTTP/2 greeting in time',
+  'ping timeout': 'keepalive ping failed to receive ACK within timeout',
   stalled: 'the other end does not read',
 } as const
 
 /** Errors have the scope and code of RFC 9113: `fail` ends the connection, `resetStream` one stream. */
-export abstract class Connection<S extends Stream = Stream> implements Swept {
+export abstract class Connection<S extends Stream = Stream> implements Sweepable {
   readonly socket: Socket
   readonly limits: Limits
   readonly output: Output
@@ -58,7 +58,7 @@ export abstract class Connection<S extends Stream = Stream> implements Swept {
   /** What the peer may send on all streams together... */
   protected receiveWindow: number
   /** ...and the bytes taken off it that have not been given back yet. */
-  protected owedWindow = 0
+  protected consumedWindow = 0
   /** When the frames that are being handled were read. */
   protected readAtMs = 0
   /** The stream of the newest DATA or HEADERS frame. */
@@ -66,7 +66,7 @@ export abstract class Connection<S extends Stream = Stream> implements Swept {
   #lingerUntilMs = 0
 
   /** @param budget the memory for what waits for the peer, if it has one */
-  constructor(socket: Socket, limits: Limits, probe: KeepaliveProbe | undefined, budget?: AnswerBudget) {
+  constructor(socket: Socket, limits: Limits, probe: KeepaliveProbe | undefined, budget?: ResponseBudget) {
     this.socket = socket
     this.limits = limits
     this.receiveWindow = limits.connectionWindowBytes
@@ -89,7 +89,7 @@ export abstract class Connection<S extends Stream = Stream> implements Swept {
   protected abstract onStreamRemoved(stream: Stream): void
   protected abstract onSocketClosed(): void
   /** The id for a GOAWAY: the last stream of the peer that was, or may have been, acted on. */
-  protected abstract readonly lastActedId: number
+  protected abstract readonly lastProcessedId: number
   /** True while the peer should be held back: then the connection's window is not refilled. */
   protected abstract readonly withholdsWindow: boolean
 
@@ -104,10 +104,10 @@ export abstract class Connection<S extends Stream = Stream> implements Swept {
 
   /** Gives the connection's window back, in large steps. */
   protected returnWindow(): void {
-    const owed = this.owedWindow
+    const owed = this.consumedWindow
     if (owed < this.limits.connectionWindowBytes / 4 || this.withholdsWindow || this.closed) return
     this.receiveWindow += owed
-    this.owedWindow = 0
+    this.consumedWindow = 0
     writeWindowUpdate(this.output, 0, owed)
   }
 
@@ -193,7 +193,7 @@ export abstract class Connection<S extends Stream = Stream> implements Swept {
   /** Ends the connection because of an error of the peer, with a GOAWAY that says which. */
   fail(code: number, text: string): void {
     if (this.closed) return
-    writeGoAway(this.output, this.lastActedId, code, text)
+    writeGoAway(this.output, this.lastProcessedId, code, text)
     this.finish(`${errorCodeName(code)}: ${text}`)
   }
 
@@ -231,10 +231,10 @@ export abstract class Connection<S extends Stream = Stream> implements Swept {
       if (nowMs >= this.#lingerUntilMs) this.socket.destroy()
       return
     }
-    const verdict = this.liveness.look(nowMs, this.socket, this.handshaken, this.streams.size > 0)
-    if (verdict === 'ping') writePing(this.output, KEEPALIVE_PING, 0)
-    else if (verdict !== 'fine') {
-      this.lost(verdictTexts[verdict])
+    const state = this.liveness.check(nowMs, this.socket, this.handshaken, this.streams.size > 0)
+    if (state === 'ping') writePing(this.output, KEEPALIVE_PING, 0)
+    else if (state !== 'ok') {
+      this.lost(closeReasons[state])
       this.socket.destroy()
     } else if (this.sender.pendingBytes > 0) this.#sweepStalledStreams(nowMs)
   }

@@ -10,7 +10,7 @@ export class FloodGuard {
   /** Counts calls that are cancelled as soon as they arrive. It is separate, so that opening a call cannot pay for its reset. */
   readonly rapidResets: Balance
   /** Frames of answers sent so far. */
-  answerFrames = 0
+  responseFrames = 0
 
   constructor(limits: Limits) {
     // All streams may end at the same moment, and what the peer sends in return arrives only after the last of them.
@@ -22,7 +22,7 @@ export class FloodGuard {
 
   /** Called for every frame of an answer. */
   earn(): void {
-    this.answerFrames++
+    this.responseFrames++
     this.frames.earn(FloodCredit.responseFrame)
     this.rapidResets.earn(1)
   }

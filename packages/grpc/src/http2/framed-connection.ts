@@ -1,6 +1,6 @@
 /** Acts on each received frame, at either end of a connection. */
 import type { Socket } from 'node:net'
-import type { AnswerBudget } from './answer-budget.ts'
+import type { ResponseBudget } from './response-budget.ts'
 import { Connection } from './connection.ts'
 import {
   PING_BYTES,
@@ -52,7 +52,7 @@ export abstract class FramedConnection<S extends Stream = Stream> extends Connec
     limits: Limits,
     isServer: boolean,
     probe: KeepaliveProbe | undefined,
-    budget?: AnswerBudget,
+    budget?: ResponseBudget,
   ) {
     super(socket, limits, probe, budget)
     this.#isServer = isServer
@@ -99,7 +99,7 @@ export abstract class FramedConnection<S extends Stream = Stream> extends Connec
 
   #onBytes(chunk: Buffer): void {
     if (this.closed) return
-    this.liveness.heard = true
+    this.liveness.hasRead = true
     this.readAtMs = Math.floor(performance.now())
     this.#reader.push(chunk)
     // Only a server pauses: two ends that both wait for the other to read would wait for ever.
@@ -143,10 +143,10 @@ export abstract class FramedConnection<S extends Stream = Stream> extends Connec
       return
     }
     if (!this.handshaken && (type !== FrameType.Settings || (flags & Flag.Ack) !== 0)) {
-      const isRefusal = type === FrameType.GoAway && end - start >= 8
+      const isGoAway = type === FrameType.GoAway && end - start >= 8
       this.fail(
         ErrorCode.ProtocolError,
-        isRefusal ? refusalText(buffer, start, end) : 'the first frame is not SETTINGS',
+        isGoAway ? goAwayText(buffer, start, end) : 'the first frame is not SETTINGS',
       )
       return
     }
@@ -184,7 +184,7 @@ export abstract class FramedConnection<S extends Stream = Stream> extends Connec
     if (length > this.receiveWindow)
       return this.fail(ErrorCode.FlowControlError, 'connection window exceeded')
     this.receiveWindow -= length
-    this.owedWindow += length
+    this.consumedWindow += length
     this.returnWindow()
     if ((flags & Flag.Padded) !== 0) {
       if (length === 0) return this.fail(ErrorCode.FrameSizeError, 'DATA without its pad length')
@@ -197,7 +197,7 @@ export abstract class FramedConnection<S extends Stream = Stream> extends Connec
     if (stream.remoteClosed) return this.resetStream(stream, ErrorCode.StreamClosed)
     if (length > stream.receiveWindow) return this.resetStream(stream, ErrorCode.FlowControlError)
     stream.receiveWindow -= length
-    stream.owedWindow += length
+    stream.consumedWindow += length
     const endStream = (flags & Flag.EndStream) !== 0
     if (stream.contentLeft >= 0) {
       stream.contentLeft -= end - start
@@ -320,7 +320,8 @@ export abstract class FramedConnection<S extends Stream = Stream> extends Connec
       else this.charge(FloodCost.closedStreamFrame)
       return
     }
-    const isRapid = this.#isServer && !stream.answered && this.readAtMs - stream.openedAtMs < RAPID_RESET_MS
+    const isRapid =
+      this.#isServer && !stream.hasResponseHeaders && this.readAtMs - stream.openedAtMs < RAPID_RESET_MS
     this.endedIds.add(streamId)
     this.closeStream(stream)
     stream.onReset(readUint32(buffer, start), true)
@@ -411,7 +412,7 @@ export abstract class FramedConnection<S extends Stream = Stream> extends Connec
 }
 
 /** What a GOAWAY in place of SETTINGS says: its code, and the text behind it if there is one. */
-function refusalText(buffer: Buffer, start: number, end: number): string {
+function goAwayText(buffer: Buffer, start: number, end: number): string {
   const code = errorCodeName(readUint32(buffer, start + 4))
   const reason = buffer.toString('latin1', start + 8, end)
   return `refused with ${code}${reason && `: ${reason}`}`

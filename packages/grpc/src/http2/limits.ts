@@ -49,7 +49,7 @@ export interface Limits {
    */
   readonly stallTimeoutMs: number
   /** The same for a stream while the answers of others wait for memory. */
-  readonly shortageTimeoutMs: number
+  readonly contendedStallTimeoutMs: number
   /** Balance of the flood guard (see `FloodGuard`): what a peer may spend at once... */
   readonly floodCreditMax: number
   /** ...and what comes back per second. */
@@ -86,7 +86,7 @@ export const defaultLimits: Limits = {
   connectionHighWaterBytes: 16 * 1024 * 1024,
   socketBacklogBytesMax: 1024 * 1024,
   stallTimeoutMs: 60_000,
-  shortageTimeoutMs: 5_000,
+  contendedStallTimeoutMs: 5_000,
   floodCreditMax: 10_000,
   floodCreditPerSecond: 1_000,
   rapidResetsMax: 100_000,

@@ -12,16 +12,16 @@ export interface KeepaliveProbe {
 }
 
 /** The state of a connection, and with it what its owner has to do. */
-export type Verdict = 'fine' | 'ping' | 'no handshake' | 'no ping answer' | 'stalled'
+export type LivenessState = 'ok' | 'ping' | 'handshake timeout' | 'ping timeout' | 'stalled'
 
 /** Judges whether the peer of a connection still reads and writes. It has no timer: its owner looks now and then. */
 export class Liveness {
   /** Set by whoever reads bytes from the peer. */
-  heard = false
+  hasRead = false
   readonly #limits: Limits
   readonly #probe: KeepaliveProbe | undefined
   readonly #openedAtMs = performance.now()
-  #heardAtMs = this.#openedAtMs
+  #readAtMs = this.#openedAtMs
   #pingSentAtMs = 0
   /** Bytes that the kernel had taken when that number last changed, or when nothing was left to take. */
   #takenBytes = 0
@@ -32,22 +32,21 @@ export class Liveness {
     this.#probe = probe
   }
 
-  look(nowMs: number, socket: Socket, handshaken: boolean, hasStreams: boolean): Verdict {
+  check(nowMs: number, socket: Socket, handshaken: boolean, hasStreams: boolean): LivenessState {
     if (!handshaken) {
-      return nowMs - this.#openedAtMs >= this.#limits.handshakeTimeoutMs ? 'no handshake' : 'fine'
+      return nowMs - this.#openedAtMs >= this.#limits.handshakeTimeoutMs ? 'handshake timeout' : 'ok'
     }
     if (this.#isStalled(nowMs, socket)) return 'stalled'
-    if (this.heard) {
-      this.heard = false
-      this.#heardAtMs = nowMs
+    if (this.hasRead) {
+      this.hasRead = false
+      this.#readAtMs = nowMs
       this.#pingSentAtMs = 0
-      return 'fine'
+      return 'ok'
     }
     const probe = this.#probe
-    if (probe === undefined) return 'fine'
-    if (this.#pingSentAtMs > 0)
-      return nowMs - this.#pingSentAtMs >= probe.timeoutMs ? 'no ping answer' : 'fine'
-    if (nowMs - this.#heardAtMs < probe.intervalMs || !(hasStreams || probe.withoutStreams)) return 'fine'
+    if (probe === undefined) return 'ok'
+    if (this.#pingSentAtMs > 0) return nowMs - this.#pingSentAtMs >= probe.timeoutMs ? 'ping timeout' : 'ok'
+    if (nowMs - this.#readAtMs < probe.intervalMs || !(hasStreams || probe.withoutStreams)) return 'ok'
     this.#pingSentAtMs = nowMs
     return 'ping'
   }

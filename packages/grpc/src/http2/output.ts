@@ -77,11 +77,11 @@ export class Output {
 
   /** Makes room for `bytes` (at most 64 KiB) at `at`, which it returns. */
   reserve(bytes: number): number {
-    if (this.buffer.length - this.at < bytes) this.#makeRoom()
+    if (this.buffer.length - this.at < bytes) this.#ensureCapacity()
     return this.at
   }
 
-  #makeRoom(): void {
+  #ensureCapacity(): void {
     if (this.at > 0) this.flush()
     this.buffer = pool.pop() ?? Buffer.allocUnsafeSlow(BUFFER_BYTES)
     if (this.#listed) return

@@ -1,4 +1,4 @@
-import type { AnswerBudget } from './answer-budget.ts'
+import type { ResponseBudget } from './response-budget.ts'
 import { Fifo } from './fifo.ts'
 import type { FloodGuard } from './flood-guard.ts'
 import {
@@ -14,7 +14,7 @@ import {
 import type { Limits } from './limits.ts'
 import type { Output } from './output.ts'
 import { PendingOutput, type Stream } from './stream.ts'
-import { turnShare } from './turn-share.ts'
+import { writeQuota } from './write-quota.ts'
 
 /** gRPC's message prefix: a compressed flag and the length in four bytes. */
 export const MESSAGE_PREFIX_BYTES = 5
@@ -34,17 +34,17 @@ export class Sender {
   /** The window that the peer gives to new streams. */
   initialWindow = DEFAULT_WINDOW
   /** The peer has shrunk its decoder's table: the next header block must begin by emptying it (RFC 7541, 4.2). */
-  tableClearOwed = false
+  isTableClearPending = false
   /** Bytes that wait on all streams. */
   pendingBytes = 0
 
-  readonly #budget: AnswerBudget | undefined
+  readonly #budget: ResponseBudget | undefined
   readonly #limits: Limits
   readonly #guard: FloodGuard
   readonly #ready = new Fifo<Stream>()
   #pumping = false
 
-  constructor(output: Output, limits: Limits, guard: FloodGuard, budget: AnswerBudget | undefined) {
+  constructor(output: Output, limits: Limits, guard: FloodGuard, budget: ResponseBudget | undefined) {
     this.output = output
     this.#budget = budget
     this.#limits = limits
@@ -53,8 +53,8 @@ export class Sender {
 
   /** Writes a header block, in CONTINUATION frames where it is long. */
   headers(streamId: number, block: Uint8Array, blockBytes: number, endStream: boolean): void {
-    if (this.tableClearOwed) {
-      this.tableClearOwed = false
+    if (this.isTableClearPending) {
+      this.isTableClearPending = false
       block = Buffer.concat([TABLE_CLEAR, block.subarray(0, blockBytes)])
       blockBytes++
     }
@@ -76,18 +76,18 @@ export class Sender {
   }
 
   /** Whether `answer` may be called for a message of so many bytes: it fits the windows, and one frame. */
-  fitsAnswer(stream: Stream, messageBytes: number): boolean {
+  fitsUnaryResponse(stream: Stream, messageBytes: number): boolean {
     const dataBytes = MESSAGE_PREFIX_BYTES + messageBytes
     return (
       dataBytes <= FRAME_PAYLOAD_MAX &&
       dataBytes <= stream.sendWindow &&
       this.#mayPass(dataBytes) &&
-      !this.tableClearOwed
+      !this.isTableClearPending
     )
   }
 
   /** Writes a whole answer: headers, one message, trailers. The stream is not touched: it has ended. */
-  answer(
+  unaryResponse(
     streamId: number,
     headers: Uint8Array,
     message: Uint8Array,
@@ -229,15 +229,15 @@ export class Sender {
   }
 
   /**
-   * Sends one message that is in several pieces. They wait as they are, and are copied only when they leave.
+   * Sends one message that is in several chunks. They wait as they are, and are copied only when they leave.
    *
    * @returns false when the stream should stop until `onSendDrained`
    */
-  messageInPieces(stream: Stream, pieces: readonly Uint8Array[], messageBytes: number): boolean {
+  messageChunks(stream: Stream, chunks: readonly Uint8Array[], messageBytes: number): boolean {
     const prefix = new Uint8Array(MESSAGE_PREFIX_BYTES)
     writeUint32(prefix, 1, messageBytes)
     this.#append(stream, prefix, false)
-    for (const piece of pieces) if (piece.length > 0) this.#append(stream, piece, false)
+    for (const chunk of chunks) if (chunk.length > 0) this.#append(stream, chunk, false)
     this.pump()
     return this.#acceptsMore(stream)
   }
@@ -284,8 +284,10 @@ export class Sender {
 
   /** How long waiting bytes may stand still. */
   get stallTimeoutMs(): number {
-    const { stallTimeoutMs, shortageTimeoutMs } = this.#limits
-    return this.#budget?.isShort === true ? Math.min(stallTimeoutMs, shortageTimeoutMs) : stallTimeoutMs
+    const { stallTimeoutMs, contendedStallTimeoutMs } = this.#limits
+    return this.#budget?.isContended === true
+      ? Math.min(stallTimeoutMs, contendedStallTimeoutMs)
+      : stallTimeoutMs
   }
 
   /** Counts bytes that wait from now on; below zero those that no longer do. */
@@ -334,7 +336,7 @@ export class Sender {
   #pumpAll(): void {
     const { output } = this
     while (this.window > 0 && !output.blocked) {
-      if (this.#ready.size === 0 || turnShare.isSpent(this)) return
+      if (this.#ready.size === 0 || writeQuota.isExhausted(this)) return
       const stream = this.#ready.shift()!
       stream.queued = false
       const { pending } = stream
@@ -383,7 +385,7 @@ export class Sender {
     pending.bytes -= count
     pending.movedAtMs = performance.now()
     this.#count(-count)
-    turnShare.spend(count)
+    writeQuota.spend(count)
     this.window -= count
     stream.sendWindow -= count
     this.#guard.earn()

@@ -36,12 +36,12 @@ export abstract class Stream {
   /** What the peer may send. */
   receiveWindow: number
   /** Bytes taken off `receiveWindow` and not given back yet. */
-  owedWindow = 0
+  consumedWindow = 0
   localClosed = false
   remoteClosed = false
   pending: PendingOutput | undefined = undefined
   /** Response headers have been sent. */
-  answered = false
+  hasResponseHeaders = false
   /** In the connection's send queue. */
   queued = false
   /** Bytes of `content-length` still to come, or -1 when none was announced. */
@@ -65,9 +65,9 @@ export abstract class Stream {
 
   /** Gives back the window of bytes that have been read, in large steps. */
   protected returnWindow(): void {
-    const owed = this.owedWindow
+    const owed = this.consumedWindow
     if (owed < this.connection.limits.streamWindowBytes / 2) return
-    this.owedWindow = 0
+    this.consumedWindow = 0
     this.connection.grantWindow(this, owed)
   }
 

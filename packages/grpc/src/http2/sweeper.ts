@@ -1,5 +1,5 @@
 /** An object that is checked again and again. */
-export interface Swept {
+export interface Sweepable {
   sweep(nowMs: number): void
 }
 
@@ -8,28 +8,28 @@ export interface Swept {
  */
 export class Sweeper {
   readonly #intervalMs: number
-  readonly #members = new Set<Swept>()
+  readonly #items = new Set<Sweepable>()
   #timer: NodeJS.Timeout | undefined
 
   constructor(intervalMs: number) {
     this.#intervalMs = intervalMs
   }
 
-  add(member: Swept): void {
-    this.#members.add(member)
+  add(item: Sweepable): void {
+    this.#items.add(item)
     // After the turn's reads: a process that was stopped for a while must read before it judges its peers.
     this.#timer ??= setInterval(() => setImmediate(() => this.#sweep()), this.#intervalMs).unref()
   }
 
-  delete(member: Swept): void {
-    this.#members.delete(member)
-    if (this.#members.size > 0) return
+  delete(item: Sweepable): void {
+    this.#items.delete(item)
+    if (this.#items.size > 0) return
     clearInterval(this.#timer)
     this.#timer = undefined
   }
 
   #sweep(): void {
     const nowMs = performance.now()
-    for (const member of this.#members) member.sweep(nowMs)
+    for (const item of this.#items) item.sweep(nowMs)
   }
 }

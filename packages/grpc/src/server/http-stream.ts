@@ -6,7 +6,7 @@ import { type Pair, plainBlock } from './response-blocks.ts'
 
 /** The connection of an `HttpStream`. */
 interface HttpConnection extends Connection {
-  endAnswered(stream: Stream): void
+  onResponseComplete(stream: Stream): void
 }
 
 /** The head of a request that is not gRPC's. */
@@ -76,7 +76,7 @@ export class HttpStream extends Stream {
     if (this.localClosed) return
     const block = plainBlock([[':status', String(status)], ...fields])
     this.connection.sender.headers(this.id, block, block.length, isWhole)
-    this.answered = true
+    this.hasResponseHeaders = true
     if (isWhole) this.onLocalEnd()
   }
 
@@ -113,7 +113,7 @@ export class HttpStream extends Stream {
   }
 
   onLocalEnd(): void {
-    this.connection.endAnswered(this)
+    this.connection.onResponseComplete(this)
     this.#close()
   }
 

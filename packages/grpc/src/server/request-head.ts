@@ -12,7 +12,7 @@ import type { Pair } from './response-blocks.ts'
 const NOT_GRPC = 415
 
 /** An answer that no service sees: the request is not acceptable gRPC, or has no method. */
-export interface Refusal {
+export interface Rejection {
   readonly httpStatus: number
   readonly code: number
   readonly message: string
@@ -22,8 +22,8 @@ export interface Refusal {
 export interface RequestHead {
   /** The block violates HTTP/2 itself, which is a stream error. */
   readonly malformed: boolean
-  readonly refusal: Refusal | undefined
-  /** Set, beside `refusal`, when the request is not gRPC's. */
+  readonly rejection: Rejection | undefined
+  /** Set, beside `rejection`, when the request is not gRPC's. */
   readonly http: HttpHead | undefined
   readonly entry: MethodEntry | undefined
   readonly path: string
@@ -39,11 +39,11 @@ export interface RequestHead {
 }
 
 /** Largest block that is remembered... */
-const REMEMBERED_BYTES_MAX = 512
+const CACHED_BLOCK_BYTES_MAX = 512
 /** ...and their number, a power of two. A client repeats a handful. */
-const REMEMBERED_COUNT = 16
+const CACHE_SLOTS = 16
 
-class RememberedBlock {
+class CachedBlock {
   readonly bytes: Buffer
   readonly epoch: number
   readonly head: RequestHead
@@ -64,13 +64,13 @@ class RememberedBlock {
 
 /**
  * Reads the heads of requests. Clients send the same few blocks again and again. While the dynamic table is
- * unchanged, equal bytes have an equal meaning, so the head of a known block is looked up instead of decoded.
+ * unchanged, equal bytes have an equal meaning, so the head of a cached block is looked up instead of decoded.
  */
 export class RequestHeadReader {
   readonly #decoder: HpackDecoder
   readonly #methods: MethodTable
   readonly #headerListBytesMax: number
-  #remembered: (RememberedBlock | undefined)[] | undefined
+  #cache: (CachedBlock | undefined)[] | undefined
 
   constructor(decoder: HpackDecoder, methods: MethodTable, headerListBytesMax: number) {
     this.#decoder = decoder
@@ -81,16 +81,17 @@ export class RequestHeadReader {
   /** @throws HpackError when the block cannot be decoded */
   read(buffer: Buffer, start: number, end: number): RequestHead {
     const { table } = this.#decoder
-    if (end - start > REMEMBERED_BYTES_MAX) return this.#decode(buffer, start, end)
-    const slot = hash(buffer, start, end) & (REMEMBERED_COUNT - 1)
-    const known = this.#remembered?.[slot]
+    if (end - start > CACHED_BLOCK_BYTES_MAX) return this.#decode(buffer, start, end)
+    const slot = hash(buffer, start, end) & (CACHE_SLOTS - 1)
+    const cached = this.#cache?.[slot]
     const { epoch } = table
-    if (known !== undefined && known.epoch === epoch && known.equals(buffer, start, end)) return known.head
+    if (cached !== undefined && cached.epoch === epoch && cached.equals(buffer, start, end))
+      return cached.head
     const head = this.#decode(buffer, start, end)
     // A block that has changed the table would mean something else the second time.
     if (table.epoch === epoch) {
-      this.#remembered ??= new Array<RememberedBlock | undefined>(REMEMBERED_COUNT).fill(undefined)
-      this.#remembered[slot] = new RememberedBlock(Buffer.from(buffer.subarray(start, end)), epoch, head)
+      this.#cache ??= new Array<CachedBlock | undefined>(CACHE_SLOTS).fill(undefined)
+      this.#cache[slot] = new CachedBlock(Buffer.from(buffer.subarray(start, end)), epoch, head)
     }
     return head
   }
@@ -99,7 +100,7 @@ export class RequestHeadReader {
     const decoder = this.#decoder
     decoder.decode(buffer, start, end)
     if (decoder.overflowed)
-      return refused({
+      return rejected({
         httpStatus: 200,
         code: Code.ResourceExhausted,
         message: `request header list larger than max (${decoder.listBytes} vs. ${this.#headerListBytesMax})`,
@@ -117,7 +118,7 @@ function hash(buffer: Buffer, start: number, end: number): number {
 
 const blankHead: RequestHead = {
   malformed: false,
-  refusal: undefined,
+  rejection: undefined,
   http: undefined,
   entry: undefined,
   path: '',
@@ -130,8 +131,8 @@ const blankHead: RequestHead = {
 
 const malformedHead: RequestHead = { ...blankHead, malformed: true }
 
-function refused(refusal: Refusal): RequestHead {
-  return { ...blankHead, refusal }
+function rejected(rejection: Rejection): RequestHead {
+  return { ...blankHead, rejection }
 }
 
 /** Checks in grpc-go's order, after those of RFC 9113, 8.2 and 8.3. */
@@ -197,33 +198,33 @@ function readHead({ fields, count, listBytes }: HpackDecoder, methods: MethodTab
         encoding = value
         break
       default:
-        if (badBinary === undefined && isBinaryName(field.name)) badBinary = binaryFault(field)
+        if (badBinary === undefined && isBinaryName(field.name)) badBinary = binaryHeaderError(field)
     }
   }
   if (method === undefined || !path || !scheme) return malformedHead
-  const refusal = refusalOf({ method, contentType, hostCount, badBinary })
-  if (refusal?.httpStatus === NOT_GRPC) {
+  const rejection = rejectionOf({ method, contentType, hostCount, badBinary })
+  if (rejection?.httpStatus === NOT_GRPC) {
     const http = { method, target: path, fields: httpFields(fields, count, authority) }
-    return { ...blankHead, refusal, http, contentLength, listBytes }
+    return { ...blankHead, rejection, http, contentLength, listBytes }
   }
-  if (refusal !== undefined) return refused(refusal)
+  if (rejection !== undefined) return rejected(rejection)
   const metadata = MetadataList.ofBlock(fields, count)
   const timeoutMs = timeout === undefined ? -1 : decodeTimeout(timeout)
   if (typeof timeoutMs === 'string')
-    return refused({ httpStatus: 400, code: Code.Internal, message: `malformed grpc-timeout: ${timeoutMs}` })
+    return rejected({ httpStatus: 400, code: Code.Internal, message: `malformed grpc-timeout: ${timeoutMs}` })
   if (method !== 'POST')
-    return refused({
+    return rejected({
       httpStatus: 405,
       code: Code.Internal,
       message: `Received a HEADERS frame with :method ${JSON.stringify(method)} which should be POST`,
     })
   const entry = methods.entries.get(path)
   const head = { ...blankHead, entry, path, metadata, timeoutMs, encoding, contentLength, listBytes }
-  if (entry === undefined) return { ...head, refusal: unimplemented(methods.explainMissing(path)) }
+  if (entry === undefined) return { ...head, rejection: unimplemented(methods.explainMissing(path)) }
   if (encoding !== '' && encoding !== 'identity' && encoding !== 'gzip')
     return {
       ...head,
-      refusal: unimplemented(`grpc: Decompressor is not installed for grpc-encoding "${encoding}"`),
+      rejection: unimplemented(`grpc: Decompressor is not installed for grpc-encoding "${encoding}"`),
     }
   return head
 }
@@ -237,16 +238,16 @@ function httpFields(fields: readonly HeaderField[], count: number, authority: st
   return pairs
 }
 
-function unimplemented(message: string): Refusal {
+function unimplemented(message: string): Rejection {
   return { httpStatus: 200, code: Code.Unimplemented, message }
 }
 
-function refusalOf(head: {
+function rejectionOf(head: {
   method: string
   contentType: string | undefined
   hostCount: number
   badBinary: string | undefined
-}): Refusal | undefined {
+}): Rejection | undefined {
   if (head.hostCount > 1)
     return {
       httpStatus: 400,
@@ -267,7 +268,7 @@ function parseContentLength(value: string): number {
   return /^\d{1,15}$/.test(value) ? Number(value) : -1
 }
 
-function binaryFault(field: HeaderField): string | undefined {
+function binaryHeaderError(field: HeaderField): string | undefined {
   const { name, value } = field
   for (const part of value.split(',')) {
     const bad = /[^A-Za-z0-9+/]/.exec(part.replace(/={1,2}$/, ''))

@@ -11,7 +11,7 @@ import type { KeepaliveProbe } from '../http2/liveness.ts'
 import type { Stream } from '../http2/stream.ts'
 import { HttpStream } from './http-stream.ts'
 import type { MethodTable } from './method-table.ts'
-import { type Refusal, type RequestHead, RequestHeadReader } from './request-head.ts'
+import { type Rejection, type RequestHead, RequestHeadReader } from './request-head.ts'
 import { headerPairs, type Pair, plainBlock, ResponseBlocks, statusPairs } from './response-blocks.ts'
 import { type CallHost, ServerStream } from './server-stream.ts'
 
@@ -40,7 +40,7 @@ const IDLE_PING_INTERVAL_MS = 2 * 60 * 60 * 1000
 
 const DRAIN_PING = Buffer.from('drain\0\0\0', 'latin1')
 
-const TOO_MANY_HEADERS: Refusal = {
+const TOO_MANY_HEADERS: Rejection = {
   httpStatus: 200,
   code: Code.ResourceExhausted,
   message: 'the open calls of this connection have too much metadata; send less, or use more connections',
@@ -64,15 +64,15 @@ export class ServerConnection extends FramedConnection<ServerStream | HttpStream
   #pingStrikes = 0
   #lastPingAtMs = -Infinity
   /** The number of answer frames that had been sent at the last ping. */
-  #answersAtLastPing = -1
+  #responseFramesAtLastPing = -1
   #draining: 'no' | 'announced' | 'last id sent' = 'no'
   /** Highest stream id that the client has used... */
   #lastId = 0
   /** ...and that became a call. */
-  protected lastActedId = 0
+  protected lastProcessedId = 0
 
   constructor(socket: Socket, host: ServerHost) {
-    super(socket, host.limits, true, host.probe, host.answerBudget)
+    super(socket, host.limits, true, host.probe, host.responseBudget)
     this.host = host
     this.#decoder = new HpackDecoder(host.limits.headerListBytesMax)
     this.#heads = new RequestHeadReader(this.#decoder, host.methods, host.limits.headerListBytesMax)
@@ -101,7 +101,7 @@ export class ServerConnection extends FramedConnection<ServerStream | HttpStream
         this.#refuse(streamId, ErrorCode.RefusedStream, FloodCost.refusedStream)
         return
       }
-      this.lastActedId = streamId
+      this.lastProcessedId = streamId
       if (head.malformed || selfDependent || (endStream && head.contentLength > 0))
         this.#refuse(streamId, ErrorCode.ProtocolError, FloodCost.streamError)
       else this.#open(streamId, head, endStream)
@@ -128,8 +128,8 @@ export class ServerConnection extends FramedConnection<ServerStream | HttpStream
       return
     }
     if (this.#headerBytes + head.listBytes > this.limits.openHeaderBytesMax) {
-      const refusal = head.http === undefined ? TOO_MANY_HEADERS : { ...TOO_MANY_HEADERS, httpStatus: 429 }
-      this.#answer(streamId, refusal, endStream)
+      const rejection = head.http === undefined ? TOO_MANY_HEADERS : { ...TOO_MANY_HEADERS, httpStatus: 429 }
+      this.#reject(streamId, rejection, endStream)
       return
     }
     const { entry, http } = head
@@ -141,8 +141,8 @@ export class ServerConnection extends FramedConnection<ServerStream | HttpStream
       if (endStream) stream.onRemoteEnd()
       return
     }
-    if (head.refusal !== undefined || entry === undefined) {
-      this.#answer(streamId, head.refusal!, endStream)
+    if (head.rejection !== undefined || entry === undefined) {
+      this.#reject(streamId, head.rejection!, endStream)
       return
     }
     entry.started++
@@ -163,9 +163,9 @@ export class ServerConnection extends FramedConnection<ServerStream | HttpStream
   }
 
   /** Answers a request that reaches no service. */
-  #answer(streamId: number, refusal: Refusal, endStream: boolean): void {
-    const pairs: Pair[] = [...headerPairs(refusal.httpStatus), ...statusPairs(refusal)]
-    if (refusal.message.startsWith('grpc: Decompressor')) pairs.push(['grpc-accept-encoding', 'gzip'])
+  #reject(streamId: number, rejection: Rejection, endStream: boolean): void {
+    const pairs: Pair[] = [...headerPairs(rejection.httpStatus), ...statusPairs(rejection)]
+    if (rejection.message.startsWith('grpc: Decompressor')) pairs.push(['grpc-accept-encoding', 'gzip'])
     const block = plainBlock(pairs)
     this.sender.headers(streamId, block, block.length, true)
     if (endStream) this.endedIds.add(streamId)
@@ -173,7 +173,7 @@ export class ServerConnection extends FramedConnection<ServerStream | HttpStream
   }
 
   /** The last frame of an answer is written. If the client is still sending, it is asked to stop. */
-  endAnswered(stream: Stream): void {
+  onResponseComplete(stream: Stream): void {
     stream.localClosed = true
     if (!stream.remoteClosed) {
       stream.remoteClosed = true
@@ -211,7 +211,7 @@ export class ServerConnection extends FramedConnection<ServerStream | HttpStream
   protected onPeerTableSize(size: number): void {
     if (size >= DECODER_TABLE_BYTES) return
     this.blocks.disableTable()
-    this.sender.tableClearOwed = true
+    this.sender.isTableClearPending = true
   }
 
   protected onSettings(): void {}
@@ -275,9 +275,9 @@ export class ServerConnection extends FramedConnection<ServerStream | HttpStream
     const { pingPolicy } = this.host
     const sinceMs = nowMs - this.#lastPingAtMs
     this.#lastPingAtMs = nowMs
-    const { answerFrames } = this.guard
-    if (answerFrames !== this.#answersAtLastPing) {
-      this.#answersAtLastPing = answerFrames
+    const { responseFrames } = this.guard
+    if (responseFrames !== this.#responseFramesAtLastPing) {
+      this.#responseFramesAtLastPing = responseFrames
       this.#pingStrikes = 0
       return
     }
@@ -302,7 +302,7 @@ export class ServerConnection extends FramedConnection<ServerStream | HttpStream
   protected onPingAck(payload: Buffer): void {
     if (this.#draining !== 'announced' || !payload.equals(DRAIN_PING)) return
     this.#draining = 'last id sent'
-    writeGoAway(this.output, this.lastActedId, ErrorCode.NoError, '')
+    writeGoAway(this.output, this.lastProcessedId, ErrorCode.NoError, '')
     if (this.streams.size === 0) this.finish('drained')
   }
 

@@ -1,10 +1,10 @@
 import type { Socket } from 'node:net'
-import type { Deadlined, DeadlineWheel } from '../call/deadline-wheel.ts'
+import type { DeadlineItem, DeadlineWheel } from '../call/deadline-wheel.ts'
 import { statusOf } from '../call/grpc-error.ts'
-import { CUT_MESSAGE, MessageStream } from '../call/message-stream.ts'
+import { TRUNCATED_MESSAGE, MessageStream } from '../call/message-stream.ts'
 import type { CancelReason, Metadata, StreamCall, UnaryCall } from '../call/service.ts'
 import { Code, type Status } from '../call/status.ts'
-import type { AnswerBudget, AnswerReader } from '../http2/answer-budget.ts'
+import type { ResponseBudget, ResponseReader } from '../http2/response-budget.ts'
 import type { Connection } from '../http2/connection.ts'
 import { ErrorCode } from '../http2/frames.ts'
 import type { MethodEntry } from './method-table.ts'
@@ -24,7 +24,7 @@ export interface CallHost {
   readonly receiveBytesMax: number
   readonly sendBytesMax: number
   readonly onCallEnded: ((path: string, tookMs: number) => void) | undefined
-  readonly answerBudget: AnswerBudget
+  readonly responseBudget: ResponseBudget
   receivedBytes: number
   sentBytes: number
 }
@@ -35,20 +35,23 @@ interface CallConnection extends Connection {
   readonly blocks: ResponseBlocks
   readonly holdsRequests: boolean
   holdRequest(stream: ServerStream, message: Buffer): void
-  endAnswered(stream: ServerStream): void
+  onResponseComplete(stream: ServerStream): void
 }
 
 const OK: Status = { code: Code.Ok, message: '' }
 const DEADLINE_EXCEEDED: Status = { code: Code.DeadlineExceeded, message: 'context deadline exceeded' }
 /** For unary calls that end before or inside their request. The code is etcd's; streams get Internal. */
 const NO_REQUEST: Status = { code: Code.Unknown, message: 'EOF' }
-const CUT_REQUEST: Status = { code: Code.Unknown, message: 'unexpected EOF' }
+const TRUNCATED_REQUEST: Status = { code: Code.Unknown, message: 'unexpected EOF' }
 
 /** For a client that takes nothing of its answer. Watch clients resume after Unavailable, and others need not try again. */
 const STALLED = 'the client has read nothing of its answer for too long'
 
 /** One call on the server: the object that its service gets, and the stream that carries it. */
-export class ServerStream extends MessageStream implements UnaryCall, StreamCall, AnswerReader, Deadlined {
+export class ServerStream
+  extends MessageStream
+  implements UnaryCall, StreamCall, ResponseReader, DeadlineItem
+{
   declare readonly connection: CallConnection
   readonly path: string
   readonly metadata: Metadata
@@ -59,8 +62,8 @@ export class ServerStream extends MessageStream implements UnaryCall, StreamCall
   ended = false
 
   deadlineAtMs: number
-  deadlineNext: Deadlined | undefined = undefined
-  deadlinePrevious: Deadlined | undefined = undefined
+  deadlineNext: DeadlineItem | undefined = undefined
+  deadlinePrevious: DeadlineItem | undefined = undefined
   deadlineSlot = -1
 
   readonly #entry: MethodEntry
@@ -98,7 +101,7 @@ export class ServerStream extends MessageStream implements UnaryCall, StreamCall
     return this.pending === undefined ? 0 : this.pending.bytes
   }
 
-  get reader(): AnswerReader {
+  get reader(): ResponseReader {
     return this
   }
 
@@ -163,15 +166,15 @@ export class ServerStream extends MessageStream implements UnaryCall, StreamCall
     }
   }
 
-  protected onMessageFault(status: Status): void {
+  protected onMessageError(status: Status): void {
     if (this.ended) return
     const { onCancel } = this
     this.#finish(status)
     if (this.#entry.kind === 'stream') onCancel?.('cancelled')
   }
 
-  protected onCutMessage(): void {
-    this.onMessageFault(this.#entry.kind === 'unary' ? CUT_REQUEST : CUT_MESSAGE)
+  protected onTruncatedMessage(): void {
+    this.onMessageError(this.#entry.kind === 'unary' ? TRUNCATED_REQUEST : TRUNCATED_MESSAGE)
   }
 
   protected onMessagesEnd(): void {
@@ -192,9 +195,13 @@ export class ServerStream extends MessageStream implements UnaryCall, StreamCall
   respond(bytes: Uint8Array, start = 0, end = bytes.length): void {
     if (this.ended || !this.#mayRespond(end - start)) return
     const { sender, blocks } = this.connection
-    if (this.#headers === undefined && this.#trailers === undefined && sender.fitsAnswer(this, end - start)) {
+    if (
+      this.#headers === undefined &&
+      this.#trailers === undefined &&
+      sender.fitsUnaryResponse(this, end - start)
+    ) {
       this.#markEnded(Code.Ok)
-      sender.answer(this.id, blocks.takeHeaders(), bytes, start, end, blocks.takeOkTrailers())
+      sender.unaryResponse(this.id, blocks.takeHeaders(), bytes, start, end, blocks.takeOkTrailers())
       this.onLocalEnd()
       return
     }
@@ -204,11 +211,11 @@ export class ServerStream extends MessageStream implements UnaryCall, StreamCall
   }
 
   /** The sender itself counts what waits. */
-  respondInPieces(pieces: readonly Uint8Array[]): Promise<void> {
-    const messageBytes = lengthOf(pieces)
+  respondChunks(chunks: readonly Uint8Array[]): Promise<void> {
+    const messageBytes = lengthOf(chunks)
     if (!this.ended && this.#mayRespond(messageBytes)) {
       this.#sendHeaders()
-      this.connection.sender.messageInPieces(this, pieces, messageBytes)
+      this.connection.sender.messageChunks(this, chunks, messageBytes)
       this.#finish(OK)
     }
     return Promise.resolve()
@@ -241,11 +248,11 @@ export class ServerStream extends MessageStream implements UnaryCall, StreamCall
     return !this.#beginMessage(end - start) || sender.message(this, bytes, start, end, false)
   }
 
-  /** Any amount may wait already: pieces take no more memory here than their service has spent on them. */
-  writeInPieces(pieces: readonly Uint8Array[]): boolean {
-    const messageBytes = lengthOf(pieces)
+  /** Any amount may wait already: chunks take no more memory here than their service has spent on them. */
+  writeChunks(chunks: readonly Uint8Array[]): boolean {
+    const messageBytes = lengthOf(chunks)
     if (this.ended || !this.#beginMessage(messageBytes)) return true
-    return this.connection.sender.messageInPieces(this, pieces, messageBytes)
+    return this.connection.sender.messageChunks(this, chunks, messageBytes)
   }
 
   /** Counts a message of a stream, and sends the headers before the first one. @returns false if it is too large: the call ends */
@@ -266,8 +273,8 @@ export class ServerStream extends MessageStream implements UnaryCall, StreamCall
   }
 
   #sendHeaders(): void {
-    if (this.answered) return
-    this.answered = true
+    if (this.hasResponseHeaders) return
+    this.hasResponseHeaders = true
     const { sender, blocks } = this.connection
     const block =
       this.#headers === undefined ? blocks.takeHeaders() : plainBlock([...headerPairs(200), ...this.#headers])
@@ -277,21 +284,21 @@ export class ServerStream extends MessageStream implements UnaryCall, StreamCall
   /** Ends the call with a status, in trailers or, where nothing has been sent, in a single header block. */
   #finish(status: Status): void {
     if (this.ended) return
-    const { answered } = this
+    const { hasResponseHeaders } = this
     this.#markEnded(status.code)
     const { sender, blocks } = this.connection
-    if (status.code === Code.Ok && this.#trailers === undefined && answered) {
+    if (status.code === Code.Ok && this.#trailers === undefined && hasResponseHeaders) {
       sender.trailers(this, this.pending === undefined ? blocks.takeOkTrailers() : plainOkTrailers)
       return
     }
-    const pairs = answered ? [] : [...headerPairs(200), ...(this.#headers ?? [])]
+    const pairs = hasResponseHeaders ? [] : [...headerPairs(200), ...(this.#headers ?? [])]
     pairs.push(...statusPairs(status), ...(this.#trailers ?? []))
     sender.trailers(this, plainBlock(pairs))
   }
 
   #markEnded(code: number): void {
     this.ended = true
-    this.answered = true
+    this.hasResponseHeaders = true
     this.onCancel = undefined
     this.connection.host.deadlines.remove(this)
     this.#entry.countEnd(code)
@@ -300,7 +307,7 @@ export class ServerStream extends MessageStream implements UnaryCall, StreamCall
   }
 
   onLocalEnd(): void {
-    this.connection.endAnswered(this)
+    this.connection.onResponseComplete(this)
   }
 
   // ---- the caller goes
@@ -343,8 +350,8 @@ export class ServerStream extends MessageStream implements UnaryCall, StreamCall
   }
 }
 
-function lengthOf(pieces: readonly Uint8Array[]): number {
-  return pieces.reduce((sum, { length }) => sum + length, 0)
+function lengthOf(chunks: readonly Uint8Array[]): number {
+  return chunks.reduce((sum, { length }) => sum + length, 0)
 }
 
 function tooLarge(prefix: string, length: number, max: number): Status {

@@ -9,7 +9,7 @@ import {
   SEND_MESSAGE_BYTES_MAX,
 } from '../http2/limits.ts'
 import type { KeepaliveProbe } from '../http2/liveness.ts'
-import { AnswerBudget } from '../http2/answer-budget.ts'
+import { ResponseBudget } from '../http2/response-budget.ts'
 import { Sweeper } from '../http2/sweeper.ts'
 import type { HttpStream } from './http-stream.ts'
 import { type MethodStats, MethodTable } from './method-table.ts'
@@ -39,7 +39,7 @@ export interface GrpcServerOptions {
   /** Takes the requests that are not gRPC's. Default: they are answered with status 415. */
   readonly onRequest?: ((stream: HttpStream) => void) | undefined
   /** The memory for answers that wait for their clients; several servers may share it. Default: without a bound. */
-  readonly answerBudget?: AnswerBudget
+  readonly responseBudget?: ResponseBudget
   /** Is called at the end of each call with the time since its start. Without it, calls are not timed. */
   readonly onCallEnded?: ((path: string, tookMs: number) => void) | undefined
   /** Replaces single limits. */
@@ -67,7 +67,7 @@ class Host implements ServerHost {
   readonly pingPolicy: PingPolicy
   readonly onRequest: ((stream: HttpStream) => void) | undefined
   readonly onCallEnded: GrpcServerOptions['onCallEnded']
-  readonly answerBudget: AnswerBudget
+  readonly responseBudget: ResponseBudget
   receivedBytes = 0
   sentBytes = 0
   openStreams = 0
@@ -95,7 +95,7 @@ class Host implements ServerHost {
     }
     this.onRequest = options.onRequest
     this.onCallEnded = options.onCallEnded
-    this.answerBudget = options.answerBudget ?? new AnswerBudget(Infinity)
+    this.responseBudget = options.responseBudget ?? new ResponseBudget(Infinity)
     this.forget = forget
   }
 }

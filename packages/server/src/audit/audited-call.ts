@@ -5,7 +5,7 @@ import {
   type Status,
   type StreamCall,
   type UnaryCall,
-  writePieces,
+  writeChunked,
 } from '@etcd-ts/grpc'
 import type { AuditedEnd } from './audit.ts'
 
@@ -71,9 +71,9 @@ export class AuditedCall extends AuditedContext<UnaryCall> implements UnaryCall 
     this.call.respond(bytes, start, end)
   }
 
-  respondInPieces(pieces: readonly Uint8Array[]): Promise<void> {
+  respondChunks(pieces: readonly Uint8Array[]): Promise<void> {
     this.#succeeded(() => outcomeOfPieces(this.path, pieces))
-    return this.call.respondInPieces(pieces)
+    return this.call.respondChunks(pieces)
   }
 
   #succeeded(outcomeOf: () => Outcome): void {
@@ -202,7 +202,7 @@ export class AuditedStream extends AuditedContext<StreamCall> implements StreamC
   write(bytes: Uint8Array, start?: number, end?: number): boolean {
     return this.call.write(bytes, start, end)
   }
-  writeInPieces(pieces: readonly Uint8Array[]): boolean {
-    return writePieces(this.call, pieces)
+  writeChunks(pieces: readonly Uint8Array[]): boolean {
+    return writeChunked(this.call, pieces)
   }
 }

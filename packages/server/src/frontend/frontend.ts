@@ -254,10 +254,10 @@ function grpcServer(
   member: Member,
   onRequest?: GrpcServerOptions['onRequest'],
 ): GrpcServer {
-  const { config, answerBudget, metrics } = member.parts
+  const { config, responseBudget, metrics } = member.parts
   return new GrpcServer({
     services,
-    answerBudget,
+    responseBudget,
     onRequest,
     onCallEnded: metrics.grpc.onCallEnded,
     maxRecvMessageBytes: messageBytesMax(config),

@@ -106,7 +106,7 @@ void test('other work has a turn between the pieces of a large answer, however f
       if (!isSent) setImmediate(count)
     }
     count()
-    void call.respondInPieces(pieces).then(() => (isSent = true))
+    void call.respondChunks(pieces).then(() => (isSent = true))
   }
   const ranges = new Map<string, Method>([[KVService.Range.path, { kind: 'unary', handle }]])
   const scheduler = new Scheduler(systemClock, { sliceMs: 0 })

@@ -4,7 +4,7 @@ import { type Server, createServer } from 'node:http'
 import { type AddressInfo, type Socket, connect } from 'node:net'
 import { after, before, describe, test } from 'node:test'
 import { ApiError, etcdserverpb } from '@etcd-ts/api'
-import { type CancelReason, type Metadata, type Method, type StreamCall, writePieces } from '@etcd-ts/grpc'
+import { type CancelReason, type Metadata, type Method, type StreamCall, writeChunked } from '@etcd-ts/grpc'
 import { WebSocket } from 'ws'
 import { clientHttpHandler, clientHttpUpgrade } from '../frontend/client-http.ts'
 import { JsonGateway } from './json-gateway.ts'
@@ -110,10 +110,10 @@ void test('a large message of a stream is one message, and what follows it waits
   const { LeaseKeepAliveResponse } = etcdserverpb
   keepAlive = (call) => {
     const pieces = [{ ID: 1n }, { TTL: 5n }].map((part) => LeaseKeepAliveResponse.encode(part))
-    writePieces(call, pieces)
+    writeChunked(call, pieces)
     call.write(LeaseKeepAliveResponse.encode({ ID: 2n, TTL: 5n }))
     call.onDrain = () => {
-      writePieces(call, pieces)
+      writeChunked(call, pieces)
       call.end()
     }
   }

@@ -1,6 +1,6 @@
 import { COMPAT_VERSION } from '@etcd-ts/api'
 import { AuthStore, Passwords } from '@etcd-ts/auth'
-import { AnswerBudget } from '@etcd-ts/grpc'
+import { ResponseBudget } from '@etcd-ts/grpc'
 import type { Lessor } from '@etcd-ts/lease'
 import { type MvccStore, WatchHub } from '@etcd-ts/mvcc'
 import { Alarms } from '../apply/alarms.ts'
@@ -121,7 +121,7 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
   const snapshots = new Snapshots(state)
   const resync = new Resync({ ...state, corruptionChecks, leaderTransfer })
 
-  const answerBudget = new AnswerBudget(config.maxUnreadAnswerBytes)
+  const responseBudget = new ResponseBudget(config.maxUnreadAnswerBytes)
   const streams = new OpenStreams(clock, config.electionTimeoutMs, loop)
   return {
     ...member,
@@ -140,7 +140,7 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
     watches,
     snapshots,
     resync,
-    answerBudget,
+    responseBudget,
     streams,
   }
 }

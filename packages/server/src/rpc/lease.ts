@@ -108,7 +108,7 @@ export function leaseService(parts: LeaseParts): [path: string, method: Method][
   }
   const answer = (call: UnaryCall, steps: Task<Uint8Array[]>): void =>
     finish(call, scheduler, steps, (pieces) => {
-      if (pieces.length > 2) void call.respondInPieces(pieces)
+      if (pieces.length > 2) void call.respondChunks(pieces)
       else call.respond(Buffer.concat(pieces))
     })
   return [

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net'
 import {
-  type AnswerReader,
+  type ResponseReader,
   Code,
   type CancelReason,
   type Metadata,
@@ -63,7 +63,7 @@ export interface LocalCallOptions {
 }
 
 /** A call of a service by a caller in the same process: what the service sees, and the caller's side of it. */
-export class LocalCall implements UnaryCall, StreamCall, AnswerReader {
+export class LocalCall implements UnaryCall, StreamCall, ResponseReader {
   readonly path: string
   readonly metadata: Metadata
   readonly socket: Socket | undefined
@@ -113,7 +113,7 @@ export class LocalCall implements UnaryCall, StreamCall, AnswerReader {
     return this.#caller.bufferedBytes()
   }
 
-  get reader(): AnswerReader {
+  get reader(): ResponseReader {
     return this
   }
 
@@ -147,7 +147,7 @@ export class LocalCall implements UnaryCall, StreamCall, AnswerReader {
     this.#end({ code: Code.Ok, message: '' }, true)
   }
 
-  async respondInPieces(pieces: readonly Uint8Array[]): Promise<void> {
+  async respondChunks(pieces: readonly Uint8Array[]): Promise<void> {
     if (this.#caller.onPieces === undefined) this.respond(Buffer.concat(pieces))
     else if (!this.#ended) {
       this.#observer?.sent(lengthOf(pieces))
@@ -166,7 +166,7 @@ export class LocalCall implements UnaryCall, StreamCall, AnswerReader {
     return this.#caller.onMessage(bytes.subarray(start, end))
   }
 
-  writeInPieces(pieces: readonly Uint8Array[]): boolean {
+  writeChunks(pieces: readonly Uint8Array[]): boolean {
     if (this.#ended) return true
     if (this.#caller.onMessageInPieces === undefined) return this.write(Buffer.concat(pieces))
     this.#observer?.sent(lengthOf(pieces))

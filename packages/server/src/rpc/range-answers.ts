@@ -1,6 +1,6 @@
 import { ApiError, etcdserverpb } from '@etcd-ts/api'
 import type { AuthStore } from '@etcd-ts/auth'
-import { type AnswerBudget, type CallContext, Code, type Status, type UnaryCall } from '@etcd-ts/grpc'
+import { type ResponseBudget, type CallContext, Code, type Status, type UnaryCall } from '@etcd-ts/grpc'
 import type { LateRead, MvccStore } from '@etcd-ts/mvcc'
 import type { Clock, Scheduler, Task } from '@etcd-ts/platform'
 import type { SlowApplies } from '../apply/slow-applies.ts'
@@ -31,7 +31,7 @@ export interface RangeParts {
   readonly requesters: Requesters
   readonly loop: Pick<RaftLoop, 'term'>
   readonly scheduler: Scheduler
-  readonly answerBudget: AnswerBudget
+  readonly responseBudget: ResponseBudget
   readonly slowApplies: Pick<SlowApplies, 'read'>
   readonly clock: Clock
   readonly metrics: Counters
@@ -67,11 +67,11 @@ export class RangeAnswers {
    * @returns false, without an answer, when that should be done in steps
    */
   answerAtOnce(call: UnaryCall, request: etcdserverpb.RangeRequest, arrivedMs?: number): boolean {
-    const { store, loop, scheduler, answerBudget, clock } = this.#parts
+    const { store, loop, scheduler, responseBudget, clock } = this.#parts
     const beganMs = clock.monotonicMs()
     try {
       checkRights(call, request, this.#parts)
-      if (!answerBudget.allowsMore(call.reader)) return false
+      if (!responseBudget.allowsMore(call.reader)) return false
       const result = store.smallRange(request, scheduler.limits.inlineRows)
       if (result === undefined) return false
       const writer = this.#writer
@@ -137,14 +137,14 @@ export class RangeAnswers {
 
   /** Whether an answer with these ranges may be made without a reservation. */
   areSmall(call: UnaryCall, ranges: readonly etcdserverpb.RangeRequest[]): boolean {
-    const { store, answerBudget } = this.#parts
+    const { store, responseBudget } = this.#parts
     let bytes = 0
     for (const range of ranges) {
       if (store.isLarge(range)) return false
       bytes += store.rangeBytes(range)
       if (bytes > SMALL_BYTES_MAX) return false
     }
-    return answerBudget.allowsMore(call.reader)
+    return responseBudget.allowsMore(call.reader)
   }
 
   /**
@@ -188,16 +188,16 @@ export class RangeAnswers {
     noRoom: Status,
     answer: () => Promise<void>,
   ): Promise<void> {
-    const { answerBudget } = this.#parts
+    const { responseBudget } = this.#parts
     if (bytes === undefined) return
-    if (!(await answerBudget.reserve(call.reader, bytes, () => !call.ended))) {
+    if (!(await responseBudget.reserve(call.reader, bytes, () => !call.ended))) {
       call.fail(noRoom)
       return
     }
     try {
       await answer()
     } finally {
-      answerBudget.release(call.reader, bytes)
+      responseBudget.release(call.reader, bytes)
     }
   }
 

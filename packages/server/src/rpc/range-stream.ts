@@ -1,5 +1,5 @@
 import { etcdserverpb, sizeOfVarint, writeVarint } from '@etcd-ts/api'
-import { Code, type Method, type Status, type StreamCall, writePieces } from '@etcd-ts/grpc'
+import { Code, type Method, type Status, type StreamCall, writeChunked } from '@etcd-ts/grpc'
 import { type PackedPairs, type RangeResult, checkRange, hasFilter, isInKeyOrder } from '@etcd-ts/mvcc'
 import type { Task } from '@etcd-ts/platform'
 import type { ServerConfig } from '../config/index.ts'
@@ -113,7 +113,7 @@ function write(call: StreamCall, pieces: readonly Uint8Array[]): boolean {
   const prefix = new Uint8Array(1 + sizeOfVarint(length))
   prefix[0] = RESPONSE_TAG
   writeVarint(prefix, 1, length)
-  return writePieces(call, [prefix, ...pieces])
+  return writeChunked(call, [prefix, ...pieces])
 }
 
 /** Resolves when the client has read, or has gone. */

@@ -96,9 +96,9 @@ export class ResponseWriter {
     this.length = this.#at
   }
 
-  /** Ends a call with the answer. @returns a promise as `UnaryCall.respondInPieces` does */
+  /** Ends a call with the answer. @returns a promise as `UnaryCall.respondChunks` does */
   respondTo(call: UnaryCall): Promise<void> {
-    if (this.#pieces.length > 0) return call.respondInPieces(this.takePieces())
+    if (this.#pieces.length > 0) return call.respondChunks(this.takePieces())
     call.respond(this.bytes, 0, this.length)
     return Promise.resolve()
   }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { type etcdserverpb as pb, etcdserverpb } from '@etcd-ts/api'
-import { AnswerBudget, Code, MetadataList, type Status, type StreamCall } from '@etcd-ts/grpc'
+import { ResponseBudget, Code, MetadataList, type Status, type StreamCall } from '@etcd-ts/grpc'
 import { MvccStore, WatchHub } from '@etcd-ts/mvcc'
 import { systemClock } from '@etcd-ts/platform'
 import { SeededRandom, SimBackendFile, SimClock, eventually } from '@etcd-ts/testkit'
@@ -95,7 +95,7 @@ class Fixture {
     this.parts = {
       ...authParts({ clock }),
       watches: this.hub,
-      answerBudget: new AnswerBudget(BUDGET_BYTES),
+      responseBudget: new ResponseBudget(BUDGET_BYTES),
       writer: new WatchWriter(source),
       clock,
       random: new SeededRandom(1),
@@ -224,10 +224,10 @@ void describe('what is too much', () => {
   for (const keys of [2, 1500]) {
     void test(`a large response with ${keys} events waits while unread responses take up the budget`, async () => {
       const fixture = await Fixture.open()
-      const { answerBudget } = fixture.parts
+      const { responseBudget } = fixture.parts
       const all = { key: bytes('k'), rangeEnd: bytes('l') }
       for (let i = 0; i < keys; i++) fixture.put(`k${i}`, 'v'.repeat(1_500_000 / keys))
-      answerBudget.count(BUDGET_BYTES)
+      responseBudget.count(BUDGET_BYTES)
       const { revision } = fixture.store.deleteRange(etcdserverpb.DeleteRangeRequest.create(all))
       const [large, small] = [true, false].map((prevKv) => {
         const call = fixture.stream()
@@ -238,10 +238,10 @@ void describe('what is too much', () => {
       const received = (responses: pb.WatchResponse[]): Promise<number> =>
         eventually('a response', 60_000, () => fixture.turn().then(() => responses[0]?.events.length))
       assert.equal(await received(small!), keys)
-      assert.deepEqual([large!.length, answerBudget.isShort], [0, true])
-      answerBudget.count(-BUDGET_BYTES)
+      assert.deepEqual([large!.length, responseBudget.isContended], [0, true])
+      responseBudget.count(-BUDGET_BYTES)
       assert.equal(await received(large!), keys)
-      assert.equal(answerBudget.usedBytes, 0)
+      assert.equal(responseBudget.usedBytes, 0)
     })
   }
 

@@ -1,7 +1,7 @@
 import { ApiError, etcdserverpb, isOpenEnd } from '@etcd-ts/api'
 import type { AuthStore } from '@etcd-ts/auth'
 import { statusText } from '@etcd-ts/client'
-import { type AnswerBudget, Code, type Status, type StreamCall } from '@etcd-ts/grpc'
+import { type ResponseBudget, Code, type Status, type StreamCall } from '@etcd-ts/grpc'
 import { type WatchBatch, type WatchHub, WatchReceiver, Watcher, Wants } from '@etcd-ts/mvcc'
 import type { Clock, Random, Timer } from '@etcd-ts/platform'
 import type { Audit } from '../audit/audit.ts'
@@ -17,7 +17,7 @@ export interface WatchStreamParts {
   readonly authStore: Pick<AuthStore, 'checkRead'>
   readonly requesters: Pick<Requesters, 'of'>
   readonly audit?: Audit | undefined
-  readonly answerBudget: AnswerBudget
+  readonly responseBudget: ResponseBudget
   readonly writer: WatchWriter
   readonly clock: Clock
   readonly random: Random
@@ -244,16 +244,16 @@ export class WatchStream extends WatchReceiver {
 
   /** Large responses wait while unread ones take up the member's budget. Waiting there makes it drop stalled streams sooner. */
   override hasMemoryFor(sizeBytes: number): boolean {
-    const { answerBudget, watches } = this.#parts
-    if (!answerBudget.isExhausted) return true
+    const { responseBudget, watches } = this.#parts
+    if (!responseBudget.isExhausted) return true
     if (this.#waitsForMemory) return false
     this.#waitsForMemory = true
     const call = this.#call
     const reader = { connection: this, waitingBytes: call.bufferedBytes, isReading: true }
-    void answerBudget
+    void responseBudget
       .reserve(reader, sizeBytes, () => !call.ended)
       .then(() => {
-        answerBudget.release(reader, sizeBytes)
+        responseBudget.release(reader, sizeBytes)
         this.#waitsForMemory = false
         if (!call.ended) watches.resume(this)
       })

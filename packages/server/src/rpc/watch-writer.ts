@@ -1,5 +1,5 @@
 import { etcdserverpb, sizeOfVarint, sizeOfVarint64, writeVarint, writeVarint64 } from '@etcd-ts/api'
-import { type StreamCall, writePieces } from '@etcd-ts/grpc'
+import { type StreamCall, writeChunked } from '@etcd-ts/grpc'
 import { BATCH_HEAD_BYTES, type WatchBatch } from '@etcd-ts/mvcc'
 import { HeaderWriter } from './header-writer.ts'
 import { type HeaderSource, memberHeader } from './header.ts'
@@ -62,7 +62,7 @@ export class WatchWriter {
   /** Sends a batch in one response. @returns what `StreamCall.write` does */
   batch(call: StreamCall, watchId: WatchId, batch: WatchBatch): boolean {
     if (batch.pieces !== undefined)
-      return writePieces(call, [this.#head(watchId, batch, false), ...batch.pieces])
+      return writeChunked(call, [this.#head(watchId, batch, false), ...batch.pieces])
     const { bytes, revision } = batch
     const start = this.#writeHead(bytes, BATCH_HEAD_BYTES, watchId, revision)
     return call.write(bytes, start, bytes.length)
@@ -79,7 +79,7 @@ export class WatchWriter {
     let accepts = true
     for (const fragment of fragments) {
       const response = [this.#head(watchId, batch, fragment !== fragments.at(-1)), ...fragment]
-      accepts = pieces === undefined ? call.write(Buffer.concat(response)) : writePieces(call, response)
+      accepts = pieces === undefined ? call.write(Buffer.concat(response)) : writeChunked(call, response)
     }
     return accepts
   }

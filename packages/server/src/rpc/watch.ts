@@ -12,20 +12,20 @@ export interface WatchParts
     HeaderSource,
     Pick<
       WatchStreamParts,
-      'watches' | 'authStore' | 'requesters' | 'audit' | 'answerBudget' | 'clock' | 'random' | 'metrics'
+      'watches' | 'authStore' | 'requesters' | 'audit' | 'responseBudget' | 'clock' | 'random' | 'metrics'
     > {
   readonly config: Pick<ServerConfig, 'watchProgressNotifyIntervalMs' | 'maxRequestBytes'>
 }
 
 /** The Watch service. */
 export function watchService(parts: WatchParts): [path: string, method: Method][] {
-  const { watches, authStore, requesters, audit, answerBudget, clock, random, metrics, config } = parts
+  const { watches, authStore, requesters, audit, responseBudget, clock, random, metrics, config } = parts
   const streamParts: WatchStreamParts = {
     watches,
     authStore,
     requesters,
     audit,
-    answerBudget,
+    responseBudget,
     writer: new WatchWriter(parts),
     clock,
     random,

@@ -1,5 +1,5 @@
 /** Bytes of waiting answers that may leave in one turn of the event loop, whatever their connections would take. */
-const TURN_BYTES = 512 * 1024
+const ITERATION_BYTES_MAX = 512 * 1024
 
 interface Pump {
   pump(): void
@@ -9,13 +9,13 @@ interface Pump {
  * Has all connections of the process share the turns of the event loop. The system takes megabytes for a client that reads fast,
  * and everybody else would have to wait until they are written.
  */
-class TurnShare {
-  #leftBytes = TURN_BYTES
-  #isCounting = false
+class WriteQuota {
+  #leftBytes = ITERATION_BYTES_MAX
+  #isRefillScheduled = false
   readonly #waiting = new Set<Pump>()
 
   /** Whether there is nothing left of this turn. Then `pump` goes on in the next one. */
-  isSpent(pump: Pump): boolean {
+  isExhausted(pump: Pump): boolean {
     if (this.#leftBytes > 0) return false
     this.#waiting.add(pump)
     return true
@@ -23,18 +23,18 @@ class TurnShare {
 
   spend(bytes: number): void {
     this.#leftBytes -= bytes
-    if (this.#isCounting) return
-    this.#isCounting = true
-    setImmediate(this.#nextTurn)
+    if (this.#isRefillScheduled) return
+    this.#isRefillScheduled = true
+    setImmediate(this.#refill)
   }
 
-  readonly #nextTurn = (): void => {
-    this.#isCounting = false
-    this.#leftBytes = TURN_BYTES
+  readonly #refill = (): void => {
+    this.#isRefillScheduled = false
+    this.#leftBytes = ITERATION_BYTES_MAX
     const waiting = [...this.#waiting]
     this.#waiting.clear()
     for (const pump of waiting) pump.pump()
   }
 }
 
-export const turnShare = new TurnShare()
+export const writeQuota = new WriteQuota()

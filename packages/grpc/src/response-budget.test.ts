@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { after, describe, test } from 'node:test'
-import { AnswerBudget, type AnswerReader } from './http2/answer-budget.ts'
+import { ResponseBudget, type ResponseReader } from './http2/response-budget.ts'
 
-class Reader implements AnswerReader {
+class Reader implements ResponseReader {
   readonly connection = this
   waitingBytes = 0
   isReading = true
@@ -11,7 +11,7 @@ class Reader implements AnswerReader {
 const wanted = (): boolean => true
 
 /** Reserves, and notes the name once there is room. */
-function ask(budget: AnswerBudget, reader: Reader, bytes: number, name: string, log: string[]): void {
+function ask(budget: ResponseBudget, reader: Reader, bytes: number, name: string, log: string[]): void {
   void budget.reserve(reader, bytes, wanted).then(() => log.push(name))
 }
 
@@ -25,7 +25,7 @@ void describe('the memory for answers', () => {
   after(() => clearInterval(alive))
 
   void test('is given at once while there is enough', async () => {
-    const budget = new AnswerBudget(100)
+    const budget = new ResponseBudget(100)
     assert.equal(await budget.reserve(new Reader(), 40, wanted), true)
     assert.equal(await budget.reserve(new Reader(), 60, wanted), true)
     assert.equal(budget.usedBytes, 100)
@@ -33,7 +33,7 @@ void describe('the memory for answers', () => {
   })
 
   void test('clients that do not read leave half of it to the others', async () => {
-    const budget = new AnswerBudget(100)
+    const budget = new ResponseBudget(100)
     const log: string[] = []
     const deaf = Array.from({ length: 10 }, () => Object.assign(new Reader(), { isReading: false }))
     deaf.forEach((reader, i) => ask(budget, reader, 20, `deaf ${i}`, log))
@@ -50,7 +50,7 @@ void describe('the memory for answers', () => {
   })
 
   void test('the client for which the least waits comes first', async () => {
-    const budget = new AnswerBudget(100)
+    const budget = new ResponseBudget(100)
     const [greedy, modest] = [new Reader(), new Reader()]
     const log: string[] = []
     for (let i = 0; i < 4; i++) ask(budget, greedy, 50, `greedy ${i}`, log)
@@ -62,7 +62,7 @@ void describe('the memory for answers', () => {
   })
 
   void test('an answer that is larger than all of it is made when half is free, for a client that reads', async () => {
-    const budget = new AnswerBudget(100)
+    const budget = new ResponseBudget(100)
     const [first, second] = [new Reader(), new Reader()]
     const deaf = Object.assign(new Reader(), { isReading: false })
     const log: string[] = []
@@ -77,7 +77,7 @@ void describe('the memory for answers', () => {
   })
 
   void test('whoever has gone waits no longer', async () => {
-    const budget = new AnswerBudget(100)
+    const budget = new ResponseBudget(100)
     const reader = new Reader()
     let isWanted = true
     await budget.reserve(reader, 100, wanted)

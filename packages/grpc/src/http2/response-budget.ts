@@ -1,5 +1,5 @@
 /** The caller as the reader of an answer. */
-export interface AnswerReader {
+export interface ResponseReader {
   /** The connection that it shares with other calls: any object that stands for it. */
   readonly connection: object
   /** Bytes of answers that wait on the connection. */
@@ -9,16 +9,16 @@ export interface AnswerReader {
 }
 
 /** An answer that is to be made when there is room for it. */
-interface Applicant {
-  readonly reader: AnswerReader
+interface Waiter {
+  readonly reader: ResponseReader
   readonly bytes: number
   readonly isWanted: () => boolean
   readonly sinceMs: number
-  readonly decide: (isReserved: boolean) => void
+  readonly resolve: (isReserved: boolean) => void
 }
 
 /** Windows open without notice, and callers leave: as long as answers wait, they are looked at this often. */
-const LOOK_AGAIN_MS = 20
+const POLL_INTERVAL_MS = 20
 /** So much may wait for a connection that takes part in a shortage. */
 const UNRESERVED_BYTES_MAX = 256 * 1024
 /** How long an answer waits for a client that reads nothing. */
@@ -30,15 +30,15 @@ const NOT_READING_MS_MAX = 60_000
  * A large answer is made when there is room for it. Clients that do not read may take up half of the budget, so that the other
  * half is left for those that do. If several answers wait for room, the client for which the least waits comes first.
  */
-export class AnswerBudget {
+export class ResponseBudget {
   readonly #bytesMax: number
   /** Bytes that wait for a reader, or that were reserved for an answer that is being made. */
   #usedBytes = 0
   /** The same by connection. */
   readonly #reservedBytes = new Map<object, number>()
-  #applicants: Applicant[] = []
-  #looksAgain = false
-  #decidesSoon = false
+  #waiters: Waiter[] = []
+  #isPollScheduled = false
+  #isAdmitScheduled = false
 
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax
@@ -49,14 +49,14 @@ export class AnswerBudget {
   }
 
   /** A client that reads waits for room, so nobody should keep it for long without reading. */
-  isShort = false
+  isContended = false
 
   get isExhausted(): boolean {
     return this.#usedBytes >= this.#bytesMax
   }
 
   /** Whether a small answer may be made for `reader` without a reservation. */
-  allowsMore(reader: AnswerReader): boolean {
+  allowsMore(reader: ResponseReader): boolean {
     return this.#usedBytes < this.#bytesMax / 2 || reader.waitingBytes < UNRESERVED_BYTES_MAX
   }
 
@@ -71,65 +71,65 @@ export class AnswerBudget {
    * @param isWanted whether the caller is still there
    * @returns false when the client has read nothing for too long. Otherwise `release` has to follow
    */
-  reserve(reader: AnswerReader, bytes: number, isWanted: () => boolean): Promise<boolean> {
-    return new Promise((decide) => {
-      this.#applicants.push({ reader, bytes, isWanted, sinceMs: performance.now(), decide })
-      if (this.#applicants.length === 1) this.#decide() // the others have been refused just now
+  reserve(reader: ResponseReader, bytes: number, isWanted: () => boolean): Promise<boolean> {
+    return new Promise((resolve) => {
+      this.#waiters.push({ reader, bytes, isWanted, sinceMs: performance.now(), resolve })
+      if (this.#waiters.length === 1) this.#admit() // the others have been refused just now
     })
   }
 
   /** Gives back what was reserved, when the answer waits for its reader or will not be made. */
-  release(reader: AnswerReader, bytes: number): void {
+  release(reader: ResponseReader, bytes: number): void {
     this.#reserve(reader, -bytes)
     // When many callers leave at once, a look at all others for each of them would take long.
-    if (this.#applicants.length === 0 || this.#decidesSoon) return
-    this.#decidesSoon = true
+    if (this.#waiters.length === 0 || this.#isAdmitScheduled) return
+    this.#isAdmitScheduled = true
     setImmediate(() => {
-      this.#decidesSoon = false
-      this.#decide()
+      this.#isAdmitScheduled = false
+      this.#admit()
     })
   }
 
-  #reserve({ connection }: AnswerReader, bytes: number): void {
+  #reserve({ connection }: ResponseReader, bytes: number): void {
     this.#usedBytes += bytes
     const reserved = (this.#reservedBytes.get(connection) ?? 0) + bytes
     if (reserved === 0) this.#reservedBytes.delete(connection)
     else this.#reservedBytes.set(connection, reserved)
   }
 
-  #heldFor({ connection, waitingBytes }: AnswerReader): number {
+  #heldFor({ connection, waitingBytes }: ResponseReader): number {
     return waitingBytes + (this.#reservedBytes.get(connection) ?? 0)
   }
 
   /** An answer of any size may begin to be made when half of the budget is free, if its client reads. */
-  #hasRoom({ reader, bytes }: Applicant): boolean {
+  #fits({ reader, bytes }: Waiter): boolean {
     const half = this.#bytesMax / 2
     return reader.isReading
       ? this.#usedBytes + Math.min(bytes, half) <= this.#bytesMax
       : this.#usedBytes + bytes <= half
   }
 
-  #decide(): void {
+  #admit(): void {
     const nowMs = performance.now()
-    const waiting = this.#applicants
-    this.#applicants = []
+    const waiting = this.#waiters
+    this.#waiters = []
     // Hundreds may wait for a minute, and their order matters only to those who can have what there is.
-    if (waiting.some((applicant) => this.#hasRoom(applicant)))
+    if (waiting.some((waiter) => this.#fits(waiter)))
       waiting.sort((a, b) => this.#heldFor(a.reader) - this.#heldFor(b.reader))
-    for (const applicant of waiting) {
-      const { reader, bytes, isWanted, sinceMs, decide } = applicant
-      if (!isWanted() || this.#hasRoom(applicant)) {
+    for (const waiter of waiting) {
+      const { reader, bytes, isWanted, sinceMs, resolve } = waiter
+      if (!isWanted() || this.#fits(waiter)) {
         this.#reserve(reader, bytes)
-        decide(true)
-      } else if (!reader.isReading && nowMs - sinceMs > NOT_READING_MS_MAX) decide(false)
-      else this.#applicants.push(applicant)
+        resolve(true)
+      } else if (!reader.isReading && nowMs - sinceMs > NOT_READING_MS_MAX) resolve(false)
+      else this.#waiters.push(waiter)
     }
-    this.isShort = this.#applicants.some(({ reader }) => reader.isReading)
-    if (this.#applicants.length === 0 || this.#looksAgain) return
-    this.#looksAgain = true
+    this.isContended = this.#waiters.some(({ reader }) => reader.isReading)
+    if (this.#waiters.length === 0 || this.#isPollScheduled) return
+    this.#isPollScheduled = true
     setTimeout(() => {
-      this.#looksAgain = false
-      this.#decide()
-    }, LOOK_AGAIN_MS).unref()
+      this.#isPollScheduled = false
+      this.#admit()
+    }, POLL_INTERVAL_MS).unref()
   }
 }
