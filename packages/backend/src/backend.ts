@@ -62,14 +62,10 @@ export interface BackendSnapshot extends RowReader {
 
 export interface ExportOptions {
   /**
-   * Whether the export leaves the processors to everybody else, and so takes longer in a busy process. Default: false
-   */
-  readonly givesWay?: boolean
-  /**
    * Whether a piece is valid only until the next one is asked for, so that its memory is used again. The garbage of a large file would
    * hold the reader up. Default: false
    */
-  readonly lendsPieces?: boolean
+  readonly lendsChunks?: boolean
 }
 
 /** All rows of a backend at one moment, as a bbolt file, the format that members and tools of etcd exchange. */

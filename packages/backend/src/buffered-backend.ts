@@ -1,4 +1,4 @@
-import { type Clock, type Timer, messageOf } from '@etcd-ts/platform'
+import { type Clock, Scheduler, type Timer, messageOf } from '@etcd-ts/platform'
 import {
   type Backend,
   type BackendReplacement,
@@ -13,21 +13,20 @@ import {
   type RowSlot,
   type RowVisitor,
 } from './backend.ts'
-import { exportSnapshot } from './bbolt/plain-export.ts'
+import { exportSnapshot } from './bbolt/encode.ts'
 import { type Bucket, bucketIndex } from './buckets.ts'
 import { BackendError } from './error.ts'
-import { RowArena } from './row-arena.ts'
 import { scanMerged } from './merged-scan.ts'
-import { OpenBatch, type Waiter } from './open-batch.ts'
-import { type PendingRow, REMOVED, type RowBatch } from './row-batch.ts'
-import { getFrom, rangeOf, readerOf } from './reading.ts'
-import { ScannedRows } from './scanned-rows.ts'
+import { type PendingRow, REMOVED, RowArena, RowBatch } from './row-batch.ts'
+import { ScannedRows, getFrom, rangeOf, readerOf } from './reading.ts'
 import type { RowStore, StoreReplacement } from './row-store.ts'
 import { removeBeginning, removeUnfinished, withoutUnfinished, writeBeginning } from './unfinished-change.ts'
 
 /** Decides when rows are committed, and how much may wait for the disk. */
 export interface BufferedBackendOptions {
   readonly clock: Clock
+  /** Paces the commits of deferred rows. Default: a scheduler of its own, which never rests. */
+  readonly scheduler?: Scheduler
   /** A batch is closed this long after its first write. Default: 100. */
   readonly batchIntervalMs?: number
   /** A batch with this many writes is closed at the end of the current turn of the event loop. Default: 10,000. */
@@ -48,6 +47,26 @@ const PAGE_OVERHEAD = 1.4
 /** Every commit needs about this much for new copies of the pages between the root and the changed rows. */
 const COMMIT_BYTES = 16 * 1024
 
+/** A caller that waits until what was written before its call is durable. */
+interface Waiter {
+  resolve(): void
+  reject(error: BackendError): void
+  /** Is called when the awaited rows have been replaced, and the new ones are durable. */
+  replaced(): void
+}
+
+/** A batch, and the callers that wait for its commit. */
+class OpenBatch extends RowBatch {
+  readonly waiters: Waiter[] = []
+  /** Set in an empty batch that stands for rows which are made when its turn comes. */
+  readonly late: LateRows | undefined
+
+  constructor(late?: LateRows) {
+    super()
+    this.late = late
+  }
+}
+
 /**
  * Keeps writes in memory until a store has committed them.
  *
@@ -59,6 +78,7 @@ const COMMIT_BYTES = 16 * 1024
 export class BufferedBackend implements Backend {
   readonly #store: RowStore
   readonly #options: BufferedBackendOptions
+  readonly #scheduler: Scheduler
   readonly #batchLimit: number
   readonly #batchIntervalMs: number
   readonly #pendingBytesMax: number
@@ -89,6 +109,7 @@ export class BufferedBackend implements Backend {
   constructor(store: RowStore, options: BufferedBackendOptions) {
     this.#store = store
     this.#options = options
+    this.#scheduler = options.scheduler ?? new Scheduler(options.clock)
     this.#batchLimit = options.batchLimit ?? BATCH_LIMIT
     this.#batchIntervalMs = options.batchIntervalMs ?? BATCH_INTERVAL_MS
     this.#pendingBytesMax = options.pendingBytesMax ?? PENDING_BYTES_MAX
@@ -394,7 +415,7 @@ export class BufferedBackend implements Backend {
   async #rest(durationMs: number): Promise<void> {
     if (this.#closed) return
     this.#isResting = true
-    await this.#options.clock.sleep(durationMs)
+    await this.#scheduler.rest(durationMs)
     this.#isResting = false
     this.#next()
   }

@@ -9,7 +9,7 @@ import { fileURLToPath } from 'node:url'
 import { systemClock } from '@etcd-ts/platform'
 import type { Backend, DefragmentStep } from './backend.ts'
 import { checkState } from './testing/crash-state.ts'
-import { openLmdbBackend } from './lmdb-backend.ts'
+import { openLmdbBackend } from './lmdb-store.ts'
 import { inCi } from './testing/in-ci.ts'
 
 const child = fileURLToPath(new URL('./testing/crash-child.js', import.meta.url))

@@ -15,7 +15,7 @@ import { after, before, describe, test } from 'node:test'
 import { systemClock } from '@etcd-ts/platform'
 import type { Backend } from './backend.ts'
 import { BackendError } from './error.ts'
-import { openLmdbBackend } from './lmdb-backend.ts'
+import { openLmdbBackend } from './lmdb-store.ts'
 
 const isReason =
   (reason: string) =>

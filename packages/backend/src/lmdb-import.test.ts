@@ -6,13 +6,13 @@ import { after, afterEach, before, describe, test } from 'node:test'
 import { systemClock } from '@etcd-ts/platform'
 import { type Bucket, bucketNames } from './buckets.ts'
 import { BackendError } from './error.ts'
-import { openLmdbBackend } from './lmdb-backend.ts'
+import { openLmdbBackend } from './lmdb-store.ts'
 import { type Rows, encodeAll, storeOf } from './testing/memory-files.ts'
 import { PageEncoder } from './bbolt/page-writer.ts'
 import { PageTree } from './bbolt/page-tree.ts'
 import { BUCKET, PAGE_BYTES, writeMetaPage } from './bbolt/format.ts'
 import type { ImportProgress, Imported } from './bbolt/import.ts'
-import { importBbolt } from './lmdb-import.ts'
+import { importBbolt } from './rewrite-thread.ts'
 
 const isReason =
   (reason: string) =>

@@ -4,9 +4,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { systemClock } from '@etcd-ts/platform'
-import { largestGap } from './address-space.ts'
-import { openLmdbBackend } from './lmdb-backend.ts'
-import { capacityOf, chooseMapBytes } from './lmdb-map.ts'
+import { openLmdbBackend } from './lmdb-store.ts'
+import { capacityOf, chooseMapBytes, largestGap } from './lmdb-map.ts'
 
 const GIB = 2 ** 30
 

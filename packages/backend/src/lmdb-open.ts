@@ -1,6 +1,6 @@
 import { type RangeOptions, type RootDatabase, type Transaction, open } from 'lmdb'
 import type { RowCursor, RowVisitor } from './backend.ts'
-import type { CloserThread } from './closer-thread.ts'
+import type { Closer } from './closer-thread.ts'
 import { type Bucket, bucketIndex, bucketNames } from './buckets.ts'
 import { leafDensity } from './lmdb-density.ts'
 import { FILE_MODE, reserveLockFile } from './lmdb-file.ts'
@@ -82,7 +82,7 @@ export class LmdbFile implements StoreReader {
   /** How many snapshots still read from it. */
   #snapshots = 0
   /** Set when a newer file has replaced this one, which closes with its last snapshot then. */
-  #closer: CloserThread | undefined
+  #closer: Closer | undefined
 
   /** @param options with `noSync` the caller has to sync the file */
   constructor(path: string, { mapBytes, ...options }: LmdbFileOptions) {
@@ -184,7 +184,7 @@ export class LmdbFile implements StoreReader {
   }
 
   /** Closes the file when no snapshot needs it any more, and then `closer`. */
-  retire(closer: CloserThread): void {
+  retire(closer: Closer): void {
     this.#closer = closer
     this.#closeIfDone()
   }

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { after, before, describe, test } from 'node:test'
 import { systemClock } from '@etcd-ts/platform'
 import { BackendError } from './error.ts'
-import { openLmdbBackend } from './lmdb-backend.ts'
+import { openLmdbBackend } from './lmdb-store.ts'
 import { checkPages } from './lmdb-pages.ts'
 
 const PAGE_BYTES = 4096

@@ -52,6 +52,8 @@ export class PagedRows implements RowCursor {
   /** Where the place of the next row is, and where the places end. */
   #placeAt = 0
   #placesEnd = 0
+  /** Reused for every row whose value is on overflow pages. */
+  #longRow = new Uint8Array(0)
   bytes = this.#leaves
   keyAt = 0
   valueAt = 0
@@ -67,7 +69,10 @@ export class PagedRows implements RowCursor {
   static of(path: string, bucket: Bucket, release: () => void): PagedRows {
     const pages = new PageFile(path)
     try {
-      return new PagedRows(pages, pages.tableOf(bucket), release)
+      return pages.rowsOf(bucket, () => {
+        pages.close()
+        release()
+      })
     } catch (error) {
       pages.close()
       throw error
@@ -118,7 +123,8 @@ export class PagedRows implements RowCursor {
   #readLong(keyAt: number, valueAt: number, length: number): void {
     const first = Buffer.from(this.#leaves.buffer, this.#leaves.byteOffset + valueAt, 8).readBigUInt64LE()
     const keyLength = valueAt - keyAt
-    const row = new Uint8Array(keyLength + length)
+    if (this.#longRow.length < keyLength + length) this.#longRow = new Uint8Array(2 * (keyLength + length))
+    const row = this.#longRow.subarray(0, keyLength + length)
     row.set(this.#leaves.subarray(keyAt, valueAt))
     this.#pages.readAt(Number(first) * this.#pages.pageSize + HEADER_BYTES, row, keyLength)
     this.bytes = row
@@ -128,7 +134,6 @@ export class PagedRows implements RowCursor {
   }
 
   close(): void {
-    this.#pages.close()
     this.#release()
   }
 }
@@ -150,6 +155,11 @@ export class PageFile {
     this.pageSize = pageSize
     this.#memory = new Uint8Array(LEAVES_AT_ONCE * pageSize)
     this.#mainTable = head.subarray(MAIN_TABLE_AT, MAIN_TABLE_AT + TABLE_BYTES)
+  }
+
+  /** Returns a cursor over a bucket. The cursors of a file share one buffer, so only one may be in use at a time. */
+  rowsOf(bucket: Bucket, onClose: () => void = () => undefined): PagedRows {
+    return new PagedRows(this, this.tableOf(bucket), onClose)
   }
 
   /** Returns the description of a bucket's table. */

@@ -2,9 +2,10 @@
 import { existsSync, renameSync, rmSync, statSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { messageOf } from '@etcd-ts/platform'
-import type { DefragmentStep, ExportOptions, RowCursor, RowVisitor } from './backend.ts'
+import type { Backend, DefragmentStep, ExportOptions, RowCursor, RowVisitor } from './backend.ts'
 import type { Bucket } from './buckets.ts'
-import { CloserThread } from './closer-thread.ts'
+import { BufferedBackend, type BufferedBackendOptions } from './buffered-backend.ts'
+import { type Closer, openCloser } from './closer-thread.ts'
 import { ExportThread } from './bbolt/export-thread.ts'
 import { BackendError } from './error.ts'
 import { capacityOf, chooseMapBytes } from './lmdb-map.ts'
@@ -34,6 +35,21 @@ export interface LmdbStoreOptions {
   readonly isSynced?: boolean
   /** The size that the file should be able to reach if address space is short. Default: as much as possible */
   readonly quotaBytes?: number
+}
+
+export interface LmdbBackendOptions extends BufferedBackendOptions, LmdbStoreOptions {
+  /** The data file. It and its lock file are made if they are missing; their folder must exist. */
+  readonly path: string
+}
+
+/**
+ * Opens a backend in the LMDB file at `path`, and removes the files that an interrupted defragmentation has left beside it.
+ *
+ * @throws BackendError `bboltFile`, `foreignFile`, `damagedFile` or `noAddressSpace`
+ * @see docs/internals/formats/backend.md
+ */
+export function openLmdbBackend(options: LmdbBackendOptions): Backend {
+  return new BufferedBackend(new LmdbStore(options.path, options), options)
 }
 
 /**
@@ -156,7 +172,7 @@ export class LmdbStore implements RowStore {
   async defragment(onStep: (step: DefragmentStep) => void): Promise<void> {
     const temporary = temporaryFileOf(this.#path)
     let next: LmdbFile | undefined
-    let closer: CloserThread | undefined
+    let closer: Closer | undefined
     try {
       removeTemporaryFiles(this.#path)
       await rewriteRows({ source: this.#path, format: 'lmdb', target: temporary })
@@ -167,7 +183,7 @@ export class LmdbStore implements RowStore {
       if (next.rowCount() !== this.#file.rowCount())
         throw new BackendError('damagedFile', `${this.#path} is damaged: its pages do not hold all its rows`)
       onStep('opened')
-      closer = await CloserThread.open(this.#path)
+      closer = await openCloser(this.#path, this.size())
       renameSync(temporary, this.#path)
     } catch (error) {
       closer?.close()
@@ -195,7 +211,7 @@ export class LmdbStore implements RowStore {
 
   async install(replacement: LmdbReplacement, swapped: () => void): Promise<void> {
     const { path } = replacement
-    const closer = await CloserThread.open(this.#path)
+    const closer = await openCloser(this.#path, this.size())
     try {
       renameSync(path, this.#path)
     } catch (error) {
@@ -208,7 +224,7 @@ export class LmdbStore implements RowStore {
   }
 
   /** Uses `next` from now on. That file has the store's name already. */
-  #useInstead(next: LmdbFile, closer: CloserThread): void {
+  #useInstead(next: LmdbFile, closer: Closer): void {
     this.#file.retire(closer)
     this.#file = next
     next.path = this.#path

@@ -1,6 +1,5 @@
 import { Worker, workerData } from 'node:worker_threads'
-import { freeAddressSpace } from './address-space.ts'
-import { noAddressSpace } from './lmdb-map.ts'
+import { freeAddressSpace, noAddressSpace } from './lmdb-map.ts'
 
 /** The data that a thread receives at its start. */
 interface Start {

@@ -1,12 +1,11 @@
-import type { Row, RowReader } from './backend.ts'
+import type { Row, RowCursor, RowReader } from './backend.ts'
 import type { Bucket } from './buckets.ts'
-import { ScannedRows } from './scanned-rows.ts'
 import type { StoreReader } from './row-store.ts'
 
-const FROM_START: Uint8Array = new Uint8Array(0)
+const NO_BYTES: Uint8Array = new Uint8Array(0)
 
 /** Reads a range that is known to be small. The caller owns the rows. */
-export function rangeOf(reader: RowReader, bucket: Bucket, from = FROM_START, to?: Uint8Array): Row[] {
+export function rangeOf(reader: RowReader, bucket: Bucket, from = NO_BYTES, to?: Uint8Array): Row[] {
   const rows: Row[] = []
   reader.scan(bucket, from, to, (key, value) => {
     rows.push([new Uint8Array(key), new Uint8Array(value)])
@@ -30,5 +29,67 @@ export function readerOf(view: StoreReader): RowReader {
     range(bucket, from, to) {
       return rangeOf(this, bucket, from, to)
     },
+  }
+}
+
+const SCAN_ROWS_MAX = 1000
+const SCAN_BYTES_MAX = 1024 * 1024
+
+/** Goes through all rows of a bucket by short scans, so that the reader may change between two of them. */
+export class ScannedRows implements RowCursor {
+  readonly #reader: Pick<StoreReader, 'scan'>
+  readonly #bucket: Bucket
+  /** The rows that were scanned last, each as one piece, and where their values begin. */
+  #rows: Uint8Array[] = []
+  #valuesAt: number[] = []
+  #next = 0
+  /** Where the next scan begins; undefined when there is none. */
+  #from: Uint8Array | undefined = NO_BYTES
+  bytes: Uint8Array = NO_BYTES
+  readonly keyAt = 0
+  valueAt = 0
+
+  constructor(reader: Pick<StoreReader, 'scan'>, bucket: Bucket) {
+    this.#reader = reader
+    this.#bucket = bucket
+  }
+
+  get end(): number {
+    return this.bytes.length
+  }
+
+  next(): boolean {
+    if (this.#next === this.#rows.length) this.#scan()
+    if (this.#next === this.#rows.length) return false
+    this.valueAt = this.#valuesAt[this.#next]!
+    this.bytes = this.#rows[this.#next++]!
+    return true
+  }
+
+  #scan(): void {
+    const from = this.#from
+    this.#from = undefined
+    this.#rows = []
+    this.#valuesAt = []
+    this.#next = 0
+    if (from === undefined) return
+    let bytes = 0
+    this.#reader.scan(this.#bucket, from, undefined, (key, value) => {
+      if (this.#rows.length === SCAN_ROWS_MAX || bytes >= SCAN_BYTES_MAX) {
+        this.#from = new Uint8Array(key)
+        return false
+      }
+      const row = new Uint8Array(key.length + value.length)
+      row.set(key)
+      row.set(value, key.length)
+      bytes += row.length
+      this.#rows.push(row)
+      this.#valuesAt.push(key.length)
+      return true
+    })
+  }
+
+  close(): void {
+    this.#from = undefined
   }
 }

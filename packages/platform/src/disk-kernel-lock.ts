@@ -7,6 +7,7 @@ import { createRequire } from 'node:module'
 import { constants } from 'node:os'
 import type * as Ffi from 'ffi-rs'
 import { type DirectoryLock, type FileLockKind, withPath } from './disk.ts'
+import { messageOf } from './error-texts.ts'
 
 const LOCK_SH = 1
 const LOCK_EX = 2
@@ -86,6 +87,14 @@ function loadFfi(): typeof Ffi {
     // The empty path stands for this program with the libraries that it has loaded.
     loaded.open({ library: LIBC, path: '' })
     return loaded
+  } catch (cause) {
+    // The error has no `code`: callers must not mistake it for a failure of the file that they lock.
+    throw new Error(
+      `cannot load ffi-rs, which etcd-ts needs for file locks, on ${process.platform} ${process.arch} ` +
+        `(${messageOf(cause).split('\n')[0]}): reinstall etcd-ts on this machine with its optional dependencies ` +
+        '(npm install --include=optional)',
+      { cause },
+    )
   } finally {
     report.excludeNetwork = excludeNetwork
   }

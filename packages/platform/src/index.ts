@@ -15,7 +15,7 @@ export {
 export { directoryHolder, isLockFileName } from './disk-lock.ts'
 export { SystemDisk, systemDisk } from './disk-system.ts'
 export { messageOf, systemTexts } from './error-texts.ts'
-export { ModestWork } from './priority.ts'
+export { processLimit } from './process-limit.ts'
 export { type Random, systemRandom } from './random.ts'
 export { Condition } from './scheduler/condition.ts'
 export { BYTES_PER_ROW, type Limits, ROWS_PER_STEP, type SchedulerOptions } from './scheduler/limits.ts'

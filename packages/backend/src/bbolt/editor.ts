@@ -1,16 +1,7 @@
 import type { DiskFile } from '@etcd-ts/platform'
 import type { Row, RowEditor } from '../backend.ts'
 import type { Bucket } from '../buckets.ts'
-import {
-  BRANCH,
-  BUCKET,
-  BUCKET_HEADER_BYTES,
-  LEAF,
-  PAGE_BYTES,
-  pagesFor,
-  writeMetaPage,
-  writePageNumber,
-} from './format.ts'
+import { BRANCH, BUCKET, LEAF, PAGE_BYTES, bucketHeader, pagesFor, writeMetaPage } from './format.ts'
 import { OpenPage } from './open-page.ts'
 import { type BboltBucket, BboltReader, type Page, childOf, keyOf, rowsOf } from './reader.ts'
 
@@ -133,7 +124,7 @@ export class BboltEditor implements RowEditor {
   #writeRows(rows: readonly Row[]): Buffer {
     const leaf = new OpenPage(LEAF)
     for (const [key, value] of rows) leaf.add(0, key, value)
-    return bucketValue(this.#write(leaf))
+    return bucketHeader(this.#write(leaf))
   }
 
   /** Writes copies of the pages from the root to the last leaf, with one more row there. @returns as `#writeRows` */
@@ -150,16 +141,13 @@ export class BboltEditor implements RowEditor {
       }
       child = this.#write(copy)
     }
-    return bucketValue(child)
+    return bucketHeader(child)
   }
 
   /** @returns the number of the page */
   #write(page: OpenPage): number {
     const number = this.#nextPage
-    const at = number * PAGE_BYTES
-    const [head, data] = page.encode(number)
-    this.#file.writeAt(head, at)
-    this.#file.writeAt(data, at + head.length)
+    this.#file.writeAt(page.encode(number), number * PAGE_BYTES)
     this.#nextPage += pagesFor(page.byteLength)
     return number
   }
@@ -172,10 +160,4 @@ function nameOf(key: Uint8Array): string {
 /** The rows in the order of their keys. */
 function sorted(rows: ReadonlyMap<string, Row>): Row[] {
   return [...rows].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, row]) => row)
-}
-
-function bucketValue(rootPage: number): Buffer {
-  const value = Buffer.alloc(BUCKET_HEADER_BYTES)
-  writePageNumber(value, rootPage, 0)
-  return value
 }

@@ -1,5 +1,8 @@
+import type { BboltExport, RowCursor } from '../backend.ts'
 import { bucketNames } from '../buckets.ts'
-import type { StoreReader } from '../row-store.ts'
+import { BackendError } from '../error.ts'
+import { readerOf } from '../reading.ts'
+import type { StoreReader, StoreSnapshot } from '../row-store.ts'
 import { withoutUnfinished } from '../unfinished-change.ts'
 import { BUCKET, PAGE_BYTES, writeMetaPage } from './format.ts'
 import { PageTree } from './page-tree.ts'
@@ -22,32 +25,33 @@ const SLICE_ROWS_MAX = 2000
 /**
  * Writes the tree of each bucket, and then the tree that holds the buckets.
  *
- * It yields every few thousand rows, and while `isHeld` returns true. No cursor is open meanwhile.
+ * It yields every few thousand rows, and while `isHeld` returns true.
  *
  * @returns the root page
  */
 function* writeTrees(view: StoreReader, pages: PageWriter, isHeld: () => boolean): Generator<void, number> {
-  const reader = withoutUnfinished(view)
+  const reader = readerOf(withoutUnfinished(view))
   const root = new PageTree(pages)
   for (const bucket of bucketNames) {
     const tree = new PageTree(pages)
-    for (let from: Uint8Array | undefined = new Uint8Array(0); from !== undefined;) {
-      const start: Uint8Array = from
-      let rows = 0
-      from = undefined
-      reader.scan(bucket, start, undefined, (key, value) => {
-        if (rows++ === SLICE_ROWS_MAX || isHeld()) {
-          from = new Uint8Array(key)
-          return false
-        }
-        tree.add(0, key, value)
-        return true
-      })
-      yield
+    const rows = reader.allRows(bucket)
+    try {
+      while (addRows(tree, rows, isHeld)) yield
+    } finally {
+      rows.close()
     }
     root.add(BUCKET, Buffer.from(bucket), tree.finishBucket())
   }
   return root.finish()
+}
+
+/** @returns false once the cursor is exhausted */
+function addRows(tree: PageTree, rows: RowCursor, isHeld: () => boolean): boolean {
+  for (let count = 0; count < SLICE_ROWS_MAX && !isHeld(); count++) {
+    if (!rows.next()) return false
+    tree.addRow(rows)
+  }
+  return true
 }
 
 /** Computes the layout of a bbolt file with the rows of `reader`. Yields every few thousand rows. */
@@ -85,5 +89,39 @@ export function* encodeBbolt(
     }
     yield* pages.full.splice(0)
     if (done === true) return
+  }
+}
+
+/** Exports rows on the calling thread, and makes each piece when the reader asks for it. */
+export function exportSnapshot(view: StoreSnapshot): BboltExport {
+  const measuring = measureBbolt(view)
+  let step = measuring.next()
+  while (step.done !== true) step = measuring.next()
+  const layout = step.value
+  let state: 'new' | 'read' | 'closed' = 'new'
+  const close = (): void => {
+    if (state === 'closed') return
+    state = 'closed'
+    view.close()
+  }
+  return {
+    sizeBytes: sizeOf(layout),
+    async *chunks() {
+      if (state === 'read') throw new Error('the chunks of an export can be read once')
+      const chunks = encodeBbolt(view, layout)
+      try {
+        for (;;) {
+          // Somebody may have closed the export while the reader used a piece.
+          if ((state as string) === 'closed') throw new BackendError('closed', 'the export was closed')
+          state = 'read'
+          const { done, value } = chunks.next()
+          if (done === true) return
+          yield value
+        }
+      } finally {
+        close()
+      }
+    },
+    close,
   }
 }

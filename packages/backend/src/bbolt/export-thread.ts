@@ -3,10 +3,10 @@ import type { BboltExport, ExportOptions } from '../backend.ts'
 import { BackendError } from '../error.ts'
 import { startLmdbThread } from '../lmdb-thread.ts'
 import type { PinnedExport } from '../row-store.ts'
-import { type ExportMessage, type ExportRequest, type ExportTask, fromSent } from './messages.ts'
+import { type ExportMessage, type ExportRequest, fromSent } from './messages.ts'
 
 /** How many chunks the thread makes before the reader asks for the first one. */
-const CHUNKS_AHEAD = 4
+const CHUNKS_AHEAD = 16
 
 interface Pending<T> {
   readonly promise: Promise<T>
@@ -27,7 +27,7 @@ function pending<T>(): Pending<T> {
 /** Exports an LMDB file on a thread of its own. The calling thread must have the file open, too. */
 export class ExportThread implements PinnedExport {
   readonly #worker: Worker
-  readonly #lendsPieces: boolean
+  readonly #lendsChunks: boolean
   readonly #pinned = pending<void>()
   readonly #measured = pending<BboltExport>()
   readonly #ended = pending<void>()
@@ -37,10 +37,9 @@ export class ExportThread implements PinnedExport {
   #isRead = false
   #wake: () => void = () => undefined
 
-  constructor(path: string, { givesWay = false, lendsPieces = false }: ExportOptions) {
-    this.#lendsPieces = lendsPieces
-    const task: ExportTask = { path, givesWay }
-    this.#worker = startLmdbThread(new URL('./export-worker.js', import.meta.url), 'bbolt-export', task)
+  constructor(path: string, { lendsChunks = false }: ExportOptions) {
+    this.#lendsChunks = lendsChunks
+    this.#worker = startLmdbThread(new URL('./export-worker.js', import.meta.url), 'bbolt-export', path)
     this.#worker.on('message', (message: ExportMessage) => this.#received(message))
     this.#worker.on('error', (cause) => {
       this.#fail(new BackendError('transferFailed', `the export failed: ${cause.message}`, { cause }))
@@ -113,7 +112,7 @@ export class ExportThread implements PinnedExport {
 
   /** @param read the memory of the chunk that has just been read */
   #askForNext(read: ArrayBuffer): void {
-    if (this.#lendsPieces) this.#send({ more: 1, spare: read }, [read])
+    if (this.#lendsChunks) this.#send({ more: 1, spare: read }, [read])
     else this.#send({ more: 1 })
   }
 

@@ -4,25 +4,24 @@
  */
 import { setImmediate } from 'node:timers/promises'
 import { parentPort } from 'node:worker_threads'
-import { ModestWork } from '@etcd-ts/platform'
+import type { Bucket } from '../buckets.ts'
 import { LmdbFile, SHARED_MAP } from '../lmdb-open.ts'
+import { PageFile } from '../lmdb-rows.ts'
 import { lmdbTask, outsideLmdb } from '../lmdb-thread.ts'
 import { encodeBbolt, measureBbolt, sizeOf } from './encode.ts'
-import { type ExportMessage, type ExportRequest, type ExportTask, toSent } from './messages.ts'
+import { type ExportMessage, type ExportRequest, toSent } from './messages.ts'
 
 const port = parentPort!
-const { path, givesWay } = lmdbTask<ExportTask>()
+const path = lmdbTask<string>()
 
 function send(message: ExportMessage, transfer: ArrayBuffer[] = []): void {
   port.postMessage(message, transfer)
 }
 
-/** Rests only to handle messages. */
-const eagerWork: Pick<ModestWork, 'step' | 'rest'> = { step: (run) => run(), rest: () => setImmediate() }
-
 async function run(): Promise<void> {
   const file = new LmdbFile(path, { readOnly: true, mapBytes: SHARED_MAP })
-  const view = file.snapshot()
+  const pinned = file.snapshot()
+  let pages: PageFile | undefined
   let isClosed = false
   let wanted = 0
   const spare: ArrayBuffer[] = []
@@ -36,14 +35,16 @@ async function run(): Promise<void> {
     wake()
   })
   try {
+    // Commits wait for `pinned`, so the newest root in the file is still that of the read transaction.
+    pages = new PageFile(path)
+    const view = { ...pinned, allRows: (bucket: Bucket) => pages!.rowsOf(bucket) }
     send({ kind: 'pinned' })
-    const work = givesWay ? new ModestWork() : eagerWork
     const measuring = measureBbolt(view)
-    let measured = work.step(() => measuring.next())
+    let measured = measuring.next()
     while (measured.done !== true) {
-      await outsideLmdb(work.rest())
+      await outsideLmdb(setImmediate())
       if (isClosed) return
-      measured = work.step(() => measuring.next())
+      measured = measuring.next()
     }
     const layout = measured.value
     send({ kind: 'measured', sizeBytes: sizeOf(layout) })
@@ -53,17 +54,18 @@ async function run(): Promise<void> {
         await outsideLmdb(new Promise<void>((resolve) => (wake = resolve)))
         continue
       }
-      const chunk = work.step(() => chunks.next())
+      const chunk = chunks.next()
       if (chunk.done === true) {
         send({ kind: 'end' })
         return
       }
       wanted--
       send({ kind: 'chunk', bytes: chunk.value }, [chunk.value.buffer as ArrayBuffer])
-      await outsideLmdb(work.rest())
+      await outsideLmdb(setImmediate())
     }
   } finally {
-    view.close()
+    pages?.close()
+    pinned.close()
     await file.root.close()
   }
 }

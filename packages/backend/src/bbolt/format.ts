@@ -27,7 +27,6 @@
  *     value that is a bucket
  *       0   8 bytes   root page, 0 when the only page (a leaf) follows at 16
  */
-import type { BboltSource } from './reader.ts'
 
 export const PAGE_BYTES = 4096
 export const PAGE_HEADER_BYTES = 16
@@ -49,6 +48,14 @@ const NO_FREE_LIST = 0xffff_ffff_ffff_ffffn
 export const FIRST_PAGE = 2
 export const PAGE_BYTES_MIN = 512
 export const PAGE_BYTES_MAX = 65_536
+
+/** A file on a disk or in memory. */
+export interface BboltSource {
+  readonly path: string
+  size(): number
+  /** Reads from `position` into `out`. @returns the number of bytes read: fewer than `out` holds only at the end of the file */
+  readAt(out: Uint8Array, position: number): number
+}
 
 /** Whether the first page of a file says that it is a bbolt file. */
 export function isBbolt(source: BboltSource): boolean {
@@ -113,9 +120,16 @@ export function readPageNumber(bytes: Buffer, at: number): number {
 }
 
 /** @param page below 2^53 */
-export function writePageNumber(bytes: Buffer, page: number, at: number): void {
-  bytes.writeUInt32LE(page % 0x1_0000_0000, at)
-  bytes.writeUInt32LE(Math.floor(page / 0x1_0000_0000), at + 4)
+export function writePageNumber(out: DataView, page: number, at: number): void {
+  out.setUint32(at, page % 0x1_0000_0000, true)
+  out.setUint32(at + 4, Math.floor(page / 0x1_0000_0000), true)
+}
+
+/** Encodes the header of a bucket's value. @param rootPage 0 for an inline bucket */
+export function bucketHeader(rootPage: number): Buffer {
+  const header = Buffer.alloc(BUCKET_HEADER_BYTES)
+  header.writeBigUInt64LE(BigInt(rootPage))
+  return header
 }
 
 /** Returns how many pages are needed for `bytes` bytes. */

@@ -2,7 +2,8 @@ import { type Bucket, bucketNames } from '../buckets.ts'
 import { INDEX_ROW, TERM_ROW } from '../consistent-index.ts'
 import { BackendError } from '../error.ts'
 import { KEY_BYTES_MAX } from '../backend.ts'
-import { BboltReader, type BboltRow, type BboltSource } from './reader.ts'
+import type { BboltSource } from './format.ts'
+import { BboltReader, type BboltRow } from './reader.ts'
 
 export interface ImportProgress {
   readonly rows: number

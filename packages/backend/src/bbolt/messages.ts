@@ -9,12 +9,6 @@ export interface SentError {
   readonly code?: string
 }
 
-export interface ExportTask {
-  readonly path: string
-  /** See `ExportOptions`. */
-  readonly givesWay: boolean
-}
-
 /** Sent by the exporting thread, in this order. It sends as many chunks as it was asked for. An error can come at any time. */
 export type ExportMessage =
   | { readonly kind: 'pinned' }

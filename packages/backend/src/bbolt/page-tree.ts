@@ -1,4 +1,5 @@
-import { BRANCH, BUCKET_HEADER_BYTES, LEAF, PAGE_BYTES, writePageNumber } from './format.ts'
+import type { RowCursor } from '../backend.ts'
+import { BRANCH, LEAF, PAGE_BYTES, bucketHeader } from './format.ts'
 import { OpenPage } from './open-page.ts'
 import type { PageWriter } from './page-writer.ts'
 
@@ -23,20 +24,26 @@ export class PageTree {
   }
 
   add(flags: number, key: Uint8Array, value: Uint8Array): void {
-    const leaf = this.#leaf
-    // Like in bbolt's own files, long rows share a page in pairs, which wastes less space at its end.
-    if (leaf.count >= 2 && leaf.growsWith(key, value)) this.#flush(leaf, 0)
-    leaf.add(flags, key, value)
+    this.#makeRoom(key.length + value.length)
+    this.#leaf.add(flags, key, value)
   }
 
-  /** Writes the open pages. @returns the value that stands for the bucket */
+  /** Adds the cursor's current row, with one copy at most. */
+  addRow({ bytes, keyAt, valueAt, end }: RowCursor): void {
+    this.#makeRoom(end - keyAt)
+    this.#leaf.reserve(0, valueAt - keyAt, end - valueAt)
+    if (this.#pages.needsContent) this.#leaf.fill(bytes.subarray(keyAt, end))
+  }
+
+  #makeRoom(rowBytes: number): void {
+    // As in bbolt's own files, a leaf holds at least two rows. Large rows then waste less padding.
+    if (this.#leaf.count >= 2 && this.#leaf.growsWith(rowBytes)) this.#flush(this.#leaf, 0)
+  }
+
+  /** Writes the open pages. @returns the bucket's value in the root bucket */
   finishBucket(): Buffer {
-    const header = Buffer.alloc(BUCKET_HEADER_BYTES)
-    if (this.#branches.length === 0 && this.#leaf.byteLength <= INLINE_BYTES_MAX) {
-      return Buffer.concat([header, ...this.#leaf.encode(0)])
-    }
-    writePageNumber(header, this.finish(), 0)
-    return header
+    const isInline = this.#branches.length === 0 && this.#leaf.byteLength <= INLINE_BYTES_MAX
+    return isInline ? Buffer.concat([bucketHeader(0), this.#leaf.encode(0)]) : bucketHeader(this.finish())
   }
 
   /** Writes the open pages. @returns the root page */
@@ -56,9 +63,9 @@ export class PageTree {
     page.clear()
   }
 
-  #addChild(level: number, page: number, key: Buffer): void {
+  #addChild(level: number, page: number, key: Uint8Array): void {
     const branch = (this.#branches[level] ??= new OpenPage(BRANCH))
-    if (branch.count > CHILDREN_MIN && branch.growsWith(key, EMPTY)) {
+    if (branch.count > CHILDREN_MIN && branch.growsWith(key.length)) {
       const last = branch.takeLast()
       this.#flush(branch, level + 1)
       branch.add(last.page, last.key, EMPTY)

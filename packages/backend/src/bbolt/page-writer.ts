@@ -7,12 +7,15 @@ export const CHUNK_BYTES = 128 * 1024
 export interface PageWriter {
   /** The first page that is not used yet. */
   readonly nextPage: number
+  /** False if only the lengths of keys and values matter. */
+  readonly needsContent: boolean
   /** @returns the number of the page */
   write(page: OpenPage): number
 }
 
 /** Counts pages without writing them. */
 export class PageCounter implements PageWriter {
+  readonly needsContent = false
   nextPage = FIRST_PAGE
 
   write(page: OpenPage): number {
@@ -24,10 +27,14 @@ export class PageCounter implements PageWriter {
 
 /** Writes pages one after another into chunks of a fixed length. */
 export class PageEncoder implements PageWriter {
+  readonly needsContent = true
   nextPage = FIRST_PAGE
   readonly #spare: ArrayBuffer[]
-  #chunk: Buffer
+  #chunk: Uint8Array
   #at = 0
+  /** Scratch space for a page head. Elements fit: past the first few, `PageTree` adds only those that fit in the last page's padding. */
+  readonly #head = new Uint8Array(PAGE_BYTES)
+  readonly #headView = new DataView(this.#head.buffer)
   /** Chunks that are full. */
   readonly full: Uint8Array[] = []
 
@@ -37,18 +44,18 @@ export class PageEncoder implements PageWriter {
     this.#chunk = this.#newChunk()
   }
 
-  #newChunk(): Buffer {
+  #newChunk(): Uint8Array {
     const memory = this.#spare.pop()
-    return memory === undefined ? Buffer.allocUnsafeSlow(CHUNK_BYTES) : Buffer.from(memory)
+    return new Uint8Array(memory ?? Buffer.allocUnsafeSlow(CHUNK_BYTES).buffer)
   }
 
   write(page: OpenPage): number {
     const number = this.nextPage
     const { byteLength } = page
     const pages = pagesFor(byteLength)
-    const [head, data] = page.encode(number)
-    this.append(head)
-    this.append(data)
+    page.writeHead(this.#headView, number)
+    this.append(this.#head.subarray(0, page.headBytes))
+    this.append(page.data)
     this.#fill(pages * PAGE_BYTES - byteLength)
     this.nextPage += pages
     return number
@@ -57,7 +64,7 @@ export class PageEncoder implements PageWriter {
   append(bytes: Uint8Array): void {
     for (let from = 0; from < bytes.length;) {
       const length = Math.min(bytes.length - from, CHUNK_BYTES - this.#at)
-      this.#chunk.set(bytes.subarray(from, from + length), this.#at)
+      this.#chunk.set(length === bytes.length ? bytes : bytes.subarray(from, from + length), this.#at)
       this.#advance(length)
       from += length
     }

@@ -1,6 +1,7 @@
 import { BackendError } from '../error.ts'
 import { compareBytes } from '../key-order.ts'
 import {
+  type BboltSource,
   BRANCH,
   BUCKET,
   BUCKET_HEADER_BYTES,
@@ -14,14 +15,6 @@ import {
   readMetaPage,
   readPageNumber,
 } from './format.ts'
-
-/** A file on a disk or in memory. */
-export interface BboltSource {
-  readonly path: string
-  size(): number
-  /** Reads from `position` into `out`. @returns the number of bytes read: fewer than `out` holds only at the end of the file */
-  readAt(out: Uint8Array, position: number): number
-}
 
 /** A row of a bbolt file. Key and value are views that are valid until the next row. */
 export interface BboltRow {

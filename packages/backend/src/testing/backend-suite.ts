@@ -82,9 +82,9 @@ const isReason =
     error instanceof BackendError && error.reason === reason
 
 /** Reads an export to its end. */
-async function contentOf(file: BboltExport, lendsPieces = false): Promise<Buffer> {
+async function contentOf(file: BboltExport, lendsChunks = false): Promise<Buffer> {
   const chunks: Uint8Array[] = []
-  for await (const chunk of file.chunks()) chunks.push(lendsPieces ? Buffer.from(chunk) : chunk)
+  for await (const chunk of file.chunks()) chunks.push(lendsChunks ? Buffer.from(chunk) : chunk)
   const content = Buffer.concat(chunks)
   assert.equal(content.length, file.sizeBytes)
   return content
@@ -607,7 +607,7 @@ export function backendSuite(name: string, createPlace: () => BackendPlace): voi
       withBackend(async (backend) => {
         for (let i = 0; i < 2000; i++) backend.put('key', bytes(`k${i}`), Buffer.alloc(500, i))
         const files = await Promise.all(
-          [false, true, false, false].map((lendsPieces) => backend.exportBbolt({ lendsPieces })),
+          [false, true, false, false].map((lendsChunks) => backend.exportBbolt({ lendsChunks })),
         )
         const [first, second, third, fourth] = files as [BboltExport, BboltExport, BboltExport, BboltExport]
         third.close()

@@ -6,8 +6,8 @@
 import { appendFileSync, rmSync, writeFileSync } from 'node:fs'
 import { systemClock } from '@etcd-ts/platform'
 import type { DefragmentStep } from '../backend.ts'
-import { importBbolt } from '../lmdb-import.ts'
-import { openLmdbBackend } from '../lmdb-backend.ts'
+import { importBbolt } from '../rewrite-thread.ts'
+import { openLmdbBackend } from '../lmdb-store.ts'
 import { AT, WINDOW, rowKey, rowValue, stepOf } from './crash-state.ts'
 
 type InstallStep = 'importing' | 'imported' | 'opened' | 'swapped' | 'installed'

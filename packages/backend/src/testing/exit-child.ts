@@ -2,9 +2,9 @@
 import { systemClock } from '@etcd-ts/platform'
 // oxlint-disable-next-line no-restricted-imports -- a test, of LMDB's own I/O
 import { appendFileSync, writeFileSync } from 'node:fs'
-import { importBbolt } from '../lmdb-import.ts'
-import { CloserThread } from '../closer-thread.ts'
-import { openLmdbBackend } from '../lmdb-backend.ts'
+import { importBbolt } from '../rewrite-thread.ts'
+import { openCloser } from '../closer-thread.ts'
+import { openLmdbBackend } from '../lmdb-store.ts'
 
 const [path = '', kind = '', delayMs = '0'] = process.argv.slice(2)
 
@@ -35,7 +35,7 @@ if (kind === 'import') {
     for await (const _chunk of file.chunks());
   })()
 } else {
-  await CloserThread.open(path)
+  await openCloser(path, backend.size())
 }
 await systemClock.sleep(Number(delayMs))
 process.exit(0)

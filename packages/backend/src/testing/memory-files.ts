@@ -2,7 +2,8 @@
 import { BackendError } from '../error.ts'
 import type { StoreReader } from '../row-store.ts'
 import { encodeBbolt, measureBbolt, sizeOf } from '../bbolt/encode.ts'
-import { BboltReader, type BboltSource } from '../bbolt/reader.ts'
+import type { BboltSource } from '../bbolt/format.ts'
+import { BboltReader } from '../bbolt/reader.ts'
 
 /** A file in memory. */
 export function sourceOf(bytes: Uint8Array): BboltSource {

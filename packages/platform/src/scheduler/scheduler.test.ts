@@ -76,6 +76,18 @@ void test('background tasks rest only while the member is serving requests', asy
   assert.equal(log.join(' '), 'R b b rest2 b b b b')
 })
 
+void test('work outside the scheduler rests once after each request, and not on an idle member', async () => {
+  const { scheduler, log } = setUp()
+  await scheduler.rest(5)
+  // The request arrives while the work is paused, so a slice runs before the next call of `rest`.
+  const paused = scheduler.rest(5)
+  scheduler.soon('raft', () => log.push('R'))
+  await paused
+  await scheduler.rest(0.4)
+  await scheduler.rest(5)
+  assert.equal(log.join(' '), 'R rest1')
+})
+
 void test('other priorities run while background tasks rest', async () => {
   const { scheduler, log, run } = setUp()
   const done = run('b', 4, 'background')

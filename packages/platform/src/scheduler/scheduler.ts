@@ -58,7 +58,7 @@ export class Scheduler {
   #postponedFor: number = PRIORITIES.length
   #expectsMore = false
   #iterationsSkipped = 0
-  /** Whether `soon` was called since the last background slice. */
+  /** Whether `soon` was called since background work last rested. */
   #isServing = false
   #isResting = false
 
@@ -107,6 +107,15 @@ export class Scheduler {
   /** The `yield` of an async loop that cannot be a generator: resolves after the next slice in which its priority is served. */
   pause(options: RunOptions): Promise<void> {
     return this.run(emptyTask(), options)
+  }
+
+  /**
+   * Like `pause`, for background work that runs outside the scheduler or on another thread. If the member has served a request since
+   * background work last rested, all of it first rests for `durationMs`, up to `REST_MS_MAX`.
+   */
+  rest(durationMs: number): Promise<void> {
+    this.#rest(Math.ceil(durationMs))
+    return this.pause({ priority: 'background' })
   }
 
   /** Calls `run` after the events that have already arrived, and ahead of the next slice. `run` must be short. */
@@ -203,8 +212,8 @@ export class Scheduler {
   /** All members compact and hash at the same time and may share a machine, so a rest also frees the CPU for the others. */
   #rest(workedMs: number): void {
     const restMs = this.#isServing ? Math.min(Math.round(workedMs), REST_MS_MAX) : 0
-    this.#isServing = false
     if (restMs === 0) return
+    this.#isServing = false
     this.#isResting = true
     void this.#clock.sleep(restMs).then(() => {
       this.#isResting = false

@@ -21,7 +21,13 @@ import {
   removeUnusedDatabase,
   receivedDatabaseName,
 } from '@etcd-ts/data-dir'
-import { type Clock, DirectoryInUseError, type Disk, makeDurableDirectory } from '@etcd-ts/platform'
+import {
+  type Clock,
+  DirectoryInUseError,
+  type Disk,
+  type Scheduler,
+  makeDurableDirectory,
+} from '@etcd-ts/platform'
 import { type ConfState, EntryType, MemoryStorage, NO_LIMIT } from '@etcd-ts/raft'
 import { SnapshotStore, Wal, type WalOptions } from '@etcd-ts/wal'
 import { BACKEND_PENDING_BYTES_MAX } from '../quota/space-alarm.ts'
@@ -63,6 +69,7 @@ export interface OpenStorage {
 export interface StoragePorts {
   readonly disk: Disk
   readonly clock: Clock
+  readonly scheduler: Scheduler
   readonly logger: Logger
   readonly metrics: Counters
   /** Size of a segment of the log. Default: etcd's. */
@@ -136,7 +143,7 @@ async function openLocked(config: ServerConfig, ports: StoragePorts, lock: Membe
   // All checks of a new member come before the first file is created.
   const start = hasLog ? undefined : await decideStart(config, ports)
   if (!hasLog && !removeUnusedDatabase(paths, disk)) throw missingLog(paths)
-  const snapshots = new SnapshotStore(disk, paths.snap, clock)
+  const snapshots = new SnapshotStore(disk, paths.snap, ports.scheduler)
   snapshots.removeTemporaries()
   if (hasLog) await adoptDatabase(paths, ports)
   lock.releaseDatabase()
@@ -209,6 +216,7 @@ function openDatabase(config: ServerConfig, ports: StoragePorts, path: string): 
     isSynced: !config.unsafeNoFsync,
     quotaBytes: config.quotaBackendBytes < 0 ? Infinity : config.quotaBackendBytes,
     clock: ports.clock,
+    scheduler: ports.scheduler,
     batchIntervalMs: config.backendBatchIntervalMs,
     batchLimit: config.backendBatchLimit,
     pendingBytesMax: BACKEND_PENDING_BYTES_MAX,

@@ -1,13 +1,13 @@
 /** Keeps clients from taking the file descriptors that the log, the database and the other members need. */
 import type { Socket } from 'node:net'
-import { systemDisk } from '@etcd-ts/platform'
+import { processLimit } from '@etcd-ts/platform'
 
 /** Descriptors that clients cannot have; as many as in etcd. */
 const RESERVED_DESCRIPTORS = 150
 
 /** Counts the connections of clients, at all addresses of a member together. */
 export class ConnectionLimit {
-  readonly #descriptorsMax = descriptorLimit()
+  readonly #descriptorsMax = processLimit('open files')
   readonly #connectionsMax = Math.max(this.#descriptorsMax - RESERVED_DESCRIPTORS, this.#descriptorsMax / 2)
   #connections = 0
 
@@ -22,15 +22,5 @@ export class ConnectionLimit {
     this.#connections++
     socket.once('close', () => this.#connections--)
     return undefined
-  }
-}
-
-/** The number of files that this process may have open; Infinity if it is unknown. */
-function descriptorLimit(): number {
-  try {
-    const limits = Buffer.from(systemDisk.readFile('/proc/self/limits')).toString()
-    return Number(/^Max open files +(\d+)/m.exec(limits)?.[1] ?? Infinity)
-  } catch {
-    return Infinity // only Linux has this file
   }
 }

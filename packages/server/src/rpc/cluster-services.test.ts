@@ -5,6 +5,7 @@ import type { Backend } from '@etcd-ts/backend'
 import { Code, type Method, type Status } from '@etcd-ts/grpc'
 import type { MvccStore } from '@etcd-ts/mvcc'
 import type { ConfChange } from '@etcd-ts/raft'
+import type { Scheduler } from '@etcd-ts/platform'
 import type { Alarms } from '../apply/alarms.ts'
 import { authParts } from '../auth/testing/auth-parts.ts'
 import { LocalCall } from './local-call.ts'
@@ -71,6 +72,7 @@ function services(cluster: Cluster): Map<string, Method> {
     store: { revision: 7 } as MvccStore,
     backend: notAsked as Backend,
     alarms: notAsked as Alarms,
+    scheduler: notAsked as Scheduler,
   }
   return new Map([
     ...clusterService({ ...member, reconfiguration: new Reconfiguration(member) }),

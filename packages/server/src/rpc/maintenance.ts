@@ -3,7 +3,7 @@ import type { AuthStore } from '@etcd-ts/auth'
 import type { Backend } from '@etcd-ts/backend'
 import type { Method } from '@etcd-ts/grpc'
 import type { MvccStore } from '@etcd-ts/mvcc'
-import type { Clock } from '@etcd-ts/platform'
+import type { Clock, Scheduler } from '@etcd-ts/platform'
 import { type Alarms, alarmName } from '../apply/alarms.ts'
 import type { Requesters } from '../auth/requesters.ts'
 import type { Logger } from '../log/index.ts'
@@ -15,7 +15,7 @@ import type { Proposer } from '../raft/proposer.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import { type HeaderSource, fullHeader } from './header.ts'
 import { unaryAsync } from './respond.ts'
-import { answerSnapshot } from './snapshot-stream.ts'
+import { serveSnapshot } from './snapshot-stream.ts'
 
 /** The parts of a member behind the Maintenance service. */
 export interface MaintenanceParts extends HeaderSource {
@@ -25,6 +25,7 @@ export interface MaintenanceParts extends HeaderSource {
   readonly store: MvccStore
   readonly backend: Backend
   readonly clock: Clock
+  readonly scheduler: Scheduler
   readonly alarms: Alarms
   readonly authStore: AuthStore
   readonly requesters: Requesters
@@ -98,7 +99,7 @@ export function maintenanceService(parts: MaintenanceParts): [path: string, meth
       return { header, hash, compactRevision }
     }),
 
-    [service.Snapshot.path, { kind: 'stream', handle: (call) => answerSnapshot(call, parts) }],
+    [service.Snapshot.path, { kind: 'stream', handle: (call) => serveSnapshot(call, parts) }],
 
     unaryAsync(service.MoveLeader, async (request, call) => {
       await leaderTransfer.move(request.targetID, call)

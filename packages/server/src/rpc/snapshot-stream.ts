@@ -1,22 +1,22 @@
 import { createHash } from 'node:crypto'
 import { etcdserverpb } from '@etcd-ts/api'
 import { Code, type StreamCall } from '@etcd-ts/grpc'
+import type { Scheduler } from '@etcd-ts/platform'
 import { type ExportParts, measuredExport } from '../metrics/index.ts'
 import { statusOf } from './respond.ts'
 
-/**
- * How much longer this thread rests after each piece than it has worked on it. So a snapshot gets a tenth of its time, and running
- * clients keep the rest, however little there is of it on a busy machine.
- */
+/** While the member serves requests, a backup rests this many times as long as it works, so it takes a tenth of the main thread. */
 const REST_PER_WORK = 9
 
+type Dependencies = ExportParts & { readonly scheduler: Scheduler }
+
 /**
- * Answers a Snapshot call with the state of this moment: a database file of etcd in pieces, and then its SHA-256. Whoever writes
- * them to a file one after another has what `etcdctl snapshot save` makes.
+ * Serves a Snapshot call: the current state as a bbolt file, in chunks, followed by its SHA-256. Concatenated, the blobs are the
+ * file that `etcdctl snapshot save` writes. Concurrent writes continue and are not included.
  *
- * The pieces are made at the pace of the client. Writes continue meanwhile, and are not among them.
+ * The export thread encodes chunks only as they are consumed, so the rests of this loop throttle it as well.
  */
-export function answerSnapshot(call: StreamCall, parts: ExportParts): void {
+export function serveSnapshot(call: StreamCall, parts: Dependencies): void {
   call.onMessage = () => {
     call.onMessage = undefined
     void send(call, parts).catch((error: unknown) => call.end(statusOf(error)))
@@ -26,34 +26,34 @@ export function answerSnapshot(call: StreamCall, parts: ExportParts): void {
   }
 }
 
-async function send(call: StreamCall, parts: ExportParts): Promise<void> {
-  const { clock } = parts
+async function send(call: StreamCall, parts: Dependencies): Promise<void> {
+  const { clock, scheduler } = parts
   let wake = (): void => undefined
   call.onDrain = () => wake()
   call.onCancel = () => wake()
-  const database = await measuredExport(parts, { givesWay: true, lendsPieces: true })
+  const database = await measuredExport(parts, { lendsChunks: true })
   try {
     const digest = createHash('sha256')
     let remainingBytes = database.sizeBytes
-    // A new message for each piece would be garbage, as large as the file.
+    // Reused: a new buffer per chunk would produce as much garbage as the file is large.
     let message = new Uint8Array(0)
     const write = async (blob: Uint8Array): Promise<void> => {
-      const answer = { remainingBytes, blob }
-      const size = etcdserverpb.SnapshotResponse.encodedSize(answer)
+      const response = { remainingBytes, blob }
+      const size = etcdserverpb.SnapshotResponse.encodedSize(response)
       if (size > message.length) message = new Uint8Array(size)
-      etcdserverpb.SnapshotResponse.write(answer, message, 0)
+      etcdserverpb.SnapshotResponse.write(response, message, 0)
       const hasRoom = call.write(message, 0, size)
       if (!hasRoom && !call.ended) await new Promise<void>((resolve) => (wake = resolve))
     }
-    for await (const piece of database.chunks()) {
+    for await (const chunk of database.chunks()) {
       if (call.ended) return
       const beganMs = clock.monotonicMs()
-      digest.update(piece)
-      remainingBytes -= piece.length
-      const written = write(piece)
+      digest.update(chunk)
+      remainingBytes -= chunk.length
+      const written = write(chunk)
       const workMs = clock.monotonicMs() - beganMs
       await written
-      await clock.sleep(REST_PER_WORK * workMs)
+      await scheduler.rest(REST_PER_WORK * workMs)
     }
     await write(digest.digest())
     call.end()

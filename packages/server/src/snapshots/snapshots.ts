@@ -170,7 +170,7 @@ export class Snapshots implements SnapshotKeeper {
       // Both show the state of this moment, although writing them takes a while.
       const [data, database] = await Promise.all([
         encodeV2Snapshot(cluster.v2.image(), clock),
-        measuredExport(this.#parts, { lendsPieces: true }),
+        measuredExport(this.#parts, { lendsChunks: true }),
       ])
       const snapshot: Snapshot = { data, metadata: { confState, index, term } }
       return await transport.sendSnapshot({ ...message, snapshot }, database)

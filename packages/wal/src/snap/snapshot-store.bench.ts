@@ -8,7 +8,7 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { SystemDisk, systemClock } from '@etcd-ts/platform'
+import { Scheduler, SystemDisk, systemClock } from '@etcd-ts/platform'
 import { SnapshotStore } from './snapshot-store.ts'
 
 const ROUNDS = 11
@@ -16,7 +16,7 @@ const SYNC_EVERY_MS = 2
 
 const folder = mkdtempSync(join(process.argv[2] ?? tmpdir(), 'etcd-ts-snap-'))
 const disk = new SystemDisk()
-const store = new SnapshotStore(disk, folder, systemClock)
+const store = new SnapshotStore(disk, folder, new Scheduler(systemClock))
 const log = disk.open(join(folder, 'log'), 'create')
 log.writeAt(new Uint8Array(1 << 20), 0)
 await log.datasync()

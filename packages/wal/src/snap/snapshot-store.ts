@@ -11,7 +11,7 @@
  */
 import { join } from 'node:path'
 import { DecodeError, fieldPieces, raftpb, snappb } from '@etcd-ts/api'
-import { type Clock, type Disk, crc32c } from '@etcd-ts/platform'
+import { type Disk, type Scheduler, crc32c } from '@etcd-ts/platform'
 import type { SnapshotPoint } from '../replay.ts'
 import { diskFailure } from '../wal-error.ts'
 
@@ -24,7 +24,7 @@ const TMP_PREFIX = 'tmp'
 /** Like in etcd, the umask decides who may read the files. */
 const PERMISSIONS = 0o666
 /** So much of a file is made in one turn of the event loop, and written before the next sync. */
-const PIECE_BYTES = 1024 * 1024
+const CHUNK_BYTES = 1024 * 1024
 /** `data` of raftpb.Snapshot and of snappb.snapshot, which may be too large to be copied in one turn. */
 const [STORE_FIELD, SNAPSHOT_FIELD] = [1, 2]
 
@@ -37,16 +37,16 @@ class BadSnapshotError extends Error {
 export class SnapshotStore {
   readonly #disk: Disk
   readonly #dir: string
-  readonly #clock: Clock | undefined
+  readonly #scheduler: Scheduler | undefined
 
   /**
    * @param dir must exist
-   * @param clock lets other work go on while a large file is written
+   * @param scheduler lets other work go on while a large file is written
    */
-  constructor(disk: Disk, dir: string, clock?: Clock) {
+  constructor(disk: Disk, dir: string, scheduler?: Scheduler) {
     this.#disk = disk
     this.#dir = dir
-    this.#clock = clock
+    this.#scheduler = scheduler
   }
 
   /**
@@ -62,18 +62,18 @@ export class SnapshotStore {
       raftpb.Snapshot.encode({ metadata: snapshot.metadata }),
     ]
     let crc = 0
-    for await (const piece of this.#piecesOf(data)) crc = crc32c(piece, 0, piece.length, crc)
+    for await (const chunk of this.#chunksOf(data)) crc = crc32c(chunk, 0, chunk.length, crc)
     const content = [snappb.Snapshot.encode({ crc }), ...fieldPieces(SNAPSHOT_FIELD, data)]
     const tmpPath = join(this.#dir, `${TMP_PREFIX}.${name}`)
     try {
       const file = this.#disk.open(tmpPath, 'replace', PERMISSIONS)
       try {
         let at = 0
-        for await (const piece of this.#piecesOf(content)) {
-          file.writeAt(piece, at)
-          at += piece.length
+        for await (const chunk of this.#chunksOf(content)) {
+          file.writeAt(chunk, at)
+          at += chunk.length
           // The log's next sync waits until the disk has all that is under way.
-          if (piece.length === PIECE_BYTES) await file.datasync()
+          if (chunk.length === CHUNK_BYTES) await file.datasync()
         }
         await file.datasync()
       } finally {
@@ -87,12 +87,11 @@ export class SnapshotStore {
   }
 
   /** Cuts large `parts` into pieces, each in a turn of its own. */
-  async *#piecesOf(parts: readonly Uint8Array[]): AsyncGenerator<Uint8Array> {
+  async *#chunksOf(parts: readonly Uint8Array[]): AsyncGenerator<Uint8Array> {
     for (const bytes of parts) {
-      for (let at = 0; at < bytes.length; at += PIECE_BYTES) {
-        const clock = this.#clock
-        if (at > 0 && clock !== undefined) await new Promise<void>((resolve) => clock.soon(resolve))
-        yield bytes.subarray(at, at + PIECE_BYTES)
+      for (let at = 0; at < bytes.length; at += CHUNK_BYTES) {
+        if (at > 0) await this.#scheduler?.pause({ priority: 'background' })
+        yield bytes.subarray(at, at + CHUNK_BYTES)
       }
     }
   }
