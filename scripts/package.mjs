@@ -32,6 +32,8 @@ async function bundleTypes() {
     const types = await rollup({
       input: join(root, 'packages', path),
       plugins: [siblings, dts()],
+      // Otherwise the client's types would keep an `import 'node:tls'`, and need Node's types.
+      treeshake: { moduleSideEffects: false },
       external: [/^node:/, 'diagnostics_channel', '@etcd-ts/client'],
     })
     await types.write({

@@ -51,7 +51,7 @@ export async function bundlePrograms(root) {
   const { build, stop } = await import('esbuild')
   const programs = await Promise.all([
     bundleAddons(build, root),
-    bundle(build, root, server),
+    bundle(build, root, server, { plugins: [publishedClient] }),
     bundle(build, root, commandLines, { plugins: [ownFiles, loadedWhenUsed, lightClock] }),
   ])
   // People read this file in their debugger, and bundle it for other places than Node.
@@ -126,7 +126,24 @@ const ownFiles = {
   },
 }
 
-/** Few calls need the TLS, cryptography and compression of the packages below, which take a while to load. */
+/**
+ * Embedded members return instances of the `Etcd` class that applications import, so they load it from the client's bundle. The
+ * `etcd` program never does.
+ */
+const publishedClient = {
+  name: 'published-client',
+  setup({ onResolve, onLoad }) {
+    const namespace = 'published-client'
+    const path = './client/index.js'
+    onResolve({ filter: /^@etcd-ts\/client$/ }, ({ importer }) =>
+      /server.dist.embedded/.test(importer) ? { path, namespace } : undefined,
+    )
+    onResolve({ filter: /.*/, namespace }, () => ({ path, external: true }))
+    onLoad({ filter: /.*/, namespace }, () => lazyModule(path, ['Etcd', 'GrpcError', 'TransportClient']))
+  },
+}
+
+/** Node's TLS, crypto and zlib modules are slow to load, and few commands need them. */
 const loadedWhenUsed = {
   name: 'loaded-when-used',
   setup({ onResolve, onLoad }) {
@@ -134,13 +151,16 @@ const loadedWhenUsed = {
     onResolve({ filter: /^node:(tls|crypto|zlib)$/ }, ({ path, importer }) =>
       /packages.(client|grpc|platform)/.test(importer) ? { path, namespace, sideEffects: false } : undefined,
     )
-    // In the bundle, each use of a name that is imported from CommonJS calls its getter.
-    onLoad({ filter: /.*/, namespace }, async ({ path }) => {
-      const names = Object.keys((await import(path)).default)
-      const getter = (name) => `get ${name}() { return (loaded ??= require('${path}')).${name} }`
-      return { contents: `let loaded\nmodule.exports = { ${names.map(getter).join()} }` }
-    })
+    onLoad({ filter: /.*/, namespace }, async ({ path }) =>
+      lazyModule(path, Object.keys((await import(path)).default)),
+    )
   },
+}
+
+/** A module that loads `path` on first use. In a bundle, each use of a name imported from CommonJS calls its getter. */
+function lazyModule(path, names) {
+  const getter = (name) => `get ${name}() { return (loaded ??= require('${path}')).${name} }`
+  return { contents: `let loaded\nmodule.exports = { ${names.map(getter).join()} }` }
 }
 
 /** The global `performance` takes a millisecond to load. */

@@ -1,6 +1,25 @@
 /** Decides whether a request is sent again after a member has rejected its credentials. */
 import { ApiError, type ErrorReason } from '@etcd-ts/api'
-import type { CallOptions, TokenSource } from './caller.ts'
+
+/** Bounds a wait. */
+export interface Deadline {
+  readonly timeoutMs?: number | undefined
+  readonly signal?: AbortSignal | undefined
+}
+
+/** Supplies the auth token that requests carry. */
+export interface TokenSource {
+  readonly token: string | undefined
+  /** True until the first authentication has succeeded. Requests must call `renew` first. */
+  readonly isFirstMissing: boolean
+  /**
+   * Authenticates and stores the new token. If authentication is disabled in the cluster, clears the token instead.
+   *
+   * @returns false if the client has no password to authenticate with
+   * @throws ApiError
+   */
+  renew(options: Deadline): Promise<boolean>
+}
 
 /** Repetitions of one request while users and roles keep changing. */
 const OLD_REVISIONS_MAX = 100
@@ -16,12 +35,12 @@ const TOKEN_PROBLEMS: ReadonlySet<ErrorReason> = new Set([
 /** The retries of one request. A request with one of these errors has had no effect, so that writes are repeated, too. */
 export class AuthRetry {
   readonly #tokens: TokenSource
-  readonly #pause: (options: CallOptions) => Promise<void>
+  readonly #pause: (options: Deadline) => Promise<void>
   #isRenewed = false
   #oldRevisions = 0
 
   /** @param pause waits a little, for a time that is partly random */
-  constructor(tokens: TokenSource, pause: (options: CallOptions) => Promise<void>) {
+  constructor(tokens: TokenSource, pause: (options: Deadline) => Promise<void>) {
     this.#tokens = tokens
     this.#pause = pause
   }
@@ -35,7 +54,7 @@ export class AuthRetry {
    */
   async allows(
     error: Error,
-    options: CallOptions,
+    options: Deadline,
     sent: Pick<TokenSource, 'token'> = this.#tokens,
   ): Promise<boolean> {
     const { token } = sent

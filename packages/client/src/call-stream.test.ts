@@ -43,9 +43,9 @@ async function open(
   const end = new Promise<Error | undefined>((resolve) => {
     onEnd = resolve
   })
-  const onAnswer = (answer: Answer): void => void answers.push(answer)
+  const onResponse = (answer: Answer): void => void answers.push(answer)
   const caller = new Caller({ transport, tokens })
-  const stream = await caller.stream(LeaseKeepAlive, { onAnswer, onEnd }, options)
+  const stream = await caller.stream(LeaseKeepAlive, { onResponse, onEnd }, options)
   return { stream, answers, end }
 }
 

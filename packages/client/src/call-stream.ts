@@ -3,16 +3,16 @@ import type { GrpcError, StreamListener, TransportStream } from '@etcd-ts/grpc/c
 import { clientError } from './errors.ts'
 
 /** A method with a stream of answers, as the api package declares it. */
-export interface StreamMethod<Init, Answer> {
+export interface StreamMethod<Init, Response> {
   readonly path: string
   readonly request: { encode(request: Init): Uint8Array }
-  readonly response: { decode(bytes: Uint8Array): Answer }
+  readonly response: { decode(bytes: Uint8Array): Response }
 }
 
 /** The events of a stream. */
-export interface StreamHandlers<Answer> {
+export interface StreamHandlers<Response> {
   /** Every answer, in order. The owner may keep it. */
-  onAnswer(answer: Answer, sizeBytes: number): void
+  onResponse(response: Response, sizeBytes: number): void
   /**
    * The last event, which comes once, with the reason for the end; undefined when the member has ended the stream
    * without an error. An ApiError for etcd's errors (`contextCanceled` after a cancellation), a RpcError for other
@@ -24,15 +24,15 @@ export interface StreamHandlers<Answer> {
 }
 
 /** An open stream, made by `Caller.stream`. */
-export class CallStream<Init, Answer> implements StreamListener {
-  readonly #method: StreamMethod<Init, Answer>
-  readonly #handlers: StreamHandlers<Answer>
+export class CallStream<Init, Response> implements StreamListener {
+  readonly #method: StreamMethod<Init, Response>
+  readonly #handlers: StreamHandlers<Response>
   /** Undefined until the transport has opened it, which may be after the first answer. */
   #stream: TransportStream | undefined
   /** An answer that could not be decoded. */
   #failure: Error | undefined
 
-  constructor(method: StreamMethod<Init, Answer>, handlers: StreamHandlers<Answer>) {
+  constructor(method: StreamMethod<Init, Response>, handlers: StreamHandlers<Response>) {
     this.#method = method
     this.#handlers = handlers
   }
@@ -66,16 +66,16 @@ export class CallStream<Init, Answer> implements StreamListener {
 
   onMessage(message: Uint8Array): void {
     if (this.#failure !== undefined) return
-    let answer: Answer
+    let response: Response
     try {
       // The message is lent, and an answer holds views into it.
-      answer = this.#method.response.decode(Uint8Array.prototype.slice.call(message))
+      response = this.#method.response.decode(Uint8Array.prototype.slice.call(message))
     } catch (error) {
       this.#failure = clientError(error)
       this.cancel()
       return
     }
-    this.#handlers.onAnswer(answer, message.length)
+    this.#handlers.onResponse(response, message.length)
   }
 
   onDrain(): void {

@@ -10,12 +10,12 @@ import {
   type CallOptions as TransportOptions,
   type Transport,
 } from '@etcd-ts/grpc/call'
-import { AuthRetry, isAuthProblem } from './auth-retry.ts'
+import { AuthRetry, type Deadline, isAuthProblem, type TokenSource } from './auth-retry.ts'
 import { CallStream, type StreamHandlers, type StreamMethod } from './call-stream.ts'
 import {
-  type Chance,
+  type Random,
   type Clock,
-  defaultChance,
+  defaultRandom,
   defaultClock,
   factorBetween,
   sleep,
@@ -31,16 +31,24 @@ export interface CallOptions {
   readonly signal?: AbortSignal
   /** The member refuses the call (`noLeader`) while its cluster has no leader. Default: false. */
   readonly requireLeader?: boolean
+  /** @internal */
+  readonly retry?: ExtraRetries | undefined
+}
+
+/** Lets `Etcd` retry failures that `Client` reports to its caller. */
+export interface ExtraRetries {
+  /** Backs off and resolves if the request should be sent again. Otherwise rejects, which ends the call. */
+  backOff(error: unknown): Promise<void>
 }
 
 /** Options of a stream; `requireLeader` also ends it when the leader is lost. */
 export type StreamOptions = Pick<CallOptions, 'signal' | 'requireLeader'>
 
 /** A method with one request and one answer, as the api package declares it. */
-export interface UnaryMethod<Init, Answer> {
+export interface UnaryMethod<Init, Response> {
   readonly path: string
   readonly request: { encode(request: Init): Uint8Array }
-  readonly response: { decode(bytes: Uint8Array): Answer }
+  readonly response: { decode(bytes: Uint8Array): Response }
 }
 
 /**
@@ -58,21 +66,6 @@ export interface FailedAttempt {
   readonly text: string
 }
 
-/** The token that calls carry when the client has authenticated. */
-export interface TokenSource {
-  readonly token: string | undefined
-  /** True while calls have to wait for `renew`. */
-  readonly isFirstMissing: boolean
-  /**
-   * Gets a token, the first one or because members do not take the old one. A cluster without authentication gives none and wants
-   * none.
-   *
-   * @returns false when there is no user and password to get one with
-   * @throws ApiError
-   */
-  renew(options: CallOptions): Promise<boolean>
-}
-
 const ATTEMPTS_MAX = 100
 const PAUSE_MS = 25
 
@@ -87,7 +80,7 @@ export interface CallerOptions {
   /** False: only what failed because of its credentials is tried again, and a stream that breaks ends what depends on it. Default: true. */
   readonly retries?: boolean
   readonly clock?: Clock
-  readonly chance?: Chance
+  readonly random?: Random
 }
 
 export class Caller {
@@ -98,7 +91,7 @@ export class Caller {
   readonly #target: string
   readonly #onRetry: ((attempt: FailedAttempt) => void) | undefined
   readonly #quorum: number
-  readonly #chance: Chance
+  readonly #random: Random
   #metadata: KnownMetadata = { token: undefined }
 
   constructor(options: CallerOptions) {
@@ -109,7 +102,7 @@ export class Caller {
     this.#target = options.target ?? ''
     this.#onRetry = options.onRetry
     this.#quorum = options.quorum ?? 1
-    this.#chance = options.chance ?? defaultChance
+    this.#random = options.random ?? defaultRandom
   }
 
   /**
@@ -117,37 +110,57 @@ export class Caller {
    *
    * @throws ApiError for etcd's errors, a timeout and an abort among them; RpcError for any other status
    */
-  async call<Init, Answer>(
-    method: UnaryMethod<Init, Answer>,
+  async call<Init, Response>(
+    method: UnaryMethod<Init, Response>,
     request: Init,
     policy: RetryPolicy,
-    { timeoutMs = Infinity, signal, requireLeader = false }: CallOptions = {},
-  ): Promise<Answer> {
+    { timeoutMs = Infinity, signal, requireLeader = false, retry }: CallOptions = {},
+  ): Promise<Response> {
     const bytes = method.request.encode(request)
     const { clock } = this
     const deadlineAtMs = timeoutMs > TIMER_MS_MAX ? Infinity : clock.monotonicMs() + timeoutMs
-    const ends = { signal, requireLeader, leftMs: () => deadlineAtMs - clock.monotonicMs() }
-    if (this.#tokens.isFirstMissing) await this.#tokens.renew({ timeoutMs, ...(signal && { signal }) })
-    let authRetry: AuthRetry | undefined
-    for (let attempt = 0; ; attempt++) {
-      const { token } = this.#tokens
+    const call: Call = { policy, signal, requireLeader, deadlineAtMs, failures: 0, authRetry: undefined }
+    for (;;) {
+      let token: string | undefined
       try {
-        return method.response.decode(await this.#send(method.path, bytes, ends))
+        if (this.#tokens.isFirstMissing) await this.#tokens.renew(this.#remaining(call))
+        token = this.#tokens.token
+        const options = this.#transportOptions(call, deadlineAtMs - clock.monotonicMs())
+        return method.response.decode(await this.#transport.unary(method.path, bytes, options))
       } catch (error) {
-        if (!(error instanceof GrpcError)) throw clientError(error)
-        this.#onRetry?.({ target: this.#target, attempt, text: statusText(error.code, error.message) })
-        const failure = clientError(error)
-        if (isAuthProblem(failure)) {
-          authRetry ??= this.authRetry()
-          const options = { timeoutMs: ends.leftMs(), ...(signal && { signal }) }
-          if (await authRetry.allows(failure, options, { token })) continue
-        }
-        const again = mayRetry(error, policy) || (this.#quorum > 1 && isLearners(failure))
-        if (!this.retries || attempt + 1 >= ATTEMPTS_MAX || !again) throw failure
-        // Once more than half of the members have been asked, waits a little before asking the next.
-        if ((attempt + 1) % this.#quorum === 0) await this.#pause(ends.leftMs(), signal)
+        await this.#prepareRetry(call, error, token).catch((failure: unknown) => {
+          if (retry === undefined) throw failure
+          call.failures = 0
+          call.authRetry = undefined
+          return retry.backOff(failure)
+        })
       }
     }
+  }
+
+  /**
+   * Renews the token or backs off, so that a failed request can be sent again.
+   *
+   * @param token the one that the request carried
+   * @throws the call's error if the request must not be retried
+   */
+  async #prepareRetry(call: Call, error: unknown, token: string | undefined): Promise<void> {
+    const failure = clientError(error)
+    if (!(error instanceof GrpcError)) throw failure
+    const attempt = call.failures++
+    this.#onRetry?.({ target: this.#target, attempt, text: statusText(error.code, error.message) })
+    if (isAuthProblem(failure)) {
+      call.authRetry ??= this.authRetry()
+      if (await call.authRetry.allows(failure, this.#remaining(call), { token })) return
+    }
+    const isRetryable = mayRetry(error, call.policy) || (this.#quorum > 1 && isFromLearner(failure))
+    if (!this.retries || call.failures >= ATTEMPTS_MAX || !isRetryable) throw failure
+    // Fail over without delay until a majority of the endpoints has been tried.
+    if (call.failures % this.#quorum === 0) await this.#pause(this.#remaining(call))
+  }
+
+  #remaining({ deadlineAtMs, signal }: Call): Deadline {
+    return { timeoutMs: deadlineAtMs - this.clock.monotonicMs(), signal }
   }
 
   /**
@@ -157,14 +170,14 @@ export class Caller {
    * @param handlers may be called before this resolves, when the connection ends at the same moment
    * @throws ApiError or RpcError when `signal` aborts or the client is closed before the stream is open
    */
-  async stream<Init, Answer>(
-    method: StreamMethod<Init, Answer>,
-    handlers: StreamHandlers<Answer>,
+  async stream<Init, Response>(
+    method: StreamMethod<Init, Response>,
+    handlers: StreamHandlers<Response>,
     { signal, requireLeader = false }: StreamOptions = {},
-  ): Promise<CallStream<Init, Answer>> {
+  ): Promise<CallStream<Init, Response>> {
     const stream = new CallStream(method, handlers)
     try {
-      if (this.#tokens.isFirstMissing) await this.#tokens.renew({ ...(signal && { signal }) })
+      if (this.#tokens.isFirstMissing) await this.#tokens.renew({ signal })
       const options = this.#transportOptions({ signal, requireLeader })
       stream.onOpen(await this.#transport.stream(method.path, stream, options))
     } catch (error) {
@@ -175,7 +188,7 @@ export class Caller {
 
   /** For one request on a stream: what calls do by themselves when their credentials are rejected. */
   authRetry(): AuthRetry {
-    return new AuthRetry(this.#tokens, ({ timeoutMs = Infinity, signal }) => this.#pause(timeoutMs, signal))
+    return new AuthRetry(this.#tokens, (deadline) => this.#pause(deadline))
   }
 
   /**
@@ -185,16 +198,12 @@ export class Caller {
    */
   async backOff(failures: number, pauseMaxMs: number, signal: AbortSignal): Promise<void> {
     const pauseMs = Math.min(PAUSE_MS * 2 ** failures, pauseMaxMs)
-    await sleep(this.clock, pauseMs * factorBetween(0.5, 1, this.#chance), signal)
-  }
-
-  #send(path: string, bytes: Uint8Array, ends: Ends): Promise<Uint8Array> {
-    return this.#transport.unary(path, bytes, this.#transportOptions(ends, ends.leftMs()))
+    await sleep(this.clock, pauseMs * factorBetween(0.5, 1, this.#random), signal)
   }
 
   /** Made property by property: of every call, so that it counts. */
   #transportOptions(
-    { signal, requireLeader }: Pick<Ends, 'signal' | 'requireLeader'>,
+    { signal, requireLeader }: Pick<Call, 'signal' | 'requireLeader'>,
     deadlineMs = Infinity,
   ): TransportOptions {
     const options: { -readonly [Name in keyof TransportOptions]: TransportOptions[Name] } = {}
@@ -219,11 +228,11 @@ export class Caller {
   }
 
   /** Waits between two attempts. @throws ApiError when `limitMs` have passed or `signal` aborts */
-  async #pause(limitMs: number, signal: AbortSignal | undefined): Promise<void> {
-    const pauseMs = PAUSE_MS * factorBetween(0.9, 1.1, this.#chance)
-    if (!(await sleep(this.clock, Math.min(pauseMs, limitMs), signal)))
+  async #pause({ timeoutMs = Infinity, signal }: Deadline): Promise<void> {
+    const pauseMs = PAUSE_MS * factorBetween(0.9, 1.1, this.#random)
+    if (!(await sleep(this.clock, Math.min(pauseMs, timeoutMs), signal)))
       throw new ApiError('contextCanceled', { cause: signal?.reason })
-    if (limitMs <= pauseMs) throw new ApiError('contextDeadlineExceeded')
+    if (timeoutMs <= pauseMs) throw new ApiError('contextDeadlineExceeded')
   }
 }
 
@@ -233,11 +242,14 @@ interface KnownMetadata {
   withLeader?: MetadataList
 }
 
-/** What ends a call before its answer does. */
-interface Ends {
+/** The state of one unary call across its attempts. */
+interface Call {
+  readonly policy: RetryPolicy
   readonly signal: AbortSignal | undefined
   readonly requireLeader: boolean
-  readonly leftMs: () => number
+  readonly deadlineAtMs: number
+  failures: number
+  authRetry: AuthRetry | undefined
 }
 
 function mayRetry(error: GrpcError, policy: RetryPolicy): boolean {
@@ -245,6 +257,6 @@ function mayRetry(error: GrpcError, policy: RetryPolicy): boolean {
 }
 
 /** Whether the member has refused the call because it is a learner. Others may take it. */
-function isLearners(error: Error): boolean {
+function isFromLearner(error: Error): boolean {
   return error instanceof ApiError && error.reason === 'notSupportedForLearner'
 }

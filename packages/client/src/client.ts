@@ -2,8 +2,8 @@
 import { USER_AGENT } from '@etcd-ts/api'
 import { dialerOf } from '@etcd-ts/platform/tls'
 import type { FailedAttempt } from './caller.ts'
-import { type Clock, defaultChance, defaultClock, TIMER_MS_MAX } from './clock.ts'
-import { refuseMisspelt } from './misspelt-option.ts'
+import { type Clock, defaultRandom, defaultClock, TIMER_MS_MAX } from './clock.ts'
+import { rejectMisspelt } from './misspelt-option.ts'
 import type { BalancerOptions } from './sockets/balancer.ts'
 import type { TlsOptions } from './sockets/dial.ts'
 import { SocketTransport } from './sockets/socket-transport.ts'
@@ -63,7 +63,7 @@ export class Client extends TransportClient {
    * @throws Error without endpoints or for a certificate or key that cannot be used, TypeError for misspelt options
    */
   static create(options: ClientOptions): Client {
-    refuseMisspelt(options)
+    rejectMisspelt(options)
     const { endpoints, clock = defaultClock, dialTimeoutMs = DIAL_TIMEOUT_MS, credentials } = options
     if (endpoints.length === 0) throw new Error('etcdclient: no available endpoints')
     // Fails now, and not in each attempt to connect.
@@ -95,7 +95,7 @@ export class Client extends TransportClient {
 
 /** A name in the form of a UUID. It only has to tell clients apart in a log. */
 function clientName(): string {
-  return '########-####-4###-a###-############'.replace(/#/g, () => defaultChance.below(16).toString(16))
+  return '########-####-4###-a###-############'.replace(/#/g, () => defaultRandom.below(16).toString(16))
 }
 
 function socketOptions(options: ClientOptions, clock: Clock, dialTimeoutMs: number): BalancerOptions {

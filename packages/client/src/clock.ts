@@ -45,16 +45,16 @@ export function sleep(clock: Clock, delayMs: number, signal?: AbortSignal): Prom
   })
 }
 
-export interface Chance {
+export interface Random {
   /** A whole number in `[0, bound)`. */
   below(bound: number): number
 }
 
 /** Good enough to spread attempts in time; no secret depends on it. */
-export const defaultChance: Chance = { below: (bound) => Math.floor(Math.random() * bound) }
+export const defaultRandom: Random = { below: (bound) => Math.floor(Math.random() * bound) }
 
 /** A random factor between `from` and `to`, for a pause that many clients make at the same time. */
-export function factorBetween(from: number, to: number, chance: Chance): number {
+export function factorBetween(from: number, to: number, random: Random): number {
   const steps = 1000
-  return from + ((to - from) * chance.below(steps)) / steps
+  return from + ((to - from) * random.below(steps)) / steps
 }

@@ -1,5 +1,5 @@
 import { etcdserverpb, joinBytes } from '@etcd-ts/api'
-import { answersTo } from './answers.ts'
+import { responsesTo } from './server-stream.ts'
 import type { CallOptions, Caller, StreamOptions } from './caller.ts'
 
 const { KVService } = etcdserverpb
@@ -28,7 +28,7 @@ export class KvClient {
     request: etcdserverpb.RangeRequestInit,
     options?: StreamOptions,
   ): AsyncGenerator<etcdserverpb.RangeResponse, void, undefined> {
-    for await (const { rangeResponse } of answersTo(this.#caller, KVService.RangeStream, request, options))
+    for await (const { rangeResponse } of responsesTo(this.#caller, KVService.RangeStream, request, options))
       if (rangeResponse !== undefined) yield rangeResponse
   }
 

@@ -1,6 +1,6 @@
 import { etcdserverpb } from '@etcd-ts/api'
 import type { CallOptions, Caller } from './caller.ts'
-import { snapshotOf } from './snapshot.ts'
+import { responsesTo } from './server-stream.ts'
 
 const { AlarmAction, AlarmResponse, MaintenanceService } = etcdserverpb
 
@@ -33,11 +33,12 @@ export class MaintenanceClient {
   }
 
   /** The database of a member, as `etcdctl snapshot save` writes it to a file. @throws ApiError, RpcError */
-  snapshot(
+  async *snapshot(
     endpoint: string,
     options?: Pick<CallOptions, 'signal'>,
   ): AsyncGenerator<Uint8Array, void, undefined> {
-    return snapshotOf(this.#at(endpoint), options)
+    for await (const { blob } of responsesTo(this.#at(endpoint), MaintenanceService.Snapshot, {}, options))
+      yield blob
   }
 
   /** Transfers the leadership from the member at `endpoint`, which must be the leader, to the member `targetID`. */

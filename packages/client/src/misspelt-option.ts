@@ -10,7 +10,7 @@ const TYPING_ERRORS_MAX = 2
  * @param more names of further options
  * @throws TypeError that names both
  */
-export function refuseMisspelt(options: object, ...more: readonly string[]): void {
+export function rejectMisspelt(options: object, ...more: readonly string[]): void {
   const names = [...NAMES, ...more]
   const given = Object.entries(options).flatMap(([name, value]) => (value === undefined ? [] : [name]))
   const missing = names.filter((name) => !given.includes(name))

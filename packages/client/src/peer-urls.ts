@@ -18,8 +18,8 @@ function checkPeerUrl(url: string): void {
   const hasHost = rest.startsWith('//')
   const [, authority = '', path = ''] = hasHost ? /^\/\/([^/]*)(.*)$/s.exec(rest)! : []
   const host = authority.slice(authority.lastIndexOf('@') + 1)
-  const fault = syntaxFault(scheme, rest, host)
-  if (fault !== undefined) throw new Error(`parse ${JSON.stringify(text)}: ${fault}`)
+  const problem = syntaxError(scheme, rest, host)
+  if (problem !== undefined) throw new Error(`parse ${JSON.stringify(text)}: ${problem}`)
   if (!SCHEMES.has(scheme.toLowerCase())) {
     throw new Error(`URL scheme must be http, https, unix, or unixs: ${url}`)
   }
@@ -31,7 +31,7 @@ function checkPeerUrl(url: string): void {
 }
 
 /** The error of Go's URL parser for this text, in its words; undefined when it accepts it. */
-function syntaxFault(scheme: string, rest: string, host: string): string | undefined {
+function syntaxError(scheme: string, rest: string, host: string): string | undefined {
   if (scheme === '' && rest.startsWith(':')) return 'missing protocol scheme'
   if (scheme === '' && !rest.startsWith('/') && /^[^/]*:/.test(rest)) {
     return 'first path segment in URL cannot contain colon'

@@ -15,7 +15,7 @@ function testdata(name: string): Buffer {
 }
 
 /** A member that speaks TLS and asks for a client certificate. */
-async function startMember(t: TestContext): Promise<string> {
+async function startMember(t: TestContext, requiresCertificate = false): Promise<string> {
   const answer = KVService.Range.response.encode({ count: 1 })
   const services = new Map([
     [KVService.Range.path, { kind: 'unary', handle: (call) => call.respond(answer) }],
@@ -27,7 +27,7 @@ async function startMember(t: TestContext): Promise<string> {
       key: testdata('server.key'),
       ca: testdata('server.crt'),
       requestCert: true,
-      rejectUnauthorized: false,
+      rejectUnauthorized: requiresCertificate,
       ALPNProtocols: ['h2'],
     },
     (socket) => grpc.handle(socket),
@@ -42,36 +42,31 @@ async function startMember(t: TestContext): Promise<string> {
   return `127.0.0.1:${(server.address() as AddressInfo).port}`
 }
 
-const authorities = testdata('server.crt')
-const pair = { certificate: testdata('server.crt'), key: testdata('server.key') }
+const ca = testdata('server.crt')
+const cert = ca
+const key = testdata('server.key')
 
 for (const { name, scheme, tls, reached } of [
-  { name: 'https with the right authority', scheme: 'https://', tls: { authorities }, reached: true },
-  {
-    name: 'https with a client certificate',
-    scheme: 'https://',
-    tls: { authorities, ...pair },
-    reached: true,
-  },
-  { name: 'no scheme, but an authority', scheme: '', tls: { authorities }, reached: true },
+  { name: 'https with the right CA', scheme: 'https://', tls: { ca }, reached: true },
+  { name: 'no scheme, but a CA', scheme: '', tls: { ca }, reached: true },
   { name: 'https without verification', scheme: 'https://', tls: { skipVerify: true }, reached: true },
   {
-    name: 'https with another authority',
+    name: 'https with another CA',
     scheme: 'https://',
-    tls: { authorities: testdata('stranger.crt') },
+    tls: { ca: testdata('stranger.crt') },
     reached: false,
   },
   {
     name: 'https with another name',
     scheme: 'https://',
-    tls: { authorities, serverName: 'example.com' },
+    tls: { ca, serverName: 'example.com' },
     reached: false,
   },
-  { name: 'http, whatever the TLS settings', scheme: 'http://', tls: { authorities }, reached: false },
+  { name: 'http, whatever the TLS settings', scheme: 'http://', tls: { ca }, reached: false },
   {
     name: 'no scheme, and TLS only on request',
     scheme: '',
-    tls: { authorities, onlyOnRequest: true },
+    tls: { ca, onlyOnRequest: true },
     reached: false,
   },
 ] satisfies { name: string; scheme: string; tls: TlsOptions; reached: boolean }[]) {
@@ -81,5 +76,16 @@ for (const { name, scheme, tls, reached } of [
     const call = client.kv.range({ key: Buffer.from('a') }, { timeoutMs: reached ? 5_000 : 150 })
     if (reached) assert.equal((await call).count, 1)
     else await assert.rejects(call, { message: 'context deadline exceeded' })
+  })
+}
+
+for (const tls of [
+  { ca, cert, key },
+  { authorities: ca, certificate: cert, key },
+]) {
+  void test(`a client certificate is sent with the options ${Object.keys(tls).join(', ')}`, async (t) => {
+    const client = await Client.connect({ endpoints: [await startMember(t, true)], tls })
+    t.after(() => client.close())
+    assert.equal((await client.kv.range({ key: Buffer.from('a') }, { timeoutMs: 30_000 })).count, 1)
   })
 }

@@ -1,15 +1,13 @@
 import { ApiError } from '@etcd-ts/api'
+import type { Deadline, TokenSource } from './auth-retry.ts'
 import type { AuthClient } from './auth.ts'
-import type { CallOptions, TokenSource } from './caller.ts'
 import { type Clock, TIMER_MS_MAX } from './clock.ts'
 
-interface Password {
-  readonly name: string
-  readonly password: string
-}
-
-/** A user with a password, or a token that the caller has got elsewhere. */
-export type Credentials = Password | { readonly token: string }
+/** A user name and password, or an auth token obtained elsewhere. `name` is an alias of `username`. */
+export type Credentials =
+  | { readonly username: string; readonly password: string }
+  | { readonly name: string; readonly password: string }
+  | { readonly token: string }
 
 /** Keeps the token of the client's user. */
 export class Tokens implements TokenSource {
@@ -35,16 +33,17 @@ export class Tokens implements TokenSource {
     this.isFirstMissing = credentials !== undefined && 'password' in credentials
   }
 
-  renew(options: CallOptions): Promise<boolean> {
+  renew(options: Deadline): Promise<boolean> {
     const credentials = this.#credentials
     if (!credentials || 'token' in credentials) return Promise.resolve(false)
-    this.#renewal ??= this.#authenticate(credentials).finally(() => {
+    const name = 'name' in credentials ? credentials.name : credentials.username
+    this.#renewal ??= this.#authenticate(name, credentials.password).finally(() => {
       this.#renewal = undefined
     })
     return within(this.#renewal, options, this.#clock)
   }
 
-  async #authenticate({ name, password }: Password): Promise<boolean> {
+  async #authenticate(name: string, password: string): Promise<boolean> {
     try {
       const { token } = await this.#auth().authenticate({ name, password }, { timeoutMs: this.#timeoutMs })
       this.token = token
@@ -63,7 +62,7 @@ export class Tokens implements TokenSource {
  */
 function within<Result>(
   shared: Promise<Result>,
-  { timeoutMs = Infinity, signal }: CallOptions,
+  { timeoutMs = Infinity, signal }: Deadline,
   clock: Clock,
 ): Promise<Result> {
   return new Promise((resolve, reject) => {

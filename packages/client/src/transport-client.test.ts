@@ -76,7 +76,7 @@ void test('any transport will do, and pauses between attempts are those of the g
     if (attempt < 2) throw failure('noLeader')
     return KVService.Range.response.encode({ count: 1 })
   })
-  const client = new TransportClient({ transport, clock, chance: { below: () => 500 } })
+  const client = new TransportClient({ transport, clock, random: { below: () => 500 } })
   const call = client.kv.range({ key })
   assert.deepEqual([await clock.pass(25), await clock.pass(25)], [25, 25])
   assert.equal((await call).count, 1)
@@ -128,3 +128,12 @@ void test('calls about one member go where its endpoint is', async () => {
   const alone = new TransportClient({ transport: transports[0]! })
   assert.equal((await alone.maintenance.status('anywhere')).leader, 1n)
 })
+
+for (const option of ['retryTimeoutMs', 'patienceMs']) {
+  void test(`a keep-alive fails with the members' error after ${option}`, async () => {
+    const transport = new StubTransport(() => new Uint8Array())
+    const client = new TransportClient({ transport, clock: new SteppingClock() })
+    const error = await client.lease.keepAlive(1n, { [option]: 0 }).ended
+    assert.ok(error instanceof ApiError && error.reason === 'noLeader')
+  })
+}

@@ -1,8 +1,9 @@
 /** The client over any transport. */
 import type { Transport } from '@etcd-ts/grpc/call'
+import type { TokenSource } from './auth-retry.ts'
 import { AuthClient } from './auth.ts'
-import { Caller, type CallerOptions, type TokenSource } from './caller.ts'
-import { type Chance, type Clock, defaultChance, defaultClock } from './clock.ts'
+import { Caller, type CallerOptions } from './caller.ts'
+import { type Random, type Clock, defaultRandom, defaultClock } from './clock.ts'
 import { ClusterClient } from './cluster.ts'
 import { KvClient } from './kv.ts'
 import { LeaseClient } from './lease/lease-client.ts'
@@ -25,6 +26,8 @@ export interface TransportClientOptions extends Omit<CallerOptions, 'tokens'> {
   readonly authTimeoutMs?: number
   /** Bytes that wait for the reader of a watcher before its stream is held up. Default: 1 MiB. */
   readonly watchBufferBytes?: number
+  /** Alias of `random`. */
+  readonly chance?: Random
   /** Ends the transports. */
   readonly onClose?: () => void
 }
@@ -50,19 +53,22 @@ export class TransportClient {
   /** The clock of `Granted.askedMs`. */
   readonly clock: Clock
   /** Spreads attempts in time. */
-  readonly chance: Chance
+  readonly random: Random
+  /** Alias of `random`. */
+  readonly chance: Random
   /** As they were given; empty for a transport without any. */
   readonly endpoints: readonly string[]
   protected readonly tokens: Tokens
   readonly #watches: WatchClient
   readonly #onClose: (() => void) | undefined
 
-  constructor({ endpoints = [], transportAt, credentials, onClose, ...options }: TransportClientOptions) {
+  constructor({ endpoints = [], transportAt, credentials, onClose, ...given }: TransportClientOptions) {
+    const options = { ...given, random: given.chance ?? given.random ?? defaultRandom }
     this.endpoints = endpoints
     this.#onClose = onClose
     const { clock = defaultClock, authTimeoutMs = Infinity } = options
     this.clock = clock
-    this.chance = options.chance ?? defaultChance
+    this.random = this.chance = options.random
     const auth = (): AuthClient => new AuthClient(new Caller({ ...options, tokens: noToken }))
     this.tokens = new Tokens(credentials, auth, authTimeoutMs, clock)
     const caller = new Caller({ ...options, tokens: this.tokens })

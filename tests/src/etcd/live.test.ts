@@ -24,7 +24,7 @@ onServers('live maps', ({ connect, storeFor, server, program }) => {
     assert.equal(map.entry('c').revision, 0)
     await store.put('c', '3')
     const last = await store.delete('a')
-    await map.reached(last.revision)
+    await map.waitForRevision(last.revision)
     assert.equal(shown(map), 'b=2 c=3')
     map.close()
     assert.equal(map.signal.aborted, true)
@@ -35,15 +35,15 @@ onServers('live maps', ({ connect, storeFor, server, program }) => {
     await store.put('in/a', '1')
     const map = await store.live(prefix('in/'))
     const { revision } = await store.put('out', '2')
-    await map.reached(revision)
+    await map.waitForRevision(revision)
     assert.equal(map.revision >= revision, true)
-    await assert.rejects(map.reached(revision + 1_000_000, { timeoutMs: 50 }), {
+    await assert.rejects(map.waitForRevision(revision + 1_000_000, { timeoutMs: 50 }), {
       reason: 'contextDeadlineExceeded',
     })
     const signal = AbortSignal.abort(new Error('enough'))
-    await assert.rejects(map.reached(revision + 1_000_000, { signal }), { reason: 'contextCanceled' })
+    await assert.rejects(map.waitForRevision(revision + 1_000_000, { signal }), { reason: 'contextCanceled' })
     map.close()
-    await assert.rejects(map.reached(revision + 1_000_000), { reason: 'closed' })
+    await assert.rejects(map.waitForRevision(revision + 1_000_000), { reason: 'closed' })
   })
 
   void test('a slow reader learns the newest change of each key', async (t) => {
@@ -54,7 +54,7 @@ onServers('live maps', ({ connect, storeFor, server, program }) => {
     for (const value of ['1', '2']) await store.put('a', value)
     await store.put('b', '1')
     const { revision } = await store.delete('b')
-    await map.reached(revision)
+    await map.waitForRevision(revision)
     const first = await changes.next()
     assert.deepEqual(
       first.value?.events.map(({ type, key, value, previous }) => [type, key, value, previous?.value]),
@@ -85,7 +85,7 @@ onServers('live maps', ({ connect, storeFor, server, program }) => {
     await store.compact(revision)
     link.cut()
     link.heal()
-    await map.reached(revision)
+    await map.waitForRevision(revision)
     assert.equal(shown(map), 'changed=2 kept=1 new=1')
     const { value } = await changes.next()
     assert.deepEqual(value?.events.map(({ key }) => key).toSorted(), ['changed', 'deleted', 'new'])

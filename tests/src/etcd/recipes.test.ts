@@ -65,6 +65,7 @@ onServers('recipes', ({ connect, storeFor }) => {
     const second = await queue.take()
     await second.giveBack()
     await assert.rejects(second.done(), { reason: 'lost' })
+    await (await queue.take()).release()
     await first.done()
     const done: number[] = []
     const work = async (): Promise<void> => {
@@ -84,12 +85,12 @@ onServers('recipes', ({ connect, storeFor }) => {
     const heard: string[] = []
     const listener = topic.read()
     const next = listener.next()
-    const reader = topic.read({ reader: 'mailer', from: 1 })
+    const reader = topic.read({ consumer: 'mailer', from: 1 })
     heard.push((await reader.next()).value!.value)
     for (const text of ['one', 'two', 'three']) await topic.publish(text)
     // It has not asked for the next one, and dies.
     await reader.return()
-    for await (const { value } of topic.read({ reader: 'mailer', from: 1 })) {
+    for await (const { value } of topic.read({ consumer: 'mailer', from: 1 })) {
       heard.push(value)
       if (value === 'two') break
     }
@@ -158,7 +159,7 @@ onServers('recipes', ({ connect, storeFor }) => {
       store.exists('a').then((is) => is || undefined),
     )
     assert.notEqual((await store.get('a')).lease, lease)
-    await registrations[0]!.withdraw()
+    await registrations[0]!.deregister()
     await registrations[1]!.withdraw()
     assert.equal(await store.count(), 0)
   })

@@ -262,12 +262,13 @@ void test('a program has a member of its own, from import and from require', () 
     console.log(stale instanceof ConflictError, stale instanceof EtcdError, stale.current.value)
     const refused = await member.client().put('', '').catch((error) => error)
     console.log(refused.constructor.name) // stands above the stack trace
+    console.log(refused.reason, member.client() instanceof Etcd, refused.constructor === EtcdError)
     await member.close()`
   const imported = `
     import { ConflictError, Etcd, EtcdError } from 'etcd-ts'
     import { startMember } from 'etcd-ts/server'
     ${body}`
-  const output = 'true true hello\nEtcdError\n'
+  const output = 'true true hello\nEtcdError\nemptyKey true true\n'
   assert.equal(run('embedded.mjs', imported), output)
   const required = `
     const { ConflictError, Etcd, EtcdError } = require('etcd-ts')
@@ -278,12 +279,13 @@ void test('a program has a member of its own, from import and from require', () 
 
 void test('a test has a cluster of its own', () => {
   const body = `
+    import { Etcd } from 'etcd-ts'
     import { startCluster } from 'etcd-ts/testing'
     const cluster = await startCluster()
     await cluster.members[0].kill()
-    console.log((await cluster.client().put('greeting', 'hello')).revision)
+    console.log((await cluster.client().put('greeting', 'hello')).revision, cluster.client() instanceof Etcd)
     await cluster.close()`
-  assert.equal(run('cluster.mjs', body), '2\n')
+  assert.equal(run('cluster.mjs', body), '2 true\n')
 })
 
 const runners = join(repositoryRoot, 'tests', 'runners', 'node_modules')

@@ -4,6 +4,7 @@
  * The order of the queue is that of the keys' create revisions, and the first in the queue is the owner.
  */
 import { ApiError, bytesOf, etcdserverpb, joinBytes, mvccpb } from '@etcd-ts/api'
+import type { ExtraRetries } from '../caller.ts'
 import { prefixEnd } from '../kv.ts'
 import type { TransportClient } from '../transport-client.ts'
 import { CompactedError } from '../watch/watch-types.ts'
@@ -15,7 +16,7 @@ const { EventType } = mvccpb
 const LEAVE_TIMEOUT_MS = 5_000
 
 /** A contender's place in the queue. */
-export interface Place {
+export interface QueuePosition {
   /** Create revision of its key. Contenders with smaller ones come first. */
   readonly createRevision: number
   /** The value of its key. */
@@ -60,7 +61,7 @@ export class Contender {
   }
 
   /** Puts the key, unless it is there. */
-  async enter(value: Uint8Array, signal?: AbortSignal): Promise<Place> {
+  async enter(value: Uint8Array, signal?: AbortSignal, retry?: ExtraRetries): Promise<QueuePosition> {
     const range = (value: etcdserverpb.RangeRequestInit): etcdserverpb.RequestOpInit => {
       return { request: { case: 'requestRange', value } }
     }
@@ -71,7 +72,7 @@ export class Contender {
         success: [{ request: { case: 'requestPut', value: put } }, range(ownerRange(this.#name))],
         failure: [range({ key: this.key }), range(ownerRange(this.#name))],
       },
-      signal && { signal },
+      { retry, ...(signal && { signal }) },
     )
     const pairs = responses.map(({ response }) => {
       return response?.case === 'responseRange' ? response.value.kvs[0] : undefined
@@ -89,19 +90,25 @@ export class Contender {
    * @throws ApiError `sessionExpired` when the key is gone, `contextCanceled` when `signal` aborts; whatever a call
    * throws
    */
-  async waitForTurn({ createRevision }: Place, signal: AbortSignal): Promise<etcdserverpb.ResponseHeader> {
+  async waitForTurn(
+    { createRevision }: QueuePosition,
+    signal: AbortSignal,
+    retry?: ExtraRetries,
+  ): Promise<etcdserverpb.ResponseHeader> {
     const ahead = {
       ...ownerRange(this.#name),
       maxCreateRevision: BigInt(createRevision - 1),
       sortOrder: SortOrder.DESCEND,
     }
     for (;;) {
-      const { kvs, header } = await this.#client.kv.range(ahead, { signal })
+      const { kvs, header } = await this.#client.kv.range(ahead, { signal, retry })
       const [before] = kvs
       if (before === undefined) break
-      await this.#deletion(before.key, header!.revision + 1, signal)
+      await this.#deletion(before.key, header!.revision + 1, signal).catch(
+        (error: unknown) => retry?.backOff(error) ?? Promise.reject(error),
+      )
     }
-    const { kvs, header } = await this.#client.kv.range({ key: this.key }, { signal })
+    const { kvs, header } = await this.#client.kv.range({ key: this.key }, { signal, retry })
     if (kvs[0]?.createRevision !== createRevision) throw new ApiError('sessionExpired')
     return header!
   }

@@ -1,7 +1,7 @@
 import { ApiError, compareBytes, type etcdserverpb, type v3electionpb } from '@etcd-ts/api'
 import type { CallOptions } from '../caller.ts'
 import type { TransportClient } from '../transport-client.ts'
-import { Contender, isCreatedAt, type Place } from './contender.ts'
+import { Contender, isCreatedAt, type QueuePosition } from './contender.ts'
 import type { Session } from './session.ts'
 
 type Options = Pick<CallOptions, 'signal'>
@@ -48,7 +48,7 @@ export async function resign(
 export class Election {
   readonly #session: Session
   readonly #contender: Contender
-  #place: Place | undefined
+  #position: QueuePosition | undefined
 
   constructor(session: Session, name: Uint8Array) {
     this.#session = session
@@ -62,12 +62,12 @@ export class Election {
 
   /** Create revision of the key, undefined when not elected. It grows from leader to leader. */
   get createRevision(): number | undefined {
-    return this.#place?.createRevision
+    return this.#position?.createRevision
   }
 
   /** The header of the answer to the candidacy. */
   get header(): etcdserverpb.ResponseHeader | undefined {
-    return this.#place?.header
+    return this.#position?.header
   }
 
   /**
@@ -78,16 +78,16 @@ export class Election {
    * call throws
    */
   async campaign(value: Uint8Array, { signal }: Options = {}): Promise<void> {
-    const stand = async (signal: AbortSignal): Promise<Place> => {
-      const place = await this.#contender.enter(value, signal)
-      if (compareBytes(place.value, value) !== 0)
-        await proclaim(this.#session.client, this.#leaderKey(place), value, { signal })
-      if (!place.isFirst) await this.#contender.waitForTurn(place, signal)
-      return place
+    const enqueue = async (signal: AbortSignal): Promise<QueuePosition> => {
+      const position = await this.#contender.enter(value, signal)
+      if (compareBytes(position.value, value) !== 0)
+        await proclaim(this.#session.client, this.#leaderKey(position), value, { signal })
+      if (!position.isFirst) await this.#contender.waitForTurn(position, signal)
+      return position
     }
-    this.#place = undefined
-    this.#place = await this.#session
-      .run(stand, signal)
+    this.#position = undefined
+    this.#position = await this.#session
+      .run(enqueue, signal)
       .catch((error: unknown) => this.#contender.giveUp(error))
   }
 
@@ -97,23 +97,23 @@ export class Election {
    * @throws ApiError `electionNotLeader` when not elected, or not any more
    */
   async proclaim(value: Uint8Array, options?: Pick<CallOptions, 'signal' | 'timeoutMs'>): Promise<void> {
-    if (this.#place === undefined) throw new ApiError('electionNotLeader')
+    if (this.#position === undefined) throw new ApiError('electionNotLeader')
     try {
-      await proclaim(this.#session.client, this.#leaderKey(this.#place), value, options)
+      await proclaim(this.#session.client, this.#leaderKey(this.#position), value, options)
     } catch (error) {
-      if (error instanceof ApiError && error.reason === 'electionNotLeader') this.#place = undefined
+      if (error instanceof ApiError && error.reason === 'electionNotLeader') this.#position = undefined
       throw error
     }
   }
 
   /** Gives up the leadership. Does nothing when not elected, or not any more. */
   async resign(options?: Pick<CallOptions, 'signal' | 'timeoutMs'>): Promise<void> {
-    if (this.#place === undefined) return
-    await resign(this.#session.client, this.#leaderKey(this.#place), options)
-    this.#place = undefined
+    if (this.#position === undefined) return
+    await resign(this.#session.client, this.#leaderKey(this.#position), options)
+    this.#position = undefined
   }
 
-  #leaderKey({ createRevision }: Place): LeaderKey {
+  #leaderKey({ createRevision }: QueuePosition): LeaderKey {
     return { key: this.key, rev: BigInt(createRevision), lease: this.#session.leaseId }
   }
 }

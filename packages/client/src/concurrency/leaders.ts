@@ -17,9 +17,9 @@ export async function leaderOf(
   name: Uint8Array,
   options?: CallOptions,
 ): Promise<etcdserverpb.RangeResponse> {
-  const answer = await client.kv.range(ownerRange(name), options)
-  if (answer.kvs.length === 0) throw new ApiError('electionNoLeader')
-  return answer
+  const response = await client.kv.range(ownerRange(name), options)
+  if (response.kvs.length === 0) throw new ApiError('electionNoLeader')
+  return response
 }
 
 /**

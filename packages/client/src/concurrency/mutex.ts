@@ -64,9 +64,9 @@ export class Mutex {
    */
   async lock({ signal }: Options = {}): Promise<void> {
     const wait = async (signal: AbortSignal): Promise<Held> => {
-      const place = await this.#contender.enter(NOTHING, signal)
-      if (place.isFirst) return place
-      return { ...place, header: await this.#contender.waitForTurn(place, signal) }
+      const position = await this.#contender.enter(NOTHING, signal)
+      if (position.isFirst) return position
+      return { ...position, header: await this.#contender.waitForTurn(position, signal) }
     }
     this.#held = undefined
     this.#held = await this.#session
@@ -83,12 +83,12 @@ export class Mutex {
   async tryLock({ signal }: Options = {}): Promise<boolean> {
     const enter = (signal: AbortSignal) => this.#contender.enter(NOTHING, signal)
     this.#held = undefined
-    const place = await this.#session
+    const position = await this.#session
       .run(enter, signal)
       .catch((error: unknown) => this.#contender.giveUp(error))
-    if (place.isFirst) this.#held = place
+    if (position.isFirst) this.#held = position
     else await this.#contender.leave()
-    return place.isFirst
+    return position.isFirst
   }
 
   /** Releases the lock. */

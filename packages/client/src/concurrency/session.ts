@@ -1,7 +1,7 @@
 import { ApiError } from '@etcd-ts/api'
 import type { CallOptions } from '../caller.ts'
 import type { KeptLease } from '../lease/kept-lease.ts'
-import { withAnySignal } from '../signals.ts'
+import { withAnySignal } from '../async.ts'
 import type { TransportClient } from '../transport-client.ts'
 
 /** The lease of a session. */

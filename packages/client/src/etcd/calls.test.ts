@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
 import { type ErrorReason, etcdserverpb } from '@etcd-ts/api'
 import { refuse, StubMember } from '../testing/stub-member.ts'
+import { ConflictError, EtcdError } from './errors.ts'
 import { Etcd } from './etcd.ts'
 
 const { KVService } = etcdserverpb
@@ -94,4 +95,24 @@ void test('time and signal end the attempts, and so does closing the client', as
   await assert.rejects(aborted, { reason: 'contextCanceled' })
   await etcd.close()
   await assert.rejects(closed, { reason: 'closed' })
+})
+
+void test('a read is retried on the errors that `Client` would report', async (t) => {
+  const { etcd, attempts } = await setUp(t, ['tooManyRequests', 'noLeader', 'tooManyRequests'])
+  assert.equal((await etcd.get('a')).revision, 0)
+  assert.equal(attempts(), 4)
+})
+
+void test('a write with an unknown outcome is not sent again after earlier retries', async (t) => {
+  const { etcd, attempts } = await setUp(t, ['noLeader', 'timeout'])
+  await assert.rejects(etcd.put('a', '1'), { reason: 'timeout', outcome: 'unknown' })
+  assert.equal(attempts(), 2)
+})
+
+void test("instanceof matches errors from another copy of the client, but not other libraries' errors", async () => {
+  const copy = (await import(new URL('errors.js?copy', import.meta.url).href)) as { readonly EtcdError: typeof EtcdError }
+  assert.notEqual(copy.EtcdError, EtcdError)
+  assert.ok(new copy.EtcdError('lost', '') instanceof EtcdError)
+  assert.ok(!(new copy.EtcdError('lost', '') instanceof ConflictError))
+  assert.ok(!(Object.assign(new Error(), { reason: 'declined', outcome: 'failed' }) instanceof EtcdError))
 })

@@ -1,9 +1,10 @@
+import { ApiError } from '@etcd-ts/api'
 import { Code } from '@etcd-ts/grpc/call'
-import type { CallOptions } from '../caller.ts'
+import type { CallOptions, ExtraRetries } from '../caller.ts'
 import { type Clock, factorBetween, sleep, TIMER_MS_MAX } from '../clock.ts'
-import { withAnySignal } from '../signals.ts'
+import { withAnySignal } from '../async.ts'
 import type { TransportClient } from '../transport-client.ts'
-import { errorOf, EtcdError, inDoubt, type Reason } from './errors.ts'
+import { errorOf, EtcdError, withUnknownOutcome, type Reason } from './errors.ts'
 
 /** What every call takes. */
 export interface Limits {
@@ -14,19 +15,19 @@ export interface Limits {
 }
 
 /** Of a call. */
-interface Terms extends Limits {
+interface RequestTerms extends Limits {
   /** A member without a leader may answer, too; others refuse at once then, and another one is asked. Default: false. */
   readonly serializable?: boolean | undefined
 }
 
 /** An attempt of a call, made through the core. */
-type Attempt<Answer> = (options: CallOptions) => Promise<Answer>
+type Attempt<Response> = (options: CallOptions) => Promise<Response>
 
 /**
  * How often a call may be made while nobody knows what became of an attempt: any number of times, or once, or until the
  * function says from the answer that it was not made because of its own condition.
  */
-type Effect<Answer> = 'repeatable' | 'once' | ((answer: Answer) => boolean)
+type Effect<Response> = 'repeatable' | 'once' | ((response: Response) => boolean)
 
 /** Limit for calls of a client that names none. */
 export const TIMEOUT_MS = 10_000
@@ -34,7 +35,7 @@ const PAUSE_FIRST_MS = 25
 const PAUSE_MAX_MS = 500
 
 /** Refusals that pass, beside those that say that a member is unavailable. */
-const PASSING: ReadonlySet<Reason> = new Set(['proposalDropped', 'tooManyRequests'])
+const TRANSIENT: ReadonlySet<Reason> = new Set(['proposalDropped', 'tooManyRequests'])
 
 /** Makes the calls of the public client through the core: within their limits, and again where that does no harm. */
 export class Calls {
@@ -59,7 +60,7 @@ export class Calls {
   async close(): Promise<void> {
     // First, so that nobody whose lease ends now gets another one.
     this.#isClosed = true
-    const returned = Array.from(this.#held, (giveBack) => giveBack())
+    const returned = Array.from(this.#held, (release) => release())
     for (const abort of this.#waiting) abort.abort()
     await Promise.allSettled(returned)
     this.core.close()
@@ -71,9 +72,9 @@ export class Calls {
    * @param giveBack uses the core: the calls here are over then
    * @returns a function that forgets it
    */
-  hold(giveBack: () => Promise<void>): () => void {
-    this.#held.add(giveBack)
-    return () => this.#held.delete(giveBack)
+  hold(release: () => Promise<void>): () => void {
+    this.#held.add(release)
+    return () => this.#held.delete(release)
   }
 
   /**
@@ -113,7 +114,7 @@ export class Calls {
   }
 
   /** Makes a call that does no harm when it is made twice. @throws EtcdError */
-  repeatable<Answer>(terms: Terms | undefined, attempt: Attempt<Answer>): Promise<Answer> {
+  repeatable<Response>(terms: RequestTerms | undefined, attempt: Attempt<Response>): Promise<Response> {
     return this.#make(terms, attempt, 'repeatable')
   }
 
@@ -122,7 +123,7 @@ export class Calls {
    *
    * @throws EtcdError whose `outcome` says whether the change may have been made
    */
-  once<Answer>(terms: Terms | undefined, attempt: Attempt<Answer>): Promise<Answer> {
+  once<Response>(terms: RequestTerms | undefined, attempt: Attempt<Response>): Promise<Response> {
     return this.#make(terms, attempt, 'once')
   }
 
@@ -133,62 +134,36 @@ export class Calls {
    * @param isMade tells from the answer whether the condition held
    * @throws EtcdError as `once` does
    */
-  conditional<Answer>(
+  conditional<Response>(
     limits: Limits | undefined,
-    attempt: Attempt<Answer>,
-    isMade: (answer: Answer) => boolean,
-  ): Promise<Answer> {
-    return this.#make(limits, attempt, isMade)
+    attempt: Attempt<Response>,
+    succeeded: (response: Response) => boolean,
+  ): Promise<Response> {
+    return this.#make(limits, attempt, succeeded)
   }
 
-  async #make<Answer>(
-    { signal, timeoutMs = this.#timeoutMs, serializable = false }: Terms = {},
-    attempt: Attempt<Answer>,
-    effect: Effect<Answer>,
-  ): Promise<Answer> {
+  async #make<Response>(
+    { signal, timeoutMs = this.#timeoutMs, serializable = false }: RequestTerms = {},
+    attempt: Attempt<Response>,
+    effect: Effect<Response>,
+  ): Promise<Response> {
     if (this.#isClosed) throw new EtcdError('closed', 'the client is closed', { code: Code.Cancelled })
     const requireLeader = !serializable
-    const endMs = this.clock.monotonicMs() + timeoutMs
+    const retry = new Retries(this, effect, signal, this.clock.monotonicMs() + timeoutMs)
+    let response: Response
     try {
-      return await attempt(
-        signal === undefined ? { timeoutMs, requireLeader } : { timeoutMs, requireLeader, signal },
+      response = await attempt(
+        signal === undefined
+          ? { timeoutMs, requireLeader, retry }
+          : { timeoutMs, requireLeader, retry, signal },
       )
     } catch (cause) {
-      const error = this.errorOf(cause, signal, effect !== 'repeatable')
-      if (!mayRepeat(error, effect)) throw error
-      return this.waiting({ signal }, (signal) => {
-        return this.#repeat(attempt, effect, error, { signal, endMs, requireLeader })
-      })
+      throw retry.record(cause)
     }
-  }
-
-  /** Goes on after a first attempt that has failed in passing. */
-  async #repeat<Answer>(
-    attempt: Attempt<Answer>,
-    effect: Effect<Answer>,
-    first: EtcdError,
-    {
-      endMs,
-      ...options
-    }: { readonly signal: AbortSignal; readonly requireLeader: boolean; readonly endMs: number },
-  ): Promise<Answer> {
-    const { signal } = options
-    let last = first
-    let isDoubtful = first.outcome === 'unknown'
-    for (let pauseMs = PAUSE_FIRST_MS; ; pauseMs = Math.min(2 * pauseMs, PAUSE_MAX_MS)) {
-      if (this.clock.monotonicMs() + pauseMs >= endMs) break
-      await sleep(this.clock, pauseMs * factorBetween(0.5, 1, this.core.chance), signal)
-      try {
-        const answer = await attempt({ ...options, timeoutMs: endMs - this.clock.monotonicMs() })
-        if (!isDoubtful || typeof effect !== 'function' || effect(answer)) return answer
-        break
-      } catch (error) {
-        last = this.errorOf(error, signal, effect !== 'repeatable')
-        isDoubtful ||= last.outcome === 'unknown'
-        if (!mayRepeat(last, effect)) break
-      }
-    }
-    throw isDoubtful ? inDoubt(last) : last
+    // After an attempt with an unknown outcome, a failed condition may be the effect of that very attempt.
+    if (retry.last?.outcome === 'unknown' && typeof effect === 'function' && !effect(response))
+      throw retry.last
+    return response
   }
 
   /**
@@ -206,7 +181,38 @@ export class Calls {
   }
 }
 
-function mayRepeat({ code, reason, outcome }: EtcdError, effect: Effect<never>): boolean {
-  const passes = code === Code.Unavailable || PASSING.has(reason)
-  return passes && (effect !== 'once' || outcome === 'failed')
+/** The retry policy of one `Etcd` call: exponential backoff on transient errors, until the call's deadline. */
+class Retries implements ExtraRetries {
+  /** The latest failure. Once any attempt has had an unknown outcome, so has every later failure. */
+  last: EtcdError | undefined
+  readonly #calls: Calls
+  readonly #effect: Effect<never>
+  readonly #signal: AbortSignal | undefined
+  readonly #deadlineAtMs: number
+  #pauseMs = PAUSE_FIRST_MS
+
+  constructor(calls: Calls, effect: Effect<never>, signal: AbortSignal | undefined, deadlineAtMs: number) {
+    this.#calls = calls
+    this.#effect = effect
+    this.#signal = signal
+    this.#deadlineAtMs = deadlineAtMs
+  }
+
+  record(cause: unknown): EtcdError {
+    const error = this.#calls.errorOf(cause, this.#signal, this.#effect !== 'repeatable')
+    this.last = this.last?.outcome === 'unknown' ? withUnknownOutcome(error) : error
+    return this.last
+  }
+
+  async backOff(cause: unknown): Promise<void> {
+    const { clock, core } = this.#calls
+    const { code, reason, outcome } = this.record(cause)
+    const isTransient = code === Code.Unavailable || TRANSIENT.has(reason)
+    const isSafe = this.#effect !== 'once' || outcome === 'failed'
+    if (!isTransient || !isSafe || clock.monotonicMs() + this.#pauseMs >= this.#deadlineAtMs) throw cause
+    const pauseMs = this.#pauseMs * factorBetween(0.5, 1, core.random)
+    this.#pauseMs = Math.min(2 * this.#pauseMs, PAUSE_MAX_MS)
+    if (!(await this.#calls.waiting({ signal: this.#signal }, (signal) => sleep(clock, pauseMs, signal))))
+      throw new ApiError('contextCanceled')
+  }
 }

@@ -85,8 +85,8 @@ function checked(schema: StandardSchema<unknown, unknown>, value: unknown): unkn
 }
 
 function issueText({ message, path = [] }: SchemaIssue): string {
-  const place = path.map((part) => String(typeof part === 'object' ? part.key : part)).join('.')
-  return place === '' ? message : `${place}: ${message}`
+  const location = path.map((part) => String(typeof part === 'object' ? part.key : part)).join('.')
+  return location === '' ? message : `${location}: ${message}`
 }
 
 function bytesOfValue(value: string | Uint8Array): Uint8Array {

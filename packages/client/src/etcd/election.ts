@@ -2,11 +2,11 @@ import { textOf } from '@etcd-ts/api'
 import { ownerRange } from '../concurrency/contender.ts'
 import { observeLeaders } from '../concurrency/leaders.ts'
 import type { Limits } from './calls.ts'
-import { type ContestOptions, win, type Won } from './contest.ts'
+import { type AcquireOptions, acquire, type Acquired } from './acquire.ts'
 import { type Entry, missing } from './entry.ts'
 import { EtcdError } from './errors.ts'
 import type { Key } from './keys.ts'
-import type { Place } from './place.ts'
+import type { Scope } from './keyspace.ts'
 import type { Found } from './requests.ts'
 import { txn } from './txn.ts'
 import type { Claim } from './txn-types.ts'
@@ -22,24 +22,24 @@ export class Leadership<Written = string | Uint8Array> implements Claim, AsyncDi
   readonly signal: AbortSignal
   /** For `holding`. */
   readonly claim: Claim['claim']
-  readonly #place: Place<unknown, Written>
-  readonly #won: Won
+  readonly #scope: Scope<unknown, Written>
+  readonly #acquired: Acquired
 
   /** @internal Programs get theirs from `Store.campaign`. */
-  constructor(place: Place<unknown, Written>, won: Won) {
-    this.claim = won.claim
-    this.revision = won.claim.created
-    this.signal = won.lease.signal
-    this.#place = place
-    this.#won = won
+  constructor(scope: Scope<unknown, Written>, acquired: Acquired) {
+    this.claim = acquired.claim
+    this.revision = acquired.claim.created
+    this.signal = acquired.lease.signal
+    this.#scope = scope
+    this.#acquired = acquired
   }
 
   /** Tells those who follow the election another value. @throws EtcdError `lost` when we do not lead any more */
   async proclaim(value: Written, limits?: Limits): Promise<void> {
-    const key = this.#place.space.nameOf(this.claim.key)
-    const { lease } = this.#won
+    const key = this.#scope.space.nameOf(this.claim.key)
+    const { lease } = this.#acquired
     const { succeeded } = await txn(
-      this.#place,
+      this.#scope,
       { if: [{ holding: this }], do: [{ put: key, value, lease }] },
       limits,
     )
@@ -48,7 +48,7 @@ export class Leadership<Written = string | Uint8Array> implements Claim, AsyncDi
 
   /** Lets the next candidate lead. Where no member can be reached, that takes the `ttl` of the leadership. */
   resign(limits?: Limits): Promise<void> {
-    return this.#won.lease.revoke(limits)
+    return this.#acquired.lease.revoke(limits)
   }
 
   /** As `resign`, for `await using`. */
@@ -58,20 +58,20 @@ export class Leadership<Written = string | Uint8Array> implements Claim, AsyncDi
 }
 
 export async function campaign<Read, Written>(
-  place: Place<Read, Written>,
+  scope: Scope<Read, Written>,
   name: Key,
   value: Written,
-  options: ContestOptions = {},
+  options: AcquireOptions = {},
 ): Promise<Leadership<Written>> {
-  const { calls, space } = place
-  const won = await win(calls, space.keyOf(name), space.encode(name, value), options, true)
+  const { calls, space } = scope
+  const acquired = await acquire(calls, space.keyOf(name), space.encode(name, value), options, true)
   // It is undefined only where nobody waits.
-  return new Leadership(place, won!)
+  return new Leadership(scope, acquired!)
 }
 
 /** The leader's entry: its value is what it proclaims. */
 export async function leader<Read, Written>(
-  { calls, space }: Place<Read, Written>,
+  { calls, space }: Scope<Read, Written>,
   name: Key,
   limits: Limits = {},
 ): Promise<Found<Read>> {
@@ -84,7 +84,7 @@ export async function leader<Read, Written>(
 
 /** The entries of the leaders as they come, and of the values that they proclaim. */
 export async function* leaders<Read, Written>(
-  { calls, space }: Place<Read, Written>,
+  { calls, space }: Scope<Read, Written>,
   name: Key,
   { signal }: Pick<Limits, 'signal'> = {},
 ): AsyncGenerator<Entry<Read>, void, undefined> {

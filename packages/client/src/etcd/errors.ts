@@ -38,9 +38,9 @@ export class EtcdError extends Error {
   /** What became of the change that was asked for; a call that only reads has always `failed`. */
   readonly outcome: Outcome
 
-  /** Errors of another copy of this module count, too: `etcd-ts/server` brings its own client. */
+  /** Also matches errors from a second installed copy of the client, such as `@etcd-ts/client` next to `etcd-ts/testing`. */
   static override [Symbol.hasInstance](error: unknown): error is EtcdError {
-    return error instanceof Error && 'reason' in error && 'outcome' in error
+    return super[Symbol.hasInstance](error) || isNamed(error, 'EtcdError') || isNamed(error, 'ConflictError')
   }
 
   constructor(
@@ -60,7 +60,7 @@ export class EtcdError extends Error {
  * The same failure, after an attempt of which nobody knows what became. It is no method, because a bundler renames a class that names
  * itself, and people would read `_EtcdError` above their stack traces.
  */
-export function inDoubt({ reason, message, code, endpoint, cause }: EtcdError): EtcdError {
+export function withUnknownOutcome({ reason, message, code, endpoint, cause }: EtcdError): EtcdError {
   return new EtcdError(reason, message, { code, endpoint, outcome: 'unknown', cause })
 }
 
@@ -72,7 +72,7 @@ export class ConflictError extends EtcdError {
 
   /** Errors of another copy of this module count, too. */
   static override [Symbol.hasInstance](error: unknown): error is ConflictError {
-    return error instanceof Error && error.name === 'ConflictError'
+    return isNamed(error, 'ConflictError')
   }
 
   constructor(current: Entry<unknown> | Missing) {
@@ -82,13 +82,17 @@ export class ConflictError extends EtcdError {
   }
 }
 
+function isNamed(error: unknown, name: string): boolean {
+  return error instanceof Error && error.name === name && 'outcome' in error
+}
+
 /** The name of a status that is none of etcd's own errors. */
 const statusReasons: ReadonlyMap<number, Reason> = new Map(
   Object.entries(Code).map(([name, code]) => [code, (name[0]!.toLowerCase() + name.slice(1)) as Reason]),
 )
 
 /** Statuses with which a member refuses a change before it has made any of it. */
-const REFUSALS: ReadonlySet<number> = new Set([
+const REJECTION_CODES: ReadonlySet<number> = new Set([
   Code.InvalidArgument,
   Code.NotFound,
   Code.AlreadyExists,
@@ -102,7 +106,7 @@ const REFUSALS: ReadonlySet<number> = new Set([
 ])
 
 /** The same for errors whose status says less. */
-const REFUSAL_REASONS: ReadonlySet<Reason> = new Set([
+const REJECTION_REASONS: ReadonlySet<Reason> = new Set([
   'noLeader',
   'notCapable',
   'notSupportedForLearner',
@@ -126,29 +130,29 @@ export function errorOf(error: unknown, changes: boolean, signal: AbortSignal | 
   }
   const { code } = error
   const reason = error instanceof ApiError ? error.reason : (statusReasons.get(code) ?? 'unknown')
-  const outcome = changes && !isRefusal(error, reason) ? 'unknown' : 'failed'
+  const outcome = changes && !isRejection(error, reason) ? 'unknown' : 'failed'
   // The core's error says nothing that is not said here.
   const cause: unknown = reason === 'contextCanceled' ? signal?.reason : undefined
   const endpoint = error.cause instanceof GrpcError ? error.cause.authority : undefined
   return new EtcdError(reason, textOf(error), { code, endpoint, outcome, cause })
 }
 
-function isRefusal({ code, cause }: ApiError | RpcError, reason: Reason): boolean {
+function isRejection({ code, cause }: ApiError | RpcError, reason: Reason): boolean {
   // Given up before anything was sent, or while waiting to send it again after a refusal.
   if (!(cause instanceof GrpcError) || cause.unprocessed) return true
   // A member that runs out of space may say so after it has made the change.
-  return (REFUSALS.has(code) && reason !== 'noSpace') || REFUSAL_REASONS.has(reason)
+  return (REJECTION_CODES.has(code) && reason !== 'noSpace') || REJECTION_REASONS.has(reason)
 }
 
 function textOf(error: ApiError | RpcError): string {
   if (error instanceof RpcError) return error.detail
-  const told = error.cause instanceof Error ? error.cause.message : ''
+  const detail = error.cause instanceof Error ? error.cause.message : ''
   switch (error.reason) {
     case 'contextCanceled':
       return 'the call was aborted'
     case 'contextDeadlineExceeded': {
       // The core's words, which are those of etcd's own clients.
-      const [, reason] = /last connection error: (.+)$/s.exec(told) ?? []
+      const [, reason] = /last connection error: (.+)$/s.exec(detail) ?? []
       return reason === undefined ? 'no answer in time' : `no member could be reached in time: ${reason}`
     }
     default:

@@ -1,8 +1,8 @@
 import { Client, type ClientOptions } from '../client.ts'
-import { refuseMisspelt } from '../misspelt-option.ts'
+import { rejectMisspelt } from '../misspelt-option.ts'
 import { parseEndpoint } from '../sockets/endpoint.ts'
 import { TransportClient } from '../transport-client.ts'
-import { AnyEtcd } from './any-etcd.ts'
+import { EtcdBase } from './etcd-base.ts'
 import { Calls, TIMEOUT_MS } from './calls.ts'
 
 /** Where the members are, and how to reach them. `new Etcd('localhost:2379')` needs none of it. */
@@ -33,7 +33,7 @@ const KEEPALIVE = { intervalMs: 10_000, timeoutMs: 5_000 }
  *
  * It connects when that is first needed, and again whenever a connection is lost. One client is enough for a program.
  */
-export class Etcd extends AnyEtcd {
+export class Etcd extends EtcdBase {
   /**
    * @param target endpoints or options; or a client of the lower layer, which then ends with this one
    * @throws TypeError for what is no endpoint, and for misspelt options
@@ -45,16 +45,16 @@ export class Etcd extends AnyEtcd {
 
 function callsTo(target: string | readonly string[] | EtcdOptions | TransportClient): Calls {
   if (target instanceof TransportClient) return new Calls(target, TIMEOUT_MS)
-  const isPlace = typeof target === 'string' || Array.isArray(target)
-  const options: EtcdOptions = isPlace ? { endpoints: target } : (target as EtcdOptions)
-  refuseMisspelt(options, 'timeoutMs')
+  const isEndpoints = typeof target === 'string' || Array.isArray(target)
+  const options: EtcdOptions = isEndpoints ? { endpoints: target } : (target as EtcdOptions)
+  rejectMisspelt(options, 'timeoutMs')
   const { endpoints = 'localhost', timeoutMs = TIMEOUT_MS, keepalive = KEEPALIVE, ...rest } = options
-  const places = typeof endpoints === 'string' ? endpoints.split(',') : endpoints
-  return new Calls(Client.create({ ...rest, keepalive, endpoints: places.map(wholeEndpoint) }), timeoutMs)
+  const list = typeof endpoints === 'string' ? endpoints.split(',') : endpoints
+  return new Calls(Client.create({ ...rest, keepalive, endpoints: list.map(withDefaultPort) }), timeoutMs)
 }
 
 /** An endpoint with its port. @throws TypeError */
-function wholeEndpoint(text: string): string {
+function withDefaultPort(text: string): string {
   const endpoint = text.trim()
   const given = parseEndpoint(endpoint)
   if (given.path !== undefined) return endpoint

@@ -2,7 +2,6 @@ import { Code } from '@etcd-ts/grpc/call'
 import type { KeptLease } from '../lease/kept-lease.ts'
 import type { Calls, Limits } from './calls.ts'
 import { EtcdError } from './errors.ts'
-import { punctualSignal } from './punctual-signal.ts'
 
 /** A lease counts as lost when this part of its time to live is left, at most a second, so that its owner has time to stop. */
 const MARGIN = 0.1
@@ -10,7 +9,7 @@ const MARGIN_MAX_MS = 1_000
 const CLOSE_TIMEOUT_MS = 2_000
 
 /** Statuses of members that cannot be reached in time. */
-const PASSING: ReadonlySet<number> = new Set([Code.Unavailable, Code.DeadlineExceeded])
+const TRANSIENT: ReadonlySet<number> = new Set([Code.Unavailable, Code.DeadlineExceeded])
 
 /**
  * A lease that is kept alive. Keys that are put with it are deleted together when it ends: at the latest `ttl` seconds after
@@ -42,7 +41,7 @@ export class Lease implements AsyncDisposable {
     this.ttl = ttl
     this.#calls = calls
     this.#kept = kept
-    this.signal = punctualSignal(this.#abort, () => {
+    this.signal = deadlineSignal(this.#abort, () => {
       if (!kept.live) this.#end('could not be renewed in time')
     })
     this.#forget = calls.hold(async () => {
@@ -76,7 +75,7 @@ export class Lease implements AsyncDisposable {
       await revoke(this.#calls, this.id, { signal, timeoutMs: timeoutMs ?? this.ttl * 1000 })
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error
-      const isExpired = timeoutMs === undefined && PASSING.has(error.code)
+      const isExpired = timeoutMs === undefined && TRANSIENT.has(error.code)
       // The end of the client has given it back.
       if (!isExpired && error.reason !== 'closed') throw error
     } finally {
@@ -117,4 +116,24 @@ export async function revoke(calls: Calls, id: bigint, limits?: Limits): Promise
   } catch (error) {
     if (!(error instanceof EtcdError && error.reason === 'leaseNotFound')) throw error
   }
+}
+
+/**
+ * The signal of something that is lost by the passing of time. After the process has stood still, other code may run before the
+ * timer that aborts the signal: so each look at `aborted` looks at the time, too.
+ *
+ * @param look aborts the signal if it is time
+ */
+function deadlineSignal({ signal }: AbortController, look: () => void): AbortSignal {
+  Object.defineProperty(signal, 'aborted', {
+    get: () => {
+      look()
+      return Reflect.get(AbortSignal.prototype, 'aborted', signal)
+    },
+  })
+  signal.throwIfAborted = () => {
+    look()
+    AbortSignal.prototype.throwIfAborted.call(signal)
+  }
+  return signal
 }

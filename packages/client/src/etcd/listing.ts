@@ -3,7 +3,7 @@ import type { Limits } from './calls.ts'
 import type { Entry } from './entry.ts'
 import { EtcdError } from './errors.ts'
 import type { Keys } from './keys.ts'
-import type { Place } from './place.ts'
+import type { Scope } from './keyspace.ts'
 import { entriesOf, type ListOptions, listRequest } from './requests.ts'
 
 /** The first page is small, since nobody knows yet how large the values are; the next ones aim at so many bytes. */
@@ -22,13 +22,13 @@ const PAGE_BYTES = 1024 * 1024
  * `timeoutMs` is the limit for each page, and for the whole of `all()`.
  */
 export class Listing<Value> implements AsyncIterable<Entry<Value>> {
-  readonly #place: Place<Value, never>
+  readonly #scope: Scope<Value, never>
   readonly #keys: Keys
   readonly #options: ListOptions & Limits
   #revision: number | undefined
 
-  constructor(place: Place<Value, never>, keys: Keys, options: ListOptions & Limits) {
-    this.#place = place
+  constructor(scope: Scope<Value, never>, keys: Keys, options: ListOptions & Limits) {
+    this.#scope = scope
     this.#keys = keys
     this.#options = options
   }
@@ -45,7 +45,7 @@ export class Listing<Value> implements AsyncIterable<Entry<Value>> {
 
   /** All of them in an array. @throws EtcdError */
   async all(): Promise<Entry<Value>[]> {
-    const limits = this.#place.calls.sharedLimits(this.#options)
+    const limits = this.#scope.calls.sharedLimits(this.#options)
     for (;;) {
       try {
         const pages: Entry<Value>[][] = []
@@ -60,7 +60,7 @@ export class Listing<Value> implements AsyncIterable<Entry<Value>> {
   }
 
   async *#pages(limits: () => Limits): AsyncGenerator<Entry<Value>[], void, undefined> {
-    const { calls, space } = this.#place
+    const { calls, space } = this.#scope
     const { sort = 'key', reverse = false, keysOnly, limit = Infinity, serializable } = this.#options
     const isPaged = sort === 'key' && !reverse
     let request = listRequest(space, this.#keys, this.#options)

@@ -1,17 +1,16 @@
 import type { Limits } from './calls.ts'
-import { ChangeReader } from './change-reader.ts'
 import { type Entry, missing } from './entry.ts'
 import { EtcdError } from './errors.ts'
 import type { Keys } from './keys.ts'
 import { Listing } from './listing.ts'
-import type { Place } from './place.ts'
 import type { Found } from './requests.ts'
+import type { Scope } from './keyspace.ts'
 import { txn } from './txn.ts'
-import { type Changes, Watch } from './watch.ts'
+import { type Changes, Watch, type Change } from './watch.ts'
 
 /** How long `reached` waits for a change before it asks whether there is any; twice as long each time. */
-const PATIENCE_MS = 20
-const PATIENCE_MAX_MS = 1_000
+const POLL_FIRST_MS = 20
+const POLL_MAX_MS = 1_000
 
 /**
  * The values of many keys, kept right by a watch: reading them takes no call.
@@ -26,26 +25,26 @@ const PATIENCE_MAX_MS = 1_000
  * and compaction, unless it cannot be kept right: when a member refuses the watch, or the codec a value.
  */
 export class LiveMap<Value> implements ReadonlyMap<string, Value>, AsyncDisposable {
-  readonly #place: Place<Value, never>
+  readonly #scope: Scope<Value, never>
   readonly #keys: Keys
   readonly #entries = new Map<string, Entry<Value>>()
   readonly #readers = new Set<ChangeReader<Value>>()
   /** Wakes those that wait for a later revision. */
   readonly #waiting = new Set<() => void>()
-  readonly #over = new AbortController()
+  readonly #ended = new AbortController()
   #watch: Watch<Value> | undefined
   #revision = 0
 
-  private constructor(place: Place<Value, never>, keys: Keys) {
-    this.#place = place
+  private constructor(scope: Scope<Value, never>, keys: Keys) {
+    this.#scope = scope
     this.#keys = keys
   }
 
   /** @internal Programs get theirs from `Store.live`. */
-  static async open<Value>(place: Place<Value, never>, keys: Keys, limits: Limits): Promise<LiveMap<Value>> {
-    const map = new LiveMap(place, keys)
+  static async open<Value>(scope: Scope<Value, never>, keys: Keys, limits: Limits): Promise<LiveMap<Value>> {
+    const map = new LiveMap(scope, keys)
     await map.#load(limits)
-    map.#watch = new Watch(place, keys, { from: map.#revision + 1, progress: true })
+    map.#watch = new Watch(scope, keys, { from: map.#revision + 1, progress: true })
     void map.#follow(map.#watch)
     return map
   }
@@ -57,7 +56,7 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value>, AsyncDisposab
 
   /** Aborts when it is closed, or cannot be kept right any more. */
   get signal(): AbortSignal {
-    return this.#over.signal
+    return this.#ended.signal
   }
 
   // ---- as a map of values
@@ -127,16 +126,21 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value>, AsyncDisposab
    *
    * @throws EtcdError when it takes longer than `timeoutMs`, or the map is over
    */
-  async reached(revision: number, limits?: Limits): Promise<void> {
-    const { calls } = this.#place
+  async waitForRevision(revision: number, limits?: Limits): Promise<void> {
+    const { calls } = this.#scope
     const left = calls.sharedLimits(limits)
     await calls.waiting(left(), async (signal) => {
-      for (let patienceMs = PATIENCE_MS; this.#revision < revision; patienceMs *= 2) {
+      for (let pollMs = POLL_FIRST_MS; this.#revision < revision; pollMs *= 2) {
         this.signal.throwIfAborted()
-        await this.#advance(Math.min(patienceMs, PATIENCE_MAX_MS), signal)
+        await this.#advance(Math.min(pollMs, POLL_MAX_MS), signal)
         if (this.#revision < revision) await this.#skipAhead({ signal })
       }
     })
+  }
+
+  /** Alias of `waitForRevision`. */
+  reached(revision: number, limits?: Limits): Promise<void> {
+    return this.waitForRevision(revision, limits)
   }
 
   /** Ends it: its values no longer change, and loops over its changes end. */
@@ -154,7 +158,7 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value>, AsyncDisposab
 
   /** Reads all keys, and finds what has changed. */
   async #load(limits: Limits): Promise<void> {
-    const listing = new Listing(this.#place, this.#keys, limits)
+    const listing = new Listing(this.#scope, this.#keys, limits)
     const entries = await listing.all()
     const gone = new Set(this.#entries.keys())
     for (const entry of entries) {
@@ -210,7 +214,7 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value>, AsyncDisposab
         signal.removeEventListener('abort', wake)
         resolve()
       }
-      const timer = this.#place.calls.clock.setTimer(delayMs, wake)
+      const timer = this.#scope.calls.clock.setTimer(delayMs, wake)
       this.#waiting.add(wake)
       signal.addEventListener('abort', wake)
     })
@@ -220,7 +224,7 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value>, AsyncDisposab
   async #skipAhead(limits: Limits): Promise<void> {
     const known = this.#revision
     const { succeeded, revision, results } = await txn(
-      this.#place,
+      this.#scope,
       { if: [{ key: this.#keys, below: { revision: known + 1 } }], do: [{ count: this.#keys }] },
       limits,
     )
@@ -234,7 +238,7 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value>, AsyncDisposab
       for (;;) {
         const events = reader.take()
         if (events.length > 0) yield { revision: this.#revision, events, gap: false }
-        else if (!this.signal.aborted) await reader.news()
+        else if (!this.signal.aborted) await reader.changed()
         else if (isClosed(this.signal)) return undefined
         else throw this.signal.reason
       }
@@ -245,7 +249,7 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value>, AsyncDisposab
 
   #end(reason: unknown): void {
     if (this.signal.aborted) return
-    this.#over.abort(reason)
+    this.#ended.abort(reason)
     this.#watch?.close()
     for (const wake of this.#waiting) wake()
     for (const reader of this.#readers) reader.wake()
@@ -259,4 +263,41 @@ function entryOf<Value>({ key, value, revision, created, version, lease }: Entry
 
 function isClosed({ reason }: AbortSignal): boolean {
   return reason instanceof EtcdError && reason.reason === 'closed'
+}
+
+/**
+ * What a reader of a live map has not seen yet: of each key the newest change alone, so that a slow reader costs no more memory
+ * than the map itself.
+ */
+class ChangeReader<Value> {
+  readonly #changes = new Map<string, Change<Value>>()
+  #wake: () => void = () => undefined
+
+  /** @param previous what the map has had */
+  add(change: Change<Value>, previous: Entry<Value> | undefined): void {
+    const unseen = this.#changes.get(change.key)
+    // What was there when the reader looked last.
+    const before = unseen === undefined ? previous : unseen.previous
+    this.#changes.delete(change.key)
+    this.#changes.set(change.key, before === undefined ? change : { ...change, previous: before })
+    this.#wake()
+  }
+
+  /** All of them, which are none then. */
+  take(): Change<Value>[] {
+    const changes = Array.from(this.#changes.values())
+    this.#changes.clear()
+    return changes
+  }
+
+  /** Resolves when something has been added, or `wake` is called. */
+  changed(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#wake = resolve
+    })
+  }
+
+  wake(): void {
+    this.#wake()
+  }
 }

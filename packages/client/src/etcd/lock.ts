@@ -1,7 +1,7 @@
 import type { Limits } from './calls.ts'
-import { type ContestOptions, win, type Won } from './contest.ts'
+import { type AcquireOptions, acquire, type Acquired } from './acquire.ts'
 import type { Key } from './keys.ts'
-import type { Place } from './place.ts'
+import type { Scope } from './keyspace.ts'
 import type { Claim } from './txn-types.ts'
 
 const NOTHING = new Uint8Array()
@@ -32,19 +32,19 @@ export class Lock implements Claim, AsyncDisposable {
   readonly signal: AbortSignal
   /** For `holding`. */
   readonly claim: Claim['claim']
-  readonly #won: Won
+  readonly #acquired: Acquired
 
   /** @internal Programs get theirs from `Store.lock`. */
-  constructor(won: Won) {
-    this.claim = won.claim
-    this.revision = won.claim.created
-    this.signal = won.lease.signal
-    this.#won = won
+  constructor(acquired: Acquired) {
+    this.claim = acquired.claim
+    this.revision = acquired.claim.created
+    this.signal = acquired.lease.signal
+    this.#acquired = acquired
   }
 
   /** Gives the lock to the next who waits. Where no member can be reached, that takes the `ttl` of the lock. */
   unlock(limits?: Limits): Promise<void> {
-    return this.#won.lease.revoke(limits)
+    return this.#acquired.lease.revoke(limits)
   }
 
   /** As `unlock`, for `await using`. */
@@ -54,19 +54,19 @@ export class Lock implements Claim, AsyncDisposable {
 }
 
 export async function lock<Read, Written>(
-  { calls, space }: Place<Read, Written>,
+  { calls, space }: Scope<Read, Written>,
   name: Key,
-  options: ContestOptions = {},
+  options: AcquireOptions = {},
 ): Promise<Lock> {
   // It is undefined only where nobody waits.
-  return new Lock((await win(calls, space.keyOf(name), NOTHING, options, true))!)
+  return new Lock((await acquire(calls, space.keyOf(name), NOTHING, options, true))!)
 }
 
 export async function tryLock<Read, Written>(
-  { calls, space }: Place<Read, Written>,
+  { calls, space }: Scope<Read, Written>,
   name: Key,
-  options: ContestOptions = {},
+  options: AcquireOptions = {},
 ): Promise<Lock | undefined> {
-  const won = await win(calls, space.keyOf(name), NOTHING, options, false)
-  return won && new Lock(won)
+  const acquired = await acquire(calls, space.keyOf(name), NOTHING, options, false)
+  return acquired && new Lock(acquired)
 }

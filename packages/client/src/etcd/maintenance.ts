@@ -50,21 +50,21 @@ export class Maintenance {
 
   /** How a member is: it answers even without a leader. @param endpoint default: the first of the client */
   async status(endpoint?: string, limits?: Limits): Promise<Status> {
-    const answer = await this.#calls.repeatable({ ...limits, serializable: true }, (options) => {
-      return this.#calls.core.maintenance.status(this.#place(endpoint), options)
+    const response = await this.#calls.repeatable({ ...limits, serializable: true }, (options) => {
+      return this.#calls.core.maintenance.status(this.#endpointOr(endpoint), options)
     })
     return {
-      version: answer.version,
-      memberId: answer.header!.memberId,
-      leaderId: answer.leader,
-      isLearner: answer.isLearner,
-      sizeBytes: answer.dbSize,
-      usedBytes: answer.dbSizeInUse,
-      revision: answer.header!.revision,
-      raftTerm: answer.raftTerm,
-      raftIndex: answer.raftIndex,
-      appliedIndex: answer.raftAppliedIndex,
-      errors: answer.errors,
+      version: response.version,
+      memberId: response.header!.memberId,
+      leaderId: response.leader,
+      isLearner: response.isLearner,
+      sizeBytes: response.dbSize,
+      usedBytes: response.dbSizeInUse,
+      revision: response.header!.revision,
+      raftTerm: response.raftTerm,
+      raftIndex: response.raftIndex,
+      appliedIndex: response.raftAppliedIndex,
+      errors: response.errors,
     }
   }
 
@@ -91,9 +91,9 @@ export class Maintenance {
    * @param limits default of `timeoutMs`: none
    */
   async defragment(endpoint?: string, limits: Limits = {}): Promise<void> {
-    const patient = { timeoutMs: Infinity, ...limits, serializable: true }
-    await this.#calls.once(patient, (options) => {
-      return this.#calls.core.maintenance.defragment(this.#place(endpoint), options)
+    const unlimited = { timeoutMs: Infinity, ...limits, serializable: true }
+    await this.#calls.once(unlimited, (options) => {
+      return this.#calls.core.maintenance.defragment(this.#endpointOr(endpoint), options)
     })
   }
 
@@ -126,13 +126,13 @@ export class Maintenance {
     { signal }: Pick<Limits, 'signal'> = {},
   ): AsyncGenerator<Uint8Array, void, undefined> {
     try {
-      yield* this.#calls.core.maintenance.snapshot(this.#place(endpoint), signal && { signal })
+      yield* this.#calls.core.maintenance.snapshot(this.#endpointOr(endpoint), signal && { signal })
     } catch (error) {
       throw this.#calls.errorOf(error, signal)
     }
   }
 
-  #place(endpoint: string | undefined): string {
+  #endpointOr(endpoint: string | undefined): string {
     return endpoint ?? this.#calls.core.endpoints[0] ?? ''
   }
 }

@@ -5,7 +5,7 @@
 import { etcdserverpb, type mvccpb, textOf } from '@etcd-ts/api'
 import { type Entry, type Missing, missing } from './entry.ts'
 import type { Key, Keys } from './keys.ts'
-import type { Space } from './space.ts'
+import type { Keyspace } from './keyspace.ts'
 
 const { SortOrder, SortTarget } = etcdserverpb
 
@@ -59,7 +59,7 @@ export type Found<Value> = Entry<Value> | Missing
 // ---- one key
 
 export function getRequest(
-  space: Space<unknown, never>,
+  space: Keyspace<unknown, never>,
   key: Key,
   { revision, serializable }: ReadOptions,
 ): etcdserverpb.RangeRequestInit {
@@ -67,7 +67,7 @@ export function getRequest(
 }
 
 export function found<Read>(
-  space: Space<Read, never>,
+  space: Keyspace<Read, never>,
   key: Key,
   pair: mvccpb.KeyValue | undefined,
 ): Found<Read> {
@@ -76,7 +76,7 @@ export function found<Read>(
 }
 
 export function putRequest<Written>(
-  space: Space<unknown, Written>,
+  space: Keyspace<unknown, Written>,
   key: Key,
   value: Written,
   { lease, keepLease, previous }: WriteOptions,
@@ -91,7 +91,7 @@ export function putRequest<Written>(
 }
 
 export function putResult<Read>(
-  space: Space<Read, never>,
+  space: Keyspace<Read, never>,
   key: Key,
   { previous }: WriteOptions,
   revision: number,
@@ -119,7 +119,7 @@ const sortTargets = {
 } as const
 
 export function listRequest(
-  space: Space<unknown, never>,
+  space: Keyspace<unknown, never>,
   keys: Keys,
   { revision, serializable, limit, sort = 'key', reverse = false, keysOnly }: ListOptions,
 ): etcdserverpb.RangeRequestInit {
@@ -140,7 +140,7 @@ export function listRequest(
 }
 
 export function entriesOf<Read>(
-  space: Space<Read, never>,
+  space: Keyspace<Read, never>,
   pairs: readonly mvccpb.KeyValue[],
   keysOnly = false,
 ): Entry<Read | undefined>[] {

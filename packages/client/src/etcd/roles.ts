@@ -2,7 +2,7 @@ import { authpb, isOpenEnd, textOf } from '@etcd-ts/api'
 import type { Calls, Limits } from './calls.ts'
 import { bytes } from './codecs.ts'
 import type { Key, Keys } from './keys.ts'
-import { wholeSpace } from './space.ts'
+import { rootKeyspace } from './keyspace.ts'
 
 const { PermissionType } = authpb
 
@@ -20,7 +20,7 @@ const types = {
   readwrite: PermissionType.READWRITE,
 } as const
 const accesses = ['read', 'write', 'readwrite'] as const
-const whole = wholeSpace(bytes)
+const whole = rootKeyspace(bytes)
 
 /** Roles and their permissions. */
 export class Roles {
@@ -61,13 +61,13 @@ export class Roles {
    * ```
    */
   async grant(name: string, { keys, access }: Permission, limits?: Limits): Promise<void> {
-    const request = { name, perm: { ...whole.placeOf(keys), permType: types[access] } }
+    const request = { name, perm: { ...whole.selectionOf(keys), permType: types[access] } }
     await this.#calls.once(limits, (options) => this.#calls.core.auth.roleGrantPermission(request, options))
   }
 
   /** Takes a permission away. @param keys exactly as they were granted */
   async revoke(name: string, keys: Key | Keys, limits?: Limits): Promise<void> {
-    const request = { role: name, ...whole.placeOf(keys) }
+    const request = { role: name, ...whole.selectionOf(keys) }
     await this.#calls.once(limits, (options) => this.#calls.core.auth.roleRevokePermission(request, options))
   }
 }

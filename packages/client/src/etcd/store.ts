@@ -1,6 +1,6 @@
 import type { Calls, Limits } from './calls.ts'
 import type { Codec } from './codecs.ts'
-import type { ContestOptions } from './contest.ts'
+import type { AcquireOptions } from './acquire.ts'
 import { campaign, leader, leaders, type Leadership } from './election.ts'
 import type { Entry } from './entry.ts'
 import { everything, type Key, type Keys } from './keys.ts'
@@ -8,8 +8,10 @@ import { Lease } from './lease.ts'
 import { Listing } from './listing.ts'
 import { LiveMap } from './live-map.ts'
 import { type Lock, lock, tryLock } from './lock.ts'
-import { count, deleteAll, type DeleteAllOptions } from './many-keys.ts'
 import {
+  count,
+  deleteAll,
+  type DeleteAllOptions,
   type DeleteOptions,
   exists,
   get,
@@ -20,15 +22,13 @@ import {
   update,
   type UpdateOptions,
   type Updater,
-} from './one-key.ts'
-import type { Place } from './place.ts'
+} from './key-operations.ts'
 import type { DeleteResult, Found, ListOptions, PutResult, ReadOptions } from './requests.ts'
-import type { Space } from './space.ts'
-import { transact } from './transact.ts'
-import type { Transaction } from './transaction.ts'
-import { txn } from './txn.ts'
+import type { Scope, Keyspace } from './keyspace.ts'
+import { transact, type Transaction } from './transaction.ts'
 import type { Txn, TxnResult } from './txn-types.ts'
-import { Watch, type WatchFrom } from './watch.ts'
+import { txn } from './txn.ts'
+import { Watch, type StoreWatchOptions } from './watch.ts'
 
 /**
  * Keys and their values: all of a cluster's (`Etcd` is such a store), or those below a prefix, with values of one type.
@@ -36,11 +36,11 @@ import { Watch, type WatchFrom } from './watch.ts'
  * Every call may be given a `signal` and a `timeoutMs`, and throws an EtcdError when it fails.
  */
 export class Store<Read = string, Written = string | Uint8Array> {
-  readonly #place: Place<Read, Written>
+  readonly #scope: Scope<Read, Written>
 
   /** @internal Programs get theirs from `at`. */
-  constructor(calls: Calls, space: Space<Read, Written>) {
-    this.#place = { calls, space }
+  constructor(calls: Calls, space: Keyspace<Read, Written>) {
+    this.#scope = { calls, space }
   }
 
   /**
@@ -69,7 +69,7 @@ export class Store<Read = string, Written = string | Uint8Array> {
     codec: Codec<InnerRead, InnerWritten>,
   ): Store<InnerRead, InnerWritten>
   at(prefix: Key, codec?: Codec<unknown, never>): Store<unknown, never> {
-    return new Store(this.#place.calls, this.#place.space.below(prefix, codec))
+    return new Store(this.#scope.calls, this.#scope.space.below(prefix, codec))
   }
 
   // ---- one key
@@ -80,12 +80,12 @@ export class Store<Read = string, Written = string | Uint8Array> {
    * The result is always an object, so that `if (await etcd.get(key))` always holds: ask `exists`, or look at the value.
    */
   get(key: Key, options?: GetOptions): Promise<Found<Read>> {
-    return get(this.#place, key, options)
+    return get(this.#scope, key, options)
   }
 
   /** Whether there is such a key. */
   exists(key: Key, options?: GetOptions): Promise<boolean> {
-    return exists(this.#place, key, options)
+    return exists(this.#scope, key, options)
   }
 
   /** Sets the value of a key, and gives what was there before. */
@@ -108,7 +108,7 @@ export class Store<Read = string, Written = string | Uint8Array> {
    */
   put(key: Key, value: Written, options?: PutOptions): Promise<PutResult>
   put(key: Key, value: Written, options?: PutOptions): Promise<PutResult> {
-    return put(this.#place, key, value, options)
+    return put(this.#scope, key, value, options)
   }
 
   /** Deletes a key, and gives what was there before. @throws as `put` does */
@@ -119,7 +119,7 @@ export class Store<Read = string, Written = string | Uint8Array> {
   /** Deletes a key; one that is not there is no error: `deleted` is 0 then. @throws as `put` does */
   delete(key: Key, options?: DeleteOptions): Promise<DeleteResult>
   delete(key: Key, options?: DeleteOptions): Promise<DeleteResult> {
-    return remove(this.#place, key, options)
+    return remove(this.#scope, key, options)
   }
 
   /**
@@ -133,7 +133,7 @@ export class Store<Read = string, Written = string | Uint8Array> {
    * @returns the entry as it is now
    */
   update(key: Key, change: Updater<Read, Written>, options?: UpdateOptions): Promise<Found<Read>> {
-    return update(this.#place, key, change, options)
+    return update(this.#scope, key, change, options)
   }
 
   // ---- many keys
@@ -153,12 +153,12 @@ export class Store<Read = string, Written = string | Uint8Array> {
    */
   list(keys?: Keys, options?: ListOptions & Limits): Listing<Read>
   list(keys: Keys = everything, options: ListOptions & Limits = {}): Listing<Read | undefined> {
-    return new Listing(this.#place, keys, options)
+    return new Listing(this.#scope, keys, options)
   }
 
   /** How many of the keys there are. */
   count(keys: Keys = everything, options?: ReadOptions & Limits): Promise<number> {
-    return count(this.#place, keys, options)
+    return count(this.#scope, keys, options)
   }
 
   /** Deletes many keys at once, and gives what was there before. */
@@ -169,7 +169,7 @@ export class Store<Read = string, Written = string | Uint8Array> {
   /** Deletes many keys at once: `await etcd.deleteAll(prefix('/config/'))`. */
   deleteAll(keys: Keys, options?: DeleteAllOptions): Promise<DeleteResult>
   deleteAll(keys: Keys, options?: DeleteAllOptions): Promise<DeleteResult> {
-    return deleteAll(this.#place, keys, options)
+    return deleteAll(this.#scope, keys, options)
   }
 
   // ---- what happens
@@ -183,8 +183,8 @@ export class Store<Read = string, Written = string | Uint8Array> {
    *
    * What happens from now on is told; `from` begins earlier: with `list(..)` and `from: listing.revision + 1` nothing is missed.
    */
-  watch(keys: Key | Keys = everything, options: WatchFrom = {}): Watch<Read> {
-    return new Watch(this.#place, keys, options)
+  watch(keys: Key | Keys = everything, options: StoreWatchOptions = {}): Watch<Read> {
+    return new Watch(this.#scope, keys, options)
   }
 
   /**
@@ -198,7 +198,7 @@ export class Store<Read = string, Written = string | Uint8Array> {
    * @param limits of loading it
    */
   live(keys: Keys = everything, limits: Limits = {}): Promise<LiveMap<Read>> {
-    return LiveMap.open(this.#place, keys, limits)
+    return LiveMap.open(this.#scope, keys, limits)
   }
 
   // ---- transactions
@@ -215,8 +215,8 @@ export class Store<Read = string, Written = string | Uint8Array> {
    * })
    * ```
    */
-  txn<const Asked extends Txn<Written>>(txn_: Asked, limits?: Limits): Promise<TxnResult<Read, Asked>> {
-    return txn(this.#place, txn_, limits)
+  txn<const Request extends Txn<Written>>(txn_: Request, limits?: Limits): Promise<TxnResult<Read, Request>> {
+    return txn(this.#scope, txn_, limits)
   }
 
   /**
@@ -238,7 +238,7 @@ export class Store<Read = string, Written = string | Uint8Array> {
     work: (tx: Transaction<Read, Written>) => Promise<Result>,
     limits?: Limits,
   ): Promise<Result> {
-    return transact(this.#place, work, limits)
+    return transact(this.#scope, work, limits)
   }
 
   // ---- within limits
@@ -257,7 +257,7 @@ export class Store<Read = string, Written = string | Uint8Array> {
    * @throws EtcdError `contextDeadlineExceeded` when the time is over, else what `work` throws
    */
   within<Result>(limits: Limits, work: (signal: AbortSignal) => Promise<Result>): Promise<Result> {
-    return this.#place.calls.waiting(limits, work)
+    return this.#scope.calls.waiting(limits, work)
   }
 
   // ---- as long as this process lives
@@ -268,7 +268,7 @@ export class Store<Read = string, Written = string | Uint8Array> {
    * @param ttl seconds that its keys outlive this process; members raise less than about two
    */
   lease(ttl: number, limits?: Limits): Promise<Lease> {
-    return Lease.grant(this.#place.calls, ttl, limits)
+    return Lease.grant(this.#scope.calls, ttl, limits)
   }
 
   // ---- one at a time
@@ -288,13 +288,13 @@ export class Store<Read = string, Written = string | Uint8Array> {
    * @param options `ttl`: seconds until others get the lock when this process has died, default 10; `timeoutMs`: how long to wait
    * at most, default: as long as it takes
    */
-  lock(name: Key, options?: ContestOptions): Promise<Lock> {
-    return lock(this.#place, name, options)
+  lock(name: Key, options?: AcquireOptions): Promise<Lock> {
+    return lock(this.#scope, name, options)
   }
 
   /** Takes a lock if nobody has it, else gives undefined at once. */
-  tryLock(name: Key, options?: ContestOptions): Promise<Lock | undefined> {
-    return tryLock(this.#place, name, options)
+  tryLock(name: Key, options?: AcquireOptions): Promise<Lock | undefined> {
+    return tryLock(this.#scope, name, options)
   }
 
   /**
@@ -303,17 +303,17 @@ export class Store<Read = string, Written = string | Uint8Array> {
    * @param value what the leader tells those who follow the election: its address, say
    * @param options as for `lock`
    */
-  campaign(name: Key, value: Written, options?: ContestOptions): Promise<Leadership<Written>> {
-    return campaign(this.#place, name, value, options)
+  campaign(name: Key, value: Written, options?: AcquireOptions): Promise<Leadership<Written>> {
+    return campaign(this.#scope, name, value, options)
   }
 
   /** The leader of an election; without one the `value` is undefined. */
   leader(name: Key, limits?: Limits): Promise<Found<Read>> {
-    return leader(this.#place, name, limits)
+    return leader(this.#scope, name, limits)
   }
 
   /** Follows an election: the leader of now, then each new one, and each new value that a leader proclaims. */
   leaders(name: Key, options?: Pick<Limits, 'signal'>): AsyncIterable<Entry<Read>> {
-    return leaders(this.#place, name, options)
+    return leaders(this.#scope, name, options)
   }
 }

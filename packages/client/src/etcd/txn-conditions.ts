@@ -2,7 +2,7 @@
 import { etcdserverpb } from '@etcd-ts/api'
 import { isKeys, type Key, type Keys } from './keys.ts'
 import { leaseIdOf } from './requests.ts'
-import type { Space } from './space.ts'
+import type { Keyspace } from './keyspace.ts'
 import type { Condition, Facts } from './txn-types.ts'
 
 const { CompareResult, CompareTarget } = etcdserverpb
@@ -12,7 +12,7 @@ type Fact = Pick<Compare, 'target' | 'targetUnion'>
 
 /** @throws TypeError for what is undefined or says nothing, so that no condition turns into none without a word */
 export function comparesOf<Written>(
-  space: Space<unknown, Written>,
+  space: Keyspace<unknown, Written>,
   condition: Condition<Written>,
 ): readonly Compare[] {
   if ('holding' in condition) {
@@ -20,9 +20,9 @@ export function comparesOf<Written>(
     return [{ key, result: CompareResult.EQUAL, ...createdAt(created) }]
   }
   const { key, exists, not = {}, above = {}, below = {} } = condition
-  const place = space.placeOf(key)
+  const selection = space.selectionOf(key)
   const compares = (result: etcdserverpb.CompareResult, facts: readonly Fact[]): readonly Compare[] => {
-    return facts.map((fact) => ({ ...place, result, ...fact }))
+    return facts.map((fact) => ({ ...selection, result, ...fact }))
   }
   const all = [
     ...compares(CompareResult.EQUAL, exists === false ? [createdAt(0)] : []),
@@ -39,7 +39,7 @@ export function comparesOf<Written>(
 const factNames = ['value', 'revision', 'created', 'version', 'lease'] as const
 
 function factsOf<Written>(
-  space: Space<unknown, Written>,
+  space: Keyspace<unknown, Written>,
   key: Key | Keys,
   facts: Facts<Written>,
 ): readonly Fact[] {
@@ -52,7 +52,7 @@ function factsOf<Written>(
 }
 
 function factOf<Written>(
-  space: Space<unknown, Written>,
+  space: Keyspace<unknown, Written>,
   key: Key | Keys,
   name: (typeof factNames)[number],
   facts: Facts<Written>,

@@ -4,7 +4,6 @@ import type { CallOptions } from '../caller.ts'
 import type { Limits } from './calls.ts'
 import type { Entry } from './entry.ts'
 import { isKeys, type Key, type Keys } from './keys.ts'
-import type { Place } from './place.ts'
 import {
   deleteResult,
   entriesOf,
@@ -15,40 +14,40 @@ import {
   putRequest,
   putResult,
 } from './requests.ts'
-import type { Space } from './space.ts'
+import type { Scope, Keyspace } from './keyspace.ts'
 import { comparesOf } from './txn-conditions.ts'
 import type { Step, Txn, TxnResult } from './txn-types.ts'
 
 type WireStep = etcdserverpb.RequestOpInit
 
-export async function txn<Read, Written, const Asked extends Txn<Written>>(
-  { calls, space }: Place<Read, Written>,
-  asked: Asked,
+export async function txn<Read, Written, const Request extends Txn<Written>>(
+  { calls, space }: Scope<Read, Written>,
+  spec: Request,
   limits?: Limits,
-): Promise<TxnResult<Read, Asked>> {
-  const request = txnRequest(space, asked)
+): Promise<TxnResult<Read, Request>> {
+  const request = txnRequest(space, spec)
   const attempt = (options: CallOptions) => calls.core.kv.txn(request, options)
-  const answer = onlyReads(asked)
+  const response = onlyReads(spec)
     ? await calls.repeatable(limits, attempt)
-    : endsItsCondition(asked)
+    : invalidatesItsCondition(spec)
       ? await calls.conditional(limits, attempt, ({ succeeded }) => succeeded)
       : await calls.once(limits, attempt)
   // The types of the results follow from the types of the steps, which is more than the compiler can see here.
-  return txnResult(space, asked, answer, answer.header!.revision) as TxnResult<Read, Asked>
+  return txnResult(space, spec, response, response.header!.revision) as TxnResult<Read, Request>
 }
 
-function onlyReads(asked: Txn<unknown>): boolean {
-  return [...(asked.do ?? []), ...(asked.else ?? [])].every((step) => {
+function onlyReads(spec: Txn<unknown>): boolean {
+  return [...(spec.do ?? []), ...(spec.else ?? [])].every((step) => {
     return 'txn' in step ? onlyReads(step.txn) : !('put' in step || 'delete' in step)
   })
 }
 
 /** Whether `do` changes a key of which `if` says that it has not changed: then it can be made only once. */
-function endsItsCondition(asked: Txn<unknown>): boolean {
-  return (asked.if ?? []).some((condition) => {
+function invalidatesItsCondition(spec: Txn<unknown>): boolean {
+  return (spec.if ?? []).some((condition) => {
     if (!('key' in condition)) return false
     const { key, exists, revision } = condition
-    return (asked.do ?? []).some((step) => {
+    return (spec.do ?? []).some((step) => {
       if ('put' in step) return step.put === key && (exists === false || revision !== undefined)
       return 'delete' in step && step.delete === key && (exists === true || (revision ?? 0) > 0)
     })
@@ -56,18 +55,18 @@ function endsItsCondition(asked: Txn<unknown>): boolean {
 }
 
 function txnRequest<Written>(
-  space: Space<unknown, Written>,
-  asked: Txn<Written>,
+  space: Keyspace<unknown, Written>,
+  spec: Txn<Written>,
 ): etcdserverpb.TxnRequestInit {
   const wireSteps = (steps: readonly Step<Written>[] = []) => steps.map((step) => wireStep(space, step))
   return {
-    compare: (asked.if ?? []).flatMap((condition) => comparesOf(space, condition)),
-    success: wireSteps(asked.do),
-    failure: wireSteps(asked.else),
+    compare: (spec.if ?? []).flatMap((condition) => comparesOf(space, condition)),
+    success: wireSteps(spec.do),
+    failure: wireSteps(spec.else),
   }
 }
 
-function wireStep<Written>(space: Space<unknown, Written>, step: Step<Written>): WireStep {
+function wireStep<Written>(space: Keyspace<unknown, Written>, step: Step<Written>): WireStep {
   if ('get' in step) return { request: { case: 'requestRange', value: getRequest(space, step.get, step) } }
   if ('list' in step) return { request: { case: 'requestRange', value: listRequest(space, step.list, step) } }
   if ('count' in step) {
@@ -77,7 +76,7 @@ function wireStep<Written>(space: Space<unknown, Written>, step: Step<Written>):
     return { request: { case: 'requestPut', value: putRequest(space, step.put, step.value, step) } }
   }
   if ('delete' in step) {
-    const value = { ...space.placeOf(step.delete), prevKv: step.previous }
+    const value = { ...space.selectionOf(step.delete), prevKv: step.previous }
     return { request: { case: 'requestDeleteRange', value } }
   }
   if ('txn' in step) return { request: { case: 'requestTxn', value: txnRequest(space, step.txn) } }
@@ -85,18 +84,18 @@ function wireStep<Written>(space: Space<unknown, Written>, step: Step<Written>):
 }
 
 function txnResult<Read>(
-  space: Space<Read, never>,
-  asked: Txn<unknown>,
+  space: Keyspace<Read, never>,
+  spec: Txn<unknown>,
   { succeeded, responses }: etcdserverpb.TxnResponse,
   revision: number,
 ): TxnResult<Read, Txn<unknown>> {
-  const steps = (succeeded ? asked.do : asked.else) ?? []
+  const steps = (succeeded ? spec.do : spec.else) ?? []
   const results = steps.map((step, i) => resultOf(space, step, responses[i]?.response, revision))
   return { succeeded, revision, results } as TxnResult<Read, Txn<unknown>>
 }
 
 function resultOf<Read>(
-  space: Space<Read, never>,
+  space: Keyspace<Read, never>,
   step: Step<unknown>,
   response: etcdserverpb.ResponseOp['response'],
   revision: number,
@@ -122,7 +121,7 @@ function resultOf<Read>(
 }
 
 function previousOf<Read>(
-  space: Space<Read, never>,
+  space: Keyspace<Read, never>,
   keys: Key | Keys,
   { prevKvs }: etcdserverpb.DeleteRangeResponse,
 ): Found<Read> | readonly Entry<Read>[] {

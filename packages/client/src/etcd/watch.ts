@@ -3,14 +3,13 @@ import { CompactedError, type Watcher } from '../watch/watch-types.ts'
 import { type Entry, type Missing, missing } from './entry.ts'
 import { EtcdError } from './errors.ts'
 import type { Key, Keys } from './keys.ts'
-import type { Place } from './place.ts'
-import type { Space } from './space.ts'
+import type { Scope, Keyspace } from './keyspace.ts'
 
 const { FilterType } = etcdserverpb
 const { EventType } = mvccpb
 
 /** Of `watch`. */
-export interface WatchFrom {
+export interface StoreWatchOptions {
   /** The first revision to tell of. Default: what happens from now on. */
   readonly from?: number | undefined
   /** Only puts, or only deletions. Default: both. */
@@ -58,16 +57,16 @@ export type Change<Value> = (
  * told as a `gap`. Leaving the loop ends the watch, and so does closing the client.
  */
 export class Watch<Value> implements AsyncIterableIterator<Changes<Value>, undefined> {
-  readonly #place: Place<Value, never>
+  readonly #scope: Scope<Value, never>
   readonly #keys: Key | Keys
-  readonly #options: WatchFrom
+  readonly #options: StoreWatchOptions
   readonly #changes: AsyncGenerator<Changes<Value>, undefined>
   #watcher: Watcher
   /** Resolves when a member watches: what is changed after that will be told. */
   readonly ready: Promise<void>
 
-  constructor(place: Place<Value, never>, keys: Key | Keys, options: WatchFrom) {
-    this.#place = place
+  constructor(scope: Scope<Value, never>, keys: Key | Keys, options: StoreWatchOptions) {
+    this.#scope = scope
     this.#keys = keys
     this.#options = options
     this.#watcher = this.#open(options.from)
@@ -111,10 +110,10 @@ export class Watch<Value> implements AsyncIterableIterator<Changes<Value>, undef
 
   #open(from: number | undefined): Watcher {
     const { only, previous, signal } = this.#options
-    const { calls, space } = this.#place
+    const { calls, space } = this.#scope
     return calls.core.watch(
       {
-        ...space.placeOf(this.#keys),
+        ...space.selectionOf(this.#keys),
         startRevision: BigInt(from ?? 0),
         prevKv: previous,
         fragment: true,
@@ -127,7 +126,7 @@ export class Watch<Value> implements AsyncIterableIterator<Changes<Value>, undef
   }
 
   async *#follow(): AsyncGenerator<Changes<Value>, undefined> {
-    const { calls, space } = this.#place
+    const { calls, space } = this.#scope
     const { progress, signal } = this.#options
     for (;;) {
       try {
@@ -150,7 +149,10 @@ export class Watch<Value> implements AsyncIterableIterator<Changes<Value>, undef
 }
 
 /** A response of a member, which holds whole revisions. */
-function revisionsOf<Value>(space: Space<Value, never>, events: readonly mvccpb.Event[]): Changes<Value>[] {
+function revisionsOf<Value>(
+  space: Keyspace<Value, never>,
+  events: readonly mvccpb.Event[],
+): Changes<Value>[] {
   const revisions: Changes<Value>[] = []
   let changes: Change<Value>[] = []
   let revision = 0
@@ -166,7 +168,7 @@ function revisionsOf<Value>(space: Space<Value, never>, events: readonly mvccpb.
   return revisions
 }
 
-function changeOf<Value>(space: Space<Value, never>, { type, kv, prevKv }: mvccpb.Event): Change<Value> {
+function changeOf<Value>(space: Keyspace<Value, never>, { type, kv, prevKv }: mvccpb.Event): Change<Value> {
   const pair = kv!
   const previous = prevKv && { previous: space.entryOf(prevKv) }
   return type === EventType.PUT

@@ -1,6 +1,6 @@
 import { compareBytes, type mvccpb } from '@etcd-ts/api'
 import type { KvClient } from '../kv.ts'
-import { type KeyRange, pairsAt } from './pairs-at.ts'
+import { type KeyRange, keyValuesAt } from './key-values-at.ts'
 
 /** A key whose value, or lease, is another than before. */
 export interface KeyChange {
@@ -27,7 +27,7 @@ export async function* changesBetween(
   range: KeyRange,
   { from, to = 0n }: Revisions,
 ): AsyncGenerator<KeyChange, void, undefined> {
-  const [old, current] = [pairsAt(kv, range, from), pairsAt(kv, range, to)]
+  const [old, current] = [keyValuesAt(kv, range, from), keyValuesAt(kv, range, to)]
   let [before, after] = [await nextOf(old), await nextOf(current)]
   while (before !== undefined || after !== undefined) {
     const order = before === undefined ? 1 : after === undefined ? -1 : compareBytes(before.key, after.key)

@@ -2,7 +2,7 @@ import { mvccpb } from '@etcd-ts/api'
 import { sleep } from '../clock.ts'
 import type { TransportClient } from '../transport-client.ts'
 import { CompactedError, type Watcher } from '../watch/watch-types.ts'
-import { type KeyRange, pairsAt } from './pairs-at.ts'
+import { type KeyRange, keyValuesAt } from './key-values-at.ts'
 
 type HistoryClient = Pick<TransportClient, 'kv' | 'watch' | 'clock'>
 
@@ -44,7 +44,7 @@ async function keptBy(
   compactRevision: number,
 ): Promise<mvccpb.Event[]> {
   const kept: mvccpb.Event[] = []
-  for await (const pair of pairsAt(kv, range, BigInt(compactRevision))) {
+  for await (const pair of keyValuesAt(kv, range, BigInt(compactRevision))) {
     kept.push(mvccpb.Event.create({ type: mvccpb.EventType.PUT, kv: pair }))
   }
   return kept.sort((a, b) => a.kv!.modRevision - b.kv!.modRevision)
@@ -59,8 +59,8 @@ async function* changesFrom(
   if (from > end) return
   const watcher = client.watch({ ...range, startRevision: BigInt(from) }, { ownStream: true })
   const over = new AbortController()
-  void askForProgress(client, range, watcher, over.signal)
-  let answers = 0
+  void pollProgress(client, range, watcher, over.signal)
+  let responses = 0
   try {
     for await (const { events, header } of watcher) {
       for (const event of events) {
@@ -69,8 +69,8 @@ async function* changesFrom(
       }
       const last = events.at(-1)?.kv?.modRevision
       if (last === end) return
-      if (last !== undefined) answers = 0
-      else if ((header?.revision ?? 0) >= end && ++answers === 2) return
+      if (last !== undefined) responses = 0
+      else if ((header?.revision ?? 0) >= end && ++responses === 2) return
     }
   } finally {
     over.abort()
@@ -81,7 +81,7 @@ async function* changesFrom(
  * Asks again and again whether the watcher has got everything. Two answers without a change between them say so: members of etcd
  * before 3.4.25 and 3.5.8 answer ahead of changes. They create no watcher, though, while they read changes for others.
  */
-async function askForProgress(
+async function pollProgress(
   client: HistoryClient,
   range: KeyRange,
   watcher: Watcher,

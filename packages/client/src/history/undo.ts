@@ -11,7 +11,7 @@ const CHANGES_MAX = 100
 const BYTES_MAX = 1024 * 1024
 
 /** How many keys `undoChanges` has put back, and how many it has left alone. */
-export interface Undone {
+export interface UndoResult {
   /** Keys that are as they were. */
   readonly restored: number
   /** Keys that were left alone, because another program has changed one of them since the comparison. */
@@ -29,7 +29,7 @@ export interface Undone {
 export async function undoChanges(
   { kv, lease }: { readonly kv: Pick<KvClient, 'txn'>; readonly lease: Pick<LeaseClient, 'list'> },
   changes: AsyncIterable<KeyChange> | Iterable<KeyChange>,
-): Promise<Undone> {
+): Promise<UndoResult> {
   const undone = { restored: 0, refused: 0, expired: 0 }
   let leases: ReadonlySet<bigint> | undefined
   let batch: KeyChange[] = []

@@ -1,14 +1,16 @@
 import { ApiError, type etcdserverpb } from '@etcd-ts/api'
 import { type Clock, TIMER_MS_MAX, type Timer } from '../clock.ts'
-import { withResolver } from '../resolver.ts'
+import { withResolver } from '../async.ts'
 
 /** How a lease is kept alive. */
 export interface KeepAliveOptions {
   /** Called with the answer to every renewal, while the lease is live. */
-  readonly onRenewed?: (answer: etcdserverpb.LeaseKeepAliveResponse) => void
+  readonly onRenewed?: (response: etcdserverpb.LeaseKeepAliveResponse) => void
   /** The time to live, if it is known. Otherwise the first renewal is sent at once, and the lease counts as live from then on. */
   readonly granted?: Granted
   /** Gives up with the error of the members after they have refused to renew it for this long. Default: never. */
+  readonly retryTimeoutMs?: number
+  /** Alias of `retryTimeoutMs`. */
   readonly patienceMs?: number
   /** Time before the end of its life at which the lease already counts as lost. Default: 0. */
   readonly marginMs?: number
@@ -55,33 +57,33 @@ export interface KeptLease {
 }
 
 /** The answer to a renewal is late after a third of the time to live, but never earlier than this. */
-const PATIENCE_MIN_MS = 1_000
+const RESPONSE_TIMEOUT_MIN_MS = 1_000
 /** The same while the time to live is not known. */
-const PATIENCE_FIRST_MS = 5_000
+const RESPONSE_TIMEOUT_FIRST_MS = 5_000
 
 /** The requests of a lease to the object that renews it. */
 export interface Renewer {
   /** The lease has to be renewed. */
-  onDue(lease: Renewed): void
+  onDue(lease: RenewedLease): void
   /** The answer to the renewal is late. */
-  onOverdue(lease: Renewed): void
-  onOver(lease: Renewed): void
+  onOverdue(lease: RenewedLease): void
+  onEnded(lease: RenewedLease): void
 }
 
 /** The state of a KeptLease: when it has to be renewed, and until when its owner can rely on it. */
-export class Renewed implements KeptLease {
+export class RenewedLease implements KeptLease {
   readonly id: bigint
   readonly ended: Promise<Error | undefined>
   readonly #renewer: Renewer
   readonly #clock: Clock
-  readonly #onRenewed: ((answer: etcdserverpb.LeaseKeepAliveResponse) => void) | undefined
+  readonly #onRenewed: ((response: etcdserverpb.LeaseKeepAliveResponse) => void) | undefined
   readonly #lost = new AbortController()
-  readonly #tellEnded: (error: Error | undefined) => void
+  readonly #resolveEnded: (error: Error | undefined) => void
   readonly #marginMs: number
   /** A refusal after this time ends the lease. */
-  readonly #triesUntilMs: number
+  readonly #retriesUntilMs: number
   /** Undefined while the time to live is not known. */
-  #lifeMs: number | undefined
+  #ttlMs: number | undefined
   #liveUntilMs = 0
   #over = false
   /** The next renewal, or the answer that it waits for. */
@@ -90,7 +92,13 @@ export class Renewed implements KeptLease {
 
   constructor(
     id: bigint,
-    { onRenewed, granted, patienceMs = Infinity, marginMs = 0 }: KeepAliveOptions,
+    {
+      onRenewed,
+      granted,
+      patienceMs = Infinity,
+      retryTimeoutMs = patienceMs,
+      marginMs = 0,
+    }: KeepAliveOptions,
     renewer: Renewer,
     clock: Clock,
   ) {
@@ -99,11 +107,11 @@ export class Renewed implements KeptLease {
     this.#clock = clock
     this.#onRenewed = onRenewed
     this.#marginMs = marginMs
-    this.#triesUntilMs = clock.monotonicMs() + patienceMs
+    this.#retriesUntilMs = clock.monotonicMs() + retryTimeoutMs
     const { promise, resolve } = withResolver<Error | undefined>()
     this.ended = promise
-    this.#tellEnded = resolve
-    if (granted !== undefined) this.#prolong(granted)
+    this.#resolveEnded = resolve
+    if (granted !== undefined) this.#extend(granted)
   }
 
   get live(): boolean {
@@ -119,8 +127,8 @@ export class Renewed implements KeptLease {
   }
 
   /** False until the first renewal, unless the time to live was given. */
-  get lifeKnown(): boolean {
-    return this.#lifeMs !== undefined
+  get isTtlKnown(): boolean {
+    return this.#ttlMs !== undefined
   }
 
   stop(): void {
@@ -136,37 +144,39 @@ export class Renewed implements KeptLease {
 
   /** A renewal has been sent. */
   onSent(): void {
-    const patienceMs =
-      this.#lifeMs === undefined ? PATIENCE_FIRST_MS : Math.max(this.#lifeMs / 3, PATIENCE_MIN_MS)
-    this.#setRenewTimer(patienceMs, () => this.#renewer.onOverdue(this))
+    const timeoutMs =
+      this.#ttlMs === undefined
+        ? RESPONSE_TIMEOUT_FIRST_MS
+        : Math.max(this.#ttlMs / 3, RESPONSE_TIMEOUT_MIN_MS)
+    this.#setRenewTimer(timeoutMs, () => this.#renewer.onOverdue(this))
   }
 
   /** A member cannot renew it now. */
-  onRefused(error: ApiError): void {
-    if (this.#clock.monotonicMs() >= this.#triesUntilMs) this.lose(error)
+  onRejected(error: ApiError): void {
+    if (this.#clock.monotonicMs() >= this.#retriesUntilMs) this.lose(error)
   }
 
   /** A renewal that was sent at `sentMs` has been answered. */
-  onAnswer(answer: etcdserverpb.LeaseKeepAliveResponse, sentMs: number): void {
+  onResponse(response: etcdserverpb.LeaseKeepAliveResponse, sentMs: number): void {
     if (this.#over) return
-    if (answer.TTL <= 0n) {
+    if (response.TTL <= 0n) {
       this.lose(new ApiError('leaseNotFound'))
       return
     }
-    this.#prolong({ ttlSeconds: answer.TTL, askedMs: sentMs })
+    this.#extend({ ttlSeconds: response.TTL, askedMs: sentMs })
     // The process may have stalled for longer than the lease lives.
-    if (this.live) this.#onRenewed?.(answer)
+    if (this.live) this.#onRenewed?.(response)
     else this.#expire()
   }
 
-  #prolong({ ttlSeconds, askedMs }: Granted): void {
-    const lifeMs = Math.min(Number(ttlSeconds) * 1000, TIMER_MS_MAX) - this.#marginMs
+  #extend({ ttlSeconds, askedMs }: Granted): void {
+    const ttlMs = Math.min(Number(ttlSeconds) * 1000, TIMER_MS_MAX) - this.#marginMs
     const spentMs = this.#clock.monotonicMs() - askedMs
-    this.#lifeMs = lifeMs
-    this.#liveUntilMs = askedMs + lifeMs
-    this.#setRenewTimer(lifeMs / 3 - spentMs, () => this.#renewer.onDue(this))
+    this.#ttlMs = ttlMs
+    this.#liveUntilMs = askedMs + ttlMs
+    this.#setRenewTimer(ttlMs / 3 - spentMs, () => this.#renewer.onDue(this))
     this.#expiryTimer?.cancel()
-    this.#expiryTimer = this.#clock.setTimer(lifeMs - spentMs, () => this.#expire())
+    this.#expiryTimer = this.#clock.setTimer(ttlMs - spentMs, () => this.#expire())
   }
 
   #setRenewTimer(delayMs: number, then: () => void): void {
@@ -183,8 +193,8 @@ export class Renewed implements KeptLease {
     this.#over = true
     this.#renewTimer?.cancel()
     this.#expiryTimer?.cancel()
-    this.#renewer.onOver(this)
-    this.#tellEnded(error)
+    this.#renewer.onEnded(this)
+    this.#resolveEnded(error)
     if (error !== undefined) this.#lost.abort(error)
   }
 }

@@ -6,7 +6,7 @@ import { Renewals } from './renewals.ts'
 const { LeaseService } = etcdserverpb
 
 /** An election takes less time. */
-const ONCE_PATIENCE_MS = 5_000
+const ONCE_RETRY_TIMEOUT_MS = 5_000
 
 /** Leases. */
 export class LeaseClient {
@@ -38,9 +38,9 @@ export class LeaseClient {
     options?: CallOptions,
   ): Promise<etcdserverpb.LeaseRevokeResponse> {
     try {
-      const answer = await this.#caller.call(LeaseService.LeaseRevoke, request, 'repeatable', options)
+      const response = await this.#caller.call(LeaseService.LeaseRevoke, request, 'repeatable', options)
       this.#renewals?.onGone(request.ID ?? 0n)
-      return answer
+      return response
     } catch (error) {
       if (error instanceof ApiError && error.reason === 'leaseNotFound') {
         this.#renewals?.onGone(request.ID ?? 0n)
@@ -86,10 +86,10 @@ export class LeaseClient {
   ): Promise<etcdserverpb.LeaseKeepAliveResponse> {
     return new Promise((resolve, reject) => {
       const kept = this.keepAlive(leaseId, {
-        patienceMs: ONCE_PATIENCE_MS,
-        onRenewed: (answer) => {
+        retryTimeoutMs: ONCE_RETRY_TIMEOUT_MS,
+        onRenewed: (response) => {
           kept.stop()
-          resolve(answer)
+          resolve(response)
         },
       })
       const onAbort = (): void => {

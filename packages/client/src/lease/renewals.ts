@@ -4,11 +4,11 @@ import { isAuthProblem } from '../auth-retry.ts'
 import type { CallStream } from '../call-stream.ts'
 import type { Caller } from '../caller.ts'
 import { clientError, RpcError } from '../errors.ts'
-import { withResolver } from '../resolver.ts'
-import { type KeepAliveOptions, type KeptLease, Renewed, type Renewer } from './kept-lease.ts'
+import { withResolver } from '../async.ts'
+import { type KeepAliveOptions, type KeptLease, RenewedLease, type Renewer } from './kept-lease.ts'
 
-type Answer = etcdserverpb.LeaseKeepAliveResponse
-type Stream = CallStream<etcdserverpb.LeaseKeepAliveRequestInit, Answer>
+type Response = etcdserverpb.LeaseKeepAliveResponse
+type Stream = CallStream<etcdserverpb.LeaseKeepAliveRequestInit, Response>
 
 const { LeaseKeepAlive } = etcdserverpb.LeaseService
 
@@ -24,7 +24,7 @@ const FINAL: ReadonlySet<number> = new Set([
 
 /** A renewal that has not been answered. */
 interface Sent {
-  readonly lease: Renewed
+  readonly lease: RenewedLease
   readonly sentMs: number
 }
 
@@ -36,9 +36,9 @@ export class Renewals implements Renewer {
   readonly #caller: Caller
   readonly #onIdle: () => void
   readonly #stop = new AbortController()
-  readonly #leases = new Set<Renewed>()
+  readonly #leases = new Set<RenewedLease>()
   /** To be renewed as soon as there is a stream. */
-  readonly #due = new Set<Renewed>()
+  readonly #due = new Set<RenewedLease>()
   #stream: Stream | undefined
   #sent: Sent[] = []
   /** Streams that broke since a member last answered. */
@@ -52,9 +52,9 @@ export class Renewals implements Renewer {
   }
 
   add(leaseId: bigint, options: KeepAliveOptions): KeptLease {
-    const lease = new Renewed(leaseId, options, this, this.#caller.clock)
+    const lease = new RenewedLease(leaseId, options, this, this.#caller.clock)
     this.#leases.add(lease)
-    if (!lease.lifeKnown) this.onDue(lease)
+    if (!lease.isTtlKnown) this.onDue(lease)
     return lease
   }
 
@@ -65,17 +65,17 @@ export class Renewals implements Renewer {
 
   // ---- leases
 
-  onDue(lease: Renewed): void {
+  onDue(lease: RenewedLease): void {
     if (this.#stream === undefined) this.#due.add(lease)
     else this.#send(lease, this.#stream)
   }
 
-  onOverdue(lease: Renewed): void {
+  onOverdue(lease: RenewedLease): void {
     // Otherwise it waits for a new stream already.
     if (this.#sent.some((sent) => sent.lease === lease)) this.#stream?.cancel()
   }
 
-  onOver(lease: Renewed): void {
+  onEnded(lease: RenewedLease): void {
     this.#leases.delete(lease)
     this.#due.delete(lease)
     if (this.#leases.size > 0) return
@@ -97,7 +97,7 @@ export class Renewals implements Renewer {
       }
       // If we have cancelled the stream ourselves, its end says nothing about the lease.
       if (error instanceof ApiError && error.reason !== 'contextCanceled') {
-        for (const lease of this.#leases) lease.onRefused(error)
+        for (const lease of this.#leases) lease.onRejected(error)
       }
       // Aborted by the last lease that ends.
       await this.#caller.backOff(this.#failures++, PAUSE_MAX_MS, signal)
@@ -107,10 +107,10 @@ export class Renewals implements Renewer {
   /** Serves one stream from its opening to its end. @returns the reason for the end */
   async #serve(): Promise<{ readonly error: Error | undefined; readonly final: boolean }> {
     const { promise: ended, resolve: onEnd } = withResolver<Error | undefined>()
-    const onAnswer = (answer: Answer): void => this.#onAnswer(answer)
+    const onResponse = (response: Response): void => this.#onResponse(response)
     try {
       const options = { requireLeader: true, signal: this.#stop.signal }
-      this.#stream = await this.#caller.stream(LeaseKeepAlive, { onAnswer, onEnd }, options)
+      this.#stream = await this.#caller.stream(LeaseKeepAlive, { onResponse, onEnd }, options)
     } catch (error) {
       return { error: clientError(error), final: true } // the client is closed
     }
@@ -134,16 +134,16 @@ export class Renewals implements Renewer {
     return (error instanceof ApiError || error instanceof RpcError) && FINAL.has(error.code)
   }
 
-  #send(lease: Renewed, stream: Stream): void {
+  #send(lease: RenewedLease, stream: Stream): void {
     this.#sent.push({ lease, sentMs: this.#caller.clock.monotonicMs() })
     lease.onSent()
     stream.send({ ID: lease.id })
   }
 
-  #onAnswer(answer: Answer): void {
+  #onResponse(response: Response): void {
     this.#failures = 0
     const sent = this.#sent.shift()
-    if (sent?.lease.id === answer.ID) sent.lease.onAnswer(answer, sent.sentMs)
+    if (sent?.lease.id === response.ID) sent.lease.onResponse(response, sent.sentMs)
     else this.#stream?.cancel() // answers that cannot be told apart are worth nothing
   }
 }

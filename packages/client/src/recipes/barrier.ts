@@ -1,4 +1,4 @@
-import type { ContestOptions } from '../etcd/contest.ts'
+import type { AcquireOptions } from '../etcd/acquire.ts'
 import { everything } from '../etcd/keys.ts'
 import type { Store } from '../etcd/store.ts'
 import { withLease } from './with-lease.ts'
@@ -24,7 +24,7 @@ export class Barrier {
   }
 
   /** Comes, and waits for the others. One whose process dies before there are enough does not count. */
-  async wait(options: ContestOptions = {}): Promise<void> {
+  async wait(options: AcquireOptions = {}): Promise<void> {
     const lease = await withLease(this.#store, options, async (lease, limits) => {
       const opened = this.#store.watch('open', { ...limits, only: 'put' })
       try {

@@ -1,5 +1,5 @@
 import { EtcdError } from '../etcd/errors.ts'
-import type { PutOptions } from '../etcd/one-key.ts'
+import type { PutOptions } from '../etcd/key-operations.ts'
 import type { Store } from '../etcd/store.ts'
 
 /** Puts a value once, under a name that nobody else will choose. */
@@ -14,8 +14,8 @@ export async function putNew<Read, Written>(
     // The condition lets the call be made again when nobody knows what became of it.
     await store.put(name, value, { ...options, ifRevision: 0 })
   } catch (error) {
-    const isInDoubt = error instanceof EtcdError && error.outcome === 'unknown'
+    const isOutcomeUnknown = error instanceof EtcdError && error.outcome === 'unknown'
     // If it is there, an earlier attempt was ours.
-    if (!isInDoubt || !(await store.exists(name).catch(() => false))) throw error
+    if (!isOutcomeUnknown || !(await store.exists(name).catch(() => false))) throw error
   }
 }

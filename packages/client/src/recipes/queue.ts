@@ -1,6 +1,6 @@
 import type { Limits } from '../etcd/calls.ts'
 import { text } from '../etcd/codecs.ts'
-import type { ContestOptions } from '../etcd/contest.ts'
+import type { AcquireOptions } from '../etcd/acquire.ts'
 import { EtcdError } from '../etcd/errors.ts'
 import { everything, prefix } from '../etcd/keys.ts'
 import type { Lease } from '../etcd/lease.ts'
@@ -39,7 +39,7 @@ export class Queue<Read, Written> {
   }
 
   /** Waits for a task that nobody works on, and takes it. */
-  take(options: ContestOptions = {}): Promise<Task<Read>> {
+  take(options: AcquireOptions = {}): Promise<Task<Read>> {
     return withLease(this.#all, options, async (lease, limits) => {
       for (;;) {
         const taken = this.#all.list(prefix('taken/'), { ...limits, keysOnly: true })
@@ -103,12 +103,17 @@ export class Task<Value> implements AsyncDisposable {
   }
 
   /** Leaves it to the next one who takes a task. */
-  giveBack(limits?: Limits): Promise<void> {
+  release(limits?: Limits): Promise<void> {
     return this.#lease.revoke(limits)
+  }
+
+  /** Alias of `release`. */
+  giveBack(limits?: Limits): Promise<void> {
+    return this.release(limits)
   }
 
   /** Gives it back, unless it is done. */
   [Symbol.asyncDispose](): Promise<void> {
-    return this.giveBack()
+    return this.release()
   }
 }

@@ -1,4 +1,4 @@
-import type { ContestOptions } from '../etcd/contest.ts'
+import type { AcquireOptions } from '../etcd/acquire.ts'
 import { everything } from '../etcd/keys.ts'
 import type { Lease } from '../etcd/lease.ts'
 import type { Store } from '../etcd/store.ts'
@@ -32,7 +32,7 @@ export class Semaphore {
   }
 
   /** Waits for a permit. @returns a lease: to be revoked for the next one to go on */
-  acquire(options: ContestOptions = {}): Promise<Lease> {
+  acquire(options: AcquireOptions = {}): Promise<Lease> {
     return withLease(this.#store, options, async (lease, limits) => {
       const name = String(lease.id)
       await this.#store.put(name, '', { ...limits, lease })

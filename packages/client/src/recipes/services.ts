@@ -1,5 +1,5 @@
 import type { Limits } from '../etcd/calls.ts'
-import type { ContestOptions } from '../etcd/contest.ts'
+import type { AcquireOptions } from '../etcd/acquire.ts'
 import { EtcdError } from '../etcd/errors.ts'
 import type { Entry } from '../etcd/entry.ts'
 import { everything } from '../etcd/keys.ts'
@@ -33,8 +33,8 @@ export class Services<Read, Written> {
    *
    * @param options limits of this call; `ttl`: default 10
    */
-  async register(name: string, value: Written, options: ContestOptions = {}): Promise<Registration> {
-    const offer = (options: ContestOptions): Promise<Lease> => {
+  async register(name: string, value: Written, options: AcquireOptions = {}): Promise<Registration> {
+    const offer = (options: AcquireOptions): Promise<Lease> => {
       return withLease(this.#store, options, async (lease, limits) => {
         await this.#store.put(name, value, { ...limits, lease })
         return lease
@@ -59,27 +59,32 @@ export class Services<Read, Written> {
 export class Registration implements AsyncDisposable {
   /** Aborts when it is not offered any more: withdrawn, or refused by the members. */
   readonly signal: AbortSignal
-  readonly #offerAgain: () => Promise<Lease>
+  readonly #registerAgain: () => Promise<Lease>
   readonly #over = new AbortController()
   #lease: Lease
 
   /** @internal Programs get theirs from `Services.register`. */
-  constructor(lease: Lease, offerAgain: () => Promise<Lease>) {
+  constructor(lease: Lease, registerAgain: () => Promise<Lease>) {
     this.signal = this.#over.signal
     this.#lease = lease
-    this.#offerAgain = offerAgain
+    this.#registerAgain = registerAgain
     this.#follow(lease)
   }
 
   /** Stops offering it. */
-  async withdraw(limits?: Limits): Promise<void> {
+  async deregister(limits?: Limits): Promise<void> {
     this.#over.abort(new EtcdError('lost', 'the service was withdrawn'))
     await this.#lease.revoke(limits)
   }
 
+  /** Alias of `deregister`. */
+  withdraw(limits?: Limits): Promise<void> {
+    return this.deregister(limits)
+  }
+
   /** As `withdraw`. */
   [Symbol.asyncDispose](): Promise<void> {
-    return this.withdraw()
+    return this.deregister()
   }
 
   #follow(lease: Lease): void {
@@ -91,7 +96,7 @@ export class Registration implements AsyncDisposable {
   /** Does not throw. */
   async #renew(): Promise<void> {
     try {
-      this.#lease = await this.#offerAgain()
+      this.#lease = await this.#registerAgain()
       if (this.signal.aborted) await this.#lease.revoke()
       else this.#follow(this.#lease)
     } catch (error) {

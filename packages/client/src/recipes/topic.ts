@@ -18,6 +18,8 @@ export interface TopicOptions {
   /** The first revision to read. Default: messages that come from now on. */
   readonly from?: number | undefined
   /** A name whose place the topic remembers: it goes on behind the last message that was worked off, wherever it runs. */
+  readonly consumer?: string | undefined
+  /** Alias of `consumer`. */
   readonly reader?: string | undefined
   /** Ends the reading; its loop throws then. */
   readonly signal?: AbortSignal | undefined
@@ -41,12 +43,12 @@ export interface PublishOptions extends Limits {
 export class Topic<Read, Written> {
   readonly #messages: Store<Read, Written>
   /** By reader: the revision of the last message that it has worked off. */
-  readonly #places: Store
+  readonly #offsets: Store
 
   /** @param store has nothing else below its prefix */
   constructor(store: Store<Read, Written>) {
     this.#messages = store.at('messages/')
-    this.#places = store.at('readers/', text)
+    this.#offsets = store.at('readers/', text)
   }
 
   /** Adds a message behind all others. */
@@ -58,33 +60,40 @@ export class Topic<Read, Written> {
    * Reads messages until the loop is left. A `reader` has worked a message off when it asks for the next one; one that dies before
    * gets the message again.
    */
-  async *read({ from, reader, signal }: TopicOptions = {}): AsyncGenerator<Message<Read>, void, undefined> {
-    let last = await this.#placeOf(reader, signal)
+  async *read({ from, reader, consumer = reader, signal }: TopicOptions = {}): AsyncGenerator<
+    Message<Read>,
+    void,
+    undefined
+  > {
+    let last = await this.#offsetOf(consumer, signal)
     if (last === undefined) {
       last = from === undefined ? await this.#newest(signal) : from - 1
       // Also before the first message, so that those are not missed that come while the reader is away.
-      await this.#remember(reader, last, signal)
+      await this.#commit(consumer, last, signal)
     }
     for await (const message of this.#after(last, signal)) {
       yield message
-      await this.#remember(reader, message.revision, signal)
+      await this.#commit(consumer, message.revision, signal)
     }
   }
 
-  async #placeOf(reader: string | undefined, signal: AbortSignal | undefined): Promise<number | undefined> {
-    if (reader === undefined) return undefined
-    const { value } = await this.#places.get(reader, { signal })
+  async #offsetOf(
+    consumer: string | undefined,
+    signal: AbortSignal | undefined,
+  ): Promise<number | undefined> {
+    if (consumer === undefined) return undefined
+    const { value } = await this.#offsets.get(consumer, { signal })
     return value === undefined ? undefined : Number(value)
   }
 
-  async #remember(
-    reader: string | undefined,
+  async #commit(
+    consumer: string | undefined,
     revision: number,
     signal: AbortSignal | undefined,
   ): Promise<void> {
-    if (reader === undefined) return
+    if (consumer === undefined) return
     try {
-      await this.#places.put(reader, String(revision), { signal, timeoutMs: Infinity })
+      await this.#offsets.put(consumer, String(revision), { signal, timeoutMs: Infinity })
     } catch (error) {
       // At worst the message is read again: the place after the next one is remembered, too.
       if (!(error instanceof EtcdError && error.outcome === 'unknown')) throw error

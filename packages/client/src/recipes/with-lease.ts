@@ -1,9 +1,9 @@
 import type { Limits } from '../etcd/calls.ts'
-import type { ContestOptions } from '../etcd/contest.ts'
+import type { AcquireOptions } from '../etcd/acquire.ts'
 import { EtcdError } from '../etcd/errors.ts'
 import type { Lease } from '../etcd/lease.ts'
 import type { Store } from '../etcd/store.ts'
-import { withAnySignal } from '../signals.ts'
+import { withAnySignal } from '../async.ts'
 
 /**
  * Runs `work` with a lease of its own, and again with another one when that lease was lost, or nobody knows what became of a
@@ -13,7 +13,7 @@ import { withAnySignal } from '../signals.ts'
  */
 export function withLease<Read, Written, Result>(
   store: Store<Read, Written>,
-  { ttl = 10, signal, timeoutMs }: ContestOptions,
+  { ttl = 10, signal, timeoutMs }: AcquireOptions,
   work: (lease: Lease, limits: Limits) => Promise<Result>,
 ): Promise<Result> {
   return store.within({ signal, timeoutMs }, async (signal) => {
@@ -24,8 +24,8 @@ export function withLease<Read, Written, Result>(
           return work(lease, { signal, timeoutMs: Infinity })
         })
       } catch (error) {
-        const isInDoubt = error instanceof EtcdError && error.outcome === 'unknown'
-        const isFinal = signal.aborted || !(isInDoubt || lease.signal.aborted)
+        const isOutcomeUnknown = error instanceof EtcdError && error.outcome === 'unknown'
+        const isFinal = signal.aborted || !(isOutcomeUnknown || lease.signal.aborted)
         // Where no member can be reached, it ends by itself.
         lease.revoke().catch(() => undefined)
         if (isFinal) throw error

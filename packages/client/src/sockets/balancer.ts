@@ -1,6 +1,6 @@
 /** Chooses the connection of each call. */
 import { Code, GrpcClient, GrpcError, type GrpcClientOptions } from '@etcd-ts/grpc'
-import { type Clock, defaultChance, type Timer, factorBetween } from '../clock.ts'
+import { type Clock, defaultRandom, type Timer, factorBetween } from '../clock.ts'
 import { dial, type DialOptions } from './dial.ts'
 import { authorityOf, parseEndpoint, type Endpoint } from './endpoint.ts'
 
@@ -9,6 +9,8 @@ export interface BalancerOptions extends DialOptions {
   readonly grpc: Omit<GrpcClientOptions, 'connect' | 'authority'>
   /** Called with what happens to connections. */
   readonly onLog?: (text: string) => void
+  /** A failed connection attempt fails the waiting calls with Unavailable, and the next call dials again. Default: false. */
+  readonly failFast?: boolean
 }
 
 const BACKOFF_FIRST_MS = 100
@@ -36,6 +38,7 @@ export class Balancer {
   readonly #links: readonly Link[]
   readonly #log: (text: string) => void
   readonly #clock: Clock
+  readonly #failsFast: boolean
   readonly #timers = new Set<Timer>()
   #waiters: Waiter[] = []
   #next = 0
@@ -43,7 +46,8 @@ export class Balancer {
   /** The reason why the last attempt to connect has failed. */
   #lastError = ''
 
-  constructor(endpoints: readonly string[], { grpc, onLog, ...options }: BalancerOptions) {
+  constructor(endpoints: readonly string[], { grpc, onLog, failFast = false, ...options }: BalancerOptions) {
+    this.#failsFast = failFast
     this.#log = onLog ?? (() => undefined)
     this.#clock = options.clock
     this.#links = endpoints.map((text) => {
@@ -95,11 +99,14 @@ export class Balancer {
     this.#closed = true
     for (const timer of this.#timers) timer.cancel()
     for (const { client } of this.#links) client.close()
-    for (const { reject, stop } of this.#waiters) {
+    this.#rejectWaiters(Code.Cancelled, 'grpc: the client connection is closing')
+  }
+
+  #rejectWaiters(code: Code, message: string): void {
+    for (const { reject, stop } of this.#waiters.splice(0)) {
       stop()
-      reject(new GrpcError(Code.Cancelled, 'grpc: the client connection is closing', { unprocessed: true }))
+      reject(new GrpcError(code, message, { unprocessed: true }))
     }
-    this.#waiters = []
   }
 
   #nextConnected(): GrpcClient | undefined {
@@ -135,7 +142,12 @@ export class Balancer {
         this.#lastError = `last connection error: ${(error as Error).message}`
         this.#log(`cannot connect to ${link.endpoint.text}: ${(error as Error).message}`)
         if (this.#closed) return
-        const timer = this.#clock.setTimer(backoffMs * factorBetween(0.8, 1.2, defaultChance), () => {
+        if (this.#failsFast) {
+          link.dialing = false
+          this.#rejectWaiters(Code.Unavailable, (error as Error).message)
+          return
+        }
+        const timer = this.#clock.setTimer(backoffMs * factorBetween(0.8, 1.2, defaultRandom), () => {
           this.#timers.delete(timer)
           this.#dial(link, Math.min(backoffMs * BACKOFF_FACTOR, BACKOFF_MAX_MS))
         })

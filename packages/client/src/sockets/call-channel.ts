@@ -20,14 +20,14 @@ export interface CallReport {
 export const callChannel = channel('etcd-ts:call')
 
 /** Reports a call when it has ended. @param reportOf makes the message */
-export async function reported<Answer>(
-  call: Promise<Answer>,
+export async function reported<Response>(
+  call: Promise<Response>,
   reportOf: (code: number) => CallReport,
-): Promise<Answer> {
+): Promise<Response> {
   try {
-    const answer = await call
+    const response = await call
     callChannel.publish(reportOf(Code.Ok))
-    return answer
+    return response
   } catch (error) {
     callChannel.publish(reportOf(error instanceof GrpcError ? error.code : Code.Unknown))
     throw error

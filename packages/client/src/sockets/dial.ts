@@ -1,22 +1,12 @@
 /** Makes the sockets, plain or TLS. */
 import { connect as connectPlain, Socket } from 'node:net'
-import { dialerOf } from '@etcd-ts/platform/tls'
+import { type ClientTlsOptions, dialerOf } from '@etcd-ts/platform/tls'
 import type { Clock } from '../clock.ts'
 import type { Endpoint } from './endpoint.ts'
 
-/** TLS options. Certificates and keys are given as the content of their files (PEM or DER). */
-export interface TlsOptions {
-  /** The CAs, root or intermediate, that may sign servers' certificates. Default: those of the system and NODE_EXTRA_CA_CERTS. */
-  readonly authorities?: string | Uint8Array | undefined
-  /** The client's certificate, with `key`. */
-  readonly certificate?: string | Uint8Array | undefined
-  /** The key of `certificate`. */
-  readonly key?: string | Uint8Array | undefined
-  /** The name in the server's certificate. Default: the endpoint's host. */
-  readonly serverName?: string | undefined
-  /** Accepts any certificate. */
-  readonly skipVerify?: boolean | undefined
-  /** Uses TLS only for endpoints with `https`. Default: also for those without a scheme. */
+/** TLS options. Certificates and keys are the contents of their files, in PEM or DER, not paths. */
+export interface TlsOptions extends ClientTlsOptions {
+  /** Uses TLS only for `https` and `unixs` endpoints. Default: false, so endpoints without a scheme use TLS too. */
   readonly onlyOnRequest?: boolean | undefined
 }
 

@@ -4,7 +4,7 @@ import { isAuthProblem } from '../auth-retry.ts'
 import type { CallStream } from '../call-stream.ts'
 import type { Caller } from '../caller.ts'
 import { clientError, RpcError } from '../errors.ts'
-import { withResolver } from '../resolver.ts'
+import { withResolver } from '../async.ts'
 import { CompactedError, type WatchOptions, type WatchRequest } from './watch-types.ts'
 import { BufferedWatcher, type WatcherOwner } from './watcher.ts'
 
@@ -108,10 +108,11 @@ export class WatchStream implements WatcherOwner {
   async #serve(): Promise<Error | undefined> {
     const { caller, requireLeader = false } = this.#options
     const { promise: ended, resolve: onEnd } = withResolver<Error | undefined>()
-    const onAnswer = (answer: WatchResponse, sizeBytes: number): void => this.#onAnswer(answer, sizeBytes)
+    const onResponse = (response: WatchResponse, sizeBytes: number): void =>
+      this.#onResponse(response, sizeBytes)
     try {
       const options = { requireLeader, signal: this.#stop.signal }
-      this.#stream = await caller.stream(Watch, { onAnswer, onEnd }, options)
+      this.#stream = await caller.stream(Watch, { onResponse, onEnd }, options)
     } catch (error) {
       return clientError(error)
     }
@@ -163,60 +164,60 @@ export class WatchStream implements WatcherOwner {
 
   // ---- answers
 
-  #onAnswer(answer: WatchResponse, sizeBytes: number): void {
+  #onResponse(response: WatchResponse, sizeBytes: number): void {
     this.#failures = 0
-    const watcher = this.#watchers.get(answer.watchId)
-    if (answer.created) {
-      this.#onCreated(answer)
-    } else if (answer.canceled) {
-      this.#onCanceled(answer, watcher)
+    const watcher = this.#watchers.get(response.watchId)
+    if (response.created) {
+      this.#onCreated(response)
+    } else if (response.canceled) {
+      this.#onCanceled(response, watcher)
     } else if (watcher !== undefined) {
-      watcher.onResponse(answer, sizeBytes)
-    } else if (answer.watchId === NO_WATCHER) {
-      for (const each of this.#watchers.values()) each.onStreamProgress(answer, sizeBytes)
+      watcher.onResponse(response, sizeBytes)
+    } else if (response.watchId === NO_WATCHER) {
+      for (const each of this.#watchers.values()) each.onStreamProgress(response, sizeBytes)
     } else {
-      this.#cancelId(answer.watchId)
+      this.#cancelId(response.watchId)
     }
   }
 
-  #onCreated(answer: WatchResponse): void {
+  #onCreated(response: WatchResponse): void {
     const watcher = this.#creating
-    if (answer.canceled || answer.watchId === NO_WATCHER) {
-      const refusal = cancelError(answer)
-      if (watcher !== undefined && isAuthProblem(refusal)) {
-        void this.#retryRejected(watcher, refusal)
+    if (response.canceled || response.watchId === NO_WATCHER) {
+      const rejection = cancelError(response)
+      if (watcher !== undefined && isAuthProblem(rejection)) {
+        void this.#retryRejected(watcher, rejection)
         return
       }
-      watcher?.end(refusal)
+      watcher?.end(rejection)
     } else if (watcher === undefined || watcher.over) {
-      this.#cancelId(answer.watchId)
+      this.#cancelId(response.watchId)
     } else {
-      this.#watchers.set(answer.watchId, watcher)
-      watcher.onCreated(answer)
+      this.#watchers.set(response.watchId, watcher)
+      watcher.onCreated(response)
     }
     this.#creating = undefined
     this.#advance()
   }
 
-  #onCanceled(answer: WatchResponse, watcher: BufferedWatcher | undefined): void {
+  #onCanceled(response: WatchResponse, watcher: BufferedWatcher | undefined): void {
     // After a compaction the id stays in use until the client cancels the watcher, too.
-    if (answer.compactRevision === 0) {
-      this.#watchers.delete(answer.watchId)
-      this.#cancelled.delete(answer.watchId)
+    if (response.compactRevision === 0) {
+      this.#watchers.delete(response.watchId)
+      this.#cancelled.delete(response.watchId)
     }
-    watcher?.end(cancelError(answer))
+    watcher?.end(cancelError(response))
   }
 
   /**
    * Gets a new token if that helps, and then a new stream, because a stream keeps its first token. The refused watcher stays the
    * one that is being created, so that no other request is sent meanwhile. Does not throw.
    */
-  async #retryRejected(watcher: BufferedWatcher, refusal: Error): Promise<void> {
+  async #retryRejected(watcher: BufferedWatcher, rejection: Error): Promise<void> {
     watcher.authRetry ??= this.#options.caller.authRetry()
     const stream = this.#stream
-    let failure = refusal
+    let failure = rejection
     try {
-      if (await watcher.authRetry.allows(refusal, { signal: this.#stop.signal })) {
+      if (await watcher.authRetry.allows(rejection, { signal: this.#stop.signal })) {
         stream?.cancel()
         return
       }
@@ -231,7 +232,7 @@ export class WatchStream implements WatcherOwner {
 
   // ---- watchers
 
-  onOver(watcher: BufferedWatcher): void {
+  onEnded(watcher: BufferedWatcher): void {
     this.#count--
     this.#queue.delete(watcher)
     if (this.#count === 0) {
@@ -255,7 +256,7 @@ export class WatchStream implements WatcherOwner {
     if (onSlow === undefined) return false
     this.#full.delete(watcher)
     this.#stream?.pause(this.#full.size > 0)
-    this.onOver(watcher)
+    this.onEnded(watcher)
     watcher.onStreamLost()
     onSlow(watcher)
     return true
@@ -266,9 +267,9 @@ export class WatchStream implements WatcherOwner {
 const STATUS_TEXT = /^rpc error: code = \w+ desc = /
 
 /** The error for a watcher that a member has ended. */
-function cancelError(answer: WatchResponse): Error {
-  if (answer.compactRevision !== 0) return new CompactedError(answer)
-  const told = new Error(answer.cancelReason)
-  const reason = errorReason(answer.cancelReason.replace(STATUS_TEXT, ''))
-  return reason === undefined ? told : new ApiError(reason, { cause: told })
+function cancelError(response: WatchResponse): Error {
+  if (response.compactRevision !== 0) return new CompactedError(response)
+  const cause = new Error(response.cancelReason)
+  const reason = errorReason(response.cancelReason.replace(STATUS_TEXT, ''))
+  return reason === undefined ? cause : new ApiError(reason, { cause })
 }

@@ -1,6 +1,6 @@
 import { ApiError, type etcdserverpb, type mvccpb } from '@etcd-ts/api'
 import type { AuthRetry } from '../auth-retry.ts'
-import { withResolver } from '../resolver.ts'
+import { withResolver } from '../async.ts'
 import type { Watcher, WatchOptions, WatchRequest } from './watch-types.ts'
 
 type WatchResponse = etcdserverpb.WatchResponse
@@ -12,7 +12,7 @@ const RESPONSE_OVERHEAD_BYTES = 256
 /** The events that a watcher reports to its stream. */
 export interface WatcherOwner {
   /** The watcher has ended, for whatever reason. */
-  onOver(watcher: BufferedWatcher): void
+  onEnded(watcher: BufferedWatcher): void
   /** It should be given no more, or may be again. */
   onFull(watcher: BufferedWatcher, full: boolean): void
   requestProgress(): void
@@ -43,12 +43,12 @@ export class BufferedWatcher implements Watcher {
   owner: WatcherOwner
   readonly #request: WatchRequest
   readonly #bufferBytes: number
-  readonly #tellCreated: () => void
+  readonly #resolveCreated: () => void
   #signal: AbortSignal | undefined
   /** The first revision that has not been delivered; 0 before the creation of a watcher without a start. */
   #nextRevision: bigint
   /** Whether a member has to prove that it has all history from that revision on. */
-  #needsProof: boolean
+  #mustDetectGap: boolean
   /** The beginning of a response that comes in fragments. */
   #partial: { readonly response: WatchResponse; readonly sizeBytes: number } | undefined
   #waiting: Waiting[] = []
@@ -64,10 +64,10 @@ export class BufferedWatcher implements Watcher {
     this.owner = owner
     this.#bufferBytes = bufferBytes
     this.#nextRevision = request.startRevision ?? 0n
-    this.#needsProof = noGap
+    this.#mustDetectGap = noGap
     const { promise, resolve } = withResolver<void>()
     this.created = promise
-    this.#tellCreated = resolve
+    this.#resolveCreated = resolve
   }
 
   get over(): boolean {
@@ -80,17 +80,17 @@ export class BufferedWatcher implements Watcher {
   get createRequest(): etcdserverpb.WatchCreateRequestInit {
     // Members take watchers from the revision that they have compacted at, although they have forgotten the keys that were
     // deleted there. A watcher from the revision before is refused then, and else its first revision is dropped.
-    const isEarlier = this.#needsProof && this.#nextRevision > 1n
+    const isEarlier = this.#mustDetectGap && this.#nextRevision > 1n
     return { ...this.#request, startRevision: this.#nextRevision - (isEarlier ? 1n : 0n) }
   }
 
   onCreated({ watchId, header }: WatchResponse): void {
     this.id = watchId
     this.authRetry = undefined
-    this.#needsProof = true
+    this.#mustDetectGap = true
     // The watcher must see all later changes, even if the stream breaks before the first one.
     if (this.#nextRevision === 0n) this.#nextRevision = BigInt(header?.revision ?? 0) + 1n
-    this.#tellCreated()
+    this.#resolveCreated()
   }
 
   /** Takes a response. One that comes in fragments is delivered, and counts, when it is complete. */
@@ -215,8 +215,8 @@ export class BufferedWatcher implements Watcher {
     this.#over = true
     this.#error = error
     this.#signal?.removeEventListener('abort', this.#onAbort)
-    this.owner.onOver(this)
-    this.#tellCreated()
+    this.owner.onEnded(this)
+    this.#resolveCreated()
     this.#dismissReaders()
   }
 

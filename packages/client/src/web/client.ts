@@ -1,6 +1,6 @@
 import type { FailedAttempt } from '../caller.ts'
 import { type Clock, defaultClock } from '../clock.ts'
-import { refuseMisspelt } from '../misspelt-option.ts'
+import { rejectMisspelt } from '../misspelt-option.ts'
 import type { Credentials } from '../tokens.ts'
 import { TransportClient, type TransportClientOptions } from '../transport-client.ts'
 import { WebTransport } from './web-transport.ts'
@@ -31,7 +31,7 @@ export class Client extends TransportClient {
 
   /** Makes a client; the first call authenticates the user. @throws TypeError when an endpoint is no URL or an option is misspelt */
   static create(options: ClientOptions = {}): Client {
-    refuseMisspelt(options)
+    rejectMisspelt(options)
     const { clock = defaultClock, credentials, onEndpoint, onRetry } = options
     const { endpoints = [new URL('..', location.href).href] } = options
     const transport = new WebTransport(endpoints, { clock, onEndpoint })
@@ -65,7 +65,12 @@ export class Client extends TransportClient {
   }
 
   /** Chooses among these members from now on: a page knows one at first, and asks it for the others. */
+  setEndpoints(endpoints: readonly string[]): void {
+    this.#transport.setEndpoints(endpoints)
+  }
+
+  /** Alias of `setEndpoints`. */
   useEndpoints(endpoints: readonly string[]): void {
-    this.#transport.useEndpoints(endpoints)
+    this.setEndpoints(endpoints)
   }
 }

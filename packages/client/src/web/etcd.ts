@@ -1,6 +1,6 @@
-import { AnyEtcd } from '../etcd/any-etcd.ts'
+import { EtcdBase } from '../etcd/etcd-base.ts'
 import { Calls, TIMEOUT_MS } from '../etcd/calls.ts'
-import { refuseMisspelt } from '../misspelt-option.ts'
+import { rejectMisspelt } from '../misspelt-option.ts'
 import { TransportClient } from '../transport-client.ts'
 import { Client, type ClientOptions } from './client.ts'
 
@@ -21,7 +21,7 @@ export interface EtcdOptions extends ClientOptions {
  *
  * It needs members with a JSON gateway, and for a page of another address one that `--cors` allows.
  */
-export class Etcd extends AnyEtcd {
+export class Etcd extends EtcdBase {
   /** @param target options, or a client of the lower layer, which then ends with this one */
   constructor(target: EtcdOptions | TransportClient = {}) {
     super(callsTo(target))
@@ -30,7 +30,7 @@ export class Etcd extends AnyEtcd {
 
 function callsTo(target: EtcdOptions | TransportClient): Calls {
   if (target instanceof TransportClient) return new Calls(target, TIMEOUT_MS)
-  refuseMisspelt(target, 'timeoutMs')
+  rejectMisspelt(target, 'timeoutMs')
   const { timeoutMs = TIMEOUT_MS, ...options } = target
   return new Calls(Client.create(options), timeoutMs)
 }

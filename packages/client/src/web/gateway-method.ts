@@ -34,17 +34,17 @@ export class GatewayMethod {
   }
 
   /** The answer in the text of a call that has one; undefined when it is none. */
-  answerIn(text: string): Uint8Array | undefined {
-    return this.#answerOf(parsed(text))
+  responseIn(text: string): Uint8Array | undefined {
+    return this.#encodeResponse(parsed(text))
   }
 
   /** The answer in a message of a stream; undefined when it is an error, or nothing of a gateway. */
   resultIn(text: string): Uint8Array | undefined {
     const message = parsed(text)
-    return isObject(message) ? this.#answerOf(message['result']) : undefined
+    return isObject(message) ? this.#encodeResponse(message['result']) : undefined
   }
 
-  #answerOf(json: JsonValue | undefined): Uint8Array | undefined {
+  #encodeResponse(json: JsonValue | undefined): Uint8Array | undefined {
     if (json === undefined) return undefined
     const { response } = this.#method
     try {
@@ -57,7 +57,7 @@ export class GatewayMethod {
 }
 
 /** HTTP statuses of proxies that do not reach the member. */
-const UNREACHED: ReadonlySet<number> = new Set([502, 503, 504])
+const BAD_GATEWAY: ReadonlySet<number> = new Set([502, 503, 504])
 
 /**
  * The status in an answer that is an error, or in the last message of a stream.
@@ -72,9 +72,9 @@ export function errorIn(text: string, authority: string, httpStatus = 0): GrpcEr
     if (typeof code === 'number' && typeof message === 'string')
       return new GrpcError(code, message, { authority })
   }
-  const told = `${authority} answers${httpStatus === 0 ? '' : ` with status ${httpStatus}`}: ${text.trim().slice(0, 200)}`
+  const detail = `${authority} responded${httpStatus === 0 ? '' : ` with status ${httpStatus}`}: ${text.trim().slice(0, 200)}`
   const fallback = httpStatus === 404 ? Code.Unimplemented : Code.Unknown
-  return new GrpcError(UNREACHED.has(httpStatus) ? Code.Unavailable : fallback, told, { authority })
+  return new GrpcError(BAD_GATEWAY.has(httpStatus) ? Code.Unavailable : fallback, detail, { authority })
 }
 
 function parsed(text: string): JsonValue | undefined {

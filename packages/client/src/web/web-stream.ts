@@ -27,7 +27,7 @@ export class WebStream implements TransportStream {
   #isDelivering = false
   /** The reason for the end, once all that waits has been delivered. */
   #end: { readonly error: GrpcError | undefined } | undefined
-  #isOver = false
+  #hasEnded = false
 
   constructor(socket: WebSocket, listener: StreamListener, options: WebStreamOptions) {
     this.#socket = socket
@@ -96,8 +96,8 @@ export class WebStream implements TransportStream {
     this.#isDelivering = true
     while (!this.#isPaused && this.#waiting.length > 0) this.#take(this.#waiting.shift()!)
     this.#isDelivering = false
-    if (this.#end === undefined || this.#isPaused || this.#isOver) return
-    this.#isOver = true
+    if (this.#end === undefined || this.#isPaused || this.#hasEnded) return
+    this.#hasEnded = true
     for (const signal of this.#options.signals) signal?.removeEventListener('abort', this.#onAbort)
     this.#listener.onEnd(this.#end.error)
   }
@@ -105,8 +105,8 @@ export class WebStream implements TransportStream {
   #take(text: string): void {
     this.#waitingLength -= text.length
     const { method, authority } = this.#options
-    const answer = method.resultIn(text)
-    if (answer === undefined) this.#close(errorIn(text, authority))
-    else this.#listener.onMessage(answer)
+    const response = method.resultIn(text)
+    if (response === undefined) this.#close(errorIn(text, authority))
+    else this.#listener.onMessage(response)
   }
 }

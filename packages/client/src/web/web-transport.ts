@@ -12,7 +12,7 @@ import {
   type TransportStream,
 } from '@etcd-ts/grpc/call'
 import { type Clock, TIMER_MS_MAX } from '../clock.ts'
-import { withAnySignal } from '../signals.ts'
+import { withAnySignal } from '../async.ts'
 import { errorIn, GatewayMethod } from './gateway-method.ts'
 import { WebStream } from './web-stream.ts'
 
@@ -44,7 +44,7 @@ export class WebTransport implements Transport {
   /** @throws as `useEndpoints` does */
   constructor(endpoints: readonly string[], options: WebTransportOptions) {
     this.#options = options
-    this.useEndpoints(endpoints)
+    this.setEndpoints(endpoints)
   }
 
   /** URLs of the members to choose from. */
@@ -62,7 +62,7 @@ export class WebTransport implements Transport {
    *
    * @throws Error without endpoints, TypeError when one is no URL
    */
-  useEndpoints(endpoints: readonly string[]): void {
+  setEndpoints(endpoints: readonly string[]): void {
     const [first] = endpoints
     if (first === undefined) throw new Error('etcdclient: no available endpoints')
     const bad = endpoints.find((endpoint) => !/^https?:\/\/[^/]/.test(endpoint) || !URL.canParse(endpoint))
@@ -163,9 +163,9 @@ async function post(
     // Browsers do not tell a script why.
     throw new GrpcError(Code.Unavailable, `${authority} cannot be reached`, { authority, cause })
   }
-  const answer = response.ok ? method.answerIn(text) : undefined
-  if (answer === undefined) throw errorIn(text, authority, response.status)
-  return answer
+  const message = response.ok ? method.responseIn(text) : undefined
+  if (message === undefined) throw errorIn(text, authority, response.status)
+  return message
 }
 
 /** Resolves to whether a WebSocket has opened. */

@@ -14,19 +14,27 @@ import { type AllowedNames, verifyAllowedName, verifyHandshake, verifyHost } fro
 import { type TlsProtocol, protocolOptions } from './protocol.ts'
 import { TrustedCas } from './trusted-cas.ts'
 
-/** Certificates and keys are the contents of their files, in PEM or DER. */
-export interface DialerOptions extends TlsProtocol {
-  /** The CAs that may sign the server's certificate. Default: those of the system. */
-  readonly authorities?: string | Uint8Array | undefined
-  /** The client's certificate and its intermediate CAs, with `key`. */
-  readonly certificate?: string | Uint8Array | undefined
+/** The TLS options of a client. Certificates and keys are the contents of their files, in PEM or DER, not paths. */
+export interface ClientTlsOptions {
+  /** The root or intermediate CAs to verify the server against. Default: the system's CAs and `NODE_EXTRA_CA_CERTS`. */
+  readonly ca?: string | Uint8Array | undefined
+  /** The client certificate, followed by its intermediate CAs if it has any. Requires `key`. */
+  readonly cert?: string | Uint8Array | undefined
+  /** The private key of `cert`. */
   readonly key?: string | Uint8Array | undefined
-  /** The name that the server's certificate must be valid for. Default: the host that is dialled. */
+  /** The name that the server's certificate must be valid for. Default: the endpoint's host. */
   readonly serverName?: string | undefined
-  /** Names of which it must have one as well. */
-  readonly allowedNames?: AllowedNames | undefined
-  /** Accepts any certificate. */
+  /** Accepts any server certificate. Insecure. Default: false. */
   readonly skipVerify?: boolean | undefined
+  /** Alias of `ca`. */
+  readonly authorities?: string | Uint8Array | undefined
+  /** Alias of `cert`. */
+  readonly certificate?: string | Uint8Array | undefined
+}
+
+export interface DialerOptions extends ClientTlsOptions, TlsProtocol {
+  /** The server's certificate must also contain one of these names. */
+  readonly allowedNames?: AllowedNames | undefined
 }
 
 /** A host and port, a unix socket, or a connection that leads to `host`. The host of a unix socket is `localhost`. */
@@ -45,9 +53,11 @@ export class TlsDialer {
 
   /** @throws Error that names the option, if a certificate or key cannot be used */
   constructor(options: DialerOptions = {}) {
-    const { authorities, certificate, key } = options
+    const { ca, cert, authorities = ca, certificate = cert, key } = options
     this.#options = options
-    this.#cas = authorities ? named('authorities', () => TrustedCas.of(authorities)) : undefined
+    this.#cas = authorities
+      ? named(authorities === ca ? 'ca' : 'authorities', () => TrustedCas.of(authorities))
+      : undefined
     if (!certificate !== !key) throw new Error('TLS: certificate and key must be given together')
     this.#contextOptions = {
       ...protocolOptions(options),
@@ -104,13 +114,11 @@ export class TlsDialer {
   }
 }
 
-type ClientOptions = Pick<DialerOptions, 'authorities' | 'certificate' | 'key' | 'serverName' | 'skipVerify'>
-
 const dialers = new WeakMap<
-  ClientOptions,
+  ClientTlsOptions,
   { readonly values: readonly unknown[]; readonly dialer: TlsDialer }
 >()
-const DEFAULTS: ClientOptions = {}
+const DEFAULTS: ClientTlsOptions = {}
 
 /**
  * The same dialer for one object of options, until they change: loading a bundle of CAs takes longer than a handshake.
@@ -118,11 +126,12 @@ const DEFAULTS: ClientOptions = {}
  * @throws Error if a certificate or key cannot be used
  */
 export function dialerOf(options = DEFAULTS): TlsDialer {
-  const { authorities, certificate, key, serverName, skipVerify } = options
-  const values = [authorities, certificate, key, serverName, skipVerify]
+  const { ca, cert, authorities, certificate, key, serverName, skipVerify } = options
+  const picked = { ca, cert, authorities, certificate, key, serverName, skipVerify }
+  const values = Object.values(picked)
   const known = dialers.get(options)
   if (known?.values.every((value, index) => value === values[index])) return known.dialer
-  const dialer = new TlsDialer({ authorities, certificate, key, serverName, skipVerify })
+  const dialer = new TlsDialer(picked)
   dialers.set(options, { values, dialer })
   return dialer
 }

@@ -1,6 +1,6 @@
 export { type Certificate, CertificateError, verifyUsable } from './certificate.ts'
 export { DerReader, Tag } from './der.ts'
-export { type DialerOptions, TlsDialer, type TlsTarget, dialerOf } from './dialer.ts'
+export { type ClientTlsOptions, type DialerOptions, TlsDialer, type TlsTarget, dialerOf } from './dialer.ts'
 export { canonicalIp, hostMismatch } from './general-names.ts'
 export { type AllowedNames, verifyAllowedName, verifyHandshake } from './handshake.ts'
 export { type TlsProtocol, protocolOptions } from './protocol.ts'

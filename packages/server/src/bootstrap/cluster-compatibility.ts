@@ -30,13 +30,13 @@ export async function isCompatible(
   const isDowngraded = hasQuorum(up, members) && (await isDowngrading(up, question))
   const { lowest, highest } = versionRange(isDowngraded)
   let isKnown = false
-  for (const answer of versions) {
-    if (answer === undefined) continue
+  for (const response of versions) {
+    if (response === undefined) continue
     const fields = {
-      'remote-member-id': hexId(answer.memberId),
-      'remote-member-cluster-version': answer.cluster.slice(0, VERSION_LENGTH_MAX),
+      'remote-member-id': hexId(response.memberId),
+      'remote-member-cluster-version': response.cluster.slice(0, VERSION_LENGTH_MAX),
     }
-    const version = parseVersion(answer.cluster)
+    const version = parseVersion(response.cluster)
     if (version === undefined) {
       logger.warn('failed to parse cluster version of remote member', fields)
       continue
@@ -82,12 +82,12 @@ function hasQuorum(up: readonly Member[], members: readonly Member[]): boolean {
  * whole cluster. Members before 3.5 do not know the question; without any answer, there is no downgrade.
  */
 async function isDowngrading(others: readonly Member[], question: VersionQuestion): Promise<boolean> {
-  const asked = others.map((member) => askWhetherDowngrading(member, question))
-  return Promise.any(asked).catch(() => false)
+  const requests = others.map((member) => fetchDowngradeEnabled(member, question))
+  return Promise.any(requests).catch(() => false)
 }
 
 /** @throws Error if the member does not answer */
-async function askWhetherDowngrading(
+async function fetchDowngradeEnabled(
   { id, peerUrls }: Member,
   { peerHttp, logger, requestTimeoutMs }: VersionQuestion,
 ): Promise<boolean> {

@@ -24,12 +24,12 @@ import {
 } from '../config/index.ts'
 import type { Logger } from '../log/index.ts'
 import type { PeerHttp } from '../membership/peer-http.ts'
-import { DiscoveryError } from './discovery/discovery-error.ts'
+import { DiscoveryError } from './discovery/outcome.ts'
 import { clusterFromRecords } from './discovery/srv.ts'
 import { joinByV2Token } from './discovery/v2-discovery.ts'
 import { joinByV3Token } from './discovery/v3-discovery.ts'
 import { isCompatible } from './cluster-compatibility.ts'
-import { type RemoteCluster, askForMembers } from './remote-cluster.ts'
+import { type RemoteCluster, fetchMembers } from './remote-cluster.ts'
 import { during } from './start-failure.ts'
 
 /** The start of a member without a log. */
@@ -66,7 +66,7 @@ export async function decideStart(config: ServerConfig, ports: StartPorts): Prom
   const joins = config.initialClusterState === 'existing'
   return during(joins ? 'join' : 'newCluster', async () => {
     const { cluster, token } = await configuredCluster(config, ports)
-    return joins ? joinExisting(config, cluster, ports) : beginNew(config, cluster, token, ports)
+    return joins ? joinExisting(config, cluster, ports) : startNew(config, cluster, token, ports)
   })
 }
 
@@ -136,7 +136,7 @@ function explainDiscovery(error: unknown, config: ServerConfig, logger: Logger):
   }
 }
 
-async function beginNew(
+async function startNew(
   config: ServerConfig,
   cluster: InitialCluster,
   token: string,
@@ -145,10 +145,10 @@ async function beginNew(
   await verifyNew(config, cluster, resolvePorts(ports))
   const members = newMembers(cluster, token)
   const self = memberNamed(config.name, members)
-  const known = await askForMembers(ports.peerHttp, otherUrls(cluster, config.name), NEW_CLUSTER_MS).catch(
+  const known = await fetchMembers(ports.peerHttp, otherUrls(cluster, config.name), NEW_CLUSTER_MS).catch(
     () => undefined, // without an answer, the cluster is new
   )
-  if (known !== undefined) refuseBootstrapped(self.id, known)
+  if (known !== undefined) rejectIfBootstrapped(self.id, known)
   if (!usesToken(config)) return startOf(self, members)
   const found = await during('discovery', () => discoverCluster(config, cluster, self.id, ports))
   return startOf(self, newMembers(found, token))
@@ -168,7 +168,7 @@ function startOf(self: Member, members: readonly Member[]): Start {
 }
 
 /** Refuses a member that has published client URLs, because it had a log. With an empty log it could vote twice in a term. */
-function refuseBootstrapped(id: bigint, { members }: RemoteCluster): void {
+function rejectIfBootstrapped(id: bigint, { members }: RemoteCluster): void {
   const known = members.find((member) => member.id === id)
   if (known !== undefined && known.clientUrls.length > 0) {
     throw new ConfigError(`member ${hexId(id)} has already been bootstrapped`)
@@ -186,11 +186,11 @@ async function joinExisting(
     throw new ConfigError('discovery URL should not be set when joining existing initial cluster')
   }
   const urls = otherUrls(cluster, config.name)
-  const running = await askForMembers(peerHttp, urls, EXISTING_CLUSTER_MS, logger).catch((error: unknown) => {
+  const running = await fetchMembers(peerHttp, urls, EXISTING_CLUSTER_MS, logger).catch((error: unknown) => {
     throw new ConfigError(`cannot fetch cluster info from peer urls: ${messageOf(error)}`, { cause: error })
   })
   const self = await findSelf(config.name, cluster, running, resolvePorts(ports))
-  refuseBootstrapped(self.id, running)
+  rejectIfBootstrapped(self.id, running)
   const question = { peerHttp, logger, requestTimeoutMs: EXISTING_CLUSTER_MS }
   if (!(await isCompatible(self.id, running.members, question))) {
     throw new ConfigError('incompatible with current running cluster')
@@ -210,9 +210,9 @@ async function findSelf(
   running: RemoteCluster,
   ports: ResolvePorts,
 ): Promise<Member> {
-  const refuse = (reason: string): ConfigError =>
+  const mismatch = (reason: string): ConfigError =>
     new ConfigError(`error validating peerURLs ${describeCluster(running)}: ${reason}`)
-  if (running.members.length !== cluster.size) throw refuse('member count is unequal')
+  if (running.members.length !== cluster.size) throw mismatch('member count is unequal')
   const names = new Map<bigint, string>()
   const left = new Map(cluster)
   const pair = (member: Member, itsName: string): void => {
@@ -236,7 +236,7 @@ async function findSelf(
     if (!names.has(member.id)) {
       const shown = `${hexId(member.id)}, [${member.peerUrls.join(' ')}]`
       const last = difference ?? '<nil>'
-      throw refuse(`PeerURLs: no match found for existing member (${shown}), last resolver error (${last})`)
+      throw mismatch(`PeerURLs: no match found for existing member (${shown}), last resolver error (${last})`)
     }
   }
   return memberNamed(

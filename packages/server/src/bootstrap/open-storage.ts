@@ -173,7 +173,7 @@ async function openLocked(config: ServerConfig, ports: StoragePorts, lock: Membe
     const consistent = readConsistentIndex(backend)
     checkMatch(backend, consistent, opened, log, paths)
     if (isRestored(opened, consistent)) removeAdopted(paths.db, disk)
-    knowCommitted(log, consistent.index)
+    raiseCommitIndex(log, consistent.index)
     if (config.forceNewCluster && hasLog) await makeNewCluster(opened, log, logger)
     await defragmentIfWorthwhile(config, backend, logger)
     logger.info(hasLog ? 'restarting local member' : 'starting local member', {
@@ -319,7 +319,7 @@ async function makeNewCluster(opened: OpenedLog, log: MemoryStorage, logger: Log
  * Raises the commit index to that of the backend: applied entries were committed, even if the log did not record it before a
  * power failure. Otherwise a leader might wait for former members, and could not send its state to others.
  */
-function knowCommitted(log: MemoryStorage, index: number): void {
+function raiseCommitIndex(log: MemoryStorage, index: number): void {
   const { hardState } = log.initialState()
   if (index > hardState.commit) log.setHardState({ ...hardState, commit: index })
 }

@@ -20,7 +20,7 @@ const ID_MAX = (1n << 64n) - 1n
  * @param logger logs why a URL was not useful; undefined for no log
  * @throws Error with etcd's text if there is no valid answer
  */
-export async function askForMembers(
+export async function fetchMembers(
   peerHttp: PeerHttp,
   urls: readonly string[],
   timeoutMs: number,
@@ -30,26 +30,26 @@ export async function askForMembers(
   let hasJoining = false
   for (const url of urls) {
     const address = `${url}/members`
-    const refuse = (message: string, error: unknown): void =>
+    const warn = (message: string, error: unknown): void =>
       logger?.warn(message, { address, error: messageOf(error) })
     let response: PeerResponse
     try {
       response = await peerHttp.request({ url: address, timeoutMs })
     } catch (error) {
-      refuse('failed to get cluster response', error)
+      warn('failed to get cluster response', error)
       continue
     }
     let members: readonly Member[]
     try {
       members = membersIn(response)
     } catch (error) {
-      refuse('failed to unmarshal cluster response', error)
+      warn('failed to unmarshal cluster response', error)
       continue
     }
     const header = response.headers['x-etcd-cluster-id'] ?? ''
     const clusterId = parseHexId(header)
     if (clusterId === undefined) {
-      refuse('failed to parse cluster ID', `not an id: ${JSON.stringify(header.slice(0, 32))}`)
+      warn('failed to parse cluster ID', `not an id: ${JSON.stringify(header.slice(0, 32))}`)
       continue
     }
     if (members.length > 0) return { clusterId, members }

@@ -51,7 +51,7 @@ const steps = {
 } as const satisfies Record<string, StartFailure>
 export type StartStep = keyof typeof steps
 
-const DAMAGE_ADVICE =
+const CORRUPTION_ADVICE =
   'keep a copy of the directory; replace the member if the cluster has a quorum, otherwise run "etcdutl recover" on it'
 
 /** By the code of a system error. */
@@ -94,11 +94,11 @@ function adviceFor(error: unknown): string | undefined {
   if (!(error instanceof Error)) return undefined
   if (error instanceof BackendError && error.reason === 'noAddressSpace')
     return 'raise the limit on virtual memory (ulimit -v, LimitAS)'
-  if (isDamage(error)) return DAMAGE_ADVICE
+  if (isCorruption(error)) return CORRUPTION_ADVICE
   return systemAdvice[errorCode(error) ?? ''] ?? adviceFor(error.cause)
 }
 
-function isDamage(error: Error): boolean {
+function isCorruption(error: Error): boolean {
   if (error instanceof WalError) return error.reason === 'damaged' || error.reason === 'missing'
   if (error instanceof BackendError) return error.reason === 'damagedFile' || error.reason === 'foreignFile'
   return error instanceof DamagedRowsError

@@ -7,7 +7,7 @@ import type { MemberPorts } from '../member/member-ports.ts'
 import { Counters } from '../metrics/index.ts'
 
 /** The network of a member that nobody can reach. */
-const nowhere: Pick<MemberPorts, 'openTransport' | 'peerHttp'> = {
+const noNetwork: Pick<MemberPorts, 'openTransport' | 'peerHttp'> = {
   openTransport: () => ({
     addPeer: () => undefined,
     addRemote: () => undefined,
@@ -39,7 +39,7 @@ export async function applyLog(dataDir: string): Promise<string> {
   const failure = new AbortController()
   try {
     const member = await Member.open(config, {
-      ...nowhere,
+      ...noNetwork,
       disk,
       clock,
       scheduler: new Scheduler(clock),

@@ -35,11 +35,11 @@ void test('a full cluster can be read and emptied, and takes writes again when t
   freeAfter(t, () => cluster.close())
   const etcd = cluster.client()
   await etcd.put('color', 'blue')
-  await cluster.fillUp()
+  await cluster.raiseNoSpaceAlarm()
   await assert.rejects(etcd.put('color', 'green'), (error) => reasonOf(error) === 'noSpace')
   assert.equal((await etcd.get('color')).value, 'blue')
   await etcd.delete('color')
-  await cluster.makeRoom()
+  await cluster.clearNoSpaceAlarm()
   await etcd.put('color', 'green')
 })
 
@@ -54,7 +54,7 @@ void test('users have to sign in again when their tokens have expired', async (t
   const refusals: string[] = []
   const root = new Etcd({
     endpoints: cluster.endpoints,
-    credentials: { name: 'root', password: 'secret' },
+    credentials: { username: 'root', password: 'secret' },
     onRetry: ({ text }) => refusals.push(text),
   })
   freeAfter(t, () => root.close())
@@ -66,6 +66,7 @@ void test('users have to sign in again when their tokens have expired', async (t
   // The members do this by themselves, whoever is signed in.
   await cluster.compact()
   await cluster.fillUp()
+  await assert.rejects(root.put('color', 'green'), { reason: 'noSpace' })
   await cluster.makeRoom()
   await root.put('color', 'green')
 })

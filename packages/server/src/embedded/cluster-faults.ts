@@ -17,17 +17,17 @@ export async function expireLeases({ lessor, proposer }: MemberParts): Promise<v
 }
 
 /** Forgets the history up to now. */
-export async function forgetHistory({ store, proposer }: MemberParts): Promise<void> {
+export async function compact({ store, proposer }: MemberParts): Promise<void> {
   await proposer.compaction(store.revision)
 }
 
 /** Sets off the alarm of a database that has reached its quota. */
-export async function fillUp({ memberId, proposer }: MemberParts): Promise<void> {
+export async function raiseNoSpaceAlarm({ memberId, proposer }: MemberParts): Promise<void> {
   await proposer.alarm({ action: AlarmAction.ACTIVATE, memberID: memberId, alarm: AlarmType.NOSPACE })
 }
 
 /** Turns such alarms off, whichever member has set them off. */
-export async function makeRoom({ alarms, proposer }: MemberParts): Promise<void> {
+export async function clearNoSpaceAlarm({ alarms, proposer }: MemberParts): Promise<void> {
   for (const alarm of alarms.list(AlarmType.NOSPACE))
     await proposer.alarm({ action: AlarmAction.DEACTIVATE, ...alarm })
 }

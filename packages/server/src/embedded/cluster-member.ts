@@ -3,10 +3,10 @@ import type { Etcd } from '@etcd-ts/client'
 import type { ClusterLinks } from './cluster-links.ts'
 import type { ClusterTime } from './cluster-time.ts'
 import { readMemberOptions } from '../config/index.ts'
-import { type MortalMember, runMember } from './embedded-member.ts'
+import { type KillableMember, runMember } from './embedded-member.ts'
 import type { MemberParts } from '../member/parts.ts'
 import { SlowDisk } from './slow-disk.ts'
-import { Standstill } from './standstill.ts'
+import { PauseControl } from './pause-control.ts'
 import { type MemberOptions, openLog } from './start-member.ts'
 
 /** A member of a cluster for tests. */
@@ -37,8 +37,8 @@ export interface ClusterMember {
 }
 
 /** What a member shares with the others of its cluster. */
-export interface ClusterGround {
-  readonly folder: string
+export interface ClusterContext {
+  readonly directory: string
   readonly options: Omit<MemberOptions, 'signal'>
   readonly links: ClusterLinks
   readonly time: ClusterTime
@@ -50,17 +50,17 @@ export const ANY_PORT = ['http://127.0.0.1:0']
 export class EmbeddedClusterMember implements ClusterMember {
   readonly name: string
   endpoints: readonly string[] = ANY_PORT
-  readonly #place: number
-  readonly #ground: ClusterGround
-  #running: MortalMember | undefined
-  #standstill: Standstill | undefined
+  readonly #index: number
+  readonly #context: ClusterContext
+  #running: KillableMember | undefined
+  #pauseControl: PauseControl | undefined
   #disk: SlowDisk | undefined
 
   /** @param place from 0 on */
-  constructor(place: number, ground: ClusterGround) {
-    this.name = `m${place}`
-    this.#place = place
-    this.#ground = ground
+  constructor(index: number, context: ClusterContext) {
+    this.name = `m${index}`
+    this.#index = index
+    this.#context = context
   }
 
   get isRunning(): boolean {
@@ -68,39 +68,39 @@ export class EmbeddedClusterMember implements ClusterMember {
   }
 
   /** The parts of the member while it acts: neither killed nor paused. */
-  get acting(): MemberParts | undefined {
-    return this.isRunning && this.#standstill?.isPaused !== true ? this.#running?.parts : undefined
+  get activeParts(): MemberParts | undefined {
+    return this.isRunning && this.#pauseControl?.isPaused !== true ? this.#running?.parts : undefined
   }
 
   client(): Etcd {
     if (this.#running === undefined) throw new Error(`${this.name} does not run`)
-    return this.#ground.connect(this.endpoints)
+    return this.#context.connect(this.endpoints)
   }
 
   async start(): Promise<void> {
     if (this.#running !== undefined) return
-    const { folder, options, links, time } = this.#ground
+    const { directory, options, links, time } = this.#context
     const { logger, ...flags } = options
     const config = readMemberOptions({
       ...flags,
       name: this.name,
-      dataDir: join(folder, this.name),
+      dataDir: join(directory, this.name),
       unsafeNoFsync: true,
       listenClientUrls: this.endpoints,
-      listenPeerUrls: links.urlsOf(this.#place) ?? ANY_PORT,
+      listenPeerUrls: links.urlsOf(this.#index) ?? ANY_PORT,
     })
-    const standstill = new Standstill(time.clock)
+    const pauseControl = new PauseControl(time.clock)
     const disk = new SlowDisk(time.clock)
     const running = runMember(config, {
       ...openLog(logger, flags, config),
-      network: links.networkOf(this.#place),
-      signal: links.givenUp,
-      clock: standstill.clock,
-      connected: standstill.connected,
+      network: links.networkOf(this.#index),
+      signal: links.aborted,
+      clock: pauseControl.clock,
+      connected: pauseControl.connected,
       disk,
     })
     this.#running = await time.during(running)
-    this.#standstill = standstill
+    this.#pauseControl = pauseControl
     this.#disk = disk
     this.endpoints = this.#running.endpoints
   }
@@ -108,18 +108,18 @@ export class EmbeddedClusterMember implements ClusterMember {
   async kill(): Promise<void> {
     const running = this.#running
     this.#running = undefined
-    this.#standstill?.kill()
-    this.#standstill = undefined
+    this.#pauseControl?.kill()
+    this.#pauseControl = undefined
     this.slowDisk(0)
-    if (running !== undefined) await this.#ground.time.during(running.kill())
+    if (running !== undefined) await this.#context.time.during(running.kill())
   }
 
   pause(): void {
-    this.#standstill?.pause()
+    this.#pauseControl?.pause()
   }
 
   resume(): void {
-    this.#standstill?.resume()
+    this.#pauseControl?.resume()
   }
 
   slowDisk(delayMs: number): void {

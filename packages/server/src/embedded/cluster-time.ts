@@ -17,14 +17,14 @@ export const realTime: ClusterTime = {
 }
 
 /** How far members get in one turn: a message between them takes one, and so does what follows from it. */
-const TURNS = 8
+const ITERATIONS = 8
 const STEP_MS = 5
 
 /** Time that stands still until the test lets it pass. What members do without waiting, they do at any time. */
 export class SimulatedTime extends SimClock implements ClusterTime {
   #passing = Promise.resolve()
   /** What needs time to pass as it does outside. */
-  #works = 0
+  #pending = 0
   #isRunning = false
 
   constructor() {
@@ -60,12 +60,12 @@ export class SimulatedTime extends SimClock implements ClusterTime {
   }
 
   async during<Result>(work: Promise<Result>): Promise<Result> {
-    this.#works++
+    this.#pending++
     if (!this.#isRunning) void this.#run()
     try {
       return await work
     } finally {
-      this.#works--
+      this.#pending--
       await this.#passing
     }
   }
@@ -73,7 +73,7 @@ export class SimulatedTime extends SimClock implements ClusterTime {
   async #run(): Promise<void> {
     this.#isRunning = true
     // On a busy machine it passes more slowly.
-    while (this.#works > 0) {
+    while (this.#pending > 0) {
       await this.advance(STEP_MS)
       await systemClock.sleep(STEP_MS)
     }
@@ -82,6 +82,6 @@ export class SimulatedTime extends SimClock implements ClusterTime {
 
   /** The members have done what follows from a timer, also by messages to each other. */
   protected override async settled(): Promise<void> {
-    for (let turn = 0; turn < TURNS; turn++) await super.settled()
+    for (let iteration = 0; iteration < ITERATIONS; iteration++) await super.settled()
   }
 }

@@ -1,5 +1,6 @@
 /** What `startMember` and `startCluster` have in common: a member in this process, its clients, and its end. */
-import { Etcd, TransportClient } from '@etcd-ts/client'
+import { Etcd, GrpcError as ClientGrpcError, TransportClient } from '@etcd-ts/client'
+import { GrpcError, type StreamListener, type Transport } from '@etcd-ts/grpc'
 import { systemClock } from '@etcd-ts/platform'
 import type { ServerConfig } from '../config/index.ts'
 import { LocalTransport } from '../rpc/local-transport.ts'
@@ -25,38 +26,35 @@ export interface EmbeddedMember {
 }
 
 /** Such a member with an end that its cluster does not notice at once, as in a crash. */
-export interface MortalMember extends EmbeddedMember {
+export interface KillableMember extends EmbeddedMember {
   readonly parts: MemberParts
   kill(): Promise<void>
 }
 
 /** What is around such a member. */
-export interface Surroundings extends Pick<
-  MemberHost,
-  'logger' | 'network' | 'clock' | 'disk' | 'connected'
-> {
+export interface HostOptions extends Pick<MemberHost, 'logger' | 'network' | 'clock' | 'disk' | 'connected'> {
   /** Called once the member is closed. */
   close(): Promise<void> | void
   readonly signal: AbortSignal | undefined
 }
 
 /** Starts a member, and resolves once it answers. */
-export async function runMember(config: ServerConfig, around: Surroundings): Promise<MortalMember> {
+export async function runMember(config: ServerConfig, host: HostOptions): Promise<KillableMember> {
   const lost = new AbortController()
   const clients = new Map<Etcd, LocalTransport>()
   let served: ServedMember | undefined
   let closing: Promise<void> | undefined
-  const closeAll = async (isSudden: boolean): Promise<void> => {
+  const closeAll = async (isAbrupt: boolean): Promise<void> => {
     try {
       // There is nobody any more to whom clients could give back their leases.
-      if (isSudden) for (const transport of clients.values()) transport.close()
+      if (isAbrupt) for (const transport of clients.values()) transport.close()
       await Promise.all([...clients.keys()].map((client) => client.close()))
-      await served?.close(isSudden)
+      await served?.close(isAbrupt)
     } finally {
-      await around.close()
+      await host.close()
     }
   }
-  const close = (isSudden = false): Promise<void> => (closing ??= closeAll(isSudden))
+  const close = (isAbrupt = false): Promise<void> => (closing ??= closeAll(isAbrupt))
   const end = (): void => {
     // Whoever calls `close` gets the error.
     if (served !== undefined) close(true).catch(() => undefined)
@@ -65,28 +63,28 @@ export async function runMember(config: ServerConfig, around: Surroundings): Pro
     lost.abort(reason)
     end()
   }
-  around.signal?.addEventListener('abort', end)
+  host.signal?.addEventListener('abort', end)
   try {
     served = await serveMember(config, {
-      logger: around.logger,
-      network: around.network,
-      clock: around.clock,
-      disk: around.disk,
-      connected: around.connected,
-      giveUp: around.signal,
+      logger: host.logger,
+      network: host.network,
+      clock: host.clock,
+      disk: host.disk,
+      connected: host.connected,
+      giveUp: host.signal,
       removed: () => lose(new Error('the member has been removed from its cluster')),
       fatal: lose,
     })
-    around.signal?.throwIfAborted()
+    host.signal?.throwIfAborted()
     lost.signal.throwIfAborted()
     await served.ready
-    around.signal?.throwIfAborted()
+    host.signal?.throwIfAborted()
     lost.signal.throwIfAborted()
   } catch (error) {
     await close(true).catch(() => undefined) // the first error says more
     throw lost.signal.aborted ? lost.signal.reason : error
   } finally {
-    around.signal?.removeEventListener('abort', end)
+    host.signal?.removeEventListener('abort', end)
   }
   const { clientUrls: endpoints, member } = served
   const client = (): Etcd => {
@@ -97,7 +95,7 @@ export async function runMember(config: ServerConfig, around: Surroundings): Pro
       clients.delete(etcd)
     }
     // Its own clock, unlike the member's, keeps a program alive that waits for the client.
-    const etcd = new Etcd(new TransportClient({ transport, endpoints, onClose }))
+    const etcd = new Etcd(new TransportClient({ transport: withClientErrors(transport), endpoints, onClose }))
     clients.set(etcd, transport)
     return etcd
   }
@@ -110,5 +108,27 @@ export async function runMember(config: ServerConfig, around: Surroundings): Pro
     close: () => close(),
     kill: () => close(true),
     [Symbol.asyncDispose]: () => close(),
+  }
+}
+
+/**
+ * In the published package, this directory uses the client that applications import (scripts/programs.mjs). That bundle has its
+ * own `GrpcError` class and would not recognize the server's.
+ */
+function withClientErrors(transport: Transport): Transport {
+  const convert = ({ code, message }: GrpcError): GrpcError => new ClientGrpcError(code, message)
+  const rethrow = (error: unknown): never => {
+    throw error instanceof GrpcError ? convert(error) : error
+  }
+  return {
+    unary: (path, request, options) => transport.unary(path, request, options).catch(rethrow),
+    stream: (path, listener, options) => {
+      const converting: StreamListener = {
+        onMessage: (message) => listener.onMessage(message),
+        onDrain: () => listener.onDrain(),
+        onEnd: (error) => listener.onEnd(error && convert(error)),
+      }
+      return transport.stream(path, converting, options).catch(rethrow)
+    },
   }
 }

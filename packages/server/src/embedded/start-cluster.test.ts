@@ -31,7 +31,8 @@ void test('members keep the end of the log in memory, and one that lacks more ge
   const value = 'blue'.repeat(256 * 1024)
   for (let i = 0; i < 24; i++) await etcd.put(`color/${i}`, value)
   for (const member of cluster.members as readonly EmbeddedClusterMember[]) {
-    if (member !== killed) assert.ok(member.acting!.log.firstIndex() > 5, `${member.name} keeps all of it`)
+    if (member !== killed)
+      assert.ok(member.activeParts!.log.firstIndex() > 5, `${member.name} keeps all of it`)
   }
   await killed.start()
   for (const i of [0, 23]) assert.equal((await killed.client().get(`color/${i}`)).value, value)

@@ -1,12 +1,12 @@
 /** A cluster for tests: real members in this process, and the faults that a program must survive. */
 import { type Clock, Etcd } from '@etcd-ts/client'
-import { expireLeases, fillUp, forgetHistory, makeRoom } from './cluster-faults.ts'
+import { expireLeases, raiseNoSpaceAlarm, compact, clearNoSpaceAlarm } from './cluster-faults.ts'
 import { ClusterLinks } from './cluster-links.ts'
 import { type ClusterMember, EmbeddedClusterMember } from './cluster-member.ts'
 import { realTime, SimulatedTime } from './cluster-time.ts'
 import type { MemberParts } from '../member/parts.ts'
 import type { MemberOptions } from './start-member.ts'
-import { makeTemporaryFolder } from './temporary-folder.ts'
+import { makeTemporaryDirectory } from './temporary-directory.ts'
 
 /** Options of every member, beside those that the cluster settles itself. */
 export interface ClusterOptions extends Omit<
@@ -45,7 +45,12 @@ export interface TestCluster {
   /** Forgets all history up to now: who has missed changes cannot read them any more. */
   compact(): Promise<void>
   /** Lets all writes but deletions fail with `noSpace`, as when a database has reached its quota, until `makeRoom`. */
+  raiseNoSpaceAlarm(): Promise<void>
+  /** Clears the NOSPACE alarms of all members. */
+  clearNoSpaceAlarm(): Promise<void>
+  /** Alias of `raiseNoSpaceAlarm`. */
   fillUp(): Promise<void>
+  /** Alias of `clearNoSpaceAlarm`. */
   makeRoom(): Promise<void>
   /** Ends clients and members, and removes their data. */
   close(): Promise<void>
@@ -78,7 +83,7 @@ export async function startCluster({
   if (kind !== 'real' && kind !== 'simulated')
     throw new TypeError(`time is 'real' or 'simulated', not ${JSON.stringify(kind)}`)
   const time = kind === 'real' ? realTime : new SimulatedTime()
-  const folder = await makeTemporaryFolder()
+  const directory = await makeTemporaryDirectory()
   const links = new ClusterLinks(count)
   const clients: Etcd[] = []
   const connect = (endpoints: readonly string[]): Etcd => {
@@ -86,13 +91,13 @@ export async function startCluster({
     clients.push(client)
     return client
   }
-  const ground = { folder: folder.path, options: { ...TIMINGS, ...options }, links, time, connect }
-  const members = Array.from({ length: count }, (_, place) => new EmbeddedClusterMember(place, ground))
+  const context = { directory: directory.path, options: { ...TIMINGS, ...options }, links, time, connect }
+  const members = Array.from({ length: count }, (_, index) => new EmbeddedClusterMember(index, context))
   const closeAll = async (): Promise<void> => {
     for (const member of members) member.resume()
     await time.during(Promise.all(clients.map((client) => client.close())))
     await Promise.all(members.map((member) => member.kill()))
-    await folder.remove()
+    await directory.remove()
   }
   let closing: Promise<void> | undefined
   const close = (): Promise<void> => (closing ??= closeAll())
@@ -104,10 +109,10 @@ export async function startCluster({
   }
   const endpoints = members.flatMap((member) => member.endpoints)
   const leader = (): EmbeddedClusterMember | undefined =>
-    members.find((member) => member.acting?.loop.isLeader === true)
+    members.find((member) => member.activeParts?.loop.isLeader === true)
   /** Has a member do something to the whole cluster. */
-  const befall = (fault: (parts: MemberParts) => Promise<void>): Promise<void> => {
-    const parts = (leader() ?? members.find((member) => member.acting !== undefined))?.acting
+  const inject = (fault: (parts: MemberParts) => Promise<void>): Promise<void> => {
+    const parts = (leader() ?? members.find((member) => member.activeParts !== undefined))?.activeParts
     if (parts === undefined) throw new Error('no member runs')
     return time.during(fault(parts))
   }
@@ -122,13 +127,15 @@ export async function startCluster({
     advance: (ms) => time.advance(ms),
     partition: (...groups) => links.partition(groups),
     heal: () => links.heal(),
-    expireLeases: async () => befall(expireLeases),
+    expireLeases: async () => inject(expireLeases),
     expireTokens: () => {
-      for (const { acting } of members) acting?.tokens.clear()
+      for (const { activeParts } of members) activeParts?.tokens.clear()
     },
-    compact: async () => befall(forgetHistory),
-    fillUp: async () => befall(fillUp),
-    makeRoom: async () => befall(makeRoom),
+    compact: async () => inject(compact),
+    raiseNoSpaceAlarm: async () => inject(raiseNoSpaceAlarm),
+    clearNoSpaceAlarm: async () => inject(clearNoSpaceAlarm),
+    fillUp: async () => inject(raiseNoSpaceAlarm),
+    makeRoom: async () => inject(clearNoSpaceAlarm),
     close,
     [Symbol.asyncDispose]: close,
   }

@@ -3,7 +3,7 @@ import { systemClock } from '@etcd-ts/platform'
 import { type FlagOptions, type ServerConfig, isLogOption, readMemberOptions } from '../config/index.ts'
 import { type EmbeddedMember, runMember } from './embedded-member.ts'
 import { type Logger, type ProgramLogger, createLogger, loggerInto, silentLogger } from '../log/index.ts'
-import { makeTemporaryFolder } from './temporary-folder.ts'
+import { makeTemporaryDirectory } from './temporary-directory.ts'
 
 /** `etcd`'s flags in camel case, and what only a program can give. */
 export interface MemberOptions extends Omit<FlagOptions, 'logger'> {
@@ -37,12 +37,12 @@ export async function startMember(options: MemberOptions = {}): Promise<Embedded
   const config = readMemberOptions({ ...flags, listenClientUrls, listenPeerUrls })
   const log = openLog(target, flags, config)
   if (flags.dataDir !== undefined) return runMember(config, { ...log, signal })
-  const folder = await makeTemporaryFolder()
+  const directory = await makeTemporaryDirectory()
   const close = async (): Promise<void> => {
     log.close()
-    await folder.remove()
+    await directory.remove()
   }
-  const unsynced = { ...config, dataDir: folder.path, unsafeNoFsync: true }
+  const unsynced = { ...config, dataDir: directory.path, unsafeNoFsync: true }
   return runMember(unsynced, { logger: log.logger, close, signal })
 }
 
@@ -52,8 +52,8 @@ export function openLog(
   flags: FlagOptions,
   config: ServerConfig,
 ): { readonly logger: Logger; close(): void } {
-  const isAsked = Object.entries(flags).some(([name, value]) => value !== undefined && isLogOption(name))
-  if (target === undefined && isAsked) {
+  const hasLogOption = Object.entries(flags).some(([name, value]) => value !== undefined && isLogOption(name))
+  if (target === undefined && hasLogOption) {
     const logger = createLogger(config.log, systemClock, 'etcdmain')
     return { logger, close: () => logger.close() }
   }

@@ -24,12 +24,12 @@ export class Backoff {
    * @param step name of the request for the log
    * @param failed called with each error; throws if a retry is useless
    */
-  async retried<T>(step: string, ask: () => Promise<T>, failed: (error: unknown) => void): Promise<T> {
+  async retried<T>(step: string, request: () => Promise<T>, failed: (error: unknown) => void): Promise<T> {
     for (;;) {
       try {
-        const answer = await ask()
+        const response = await request()
         this.#retries = 0
-        return answer
+        return response
       } catch (error) {
         failed(error)
         await this.#wait(step)

@@ -23,7 +23,7 @@ export interface Exchange {
   readonly clock: Clock
 }
 
-export interface ExchangeAnswer {
+export interface ExchangeResponse {
   readonly status: number
   readonly headers: IncomingMessage['headers']
   readonly body: string
@@ -42,12 +42,12 @@ const REDIRECTS_MAX = 10
  *
  * @throws ExchangeTimeoutError, or Error if there is no answer, a too large one, or too many redirects
  */
-export async function exchange(request: Exchange): Promise<ExchangeAnswer> {
+export async function exchange(request: Exchange): Promise<ExchangeResponse> {
   let { url } = request
   for (let redirects = 0; redirects <= REDIRECTS_MAX; redirects++) {
-    const answer = await exchangeOnce({ ...request, url })
-    if (answer.status < 300 || answer.status > 399) return answer
-    const { location } = answer.headers
+    const response = await exchangeOnce({ ...request, url })
+    if (response.status < 300 || response.status > 399) return response
+    const { location } = response.headers
     if (location === undefined) throw new Error('location header not set')
     url = new URL(location, url)
     if (url.protocol !== 'http:' && url.protocol !== 'https:') {
@@ -57,13 +57,13 @@ export async function exchange(request: Exchange): Promise<ExchangeAnswer> {
   throw new Error('too many redirects')
 }
 
-function exchangeOnce({ url, method, form, timeoutMs, proxy, clock }: Exchange): Promise<ExchangeAnswer> {
+function exchangeOnce({ url, method, form, timeoutMs, proxy, clock }: Exchange): Promise<ExchangeResponse> {
   return new Promise((resolve, reject) => {
     const open = new Set<{ destroy(): void }>()
     const timer = clock.setTimer(timeoutMs, () => {
       settle(new ExchangeTimeoutError(`${method} ${url.href}: i/o timeout`))
     })
-    const settle = (result: ExchangeAnswer | Error): void => {
+    const settle = (result: ExchangeResponse | Error): void => {
       timer.cancel()
       for (const part of open) part.destroy()
       if (result instanceof Error) reject(result)
@@ -73,7 +73,7 @@ function exchangeOnce({ url, method, form, timeoutMs, proxy, clock }: Exchange):
     const send = (outgoing: ClientRequest): void => {
       open.add(outgoing)
       outgoing.on('error', settle)
-      outgoing.once('response', (response) => void readAnswer(response).then(settle, settle))
+      outgoing.once('response', (response) => void readResponse(response).then(settle, settle))
       if (body !== undefined) {
         outgoing.setHeader('Content-Type', 'application/x-www-form-urlencoded')
         outgoing.setHeader('Content-Length', Buffer.byteLength(body))
@@ -143,7 +143,7 @@ function proxyHeaders(proxy: URL): Record<string, string> {
   return { 'Proxy-Authorization': `Basic ${Buffer.from(user).toString('base64')}` }
 }
 
-async function readAnswer(response: IncomingMessage): Promise<ExchangeAnswer> {
+async function readResponse(response: IncomingMessage): Promise<ExchangeResponse> {
   const body = await readBody(response, BODY_BYTES_MAX)
   return { status: response.statusCode ?? 0, headers: response.headers, body: body.toString() }
 }

@@ -38,14 +38,15 @@ export async function clusterFromRecords(self: Self, resolver: Resolver, logger:
       found.push(...members)
       logger.info(message, { ...fields, 'found-cluster': members })
     } catch (error) {
-      const fault = `error querying DNS SRV records for _${service} ${messageOf(error)}`
-      faults.push(fault)
-      logger.info(message, { ...fields, 'found-cluster': [], error: fault })
+      const reason = `error querying DNS SRV records for _${service} ${messageOf(error)}`
+      faults.push(reason)
+      logger.info(message, { ...fields, 'found-cluster': [], error: reason })
     }
   }
-  const fault = faults.join('; ')
-  if (fault !== '') logger.warn('failed to resolve during SRV discovery', { error: fault })
-  if (found.length === 0 && fault !== '') throw new ConfigError(`error setting up initial cluster: ${fault}`)
+  const reason = faults.join('; ')
+  if (reason !== '') logger.warn('failed to resolve during SRV discovery', { error: reason })
+  if (found.length === 0 && reason !== '')
+    throw new ConfigError(`error setting up initial cluster: ${reason}`)
   for (const node of found) logger.info('got bootstrap from DNS for etcd-server', { node })
   if (!found.some((node) => node.startsWith(`${self.name}=`))) {
     throw new ConfigError(
@@ -66,14 +67,14 @@ async function membersAt(
     own.set(joinHostPort(await resolver.address(url.hostname), url.port), url.text)
   }
   const members: string[] = []
-  let fault: unknown
+  let reason: unknown
   let strangers = 0
   for (const { target, port } of await resolver.services(`_${service}._tcp.${self.discovery.srvDomain}`)) {
     let address: string
     try {
       address = await resolver.address(target)
     } catch (error) {
-      fault = error
+      reason = error
       continue
     }
     const ownUrl = own.get(joinHostPort(address, port))
@@ -82,12 +83,12 @@ async function membersAt(
     const name = ownUrl === undefined ? String(strangers++) : self.name
     if (ownUrl === undefined || ownUrl.startsWith(`${scheme}://`)) members.push(`${name}=${url}`)
     else {
-      fault = new Error(
+      reason = new Error(
         `bootstrap at ${url} from DNS for ${service} has scheme mismatch with expected peer ${ownUrl}`,
       )
     }
   }
-  if (members.length === 0 && fault !== undefined) throw fault
+  if (members.length === 0 && reason !== undefined) throw reason
   return members
 }
 

@@ -4,12 +4,18 @@ import { type Clock, messageOf } from '@etcd-ts/platform'
 import { ConfigError } from '../../config/index.ts'
 import type { Logger } from '../../log/index.ts'
 import { Backoff } from './backoff.ts'
-import { clusterOf } from './discovered-cluster.ts'
-import { DiscoveryError } from './discovery-error.ts'
-import { V2AnswerError, V2Error, V2Keys, type V2Node, V2UnavailableError, V2_NODE_EXISTS } from './v2-keys.ts'
+import { clusterOf, DiscoveryError } from './outcome.ts'
+import {
+  V2ResponseError,
+  V2Error,
+  V2Keys,
+  type V2Node,
+  V2UnavailableError,
+  V2_NODE_EXISTS,
+} from './v2-keys.ts'
 
 /** Parameters of a discovery with a v2 token. */
-export interface V2Search {
+export interface V2DiscoveryOptions {
   /** URL of the service, with the token as its path. */
   readonly url: string
   /** URL of an HTTP proxy; empty for none. */
@@ -45,7 +51,7 @@ interface Registered {
  * @returns the members in the form of `--initial-cluster`
  * @throws DiscoveryError, V2Error, V2AnswerError, ConfigError
  */
-export async function joinByV2Token(search: V2Search): Promise<string> {
+export async function joinByV2Token(search: V2DiscoveryOptions): Promise<string> {
   const discovery = new V2Discovery(search)
   await discovery.check()
   await discovery.register()
@@ -57,7 +63,7 @@ export async function joinByV2Token(search: V2Search): Promise<string> {
 }
 
 class V2Discovery {
-  readonly #search: V2Search
+  readonly #search: V2DiscoveryOptions
   readonly #keys: V2Keys
   readonly #token: string
   readonly #fields: { readonly 'discovery-url': string }
@@ -65,7 +71,7 @@ class V2Discovery {
   /** Keys of members that were already logged. */
   readonly #seen = new Set<string>()
 
-  constructor(search: V2Search) {
+  constructor(search: V2DiscoveryOptions) {
     const { clock, logger } = search
     const { endpoint, token } = splitUrl(search.url)
     this.#search = search
@@ -135,7 +141,7 @@ class V2Discovery {
     try {
       value = (await this.#keys.get(`${this.#token}/${CONFIG}/size`)).node.value.trim()
     } catch (error) {
-      if (error instanceof V2AnswerError) throw new DiscoveryError('badEndpoint', { cause: error })
+      if (error instanceof V2ResponseError) throw new DiscoveryError('badEndpoint', { cause: error })
       throw error
     }
     const size = /^\d{1,9}$/.test(value) ? Number(value) : 0
@@ -143,8 +149,8 @@ class V2Discovery {
     return size
   }
 
-  #retried<T>(step: string, ask: () => Promise<T>): Promise<T> {
-    return this.#backoff.retried(step, ask, (error) => {
+  #retried<T>(step: string, request: () => Promise<T>): Promise<T> {
+    return this.#backoff.retried(step, request, (error) => {
       if (!(error instanceof V2UnavailableError)) throw error
       this.#search.logger.warn('failed to get from discovery server', {
         ...this.#fields,

@@ -1,6 +1,6 @@
 import { JsonNumber, type JsonValue, parseJson } from '@etcd-ts/api'
 import { type Clock, messageOf } from '@etcd-ts/platform'
-import { type ExchangeAnswer, ExchangeTimeoutError, exchange } from './http-request.ts'
+import { type ExchangeResponse, ExchangeTimeoutError, exchange } from './http-request.ts'
 
 /** A key or a directory in a v2 store. */
 export interface V2Node {
@@ -10,7 +10,7 @@ export interface V2Node {
   readonly nodes: readonly V2Node[]
 }
 
-export interface V2Answer {
+export interface V2Response {
   readonly node: V2Node
   /** Index of the whole store at the time of the answer. */
   readonly index: number
@@ -33,8 +33,8 @@ export class V2UnavailableError extends Error {
 }
 
 /** The answer does not come from a v2 store. */
-export class V2AnswerError extends Error {
-  override readonly name = 'V2AnswerError'
+export class V2ResponseError extends Error {
+  override readonly name = 'V2ResponseError'
 }
 
 export const V2_NODE_EXISTS = 105
@@ -59,7 +59,7 @@ export class V2Keys {
   }
 
   /** @throws V2Error, V2UnavailableError, V2AnswerError */
-  async get(key: string): Promise<V2Answer> {
+  async get(key: string): Promise<V2Response> {
     const url = this.#url(key, { quorum: 'false', recursive: 'false', sorted: 'false' })
     return read(await this.#send({ url, method: 'GET', timeoutMs: REQUEST_MS }))
   }
@@ -78,17 +78,17 @@ export class V2Keys {
    */
   async changed(key: string, index: number): Promise<void> {
     const url = this.#url(key, { recursive: 'true', wait: 'true', waitIndex: String(index + 1) })
-    let answer: ExchangeAnswer
+    let response: ExchangeResponse
     try {
-      answer = await this.#send({ url, method: 'GET', timeoutMs: WATCH_MS })
+      response = await this.#send({ url, method: 'GET', timeoutMs: WATCH_MS })
     } catch (error) {
       if (error instanceof Error && error.cause instanceof ExchangeTimeoutError) return
       throw error
     }
     // The body is empty if the server ends the watch.
-    if (answer.body === '') return
+    if (response.body === '') return
     try {
-      read(answer)
+      read(response)
     } catch (error) {
       // The store no longer has the events since `index`, so there was a change.
       if (!(error instanceof V2Error && error.code === INDEX_CLEARED)) throw error
@@ -107,17 +107,17 @@ export class V2Keys {
     method: 'GET' | 'PUT'
     form?: URLSearchParams
     timeoutMs: number
-  }): Promise<ExchangeAnswer> {
-    let answer: ExchangeAnswer
+  }): Promise<ExchangeResponse> {
+    let response: ExchangeResponse
     try {
-      answer = await exchange({ ...request, proxy: this.#proxy, clock: this.#clock })
+      response = await exchange({ ...request, proxy: this.#proxy, clock: this.#clock })
     } catch (error) {
       throw unavailable(messageOf(error), { cause: error })
     }
-    if (answer.status >= 500) {
-      throw unavailable(`client: etcd member ${this.endpoint} returns server error [${answer.status}]`)
+    if (response.status >= 500) {
+      throw unavailable(`client: etcd member ${this.endpoint} returns server error [${response.status}]`)
     }
-    return answer
+    return response
   }
 }
 
@@ -129,18 +129,18 @@ function unavailable(text: string, options?: ErrorOptions): V2UnavailableError {
 }
 
 /** @throws V2Error, V2AnswerError */
-function read({ status, headers, body }: ExchangeAnswer): V2Answer {
+function read({ status, headers, body }: ExchangeResponse): V2Response {
   let value: JsonValue
   try {
     value = parseJson(body)
   } catch (error) {
-    throw new V2AnswerError(NOT_JSON, { cause: error })
+    throw new V2ResponseError(NOT_JSON, { cause: error })
   }
   const fields = fieldsOf(value)
   if (status !== 200 && status !== 201) {
     const code = countOf(fields['errorCode'])
     const { message, cause } = fields
-    if (code === undefined || typeof message !== 'string') throw new V2AnswerError(NOT_JSON)
+    if (code === undefined || typeof message !== 'string') throw new V2ResponseError(NOT_JSON)
     const place = typeof cause === 'string' ? cause : ''
     throw new V2Error(code, `${code}: ${message} (${place}) [${countOf(fields['index']) ?? 0}]`)
   }
@@ -153,7 +153,7 @@ type Fields = Readonly<Record<string, JsonValue | undefined>>
 
 function fieldsOf(value: JsonValue | undefined): Fields {
   if (typeof value !== 'object' || value === null || Array.isArray(value) || value instanceof JsonNumber) {
-    throw new V2AnswerError(NOT_JSON)
+    throw new V2ResponseError(NOT_JSON)
   }
   return value as Fields
 }
@@ -164,7 +164,7 @@ function countOf(value: JsonValue | undefined): number | undefined {
 
 function nodeOf(value: JsonValue | undefined): V2Node {
   const { key, value: text, createdIndex, nodes } = fieldsOf(value)
-  if (typeof key !== 'string') throw new V2AnswerError(NOT_JSON)
+  if (typeof key !== 'string') throw new V2ResponseError(NOT_JSON)
   return {
     key,
     value: typeof text === 'string' ? text : '',

@@ -96,7 +96,7 @@ class RegistryStub {
 }
 
 /** Serves until the test ends. @returns `host:port` */
-async function serve(context: TestContext, stub: RegistryStub): Promise<string> {
+async function serve(context: TestContext, stub: Pick<RegistryStub, 'services'>): Promise<string> {
   const grpc = new GrpcServer({ services: stub.services })
   const sockets = new Set<Socket>()
   const server = createServer((socket) => {
@@ -231,6 +231,20 @@ void test('the next endpoint is asked when one is down, and all again after a pa
   assert.equal(await join([dead, endpoint], 1n, { clock, logger }), 'm1=http://127.0.0.1:1')
   assert.deepEqual(clock.slept, [2_000, 4_000])
   assert.equal(logger.count('retry connecting to discovery service'), 2)
+})
+
+void test('an endpoint that accepts connections but never responds is skipped without a backoff', async (context) => {
+  const stub = new RegistryStub()
+  stub.set(SIZE, '1')
+  let requests = 0
+  const silent = new Map<string, Method>([
+    [KVService.Range.path, { kind: 'unary', handle: () => void requests++ }],
+  ])
+  const endpoints = [await serve(context, { services: silent }), await serve(context, stub)]
+  const logger = new LogLines()
+  const options = { clock: systemClock, logger, registry: { requestTimeoutMs: 2_000 } }
+  assert.equal(await join(endpoints, 1n, options), 'm1=http://127.0.0.1:1')
+  assert.deepEqual([requests, logger.count('retry connecting to discovery service')], [1, 0])
 })
 
 void test('a user is authenticated, and again when the token is not good any more', async (context) => {

@@ -4,12 +4,11 @@ import { type Clock, type Disk, messageOf } from '@etcd-ts/platform'
 import { ConfigError } from '../../config/index.ts'
 import type { Logger } from '../../log/index.ts'
 import { Backoff } from './backoff.ts'
-import { clusterOf } from './discovered-cluster.ts'
-import { DiscoveryError } from './discovery-error.ts'
+import { clusterOf, DiscoveryError } from './outcome.ts'
 import { type Registered, Registry, type RegistryConfig } from './registry.ts'
 
 /** Parameters of a discovery with a token in another etcd cluster. */
-export interface V3Search {
+export interface V3DiscoveryOptions {
   readonly registry: RegistryConfig
   readonly memberId: bigint
   /** The registration of this member: NAME=URL,NAME=URL. */
@@ -35,14 +34,14 @@ const POLL_MS = 500
  * @returns the members in the form of `--initial-cluster`
  * @throws DiscoveryError, ConfigError
  */
-export async function joinByV3Token(search: V3Search): Promise<string> {
-  const registry = new Registry(search.registry, search.clock, search.disk)
+export async function joinByV3Token(options: V3DiscoveryOptions): Promise<string> {
+  const registry = new Registry(options.registry, options.clock, options.disk)
   try {
-    const text = await new V3Discovery(search, registry).join()
-    search.logger.info('discovery joined cluster successfully', { cluster: text })
+    const text = await new V3Discovery(options, registry).join()
+    options.logger.info('discovery joined cluster successfully', { cluster: text })
     return text
   } catch (error) {
-    search.logger.error('discovery failed to join cluster', { error: messageOf(error) })
+    options.logger.error('discovery failed to join cluster', { error: messageOf(error) })
     throw error
   } finally {
     registry.close()
@@ -50,36 +49,36 @@ export async function joinByV3Token(search: V3Search): Promise<string> {
 }
 
 class V3Discovery {
-  readonly #search: V3Search
+  readonly #options: V3DiscoveryOptions
   readonly #registry: Registry
-  readonly #folder: string
+  readonly #prefix: string
   readonly #fields: { readonly 'discovery-token': string; readonly 'discovery-endpoints': string }
   readonly #backoff: Backoff
   /** Keys of members that were already logged. */
   readonly #seen = new Set<string>()
 
-  constructor(search: V3Search, registry: Registry) {
-    const { token, endpoints } = search.registry
-    this.#search = search
+  constructor(options: V3DiscoveryOptions, registry: Registry) {
+    const { token, endpoints } = options.registry
+    this.#options = options
     this.#registry = registry
-    this.#folder = posix.join(ROOT, token)
+    this.#prefix = posix.join(ROOT, token)
     this.#fields = { 'discovery-token': token, 'discovery-endpoints': endpoints.join(',') }
-    this.#backoff = new Backoff(search.clock, search.logger, this.#fields)
+    this.#backoff = new Backoff(options.clock, options.logger, this.#fields)
   }
 
-  get #membersFolder(): string {
-    return `${this.#folder}/members/`
+  get #membersPrefix(): string {
+    return `${this.#prefix}/members/`
   }
 
   get #selfKey(): string {
-    return this.#membersFolder + hexId(this.#search.memberId)
+    return this.#membersPrefix + hexId(this.#options.memberId)
   }
 
   /** @throws DiscoveryError */
   async join(): Promise<string> {
     await this.#check()
     await this.#register()
-    const { clock, logger } = this.#search
+    const { clock, logger } = this.#options
     let known = -1
     for (;;) {
       const { members, size } = await this.#check()
@@ -110,16 +109,16 @@ class V3Discovery {
   #check(): Promise<{ members: readonly Registered[]; size: number }> {
     return this.#retried('cluster status check', async () => {
       const size = await this.#size()
-      const listed = await this.#registry.list(this.#membersFolder)
+      const listed = await this.#registry.list(this.#membersPrefix)
       const members = listed.filter((member) => this.#isMember(member))
-      const place = members.findIndex(({ key }) => key === this.#selfKey)
-      if ((place < 0 ? members.length : place) >= size) throw new DiscoveryError('fullCluster')
+      const position = members.findIndex(({ key }) => key === this.#selfKey)
+      if ((position < 0 ? members.length : position) >= size) throw new DiscoveryError('fullCluster')
       return { members, size }
     })
   }
 
   async #size(): Promise<number> {
-    const found = await this.#registry.get(`${this.#folder}/_config/size`)
+    const found = await this.#registry.get(`${this.#prefix}/_config/size`)
     if (found === undefined) throw new DiscoveryError('sizeNotFound')
     const size = /^\+?\d{1,9}$/.test(found.value) ? Number(found.value) : 0
     if (size === 0) throw new DiscoveryError('badSizeKey')
@@ -127,7 +126,7 @@ class V3Discovery {
   }
 
   async #register(): Promise<void> {
-    const { self, logger } = this.#search
+    const { self, logger } = this.#options
     const fields = { ...this.#fields, memberKey: this.#selfKey }
     await this.#retried('register member itself', () => this.#registry.put(this.#selfKey, self))
     logger.info('register member itself successfully', { ...fields, memberInfo: self })
@@ -137,7 +136,7 @@ class V3Discovery {
     const isNew = !this.#seen.has(key)
     this.#seen.add(key)
     const fields = { ...this.#fields, memberKey: key, memberInfo: value }
-    const { logger } = this.#search
+    const { logger } = this.#options
     if (!value.includes('=')) {
       if (isNew) logger.warn('invalid peer info returned from discovery service', fields)
       return false
@@ -146,10 +145,10 @@ class V3Discovery {
     return true
   }
 
-  #retried<T>(step: string, ask: () => Promise<T>): Promise<T> {
-    return this.#backoff.retried(step, ask, (error) => {
+  #retried<T>(step: string, request: () => Promise<T>): Promise<T> {
+    return this.#backoff.retried(step, request, (error) => {
       if (error instanceof DiscoveryError || error instanceof ConfigError) throw error
-      this.#search.logger.warn('failed to reach the discovery service', {
+      this.#options.logger.warn('failed to reach the discovery service', {
         ...this.#fields,
         step,
         error: messageOf(error),

@@ -7,7 +7,7 @@ export interface KeyRange {
   readonly rangeEnd?: Uint8Array
 }
 
-const PAGE_PAIRS = 1000n
+const PAGE_KEYS = 1000n
 
 /**
  * The pairs of a range at one revision (0: the newest), in the order of their keys. It reads a page at a time, so the range may be
@@ -15,7 +15,7 @@ const PAGE_PAIRS = 1000n
  *
  * @throws ApiError `compacted` or `futureRevision` if the revision cannot be read
  */
-export async function* pairsAt(
+export async function* keyValuesAt(
   kv: Pick<KvClient, 'range'>,
   { key, rangeEnd }: KeyRange,
   revision: bigint,
@@ -23,7 +23,7 @@ export async function* pairsAt(
   let from = key
   let at = revision
   for (;;) {
-    const request = { key: from, revision: at, limit: PAGE_PAIRS, ...(rangeEnd && { rangeEnd }) }
+    const request = { key: from, revision: at, limit: PAGE_KEYS, ...(rangeEnd && { rangeEnd }) }
     const { kvs, more, header } = await kv.range(request)
     yield* kvs
     const last = kvs.at(-1)

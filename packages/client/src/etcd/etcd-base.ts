@@ -5,7 +5,7 @@ import { revoke } from './lease.ts'
 import { Maintenance } from './maintenance.ts'
 import { Members } from './members.ts'
 import { Roles } from './roles.ts'
-import { wholeSpace } from './space.ts'
+import { rootKeyspace } from './keyspace.ts'
 import { Store } from './store.ts'
 import { Users } from './users.ts'
 
@@ -20,7 +20,7 @@ export interface TimeToLive {
 }
 
 /** A client of an etcd cluster, however it reaches the members. */
-export class AnyEtcd extends Store {
+export class EtcdBase extends Store {
   /** Adds, removes and lists members. */
   readonly members: Members
   /** Status, alarms, backups and what else looks after members. */
@@ -33,7 +33,7 @@ export class AnyEtcd extends Store {
 
   /** @internal */
   constructor(calls: Calls) {
-    super(calls, wholeSpace(text))
+    super(calls, rootKeyspace(text))
     this.#calls = calls
     this.members = new Members(calls)
     this.maintenance = new Maintenance(calls)
@@ -48,9 +48,15 @@ export class AnyEtcd extends Store {
   ): Promise<TimeToLive | undefined> {
     const request = { ID: typeof lease === 'bigint' ? lease : lease.id, keys: true }
     const { core } = this.#calls
-    const answer = await this.#calls.repeatable(limits, (options) => core.lease.timeToLive(request, options))
-    if (answer.TTL < 0n) return undefined
-    return { left: Number(answer.TTL), granted: Number(answer.grantedTTL), keys: answer.keys.map(textOf) }
+    const response = await this.#calls.repeatable(limits, (options) =>
+      core.lease.timeToLive(request, options),
+    )
+    if (response.TTL < 0n) return undefined
+    return {
+      left: Number(response.TTL),
+      granted: Number(response.grantedTTL),
+      keys: response.keys.map(textOf),
+    }
   }
 
   /** Ends a lease, ours or not, and deletes its keys. */

@@ -5,7 +5,7 @@ import type { Clock, Timer } from '@etcd-ts/platform'
  * Lets a member stand still as if the system had stopped its process: its timers and turns wait, and what it says to others
  * stays inside. Connections stay open, and what arrives is dealt with afterwards. Time goes on, as the member then finds out.
  */
-export class Standstill {
+export class PauseControl {
   /** The member's clock. */
   readonly clock: Clock
   readonly #time: Clock

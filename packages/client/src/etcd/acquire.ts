@@ -2,15 +2,15 @@
  * How locks and elections are won: in the queue that etcd's own clients and `etcdctl lock` and `elect` stand in, too. Everybody in
  * it has a key NAME/LEASE that ends with its lease, and the oldest key wins.
  */
-import { Contender, type Place } from '../concurrency/contender.ts'
-import { withAnySignal } from '../signals.ts'
+import { Contender, type QueuePosition } from '../concurrency/contender.ts'
+import { withAnySignal } from '../async.ts'
 import type { Calls, Limits } from './calls.ts'
 import { EtcdError } from './errors.ts'
 import { Lease } from './lease.ts'
 import type { Claim } from './txn-types.ts'
 
 /** Of calls that wait for their turn. */
-export interface ContestOptions extends Limits {
+export interface AcquireOptions extends Limits {
   /** Seconds until others go on when this process has died. Default: 10. */
   readonly ttl?: number | undefined
   /**
@@ -21,7 +21,7 @@ export interface ContestOptions extends Limits {
 }
 
 /** A place at the head of the queue, held by a lease of its own. */
-export interface Won extends Claim {
+export interface Acquired extends Claim {
   readonly lease: Lease
 }
 
@@ -37,27 +37,27 @@ const LEAVE_TIMEOUT_MS = 5_000
  * @returns undefined when there is somebody in front, and we do not wait
  * @throws EtcdError
  */
-export function win(
+export function acquire(
   calls: Calls,
   name: Uint8Array,
   value: Uint8Array,
-  options: ContestOptions,
+  options: AcquireOptions,
   waits: boolean,
-): Promise<Won | undefined> {
+): Promise<Acquired | undefined> {
   return calls.waiting(options, async (signal) => {
     for (let { timeoutMs } = options; ; timeoutMs = Infinity) {
       const lease = await Lease.grant(calls, options.ttl ?? TTL_SECONDS, { signal, timeoutMs })
       const contender = new Contender(calls.core, name, lease.id)
       try {
-        const place = await withAnySignal([signal, lease.signal], (signal) => {
-          return stand(calls, contender, value, waits, signal)
+        const position = await withAnySignal([signal, lease.signal], (signal) => {
+          return enqueue(calls, contender, value, waits, signal)
         })
-        if (!waits && !place.isFirst) {
+        if (!waits && !position.isFirst) {
           await lease.revoke({ signal })
           return undefined
         }
         if (!lease.signal.aborted)
-          return { lease, claim: { key: contender.key, created: place.createRevision } }
+          return { lease, claim: { key: contender.key, created: position.createRevision } }
       } catch (error) {
         const isKeyGone = error instanceof EtcdError && error.reason === 'sessionExpired'
         const isLost = isKeyGone || lease.signal.aborted
@@ -69,15 +69,16 @@ export function win(
   })
 }
 
-async function stand(
+async function enqueue(
   calls: Calls,
   contender: Contender,
   value: Uint8Array,
   waits: boolean,
   signal: AbortSignal,
-): Promise<Place> {
+): Promise<QueuePosition> {
   const limits = { signal, timeoutMs: Infinity }
-  const place = await calls.repeatable(limits, () => contender.enter(value, signal))
-  if (waits && !place.isFirst) await calls.repeatable(limits, () => contender.waitForTurn(place, signal))
-  return place
+  const position = await calls.repeatable(limits, ({ retry }) => contender.enter(value, signal, retry))
+  if (waits && !position.isFirst)
+    await calls.repeatable(limits, ({ retry }) => contender.waitForTurn(position, signal, retry))
+  return position
 }

@@ -10,40 +10,40 @@ const UNREAD_BYTES_MAX = 1024 * 1024
  *
  * @throws ApiError or RpcError when the stream breaks before all have come
  */
-export async function* answersTo<Init, Answer>(
+export async function* responsesTo<Init, Response>(
   caller: Caller,
-  method: StreamMethod<Init, Answer>,
+  method: StreamMethod<Init, Response>,
   request: Init,
   options: StreamOptions = {},
-): AsyncGenerator<Answer, void, undefined> {
+): AsyncGenerator<Response, void, undefined> {
   const authRetry = caller.authRetry()
-  let hasAnswered = false
+  let hasResponded = false
   for (;;) {
     try {
-      for await (const answer of answersOfStream(caller, method, request, options)) {
-        hasAnswered = true
-        yield answer
+      for await (const response of responsesOfStream(caller, method, request, options)) {
+        hasResponded = true
+        yield response
       }
       return
     } catch (error) {
-      if (hasAnswered || !(await authRetry.allows(error as Error, options))) throw error
+      if (hasResponded || !(await authRetry.allows(error as Error, options))) throw error
     }
   }
 }
 
-async function* answersOfStream<Init, Answer>(
+async function* responsesOfStream<Init, Response>(
   caller: Caller,
-  method: StreamMethod<Init, Answer>,
+  method: StreamMethod<Init, Response>,
   request: Init,
   options: StreamOptions,
-): AsyncGenerator<Answer, void, undefined> {
-  let unread: Answer[] = []
+): AsyncGenerator<Response, void, undefined> {
+  let unread: Response[] = []
   let unreadBytes = 0
   let end: { readonly error: Error | undefined } | undefined
   let wake = (): void => undefined
   const handlers = {
-    onAnswer: (answer: Answer, sizeBytes: number): void => {
-      unread.push(answer)
+    onResponse: (response: Response, sizeBytes: number): void => {
+      unread.push(response)
       unreadBytes += sizeBytes
       if (unreadBytes >= UNREAD_BYTES_MAX) stream?.pause(true)
       wake()
@@ -53,17 +53,17 @@ async function* answersOfStream<Init, Answer>(
       wake()
     },
   }
-  let stream: CallStream<Init, Answer> | undefined
+  let stream: CallStream<Init, Response> | undefined
   stream = await caller.stream(method, handlers, options)
   try {
     stream.send(request)
     stream.halfClose()
     for (;;) {
-      const answers = unread
+      const responses = unread
       unread = []
       unreadBytes = 0
       stream.pause(false)
-      yield* answers
+      yield* responses
       if (unread.length > 0) continue
       if (end !== undefined) break
       await new Promise<void>((resolve) => {

@@ -1,4 +1,5 @@
 import { EMPTY, type mvccpb, textOf } from '@etcd-ts/api'
+import type { Calls } from './calls.ts'
 import type { Codec } from './codecs.ts'
 import type { Entry } from './entry.ts'
 import { EtcdError } from './errors.ts'
@@ -14,7 +15,7 @@ export interface WireRange {
 const ZERO = Uint8Array.of(0)
 
 /** Where the keys of a store lie, and how its values are written: between what a program says and what etcd is asked. */
-export class Space<Read, Written> {
+export class Keyspace<Read, Written> {
   /** What its keys begin with. */
   readonly prefix: Uint8Array
   readonly #codec: Codec<Read, Written>
@@ -25,16 +26,16 @@ export class Space<Read, Written> {
   }
 
   /** The space below `prefix` in this one. @param codec default: the same */
-  below(prefix: Key, codec?: Codec<unknown, never>): Space<unknown, never> {
-    return new Space(this.keyOf(prefix), codec ?? this.#codec)
+  below(prefix: Key, codec?: Codec<unknown, never>): Keyspace<unknown, never> {
+    return new Keyspace(this.keyOf(prefix), codec ?? this.#codec)
   }
 
   keyOf(key: Key): Uint8Array {
-    return this.#placed(bytesOfKey(key))
+    return this.#prefixed(bytesOfKey(key))
   }
 
   /** One key, or many. */
-  placeOf(keys: Key | Keys): Partial<WireRange> {
+  selectionOf(keys: Key | Keys): Partial<WireRange> {
     return isKeys(keys) ? this.rangeOf(keys) : { key: this.keyOf(keys) }
   }
 
@@ -42,8 +43,8 @@ export class Space<Read, Written> {
     if (!isKeys(keys))
       throw new TypeError('a string is one key; many are prefix(..), range(..) or everything')
     const { from, to } = keys
-    const key = this.#placed(from)
-    const rangeEnd = to === undefined ? endOfPrefix(this.prefix) : this.#placed(to)
+    const key = this.#prefixed(from)
+    const rangeEnd = to === undefined ? endOfPrefix(this.prefix) : this.#prefixed(to)
     return { key: key.length === 0 ? ZERO : key, rangeEnd: rangeEnd ?? ZERO }
   }
 
@@ -81,12 +82,12 @@ export class Space<Read, Written> {
     try {
       return this.#codec.decode(value)
     } catch (cause) {
-      const place = `${JSON.stringify(name)} at revision ${modRevision}`
-      throw new EtcdError('invalidValue', `cannot read ${place}: ${textOfError(cause)}`, { cause })
+      const location = `${JSON.stringify(name)} at revision ${modRevision}`
+      throw new EtcdError('invalidValue', `cannot read ${location}: ${textOfError(cause)}`, { cause })
     }
   }
 
-  #placed(key: Uint8Array): Uint8Array {
+  #prefixed(key: Uint8Array): Uint8Array {
     const { prefix } = this
     if (prefix.length === 0) return key
     if (key.length === 0) return prefix
@@ -98,8 +99,8 @@ export class Space<Read, Written> {
 }
 
 /** The keys and values of a whole cluster. */
-export function wholeSpace<Read, Written>(codec: Codec<Read, Written>): Space<Read, Written> {
-  return new Space(EMPTY, codec)
+export function rootKeyspace<Read, Written>(codec: Codec<Read, Written>): Keyspace<Read, Written> {
+  return new Keyspace(EMPTY, codec)
 }
 
 function entry<Value>(pair: mvccpb.KeyValue, key: string, value: Value): Entry<Value> {
@@ -109,4 +110,10 @@ function entry<Value>(pair: mvccpb.KeyValue, key: string, value: Value): Entry<V
 
 function textOfError(error: unknown): string {
   return error instanceof Error ? error.message : String(error)
+}
+
+/** Where a call goes, and what the names and values in it mean. */
+export interface Scope<Read, Written> {
+  readonly calls: Calls
+  readonly space: Keyspace<Read, Written>
 }

@@ -18,3 +18,15 @@ export async function withAnySignal<Result>(
     for (const source of sources) source?.removeEventListener('abort', onAbort)
   }
 }
+
+/** A promise, and the function that resolves it: half of `Promise.withResolvers`, which Node 20 lacks. */
+export function withResolver<Value>(): {
+  readonly promise: Promise<Value>
+  readonly resolve: (value: Value) => void
+} {
+  let resolve: (value: Value) => void = () => undefined
+  const promise = new Promise<Value>((given) => {
+    resolve = given
+  })
+  return { promise, resolve }
+}

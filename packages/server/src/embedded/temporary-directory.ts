@@ -7,17 +7,17 @@ import { isLockFileName, systemClock, systemDisk } from '@etcd-ts/platform'
 
 const PREFIX = 'etcd-ts-embedded-'
 /** The holder of a folder touches its lock file once a second. */
-const QUIET_MS = 10_000
+const STALE_MS = 10_000
 
-export interface TemporaryFolder {
+export interface TemporaryDirectory {
   readonly path: string
   remove(): Promise<void>
 }
 
-export async function makeTemporaryFolder(): Promise<TemporaryFolder> {
+export async function makeTemporaryDirectory(): Promise<TemporaryDirectory> {
   const path = await mkdtemp(join(tmpdir(), PREFIX))
   const lock = systemDisk.lockDirectory(path)
-  const swept = removeLeftFolders()
+  const swept = removeAbandoned()
   return {
     path,
     async remove() {
@@ -28,19 +28,19 @@ export async function makeTemporaryFolder(): Promise<TemporaryFolder> {
   }
 }
 
-async function removeLeftFolders(): Promise<void> {
+async function removeAbandoned(): Promise<void> {
   const names = await readdir(tmpdir())
   const paths = names.filter((name) => name.startsWith(PREFIX)).map((name) => join(tmpdir(), name))
   // What cannot be looked at or removed belongs to another user, or somebody else is removing it.
-  await Promise.allSettled(paths.map(removeIfLeft))
+  await Promise.allSettled(paths.map(removeIfAbandoned))
 }
 
 /** @throws DirectoryInUseError when a live process has the folder */
-async function removeIfLeft(path: string): Promise<void> {
+async function removeIfAbandoned(path: string): Promise<void> {
   const mark = (await readdir(path)).find(isLockFileName)
   if (mark === undefined) return
   const { mtimeMs } = await stat(join(path, mark))
-  if (systemClock.wallMs() - mtimeMs < QUIET_MS) return
+  if (systemClock.wallMs() - mtimeMs < STALE_MS) return
   const lock = systemDisk.lockDirectory(path)
   try {
     await rm(path, { recursive: true, force: true })
