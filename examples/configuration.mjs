@@ -1,4 +1,4 @@
-// Publish and subscribe: a program reads its configuration and follows every change to it.
+// Publish and subscribe: an application loads its configuration and watches it for changes.
 // Run a member (npm start), then: node examples/configuration.mjs
 import { Etcd, everything } from 'etcd-ts'
 
@@ -8,17 +8,17 @@ await shop.deleteAll(everything)
 await shop.put('color', 'blue')
 await shop.put('notice', 'sale')
 
-const config = await shop.live() // a Map that follows the keys
+const config = await shop.live() // a Map that a watch keeps up to date
 console.log('starts with', Object.fromEntries(config))
 const changes = config.changes()
 
-// Another program changes both settings at once: nobody sees the new color with the old notice.
+// A transaction changes both settings atomically: no reader sees the new color with the old notice.
 await shop.txn({ do: [{ put: 'color', value: 'green' }, { delete: 'notice' }] })
 
 for await (const { events } of changes) {
   for (const { type, key } of events) console.log(type, key)
   console.log('is now', Object.fromEntries(config))
-  break // other programs go on
+  break // a real application would keep watching
 }
 
 await etcd.close()

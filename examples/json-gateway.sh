@@ -1,5 +1,5 @@
 #!/bin/sh
-# The store with nothing but curl: keys and values are in base64.
+# The v3 API with curl, through the JSON gateway. Keys and values are base64-encoded.
 set -eu
 endpoint="http://${ENDPOINT:-localhost:2379}"
 encode() { printf %s "$1" | base64; }

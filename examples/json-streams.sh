@@ -1,27 +1,27 @@
 #!/bin/sh
-# Watches, leases and locks with nothing but curl: a stream prints a line for each answer.
+# Watches, leases and locks with curl. A stream prints one line per response.
 set -eu
 endpoint="http://${ENDPOINT:-localhost:2379}"
 encode() { printf %s "$1" | base64; }
 field() { sed -n "s/.*\"$1\":\"\([^\"]*\)\".*/\1/p"; }
-told=$(mktemp)
+output=$(mktemp)
 watcher=
-trap '[ -z "$watcher" ] || kill "$watcher"; rm -f "$told"' EXIT
+trap '[ -z "$watcher" ] || kill "$watcher"; rm -f "$output"' EXIT
 
-# A lease, renewed once: this keep-alive ends with its request.
+# A lease, renewed once: this keep-alive stream closes after one response.
 lease=$(curl -sf "$endpoint/v3/lease/grant" -d '{"TTL":60}' | field ID)
 curl -sf "$endpoint/v3/lease/keepalive" -d "{\"ID\":\"$lease\"}"
 
-# A watch of every key that begins with services/ lasts until curl ends.
-curl -sfN "$endpoint/v3/watch" -o "$told" \
+# A watch on the prefix services/ runs until curl exits.
+curl -sfN "$endpoint/v3/watch" -o "$output" \
   -d "{\"create_request\":{\"key\":\"$(encode services/)\",\"range_end\":\"$(encode services0)\"}}" &
 watcher=$!
-until grep -q created "$told"; do sleep 0.1; done
+until grep -q created "$output"; do sleep 0.1; done
 curl -sf "$endpoint/v3/kv/put" \
   -d "{\"key\":\"$(encode services/web)\",\"value\":\"$(encode 10.0.0.1)\",\"lease\":\"$lease\"}"
 echo
-until grep -q events "$told"; do sleep 0.1; done
-cat "$told"
+until grep -q events "$output"; do sleep 0.1; done
+cat "$output"
 
 # A lock, held while its key exists and the lease lives. Other callers wait for it.
 key=$(curl -sf "$endpoint/v3/lock/lock" -d "{\"name\":\"$(encode jobs)\",\"lease\":\"$lease\"}" | field key)

@@ -3,13 +3,13 @@ import { ConflictError, Etcd } from 'etcd-ts'
 
 const etcd = new Etcd(process.env.ENDPOINT ?? 'localhost:2379')
 
-const config = etcd.at('config/') // the keys that begin with config/
+const config = etcd.at('config/') // the keys with the prefix config/
 await config.put('size', 'large')
 await config.put('color', 'blue')
 const color = await config.get('color')
 console.log(`color is ${color.value} since revision ${color.revision}`)
 
-// Change it only if nobody else has.
+// Compare-and-swap: the write succeeds only if the key is unchanged.
 for (const value of ['green', 'red']) {
   try {
     await config.put('color', value, { ifRevision: color.revision })

@@ -1,4 +1,4 @@
-// Requests go to the nodes of a table in turn, while nodes join and leave.
+// Round-robin load balancing over a table of nodes, while nodes join and leave.
 // Run a member (npm start), then: node examples/load-balancing.mjs
 import { once } from 'node:events'
 import { createServer } from 'node:http'
@@ -7,13 +7,13 @@ import { Etcd, Services } from 'etcd-ts'
 const etcd = new Etcd(process.env.ENDPOINT ?? 'localhost:2379')
 const table = new Services(etcd.at('nodes/'))
 
-/** Starts a server that does the work and stays in the table while it runs. */
+/** Starts an HTTP server and registers it in the table until it stops. */
 async function startNode(name) {
   const server = createServer((_, response) => response.end(name)).listen(0, '127.0.0.1')
   await once(server, 'listening')
   const entry = await table.register(name, `http://127.0.0.1:${server.address().port}`)
   return async () => {
-    await entry.withdraw()
+    await entry.deregister()
     server.close()
     server.closeAllConnections()
   }
@@ -22,11 +22,11 @@ async function startNode(name) {
 const stopA = await startNode('a')
 const stopB = await startNode('b')
 
-const nodes = await table.discover() // in turn; `weighted` and `leastLoaded` choose otherwise
+const nodes = await table.discover() // round-robin; see also `weighted` and `leastLoaded`
 async function sendRequests() {
-  const answers = []
-  for (let i = 0; i < 4; i++) answers.push(await (await fetch(nodes.pick().value)).text())
-  console.log(`${nodes.services.size} nodes answer: ${answers.join(' ')}`)
+  const bodies = []
+  for (let i = 0; i < 4; i++) bodies.push(await (await fetch(nodes.pick().value)).text())
+  console.log(`${nodes.services.size} nodes answer: ${bodies.join(' ')}`)
 }
 
 await sendRequests()

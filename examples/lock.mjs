@@ -1,4 +1,4 @@
-// A lock, and a write that is safe under it. Run a member (npm start), then: node examples/lock.mjs
+// A lock, and a write that is fenced by it. Run a member (npm start), then: node examples/lock.mjs
 import { Etcd } from 'etcd-ts'
 
 const etcd = new Etcd(process.env.ENDPOINT ?? 'localhost:2379')

@@ -1,4 +1,4 @@
-// A console gives jobs to workers, which report their progress. If a worker leaves or dies, another gets its job.
+// A console queues jobs for workers, which report progress. If a worker exits or dies, another takes over its job.
 // Run a member (npm start), then: node examples/scheduling.mjs
 import { Etcd, Queue } from 'etcd-ts'
 
@@ -8,15 +8,15 @@ const jobs = new Queue(etcd.at('jobs/'))
 const reports = etcd.at('reports/')
 
 async function work(name, { leavesAt } = {}) {
-  const job = await jobs.take() // waits until there is one
+  const job = await jobs.take() // waits for a job
   for (const percent of [0, 50, 100]) {
-    if (percent === leavesAt) return job.giveBack()
+    if (percent === leavesAt) return job.release()
     await reports.put(job.value, `${name}: ${percent} %`)
   }
   await job.done()
 }
 
-// The console follows the reports.
+// The console watches the reports.
 const watch = reports.watch()
 await watch.ready
 await jobs.add('send-letters')

@@ -7,7 +7,7 @@ const live = await settings.live()
 const changes = live.changes()
 
 const { revision } = await settings.put('color', 'blue')
-await live.reached(revision) // or it may be a moment behind
+await live.waitForRevision(revision) // the map may lag behind the write
 console.log(live.get('color'), live.size) // blue 1
 
 for await (const { events } of changes) {

@@ -9,13 +9,13 @@ async function writeReport({ signal }: { signal: AbortSignal }): Promise<string>
 
 const lock = await etcd.lock('/locks/report')
 try {
-  const report = await writeReport({ signal: lock.signal }) // aborts before another can have the lock
-  await etcd.put('/report', report, { holding: lock }) // refused if the lock is lost
+  const report = await writeReport({ signal: lock.signal }) // aborts before another client can acquire the lock
+  await etcd.put('/report', report, { holding: lock }) // rejected if the lock is lost
 } finally {
   await lock.unlock()
 }
 
-const free = await etcd.tryLock('/locks/report') // undefined if another has it
+const free = await etcd.tryLock('/locks/report') // undefined if the lock is held
 console.log(free !== undefined) // true
 await free?.unlock()
 

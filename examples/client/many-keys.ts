@@ -6,7 +6,7 @@ await etcd.put('/config/color', 'blue')
 await etcd.put('/config/size', 'large')
 for await (const { value } of etcd.list(prefix('/config/'))) console.log(value) // blue, large
 
-// The same keys as a store of their own, which leaves the prefix out.
+// A namespace: its keys are relative to the prefix.
 const config = etcd.at('/config/')
 const [last] = await config.list(everything, { reverse: true, limit: 1 }).all()
 console.log(last?.key, await config.count()) // size 2

@@ -3,13 +3,13 @@ import { Barrier, Etcd, Queue, Semaphore, Services, Topic } from 'etcd-ts'
 const etcd = new Etcd('localhost:2379')
 
 const servers = new Services(etcd.at('/web/'))
-await servers.register('a', 'http://10.0.0.1') // where it runs, for as long as it runs
-const found = await servers.discover() // where it is needed
+await servers.register('a', 'http://10.0.0.1') // in the service; lasts as long as its process
+const found = await servers.discover() // in its clients
 console.log(found.pick().value) // http://10.0.0.1
 
 const mails = new Queue(etcd.at('/mails/'))
 await mails.add('to Ada')
-const task = await mails.take() // goes to another worker if this one dies
+const task = await mails.take() // redelivered to another worker if this one dies
 console.log(task.value) // to Ada
 await task.done()
 
@@ -20,9 +20,9 @@ for await (const { value } of news.read({ from: 1 })) {
   break
 }
 
-const permit = await new Semaphore(etcd.at('/downloads/'), 3).acquire() // three at a time
+const permit = await new Semaphore(etcd.at('/downloads/'), 3).acquire() // at most three holders
 await permit.revoke()
 
-await new Barrier(etcd.at('/import/ready/'), 1).wait() // until that many have come
+await new Barrier(etcd.at('/import/ready/'), 1).wait() // opens once that many processes are waiting
 
 await etcd.close()

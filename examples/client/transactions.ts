@@ -14,7 +14,7 @@ await balances.put('ada', 50)
 await balances.transact(async (tx) => {
   const { value: ada = 0 } = await tx.get('ada')
   const { value: bob = 0 } = await tx.get('bob')
-  if (ada < 20) throw new Error('Ada has too little') // then nothing is written
+  if (ada < 20) throw new Error('insufficient funds') // aborts the transaction
   tx.put('ada', ada - 20)
   tx.put('bob', bob + 20)
 })

@@ -9,7 +9,7 @@ await etcd.delete('/jobs/1')
 for await (const { events, gap } of etcd.watch(prefix('/jobs/'), { from: seen + 1 })) {
   if (gap) console.log('changes were compacted before they could be read: list the keys again')
   for (const { type, key } of events) console.log(type, key) // put /jobs/2, delete /jobs/1
-  if (events.some(({ type }) => type === 'delete')) break // ends the watch
+  if (events.some(({ type }) => type === 'delete')) break // cancels the watch
 }
 
 await etcd.close()

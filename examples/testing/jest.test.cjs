@@ -6,7 +6,7 @@ beforeAll(async () => {
 })
 afterAll(() => cluster.close())
 
-test('a value outlives the member that took it', async () => {
+test('a write survives the crash of the member that accepted it', async () => {
   const etcd = cluster.client()
   await cluster.members[0].client().put('color', 'blue')
   await cluster.members[0].kill()

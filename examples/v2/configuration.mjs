@@ -1,4 +1,4 @@
-// Publish and subscribe: a program reads its configuration and follows every change to it.
+// Publish and subscribe: an application loads its configuration and watches it for changes.
 // Run a member (npm start), then: node examples/v2/configuration.mjs
 import { changes, get, remove, set, unless } from './keys.mjs'
 
@@ -31,7 +31,7 @@ await remove(directory, { recursive: true }).catch(unless(100))
 await set(`${directory}/color`, { value: 'blue' })
 await set(`${directory}/notice`, { value: 'sale' })
 
-// Read the current state, then watch from the next index on: no change is missed or seen twice.
+// Read the current state, then watch from the next index: no change is missed or seen twice.
 const { node, index } = await get(directory, { sorted: true })
 const config = new Map((node.nodes ?? []).map((each) => [nameOf(each), each.value]))
 console.log('starts with', Object.fromEntries(config))

@@ -1,4 +1,4 @@
-// Candidates stand for election. One leads, and when it is gone, another takes over.
+// Leader election: when the leader resigns or dies, another candidate takes over.
 // Run a member (npm start), then: node examples/v2/election.mjs
 import { changes, get, isEnd, keepAlive, remove, set, unless } from './keys.mjs'
 
@@ -28,7 +28,7 @@ const [north, south] = [new AbortController(), new AbortController()]
 const { index } = await get('/')
 const standing = [stand('north', north.signal)]
 
-// Any program can read the key, or watch it, to learn who leads.
+// Any client can read or watch the key to find the leader.
 for await (const change of changes(office, index + 1)) {
   if (isEnd(change)) {
     console.log(`${change.prevNode?.value} is gone (${change.action})`)

@@ -7,7 +7,7 @@ await set('/settings/color', { value: 'blue' })
 const { node } = await get('/settings/color')
 console.log(`${node.key} is ${node.value}`)
 
-// Change it only if nobody else has.
+// Compare-and-swap: the write succeeds only if the key is unchanged.
 for (const value of ['green', 'red']) {
   try {
     const { prevNode } = await set('/settings/color', { value, prevValue: 'blue' })

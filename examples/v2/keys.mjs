@@ -1,4 +1,4 @@
-// The v2 API in a few lines: keys are paths, requests are HTTP, answers are JSON.
+// The v2 API in a few lines: keys are paths, requests are HTTP, responses are JSON.
 import { setTimeout as sleep } from 'node:timers/promises'
 
 const url = `http://${process.env.ENDPOINT ?? 'localhost:2379'}/v2/keys`
@@ -13,18 +13,18 @@ const url = `http://${process.env.ENDPOINT ?? 'localhost:2379'}/v2/keys`
  * @property {number} createdIndex
  * @property {number} modifiedIndex
  *
- * @typedef {object} Answer
+ * @typedef {object} KeysResponse
  * @property {string} action `get`, `set`, `create`, `update`, `delete`, `expire`, `compareAndSwap`, `compareAndDelete`
  * @property {Node} node
  * @property {Node} [prevNode] the node before the change
- * @property {number} index the store's index at the time of the answer; each change adds one
+ * @property {number} index the store's index at the time of the response; every change increments it
  *
  * @typedef {Record<string, string | number | boolean>} Parameters such as `{ value: 'blue', ttl: 5 }`
  */
 
-/** A refused request. Code 100: no such key; 101: the comparison failed; 105: the key exists already. */
+/** A rejected request. Code 100: key not found; 101: compare failed; 105: key already exists. */
 export class KeysError extends Error {
-  /** @param {{ errorCode: number, message: string, cause: string, index: number }} answer */
+  /** @param {{ errorCode: number, message: string, cause: string, index: number }} body */
   constructor({ errorCode, message, cause, index }) {
     super(`${message} (${cause})`)
     this.code = errorCode
@@ -36,7 +36,7 @@ export class KeysError extends Error {
  * @param {string} method
  * @param {string} key such as `/config/color`
  * @param {Parameters} [parameters]
- * @returns {Promise<Answer>}
+ * @returns {Promise<KeysResponse>}
  */
 async function request(method, key, parameters = {}) {
   const form = new URLSearchParams(Object.entries(parameters).map(([name, value]) => [name, `${value}`]))
@@ -44,21 +44,21 @@ async function request(method, key, parameters = {}) {
   const response = isWrite
     ? await fetch(url + key, { method, body: form })
     : await fetch(`${url}${key}?${form}`, { method })
-  const answer = await response.json()
-  if (!response.ok) throw new KeysError(answer)
-  return { ...answer, index: Number(response.headers.get('x-etcd-index')) }
+  const body = await response.json()
+  if (!response.ok) throw new KeysError(body)
+  return { ...body, index: Number(response.headers.get('x-etcd-index')) }
 }
 
 /** Reads a key or directory. @param {string} key @param {Parameters} [parameters] */
 export const get = (key, parameters) => request('GET', key, parameters)
 /** Writes a key. @param {string} key @param {Parameters} [parameters] */
 export const set = (key, parameters) => request('PUT', key, parameters)
-/** Adds a key to a directory and names it with a growing number. @param {string} key @param {Parameters} [parameters] */
+/** Creates an in-order key, named by its index, in a directory. @param {string} key @param {Parameters} [parameters] */
 export const add = (key, parameters) => request('POST', key, parameters)
 /** Deletes a key. @param {string} key @param {Parameters} [parameters] */
 export const remove = (key, parameters) => request('DELETE', key, parameters)
 
-/** Ignores refusals with these codes: `await get('/a').catch(unless(100))`. @param {number[]} codes */
+/** Ignores errors with these codes: `await get('/a').catch(unless(100))`. @param {number[]} codes */
 export function unless(...codes) {
   return (/** @type {unknown} */ error) => {
     if (!(error instanceof KeysError && codes.includes(error.code))) throw error
@@ -66,12 +66,12 @@ export function unless(...codes) {
 }
 
 /**
- * Renews a key's TTL, without waking its watchers, until the signal aborts.
+ * Refreshes a key's TTL, without notifying its watchers, until the signal aborts.
  *
  * @param {string} key
  * @param {{ value: string, ttl: number }} content as the key was written
  * @param {AbortSignal} signal
- * @returns {Promise<boolean>} false if the key has gone or has another owner
+ * @returns {Promise<boolean>} false if the key has expired, was deleted or has another owner
  */
 export async function keepAlive(key, { value, ttl }, signal) {
   for (;;) {
@@ -82,18 +82,18 @@ export async function keepAlive(key, { value, ttl }, signal) {
   }
 }
 
-/** Whether a change removed the key. @param {Answer} change */
+/** Whether a change removed the key. @param {KeysResponse} change */
 export const isEnd = ({ action }) => ['delete', 'compareAndDelete', 'expire'].includes(action)
 
 /**
  * Yields the changes to a key and to everything below it, in order.
  *
- * The server remembers the last 1000 changes. It refuses a reader that is further behind with code 401; read the current
- * state again then.
+ * The server keeps the last 1000 events. A watch that is further behind fails with code 401, and must read the current
+ * state again.
  *
  * @param {string} key
  * @param {number} index of the first change to yield
- * @returns {AsyncGenerator<Answer, never>}
+ * @returns {AsyncGenerator<KeysResponse, never>}
  */
 export async function* changes(key, index) {
   for (;;) {
@@ -103,7 +103,7 @@ export async function* changes(key, index) {
       yield change
     } catch (error) {
       if (error instanceof KeysError) throw error
-      await sleep(200) // The connection broke or was silent for minutes. Ask again: no change is missed.
+      await sleep(200) // The connection broke or timed out. Retrying from the same index misses no change.
     }
   }
 }

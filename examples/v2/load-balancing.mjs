@@ -1,4 +1,4 @@
-// Requests go to the nodes of a table in turn, while nodes join and leave.
+// Round-robin load balancing over a table of nodes, while nodes join and leave.
 // Run a member (npm start), then: node examples/v2/load-balancing.mjs
 import { once } from 'node:events'
 import { createServer } from 'node:http'
@@ -6,7 +6,7 @@ import { changes, get, remove, set, unless } from './keys.mjs'
 
 const table = '/nodes'
 
-/** Starts a server that does the work and stays in the table while it runs. @param {string} name */
+/** Starts an HTTP server and registers it in the table until it stops. @param {string} name */
 async function startNode(name) {
   const server = createServer((_, response) => response.end(name)).listen(0, '127.0.0.1')
   await once(server, 'listening')
@@ -20,13 +20,13 @@ async function startNode(name) {
   return { stop }
 }
 
-/** Returns the nodes of the table in turn. */
+/** Picks nodes from the table round-robin. */
 class Balancer {
   /** @type {Map<string, string>} */
   #nodes = new Map()
-  #turn = 0
+  #picks = 0
 
-  /** Reads the table, then follows its changes until it is empty. */
+  /** Reads the table, then watches it until it is empty. */
   async follow(changed = () => {}) {
     const { node, index } = await get(table, { sorted: true })
     for (const { key, value } of node.nodes ?? []) this.#nodes.set(key, value ?? '')
@@ -41,7 +41,7 @@ class Balancer {
 
   next() {
     const urls = [...this.#nodes.values()]
-    return urls[this.#turn++ % urls.length]
+    return urls[this.#picks++ % urls.length]
   }
 
   get size() {
@@ -58,9 +58,9 @@ const following = balancer.follow(() => changed())
 /** Sends four requests once the table has `size` nodes. @param {number} size */
 async function sendTo(size) {
   while (balancer.size !== size) await new Promise((resolve) => (changed = () => resolve(undefined)))
-  const answers = []
-  for (let i = 0; i < 4; i++) answers.push(await (await fetch(balancer.next())).text())
-  console.log(`${size} nodes answer: ${answers.join(' ')}`)
+  const bodies = []
+  for (let i = 0; i < 4; i++) bodies.push(await (await fetch(balancer.next())).text())
+  console.log(`${size} nodes answer: ${bodies.join(' ')}`)
 }
 
 await sendTo(2)

@@ -1,4 +1,4 @@
-// An exclusive lock: of all programs that create the key with prevExist=false, one succeeds.
+// An exclusive lock: of all clients that create the key with prevExist=false, one succeeds.
 // Run a member (npm start), then: node examples/v2/lock.mjs
 import { changes, isEnd, remove, set, unless } from './keys.mjs'
 

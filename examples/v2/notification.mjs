@@ -1,11 +1,11 @@
-// One program sends, all listeners hear each message once and in order, even if they were away for a while.
+// Every subscriber receives each message once and in order, even after it has been disconnected.
 // Run a member (npm start), then: node examples/v2/notification.mjs
 import { add, changes, remove, set, unless } from './keys.mjs'
 
 const channel = '/notifications'
 
 /**
- * Returns the messages from an index on, up to the last one.
+ * Returns all messages, starting at `index`.
  * @param {number} index
  */
 async function listen(index) {
@@ -21,10 +21,10 @@ await remove(channel, { recursive: true }).catch(unless(100))
 const { index } = await set(channel, { dir: true })
 
 const listeners = [listen(index + 1), listen(index + 1)]
-// Each message becomes a key of its own, named by a growing number, and need not be kept for long.
+// Each message is an in-order key. Its TTL keeps the directory from growing.
 for (const value of ['prices have changed', 'new stock', 'closing time'])
   await add(channel, { value, ttl: 60 })
-// This listener was away. It asks for everything after the last index that it saw.
+// This subscriber was disconnected. It resumes after the last index that it saw.
 listeners.push(listen(index + 1))
 
 for (const [i, heard] of (await Promise.all(listeners)).entries())

@@ -4,14 +4,14 @@ import { add, changes, get, isEnd, remove, unless } from './keys.mjs'
 
 const queue = '/locks/queue'
 
-/** Draws a number: POST creates a key named by its index, so later keys have larger numbers. @param {string} who */
+/** Joins the queue. POST creates a key named by its index, so keys sort by arrival. @param {string} who */
 async function enter(who) {
-  // If a visitor dies, its place expires after ten seconds. One that waits longer calls keepAlive.
+  // If a client dies, its key expires after ten seconds. A client that waits longer calls keepAlive.
   const { node } = await add(queue, { value: who, ttl: 10 })
   return node.key
 }
 
-/** Waits until no place is left in front. @param {string} place in the queue */
+/** Waits until `place` is the first key in the queue. @param {string} place */
 async function waitForTurn(place) {
   for (;;) {
     const { node, index } = await get(queue, { sorted: true })
@@ -19,7 +19,7 @@ async function waitForTurn(place) {
     const at = places.indexOf(place)
     if (at < 0) throw new Error(`${place} has expired`)
     if (at === 0) return
-    // Watch only the place in front, so that each departure wakes one visitor instead of all.
+    // Watch only the preceding key, so that each release wakes one waiter instead of all.
     for await (const change of changes(places[at - 1], index + 1)) if (isEnd(change)) break
   }
 }
@@ -34,5 +34,5 @@ async function visit({ who, place }) {
 await remove(queue, { recursive: true }).catch(unless(100))
 const visitors = []
 for (const who of ['Ada', 'Grace', 'Barbara']) visitors.push({ who, place: await enter(who) })
-// The order is that of the numbers, whichever visitor asks first.
+// The lock is granted in key order, whichever client starts waiting first.
 await Promise.all(visitors.toReversed().map(visit))

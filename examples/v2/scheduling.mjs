@@ -1,11 +1,11 @@
-// A console gives jobs to workers, which report their progress. If a worker dies, another gets its job.
+// A console assigns jobs to workers, which report progress. If a worker dies, its job is reassigned.
 // Run a member (npm start), then: node examples/v2/scheduling.mjs
 import { changes, get, remove, set, unless } from './keys.mjs'
 
 const TTL = 2 // seconds without a report after which a worker counts as dead
 
 /**
- * Does the jobs from the console.
+ * Runs the jobs that the console assigns.
  * @param {string} name
  * @param {{ diesAt?: number }} [fate]
  */
@@ -28,7 +28,7 @@ await set('/jobs/todo', { dir: true })
 const { index } = await set('/jobs/reports', { dir: true })
 const working = [work('ann', { diesAt: 100 }), work('bob')]
 
-// The console assigns the job and follows the reports.
+// The console assigns the job and watches the reports.
 await set('/jobs/todo/ann', { value: 'send-letters' })
 for await (const { action, node } of changes('/jobs/reports', index + 1)) {
   if (action === 'expire') {

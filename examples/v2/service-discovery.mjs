@@ -1,4 +1,4 @@
-// Services register and send heartbeats; their clients see them come and go.
+// Service discovery: instances register and send heartbeats, and clients see them join and leave.
 // Run a member (npm start), then: node examples/v2/service-discovery.mjs
 import { changes, get, isEnd, keepAlive, remove, set, unless } from './keys.mjs'
 
@@ -26,7 +26,7 @@ const [web1, web2] = [new AbortController(), new AbortController()]
 await register('web1', '10.0.0.1:80', web1.signal)
 await register('web2', '10.0.0.2:80', web2.signal)
 
-// Read the current state, then watch from the next index on.
+// Read the current state, then watch from the next index.
 const { node, index } = await get(directory, { sorted: true })
 const addresses = new Map((node.nodes ?? []).map(({ key, value }) => [key, value]))
 console.log([...addresses.values()])

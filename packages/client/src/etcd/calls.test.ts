@@ -110,7 +110,9 @@ void test('a write with an unknown outcome is not sent again after earlier retri
 })
 
 void test("instanceof matches errors from another copy of the client, but not other libraries' errors", async () => {
-  const copy = (await import(new URL('errors.js?copy', import.meta.url).href)) as { readonly EtcdError: typeof EtcdError }
+  const copy = (await import(new URL('errors.js?copy', import.meta.url).href)) as {
+    readonly EtcdError: typeof EtcdError
+  }
   assert.notEqual(copy.EtcdError, EtcdError)
   assert.ok(new copy.EtcdError('lost', '') instanceof EtcdError)
   assert.ok(!(new copy.EtcdError('lost', '') instanceof ConflictError))
