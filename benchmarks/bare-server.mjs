@@ -1,11 +1,11 @@
-// The least that a server in Node must do for a call: read it from its socket, write and sync it if it changes something,
-// once for all calls that wait, and answer. This is the limit that `npm run bench` shows beside the servers.
+// The minimum that a Node server must do per request: read it, write and sync it if it is a write (one sync for all
+// concurrent requests), and respond. `npm run bench` reports it as an upper bound.
 // Usage: node benchmarks/bare-server.mjs PORT FILE
 import { closeSync, fdatasyncSync, openSync, writeSync } from 'node:fs'
 import { createServer } from 'node:net'
 
 const [port, file] = process.argv.slice(2)
-/** The file has its size from the start, like the log of etcd, so that a sync writes no metadata. */
+/** The file is preallocated, like etcd's WAL, so that a sync writes no metadata. */
 const FILE_BYTES = 64 * 2 ** 20
 const ANSWER = Buffer.from(`HTTP/1.1 200 OK\r\ncontent-length: 300\r\n\r\n${'a'.repeat(300)}`)
 
@@ -14,7 +14,7 @@ writeSync(log, Buffer.alloc(FILE_BYTES))
 fdatasyncSync(log)
 let position = 0
 
-/** What came in this turn of the event loop: sockets, how many calls each sent, and bytes to keep. */
+/** The input of this event-loop iteration: the sockets, their request counts, and the bytes to persist. */
 let waiting = []
 let written = []
 
@@ -31,7 +31,7 @@ function answerAll() {
   written = []
 }
 
-/** All calls of a connection have the same bytes, so the first one tells how many any number of bytes are. */
+/** All requests of a connection are identical, so the size of the first one turns byte counts into request counts. */
 function lengthOfCall(chunk) {
   const end = chunk.indexOf('\r\n\r\n') + 4
   const body = /content-length: *(\d+)/i.exec(chunk.latin1Slice(0, end))?.[1] ?? 0

@@ -1,5 +1,5 @@
-// `npm run bench [-- options]`: real etcd (if installed) and this project's server side by side: the same flags, the
-// same disk, the same load, rounds interleaved so that both meet the same machine.
+// `npm run bench [-- options]`: compares etcd (if installed) and etcd-ts with the same flags, disk and load. Their
+// rounds alternate, so that noise on the machine affects both.
 import { execFileSync } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { cpus, totalmem } from 'node:os'
@@ -7,32 +7,28 @@ import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { root, setup } from '../scripts/setup.mjs'
 import { chartOf } from './chart.mjs'
-import { clientTablesOf, headlinesOf, tableOf } from './table.mjs'
+import { headlinesOf, tableOf } from './table.mjs'
 
 const USAGE = `npm run bench [-- OPTIONS]
 
-  --etcd ETCD     what to compare with: a command, the path of an etcd, or a version from 3.5.0 on, such as 3.7.4, which
-                  Go builds (default etcd)
-  --rounds N      rounds per load (default 7; the median round counts)
-  --seconds S     about how long one round of one load takes (default 1)
-  --only TEXT     loads, or rows of --fair, whose name contains TEXT
-  --cluster       also three members of each: Put, linearizable Range, time without a leader
-  --cluster-only  these alone
-  --watch         also watches and leases, in rounds of half the time
-  --watch-only    these alone
-  --v2            also the v2 API: PUT, GET, waits
-  --v2-only       this alone
-  --clients       also clients for Node: that of etcd-ts, etcd3, and one made with @grpc/grpc-js
-  --clients-only  these alone
-  --auth          also etcd-ts with authentication on: Put and Range by a user, beside those without
-  --auth-only     this alone
-  --tls           also over TLS, with the same certificate
-  --tls-only      this alone
-  --big           also the store of 1 M keys: memory, start-up, ranges
-  --fair          this alone: what one large request costs the others, on three members of each
+  --etcd ETCD     the etcd to compare with: a command, a path, or a version from 3.5.0 on, such as 3.7.4, which is then
+                  built with Go (default etcd)
+  --rounds N      rounds per load; the median is reported (default 7)
+  --seconds S     approximate length of a round (default 1)
+  --only TEXT     only the loads, or rows of --fair, whose name contains TEXT
+  --cluster       add three-member clusters: Put, linearizable Range, failover
+  --watch         add watches and leases, in rounds of half the length
+  --v2            add the v2 API: PUT, GET, waits
+  --clients       add Node clients: that of etcd-ts, etcd3, and one built on @grpc/grpc-js
+  --auth          add etcd-ts with and without authentication
+  --tls           add the single-member loads over TLS
+  --cluster-only, --watch-only, --v2-only, --clients-only, --auth-only, --tls-only
+                  the same, without the single-member loads
+  --big           add a store of a million keys: memory, start-up time, ranges
+  --fair          only the latency of small writes during large requests, on three members
   --keys N        keys in the store for --fair (default 1000000)
-  --docs          put the tables into docs/reference/performance.md and the headlines into README.md, and keep the results and
-                  their chart in benchmarks/results
+  --all           all of the above
+  --docs          write the results to docs/reference/performance.md, README.md and benchmarks/results
 
 Needs h2load (Debian: nghttp2-client).
 `
@@ -59,6 +55,7 @@ const { values: options } = parseOptions({
     big: { type: 'boolean', default: false },
     fair: { type: 'boolean', default: false },
     keys: { type: 'string', default: '1000000' },
+    all: { type: 'boolean', default: false },
     docs: { type: 'boolean', default: false },
   },
 })
@@ -81,13 +78,13 @@ const { measureFair } = await import('./fair/measure.mjs')
 const { SNAPSHOT_COUNT } = await import('./fair/rows.mjs')
 const { fill } = await import('./fill.mjs')
 const { measureClients } = await import('./clients.mjs')
-const { signInTo } = await import('./signed-in.mjs')
+const { authenticateTo } = await import('./authentication.mjs')
 const { started } = await import('./started.mjs')
 const { endGenerators, streamLoadsOf } = await import('./streams.mjs')
 const { v2LoadsOf, v2WaitsOf } = await import('./v2-loads.mjs')
 const { clusterLoadsOf, loadsOf, measure, medianOf, put, value } = await import('./loads.mjs')
 
-/** Kills of a leader that the median is taken of. */
+/** How many leaders are killed to measure failover. */
 const LEADERS_LOST = 7
 
 async function timedRange(server, request, repeats) {
@@ -159,7 +156,7 @@ async function measureLoads(servers) {
   return rows
 }
 
-/** How long a cluster acknowledges nothing after its leader was killed. */
+/** Measures the time from killing the leader until the next acknowledged write. */
 async function measureWithoutLeader(clusters) {
   const times = Object.fromEntries(clusters.map((cluster) => [cluster.name, []]))
   for (let i = 0; i < LEADERS_LOST; i++) {
@@ -185,22 +182,25 @@ const report = {
   date: new Date().toISOString().slice(0, 10),
   machine: `${cpus()[0].model.trim()}, ${cpus().length} cores, ${Math.round(totalmem() / 2 ** 30)} GiB, Node ${process.versions.node}`,
   etcd: etcd === undefined ? undefined : versionOf(etcd),
+  rounds,
+  seconds,
   loads: [],
 }
 process.once('exit', endGenerators)
 
+const includes = (part) => options.all || options[part] || options[`${part}-only`]
 const alone = ['cluster-only', 'watch-only', 'v2-only', 'clients-only', 'auth-only', 'tls-only', 'fair']
-if (!alone.some((only) => options[only])) report.loads.push(...(await measureLoads(servers)))
-if (options.tls || options['tls-only'])
+if (options.all || !alone.some((only) => options[only])) report.loads.push(...(await measureLoads(servers)))
+if (includes('tls'))
   report.tls = await measureLoads(servers.map(({ name, command }) => new Server(name, command, true)))
-if (options.watch || options['watch-only']) {
+if (includes('watch')) {
   const watched = servers.map((server) => new Server(server.name, server.command))
   started.push(...watched)
   for (const server of watched) await server.start()
   report.streams = await measure(watched, streamLoadsOf(options.only), { rounds, seconds: seconds / 2 })
   for (const server of watched) await server.stop()
 }
-if (options.v2 || options['v2-only']) {
+if (includes('v2')) {
   const v2Servers = [withV2(theirs), ours].filter((server) => server !== undefined)
   const both = v2Servers.map(({ name, command }) => new Server(name, [...command, '--enable-v2']))
   started.push(...both)
@@ -216,29 +216,29 @@ if (options.v2 || options['v2-only']) {
   ]
   for (const server of both) await server.stop()
 }
-if (options.clients || options['clients-only']) {
+if (includes('clients')) {
   const server = new Server(ours.name, ours.command)
   started.push(server)
   await server.start()
   report.clients = measureClients(server, { rounds, seconds })
   await server.stop()
 }
-if (options.auth || options['auth-only']) {
-  const open = new Server('open', ours.command)
-  const signedIn = new Server('signed in', ours.command)
-  started.push(open, signedIn)
-  for (const server of [open, signedIn]) {
+if (includes('auth')) {
+  const anonymous = new Server('anonymous', ours.command)
+  const authenticated = new Server('authenticated', ours.command)
+  started.push(anonymous, authenticated)
+  for (const server of [anonymous, authenticated]) {
     await server.start()
     const client = server.client()
     await client.unary('/etcdserverpb.KV/Put', put)
     client.close()
   }
-  await signInTo(signedIn)
+  await authenticateTo(authenticated)
   const loads = loadsOf(options.only).filter(({ name }) => /^(?:Put|Range, )/.test(name))
-  report.auth = await measure([open, signedIn], loads, { rounds, seconds })
-  for (const server of [open, signedIn]) await server.stop()
+  report.auth = await measure([anonymous, authenticated], loads, { rounds, seconds })
+  for (const server of [anonymous, authenticated]) await server.stop()
 }
-if (options.cluster || options['cluster-only']) {
+if (includes('cluster')) {
   const clusters = servers.map((server) => new ClusterServer(server.name, server.command))
   started.push(...clusters)
   for (const cluster of clusters) {
@@ -251,51 +251,54 @@ if (options.cluster || options['cluster-only']) {
   report.withoutLeader = await measureWithoutLeader(clusters)
   for (const cluster of clusters) await cluster.stop()
 }
-if (options.fair) {
-  const flags = ['--enable-v2', `--snapshot-count=${SNAPSHOT_COUNT}`]
-  const clusters = servers.map((server) => new ClusterServer(server.name, [...server.command, ...flags]))
+if (includes('fair')) {
+  const clusters = servers.map((server) => {
+    const flags = [`--snapshot-count=${SNAPSHOT_COUNT}`, ...(hasV2(server) ? ['--enable-v2'] : [])]
+    return Object.assign(new ClusterServer(server.name, [...server.command, ...flags]), {
+      hasV2: hasV2(server),
+    })
+  })
   started.push(...clusters)
   report.fair = { keys, rows: await measureFair(clusters, keys, options.only) }
 }
-if (options.big) {
+if (includes('big')) {
   const big = servers.map((server) => new Server(server.name, server.command))
   started.push(...big)
   report.big = await measureBig(big)
 }
 
-if (report.clients !== undefined) {
-  const tables = clientTablesOf(report)
-  process.stdout.write(`${tables}\n`)
-  if (options.docs) replaceTable(join(root, 'docs', 'reference', 'performance.md'), tables, 'clients')
-}
-if (!options['clients-only']) {
-  const table = tableOf(report)
-  process.stdout.write(`${table}\n`)
-  if (options.docs) {
-    const results = join(root, 'benchmarks', 'results')
-    writeFileSync(join(results, 'latest.json'), `${JSON.stringify(report, null, 2)}\n`)
-    writeFileSync(join(results, 'chart.svg'), chartOf(report))
-    replaceTable(join(root, 'docs', 'reference', 'performance.md'), table)
-    replaceTable(join(root, 'README.md'), headlinesOf(report))
-  }
+const table = tableOf(report)
+process.stdout.write(`${table}\n`)
+if (options.docs) {
+  const results = join(root, 'benchmarks', 'results')
+  writeFileSync(join(results, 'latest.json'), `${JSON.stringify(report, null, 2)}\n`)
+  writeFileSync(join(results, 'chart.svg'), chartOf(report))
+  replaceTable(join(root, 'docs', 'reference', 'performance.md'), table)
+  replaceTable(join(root, 'README.md'), headlinesOf(report))
 }
 
-/** Puts lines between the marks `<!-- NAME -->` and `<!-- /NAME -->` of a file. */
-function replaceTable(path, lines, name = 'bench') {
+/** Replaces the text between `<!-- bench -->` and `<!-- /bench -->` in a file. */
+function replaceTable(path, lines) {
   if (lines === undefined) return
   const text = readFileSync(path, 'utf8')
-  const marked = new RegExp(`(<!-- ${name} -->\\n)[\\s\\S]*(<!-- /${name} -->)`)
-  writeFileSync(path, text.replace(marked, `$1${lines}\n$2`))
+  writeFileSync(
+    path,
+    text.replace(/(?<=<!-- bench -->\n)[\s\S]*(?=<!-- \/bench -->)/, () => `\n${lines}\n\n`),
+  )
 }
 
-/** The etcd to compare API 2 with, which releases from 3.6 on do not have: then it is the installed one. */
+/** Returns the etcd to compare the v2 API with: `server` if it has that API, otherwise the installed one. */
 function withV2(server) {
   if (server === undefined) return undefined
-  const [, minor] = /(\d+)\.\d+$/.exec(report.etcd)
-  if (Number(minor) < 6) return server
+  if (hasV2(server)) return server
   if (!isInstalled('etcd')) return undefined
   report.v2Etcd = versionOf('etcd')
   return new Server('etcd', ['etcd'])
+}
+
+/** etcd dropped the v2 API in 3.6. */
+function hasV2(server) {
+  return server === ours || Number(/(\d+)\.\d+$/.exec(report.etcd)[1]) < 6
 }
 
 function versionOf(command) {

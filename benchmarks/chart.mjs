@@ -32,7 +32,7 @@ export function chartOf(report) {
   })
   return `<svg xmlns="http://www.w3.org/2000/svg" width="${WIDTH}" height="${height}" font-family="sans-serif" font-size="12" fill="#222">
 <rect width="${WIDTH}" height="${height}" fill="#fff"/>
-<text x="16" y="22" font-size="15">Calls, and events of watches, per second: etcd (grey) and etcd-ts (blue)</text>
+<text x="16" y="22" font-size="15">Requests or watch events per second: etcd (grey) and etcd-ts (blue)</text>
 <text x="16" y="40" fill="#666">${report.date}, ${report.machine}</text>
 ${bars.join('\n')}
 </svg>

@@ -1,5 +1,5 @@
 // One client of one kind under load, in a process of its own. Usage: node benchmarks/client-load.mjs KIND PORT SECONDS
-// Prints calls a second and the client's processor time per call, for gets and for puts, as JSON.
+// Prints calls a second and the client's CPU time per call, for gets and for puts, as JSON.
 import { etcdserverpb } from '@etcd-ts/api'
 
 const [, , kind, port, seconds] = process.argv

@@ -1,4 +1,4 @@
-// Clients for Node beside each other, by turns, on the same server.
+// Compares Node clients, in alternating rounds against the same server.
 import { execFileSync } from 'node:child_process'
 import { loadavg } from 'node:os'
 import { fileURLToPath } from 'node:url'
@@ -7,7 +7,7 @@ const KINDS = ['etcd-ts', 'etcd3', '@grpc/grpc-js']
 
 const median = (numbers) => numbers.toSorted((a, b) => a - b)[Math.floor(numbers.length / 2)]
 
-/** Runs a program beside this file. @returns what it prints, as JSON */
+/** Runs a script of this directory. @returns its output, parsed as JSON */
 function ask(program, ...args) {
   const path = fileURLToPath(new URL(program, import.meta.url))
   const command = ['--expose-gc', path, ...args.map(String)]

@@ -1,6 +1,6 @@
-// `node benchmarks/console.mjs [KEYS]`: the web console in Chromium, on a member with so many keys (default: a million): how long a page
-// takes to appear, and a folder to open, how much memory the tab has, and how it answers to the keyboard while a thousand keys change
-// a second.
+// `node benchmarks/console.mjs [KEYS]`: measures the web console in Chromium on a member with KEYS keys (default: a
+// million): page load, opening a prefix, the tab's memory, and keyboard latency while a thousand keys change per
+// second.
 import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
@@ -26,7 +26,7 @@ for (let i = 0; i < FOLDERS; i++) await fill(server, `/deep/${i}/`, keys / 2 / F
 
 const browser = await chromium.launch({ executablePath: process.env.CHROMIUM ?? '/usr/bin/chromium' })
 
-/** Opens a page that nothing is known of yet. @returns the page, and how long it took */
+/** Opens a page with a cold cache. @returns the page and its load time */
 async function open(path) {
   const context = await browser.newContext()
   const page = await context.newPage()
@@ -83,7 +83,7 @@ async function change(seconds) {
   client.close()
 }
 
-/** Moves in the tree. @returns milliseconds from each key to the picture that answers it, the shortest first */
+/** Navigates the tree. @returns the milliseconds from each key press to the next frame, in ascending order */
 async function press(page, seconds) {
   await page.evaluate(() => {
     window.answers = []

@@ -1,11 +1,11 @@
-// Puts into servers what a benchmark needs there.
+// Loads test data into a server.
 import { Agent, request } from 'node:http'
 import { etcdserverpb } from '@etcd-ts/api'
 import { value } from './loads.mjs'
 
 const sameValue = () => value
 
-/** Makes `count` calls, so many at a time. @param call gets the number of each */
+/** Makes `count` requests with bounded concurrency. @param call receives the number of each request */
 async function inParallel(count, inFlight, call) {
   let next = 0
   const work = async () => {
@@ -15,10 +15,10 @@ async function inParallel(count, inFlight, call) {
 }
 
 /**
- * Puts `count` numbered keys behind a prefix.
+ * Puts `count` numbered keys under a prefix.
  *
- * @param lease that they end with; 0n for none
- * @param perTxn keys in one transaction
+ * @param lease the lease to attach them to; 0n for none
+ * @param perTxn keys per transaction
  */
 export async function fill(
   server,
@@ -46,7 +46,7 @@ export async function grantLeases(server, count) {
   client.close()
 }
 
-/** Puts `count` keys into one directory of API 2. */
+/** Puts `count` keys into one v2 directory. */
 export async function fillV2(server, directory, count) {
   const agent = new Agent({ keepAlive: true })
   const options = { agent, port: server.port, method: 'PUT' }

@@ -1,6 +1,6 @@
-// `node benchmarks/growth.mjs [KEYS...]`: what a call costs a member, by how much there is in it: with so many keys (default: 0.1,
-// 1 and 10 million), and with ten times the usual watches, leases and connections. The processor time of the median round counts,
-// because it says something on a busy machine, too; the longest pause of the event loop does so only on an idle one.
+// `node benchmarks/growth.mjs [KEYS...]`: measures how the cost of a request grows with the number of keys (default:
+// 0.1, 1 and 10 million), and with ten times the usual watches, leases and connections. It reports the CPU time of
+// the median round, which is meaningful even on a busy machine. The longest event-loop pause needs an idle one.
 import { join } from 'node:path'
 import { root, setup } from '../scripts/setup.mjs'
 
@@ -30,7 +30,7 @@ async function startServer() {
 
 const keyOf = (i) => Buffer.from(`grow/${String(i).padStart(8, '0')}`)
 
-/** The calls, each by its number. Keys lie all over the store. */
+/** The requests, by number. Their keys are spread over the whole store. */
 function callsOn(keys) {
   const anyKey = () => keyOf(Math.floor(Math.random() * keys))
   const { PutRequest, RangeRequest, TxnRequest } = etcdserverpb
@@ -54,7 +54,7 @@ function callsOn(keys) {
   }
 }
 
-/** Makes `count` calls. @returns processor time of the server for each, in microseconds */
+/** Makes `count` calls. @returns CPU time of the server for each, in microseconds */
 async function round(server, clients, [method, message], first, count) {
   let next = first
   const before = server.cpuSeconds()
@@ -134,7 +134,7 @@ async function withKeys(keys) {
   server.remove()
 }
 
-/** Ten times as many of what clients leave open: what these cost, and what a call costs beside them. */
+/** Measures ten times as many watches, leases and connections: their own cost, and their effect on other requests. */
 async function withClients(times) {
   const { put, range } = callsOn(1000)
   console.log(`${times === 1 ? 'the usual' : `${times} times the usual`} watches, leases and connections`)

@@ -1,5 +1,5 @@
-// What a unary call costs in the transport alone: this project's, node:http2 and @grpc/grpc-js, each in a process of
-// its own that answers 300 constant bytes, driven by h2load with 20-byte requests.
+// Measures the cost of a unary call in the transport alone: ours, node:http2 and @grpc/grpc-js. Each runs in its own
+// process and responds with 300 constant bytes to h2load's 20-byte requests.
 //
 //   node benchmarks/grpc-transport.mjs [requests]
 import { execFileSync, fork } from 'node:child_process'

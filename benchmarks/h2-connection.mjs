@@ -1,6 +1,6 @@
-// A gRPC client that costs as little as possible, so that a load leaves the processor to the server: it scans HTTP/2
-// frames (RFC 9113) for DATA, gives windows back, and hands messages on where they lie. It reads no header: that a call
-// failed shows in the message that does not come.
+// A minimal gRPC client that leaves the CPU to the server. It scans HTTP/2 frames (RFC 9113) for DATA, replenishes
+// flow-control windows, and delivers messages without copying. It ignores headers, so a failed call shows only as a
+// missing message.
 import { once } from 'node:events'
 import { connect } from 'node:net'
 
@@ -75,10 +75,10 @@ class Stream {
   #id
   onMessage = undefined
   onEnd = undefined
-  /** Bytes that the server still takes. */
+  /** The remaining send window. */
   window
   #unacknowledged = 0
-  /** The pieces of a message that is not here whole. */
+  /** The chunks of an incomplete message. */
   #pieces = []
   #held = 0
   #wanted = 0
@@ -128,7 +128,7 @@ class Stream {
   }
 }
 
-/** One connection, to 127.0.0.1. Whatever goes wrong on it is thrown where nobody catches it, and ends the process. */
+/** One connection to 127.0.0.1. Any error on it is uncaught, and terminates the process. */
 export class Connection {
   #socket
   #authority
@@ -180,7 +180,7 @@ export class Connection {
     this.#socket.destroy()
   }
 
-  /** Sends what was written before the turn ends in one piece. */
+  /** Coalesces the writes of one event-loop iteration. */
   write(bytes) {
     if (this.#out.length === 0) process.nextTick(() => this.#flush())
     this.#out.push(bytes)

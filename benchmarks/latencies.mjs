@@ -1,4 +1,4 @@
-/** How often each duration occurred, to ten microseconds; what is longer than ten seconds counts as that. */
+/** A latency histogram with a resolution of 10 µs. Values above 10 s are clamped. */
 export class Latencies {
   #counts = new Uint32Array(1_000_001)
   #total = 0
@@ -14,7 +14,7 @@ export class Latencies {
     return (this.#sumMs * 1000) / this.#total
   }
 
-  /** @returns the shortest duration that no more than 1 - `fraction` of all exceed, in microseconds */
+  /** @returns the `fraction` quantile, in microseconds */
   percentileUs(fraction) {
     let left = this.#total * fraction
     const index = this.#counts.findIndex((count) => (left -= count) <= 0)

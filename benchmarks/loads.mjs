@@ -1,4 +1,4 @@
-// What is asked of the servers, and how: h2load sends one call again and again.
+// The unary loads, in which h2load repeats one request.
 import { spawn } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -93,9 +93,9 @@ const bare = {
   read: h1Call({ path: '/' }),
 }
 
-/** The last round of the warm-up lasts at least so long, */
+/** The last warm-up round lasts at least this long. */
 const WARM_UP_SECONDS = 1
-/** and all of them together have at least so many calls, since compilers count these and not the time. */
+/** The warm-up makes at least this many requests, because JIT compilation depends on counts, not on time. */
 const WARM_UP_CALLS = 3000
 
 export const flights = [
@@ -203,7 +203,7 @@ function summary(results) {
   return Object.fromEntries(Object.keys(results[0]).map((field) => [field, median(results, field)]))
 }
 
-/** @returns how many calls fill the wanted time, found by rounds that grow and warm up, compilers included */
+/** Warms the server up with rounds of increasing size. @returns the request counts that take about `seconds` */
 async function calibrate(server, load, round, seconds) {
   const all = (count) => Array.from({ length: load.parts?.length ?? 1 }, () => count)
   let count = Math.max(200, load.inFlight * 5)
@@ -216,10 +216,10 @@ async function calibrate(server, load, round, seconds) {
 }
 
 /**
- * Runs the rounds of every load, servers by turns. A load may say how it is prepared, what a round of it is and how it
- * ends, if not with h2load, and what else than usual the count of its calls and of its rounds are.
+ * Runs the rounds of every load, alternating between the servers. A load may override `prepare`, `round` (default:
+ * h2load), `finish`, `count` and `rounds`.
  *
- * @returns one row a load
+ * @returns one row per load
  */
 export async function measure(all, loads, { rounds, seconds }) {
   const measured = []

@@ -20,7 +20,7 @@ const ours = {
 }
 const theirs = { name: 'etcd', server: ['/usr/bin/etcd'], tool: ['/usr/bin/etcdctl'] }
 
-/** Runs a program to its end. @returns how long it took, its processor time, and the most memory that it had */
+/** Runs a program to its end. @returns how long it took, its CPU time, and the most memory that it had */
 async function measure([program, ...words]) {
   const began = performance.now()
   const child = spawn(program, words, {

@@ -1,5 +1,5 @@
-// What a snapshot costs everybody else: puts a second while nothing else happens, and while `etcdctl snapshot save` runs.
-// Usage: node benchmarks/save.mjs [MEGABYTES] [ROUNDS] [COMMAND OF ETCDCTL]
+// Measures put throughput with and without a concurrent `etcdctl snapshot save`.
+// Usage: node benchmarks/save.mjs [MEGABYTES] [ROUNDS] [ETCDCTL]
 import { spawn } from 'node:child_process'
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
@@ -31,7 +31,7 @@ const work = async () => {
 }
 const load = Array.from({ length: IN_FLIGHT }, work)
 
-/** Puts a second, and the processor time of the server, while `work` lasts. */
+/** Puts a second, and the CPU time of the server, while `work` lasts. */
 async function during(work) {
   const [before, cpu, began] = [puts, server.cpuSeconds(), performance.now()]
   await work()

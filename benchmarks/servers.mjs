@@ -1,4 +1,4 @@
-// The servers under measurement: real processes, each with its data in a folder of its own.
+// The servers under test: real processes, each with its own data directory.
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
@@ -15,11 +15,11 @@ import { GrpcClient } from '@etcd-ts/grpc'
 
 const CLOCK_TICKS_PER_SECOND = 100
 const PAGE_BYTES = 4096
-/** A cluster is calm when it uses less than this part of a processor. */
+/** A cluster counts as idle below this fraction of one core. */
 const CALM_LOAD = 0.2
 const CALM_LOOK_MS = 500
 const CALM_LOOKS_MAX = 60
-/** The certificate of servers with TLS, which is its own authority, and its key. */
+/** The self-signed certificate and the key of servers with TLS. */
 const testdata = (name) => fileURLToPath(new URL(`../packages/server/testdata/${name}`, import.meta.url))
 const tlsFiles = { cert: testdata('localhost.crt'), key: testdata('localhost.key') }
 
@@ -32,13 +32,13 @@ export function isInstalled(command) {
   }
 }
 
-/** Seconds of processor time that a process has used so far. */
+/** Seconds of CPU time that a process has used so far. */
 export function cpuSecondsOf(pid) {
   const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1].split(' ')
   return (Number(fields[11]) + Number(fields[12])) / CLOCK_TICKS_PER_SECOND
 }
 
-/** The system offers a port again as long as its server has not started. */
+/** The kernel may offer a port again until its server has bound it. */
 const chosenPorts = new Set()
 
 async function freePort() {
@@ -51,7 +51,7 @@ async function freePort() {
   return port
 }
 
-/** A running server of one kind, with its data in a folder of its own. */
+/** A server process with its own data directory. */
 export class Server {
   #folder
 
@@ -62,7 +62,7 @@ export class Server {
     this.ca = hasTls ? readFileSync(tlsFiles.cert) : undefined
   }
 
-  /** It is made when it is needed: not every server is started. */
+  /** Created on demand, because not every server is started. */
   get folder() {
     return (this.#folder ??= mkdtempSync(join(tmpdir(), `bench-${this.name}-`)))
   }
@@ -146,7 +146,7 @@ export class Server {
     this.child?.kill('SIGKILL')
   }
 
-  /** Seconds of processor time used so far. */
+  /** Seconds of CPU time used so far. */
   cpuSeconds() {
     return cpuSecondsOf(this.child.pid)
   }
@@ -155,7 +155,7 @@ export class Server {
     return Number(readFileSync(`/proc/${this.child.pid}/statm`, 'utf8').split(' ')[1]) * PAGE_BYTES
   }
 
-  /** The longest pause of the event loop since the last call, which begins the next period; undefined for etcd. */
+  /** Returns the longest event-loop pause since the previous call; undefined for etcd. */
   async longestPauseMs() {
     // Not with `fetch`: Node would compile its parser in the middle of the next measurement.
     const found = /^nodejs_eventloop_lag_max_seconds (\S+)$/m.exec(await text(await this.#get('/metrics')))
@@ -183,7 +183,7 @@ export class Server {
   }
 }
 
-/** The program that does only what every server in Node must do for a call. */
+/** The minimal Node server of bare-server.mjs. */
 export class BareServer extends Server {
   constructor() {
     super('bare', [process.execPath, fileURLToPath(new URL('bare-server.mjs', import.meta.url))])
@@ -251,10 +251,9 @@ export class ClusterServer {
   }
 
   /**
-   * Resolves when the members hardly use a processor, or after half a minute: they may still work for clients that have gone, and
-   * whoever is measured next would wait for them.
+   * Waits up to 30 s for the members to become idle, so that leftover work does not distort the next measurement.
    *
-   * @param load the part of a processor that they may use
+   * @param load the fraction of one core that still counts as idle
    */
   async calm(load = CALM_LOAD) {
     for (let looks = 0; looks < CALM_LOOKS_MAX; looks++) {
@@ -282,7 +281,7 @@ export class ClusterServer {
     const ended = new Promise((resolve) => lost.child.once('exit', resolve))
     const began = performance.now()
     lost.child.kill('SIGKILL')
-    // A call that is sent too early may be lost with the leader: one every few milliseconds, the first answer counts.
+    // A request sent too early may be lost with the leader, so send one every 10 ms and take the first response.
     await new Promise((resolve) => {
       const timer = setInterval(() => {
         for (const client of clients) {

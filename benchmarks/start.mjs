@@ -1,6 +1,6 @@
-// `node benchmarks/start.mjs [ROUNDS]`: how long short commands take as whole processes, beside what Node itself needs, and what
-// a program spends on members of its own. All take turns, so that they meet the same machine. Other programs disturb the minimum
-// least, and processor time less than any.
+// `node benchmarks/start.mjs [ROUNDS]`: measures short commands as whole processes, Node's own start-up for
+// comparison, and the start of embedded members. The commands alternate. The minimum and the CPU time are the least
+// sensitive to noise.
 import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
 import { root, setup } from '../scripts/setup.mjs'
@@ -26,7 +26,7 @@ if (isInstalled('/usr/bin/etcd')) {
   commands.push({ name: "etcd's own etcdctl get", words: ['/usr/bin/etcdctl', ...get] })
 }
 
-/** Prints the processor time of loading the module, and of a start until a key is written and read. */
+/** Prints the CPU time of loading the module, and of a start until a key is written and read. */
 const embedded = (call) => `
   const spentMs = () => Object.values(process.cpuUsage()).reduce((sum, us) => sum + us / 1000, 0)
   const beganMs = spentMs()

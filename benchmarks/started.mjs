@@ -1,6 +1,6 @@
 import { removeBodies } from './loads.mjs'
 
-/** The servers of a benchmark. They end with it, whatever happens, and leave nothing on the disk. */
+/** The servers of a benchmark. They are killed and their data is removed when the process exits. */
 export const started = []
 
 process.once('exit', () => {

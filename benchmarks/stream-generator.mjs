@@ -15,14 +15,14 @@ const FILLING_IN_FLIGHT = 100
 const VALUE = Buffer.alloc(256, 'v')
 const LEASE_SECONDS = 3600n
 const STALLED_MS = 20_000
-/** One renewal in so many is decoded. */
+/** Only every n-th renewal response is decoded. */
 const SAMPLE = 64
 
 function keyOf(prefix, index) {
   return Buffer.from(`${prefix}/${String(index).padStart(8, '0')}`)
 }
 
-/** Waits for `done`; throws when `progress()` says the same for long. */
+/** Waits for `done`; throws if `progress()` stalls. */
 async function whileProgressing(done, progress) {
   let before
   const timer = setInterval(() => {
@@ -108,7 +108,7 @@ class Flight {
   }
 }
 
-/** What each watcher has been told: how many Puts, and the sum of their numbers. */
+/** What each watcher has received: the number of Puts, and the sum of their sequence numbers. */
 class Tally {
   constructor(watchers) {
     this.counts = new Uint32Array(watchers)
@@ -282,7 +282,7 @@ class Listeners {
   }
 }
 
-/** As many leases as requests are in flight, each renewed again as soon as it was; spread over streams. */
+/** One lease per request in flight, spread over streams. Each is renewed again as soon as its response arrives. */
 class KeepAlive {
   #options
   #connections
@@ -316,7 +316,7 @@ class KeepAlive {
   async run(count) {
     const { inFlight, streams } = this.#options
     const latencies = new Latencies()
-    // Answers come in the order of a stream's requests.
+    // Responses arrive in the order of a stream's requests.
     const sent = this.#streams.map(() => [])
     let flight
     let answers = 0

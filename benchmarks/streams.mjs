@@ -1,5 +1,5 @@
-// What is asked of watches and leases, in rounds that `measure` of loads.mjs runs. Streams are driven by a process of
-// their own for each server, stream-generator.mjs; unary calls by h2load.
+// The watch and lease loads, for `measure` in loads.mjs. Each server's streams are driven by a process of
+// stream-generator.mjs, and unary requests by h2load.
 import { execFile, execFileSync, fork } from 'node:child_process'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -17,7 +17,7 @@ class Generator {
     this.ended = new Promise((_, reject) => {
       this.child.once('exit', () => reject(new Error(`the streams of ${server.name} failed`)))
     })
-    // It may end while nobody asks anything of it.
+    // It may exit while no request is pending.
     this.ended.catch(() => undefined)
   }
 
@@ -43,8 +43,8 @@ export function endGenerators() {
 }
 
 /**
- * Does `work`, which says how many things it did in how many seconds, and adds what that cost the server. When
- * `generatorBusy`, the part of the time that the generator's thread was at work, nears 1, the generator was measured.
+ * Runs `work`, which returns its count and duration, and adds the server's CPU time. If `generatorBusy`, the
+ * generator's utilization, is close to 1, the generator was the bottleneck.
  */
 async function costed(server, work) {
   const cpuBefore = server.cpuSeconds()
@@ -96,10 +96,10 @@ function catchUp(who, watchers) {
   })
 }
 
-/** Put by h2load while 1,000 watchers are told of each; they are given up with whatever they were not told yet. */
+/** Puts by h2load to a key with 1,000 watchers. Events that are undelivered at the end are not waited for. */
 const putWhileWatched = {
-  name: 'Put to a key that 1,000 watch',
-  unit: 'calls',
+  name: 'Put to a key with 1,000 watchers',
+  unit: 'requests',
   ...flights[1],
   parts: [calls.put],
   async round(server, load, counts) {
@@ -133,10 +133,10 @@ async function countLeases(server) {
 
 const grants = (flight) => ({
   name: 'Lease: grant',
-  unit: 'calls',
+  unit: 'requests',
   ...flight,
   parts: [calls.leaseGrant],
-  /** h2load does not see whether a call succeeded: the leases that there are then do. */
+  /** h2load cannot see gRPC errors, so count the leases instead. */
   async round(server, load, counts) {
     const before = await countLeases(server)
     const result = await h2loadRound(server, load, counts)
@@ -151,7 +151,7 @@ function keepAlive(name, streams, connections) {
   return streamed({
     name,
     inFlight,
-    unit: 'calls',
+    unit: 'requests',
     streams: { kind: 'KeepAlive', inFlight, streams, connections },
   })
 }
@@ -181,7 +181,7 @@ function goKeepAlives(only) {
   return [
     {
       name,
-      unit: 'calls',
+      unit: 'requests',
       inFlight,
       round: (server, _, [count]) =>
         costed(server, async () => {
@@ -192,7 +192,7 @@ function goKeepAlives(only) {
   ]
 }
 
-/** Watches that are created once, on a server that has just started, and never told anything. */
+/** Measures the creation of idle watches on a freshly started server. */
 const creation = {
   name: 'Watch: 50,000 created, 20 streams',
   unit: 'watches',

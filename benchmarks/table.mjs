@@ -1,15 +1,12 @@
+// Formats the report of a benchmark run as Markdown: one section for each kind of load, with its method.
 const whole = new Intl.NumberFormat('en-US', { maximumFractionDigits: 0 })
+const count = (value) => whole.format(value)
+const mebibytes = (bytes) => `${count(bytes / 2 ** 20)} MiB`
+const ms = (value) => time(value * 1000)
 
 function time(us) {
-  return us >= 10_000
-    ? `${(us / 1000).toFixed(0)} ms`
-    : us >= 1000
-      ? `${(us / 1000).toFixed(1)} ms`
-      : `${us.toFixed(us < 10 ? 1 : 0)} µs`
-}
-
-function mebibytes(bytes) {
-  return `${(bytes / 2 ** 20).toFixed(0)} MiB`
+  if (us >= 10_000) return `${count(us / 1000)} ms`
+  return us >= 1000 ? `${(us / 1000).toFixed(1)} ms` : `${us.toFixed(us < 10 ? 1 : 0)} µs`
 }
 
 function pair(theirs, ours, format) {
@@ -17,223 +14,233 @@ function pair(theirs, ours, format) {
   return theirs === undefined ? format(ours) : `${format(theirs)} / ${format(ours)}`
 }
 
-function bigRows({ etcd, 'etcd-ts': ours }) {
-  const rows = [
-    ['filling it', 'fillSeconds', (value) => `${value.toFixed(1)} s`],
-    ['start to first healthy answer', 'startSeconds', (value) => `${value.toFixed(2)} s`],
-    ['resident after filling', 'residentFilled', mebibytes],
-    ['resident after a restart', 'residentStarted', mebibytes],
-    ['resident after reads', 'residentAfterReads', mebibytes],
-    ['counting all keys', 'countMs', (value) => `${value.toFixed(1)} ms`],
-    ['Range of 1,000 keys', 'pageMs', (value) => `${value.toFixed(2)} ms`],
-  ]
-  return rows.map(([title, field, format]) =>
-    ['', title, pair(etcd?.[field], ours[field], format), ''].join(' | ').trim(),
-  )
+const row = (cells) => `| ${cells.join(' | ')} |`
+
+function table(head, rows) {
+  return [head, head.map((_, i) => (i === 0 ? '---' : '---:')), ...rows].map(row).join('\n')
 }
 
-/** What a load is called. */
+/** Shortens `etcd Version: 3.4.23` to `etcd 3.4.23`. */
+const nameOf = (etcd) => etcd.replace(' Version:', '')
+
+/** Returns the name of a load with its concurrency. */
 export function labelOf({ name, inFlight }) {
   return inFlight === undefined ? name : `${name}, ${inFlight} in flight`
 }
 
-function loadRow(title, { inFlight, results }) {
-  const ours = results['etcd-ts']
-  const theirs = results.etcd
-  const cells = [
-    title,
+function loadTable(loads) {
+  const head = ['load', 'in flight', 'per second', 'ratio', 'mean latency', 'p99', 'CPU time each', 'RSS']
+  const rows = loads.map(({ name, unit, inFlight, results: { etcd, 'etcd-ts': ours } }) => [
+    unit === undefined ? name : `${name} (${unit})`,
     inFlight ?? '',
-    pair(theirs?.rate, ours.rate, (rate) => whole.format(rate)),
-    theirs === undefined ? '' : `**${(ours.rate / theirs.rate).toFixed(1)}x**`,
-    pair(theirs?.meanUs, ours.meanUs, time),
-    pair(theirs?.p99Us, ours.p99Us, time),
-    pair(theirs?.cpuUsPerCall, ours.cpuUsPerCall, time),
-    pair(theirs?.residentBytes, ours.residentBytes, mebibytes),
+    pair(etcd?.rate, ours.rate, count),
+    etcd === undefined ? '' : `**${(ours.rate / etcd.rate).toFixed(1)}x**`,
+    pair(etcd?.meanUs, ours.meanUs, time),
+    pair(etcd?.p99Us, ours.p99Us, time),
+    pair(etcd?.cpuUsPerCall, ours.cpuUsPerCall, time),
+    pair(etcd?.residentBytes, ours.residentBytes, mebibytes),
+  ])
+  return table(head, rows)
+}
+
+function requests({ loads }) {
+  if (loads.length === 0) return []
+  const bare = loads.filter(({ results }) => results.bare !== undefined)
+  const limits = bare.map(({ name, inFlight, results }) => [
+    name,
+    inFlight,
+    count(results.bare.rate),
+    time(results.bare.cpuUsPerCall),
+  ])
+  return [
+    '## Throughput and latency',
+    'Values are 256 bytes. For three members, CPU time and RSS are the sum of all three.',
+    loadTable(loads),
+    ...(limits.length === 0
+      ? []
+      : [
+          'For scale, a minimal Node server that only reads each request, syncs concurrent writes together, and responds:',
+          table(['load', 'in flight', 'per second', 'CPU time each'], limits),
+        ]),
   ]
-  return `| ${cells.join(' | ')} |`
 }
 
-/** What the bare program does under the same load: nothing in Node can do more. */
-function limitOf({ bare }) {
-  return bare === undefined ? '' : `${whole.format(bare.rate)}, ${time(bare.cpuUsPerCall)}`
+function tls({ tls: loads }) {
+  if (loads === undefined) return []
+  return ['## TLS', 'Both servers use the same ECDSA P-256 certificate.', loadTable(loads)]
 }
 
-export function fairRow({ name, results: { etcd, 'etcd-ts': ours } }) {
-  const ms = (value) => time(value * 1000)
+function watches({ streams }) {
+  if (streams === undefined) return []
+  return [
+    '## Watches and leases',
+    'The latency of an event is the time from sending its Put until a watcher receives it. A Put counts as in flight\n' +
+      'until its slowest watcher has the event.',
+    loadTable(streams),
+  ]
+}
+
+function v2Api({ v2, v2Etcd, etcd }) {
+  if (v2 === undefined) return []
+  const other = nameOf(v2Etcd ?? etcd ?? 'etcd')
+  return [
+    '## The v2 API',
+    `HTTP/1.1, one request at a time on each connection. Compared with ${other} and \`--enable-v2\`.`,
+    loadTable(v2),
+  ]
+}
+
+function authentication({ auth }) {
+  if (auth === undefined) return []
+  const rows = auth.map(({ name, inFlight, results: { anonymous, authenticated } }) => [
+    name,
+    inFlight,
+    pair(anonymous.rate, authenticated.rate, count),
+    (authenticated.rate / anonymous.rate).toFixed(2),
+    pair(anonymous.cpuUsPerCall, authenticated.cpuUsPerCall, time),
+  ])
+  return [
+    '## Authentication',
+    'etcd-ts only. Each cell is without authentication / as a user with 16 permissions.',
+    table(['load', 'in flight', 'per second', 'ratio', 'CPU time each'], rows),
+  ]
+}
+
+function failover({ withoutLeader }) {
+  if (withoutLeader === undefined) return []
+  const { etcd, 'etcd-ts': ours } = withoutLeader
+  return [
+    '## Failover',
+    `The time from a SIGKILL of the leader of three members until the next Put is acknowledged, over ${ours.kills} kills.\n` +
+      "If the leader's machine or network fails instead of its process, both wait for the election timeout.",
+    table(
+      ['failover', 'time'],
+      [
+        ['median', pair(etcd?.medianMs, ours.medianMs, ms)],
+        ['slowest', pair(etcd?.worstMs, ours.worstMs, ms)],
+      ],
+    ),
+  ]
+}
+
+function fairCells({ name, results: { etcd, 'etcd-ts': ours } }) {
   const slowest = ({ slowestMs, failedPuts }) =>
     failedPuts === 0 ? ms(slowestMs) : `${ms(slowestMs)} (${failedPuts} failed)`
-  const took = ({ tookMs, isKilled, isGivenUp }) =>
-    isKilled ? 'ended, as it took too much memory' : isGivenUp ? `not in ${ms(tookMs)}` : ms(tookMs)
-  const cells = [
+  const duration = ({ tookMs, isKilled, isGivenUp }) =>
+    isKilled ? 'killed at 4 GiB' : isGivenUp ? `over ${ms(tookMs)}` : ms(tookMs)
+  return [
     name,
     pair(etcd, ours, slowest),
     pair(etcd?.syncMs, ours.syncMs, ms),
     ours.pauseMs === undefined ? '' : ms(ours.pauseMs),
     pair(etcd?.peakBytes, ours.peakBytes, mebibytes),
-    pair(etcd?.elections, ours.elections, (count) => String(count ?? '')),
-    pair(etcd, ours, took),
+    pair(etcd?.elections, ours.elections, String),
+    pair(etcd, ours, duration),
   ]
-  return `| ${cells.join(' | ')} |`
 }
 
-/** `etcd Version: 3.4.23`, as the program says it, in fewer words. */
-const nameOf = (etcd) => etcd.replace(' Version:', '')
+/** Formats one row of `--fair`, to show progress. */
+export const fairRow = (result) => row(fairCells(result))
 
-function conditions({ date, machine, etcd }) {
-  const beside = etcd === undefined ? 'etcd is not installed' : `beside ${nameOf(etcd)}`
-  return `${date}; ${machine}; ${beside}. Each cell: etcd / etcd-ts.`
-}
-
-/** The loads that say most to somebody new: by name, with so many calls in flight. */
-const HEADLINES = [
-  ['Range, linearizable', 1000, 'linearizable reads'],
-  ['Txn (compare, put, get)', 1000, 'transactions'],
-  ['Put', 1000, 'writes'],
-  ['Watch: 1 key, 1,000 watchers, 1,000 streams', 16, 'watch events'],
-  ['Lease: keep-alive, 100 streams', 100, 'lease renewals'],
-]
-
-/** What of the report a new reader should know, as a sentence of Markdown; undefined if it compares none of that. */
-export function headlinesOf({ loads, streams = [], etcd }) {
-  const ratios = HEADLINES.flatMap(([name, inFlight, plural]) => {
-    const results = [...loads, ...streams].find(
-      (load) => load.name === name && load.inFlight === inFlight,
-    )?.results
-    if (results?.etcd === undefined) return []
-    const ratio = results['etcd-ts'].rate / results.etcd.rate
-    return [`${plural} **${ratio.toFixed(ratio < 10 ? 1 : 0)}x**`]
-  })
-  return ratios.length === 0
-    ? undefined
-    : `Calls per second under load, compared with ${nameOf(etcd)} on the same machine: ${ratios.join(', ')}.`
-}
-
-/** The report as Markdown tables. */
-export function tableOf(report) {
-  const lines = [conditions(report)]
-  const addLoads = (loads) => {
-    lines.push(
-      '',
-      '| load | in flight | calls/s | ratio | mean | p99 | CPU per call | resident | limit |',
-      '| --- | ---: | ---: | ---: | ---: | ---: | ---: | ---: | ---: |',
-      ...loads.map((load) => `${loadRow(load.name, load)} ${limitOf(load.results)} |`),
-    )
-  }
-  if (report.loads.length > 0) {
-    addLoads(report.loads)
-    lines.push(
-      '',
-      'Limit: calls/s and CPU per call of a bare program in Node, which only reads the bytes of a call, syncs them once for all writes that wait, and answers.',
-    )
-  }
-  if (report.tls !== undefined) {
-    lines.push('', 'The same over TLS, with the same certificate (ECDSA, P-256).')
-    addLoads(report.tls)
-  }
-  if (report.streams !== undefined) {
-    lines.push(
-      '',
-      'Watches and leases. The time of an event runs from sending its Put until a watcher has it; a Put stays in flight until its slowest watcher has the event.',
-      '',
-      '| load | in flight | per second | ratio | mean | p99 | CPU each | resident |',
-      '| --- | ---: | ---: | ---: | ---: | ---: | ---: | ---: |',
-      ...report.streams.map((load) => loadRow(`${load.name} (${load.unit})`, load)),
-    )
-  }
-  if (report.v2 !== undefined) {
-    lines.push(
-      '',
-      `The v2 API, HTTP/1.1, one request a connection at a time; ${nameOf(report.v2Etcd ?? report.etcd ?? 'etcd')} with \`--enable-v2\`.`,
-      '',
-      '| load | in flight | per second | ratio | mean | p99 | CPU each | resident |',
-      '| --- | ---: | ---: | ---: | ---: | ---: | ---: | ---: |',
-      ...report.v2.map((load) =>
-        loadRow(load.unit === undefined ? load.name : `${load.name} (${load.unit})`, load),
-      ),
-    )
-  }
-  if (report.auth !== undefined) {
-    lines.push(
-      '',
-      'etcd-ts with authentication on, by a user with 16 permissions, beside the same without.',
-      '',
-      '| call | in flight | calls/s without / with | ratio | CPU per call |',
-      '| --- | ---: | ---: | ---: | ---: |',
-      ...report.auth.map(({ name, inFlight, results: { open, 'signed in': signedIn } }) => {
-        const rates = pair(open.rate, signedIn.rate, (rate) => whole.format(rate))
-        const ratio = (signedIn.rate / open.rate).toFixed(2)
-        return `| ${name} | ${inFlight} | ${rates} | ${ratio} | ${pair(open.cpuUsPerCall, signedIn.cpuUsPerCall, time)} |`
-      }),
-    )
-  }
-  if (report.withoutLeader !== undefined) {
-    const { etcd, 'etcd-ts': ours } = report.withoutLeader
-    const ms = (value) => `${value.toFixed(0)} ms`
-    lines.push(
-      '',
-      `After SIGKILL of the leader of three members, until the next Put is acknowledged (${ours.kills} kills): median ${pair(etcd?.medianMs, ours.medianMs, ms)}, longest ${pair(etcd?.worstMs, ours.worstMs, ms)}.`,
-    )
-  }
-  if (report.fair !== undefined) {
-    lines.push(
-      '',
-      `Three members with ${whole.format(report.fair.keys)} small keys, and a small Put every 20 ms, while the leader answers large requests.`,
-      '',
-      '| meanwhile | slowest Put | slowest sync of a bare program | longest pause of the event loop | memory of the leader | elections | answered after |',
-      '| --- | ---: | ---: | ---: | ---: | ---: | ---: |',
-      ...report.fair.rows.map(fairRow),
-    )
-  }
-  if (report.big !== undefined)
-    lines.push(
-      '',
-      '| store of 1 M keys of 256 bytes | etcd / etcd-ts |',
-      '| --- | ---: |',
-      ...bigRows(report.big),
-    )
-  return lines.join('\n')
-}
-
-/** What was measured of clients for Node, as Markdown tables. */
-export function clientTablesOf({ date, machine, clients: { load, calls, memory } }) {
-  const kinds = Object.keys(calls[0].results)
-  const row = (title, cells) => `| ${[title, ...cells].join(' | ')} |`
-  const [ours, ...others] = kinds
-  const ratio = (results) => others.map((kind) => results[ours].rate / results[kind].rate)
+function largeRequests({ fair }) {
+  if (fair === undefined) return []
+  const head = [
+    'large request',
+    'slowest Put',
+    'slowest sync',
+    'pause',
+    'leader RSS',
+    'elections',
+    'duration',
+  ]
   return [
-    `${date}; ${machine}; load average before: ${load.toFixed(1)}.`,
-    '',
-    row('100 in flight', [...kinds, 'ratio to each']),
-    row(
-      '---',
-      [...kinds, 'ratio'].map(() => '---:'),
-    ),
+    '## Large requests',
+    `Three members hold ${count(fair.keys)} small keys. A client sends a small Put every 20 ms while the leader serves a\n` +
+      'large request, and until all members have finished the work that it causes. *Slowest sync* is that of a separate\n' +
+      'process that writes 4 KiB to the same disk every 20 ms. *Pause* is the longest event-loop pause of an etcd-ts\n' +
+      'member. RSS includes the mapped database. Each row runs once; etcd is missing where it lacks the API.',
+    table(head, fair.rows.map(fairCells)),
+  ]
+}
+
+function largeStore({ big }) {
+  if (big === undefined) return []
+  const seconds = (value) => `${value.toFixed(1)} s`
+  const rows = [
+    ['loading', 'fillSeconds', seconds],
+    ['restart, until healthy', 'startSeconds', seconds],
+    ['RSS after loading', 'residentFilled', mebibytes],
+    ['RSS after the restart', 'residentStarted', mebibytes],
+    ['RSS after reads', 'residentAfterReads', mebibytes],
+    ['counting all keys', 'countMs', ms],
+    ['Range with a limit of 1,000', 'pageMs', ms],
+  ].map(([title, field, format]) => [title, pair(big.etcd?.[field], big['etcd-ts'][field], format)])
+  return ['## A million keys', 'One member, with values of 256 bytes.', table(['step', 'result'], rows)]
+}
+
+function nodeClients({ clients }) {
+  if (clients === undefined) return []
+  const { calls, memory } = clients
+  const kinds = Object.keys(calls[0].results)
+  const bytes = (field) =>
+    kinds.map((kind) => (memory[kind]?.[field] === undefined ? '' : mebibytes(memory[kind][field])))
+  const rows = [
     ...calls.flatMap(({ call, results }) => [
-      row(`${call}s per second`, [
-        ...kinds.map((kind) => whole.format(results[kind].rate)),
-        ratio(results)
-          .map((each) => `**${each.toFixed(1)}x**`)
-          .join(', '),
-      ]),
-      row(`processor time of the client per ${call}`, [
-        ...kinds.map((kind) => time(results[kind].cpuUsPerCall)),
-        '',
-      ]),
+      [`${call}s per second`, ...kinds.map((kind) => count(results[kind].rate))],
+      [`client CPU time per ${call}`, ...kinds.map((kind) => time(results[kind].cpuUsPerCall))],
     ]),
-    '',
-    row('memory', Object.keys(memory)),
-    row(
-      '---',
-      Object.keys(memory).map(() => '---:'),
-    ),
-    ...[
-      ['10,000 watches', 'watches'],
-      ['a live map of 100,000 keys, with values of 256 bytes', 'live'],
-    ].map(([title, field]) =>
-      row(
-        title,
-        Object.values(memory).map((bytes) => (bytes[field] === undefined ? '' : mebibytes(bytes[field]))),
-      ),
-    ),
-  ].join('\n')
+    ['memory for 10,000 watches', ...bytes('watches')],
+    ['memory for a live map of 100,000 keys', ...bytes('live')],
+  ]
+  return [
+    '## Node clients',
+    'Each client runs in its own process against the same etcd-ts, with 100 requests in flight and values of 256 bytes.',
+    table(['client', ...kinds], rows),
+  ]
+}
+
+function conditions({ date, machine, etcd, rounds, seconds }) {
+  const other = etcd === undefined ? 'etcd is not installed' : `compared with ${nameOf(etcd)}`
+  return (
+    `Measured on ${date}: ${machine}; ${other}.\n` +
+    `Rounds per load: ${rounds}, of about ${seconds} s each. A cell with two values is **etcd / etcd-ts**.`
+  )
+}
+
+/** Returns the whole report as Markdown. */
+export function tableOf(report) {
+  const sections = [
+    requests,
+    tls,
+    watches,
+    failover,
+    largeRequests,
+    largeStore,
+    v2Api,
+    authentication,
+    nodeClients,
+  ]
+  return [conditions(report), ...sections.flatMap((section) => section(report))].join('\n\n')
+}
+
+/** Returns the README's summary as Markdown, or undefined if the report compares none of its figures. */
+export function headlinesOf({ loads, streams = [], big, withoutLeader, etcd, machine }) {
+  const resultsOf = (name, inFlight) =>
+    [...loads, ...streams].find((load) => load.name === name && load.inFlight === inFlight)?.results
+  const rows = [
+    ['writes per second, one client', resultsOf('Put', 1), 'rate', count],
+    ['writes per second, 1,000 in flight', resultsOf('Put', 1000), 'rate', count],
+    ['linearizable reads per second, one client', resultsOf('Range, linearizable', 1), 'rate', count],
+    ['linearizable reads per second, 1,000 in flight', resultsOf('Range, linearizable', 1000), 'rate', count],
+    ["failover after the leader's process is killed, median", withoutLeader, 'medianMs', ms],
+    ['memory with a small store', resultsOf('Put', 1), 'residentBytes', mebibytes],
+    ['memory after a restart with a million keys', big, 'residentStarted', mebibytes],
+  ]
+    .filter(([, results]) => results?.etcd !== undefined)
+    .map(([title, results, field, format]) => [
+      title,
+      format(results.etcd[field]),
+      format(results['etcd-ts'][field]),
+    ])
+  return rows.length === 0 ? undefined : table([machine, nameOf(etcd), 'etcd-ts'], rows)
 }

@@ -1,5 +1,5 @@
-// `node benchmarks/threads.mjs [ETCD [ROUNDS]]`: how much processor time each thread of a member spends on a call, beside etcd's
-// in all; and from that, how many times as many calls etcd-ts could answer on machines with more cores. Linux only.
+// `node benchmarks/threads.mjs [ETCD [ROUNDS]]`: measures each thread's CPU time per request and etcd's total, and
+// derives the throughput ratio on machines with more cores. Linux only.
 import { readFileSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { root, setup } from '../scripts/setup.mjs'
@@ -20,7 +20,7 @@ const VARIANTS = [
   { title: ', TLS processes', hasTls: true, processes: 2 },
 ]
 
-/** Microseconds of processor time of each thread of a process, by id. */
+/** Microseconds of CPU time of each thread of a process, by id. */
 function threadsOf(pid) {
   const ids = readdirSync(`/proc/${pid}/task`)
   return ids.map((id) => {
@@ -36,7 +36,7 @@ class ThreadedServer extends Server {
     return super.start()
   }
 
-  /** Microseconds of processor time by thread. Whatever started after the last worker belongs to libuv's pool. */
+  /** Microseconds of CPU time by thread. Whatever started after the last worker belongs to libuv's pool. */
   threadUs() {
     const names = JSON.parse(readFileSync(join(this.folder, 'threads.json'), 'utf8'))
     const times = Object.fromEntries(THREADS.map((name) => [name, 0]))
@@ -64,8 +64,8 @@ async function measure(ours, theirs, load) {
 }
 
 /**
- * Calls per second beside etcd's, when all cores are busy with the server. No thread can use more than one core, but there may be
- * more TLS processes; etcd is taken to use all cores equally well, which flatters it.
+ * Derives the throughput relative to etcd when the server has all cores. A thread uses at most one core, but TLS
+ * processes can be added. etcd is assumed to scale perfectly, which favors it.
  */
 function ratio(cores, times, etcdUs) {
   const total = times.reduce((sum, time) => sum + time, 0)

@@ -1,4 +1,4 @@
-// What is asked of the v2 API, one request a connection at a time: PUT and GET by h2load, waits by the stream generator.
+// The v2 loads, with one request at a time per connection: PUT and GET by h2load, waits by the stream generator.
 import { flights, h1Call } from './loads.mjs'
 import { streamed } from './streams.mjs'
 
@@ -34,7 +34,6 @@ export const v2LoadsOf = (only) =>
 
 /** @returns the waits of the v2 API whose names contain `only` */
 export const v2WaitsOf = (only) =>
-  [
-    waits('v2 wait: 1 key, 1,000 waiting, each again after its event', false),
-    waits('v2 wait: 1 key, 1,000 streams', true),
-  ].filter((load) => load.name.includes(only))
+  [waits('v2 wait: 1 key, 1,000 long polls', false), waits('v2 wait: 1 key, 1,000 streams', true)].filter(
+    (load) => load.name.includes(only),
+  )

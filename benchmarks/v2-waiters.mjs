@@ -1,4 +1,4 @@
-// Clients of the v2 API that wait for one key, and a writer that changes it once all have heard of the change before.
+// v2 clients that wait for one key, and a writer that changes it once all have received the previous change.
 import { connect } from 'node:net'
 import { Latencies } from './latencies.mjs'
 
@@ -6,7 +6,7 @@ const KEY = '/v2/keys/bench/waited'
 const VALUE = 'v'.repeat(256)
 const INDEX = /"modifiedIndex":(\d+)/g
 
-/** One connection: requests go out as text, answers are taken apart just enough to know their index. */
+/** One connection. Responses are parsed only far enough to find their index. */
 class H1Connection {
   #socket
   #held = ''
@@ -97,7 +97,7 @@ export class V2Waiters {
     await this.#untilWaiting(waiters)
   }
 
-  /** Streams hear of nothing that comes before them, so all must be there. */
+  /** A stream misses the events before its start, so wait until all are established. */
   async #untilWaiting(waiters) {
     for (;;) {
       const answer = await fetch(`http://127.0.0.1:${this.#port}/v2/stats/store`)

@@ -1,10 +1,9 @@
-// Many watchers that cost little: an event is counted where it lies in the received bytes, and one watcher in so many
-// has its events decoded and compared with what it saw before.
+// Cheap watchers. Events are counted in the receive buffer; only a sample of watchers decodes and verifies them.
 import { etcdserverpb } from '@etcd-ts/api'
 import { openConnections, framed } from './h2-connection.mjs'
 
 const WATCH = '/etcdserverpb.Watch/Watch'
-/** One watcher in so many is looked at closely. */
+/** Every n-th watcher verifies its events. */
 const SAMPLE = 64
 /** The last bytes of a value, which tell the number of its Put, little-endian. */
 export const NUMBER_BYTES = 4

@@ -1,4 +1,5 @@
-// Clients with large requests. They run on a thread of their own, so that nothing here delays the small requests that are timed.
+// The clients that send large requests. They run on a worker thread, so that they do not delay the timed small
+// requests.
 import { once } from 'node:events'
 import { request } from 'node:http'
 import { connect } from 'node:net'

@@ -1,5 +1,5 @@
-// What the disk alone does to a small write, for comparison: a thread writes 4 KiB every 20 ms into a file that has all its blocks, and
-// syncs them. A put waits for two such syncs at the same time, and cannot be faster than the quicker one.
+// Measures the disk's own latency, for comparison: a thread writes and syncs 4 KiB of a preallocated file every 20
+// ms. A put waits for two such syncs in parallel, so it cannot be faster than one of them.
 import { fdatasyncSync, fsyncSync, mkdtempSync, openSync, rmSync, writeSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

@@ -1,4 +1,5 @@
-// What one large request costs everybody else: a small Put every 20 ms until the members have done all its work, and the slowest of them.
+// Measures how a large request affects other clients: the slowest of the small Puts that are sent every 20 ms until
+// the members have finished all its work.
 import { etcdserverpb } from '@etcd-ts/api'
 import { fill } from '../fill.mjs'
 import { fairRow } from '../table.mjs'
@@ -7,12 +8,12 @@ import { fairRowsOf, valueOf } from './rows.mjs'
 
 const PUT_EVERY_MS = 20
 const LOOK_EVERY_MS = 50
-/** A row lasts at least so long, and then gives up its requests after the other time. */
+/** The minimum duration of a row, and its timeout. */
 const ROW_MS = 2000
 const ROW_MS_MAX = 120_000
-/** The small Puts alone take less than this part of a processor. */
+/** The small Puts alone use less than this fraction of a core. */
 const PUTS_LOAD = 0.4
-/** A cluster whose leader takes more memory is ended: real etcd would go on until the machine has none left. */
+/** A cluster whose leader exceeds this is killed, because etcd would exhaust the machine's memory. */
 const MEMORY_BYTES_MAX = 4 * 2 ** 30
 
 const small = etcdserverpb.PutRequest.encode({ key: Buffer.from('small'), value: Buffer.from('v') })
@@ -50,7 +51,7 @@ async function measureRow(cluster, row, slowestSyncMs) {
   const tookMs = performance.now() - began
   await sleep(Math.max(0, ROW_MS - tookMs))
   clearTimeout(timeout)
-  // Members may answer first, and write later.
+  // A member may respond first and write the rows afterwards.
   await cluster.calm(PUTS_LOAD)
   clearInterval(putTimer)
   await Promise.all(puts)
@@ -59,7 +60,7 @@ async function measureRow(cluster, row, slowestSyncMs) {
   client.close()
   const result = { slowestMs, failedPuts, syncMs, peakBytes, tookMs, isGivenUp: givenUp.signal.aborted }
   if (cluster.isKilled) return { ...result, isKilled: true }
-  // While a member starts, nobody waits for it.
+  // Pauses of a member that is starting affect no client.
   const others = members.filter((member) => member !== restarted)
   const pauses = await Promise.all(others.map((member) => member.longestPauseMs()))
   const isKnown = pauses.every((pause) => pause !== undefined)
@@ -69,8 +70,7 @@ async function measureRow(cluster, row, slowestSyncMs) {
 }
 
 /**
- * Starts, measures and ends one cluster after the other. An idle etcd would disturb the other one: it collects its garbage every two
- * minutes.
+ * Measures one cluster at a time, because even an idle etcd runs its garbage collector every two minutes.
  *
  * @returns a row for each large request whose name contains `only`, with the figures of each cluster
  */

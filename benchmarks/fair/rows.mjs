@@ -1,4 +1,5 @@
-// The large requests, and everything else that grows with the store. Each row finds what it needs, or makes it first.
+// The large requests, and other work that grows with the store. A row either reuses the data of earlier rows or
+// prepares its own.
 import { spawn } from 'node:child_process'
 import { etcdserverpb } from '@etcd-ts/api'
 import { Code } from '@etcd-ts/grpc'
@@ -12,7 +13,9 @@ const UNREAD_MS = 12_000
 const UNREAD_KEYS = 100_000
 const LEASE = 7n
 const GROWING_LEASE = 8n
-/** Entries from one snapshot to the next. Five thousand stay in the log behind it, so who misses this many needs a snapshot. */
+/**
+ * Entries between snapshots. The log retains 5,000 more, so a follower that misses twice this many needs a snapshot.
+ */
 export const SNAPSHOT_COUNT = 10_000
 const MISSED_WRITES = 2 * SNAPSHOT_COUNT
 
@@ -29,7 +32,7 @@ const SNAPSHOT = '/etcdserverpb.Maintenance/Snapshot'
 /** The value of the i-th key: as long as the others, and in no order. */
 export const valueOf = (i) => Buffer.from(String((i * 48_271) % 99_999_989).padStart(8, '0'))
 
-/** Makes the same call so many times at once, and reads the answers as fast as they come. */
+/** Sends the same request `count` times concurrently, and reads the responses as fast as they arrive. */
 function large(name, call, count = 1) {
   const run = async ({ port }, signal) => {
     const options = ['-n', String(count), '-c', String(count), '-m', '1']
@@ -68,7 +71,7 @@ function corruptionCheck() {
   return { name, run: ({ members }, signal) => Promise.all(members.map((member) => run(member, signal))) }
 }
 
-/** Connections that ask for large answers and have no room for a byte of them. */
+/** Connections that request large responses with a flow-control window of zero. */
 function unread(connections, times) {
   const range = { key: Buffer.from('unread/'), rangeEnd: Buffer.from('unread0') }
   const message = etcdserverpb.RangeRequest.encode(range)
@@ -78,13 +81,13 @@ function unread(connections, times) {
     await fill(cluster, 'unread/', UNREAD_KEYS)
   }
   return {
-    name: `${connections} connections with a window of zero, ${times} ranges of 30 MB each`,
+    name: `${connections} clients that never read, ${times} ranges of 30 MB each`,
     prepare,
     run: ({ port }, signal) => runUnread({ port, bytes, connections, forMs: UNREAD_MS }, signal),
   }
 }
 
-/** One call with a small answer, which may take minutes. @param prepare makes what the call needs */
+/** One request with a small response, which may take minutes. @param prepare creates the data that it needs */
 function oneCall(name, path, request, prepare) {
   const run = async (cluster, signal) => {
     const client = cluster.client()
@@ -96,7 +99,7 @@ function oneCall(name, path, request, prepare) {
   return { name, run, prepare }
 }
 
-/** Fills the store again, with keys that end with one lease. */
+/** Refills the store with keys that are attached to one lease. */
 async function fillLease(cluster, keys, lease, inFlight) {
   const client = cluster.client()
   const grant = etcdserverpb.LeaseGrantRequest.encode({ ID: lease, TTL: 1_000_000n })
@@ -125,7 +128,7 @@ function watchedDeletion() {
   return { name, run }
 }
 
-/** A compaction of everything before the newest revision, which answers when the rows are gone. */
+/** A physical compaction up to the current revision. */
 async function compaction(client) {
   const newest = etcdserverpb.RangeResponse.decode(
     await client.unary(
@@ -171,12 +174,12 @@ function reads(keys) {
   })
   return [
     ranges('a range of all keys', 1, {}),
-    ranges('three keys of all, sorted by value', 1, {
+    ranges('all keys sorted by value, limit 3', 1, {
       limit: 3n,
       sortOrder: etcdserverpb.SortOrder.ASCEND,
       sortTarget: VALUE,
     }),
-    ranges(`20 ranges of ${count} keys at once`, 20, { limit: BigInt(tenth) }),
+    ranges(`20 concurrent ranges of ${count} keys`, 20, { limit: BigInt(tenth) }),
     ranges('all keys, filtered by revision', 1, { maxModRevision: 100n }),
     large('a range of all keys as JSON', h1Call(json)),
     {
@@ -213,23 +216,23 @@ function changes(keys) {
     txn('a transaction that compares the versions of all keys', { compare: [versions], success: [put] }),
     txn('a transaction that compares their values', { compare: [values], success: [put] }),
     oneCall(
-      'one call that deletes all keys',
+      'a DeleteRange of all keys',
       '/etcdserverpb.KV/DeleteRange',
       etcdserverpb.DeleteRangeRequest.encode(all),
     ),
     oneCall('a compaction that removes them', '/etcdserverpb.KV/Compact', compaction),
-    oneCall('the end of a lease with all keys', '/etcdserverpb.Lease/LeaseRevoke', revoke, (cluster) =>
+    oneCall('revoking a lease with all keys', '/etcdserverpb.Lease/LeaseRevoke', revoke, (cluster) =>
       fillLease(cluster, keys, LEASE),
     ),
     {
-      name: 'a lease that gets all keys, 100 in a call',
+      name: 'attaching all keys to a lease, 100 per transaction',
       run: (cluster) => fillLease(cluster, keys, GROWING_LEASE, 1),
     },
     watchedDeletion(),
   ]
 }
 
-/** Rows about what members do for each other, and keep beside the keys. */
+/** Rows for the v2 store, catching up followers, and leases. */
 function duties(keys) {
   const tenth = Math.ceil(keys / 10)
   const count = new Intl.NumberFormat('en-US').format(tenth)
@@ -237,13 +240,14 @@ function duties(keys) {
   const leases = grpcCall('/etcdserverpb.Lease/LeaseLeases', 'leases', NOTHING)
   return [
     {
-      ...large(`a directory of API 2 with ${count} keys`, directory),
+      ...large(`a v2 directory with ${count} keys`, directory),
       prepare: (cluster) => fillV2(cluster, 'fair', tenth),
+      isOffered: ({ hasV2 }) => hasV2,
     },
-    comeback('a follower that starts', 0),
-    comeback('a follower that needs a snapshot, which has the keys of API 2, too', MISSED_WRITES),
+    comeback('a follower that restarts', 0),
+    comeback('a follower that needs a snapshot', MISSED_WRITES),
     { ...large(`a list of ${count} leases`, leases), prepare: (cluster) => grantLeases(cluster, tenth) },
-    oneCall('a new leader for these leases', '/etcdserverpb.Maintenance/MoveLeader', move),
+    oneCall('a leader change with these leases', '/etcdserverpb.Maintenance/MoveLeader', move),
   ]
 }
 

@@ -1,5 +1,5 @@
-// Clients that ask for large answers and have no room for a byte of them. They share the processors with the members, so they do
-// as little as possible: what a whole HTTP/2 client says is recorded once, and then sent over plain sockets.
+// Clients that request large responses and never read them. They share the CPUs with the members, so the bytes of a
+// real HTTP/2 client are recorded once and replayed over plain sockets.
 import { once } from 'node:events'
 import { connect as connectHttp2 } from 'node:http2'
 import { Duplex } from 'node:stream'

@@ -7,7 +7,7 @@ import type { WalLock } from './wal-lock.ts'
 
 /**
  * A segment grows by zeros in steps of this size, ahead of what is written: fdatasync then has no new length and no new
- * blocks to record in the file system's journal, which saves a third of its time (docs/reference/performance.md has the figures).
+ * blocks to record in the file system's journal, which saves a third of its time (benchmarks/README.md has the figures).
  */
 const ZEROS = new Uint8Array(256 << 10)
 /** The name of a segment that does not have its final one yet, here and in etcd. */

@@ -9,8 +9,8 @@ const USER = { name: 'bench', password: 'bench' }
 const ROLES = 4
 const RANGES_PER_ROLE = 4
 
-/** Makes the user, and has `server.headers` say that calls are by this user. */
-export async function signInTo(server) {
+/** Creates the user, and sets `server.headers` to its token. */
+export async function authenticateTo(server) {
   const client = server.client()
   const call = async (method, request) =>
     method.response.decode(await client.unary(method.path, method.request.encode(request)))
@@ -33,7 +33,7 @@ export async function signInTo(server) {
   }
   await call(AuthService.AuthEnable, {})
   const { token } = await call(AuthService.Authenticate, USER)
-  // h2load takes every answer for a success: this one has to be one.
+  // h2load counts any response as a success, so verify here that the token works.
   const { path, request } = etcdserverpb.KVService.Put
   const put = request.encode({ key: Buffer.from('bench/key') })
   await client.unary(path, put, { metadata: MetadataList.from({ token }) })
