@@ -5,13 +5,13 @@ import { EMPTY } from './wire.ts'
 const NOT_BASE64_DIGIT = /[^A-Za-z0-9+/]/
 
 /**
- * Decodes standard base64, whose padding is required; line ends in it are ignored.
+ * Decodes standard, padded base64, ignoring line breaks.
  *
- * @throws JsonError in etcd's words
+ * @throws JsonError with etcd's message
  */
 export function decodeBase64(text: string): Uint8Array {
   if (text === '') return EMPTY
-  // Node's decoder stops at what it does not understand, so that the text is checked first.
+  // Node's decoder silently skips invalid input, so validate the text first.
   const digits = text.search(NOT_BASE64_DIGIT)
   const tail = digits < 0 ? '' : text.slice(digits)
   const isPlain = text.length % 4 === 0 && (tail === '' || tail === '=' || tail === '==')
@@ -40,7 +40,7 @@ function checkBase64(text: string): void {
     }
   }
   if ((digits + padding) % 4 === 0) return
-  // Missing padding is found at the end; digits without any are blamed themselves.
+  // Like Go, report incomplete padding at the end, and missing padding at the first digit of the incomplete group.
   throw illegalBase64(padding > 0 ? offset : text.length - (digits % 4))
 }
 

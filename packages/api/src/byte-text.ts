@@ -1,16 +1,17 @@
 /**
- * Bytes as text and back, for what ought to be text and may be any bytes: strings in messages, keys and values of the v2 API,
- * the arguments of a program. A byte that is not part of valid UTF-8 is kept as a lone surrogate U+DC00 + byte (0xDC80 to 0xDCFF),
- * which no UTF-8 decodes to, so that decoding and encoding again gives the same bytes.
+ * A lossless conversion between bytes and strings, for data that should be text but may hold any bytes: protobuf
+ * strings, v2 keys and values, and command-line arguments. A byte that is not part of valid UTF-8 becomes the lone
+ * surrogate U+DC00 + byte (0xDC80 to 0xDCFF). Valid UTF-8 never decodes to those, so the round trip preserves the
+ * bytes.
  */
 import { joinBytes, utf8Bytes, utf8Text } from '@etcd-ts/platform/bytes'
 
 const ESCAPE = 0xdc00
-/** UTF-16 units that become text at once. */
+/** The number of UTF-16 code units that are converted in one call. */
 const UNITS_MAX = 8192
 const encoder = new TextEncoder()
 
-/** The bytes that `text` stands for. */
+/** Encodes `text`: the inverse of `textOf`. */
 export function bytesOf(text: string): Uint8Array {
   if (text.isWellFormed()) return utf8Bytes(text)
   const bytes = new Uint8Array(3 * text.length)
@@ -31,7 +32,7 @@ export function bytesOf(text: string): Uint8Array {
   return joinBytes([bytes.subarray(0, length)])
 }
 
-/** The text that stands for `bytes`; `bytesOf` gives them back. */
+/** Decodes `bytes` losslessly: the inverse of `bytesOf`. */
 export function textOf(bytes: Uint8Array): string {
   let text = utf8Text(bytes)
   if (!text.includes('\ufffd')) return text
@@ -50,13 +51,13 @@ export function textOf(bytes: Uint8Array): string {
   return text
 }
 
-/** A code point, or one byte (`valid` false) that begins no valid UTF-8 sequence. */
+/** A code point, or a single byte (`valid` is false) that does not start a valid UTF-8 sequence. */
 export interface Rune {
   readonly code: number
   readonly valid: boolean
 }
 
-/** Splits bytes into code points; every byte that does not belong to one comes alone. */
+/** Splits bytes into code points. Each invalid byte is yielded separately. */
 export function* runesOf(bytes: Uint8Array): Generator<Rune> {
   for (let at = 0; at < bytes.length;) {
     const size = sequenceLength(bytes, at)

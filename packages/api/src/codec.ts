@@ -22,31 +22,30 @@ export interface Field {
 }
 
 /**
- * Encoder and decoder of one message type.
+ * The encoder and decoder of one message type.
  *
- * Numbers: 64-bit fields that count something (declared with `jstype = JS_NUMBER`) are `number`, and a value
- * that is not a safe integer is a DecodeError; all other 64-bit fields are `bigint`. Bytes are views into
- * the decoded buffer: copy to keep one longer than the buffer. Bytes that are not UTF-8 in a string are lone
- * surrogates, as `textOf` has them. Fields that the type does not have are skipped.
+ * 64-bit counters (declared with `jstype = JS_NUMBER`) are `number`, and a value that is not a safe integer is a
+ * DecodeError. All other 64-bit fields are `bigint`. Bytes fields are views into the decoded buffer: copy one to keep
+ * it longer than the buffer. Invalid UTF-8 in a string is preserved as by `textOf`. Unknown fields are skipped.
  */
 export interface Codec<Message, Init = Message> {
   /** Full name, `package.Message`. */
   readonly name: string
-  /** In ascending number. */
+  /** Ordered by field number. */
   readonly fields: readonly Field[]
-  /** A message of its own with the given fields, all others at their defaults. */
+  /** Creates a message with the given fields, and defaults for the others. */
   create(init?: Init): Message
   /** @throws DecodeError when `bytes[start, end)` is not such a message */
   decode(bytes: Uint8Array, start?: number, end?: number): Message
   /**
-   * Reads the fields in `bytes[start, end)` into `message`: single values replace, lists grow, messages
-   * merge, members of a oneof replace each other.
+   * Merges the fields in `bytes[start, end)` into `message` by protobuf's rules: scalars and oneofs are replaced,
+   * repeated fields appended, and messages merged.
    *
-   * @param depth of this message, the outermost being 1
+   * @param depth the nesting depth of this message; the outermost has 1
    */
   merge(message: Message, bytes: Uint8Array, start: number, end: number, depth: number): void
   encode(message: Init): Uint8Array
-  /** Bytes that `write` will need. */
+  /** Returns the number of bytes that `write` needs. */
   encodedSize(message: Init): number
   /**
    * Writes to `out` at `at`, where there must be space for `encodedSize` bytes.
@@ -60,7 +59,7 @@ export interface Codec<Message, Init = Message> {
   fromJson(value: JsonValue): Message
 }
 
-/** A codec whose message type does not matter here. */
+/** A codec of any message type. */
 export type AnyCodec = Codec<unknown, unknown>
 
 /** A method of a service. */

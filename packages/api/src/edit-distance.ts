@@ -1,4 +1,4 @@
-/** Levenshtein's distance: the least number of characters to insert, delete or replace to make `b` of `a`. */
+/** Returns the Levenshtein distance: the fewest insertions, deletions and substitutions that turn `a` into `b`. */
 export function editDistance(a: string, b: string): number {
   let row = Array.from({ length: b.length + 1 }, (_, i) => i)
   for (let i = 1; i <= a.length; i++) {

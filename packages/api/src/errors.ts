@@ -14,18 +14,18 @@ const code = {
   unauthenticated: 16,
 } as const
 
-/** What a client sees of an error: the gRPC status code and the status message. */
+/** An error as a client sees it: the gRPC status code and message. */
 export interface ErrorRow {
   readonly code: number
   readonly text: string
 }
 
 /**
- * Every error that etcd 3.5 gives to a client of the v3 API, by reason.
+ * Every error that etcd 3.5 returns to a v3 client, by reason.
  *
- * Clients tell errors apart by the text, so each text is one row. The code is the one on the wire: two of
- * etcd's declared codes (`memberNotEnoughStarted`, `tooManyRequests`) never get there, and three differ from
- * those of 3.6 (`clusterVersionUnavailable`, `notCapable`, `notSupportedForLearner`).
+ * Clients identify errors by their text, so each text has one row. The code is the one on the wire: two of etcd's
+ * declared codes (`memberNotEnoughStarted`, `tooManyRequests`) are never sent, and three differ from those of 3.6
+ * (`clusterVersionUnavailable`, `notCapable`, `notSupportedForLearner`).
  */
 export const errorTable = {
   // Keys and transactions
@@ -69,7 +69,7 @@ export const errorTable = {
     text: 'etcdserver: request timed out, leader transfer took too long',
   },
 
-  // The state of the cluster and of the member that answers
+  // The state of the cluster or of the responding member
   noLeader: { code: code.unavailable, text: 'etcdserver: no leader' },
   notLeader: { code: code.failedPrecondition, text: 'etcdserver: not leader' },
   leaderChanged: { code: code.unavailable, text: 'etcdserver: leader changed' },
@@ -80,7 +80,7 @@ export const errorTable = {
   clusterIdMismatch: { code: code.failedPrecondition, text: 'etcdserver: cluster ID mismatch' },
   invalidClientApiVersion: { code: code.invalidArgument, text: 'etcdserver: invalid client api version' },
 
-  // Requests that did not end well
+  // Rejected, timed-out and canceled requests
   requestTooLarge: { code: code.invalidArgument, text: 'etcdserver: request is too large' },
   tooManyRequests: { code: code.unknown, text: 'etcdserver: too many requests' },
   proposalDropped: { code: code.unknown, text: 'raft proposal dropped' },
@@ -148,7 +148,7 @@ export const errorTable = {
   roleAlreadyExist: { code: code.failedPrecondition, text: 'etcdserver: role name already exists' },
   roleNotGranted: { code: code.failedPrecondition, text: 'etcdserver: role is not granted to the user' },
 
-  // The same refusals as Defragment, Snapshot, Hash and HashKV give them, and one of Authenticate
+  // The variants that Defragment, Snapshot, Hash and HashKV return, and one of Authenticate
   adminUserEmpty: { code: code.unknown, text: 'auth: user name is empty' },
   adminUserNotFound: { code: code.unknown, text: 'auth: user not found' },
   adminInvalidToken: { code: code.unknown, text: 'auth: invalid auth token' },

@@ -1,4 +1,7 @@
-/** Numbers, truth values and durations in Go's spelling, with Go's error texts: etcd's flags, variables and answers have them. */
+/**
+ * Parses and formats integers, booleans and durations with Go's syntax and error messages, as etcd's flags,
+ * environment variables and responses require.
+ */
 import { quote } from './go-quote.ts'
 
 const DIGITS: Readonly<Record<number, RegExp>> = {
@@ -17,7 +20,7 @@ export interface IntegerOptions {
   readonly bits?: 32 | 64
 }
 
-/** Text that is no number or truth value, or a number that its type cannot hold; `message` is that of Go's `strconv`. */
+/** The text is malformed or out of range. `message` is that of Go's `strconv`. */
 export class NumberError extends Error {
   override readonly name = 'NumberError'
   readonly reason: 'invalid syntax' | 'value out of range'
@@ -28,7 +31,7 @@ export class NumberError extends Error {
   }
 }
 
-/** An integer. @throws NumberError */
+/** @throws NumberError */
 export function parseInteger(text: string, { base, signed, bits = 64 }: IntegerOptions): bigint {
   const name = signed ? 'ParseInt' : 'ParseUint'
   const sign = signed ? /^[+-]/.exec(text)?.[0] : undefined
@@ -57,7 +60,7 @@ function unsigned(text: string, base: 0 | 10 | 16): bigint | undefined {
 const TRUE = new Set(['1', 't', 'T', 'TRUE', 'true', 'True'])
 const FALSE = new Set(['0', 'f', 'F', 'FALSE', 'false', 'False'])
 
-/** A truth value. @throws NumberError */
+/** @throws NumberError */
 export function parseBool(text: string): boolean {
   if (TRUE.has(text)) return true
   if (FALSE.has(text)) return false
@@ -120,7 +123,7 @@ export function formatDuration(nanoseconds: bigint): string {
   return `${sign}${minutes / 60n}h${minutes % 60n}m${seconds}`
 }
 
-/** `value` with the point `places` digits from the right, without zeros at the end. */
+/** Formats `value` with `places` decimal places, without trailing zeros. */
 function decimal(value: bigint, places: number): string {
   const digits = value.toString().padStart(places + 1, '0')
   const fraction = digits.slice(-places).replace(/0+$/, '')

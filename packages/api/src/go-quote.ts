@@ -1,4 +1,4 @@
-/** Quoted strings in Go's spelling: what `%q` prints and what it reads. etcd's error texts and output formats hold them. */
+/** Quotes and unquotes strings like Go's `%q`, as in etcd's error messages and output formats. */
 import { joinBytes } from '@etcd-ts/platform/bytes'
 import { bytesOf, runesOf, textOf } from './byte-text.ts'
 
@@ -27,7 +27,8 @@ function quotedRune(code: number): string {
   if (short !== undefined) return short
   const rune = String.fromCodePoint(code)
   if (code < 0x80) return code < 0x20 || code === 0x7f ? `\\x${hex(code, 2)}` : rune
-  // Unicode's classes take milliseconds to load, so that no constant holds them.
+  // The pattern is inline because Unicode classes take milliseconds to compile, which a constant would cost at
+  // start-up.
   if (/^[\p{L}\p{M}\p{N}\p{P}\p{S}]$/u.test(rune)) return rune
   return code < 0x10000 ? `\\u${hex(code, 4)}` : `\\U${hex(code, 8)}`
 }
@@ -50,9 +51,9 @@ const SIMPLE: Readonly<Record<string, number>> = {
 }
 
 /**
- * The value of the quoted string that `text` begins with: double quotes with escapes, or back quotes without.
+ * Parses the quoted string at the start of `text`: double quotes with escapes, or back quotes without.
  *
- * @returns the value and where the text goes on, or undefined when it does not begin with a valid one
+ * @returns the value and the offset after it, or undefined if `text` does not start with a valid quoted string
  */
 export function unquotePrefix(text: string): { readonly value: string; readonly end: number } | undefined {
   if (text[0] === '`') {

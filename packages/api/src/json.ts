@@ -1,8 +1,8 @@
 /**
- * JSON text as etcd's HTTP gateway reads and writes it. message-json.ts turns the values into messages and back.
+ * Reads and writes JSON like etcd's HTTP gateway, with the same error messages. message-json.ts converts between JSON
+ * values and protobuf messages.
  *
- * Numbers are never rounded: the reader keeps their literals, which JSON.parse would turn into doubles. Its errors have the texts
- * that clients of etcd's gateway see.
+ * Numbers keep their literal text, because `JSON.parse` would round 64-bit integers.
  */
 
 /** A number as it was written. */
@@ -28,17 +28,17 @@ export class JsonError extends Error {
   override readonly name = 'JsonError'
 }
 
-/** What a string may not hold as it is. */
+/** Characters that must be escaped in a string. */
 // oxlint-disable-next-line no-control-regex -- control characters are what it is about
 const NOT_PLAIN = /[\\\u0000-\u001f]/
 
-/** Arrays and objects nested deeper than this are refused. */
+/** The maximum nesting depth of arrays and objects. */
 const DEPTH_MAX = 1000
 
 /**
- * Reads JSON values that follow one another in a text, with nothing or white space between them.
+ * Reads a sequence of JSON values, optionally separated by white space.
  *
- * Objects have no prototype, numbers are `JsonNumber`; of equal names the last one counts.
+ * Objects have no prototype, and numbers are `JsonNumber`. For duplicate names, the last value wins.
  */
 export class JsonReader {
   readonly #text: string
@@ -75,7 +75,7 @@ export class JsonReader {
     }
   }
 
-  /** The character at the current position is not allowed there; at the end of the text, more is needed. */
+  /** Returns the error for an unexpected character at the current position, or for the end of the input. */
   #invalid(where: string): JsonError {
     const point = this.#text.codePointAt(this.#at)
     return new JsonError(point === undefined ? this.#endsEarly : `invalid character ${quote(point)} ${where}`)
@@ -184,7 +184,7 @@ export class JsonReader {
   #string(): string {
     const text = this.#text
     const start = ++this.#at
-    // Most strings are plain and some are long: the engine's own search does those.
+    // Fast path: most strings have no escapes, and native search is much faster on long ones.
     const quote = text.indexOf('"', start)
     if (quote >= 0) {
       const plain = text.slice(start, quote)
@@ -222,7 +222,7 @@ export class JsonReader {
   }
 }
 
-/** The first UTF-8 byte of a character in quotes, as etcd prints the byte that it stumbled over. */
+/** Quotes the first UTF-8 byte of a character, as etcd does in syntax errors. */
 function quote(point: number): string {
   let byte = point
   if (point >= 0x1_0000) byte = 0xf0 | (point >> 18)
@@ -243,7 +243,8 @@ function quote(point: number): string {
  */
 export function parseJson(text: string): JsonValue {
   const endsEarly = 'unexpected end of JSON input'
-  // The space ends a number, and is what the error is about when a word or an escape is cut short.
+  // The appended space terminates a number. As in Go, it is the character reported when a literal or escape is
+  // truncated.
   const reader = new JsonReader(`${text} `, endsEarly)
   const value = reader.next()
   if (value === undefined) throw new JsonError(endsEarly)
@@ -251,14 +252,17 @@ export function parseJson(text: string): JsonValue {
   return value
 }
 
-/** What a string may not hold as it is. */
+/** Characters that must be escaped in a string. */
 // oxlint-disable-next-line no-control-regex -- control characters are what it is about
 const NEEDS_ESCAPE = /[\u0000-\u001f"\\<>&\u2028\u2029\ud800-\udfff]/
 
-/** What Go's encoder writes otherwise than `JSON.stringify`: two short escapes, halves of pairs, and what is not for HTML. */
+/** Where Go's encoder differs from `JSON.stringify`: two short escapes, lone surrogates, and HTML-unsafe characters. */
 const OTHERWISE = /\\(?:[\\bf]|ud[89a-f]..)|[<>&\u2028\u2029]/g
 
-/** Halves of pairs are slow to escape. In a longer text U+FFFD itself stands for them, which reads the same. */
+/**
+ * Escaping lone surrogates is slow. In longer texts they are written as a literal U+FFFD, which parses to the same
+ * value.
+ */
 const HALVES_LENGTH_MAX = 64 * 1024
 
 /** The value as etcd writes it: compact, and safe inside of HTML. */

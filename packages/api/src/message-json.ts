@@ -71,7 +71,7 @@ export function fromJson<Message>(codec: Codec<Message, never>, value: JsonValue
   const message = created as Properties
   if (!isObject(value)) throw mismatch(value, 'map[string]json.RawMessage')
   for (const field of codec.fields) {
-    // The declared name first, so that the other one wins when both are given.
+    // Try the declared name first, so that the camel-case name wins if both are present.
     let input: JsonValue = null
     if (Object.hasOwn(value, field.name)) input = value[field.name]!
     if (Object.hasOwn(value, field.property)) input = value[field.property]!
@@ -99,7 +99,7 @@ function isObject(value: JsonValue): value is { readonly [name: string]: JsonVal
   )
 }
 
-/** The value has another type than the field; `type` is the name that etcd prints for the field's type. */
+/** Returns the error for a value of the wrong type. `type` is the Go type that etcd names in it. */
 function mismatch(value: JsonValue, type: string): JsonError {
   const is = isObject(value)
     ? 'object'
@@ -156,13 +156,13 @@ function byteFromJson(value: JsonValue): number {
   return Number(integer(value, 'uint8', 8, false))
 }
 
-/** An integer that came as a number or, for all widths, as a number in a string. */
+/** Parses an integer from a JSON number or a numeric string. */
 function integer(value: JsonValue, type: string, bits: number, signed: boolean): bigint {
   const literal = typeof value === 'string' ? parseJson(value) : value
   if (literal === null) return 0n
   if (!(literal instanceof JsonNumber) && typeof literal !== 'number') throw mismatch(literal, type)
   const text = typeof literal === 'number' ? exactText(literal) : literal.text
-  // A fraction or an exponent is refused even when the number is whole.
+  // Fractions and exponents are rejected, even if the value is an integer.
   if (/^-?\d+$/.test(text)) {
     const number = BigInt(text)
     if ((signed ? BigInt.asIntN(bits, number) : BigInt.asUintN(bits, number)) === number) {

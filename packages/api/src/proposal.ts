@@ -1,19 +1,19 @@
 import { InternalRaftRequest, Request } from './generated/etcdserverpb.ts'
 import { DecodeError } from './wire.ts'
 
-/** What a normal log entry asks for: a v3 request, or one of the v2 API in either of its two wrappings. */
+/** The request in a normal log entry: a v3 request, or a v2 request in either of its two encodings. */
 export type Proposal =
   | { readonly kind: 'v3'; readonly request: InternalRaftRequest }
   | { readonly kind: 'v2'; readonly request: Request }
 
 /**
- * Decodes the data of a normal log entry that is not empty.
+ * Decodes the data of a non-empty normal log entry.
  *
- * Nothing marks which of two types it is. The v3 type is tried first: field 2 of a v2 request holds an
- * ASCII method (PUT, POST, DELETE, QGET, SYNC), whose bytes are no message, so reading one as a v3 request
- * always fails. That rests on a decoder which refuses groups and wrong wire types of known fields.
+ * Nothing marks the message type, so the v3 type is tried first. Field 2 of a v2 request holds an ASCII method (PUT,
+ * POST, DELETE, QGET, SYNC), which is never a valid nested message, so decoding it as v3 always fails. This relies on
+ * the decoder rejecting groups, and wrong wire types for known fields.
  *
- * @throws DecodeError when it is neither
+ * @throws DecodeError if it is neither
  */
 export function decodeProposal(data: Uint8Array): Proposal {
   if (beginsWithMethod(data)) return { kind: 'v2', request: Request.decode(data) }
@@ -31,7 +31,7 @@ const ID_TAG = 0x08
 const METHOD_TAG = 0x12
 const METHODS: ReadonlySet<string> = new Set(['PUT', 'POST', 'DELETE', 'QGET', 'SYNC'])
 
-/** Whether `data` begins as v2 requests do, whose every field is written: then there is no need to see it fail as a v3 one. */
+/** Recognizes the usual prefix of a v2 request, to avoid the cost of a failed v3 decode. */
 function beginsWithMethod(data: Uint8Array): boolean {
   if (data[0] !== ID_TAG) return false
   let at = 1

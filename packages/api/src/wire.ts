@@ -189,7 +189,7 @@ export function readBytes(bytes: Uint8Array, at: number, end: number): Uint8Arra
 const utf8 = new TextDecoder('utf-8', { ignoreBOM: true })
 const SHORT_STRING = 32
 
-/** Reads a string; bytes that are no UTF-8 are kept as `textOf` keeps them. */
+/** Reads a string, preserving invalid UTF-8 like `textOf`. */
 export function readString(bytes: Uint8Array, at: number, end: number): string {
   const stop = readLength(bytes, at, end)
   const start = next
@@ -212,9 +212,9 @@ function readText(bytes: Uint8Array): string {
 }
 
 /**
- * Skips a field that the decoder does not know.
+ * Skips an unknown field.
  *
- * @param known the numbers of the fields that it does know: here, their wire type is wrong
+ * @param known the decoder's field numbers; reaching here with one of them means that its wire type is wrong
  * @throws DecodeError for a wrong wire type, a group, field number 0 or a truncated value
  */
 export function skipField(
@@ -300,7 +300,7 @@ export function sizeOfPayload(length: number): number {
   return sizeOfVarint(length) + length
 }
 
-/** Writes a whole number as a varint. @returns the next offset */
+/** Writes an integer as a varint. @returns the next offset */
 export function writeVarint(out: Uint8Array, at: number, value: number): number {
   if (value < 0 || value >= 0x1000_0000) return writeLongVarint(out, at, value)
   for (; value >= 0x80; value >>>= 7) out[at++] = (value & 0x7f) | 0x80
@@ -352,7 +352,7 @@ export function writeBytes(out: Uint8Array, at: number, value: Uint8Array): numb
   return at + length
 }
 
-/** Bytes that `text` stands for; a lone surrogate that is none of `textOf` counts as U+FFFD. */
+/** Returns the encoded length of `text`. A lone surrogate that `textOf` does not produce counts as U+FFFD. */
 export function utf8Length(text: string): number {
   let length = text.length
   for (let i = 0; i < text.length; i++) {
@@ -375,7 +375,7 @@ export function utf8Length(text: string): number {
 
 const encoder = new TextEncoder()
 
-/** Writes a length and the bytes that `text` stands for. @returns the next offset */
+/** Writes the length and the encoded bytes of `text`. @returns the next offset */
 export function writeString(out: Uint8Array, at: number, text: string): number {
   const length = utf8Length(text)
   at = writeVarint(out, at, length)
@@ -383,19 +383,19 @@ export function writeString(out: Uint8Array, at: number, text: string): number {
     for (let i = 0; i < length; i++) out[at + i] = text.charCodeAt(i)
   } else {
     const { read } = encoder.encodeInto(text, out.subarray(at, at + length))
-    // The encoder takes three bytes for what stands for one, and so comes to no end.
+    // The native encoder writes three bytes for each escaped byte, and so runs out of space.
     if (read < text.length) out.set(bytesOf(text), at)
   }
   return at + length
 }
 
-// Small messages share slabs, because a typed array with memory of its own costs more than an encoding.
+// Small messages share slabs, because allocating an ArrayBuffer costs more than encoding them.
 const SLAB_BYTES = 16_384
 const SLAB_SHARE_BYTES_MAX = 4096
 let slab = new ArrayBuffer(SLAB_BYTES)
 let slabUsed = 0
 
-/** A place to encode to. */
+/** Returns a buffer of `size` bytes to encode into. */
 export function allocate(size: number): Uint8Array {
   if (size === 0) return EMPTY
   if (size > SLAB_SHARE_BYTES_MAX) return new Uint8Array(size)
