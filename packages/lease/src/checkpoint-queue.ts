@@ -1,6 +1,6 @@
 import type { Lease } from './lease.ts'
 
-/** The remaining life of a lease, in seconds. */
+/** The remaining TTL of a lease, replicated so that a new leader does not restart the full TTL. */
 export interface Checkpoint {
   readonly id: bigint
   readonly remainingSeconds: number
@@ -11,18 +11,21 @@ interface Scheduled {
   readonly dueMs: number
 }
 
-/** Holds the leases with long lives. Each needs a checkpoint once in an interval, so a plain queue keeps them in order. */
+/**
+ * Schedules checkpoints for leases with a long TTL. The interval is constant, so a FIFO queue stays sorted by due
+ * time.
+ */
 export class CheckpointQueue {
   readonly #intervalMs: number
   #queue: Scheduled[] = []
   #head = 0
 
-  /** @param intervalMs 0: nothing ever comes up */
+  /** @param intervalMs 0 disables checkpoints */
   constructor(intervalMs: number) {
     this.#intervalMs = intervalMs
   }
 
-  /** Schedules a lease, if its life is longer than the interval. */
+  /** Schedules a lease if its TTL exceeds the interval. */
   add(lease: Lease, nowMs: number): void {
     if (this.#intervalMs > 0 && lease.ttl * 1000 > this.#intervalMs)
       this.#queue.push({ lease, dueMs: nowMs + this.#intervalMs })
@@ -34,8 +37,8 @@ export class CheckpointQueue {
   }
 
   /**
-   * What is left of the leases that have come up; each is scheduled again. Those that end before that need no checkpoint,
-   * nor do those that were just renewed.
+   * Returns the checkpoints that are due, and reschedules their leases. Skips a lease that was just renewed or that
+   * expires within the next interval.
    */
   take(nowMs: number, countMax: number, exists: (lease: Lease) => boolean): Checkpoint[] {
     const taken: Checkpoint[] = []

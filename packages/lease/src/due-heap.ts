@@ -1,11 +1,10 @@
-/** An item of the heap. */
 export interface Due {
   dueMs: number
-  /** Its place in the heap, which alone sets it. */
-  place: number
+  /** Position in the heap's array. Only the heap writes it. */
+  heapIndex: number
 }
 
-/** A binary heap with the item on top that is due first. Adding, removing and moving an item take logarithmic time. */
+/** An intrusive binary min-heap on `dueMs`. Add, update and remove are O(log n). */
 export class DueHeap<Item extends Due> {
   readonly #items: Item[] = []
 
@@ -13,45 +12,44 @@ export class DueHeap<Item extends Due> {
     return this.#items[0]
   }
 
-  /** Puts in an item. */
   add(item: Item): void {
-    item.place = this.#items.length
-    this.#rise(item)
+    item.heapIndex = this.#items.length
+    this.#siftUp(item)
   }
 
-  /** Moves an item to where its `dueMs` belongs now. */
+  /** Restores the heap order after `item.dueMs` has changed. */
   update(item: Item): void {
-    this.#rise(item)
-    this.#sink(item)
+    this.#siftUp(item)
+    this.#siftDown(item)
   }
 
-  /** Takes out an item. */
+  /** `item` must be in the heap. */
   remove(item: Item): void {
-    const { place } = item
+    const { heapIndex } = item
     const last = this.#items.pop()!
     if (last === item) return
-    last.place = place
+    last.heapIndex = heapIndex
     this.update(last)
   }
 
-  #rise(item: Item): void {
+  #siftUp(item: Item): void {
     const items = this.#items
-    let at = item.place
+    let at = item.heapIndex
     while (at > 0) {
-      const above = items[(at - 1) >> 1]!
-      if (above.dueMs <= item.dueMs) break
-      items[at] = above
-      const next = above.place
-      above.place = at
+      const parent = items[(at - 1) >> 1]!
+      if (parent.dueMs <= item.dueMs) break
+      items[at] = parent
+      const next = parent.heapIndex
+      parent.heapIndex = at
       at = next
     }
     items[at] = item
-    item.place = at
+    item.heapIndex = at
   }
 
-  #sink(item: Item): void {
+  #siftDown(item: Item): void {
     const items = this.#items
-    let at = item.place
+    let at = item.heapIndex
     for (;;) {
       let below = 2 * at + 1
       if (below >= items.length) break
@@ -59,10 +57,10 @@ export class DueHeap<Item extends Due> {
       const child = items[below]!
       if (child.dueMs >= item.dueMs) break
       items[at] = child
-      child.place = at
+      child.heapIndex = at
       at = below
     }
     items[at] = item
-    item.place = at
+    item.heapIndex = at
   }
 }

@@ -1,24 +1,24 @@
-/** With fewer leases than this nothing is spread: so many can be revoked in a second. */
+/** The number of leases that can be revoked per second. With fewer in total, no spreading is needed. */
 const SPREAD_FROM = 1000
-/** Of those that can be revoked in a second, a quarter is left for leases that end in their own time. */
+/** Three quarters of the revocation rate, leaving the rest for leases that expire normally. */
 const PER_SECOND_MAX = 750
 
 /**
- * Delays expiries, so that not too many fall into the same second. A new leader restarts the lives of all leases, and without
- * this they could expire together.
+ * Delays expiries so that only a bounded number fall into each second. A new leader restarts every TTL, so leases
+ * with equal TTLs would otherwise all expire together.
  */
 export class ExpirySpread {
   readonly #isNeeded: boolean
   readonly #counts = new Map<number, number>()
-  /** Where to look instead of a second that is full. */
+  /** Maps a full second to a later candidate. `#firstFree` compresses the chains. */
   readonly #later = new Map<number, number>()
 
-  /** @param leases how many there are */
+  /** @param leases the total number of leases */
   constructor(leases: number) {
     this.#isNeeded = leases >= SPREAD_FROM
   }
 
-  /** The time at which a lease may end that would end at `expiryMs`. */
+  /** Reserves an expiry time at or after `expiryMs`. */
   place(expiryMs: number): number {
     if (!this.#isNeeded) return expiryMs
     const wanted = Math.floor(expiryMs / 1000)

@@ -3,24 +3,24 @@ import type { RowReader } from '@etcd-ts/backend'
 import { ROWS_PER_STEP, type Task } from '@etcd-ts/platform'
 import { Lease } from './lease.ts'
 
-/** The bucket with an encoded `leasepb.Lease` for each id (8 bytes, big-endian). */
+/** Maps each lease id (8 bytes, big-endian) to an encoded `leasepb.Lease`. */
 export const LEASE_BUCKET = 'lease'
 const NO_BYTES = new Uint8Array(0)
 
 export interface ReadingOptions {
-  /** The shortest life. Shorter ones are raised to it. */
+  /** Shorter TTLs are raised to this. */
   readonly minTtlSeconds: number
-  /** Whether remaining lives survive a restart. All members need the same value, or their rows differ. */
+  /** Whether checkpoints survive a restart. Must be the same on all members, or their backends diverge. */
   readonly persistsCheckpoints: boolean
-  /** Leases or keys in a step of long work. */
+  /** Leases or keys processed between two yields. */
   readonly rowsPerStep?: number
 }
 
-/** Leases with the keys that are attached to them. */
+/** The leases and their attached keys, in memory. */
 export class LeaseTable {
   readonly leases = new Map<bigint, Lease>()
 
-  /** Reads the leases of a backend, without their keys. */
+  /** Loads the leases from a backend. Keys are not stored with them; the MVCC store attaches those. */
   static *read(rows: RowReader, options: ReadingOptions): Task<LeaseTable> {
     const { rowsPerStep = ROWS_PER_STEP } = options
     const table = new LeaseTable()
@@ -60,7 +60,7 @@ export class LeaseTable {
     this.leases.get(leaseId)?.detach(latin1(key))
   }
 
-  /** @param to one zero byte for no upper end */
+  /** @param to a single zero byte means unbounded */
   detachRange(leaseId: bigint, from: Uint8Array, to: Uint8Array): void {
     this.leases.get(leaseId)?.detachRange(latin1(from), isOpenEnd(to) ? undefined : latin1(to))
   }

@@ -1,25 +1,25 @@
 import { SortedMap } from '@etcd-ts/platform'
 
-/** Stands for no lease in a put. In a grant it asks the member to choose an id. */
+/** In a put, means no lease. In a grant, lets the server choose the id. */
 export const LEASE_ID_NONE = 0n
 
-/** A lease: an id, a life, and the keys that end with it. */
+/** A TTL and a set of keys that are deleted when the lease expires or is revoked. */
 export class Lease {
   readonly id: bigint
-  /** Seconds granted. */
+  /** Granted TTL, in seconds. */
   readonly ttl: number
-  /** Seconds that were left at the last checkpoint, 0 without one. */
+  /** Remaining TTL at the last checkpoint, in seconds; 0 if there is none. */
   remainingTtl = 0
-  /** A checkpoint is on its way through the log: what it will set is not in `remainingTtl` yet. */
+  /** A checkpoint has been proposed but not applied, so `remainingTtl` does not reflect it yet. */
   isCheckpointing = false
-  /** The leadership for which its clock was started: what follows belongs to that one. */
-  reign = 0
-  /** Monotonic time at which it ends. */
+  /** The lessor epoch in which the timer was started. The fields below are valid only during that epoch. */
+  epoch = 0
+  /** Monotonic time of expiry. */
   expiryMs = Infinity
-  /** Monotonic time at which it is looked at, its expiry or earlier, and its place among those that are; see `DueHeap`. */
+  /** Heap key and position; see `DueHeap`. Until the lease expires, `dueMs <= expiryMs`. */
   dueMs = 0
-  place = 0
-  /** One character per byte. Most leases have one key at most, which needs no map. */
+  heapIndex = 0
+  /** Keys as latin1 strings. Most leases have at most one key, which is stored without a map. */
   #keys: SortedMap<string, undefined> | string | undefined
 
   constructor(id: bigint, ttl: number) {
@@ -27,8 +27,8 @@ export class Lease {
     this.ttl = ttl
   }
 
-  /** Seconds that it lives for from the moment that a leader takes over. */
-  get lifeSeconds(): number {
+  /** The TTL that a new leader restarts: the checkpointed remainder if there is one, otherwise the full TTL. */
+  get restartTtl(): number {
     return this.remainingTtl > 0 ? this.remainingTtl : this.ttl
   }
 
@@ -50,7 +50,7 @@ export class Lease {
     else if (typeof this.#keys === 'object') this.#keys.delete(key)
   }
 
-  /** Detaches the keys of `[from, to)`. @param to undefined for no upper end */
+  /** Detaches the keys in `[from, to)`. @param to undefined means unbounded */
   detachRange(from: string, to: string | undefined): void {
     const keys = this.#keys
     if (typeof keys === 'object') keys.deleteRange(from, to)
@@ -62,18 +62,18 @@ export class Lease {
     return typeof this.#keys === 'string' ? 1 : this.#keys.size
   }
 
-  /** The keys in order, one character per byte. Those that are attached or detached after the first one make no difference. */
+  /** The keys in order, as latin1 strings. Iterates over a snapshot taken when the first key is requested. */
   *keys(): Iterable<string> {
     for (const run of this.keyRuns()) yield* run
   }
 
-  /** The same as `keys`, in runs of up to 128. */
+  /** Like `keys`, in sorted runs of up to 128. */
   keyRuns(): Iterable<readonly string[]> {
     if (typeof this.#keys === 'object') return this.#keys.copy().keyRuns()
     return this.#keys === undefined ? [] : [[this.#keys]]
   }
 
-  /** The first key and the last one; undefined without keys. */
+  /** The smallest and the largest key, or undefined if there are none. */
   span(): { readonly first: string; readonly last: string } | undefined {
     const keys = this.#keys
     if (typeof keys === 'string') return { first: keys, last: keys }

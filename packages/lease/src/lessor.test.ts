@@ -389,7 +389,7 @@ for (const persistsCheckpoints of [true, false]) {
     lessor.checkpoint({ id: 1n, remainingSeconds: 100 })
     assert.deepEqual(rows(), persistsCheckpoints ? ['0000000000000001 080110b8171864'] : before)
     const again = new World({ persistsCheckpoints }, backend).lessor
-    assert.equal(again.find(1n)?.lifeSeconds, persistsCheckpoints ? 100 : 3000)
+    assert.equal(again.find(1n)?.restartTtl, persistsCheckpoints ? 100 : 3000)
   })
 }
 
@@ -397,7 +397,7 @@ void test('a member that does not persist checkpoints passes over those that it 
   const { lessor, backend } = new World({ persistsCheckpoints: true })
   lessor.grant(1n, 3000n)
   lessor.checkpoint({ id: 1n, remainingSeconds: 100 })
-  assert.equal(new World({}, backend).lessor.find(1n)?.lifeSeconds, 3000)
+  assert.equal(new World({}, backend).lessor.find(1n)?.restartTtl, 3000)
 })
 
 void test('after the state was replaced there are the leases of the new one, without keys or clocks', () => {

@@ -7,43 +7,43 @@ import { ExpirySpread } from './expiry-spread.ts'
 import { LEASE_ID_NONE, Lease } from './lease.ts'
 import { LEASE_BUCKET, LeaseTable, type ReadingOptions } from './lease-table.ts'
 
-/** The longest life that a client may ask for, in seconds. */
+/** Maximum TTL that a client may request, in seconds. */
 export const LEASE_TTL_MAX = 9_000_000_000
 
 /**
- * Returns the shortest life of a lease, in seconds: one and a half election timeouts. So no client loses a lease that it keeps
- * alive when the leader changes. It counts in whole ticks and seconds, so that all members get the same number.
+ * The minimum TTL in seconds: 1.5 election timeouts, so that a lease that is kept alive survives a leader change. It
+ * is rounded to whole ticks and seconds, so that all members compute the same value.
  */
 export function minTtlSeconds(electionTicks: number, tickMs: number): number {
   return Math.ceil((Math.floor((electionTicks * 3) / 2) * tickMs) / 1000)
 }
 
 export interface LessorOptions extends ReadingOptions {
-  /** Holds the rows. The lessor does not close it. */
+  /** Not owned: the lessor does not close it. */
   readonly backend: Backend
   readonly clock: Clock
-  /** How often a leader makes a checkpoint of each lease that lives longer than this; 0: never. */
+  /** Interval at which the primary checkpoints each lease whose TTL is longer. 0 disables checkpoints. */
   readonly checkpointIntervalMs?: number
 }
 
-/** The result of a renewal: the lease, which has its whole life again, or the reason why it was not renewed. */
+/** The result of a renewal: the lease, with its TTL restarted, or the reason why it was not renewed. */
 export type Renewal =
   | Lease
   /** The lease does not exist. */
   | 'unknown'
-  /** The lease has expired and is being revoked; `whenEnded` tells when that is done. */
+  /** The lease has expired and is awaiting revocation; see `whenEnded`. */
   | 'ending'
-  /** A checkpoint tells the other members of a shorter life. It has to be cleared first, or the next leader would use it. */
+  /** A checkpoint records a shorter remaining TTL. It must be cleared first, or the next leader would use it. */
   | 'checkpointed'
-  /** This member is not the leader, so its leases have no clocks. */
+  /** This lessor is not the primary. */
   | 'demoted'
 
 /**
- * Keeps the leases of a member in the backend, and remembers in memory which keys are attached to them.
+ * Stores leases in the backend and tracks their attached keys in memory.
  *
- * Grants, revocations and checkpoints come from the log and are the same on every member. Time is not. Only the leader's leases
- * have clocks, from `promote` to `demote`, and an expired lease ends only through the log. On other members leases never
- * expire.
+ * Grants, revocations and checkpoints are applied from the log, so they are identical on every member. Expiry times
+ * are local: they exist only on the primary, which is the leader's lessor between `promote` and `demote`. The lessor
+ * only reports expired leases; a lease is removed only when its revocation is applied.
  */
 export class Lessor {
   readonly #options: LessorOptions
@@ -52,15 +52,15 @@ export class Lessor {
   readonly #waiting = new Map<bigint, Set<() => void>>()
   #table: LeaseTable
   #isPrimary = false
-  /** The number of this leadership, or of the last one. */
-  #reign = 0
-  /** When the lives begin that leases get anew from this leader. */
-  #livesFromMs = 0
+  /** Incremented by every promotion, which invalidates all earlier timers without visiting the leases. */
+  #epoch = 0
+  /** The time from which inherited leases' TTLs are counted in this epoch. */
+  #ttlStartMs = 0
   #spread = new ExpirySpread(0)
-  /** Leases whose clocks have been started. */
+  /** The leases whose timers have been started in this epoch. */
   #due = new DueHeap<Lease>()
 
-  /** Reads the leases from the backend. The store attaches the keys. */
+  /** Loads the leases from the backend. The MVCC store attaches their keys afterwards. */
   constructor(options: LessorOptions) {
     this.#options = options
     this.#perStep = options.rowsPerStep ?? ROWS_PER_STEP
@@ -68,17 +68,17 @@ export class Lessor {
     this.#table = runToCompletion(this.read(options.backend))
   }
 
-  /** Reads the leases of another backend, whose rows will replace those of this one. */
+  /** Loads the leases of an incoming snapshot's backend, for `replace`. */
   read(rows: RowReader): Task<LeaseTable> {
     return LeaseTable.read(rows, this.#options)
   }
 
-  /** Reads the leases again after the backend's rows were replaced. No keys are attached then, and the clocks are stopped. */
+  /** Reloads after the backend has been replaced. Leaves the lessor demoted, with no keys attached. */
   reload(): void {
     this.replace(runToCompletion(this.read(this.#options.backend)))
   }
 
-  /** Takes over leases that `read` has returned, after the backend's rows were replaced. The clocks are stopped then. */
+  /** Switches to a table from `read` after the backend has been replaced. Leaves the lessor demoted. */
   replace(table: LeaseTable): void {
     this.demote()
     this.#table = table
@@ -92,7 +92,7 @@ export class Lessor {
     return this.#leases.size
   }
 
-  /** Whether the clocks are running, which they do on the leader. */
+  /** Whether this lessor tracks expiry, which only the leader's does. */
   get isPrimary(): boolean {
     return this.#isPrimary
   }
@@ -113,16 +113,16 @@ export class Lessor {
     this.#table.detach(leaseId, key)
   }
 
-  /** Detaches all keys of `[from, to)`. @param to one zero byte for no upper end */
+  /** Detaches the keys in `[from, to)`. @param to a single zero byte means unbounded */
   detachRange(leaseId: bigint, from: Uint8Array, to: Uint8Array): void {
     this.#table.detachRange(leaseId, from, to)
   }
 
   /**
-   * Makes a lease.
+   * Creates a lease.
    *
-   * @param ttl in seconds, raised to the minimum
-   * @throws ApiError `leaseNotFound` for the id 0, `leaseTtlTooLarge`, `leaseExist`
+   * @param ttl in seconds; raised to the minimum TTL
+   * @throws ApiError `leaseNotFound` for id 0, `leaseTtlTooLarge`, `leaseExist`
    */
   grant(leaseId: bigint, ttl: bigint): Lease {
     if (leaseId === LEASE_ID_NONE) throw new ApiError('leaseNotFound')
@@ -135,14 +135,14 @@ export class Lessor {
     return lease
   }
 
-  /** Returns the keys of a lease, in ascending order of their bytes. @throws ApiError `leaseNotFound` */
+  /** The keys attached to a lease, in byte order. @throws ApiError `leaseNotFound` */
   keysOf(leaseId: bigint): Uint8Array[] {
     return Array.from(this.#known(leaseId).keys(), (name) => Buffer.from(name, 'latin1'))
   }
 
   /**
-   * Does the same as `keysOf`, for any number of keys, with one character per byte, which takes less memory. It returns those that
-   * were attached at the first step.
+   * Incremental `keysOf`. Returns the keys attached when the task starts, as latin1 strings, which take less memory
+   * than buffers.
    */
   *keyNamesInSteps(leaseId: bigint): Task<readonly string[]> {
     const names: string[] = []
@@ -150,7 +150,7 @@ export class Lessor {
     return names
   }
 
-  /** Ends a lease. The caller deletes its keys before that. @throws ApiError `leaseNotFound` */
+  /** Removes a lease. The caller must have deleted its keys. @throws ApiError `leaseNotFound` */
   revoke(leaseId: bigint): void {
     const lease = this.#known(leaseId)
     this.#leases.delete(leaseId)
@@ -159,7 +159,7 @@ export class Lessor {
     this.#ended(leaseId)
   }
 
-  /** Sets the remaining life of a lease; 0 means the whole life. Ignores a lease that no longer exists. */
+  /** Applies a checkpoint; a remaining TTL of 0 clears it. No-op if the lease no longer exists. */
   checkpoint({ id, remainingSeconds }: Checkpoint): void {
     const lease = this.#leases.get(id)
     if (lease === undefined) return
@@ -168,50 +168,52 @@ export class Lessor {
     if (this.#options.persistsCheckpoints) this.#store(lease)
   }
 
-  /** Does the same as `promoteInSteps`. */
+  /** Synchronous `promoteInSteps`. */
   promote(extendMs: number): void {
     runToCompletion(this.promoteInSteps(extendMs))
   }
 
   /**
-   * Starts the clocks, because this member leads now. Each lease gets its remaining life again, because clients may have been
-   * unable to renew it since the last leader was lost, and `extendMs` more, so that they can find the new leader. The leases can
-   * be used from the first step on: a clock that is needed earlier than its turn comes is started then.
+   * Makes this lessor the primary. Every lease restarts its TTL (or its checkpointed remainder), because clients may
+   * have been unable to renew without a leader, and gains `extendMs` so that they can find the new one.
+   *
+   * The lessor is usable after the first step: a lease that the task has not reached yet has its timer started on
+   * first use.
    */
   *promoteInSteps(extendMs: number): Task<void> {
     this.demote()
     this.#isPrimary = true
-    const reign = ++this.#reign
-    this.#livesFromMs = this.#options.clock.monotonicMs() + extendMs
+    const epoch = ++this.#epoch
+    this.#ttlStartMs = this.#options.clock.monotonicMs() + extendMs
     this.#spread = new ExpirySpread(this.#leases.size)
     let count = 0
     for (const lease of this.#leases.values()) {
-      this.#startAnew(lease)
+      this.#ensureStarted(lease)
       if (++count % this.#perStep > 0) continue
       yield
-      if (!this.#isPrimary || this.#reign !== reign) return
+      if (!this.#isPrimary || this.#epoch !== epoch) return
     }
   }
 
   #isStarted(lease: Lease): boolean {
-    return this.#isPrimary && lease.reign === this.#reign
+    return this.#isPrimary && lease.epoch === this.#epoch
   }
 
-  /** Starts the clock of a lease of the last leader, unless that has been done. */
-  #startAnew(lease: Lease): void {
+  /** Starts the timer of a lease inherited from an earlier epoch. Idempotent. */
+  #ensureStarted(lease: Lease): void {
     if (!this.#isStarted(lease))
-      this.#start(lease, this.#spread.place(this.#livesFromMs + lease.lifeSeconds * 1000))
+      this.#start(lease, this.#spread.place(this.#ttlStartMs + lease.restartTtl * 1000))
   }
 
   #start(lease: Lease, expiryMs: number): void {
-    lease.reign = this.#reign
+    lease.epoch = this.#epoch
     lease.expiryMs = expiryMs
     lease.dueMs = expiryMs
     this.#due.add(lease)
     this.#checkpoints.add(lease, this.#options.clock.monotonicMs())
   }
 
-  /** Stops the clocks, because this member no longer leads. */
+  /** Stops tracking expiry, and wakes all `whenEnded` waiters. */
   demote(): void {
     this.#isPrimary = false
     this.#due = new DueHeap()
@@ -219,30 +221,31 @@ export class Lessor {
     for (const leaseId of this.#waiting.keys()) this.#ended(leaseId)
   }
 
-  /** Gives a lease its whole life from now on. */
+  /** Restarts the lease's full TTL. */
   renew(leaseId: bigint): Renewal {
     if (!this.#isPrimary) return 'demoted'
     const lease = this.#leases.get(leaseId)
     if (lease === undefined) return 'unknown'
-    this.#startAnew(lease)
+    this.#ensureStarted(lease)
     const nowMs = this.#options.clock.monotonicMs()
     if (lease.expiryMs <= nowMs) return 'ending'
     if (lease.remainingTtl > 0 || lease.isCheckpointing) return 'checkpointed'
     lease.expiryMs = nowMs + lease.ttl * 1000
-    // A later end waits until the lease comes up in the heap. An earlier one is possible: a new leader puts ends off.
+    // A later expiry is handled lazily, when the lease reaches the top of the heap. An earlier one is possible
+    // because promotion extends leases, and must be rescheduled now.
     if (lease.expiryMs < lease.dueMs) this.#schedule(lease)
     return lease
   }
 
-  /** Returns the milliseconds until a lease expires, which must exist; Infinity while the clocks are stopped. */
+  /** Milliseconds until `lease`, which must exist, expires. Infinity unless this lessor is the primary. */
   remainingMs(lease: Lease): number {
     if (!this.#isPrimary) return Infinity
-    this.#startAnew(lease)
+    this.#ensureStarted(lease)
     return Math.max(0, lease.expiryMs - this.#options.clock.monotonicMs())
   }
 
   /**
-   * Calls `done` when the lease is gone, or when the clocks stop, because this member will not know it then.
+   * Calls `done` when the lease is revoked, or when this lessor is demoted and can no longer tell when it will be.
    *
    * @returns a function that cancels the wait
    */
@@ -252,19 +255,19 @@ export class Lessor {
     return () => waiting.delete(done)
   }
 
-  /** Returns all leases, on the leader in the order in which they expire. */
+  /** All leases. On the primary they are sorted by expiry. */
   list(): readonly Lease[] {
     return runToCompletion(this.listInSteps())
   }
 
-  /** Does the same as `list`, for any number of leases. It returns those that exist at the first step. */
+  /** Incremental `list`. Returns the leases that exist when the task starts. */
   *listInSteps(): Task<readonly Lease[]> {
     const leases = [...this.#leases.values()]
     if (!this.#isPrimary) return leases
     const runs = new SortedRuns<Lease>((a, b) => a.expiryMs - b.expiryMs, Infinity)
     let batch: Lease[] = []
     for (const lease of leases) {
-      if (this.#isPrimary && this.#isCurrent(lease)) this.#startAnew(lease)
+      if (this.#isPrimary && this.#isCurrent(lease)) this.#ensureStarted(lease)
       batch.push(lease)
       if (batch.length < this.#perStep) continue
       yield* runs.add(batch)
@@ -276,9 +279,9 @@ export class Lessor {
   }
 
   /**
-   * Returns leases that have expired, so that the caller can revoke them.
+   * Returns up to `countMax` expired leases for the caller to revoke.
    *
-   * @param retryMs no later call returns the same leases before this time has passed
+   * @param retryMs delay after which a lease that still exists is returned again
    */
   takeExpired({ countMax, retryMs }: { readonly countMax: number; readonly retryMs: number }): Lease[] {
     const nowMs = this.#options.clock.monotonicMs()
@@ -292,18 +295,18 @@ export class Lessor {
     }
   }
 
-  /** Makes the next `takeExpired` return a lease again, because its revocation could not be proposed. */
+  /** Makes the next `takeExpired` return the lease again, after its revocation could not be proposed. */
   retryExpired(lease: Lease): void {
     if (this.#isCurrent(lease) && this.#isStarted(lease)) this.#schedule(lease)
   }
 
-  /** Returns the checkpoints that are due now, up to a number. */
+  /** Returns up to `countMax` checkpoints that are due. */
   takeCheckpoints(countMax: number): Checkpoint[] {
     const nowMs = this.#options.clock.monotonicMs()
     return this.#checkpoints.take(nowMs, countMax, (lease) => this.#isCurrent(lease))
   }
 
-  /** Whether a lease that was found earlier has been neither revoked nor replaced since. */
+  /** False if the lease has been revoked, or replaced by another with the same id. */
   #isCurrent(lease: Lease): boolean {
     return this.#leases.get(lease.id) === lease
   }

@@ -258,7 +258,7 @@ class SimPeerTransport implements PeerTransport {
 
   /** Another member has answered a message of `memberId` that this is a member no more. */
   toldOfRemoval(byId: bigint, memberId: bigint): void {
-    if (!this.isOver && memberId === this.memberId) this.#options.removal.told(byId)
+    if (!this.isOver && memberId === this.memberId) this.#options.removal.reportedBy(byId)
   }
 
   async sendSnapshot(message: Message, database: SnapshotBody): Promise<boolean> {

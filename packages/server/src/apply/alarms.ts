@@ -2,25 +2,27 @@ import { ApiError, etcdserverpb } from '@etcd-ts/api'
 import type { Backend } from '@etcd-ts/backend'
 
 const BUCKET = 'alarm'
-/** Clients may raise alarms for any member id and type, and every Status response lists them all. */
+/**
+ * Bounded because clients can raise alarms for arbitrary member ids and types, and every Status response lists them
+ * all.
+ */
 const ALARMS_MAX = 1000
 
-/** The active alarms of all members: in the backend and, because every write checks them, in memory. */
+/** The cluster's active alarms. Stored in the backend, and cached in memory because every write checks them. */
 export class Alarms {
   readonly #backend: Backend
   readonly #active = new Map<string, etcdserverpb.AlarmMember>()
-  /** Any member is out of space: writes that cost space are refused. */
+  /** Some member has a NOSPACE alarm. Writes that consume space are rejected. */
   noSpace = false
-  /** Some member's data differs: all writes are refused. */
+  /** Some member has a CORRUPT alarm. All writes are rejected. */
   corrupt = false
 
-  /** Reads the alarms that `backend` holds. */
   constructor(backend: Backend) {
     this.#backend = backend
     this.reload()
   }
 
-  /** Reads the alarms again, after a snapshot has replaced the backend's state. */
+  /** Reloads from the backend after a snapshot has replaced it. */
   reload(): void {
     this.#active.clear()
     for (const [key] of this.#backend.range(BUCKET)) {
@@ -30,21 +32,21 @@ export class Alarms {
     this.#refresh()
   }
 
-  /** All active alarms, or those of one type. */
+  /** The active alarms of `type`; NONE selects all. */
   list(type: number = etcdserverpb.AlarmType.NONE): etcdserverpb.AlarmMember[] {
     return [...this.#active.values()].filter(
       (alarm) => type === etcdserverpb.AlarmType.NONE || alarm.alarm === type,
     )
   }
 
-  /** Checks a client's request before it is proposed. @throws Error if it would raise one alarm too many */
+  /** Checks a client's request before it is proposed. @throws Error if it would exceed `ALARMS_MAX` */
   checkRoom(request: etcdserverpb.AlarmRequest): void {
     if (request.action !== etcdserverpb.AlarmAction.ACTIVATE) return
     if (this.#active.size < ALARMS_MAX || this.#active.has(keyOf(request))) return
     throw new Error(`etcdserver: too many alarms: ${ALARMS_MAX} are active; disarm some first`)
   }
 
-  /** @returns the alarm, even if it was active before */
+  /** Idempotent. @returns the alarm */
   activate(memberID: bigint, type: etcdserverpb.AlarmType): etcdserverpb.AlarmMember {
     const alarm = { memberID, alarm: type }
     const known = this.#active.get(keyOf(alarm))
@@ -55,7 +57,7 @@ export class Alarms {
     return alarm
   }
 
-  /** @returns the alarm, or undefined when it was not active */
+  /** @returns the alarm, or undefined if it was not active */
   deactivate(memberID: bigint, type: etcdserverpb.AlarmType): etcdserverpb.AlarmMember | undefined {
     const alarm = this.#active.get(keyOf({ memberID, alarm: type }))
     if (alarm === undefined) return undefined
@@ -65,7 +67,7 @@ export class Alarms {
     return alarm
   }
 
-  /** Refuses a write while an alarm forbids it. @throws ApiError `corrupt`; `noSpace` if it costs space */
+  /** Rejects a write that an alarm forbids. @throws ApiError `corrupt`; `noSpace` if `cost` is positive */
   checkWrite(cost: number): void {
     if (this.corrupt) throw new ApiError('corrupt')
     if (this.noSpace && cost > 0) throw new ApiError('noSpace')
@@ -81,7 +83,7 @@ function keyOf(alarm: etcdserverpb.AlarmMember): string {
   return `${alarm.memberID}/${alarm.alarm}`
 }
 
-/** The name of an alarm's type: `NOSPACE` or `CORRUPT`. */
+/** The name of an alarm type, such as `NOSPACE` or `CORRUPT`. */
 export function alarmName(type: number): string {
   return Object.entries(etcdserverpb.AlarmType).find(([, value]) => value === type)?.[0] ?? 'UNKNOWN'
 }

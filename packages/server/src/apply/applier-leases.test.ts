@@ -98,7 +98,7 @@ void test('checkpoints say what is left, of those leases that there are', async 
       ],
     },
   })
-  assert.equal(world.lessor.find(1n)?.lifeSeconds, 4)
+  assert.equal(world.lessor.find(1n)?.restartTtl, 4)
   assert.deepEqual(rows(world), ['0801100a'])
 })
 

@@ -126,7 +126,7 @@ void test('who proposed a change gets the members after it', async (context) => 
 
 void test('a change that describes another member than it names stops the member', async (context) => {
   const world = await World.open(context)
-  assert.throws(() => world.confChange(ConfChangeAddNode, 2n, added(3n)), /describes member 3/)
+  assert.throws(() => world.confChange(ConfChangeAddNode, 2n, added(3n)), /has the context of member 3/)
   assert.throws(() => world.confChange(9 as raftpb.ConfChangeType, 2n), /unknown type 9/)
 })
 
@@ -161,7 +161,7 @@ void test('the attributes of a removed member are ignored, those of a stranger s
   world.confChange(ConfChangeRemoveNode, 0xabn)
   world.put('/0/members/ab/attributes', '{"name":"ghost"}')
   assert.equal(world.cluster.member(0xabn), undefined)
-  assert.throws(() => world.put('/0/members/ef/attributes', '{"name":"x"}'), /does not exist/)
+  assert.throws(() => world.put('/0/members/ef/attributes', '{"name":"x"}'), /refers to unknown member/)
 })
 
 void test('a cluster version above this release stops the member', async (context) => {

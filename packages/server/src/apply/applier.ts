@@ -14,7 +14,13 @@ import type { ClusterVersionMonitor } from '../membership/cluster-version.ts'
 import { isBefore35 } from '../membership/version.ts'
 import { type AppliedOperation, operationName } from '../metrics/index.ts'
 import type { EntryApplier } from '../raft/driven-parts.ts'
-import { type EntryParts, changesOnlyBackend, isPut, partsOf, requesterOf } from '../raft/entry-codec.ts'
+import {
+  type EntryEnvelope,
+  changesOnlyBackend,
+  isPut,
+  envelopeOf,
+  requesterOf,
+} from '../raft/entry-codec.ts'
 import type { Proposals } from '../raft/proposals.ts'
 import type { RequestIds } from '../raft/request-id.ts'
 import { alarmName } from './alarms.ts'
@@ -26,16 +32,16 @@ import type { SpaceAlarm } from '../quota/space-alarm.ts'
 import type { SlowApplies } from './slow-applies.ts'
 import { V2Applier } from './v2-applier.ts'
 
-/** The state that entries change, the callers that wait for them, and the parts that react to some entries. */
+/** The state machine, the pending proposals, and the components that are notified of certain entries. */
 export interface ApplierParts extends MembershipApplierParts, AuthApplierParts, LeaseApplierParts {
   readonly cluster: Cluster
   readonly access: Access
   readonly backend: Backend
   readonly requestIds: RequestIds
   readonly proposals: Proposals
-  /** The last entry whose effects the backend held when the member started. */
+  /** The backend's consistent index at startup. */
   readonly consistent: ConsistentIndex
-  /** The configuration of the newest snapshot. */
+  /** The Raft configuration in the latest snapshot. */
   readonly confState: ConfState
   readonly node: Pick<RawNode, 'applyConfChange'>
   readonly quota: Quota
@@ -49,17 +55,17 @@ export interface ApplierParts extends MembershipApplierParts, AuthApplierParts, 
 const PUT: AppliedOperation = { version: 'v3', name: 'Put' }
 const TXN: AppliedOperation = { version: 'v3', name: 'Txn' }
 
-/** The result of applying a compaction. `done` resolves when the revisions are gone from the disk, too. */
+/** The result of applying a compaction. `done` resolves once the compacted revisions are physically removed. */
 export interface CompactionResult {
   readonly revision: number
   readonly done: Promise<void>
 }
 
 /**
- * Turns committed entries into state, one after the other: a deterministic function of the log.
+ * Applies committed entries in log order. The resulting state is a deterministic function of the log.
  *
- * The backend already holds the effects of all entries up to its consistent index. For those, only the effects in memory
- * are repeated: membership, Raft's configuration and the v2 store.
+ * Invariant: the backend reflects exactly the entries up to its consistent index. When those are replayed after a
+ * restart, only their in-memory effects are repeated: membership, the Raft configuration and the v2 store.
  */
 export class Applier implements EntryApplier {
   readonly #parts: ApplierParts
@@ -67,10 +73,10 @@ export class Applier implements EntryApplier {
   readonly #v2: V2Applier
   readonly #auth: AuthApplier
   readonly #leases: LeaseApplier
-  /** The kind of the last request, and what it has led to: its result, or the error that refused it. */
+  /** The type and outcome (result or error) of the current entry, for metrics and the slow-apply warning. */
   #operation: AppliedOperation | undefined
   #outcome: unknown
-  /** Index and term of the last entry whose effects the backend holds, or will hold after its next commit. */
+  /** Index and term of the last entry applied to the backend, including writes that it has not committed yet. */
   consistentIndex: number
   consistentTerm: number
   confState: ConfState
@@ -87,10 +93,11 @@ export class Applier implements EntryApplier {
   }
 
   /**
-   * Takes over a snapshot that has replaced the backend's state. Store, alarms and cluster must have done so before.
+   * Adopts a snapshot that has replaced the backend. The store, the alarms and the cluster must have been restored
+   * first.
    *
-   * @param metadata the snapshot's place in the log
-   * @throws Error when the snapshot's cluster version excludes this release
+   * @param metadata the snapshot's index, term and configuration
+   * @throws Error if this release is incompatible with the snapshot's cluster version
    */
   restored({ index, term, confState }: SnapshotMetadata): void {
     this.consistentIndex = index
@@ -100,42 +107,40 @@ export class Applier implements EntryApplier {
   }
 
   /**
-   * Applies `entries` in order. Only a large entry takes more than one step; until its last one, everybody else sees the state
-   * before it.
+   * Applies `entries` in order. Only a large entry yields, and until it completes, readers see the state before it.
    *
-   * @throws when the log contradicts the state: the member must stop
+   * @throws if an entry is inconsistent with the state, which is fatal to the member
    */
   *apply(entries: readonly Entry[]): Task<void> {
     const { slowApplies } = this.#parts
-    let beganMs = slowApplies.begin()
+    let startMs = slowApplies.begin()
     for (const entry of entries) {
       const isNew = entry.index > this.consistentIndex
       this.#operation = undefined
       if (entry.type === raftpb.EntryType.EntryNormal) {
-        const steps = this.#applyNormal(entry, isNew)
-        if (steps !== undefined) yield* steps
+        const task = this.#applyNormal(entry, isNew)
+        if (task !== undefined) yield* task
       } else if (entry.type === raftpb.EntryType.EntryConfChange) this.#applyConfChange(entry, isNew)
-      else
-        throw new Error(`log entry ${entry.index} has the type ${entry.type}, which no member of etcd writes`)
-      const endedMs = slowApplies.applied(beganMs, entry, this.#outcome)
-      if (this.#operation !== undefined) this.#count(this.#operation, endedMs - beganMs)
+      else throw new Error(`log entry ${entry.index} has unsupported type ${entry.type}`)
+      const endMs = slowApplies.applied(startMs, entry, this.#outcome)
+      if (this.#operation !== undefined) this.#count(this.#operation, endMs - startMs)
       this.#outcome = undefined
-      beganMs = endedMs
+      startMs = endMs
       if (!isNew) continue
-      // Not before: a batch of the backend may close within a large entry.
+      // Advance only now: the backend may commit in the middle of a large entry, and must not record it as applied.
       this.consistentIndex = entry.index
       this.consistentTerm = entry.term
     }
   }
 
   #count(operation: AppliedOperation, tookMs: number): void {
-    const isRefused = this.#outcome instanceof Error
-    // etcd counts this one as a success.
+    const isRejected = this.#outcome instanceof Error
+    // etcd counts a `compacted` error as a success.
     const isCompacted = this.#outcome instanceof ApiError && this.#outcome.reason === 'compacted'
-    this.#parts.metrics.requests.applying(operation).observe(!isRefused || isCompacted, tookMs)
+    this.#parts.metrics.requests.applying(operation).observe(!isRejected || isCompacted, tookMs)
   }
 
-  /** @returns what is left to do */
+  /** @returns a task if the entry has not been fully applied yet */
   #applyNormal(entry: Entry, isNew: boolean): Task<void> | undefined {
     const { data } = entry
     if (data === undefined || data.length === 0) {
@@ -143,74 +148,77 @@ export class Applier implements EntryApplier {
       this.#parts.versionMonitor.termStarted()
       return undefined
     }
-    // Most of what a member does again at its start.
+    // Fast path for replay, where most entries are already in the backend.
     if (!isNew && changesOnlyBackend(data)) return undefined
-    const parts = partsOf(data, this.#parts.requestIds)
-    if (parts !== undefined) {
-      const requestId = this.#parts.proposals.match(parts.requestId, data)
+    const envelope = envelopeOf(data, this.#parts.requestIds)
+    if (envelope !== undefined) {
+      const requestId = this.#parts.proposals.match(envelope.requestId, data)
       this.#operation = isPut(data) ? PUT : TXN
-      if (this.#operation === TXN) return this.#applyTxn(requestId, data, parts)
-      this.#applyPut(requestId, data, parts)
+      if (this.#operation === TXN) return this.#applyTxn(requestId, data, envelope)
+      this.#applyPut(requestId, data, envelope)
       return undefined
     }
     const proposal = decodeProposal(data)
     if (proposal.kind === 'v2') {
       this.#operation = { version: 'v2', name: proposal.request.Method }
-      this.#outcome = this.#v2.apply(this.#callerOf(proposal.request.ID, data), proposal.request, isNew)
+      this.#outcome = this.#v2.apply(this.#pendingIdOf(proposal.request.ID, data), proposal.request, isNew)
       return undefined
     }
     const { request } = proposal
     this.#operation = { version: 'v3', name: operationName(request) }
-    if (!isNew && !isOfMembership(request)) return undefined
-    const requestId = this.#callerOf(request.header?.ID ?? request.ID, data)
-    return this.#answer(requestId, this.#execute(request, entry.index, isNew))
+    if (!isNew && !changesMembership(request)) return undefined
+    const requestId = this.#pendingIdOf(request.header?.ID ?? request.ID, data)
+    return this.#complete(requestId, this.#execute(request, entry.index, isNew))
   }
 
-  /** The request id under which a caller of this member waits for the entry, or -1. */
-  #callerOf(id: bigint, data: Uint8Array): number {
+  /** The id of the local pending proposal for this entry, or -1. */
+  #pendingIdOf(id: bigint, data: Uint8Array): number {
     const { requestIds, proposals } = this.#parts
     return proposals.match(requestIds.suffixOf(id), data)
   }
 
-  *#answer(requestId: number, steps: Task<unknown>): Task<void> {
+  *#complete(requestId: number, task: Task<unknown>): Task<void> {
     try {
-      const result = yield* steps
+      const result = yield* task
       this.#outcome = result
       this.#parts.proposals.resolve(requestId, result)
     } catch (error) {
-      this.#refused(requestId, error)
+      this.#reject(requestId, error)
     }
   }
 
-  /** The request of an entry: the member that has proposed it need not decode it again. */
+  /** The entry's request. The proposing member reuses the one that it has already decoded. */
   #requestOf<Message, Init>(
     requestId: number,
     data: Uint8Array,
-    { messageAt, messageEnd }: EntryParts,
+    { messageAt, messageEnd }: EntryEnvelope,
     codec: Codec<Message, Init>,
   ): Message {
     const kept = this.#parts.proposals.requestOf(requestId)
     return (kept as Message | undefined) ?? codec.decode(data, messageAt, messageEnd)
   }
 
-  #applyTxn(requestId: number, data: Uint8Array, parts: EntryParts): Task<void> {
-    const txn = this.#requestOf(requestId, data, parts, etcdserverpb.TxnRequest)
-    return this.#answer(requestId, this.#txn(txn, parts.requester))
+  #applyTxn(requestId: number, data: Uint8Array, envelope: EntryEnvelope): Task<void> {
+    const txn = this.#requestOf(requestId, data, envelope, etcdserverpb.TxnRequest)
+    return this.#complete(requestId, this.#txn(txn, envelope.requester))
   }
 
-  #applyPut(requestId: number, data: Uint8Array, parts: EntryParts): void {
-    const put = this.#requestOf(requestId, data, parts, etcdserverpb.PutRequest)
+  #applyPut(requestId: number, data: Uint8Array, envelope: EntryEnvelope): void {
+    const put = this.#requestOf(requestId, data, envelope, etcdserverpb.PutRequest)
     try {
-      const result = this.#put(put, parts.requester)
+      const result = this.#put(put, envelope.requester)
       this.#outcome = result
       this.#parts.proposals.resolve(requestId, result)
     } catch (error) {
-      this.#refused(requestId, error)
+      this.#reject(requestId, error)
     }
   }
 
-  /** Refuses an entry that may not take effect, on all members alike. Any other error means that the state is broken. */
-  #refused(requestId: number, error: unknown): void {
+  /**
+   * An ApiError is a deterministic rejection, identical on every member. Any other error is a bug or corruption, and
+   * is rethrown.
+   */
+  #reject(requestId: number, error: unknown): void {
     if (!(error instanceof ApiError)) throw error
     this.#outcome = error
     this.#parts.proposals.reject(requestId, error)
@@ -227,9 +235,9 @@ export class Applier implements EntryApplier {
       return yield* this.#leases.revoke(request.leaseRevoke.ID, requester)
     if (request.leaseCheckpoint !== undefined) return this.#leases.checkpoint(request.leaseCheckpoint)
     if (request.alarm !== undefined) return this.#alarm(request.alarm)
-    if (request.authenticate !== undefined) return this.#auth.signIn(request.authenticate, index)
+    if (request.authenticate !== undefined) return this.#auth.authenticate(request.authenticate, index)
     if (this.#auth.change(request, requester)) return undefined
-    // Reads have no effect, and our members do not propose them.
+    // etcd may propose reads. They have no effect.
     if (request.range !== undefined || isAuthRead(request)) return undefined
     const { clusterVersionSet, clusterMemberAttrSet, downgradeInfoSet } = request
     if (clusterVersionSet !== undefined) return this.#membership.version(clusterVersionSet.ver, isNew)
@@ -246,8 +254,8 @@ export class Applier implements EntryApplier {
   }
 
   /**
-   * Rejects a write that an alarm forbids. One that merely exceeds the quota succeeds, because the size of a backend differs from
-   * member to member and the state must not. It raises the alarm, which stops the next ones.
+   * Rejects a write that an alarm forbids. A write that only exceeds the local quota still succeeds, because backend
+   * size differs between members and the result of apply must not. It raises the alarm, which stops later writes.
    *
    * @throws ApiError `corrupt`, `noSpace`
    */
@@ -276,7 +284,7 @@ export class Applier implements EntryApplier {
   *#txn(request: etcdserverpb.TxnRequest, requester: Requester | undefined): Task<TxnResult> {
     const { access, store, cluster, alarms } = this.#parts
     access.appliedTxn(requester, request)
-    // Rejecting what members of 3.4 apply would make the data differ.
+    // etcd 3.4 ignores nested puts here. Rejecting a txn that it applies would make replicas diverge.
     this.#checkSpace(txnCost(request, !(alarms.noSpace && isBefore35(cluster.version))))
     return yield* store.txnInSteps(request, true)
   }
@@ -328,8 +336,8 @@ export class Applier implements EntryApplier {
     const { cluster, node, proposals } = this.#parts
     const data = entry.data ?? new Uint8Array()
     const confChange = raftpb.ConfChange.decode(data)
-    const requestId = this.#callerOf(confChange.id, data)
-    const rejected = this.#membership.refusal(confChange, this.confState)
+    const requestId = this.#pendingIdOf(confChange.id, data)
+    const rejected = this.#membership.validate(confChange, this.confState)
     if (rejected !== undefined) {
       this.confState = node.applyConfChange({ ...confChange, nodeId: 0n })
       proposals.reject(requestId, rejected)
@@ -342,8 +350,8 @@ export class Applier implements EntryApplier {
   }
 }
 
-/** Whether a request has effects in memory, too, which a restart repeats. */
-function isOfMembership(request: etcdserverpb.InternalRaftRequest): boolean {
+/** Whether the request also changes in-memory state, and so must be replayed after a restart. */
+function changesMembership(request: etcdserverpb.InternalRaftRequest): boolean {
   return (
     request.clusterVersionSet !== undefined ||
     request.clusterMemberAttrSet !== undefined ||

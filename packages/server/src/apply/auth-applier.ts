@@ -11,7 +11,7 @@ export interface AuthApplierParts {
   readonly cluster: Pick<Cluster, 'version'>
 }
 
-/** Applies entries about users, roles and tokens. */
+/** Applies auth entries: users, roles and authentication. */
 export class AuthApplier {
   readonly #parts: AuthApplierParts
 
@@ -19,17 +19,23 @@ export class AuthApplier {
     this.#parts = parts
   }
 
-  /** The member that has proposed the sign-in has checked the password. @throws ApiError `authNotEnabled`, `authFailed` */
-  signIn({ name, simpleToken }: etcdserverpb.InternalAuthenticateRequest, index: number): Authentication {
+  /** The proposing member has already verified the password. @throws ApiError `authNotEnabled`, `authFailed` */
+  authenticate(
+    { name, simpleToken }: etcdserverpb.InternalAuthenticateRequest,
+    index: number,
+  ): Authentication {
     const { authStore, tokens } = this.#parts
     if (!authStore.isEnabled) throw new ApiError('authNotEnabled')
     if (authStore.findUser(name) === undefined) throw new ApiError('authFailed')
-    const signIn = { user: name, prefix: simpleToken, index, authRevision: authStore.revision }
-    tokens.authenticated(signIn)
-    return signIn
+    const authentication = { user: name, prefix: simpleToken, index, authRevision: authStore.revision }
+    tokens.authenticated(authentication)
+    return authentication
   }
 
-  /** Applies a change, which only administrators may make. @returns false when the request is about something else */
+  /**
+   * Applies a change to the auth store, which requires the root role. @returns false if the request is not such a
+   * change
+   */
   change(request: etcdserverpb.InternalRaftRequest, requester: Requester | undefined): boolean {
     const change = this.#changeOf(request)
     if (change === undefined) return false
@@ -82,7 +88,7 @@ export class AuthApplier {
     if (authRoleGrantPermission !== undefined) {
       const { name, perm } = authRoleGrantPermission
       return () => {
-        // Members of 3.4 may not check it.
+        // etcd 3.4 may not validate the range, and replicas must not diverge.
         if (perm === undefined || !isBefore35(cluster.version)) checkPermission(perm)
         authStore.grantPermission(name, perm)
       }
@@ -92,7 +98,10 @@ export class AuthApplier {
     return undefined
   }
 
-  /** The hash that a user gets: made by the member that was asked, or, by members of 3.4, left to each member. */
+  /**
+   * The password hash to store. Normally the proposer computes it; etcd 3.4 proposes the plaintext, which each member
+   * hashes.
+   */
   #hashIn({ password, hashedPassword }: { password: string; hashedPassword: string }): Uint8Array {
     if (hashedPassword !== '') return Buffer.from(hashedPassword, 'base64')
     return Buffer.from(this.#parts.passwords.hashNow(password))
@@ -101,7 +110,7 @@ export class AuthApplier {
 
 const NO_HASH = new Uint8Array(0)
 
-/** Whether a request only reads users and roles. It has no effect, and our members do not propose such ones. */
+/** Whether the request only reads the auth store. etcd proposes such requests; they have no effect. */
 export function isAuthRead(request: etcdserverpb.InternalRaftRequest): boolean {
   const { authStatus, authUserGet, authUserList, authRoleGet, authRoleList } = request
   return [authStatus, authUserGet, authUserList, authRoleGet, authRoleList].some((read) => read !== undefined)

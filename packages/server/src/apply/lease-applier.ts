@@ -15,10 +15,10 @@ export interface LeaseApplierParts {
   readonly metrics: Counters
 }
 
-/** To find a key of a lease by its name takes as long as to look at so many keys. */
+/** Looking up one key by name costs about as much as scanning this many. */
 const KEYS_SEEN_PER_LEASED = 16
 
-/** Applies entries about leases. */
+/** Applies lease grants, revocations and checkpoints. */
 export class LeaseApplier {
   readonly #parts: LeaseApplierParts
 
@@ -35,7 +35,7 @@ export class LeaseApplier {
     return lease
   }
 
-  /** Ends a lease, and deletes its keys. @throws ApiError */
+  /** Revokes a lease and deletes its keys. @throws ApiError */
   *revoke(leaseId: bigint, requester: Requester | undefined): Task<void> {
     const { access, lessor, alarms, metrics } = this.#parts
     access.writeLease(requester, leaseId)
@@ -49,8 +49,8 @@ export class LeaseApplier {
   }
 
   /**
-   * Both ways have the same result. Where the keys of the lease lie close together, it takes less time to look at all keys from its
-   * first to its last.
+   * Deletes the keys by individual lookup, or by scanning from the first to the last. The result is the same; the
+   * scan is faster if the lease's keys are dense in that range.
    */
   *#deleteKeysOf(leaseId: bigint): Task<void> {
     const { lessor, store } = this.#parts

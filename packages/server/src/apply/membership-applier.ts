@@ -13,7 +13,7 @@ import type { ConfState } from '@etcd-ts/raft'
 import type { Logger } from '../log/index.ts'
 import type { Cluster, DowngradeInfo, MembershipChange, RejectedChange } from '../membership/cluster.ts'
 import type { Removal } from '../membership/removal.ts'
-import type { VersionGate } from '../membership/version-gate.ts'
+import type { VersionGate } from '../membership/cluster-version.ts'
 import { compareMinors, knownVersion, parseVersion } from '../membership/version.ts'
 import type { PeerTransport } from '../raft/transport.ts'
 
@@ -21,12 +21,12 @@ export interface MembershipApplierParts {
   readonly memberId: bigint
   readonly cluster: Cluster
   readonly backend: Backend
-  /** This program's own release, `X.Y.Z`. */
+  /** This server's version, `X.Y.Z`. */
   readonly serverVersion: string
-  /** Whether this start has made the log end with the removal of all other members. */
+  /** Set if `--force-new-cluster` has appended the removal of all other members to the log on this start. */
   readonly isForcedNew: boolean
   readonly versionGate: Pick<VersionGate, 'set'>
-  /** The connections to the other members. A restart repeats the changes since the snapshot. */
+  /** Also updated during replay, so that the set of peers follows the changes since the snapshot. */
   readonly transport: Pick<PeerTransport, 'addPeer' | 'updatePeer' | 'removePeer'>
   readonly removal: Pick<Removal, 'applied'>
   readonly logger: Logger
@@ -35,23 +35,23 @@ export interface MembershipApplierParts {
 const DOWNGRADE_KEY = Buffer.from('downgrade')
 
 /**
- * Applies entries about members and versions. Memory and the v2 store always change; the backend changes only if it does not
- * have the entry's effects yet (`isNew`).
+ * Applies membership and version changes. Memory and the v2 store are always updated. The backend is updated only if
+ * the entry is beyond its consistent index (`isNew`).
  */
 export class MembershipApplier {
   readonly #parts: MembershipApplierParts
 
-  /** @throws Error when the cluster's version excludes this release */
+  /** @throws Error if this release is incompatible with the cluster version */
   constructor(parts: MembershipApplierParts) {
     this.#parts = parts
     this.#recoverVersions()
   }
 
-  /** Takes over the membership of a snapshot, which cluster and backend hold already. @throws Error as the constructor */
+  /** Call after the cluster and the backend have been restored from a snapshot. @throws Error like the constructor */
   restored(): void {
     this.#recoverVersions()
     const { cluster, backend } = this.#parts
-    // Some releases leave outdated rows of removed or promoted members: the v2 store is right.
+    // Some etcd releases leave stale rows for removed or promoted members. The v2 store is authoritative.
     for (const [key, value] of backend.range('members')) {
       const known = cluster.member(BigInt(`0x${Buffer.from(key).toString()}`))
       if (known === undefined) backend.delete('members', key)
@@ -60,16 +60,16 @@ export class MembershipApplier {
     }
   }
 
-  /** Returns the error for a committed change that must not take effect in Raft's current configuration, if any. */
-  refusal(confChange: raftpb.ConfChange, { voters }: ConfState): ApiError | undefined {
+  /** Validates a committed change against the current configuration. @returns the error if it must not take effect */
+  validate(confChange: raftpb.ConfChange, { voters }: ConfState): ApiError | undefined {
     const { cluster, logger } = this.#parts
     const change = membershipChangeOf(confChange)
-    // Concurrent removals each pass the check before the proposal. Raft cannot apply one that leaves no voter, and
-    // would fail on the same entry after every restart.
+    // Concurrent removals can each pass the check before they are proposed. Raft cannot apply a change that leaves no
+    // voter, and would fail on the same entry after every restart.
     const removesLastVoter = change.kind === 'remove' && voters.length === 1 && voters[0] === change.id
     const rejected = cluster.validate(change) ?? (removesLastVoter ? 'lastVoter' : undefined)
     if (rejected === undefined) return undefined
-    logger.warn('refused a committed membership change', {
+    logger.warn('rejected a committed membership change', {
       'cluster-id': hexId(cluster.id),
       'member-id': hexId(confChange.nodeId),
       reason: rejected,
@@ -77,7 +77,7 @@ export class MembershipApplier {
     return new ApiError(confChangeError[rejected])
   }
 
-  /** Applies a change that `refusal` accepts. */
+  /** Applies a change that has passed `validate`. */
   change(confChange: raftpb.ConfChange, isNew: boolean): void {
     const { cluster, memberId, transport, removal } = this.#parts
     const change = membershipChangeOf(confChange)
@@ -96,7 +96,7 @@ export class MembershipApplier {
     }
   }
 
-  /** Applies the name and client URLs that a member has published. @throws Error when there has never been such a member */
+  /** Applies the name and client URLs that a member has published. @throws Error if the member never existed */
   attributes(id: bigint, attributes: MemberAttributes, isNew: boolean): void {
     const { cluster, logger } = this.#parts
     const member = cluster.applyAttributes(id, attributes)
@@ -110,7 +110,7 @@ export class MembershipApplier {
     }
   }
 
-  /** Applies a version of the cluster. @throws Error when it is invalid, or excludes this release */
+  /** Applies a cluster version. @throws Error if it is invalid or incompatible with this release */
   version(version: string, isNew: boolean): void {
     const { cluster, backend, logger, versionGate, memberId } = this.#parts
     knownVersion(version)
@@ -156,7 +156,9 @@ export class MembershipApplier {
     this.#checkVersions(cluster.version)
   }
 
-  /** A member of a release that the cluster's version excludes must stop, before it does harm. */
+  /**
+   * Throws if this release is incompatible with the cluster version, so that the member stops before it can diverge.
+   */
   #checkVersions(clusterVersion: string | undefined): void {
     const { cluster, serverVersion, isForcedNew } = this.#parts
     const own = knownVersion(serverVersion)
@@ -169,7 +171,8 @@ export class MembershipApplier {
     }
     const determined = clusterVersion === undefined ? undefined : parseVersion(clusterVersion)
     if (determined === undefined || compareMinors(own, determined) >= 0) return
-    // A single member of a newer release, taken over: nobody else can need that version, and the leader lowers it.
+    // A sole member that took over a newer release's data has no peer that needs that version. As leader, it will
+    // lower it.
     if (cluster.members().length === 1 || isForcedNew) return
     throw new Error(
       `invalid downgrade; server version is lower than determined cluster version (current-server-version ${serverVersion}, determined-cluster-version ${shortVersion(clusterVersion ?? '')})`,
@@ -230,7 +233,7 @@ const confChangeError = {
   lastVoter: 'memberNotEnoughStarted',
 } as const satisfies Record<RejectedChange | 'lastVoter', string>
 
-/** @throws Error when no member of etcd writes such a change */
+/** @throws Error if the change is not one that etcd would write */
 function membershipChangeOf(confChange: raftpb.ConfChange): MembershipChange {
   const context = Buffer.from(confChange.context ?? new Uint8Array()).toString('utf8')
   const { ConfChangeType } = raftpb
@@ -246,23 +249,25 @@ function membershipChangeOf(confChange: raftpb.ConfChange): MembershipChange {
       return { kind: 'update', id: confChange.nodeId, peerUrls }
     }
     default:
-      throw new Error(`the log holds a membership change of the unknown type ${String(confChange.type)}`)
+      throw new Error(`unknown configuration change type ${String(confChange.type)}`)
   }
 }
 
 function contextMember(context: string, nodeId: bigint): Member {
   const member = parseMember(context)
   if (member.id !== nodeId)
-    throw new Error(`the log changes member ${hexId(nodeId)}, but describes member ${hexId(member.id)}`)
+    throw new Error(
+      `configuration change for member ${hexId(nodeId)} has the context of member ${hexId(member.id)}`,
+    )
   return member
 }
 
-/** The form of a cluster version in the log: `X.Y`. */
+/** Formats a cluster version for log messages, as `X.Y`. */
 function shortVersion(version: string): string {
   return version.replace(/\.0$/, '')
 }
 
-/** The row `downgrade` of the bucket `cluster`. */
+/** The value of the key `downgrade` in the `cluster` bucket. */
 function downgradeJson({ enabled, targetVersion }: DowngradeInfo): string {
   return `{"target-version":${formatJson(targetVersion)},"enabled":${enabled}}`
 }

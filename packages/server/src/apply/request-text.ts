@@ -1,6 +1,6 @@
 /**
- * Requests as text for log lines, in etcd's form: `header:<ID:7 > put:<key:"a" value_size:1 >`. It has the size of a value in
- * place of the value, and no passwords or tokens.
+ * Formats requests for log messages as etcd does: `header:<ID:7 > put:<key:"a" value_size:1 >`. Values are replaced
+ * by their size, and passwords and tokens are omitted.
  */
 import { type AnyCodec, bytesOf, etcdserverpb, type Field, type Proposal } from '@etcd-ts/api'
 
@@ -35,7 +35,7 @@ function operationText(operation: etcdserverpb.RequestOp): string {
   return messageText(etcdserverpb.RequestOp, operation)
 }
 
-/** Some requests have a form of their own. */
+/** etcd has custom formats for some request types. */
 function contentText(request: Omit<etcdserverpb.InternalRaftRequest, 'header'>): string {
   const { put, txn, leaseGrant, leaseRevoke, authenticate, authUserAdd, authUserChangePassword } = request
   if (put !== undefined) return `put:<${messageText(PutRequest, put)}>`
@@ -54,7 +54,7 @@ function leaseIdText(id: bigint): string {
   return BigInt.asUintN(64, id).toString(16).padStart(16, '0')
 }
 
-/** Every field that is set, with a blank after it. */
+/** Protobuf text format: every non-default field, followed by a space. */
 function messageText(codec: AnyCodec, message: unknown): string {
   let text = ''
   for (const field of codec.fields) {
@@ -92,7 +92,7 @@ const ESCAPED: Readonly<Record<string, string>> = {
   '\\': '\\\\',
 }
 
-/** Everything but printable ASCII is escaped, in octal digits. */
+/** Quotes bytes, escaping everything except printable ASCII. Bytes without a short escape are written in octal. */
 function quoted(bytes: Uint8Array): string {
   const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1')
   const escaped = text.replace(

@@ -12,11 +12,11 @@ export interface SlowAppliesParts {
   readonly config: Pick<ServerConfig, 'warningApplyDurationMs'>
   readonly logger: Logger
   readonly metrics: Counters
-  /** Bytes of the answer to be logged. */
+  /** Encoded size of the response, for the warning. */
   sizeOf(result: OperationResult): number
 }
 
-/** Warns of requests that took longer than `--warning-apply-duration`, with etcd's line. */
+/** Logs etcd's "apply request took too long" for requests that exceed `--warning-apply-duration`. */
 export class SlowApplies {
   readonly #parts: SlowAppliesParts
   readonly #limitMs: number
@@ -26,29 +26,29 @@ export class SlowApplies {
     this.#limitMs = parts.config.warningApplyDurationMs
   }
 
-  /** The monotonic time at which something begins. */
+  /** Returns the start time to pass to `applied` or `read`. */
   begin(): number {
     return this.#parts.clock.monotonicMs()
   }
 
   /**
-   * An entry has been applied.
+   * Warns if the entry was slow to apply.
    *
-   * @param outcome its result, or the error that refused it
-   * @returns the time, at which the next entry begins
+   * @param outcome its result or error
+   * @returns the current time, which is the start time of the next entry
    */
-  applied(beganMs: number, entry: Entry, outcome: unknown): number {
+  applied(startMs: number, entry: Entry, outcome: unknown): number {
     const nowMs = this.#parts.clock.monotonicMs()
-    if (nowMs - beganMs > this.#limitMs) this.#warnOfEntry(nowMs - beganMs, entry, outcome)
+    if (nowMs - startMs > this.#limitMs) this.#warnOfEntry(nowMs - startMs, entry, outcome)
     return nowMs
   }
 
-  /** A range has been read. */
-  read(beganMs: number, request: etcdserverpb.RangeRequest, result: RangeResult<Pairs>): void {
-    const tookMs = this.#parts.clock.monotonicMs() - beganMs
+  /** Warns if the range request was slow. */
+  read(startMs: number, request: etcdserverpb.RangeRequest, result: RangeResult<Pairs>): void {
+    const tookMs = this.#parts.clock.monotonicMs() - startMs
     if (tookMs <= this.#limitMs) return
     const size = `size:${this.#parts.sizeOf(result)}`
-    // Nobody counts the pairs that pass a filter.
+    // The number of key-value pairs that passed the filter is not known here.
     const response = hasFilter(request) ? size : `range_response_count:${pairsIn(request, result)} ${size}`
     this.#warn(tookMs, { prefix: 'read-only range ', request: rangeText(request), response })
   }

@@ -14,9 +14,10 @@ const ATTRIBUTES_PATH = /^\/0\/members\/([0-9a-fA-F]{1,16})\/attributes$/
 const VERSION_PATH = '/0/version'
 
 /**
- * Applies requests of the v2 API, and those in which members publish themselves, which have the same form.
+ * Applies v2 requests, including those with which members publish their attributes and the cluster version.
  *
- * The v2 store exists only in memory, so it takes every entry since its snapshot, whether the backend has it or not.
+ * The v2 store is held only in memory, so every entry after the snapshot is replayed into it, regardless of the
+ * consistent index.
  */
 export class V2Applier {
   readonly #options: V2ApplierOptions
@@ -26,9 +27,9 @@ export class V2Applier {
   }
 
   /**
-   * @param requestId of the caller that waits for the entry, or -1
-   * @returns the error that refused the request; undefined if it has taken effect
-   * @throws Error when the log contradicts the state: the member must stop
+   * @param requestId the local pending proposal, or -1
+   * @returns the error if the request was rejected, otherwise undefined
+   * @throws Error if the entry is inconsistent with the state, which is fatal to the member
    */
   apply(requestId: number, request: etcdserverpb.Request, isNew: boolean): V2Error | ApiError | undefined {
     const { proposals } = this.#options
@@ -98,7 +99,7 @@ function comparisonOf({ PrevValue: prevValue, PrevIndex: prevIndex }: etcdserver
   return { prevValue, prevIndex }
 }
 
-/** The time at which the written key expires; undefined for never. */
+/** The key's expiration time in nanoseconds, or undefined if it has no TTL. */
 function expirationOf({ Expiration: expiration }: etcdserverpb.Request): bigint | undefined {
   return expiration === 0n ? undefined : expiration
 }

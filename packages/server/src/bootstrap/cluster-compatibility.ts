@@ -2,7 +2,7 @@ import { COMPAT_CLUSTER_VERSION, hexId } from '@etcd-ts/api'
 import { type Member } from '@etcd-ts/data-dir'
 import { messageOf } from '@etcd-ts/platform'
 import { MIN_CLUSTER_VERSION } from '../config/index.ts'
-import { type VersionQuestion, versionOf } from '../membership/peer-versions.ts'
+import { type VersionRequestOptions, versionOf } from '../membership/peer-versions.ts'
 import {
   type Version,
   clusterVersionText,
@@ -21,7 +21,7 @@ import {
 export async function isCompatible(
   memberId: bigint,
   members: readonly Member[],
-  question: VersionQuestion,
+  question: VersionRequestOptions,
 ): Promise<boolean> {
   const { logger } = question
   const others = members.filter((member) => member.id !== memberId)
@@ -81,7 +81,7 @@ function hasQuorum(up: readonly Member[], members: readonly Member[]): boolean {
  * Asks all members at the same time whether a downgrade is running, and takes the first answer, because it is valid for the
  * whole cluster. Members before 3.5 do not know the question; without any answer, there is no downgrade.
  */
-async function isDowngrading(others: readonly Member[], question: VersionQuestion): Promise<boolean> {
+async function isDowngrading(others: readonly Member[], question: VersionRequestOptions): Promise<boolean> {
   const requests = others.map((member) => fetchDowngradeEnabled(member, question))
   return Promise.any(requests).catch(() => false)
 }
@@ -89,7 +89,7 @@ async function isDowngrading(others: readonly Member[], question: VersionQuestio
 /** @throws Error if the member does not answer */
 async function fetchDowngradeEnabled(
   { id, peerUrls }: Member,
-  { peerHttp, logger, requestTimeoutMs }: VersionQuestion,
+  { peerHttp, logger, requestTimeoutMs }: VersionRequestOptions,
 ): Promise<boolean> {
   for (const peerUrl of peerUrls) {
     const url = `${peerUrl}/downgrade/enabled`

@@ -5,18 +5,19 @@ import type { Clock, Scheduler } from '@etcd-ts/platform'
 import type { Counters } from '../metrics/index.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import type { PendingRead } from '../raft/read-index.ts'
-import { LeaseEntriesAhead } from './lease-entries-ahead.ts'
+import { UnappliedLeaseChanges } from './unapplied-lease-changes.ts'
 import type { LeaseExpiry } from './lease-expiry.ts'
 
-/** The paths at which members ask the leader to renew a lease, and for its remaining life. */
+/** Peer endpoints to which renewals and TimeToLive requests are forwarded. */
 export const RENEW_PATH = '/leases'
 export const TIME_TO_LIVE_PATH = '/leases/internal'
 /**
- * The path for many renewals at once, which members of etcd do not have. The request and its answer list the same leases in the
- * same order, as a `LeaseCheckpointRequest`; the answer has the seconds of `LeaderLeases.renewMany`.
+ * Peer endpoint for batched renewals, which etcd does not have. Request and response are both a
+ * `LeaseCheckpointRequest` with the same leases in the same order; the response carries the TTLs from
+ * `LeaderLeases.renewMany`.
  */
 export const RENEW_MANY_PATH = '/leases/renewals'
-/** In place of the seconds: the renewal has to be asked for by itself. */
+/** In place of a TTL: the renewal must be retried individually. */
 export const UNDECIDED = -1
 
 export interface LeaderLeasesParts {
@@ -32,53 +33,53 @@ export interface LeaderLeasesParts {
   readonly leaseExpiry: Pick<LeaseExpiry, 'clearCheckpoint'>
 }
 
-/** A caller that waits for a lease to be renewed. */
+/** A pending keep-alive request. */
 export interface RenewalWaiter {
-  /** Monotonic time after which it gets an error. */
+  /** Monotonic time after which the request fails. */
   readonly deadlineMs: number
-  /** Whether the caller has gone away. */
+  /** True once the client has cancelled. */
   readonly ended: boolean
-  /** @param ttl in seconds, from now on; 0 when there is no such lease (any more) */
+  /** @param ttl the new TTL in seconds, or 0 if the lease does not exist */
   renewed(ttl: number): void
   failed(error: unknown): void
 }
 
-/** The leader's answer about the life of a lease. Its keys have one character per byte: there may be very many. */
-export type LeaseLife = Omit<etcdserverpb.LeaseTimeToLiveResponse, 'header' | 'keys'> & {
+/** The leader's TimeToLive result. Keys are latin1 strings to save memory, since there can be very many. */
+export type TimeToLive = Omit<etcdserverpb.LeaseTimeToLiveResponse, 'header' | 'keys'> & {
   readonly keys: readonly string[]
-  /** The revision at which the leader looked; 0 from a leader that does not say, such as etcd. */
+  /** The leader's store revision at the time of the read. 0 if the leader, such as etcd, does not report it. */
   readonly revision: number
 }
 
 /**
- * Renews leases and reports their remaining life. Only the leader can do so, because it has the clocks.
+ * Serves renewals and TimeToLive on the leader, the only member that tracks expiry.
  *
- * First, a round of heartbeats confirms that it still leads: a member that was cut off or paused would otherwise renew leases
- * that the next leader is about to revoke. The round also covers all revocations that were committed before the call, so
- * that no renewal succeeds after them.
+ * Each request first goes through a ReadIndex round. Otherwise a partitioned or paused leader could renew a lease
+ * that its successor is about to revoke. The round also orders the request after every revocation committed before
+ * it, so a revoked lease is never renewed.
  */
 export class LeaderLeases {
   readonly #parts: LeaderLeasesParts
-  readonly #entriesAhead: LeaseEntriesAhead
+  readonly #unapplied: UnappliedLeaseChanges
 
   constructor(parts: LeaderLeasesParts) {
     this.#parts = parts
-    this.#entriesAhead = new LeaseEntriesAhead(parts.loop)
+    this.#unapplied = new UnappliedLeaseChanges(parts.loop)
   }
 
-  /** Renews a lease. The waiter fails with `notPrimaryLessor` when another member leads. */
+  /** Renews a lease. The waiter fails with `notPrimaryLessor` if this member is not the leader. */
   renew(leaseId: bigint, waiter: RenewalWaiter): void {
     const { loop } = this.#parts
     if (loop.isLeader)
-      loop.read(new ConfirmedRenewal(this.#parts, this.#entriesAhead, loop.term, leaseId, waiter))
+      loop.read(new ConfirmedRenewal(this.#parts, this.#unapplied, loop.term, leaseId, waiter))
     else waiter.failed(new ApiError('notPrimaryLessor'))
   }
 
   /**
-   * Renews many leases with one round of heartbeats, and waits for nothing else.
+   * Renews a batch of leases in one ReadIndex round. Never waits on an individual lease.
    *
-   * @returns for each the seconds from now on, 0 when there is no such lease (any more), or `UNDECIDED` when it is about to end or
-   * has a checkpoint
+   * @returns for each lease: the new TTL in seconds, 0 if it does not exist, or `UNDECIDED` if it has expired, has a
+   *   checkpoint or may be changed by an unapplied entry
    * @throws ApiError like `timeToLive`
    */
   renewMany(leaseIds: readonly bigint[], deadlineMs: number): Promise<number[]> {
@@ -109,18 +110,18 @@ export class LeaderLeases {
   }
 
   #isSettled(leaseId: bigint, index: number): boolean {
-    return this.#parts.lessor.has(leaseId) && !this.#entriesAhead.change(leaseId, index)
+    return this.#parts.lessor.has(leaseId) && !this.#unapplied.affects(leaseId, index)
   }
 
   /**
-   * How long a lease has to live, or undefined when there is no such lease.
+   * The remaining TTL of a lease, or undefined if it does not exist.
    *
-   * @throws ApiError `notPrimaryLessor` (as a rejection), and the errors of linearizable reads
+   * @throws ApiError `notPrimaryLessor` (as a rejection), and the errors of a linearizable read
    */
   timeToLive(
     { ID, keys }: etcdserverpb.LeaseTimeToLiveRequest,
     deadlineMs: number,
-  ): Promise<LeaseLife | undefined> {
+  ): Promise<TimeToLive | undefined> {
     const { lessor, store, loop, scheduler } = this.#parts
     const { term } = loop
     return new Promise((resolve, reject) => {
@@ -130,7 +131,7 @@ export class LeaderLeases {
           return
         }
         if (keys && loop.isApplying) {
-          // Some of its keys may be gone already, and the others not yet.
+          // The entry being applied may have detached only some of the keys. Retry after it.
           loop.read({ deadlineMs, ready, failed: reject })
           return
         }
@@ -140,12 +141,12 @@ export class LeaderLeases {
           return
         }
         const TTL = BigInt(Math.floor(lessor.remainingMs(lease) / 1000))
-        const life = { ID, TTL, grantedTTL: BigInt(lease.ttl), keys: [], revision: store.revision }
-        if (!keys) resolve(life)
+        const result = { ID, TTL, grantedTTL: BigInt(lease.ttl), keys: [], revision: store.revision }
+        if (!keys) resolve(result)
         else
           scheduler
             .run(lessor.keyNamesInSteps(ID), { priority: 'request', inline: true })
-            .then((names) => resolve({ ...life, keys: names }), reject)
+            .then((names) => resolve({ ...result, keys: names }), reject)
       }
       if (loop.isLeader) loop.read({ deadlineMs, ready, failed: reject })
       else reject(new ApiError('notPrimaryLessor'))
@@ -153,23 +154,23 @@ export class LeaderLeases {
   }
 }
 
-/** A renewal that waits for the round of heartbeats. */
+/** A renewal that is waiting for its ReadIndex round. */
 class ConfirmedRenewal implements PendingRead {
   readonly #parts: LeaderLeasesParts
-  readonly #entriesAhead: LeaseEntriesAhead
+  readonly #unapplied: UnappliedLeaseChanges
   readonly #term: number
   readonly #leaseId: bigint
   readonly #waiter: RenewalWaiter
 
   constructor(
     parts: LeaderLeasesParts,
-    entriesAhead: LeaseEntriesAhead,
+    unapplied: UnappliedLeaseChanges,
     term: number,
     leaseId: bigint,
     waiter: RenewalWaiter,
   ) {
     this.#parts = parts
-    this.#entriesAhead = entriesAhead
+    this.#unapplied = unapplied
     this.#term = term
     this.#leaseId = leaseId
     this.#waiter = waiter
@@ -179,13 +180,16 @@ class ConfirmedRenewal implements PendingRead {
     return this.#waiter.deadlineMs
   }
 
-  /** A large entry may take longer than the lease lives. */
+  /**
+   * Applying a large entry can take longer than the TTL, so the renewal proceeds unless an unapplied entry affects
+   * its lease.
+   */
   readyBefore(index: number): boolean {
     const { lessor, loop } = this.#parts
-    // A former leader has nothing to wait for: it passes the renewal on.
+    // A deposed leader does not wait: `ready` fails, and the renewal is forwarded.
     if (
       loop.leadsIn(this.#term) &&
-      (!lessor.has(this.#leaseId) || this.#entriesAhead.change(this.#leaseId, index))
+      (!lessor.has(this.#leaseId) || this.#unapplied.affects(this.#leaseId, index))
     )
       return false
     this.ready()
@@ -221,7 +225,7 @@ class ConfirmedRenewal implements PendingRead {
     this.#waiter.failed(error)
   }
 
-  /** Waits until the expired lease is revoked, but not beyond the deadline: a CORRUPT alarm prevents revocations. */
+  /** Waits for the expired lease to be revoked. The deadline is needed because a CORRUPT alarm blocks revocations. */
   #awaitRevocation(): void {
     const { lessor, clock } = this.#parts
     const timer = clock.setTimer(Math.max(0, this.deadlineMs - clock.monotonicMs()), () => {

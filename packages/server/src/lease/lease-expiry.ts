@@ -8,7 +8,7 @@ import type { LeaderDuty } from '../raft/driven-parts.ts'
 import type { Proposer } from '../raft/proposer.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import type { Tasks } from '../raft/tasks.ts'
-import { LeaseEntriesAhead } from './lease-entries-ahead.ts'
+import { UnappliedLeaseChanges } from './unapplied-lease-changes.ts'
 
 export interface LeaseExpiryParts {
   readonly lessor: Lessor
@@ -26,36 +26,41 @@ const ROUND_MS = 500
 const EXPIRED_PER_ROUND_MAX = 500
 const REVOKES_MAX = 16
 const CHECKPOINTS_PER_ENTRY_MAX = 1000
-/** How often the leader tells the others the remaining life of long leases. */
+/** Interval at which the leader checkpoints the remaining TTL of long leases. */
 export const CHECKPOINT_INTERVAL_MS = 5 * 60 * 1000
 
 /**
- * Who revokes expired leases. Members of etcd need a user, and reject an auth revision below their own. An expiry must not depend
- * on permissions that change, or on authentication being enabled, between its proposal and its apply.
+ * The identity under which expired leases are revoked. etcd requires a user and rejects an auth revision below its
+ * own. An expiry must succeed even if permissions change, or authentication is enabled, between its proposal and its
+ * apply.
  */
 const EXPIRY: Requester = { user: ROOT, authRevision: Number.MAX_SAFE_INTEGER }
 
-/** The entry did not enter the log: a transfer of leadership was under way, which may yet fail, or the member was overloaded. */
+/**
+ * The entry was not appended, because of a leadership transfer (which may still fail) or overload. It is safe to
+ * retry.
+ */
 const NOT_PROPOSED: readonly ErrorReason[] = ['leaderChanged', 'tooManyRequests']
-/** These need no log line: the lease is gone already, another member leads, or this one stops. */
+/** Expected errors, not logged: the lease is already gone, leadership has changed, or the member is stopping. */
 const QUIET: readonly ErrorReason[] = ['leaseNotFound', 'leaderChanged', 'stopped']
 
 /**
- * Leases expire here: the leader revokes those whose time is up and, with checkpoints on, tells the others the remaining life
- * of the rest. Both enter the log in the term of the decision or never, because the next leader gives all leases a new life.
+ * On the leader, revokes expired leases and, if enabled, checkpoints the remaining TTL of the others. Both kinds of
+ * entry are appended in the term in which they were decided or not at all, because the next leader restarts every
+ * TTL.
  */
 export class LeaseExpiry implements LeaderDuty {
   readonly #parts: LeaseExpiryParts
-  readonly #entriesAhead: LeaseEntriesAhead
-  /** The end of the log when the revocation of a lease was first postponed. */
+  readonly #unapplied: UnappliedLeaseChanges
+  /** The last log index when the lease's revocation was first postponed. */
   readonly #dueAt = new WeakMap<Lease, number>()
 
   constructor(parts: LeaseExpiryParts) {
     this.#parts = parts
-    this.#entriesAhead = new LeaseEntriesAhead(parts.loop)
+    this.#unapplied = new UnappliedLeaseChanges(parts.loop)
   }
 
-  /** Looks for leases whose time is up, twice a second until the member stops. */
+  /** Checks for expired leases and due checkpoints every `ROUND_MS` until the member stops. */
   start(): void {
     const { tasks, lessor } = this.#parts
     tasks.every(ROUND_MS, () => {
@@ -65,7 +70,10 @@ export class LeaseExpiry implements LeaderDuty {
     })
   }
 
-  /** The first entry of `term` has been applied, and with it everything of earlier terms: the leader starts its clocks. */
+  /**
+   * Called when the first entry of `term` is applied. All earlier grants and revocations are then applied too, so the
+   * leader can promote its lessor.
+   */
   termStarted(term: number): void {
     const { lessor, loop, scheduler, tasks, electionTimeoutMs } = this.#parts
     if (!loop.leadsIn(term)) return
@@ -73,12 +81,11 @@ export class LeaseExpiry implements LeaderDuty {
     if (scheduler.runInline(task) === undefined) tasks.track(scheduler.run(task, { priority: 'raft' }))
   }
 
-  /** Stops the clocks, which the next leader starts anew. */
   leadershipLost(): void {
     this.#parts.lessor.demote()
   }
 
-  /** Makes all members forget the checkpoint of a lease that is about to be renewed. @throws ApiError (as a rejection) */
+  /** Clears the replicated checkpoint of a lease that is about to be renewed. @throws ApiError (as a rejection) */
   async clearCheckpoint(leaseId: bigint, term: number): Promise<void> {
     await this.#proposeCheckpoints(term, [{ ID: leaseId, remainingTTL: 0n }])
   }
@@ -95,14 +102,14 @@ export class LeaseExpiry implements LeaderDuty {
   }
 
   /**
-   * Whether an entry that is not applied yet may end the lease. A client can grant the same id again behind that entry, and a
-   * revocation, which names only the id, would end the new lease. Only the entries before the first attempt count, or a stream of
-   * rejected revocations could keep a lease alive.
+   * Whether an unapplied entry may revoke the lease. A client could grant the same id after that entry, and our
+   * revocation, which names only the id, would then remove the new lease. Only entries from before the first attempt
+   * count; otherwise a stream of rejected revocations could keep a lease alive forever.
    */
   #mayHaveEnded(lease: Lease): boolean {
     const { appliedIndex, lastIndex } = this.#parts.loop
     const index = Math.min(this.#dueAt.get(lease) ?? lastIndex, lastIndex)
-    if (appliedIndex >= index || !this.#entriesAhead.change(lease.id, index)) return false
+    if (appliedIndex >= index || !this.#unapplied.affects(lease.id, index)) return false
     this.#dueAt.set(lease, index)
     return true
   }
@@ -110,7 +117,7 @@ export class LeaseExpiry implements LeaderDuty {
   async #revoke(lease: Lease, term: number): Promise<void> {
     const { lessor, loop, proposer, metrics, logger } = this.#parts
     const { id } = lease
-    // It has waited for other revocations, and may be gone by now.
+    // Recheck: the lease may have been revoked while it was queued behind other revocations.
     if (!loop.leadsIn(term) || lessor.find(id) !== lease) return
     if (this.#mayHaveEnded(lease)) {
       lessor.retryExpired(lease)
@@ -133,8 +140,8 @@ export class LeaseExpiry implements LeaderDuty {
       for (;;) {
         const due = lessor.takeCheckpoints(CHECKPOINTS_PER_ENTRY_MAX)
         if (due.length === 0 || !loop.leadsIn(term)) return
-        // A checkpoint names only the id. Behind a revocation and a new grant, it would set the TTL of the new lease.
-        const checkpoints = due.filter(({ id }) => !this.#entriesAhead.change(id, loop.lastIndex))
+        // A checkpoint names only the id. After a revocation and a new grant, it would set the TTL of the new lease.
+        const checkpoints = due.filter(({ id }) => !this.#unapplied.affects(id, loop.lastIndex))
         if (checkpoints.length === 0) continue
         await this.#proposeCheckpoints(
           term,

@@ -4,14 +4,14 @@ import type { Cluster } from '../membership/cluster.ts'
 import type { PeerHttp } from '../membership/peer-http.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import {
-  type LeaseLife,
+  type TimeToLive,
   type LeaderLeases,
   RENEW_PATH,
   type RenewalWaiter,
   TIME_TO_LIVE_PATH,
 } from './leader-leases.ts'
-import { decodeLife } from './life-message.ts'
-import { type LeaderAnswer, RenewalBatches } from './renewal-batches.ts'
+import { decodeTimeToLive } from './time-to-live-codec.ts'
+import { type LeaderResponse, RenewalBatches } from './renewal-batches.ts'
 
 export interface LeaseRouterParts {
   readonly leaderLeases: LeaderLeases
@@ -23,20 +23,20 @@ export interface LeaseRouterParts {
   readonly electionTimeoutMs: number
 }
 
-/** A caller that may go away while it waits. */
+/** A request that can be cancelled while it waits. */
 interface Caller {
   readonly ended: boolean
 }
 
-/** The pause between two rounds over the leader's URLs, or two looks for a leader. */
+/** Delay before the leader is looked up and tried again. */
 const RETRY_PAUSE_MS = 50
-/** The leader answers within this time; afterwards there may be another one. */
-const ANSWER_MS = 1000
-/** A lease may have very many keys, and the leader names all of them. No message between members is larger. */
-const ANSWER_BYTES_MAX = 512 * 1024 * 1024
+/** Time within which a leader normally responds. After that, leadership may have changed. */
+const RESPONSE_MS = 1000
+/** A TimeToLive response lists every key of the lease, so it gets the maximum size of any peer message. */
+const RESPONSE_BYTES_MAX = 512 * 1024 * 1024
 const headers = { 'Content-Type': 'application/protobuf' }
 
-/** Renews leases and reports their remaining life: asks the leader, whichever member that is. */
+/** Routes renewals and TimeToLive requests to the leader: locally if this member is the leader, otherwise over HTTP. */
 export class LeaseRouter {
   readonly #parts: LeaseRouterParts
   readonly #batches: RenewalBatches
@@ -45,82 +45,85 @@ export class LeaseRouter {
     this.#parts = parts
     this.#batches = new RenewalBatches({
       loop: parts.loop,
-      askLeader: (path, body, deadlineMs) => this.#askLeader(path, body, deadlineMs),
+      sendToLeader: (path, body, deadlineMs) => this.#sendToLeader(path, body, deadlineMs),
       renewSingly: (leaseId, waiter) => this.#forward(leaseId, waiter),
     })
   }
 
-  /** Renews a lease. The waiter fails with `noLeader`, `timeout`, `notPrimaryLessor`. */
+  /** Renews a lease. The waiter may fail with `noLeader`, `timeout` or `notPrimaryLessor`. */
   renew(leaseId: bigint, waiter: RenewalWaiter): void {
     const { loop, leaderLeases } = this.#parts
     if (loop.isLeader)
-      leaderLeases.renew(leaseId, new HereFirst(waiter, () => this.#forward(leaseId, waiter)))
+      leaderLeases.renew(leaseId, new LocalFirst(waiter, () => this.#forward(leaseId, waiter)))
     else this.#batches.add(leaseId, waiter)
   }
 
-  /** How long a lease has to live, or undefined when there is no such lease. @throws ApiError as `renew` does */
-  timeToLive(request: etcdserverpb.LeaseTimeToLiveRequest, caller: Caller): Promise<LeaseLife | undefined> {
+  /** The remaining TTL of a lease, or undefined if it does not exist. @throws ApiError like `renew` */
+  timeToLive(request: etcdserverpb.LeaseTimeToLiveRequest, caller: Caller): Promise<TimeToLive | undefined> {
     const { loop, leaderLeases, scheduler } = this.#parts
     const deadlineMs = loop.deadlineMs()
     const body = leasepb.LeaseInternalRequest.encode({ LeaseTimeToLiveRequest: request })
-    return this.#ask(caller, deadlineMs, {
-      here: () => leaderLeases.timeToLive(request, deadlineMs),
+    return this.#route(caller, deadlineMs, {
+      local: () => leaderLeases.timeToLive(request, deadlineMs),
       path: TIME_TO_LIVE_PATH,
       body,
-      decode: (answer) => scheduler.run(decodeLife(answer), { priority: 'request' }),
+      decode: (response) => scheduler.run(decodeTimeToLive(response), { priority: 'request' }),
     })
   }
 
   #forward(leaseId: bigint, waiter: RenewalWaiter): void {
     const body = etcdserverpb.LeaseKeepAliveRequest.encode({ ID: leaseId })
-    this.#ask(waiter, waiter.deadlineMs, {
-      here: () => renewedHere(this.#parts.leaderLeases, leaseId, waiter),
+    this.#route(waiter, waiter.deadlineMs, {
+      local: () => renewLocally(this.#parts.leaderLeases, leaseId, waiter),
       path: RENEW_PATH,
       body,
-      decode: (answer) => Number(etcdserverpb.LeaseKeepAliveResponse.decode(answer).TTL),
+      decode: (response) => Number(etcdserverpb.LeaseKeepAliveResponse.decode(response).TTL),
     }).then(
       (ttl) => waiter.renewed(ttl ?? 0),
       (error: unknown) => waiter.failed(error),
     )
   }
 
-  /** Asks the leader until it answers, the time is up or the caller has gone. @returns undefined for no such lease */
-  async #ask<Answer>(
+  /**
+   * Retries until the leader responds, the deadline passes or the client cancels. @returns undefined if the lease
+   * does not exist
+   */
+  async #route<Result>(
     caller: Caller,
     deadlineMs: number,
-    question: Question<Answer>,
-  ): Promise<Answer | undefined> {
+    request: LeaderRequest<Result>,
+  ): Promise<Result | undefined> {
     const { clock, loop } = this.#parts
     while (!caller.ended && clock.monotonicMs() < deadlineMs) {
       try {
-        if (loop.isLeader) return await question.here()
-        const answer = await this.#askLeader(question.path, question.body, deadlineMs)
-        if (answer === 'unknown') return undefined
-        if (answer !== undefined) return await question.decode(answer)
+        if (loop.isLeader) return await request.local()
+        const response = await this.#sendToLeader(request.path, request.body, deadlineMs)
+        if (response === 'unknown') return undefined
+        if (response !== undefined) return await request.decode(response)
       } catch (error) {
         if (isStopped(error)) throw error
       }
       await clock.sleep(RETRY_PAUSE_MS)
     }
-    if (loop.isLeader) throw new ApiError('notPrimaryLessor') // no quorum confirms it
+    if (loop.isLeader) throw new ApiError('notPrimaryLessor') // no quorum has confirmed its leadership
     throw new ApiError(loop.leader === 0n ? 'noLeader' : 'timeout')
   }
 
-  /** Asks the leader at one of its URLs after the other, until it answers. */
-  async #askLeader(path: string, body: Uint8Array, deadlineMs: number): Promise<LeaderAnswer> {
+  /** Tries each of the leader's peer URLs once, until one responds. */
+  async #sendToLeader(path: string, body: Uint8Array, deadlineMs: number): Promise<LeaderResponse> {
     const { cluster, loop } = this.#parts
     for (const peerUrl of cluster.member(loop.leader)?.peerUrls ?? []) {
-      const answer = await this.#post(`${peerUrl}${path}`, body, deadlineMs)
-      if (answer !== undefined) return answer
+      const response = await this.#post(`${peerUrl}${path}`, body, deadlineMs)
+      if (response !== undefined) return response
     }
     return undefined
   }
 
-  async #post(url: string, body: Uint8Array, deadlineMs: number): Promise<LeaderAnswer> {
+  async #post(url: string, body: Uint8Array, deadlineMs: number): Promise<LeaderResponse> {
     const { clock, peerHttp, electionTimeoutMs } = this.#parts
     const leftMs = deadlineMs - clock.monotonicMs()
     if (leftMs <= 0) return undefined
-    const timeoutMs = Math.min(leftMs, ANSWER_MS + electionTimeoutMs)
+    const timeoutMs = Math.min(leftMs, RESPONSE_MS + electionTimeoutMs)
     try {
       const response = await peerHttp.request({
         url,
@@ -128,26 +131,26 @@ export class LeaseRouter {
         headers,
         body,
         timeoutMs,
-        responseBytesMax: ANSWER_BYTES_MAX,
+        responseBytesMax: RESPONSE_BYTES_MAX,
         keepsConnection: true,
       })
       if (response.status === 404) return 'unknown'
       return response.status === 200 ? response.body : undefined
     } catch {
-      return undefined // it is down, or cut off: the next round may find another leader
+      return undefined // down or partitioned; the next attempt may find a new leader
     }
   }
 }
 
-interface Question<Answer> {
-  /** Asks this member, when it leads itself by now. */
-  here(): Promise<Answer | undefined>
+interface LeaderRequest<Result> {
+  /** Serves the request locally. Used if this member is, or has become, the leader. */
+  local(): Promise<Result | undefined>
   readonly path: string
   readonly body: Uint8Array
-  decode(answer: Uint8Array): Answer | undefined | Promise<Answer | undefined>
+  decode(response: Uint8Array): Result | undefined | Promise<Result | undefined>
 }
 
-function renewedHere(leaderLeases: LeaderLeases, leaseId: bigint, waiter: RenewalWaiter): Promise<number> {
+function renewLocally(leaderLeases: LeaderLeases, leaseId: bigint, waiter: RenewalWaiter): Promise<number> {
   return new Promise((resolve, reject) => {
     leaderLeases.renew(leaseId, {
       deadlineMs: waiter.deadlineMs,
@@ -158,14 +161,14 @@ function renewedHere(leaderLeases: LeaderLeases, leaseId: bigint, waiter: Renewa
   })
 }
 
-/** Asks another member if this one does not answer as the leader. */
-class HereFirst implements RenewalWaiter {
+/** Wraps a local renewal, and falls back to forwarding if it fails for any reason other than shutdown. */
+class LocalFirst implements RenewalWaiter {
   readonly #waiter: RenewalWaiter
-  readonly #elsewhere: () => void
+  readonly #forward: () => void
 
-  constructor(waiter: RenewalWaiter, elsewhere: () => void) {
+  constructor(waiter: RenewalWaiter, forward: () => void) {
     this.#waiter = waiter
-    this.#elsewhere = elsewhere
+    this.#forward = forward
   }
 
   get deadlineMs(): number {
@@ -182,7 +185,7 @@ class HereFirst implements RenewalWaiter {
 
   failed(error: unknown): void {
     if (isStopped(error)) this.#waiter.failed(error)
-    else this.#elsewhere()
+    else this.#forward()
   }
 }
 

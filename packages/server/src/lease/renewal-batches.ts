@@ -2,13 +2,16 @@ import { etcdserverpb } from '@etcd-ts/api'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import { RENEW_MANY_PATH, type RenewalWaiter, UNDECIDED } from './leader-leases.ts'
 
-/** The body of the answer; 'unknown' for no such lease, or no such path; undefined for any other answer, or none. */
-export type LeaderAnswer = Uint8Array | 'unknown' | undefined
+/**
+ * The response body; 'unknown' for a 404 (no such lease, or no such endpoint); undefined for any other status or a
+ * failure.
+ */
+export type LeaderResponse = Uint8Array | 'unknown' | undefined
 
 export interface RenewalBatchesParts {
   readonly loop: Pick<RaftLoop, 'term' | 'isLeader'>
-  readonly askLeader: (path: string, body: Uint8Array, deadlineMs: number) => Promise<LeaderAnswer>
-  /** Asks for a renewal by itself, for as long as that takes. */
+  readonly sendToLeader: (path: string, body: Uint8Array, deadlineMs: number) => Promise<LeaderResponse>
+  /** Forwards one renewal, retrying until its deadline. */
   readonly renewSingly: (leaseId: bigint, waiter: RenewalWaiter) => void
 }
 
@@ -17,22 +20,23 @@ interface Renewal {
   readonly waiter: RenewalWaiter
 }
 
-/** Renewals in one request, which has to stay below 64 KiB. */
+/** Renewals per request. The body must stay below the endpoint's limit of 64 KiB. */
 const RENEWALS_MAX = 1000
 
 const { LeaseCheckpointRequest } = etcdserverpb
 
 /**
- * The renewals that this member forwards to the leader. One request is under way at a time, and the next one takes all that have
- * come meanwhile: a request of HTTP costs many times as much as a renewal. What a batch leaves open is asked for singly.
+ * Batches the renewals that this member forwards to the leader, because an HTTP request costs far more than a
+ * renewal. One request is in flight at a time, and the next carries the renewals that arrived during it. Those that a
+ * batch does not resolve are retried individually.
  */
 export class RenewalBatches {
   readonly #parts: RenewalBatchesParts
   #next: Renewal[] = []
-  /** The term of the request under way. Nobody waits for the answer of an earlier leader. */
-  #askedInTerm: number | undefined
-  /** The term of a leader that does not know batches, like those of etcd. */
-  #singlyInTerm: number | undefined
+  /** Term of the request in flight. In a new term, the next batch does not wait for the old leader's response. */
+  #inFlightTerm: number | undefined
+  /** A term whose leader does not support batches, such as etcd. */
+  #unbatchedTerm: number | undefined
 
   constructor(parts: RenewalBatchesParts) {
     this.#parts = parts
@@ -40,18 +44,18 @@ export class RenewalBatches {
 
   add(leaseId: bigint, waiter: RenewalWaiter): void {
     const { loop, renewSingly } = this.#parts
-    if (loop.term === this.#singlyInTerm) {
+    if (loop.term === this.#unbatchedTerm) {
       renewSingly(leaseId, waiter)
       return
     }
     this.#next.push({ leaseId, waiter })
-    if (loop.term !== this.#askedInTerm) void this.#ask()
+    if (loop.term !== this.#inFlightTerm) void this.#drain()
   }
 
-  async #ask(): Promise<void> {
+  async #drain(): Promise<void> {
     const { term } = this.#parts.loop
-    this.#askedInTerm = term
-    while (this.#next.length > 0 && this.#askedInTerm === term) {
+    this.#inFlightTerm = term
+    while (this.#next.length > 0 && this.#inFlightTerm === term) {
       const batch = this.#next.splice(0, RENEWALS_MAX)
       const seconds = await this.#secondsOf(batch, term)
       batch.forEach(({ leaseId, waiter }, i) => {
@@ -60,21 +64,23 @@ export class RenewalBatches {
         else waiter.renewed(ttl)
       })
     }
-    if (this.#askedInTerm === term) this.#askedInTerm = undefined
+    if (this.#inFlightTerm === term) this.#inFlightTerm = undefined
   }
 
-  /** @returns the leader's answer for each renewal, or nothing */
+  /** @returns the TTL for each renewal, or an empty array if the request failed */
   async #secondsOf(batch: readonly Renewal[], term: number): Promise<number[]> {
-    const { loop, askLeader } = this.#parts
+    const { loop, sendToLeader } = this.#parts
     if (loop.isLeader) return []
     const body = LeaseCheckpointRequest.encode({ checkpoints: batch.map(({ leaseId }) => ({ ID: leaseId })) })
-    const answer = await askLeader(RENEW_MANY_PATH, body, batch[0]!.waiter.deadlineMs)
-    if (answer === 'unknown') this.#singlyInTerm = term
-    if (answer === undefined || answer === 'unknown') return []
+    const response = await sendToLeader(RENEW_MANY_PATH, body, batch[0]!.waiter.deadlineMs)
+    if (response === 'unknown') this.#unbatchedTerm = term
+    if (response === undefined || response === 'unknown') return []
     try {
-      return LeaseCheckpointRequest.decode(answer).checkpoints.map(({ remainingTTL }) => Number(remainingTTL))
+      return LeaseCheckpointRequest.decode(response).checkpoints.map(({ remainingTTL }) =>
+        Number(remainingTTL),
+      )
     } catch {
-      return [] // whatever has answered is not a member
+      return [] // the response did not come from a member
     }
   }
 }

@@ -15,8 +15,8 @@ export interface VoteParts {
 }
 
 /**
- * Has a learner ask for its vote until it has it, or `signal` aborts. The leader refuses as long as the learner lacks data, or as
- * the cluster could lose its quorum.
+ * Requests this learner's promotion until it succeeds or `signal` aborts. The leader rejects it while the learner has
+ * not caught up, or while promoting it would endanger the quorum.
  */
 export async function becomeVoter(parts: VoteParts, signal: AbortSignal): Promise<void> {
   const { memberId, cluster, reconfiguration, clock, logger } = parts
@@ -24,7 +24,10 @@ export async function becomeVoter(parts: VoteParts, signal: AbortSignal): Promis
     try {
       await reconfiguration.promote(memberId)
     } catch (error) {
-      logger.info('waiting for a vote', { 'local-member-id': hexId(memberId), reason: messageOf(error) })
+      logger.info('waiting to be promoted to a voting member', {
+        'local-member-id': hexId(memberId),
+        reason: messageOf(error),
+      })
     }
     await clock.sleep(RETRY_MS, signal)
   }

@@ -100,8 +100,8 @@ void test('a store whose members cannot be understood is refused', () => {
   const cluster = new Cluster(1n)
   assert.throws(
     () => cluster.restoreV2(json.replaceAll('raftAttributes', 'attributes2')),
-    /without raftAttributes/,
+    /has no raftAttributes/,
   )
-  assert.throws(() => cluster.restoreV2(json.replaceAll('907d1d4b1f75a362', 'x')), /invalid id x/)
+  assert.throws(() => cluster.restoreV2(json.replaceAll('907d1d4b1f75a362', 'x')), /invalid member id x/)
   assert.throws(() => cluster.restoreV2('{'), SyntaxError)
 })

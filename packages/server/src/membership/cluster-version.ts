@@ -1,6 +1,7 @@
 import { ApiError, hexId } from '@etcd-ts/api'
 import { type Clock, messageOf } from '@etcd-ts/platform'
 import { MIN_CLUSTER_VERSION, type ServerConfig } from '../config/index.ts'
+import type { Logger } from '../log/index.ts'
 import type { Proposer } from '../raft/proposer.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import { type PeerVersion, type PeerVersionsParts, peerVersions } from './peer-versions.ts'
@@ -25,8 +26,8 @@ const INTERVAL_MS = 4000
 const VERSION_PATH = '/0/version'
 
 /**
- * Keeps the cluster's version at the lowest release of its members, or at a lower bound that was set. The leader asks them
- * every few seconds, and as soon as it may propose in its term.
+ * Keeps the cluster version at the lowest server version among the members, capped by `clusterVersionMax`. The leader
+ * polls the members periodically and at the start of its term.
  */
 export class ClusterVersionMonitor {
   readonly #parts: ClusterVersionParts
@@ -37,7 +38,7 @@ export class ClusterVersionMonitor {
     this.#parts = parts
   }
 
-  /** The first entry of a term has been applied: a new leader asks the members at once. */
+  /** Called when the first entry of a term is applied, so that a new leader polls immediately. */
   termStarted(): void {
     this.#isTermNew = true
     this.#wake.abort()
@@ -69,7 +70,7 @@ export class ClusterVersionMonitor {
     }
   }
 
-  /** The version for all members; undefined when the release of one is unknown. */
+  /** The highest cluster version that all members support, or undefined if any member's version is unknown. */
   #lowest(versions: readonly (PeerVersion | undefined)[]): Version | undefined {
     const { serverVersion, logger } = this.#parts
     const own = knownVersion(serverVersion)
@@ -106,8 +107,9 @@ export class ClusterVersionMonitor {
   }
 
   /**
-   * Whether one version may follow another: up within a major release, or down by exactly one minor release. Only a single
-   * member that was taken over from a newer release finds a version above its own, and may go down to that at once.
+   * Whether the transition is valid: an upgrade within a major version, or a downgrade by exactly one minor version.
+   * A cluster version above this server's own occurs only when a sole member has taken over a newer release's data,
+   * and may be lowered in one step.
    */
   #mayFollow(from: Version, to: Version): boolean {
     const order = compareMinors(from, to)
@@ -116,5 +118,33 @@ export class ClusterVersionMonitor {
       compareMinors(downgradeTarget(from), to) === 0 ||
       (order > 0 && compareMinors(from, knownVersion(this.#parts.serverVersion)) > 0)
     )
+  }
+}
+
+/** Delays serving clients until the cluster version is known. */
+export class VersionGate {
+  readonly #logger: Logger
+  #version: string | undefined
+  #opened: (() => void) | undefined
+
+  constructor(logger: Logger) {
+    this.#logger = logger
+  }
+
+  /** Opens the gate. Idempotent: called whenever the version is loaded or applied, even if it is unchanged. */
+  set(version: string): void {
+    if (this.#version === version) return
+    this.#version = version
+    this.#logger.info('enabled capabilities for version', { 'cluster-version': version.replace(/\.0$/, '') })
+    this.#opened?.()
+  }
+
+  /** Resolves once the version is known or `signal` aborts. */
+  async opened(signal: AbortSignal): Promise<void> {
+    if (this.#version !== undefined || signal.aborted) return
+    await new Promise<void>((resolve) => {
+      this.#opened = resolve
+      signal.addEventListener('abort', () => resolve(), { once: true })
+    })
   }
 }

@@ -70,7 +70,10 @@ void test('an update leaves the learner flag alone', () => {
 void test('what a removed member publishes is ignored; what a stranger publishes is a contradiction', () => {
   const cluster = clusterOfThree()
   assert.equal(cluster.applyAttributes(9n, { name: 'ghost', clientUrls: [] }), undefined)
-  assert.throws(() => cluster.applyAttributes(8n, { name: 'stranger', clientUrls: [] }), /does not exist/)
+  assert.throws(
+    () => cluster.applyAttributes(8n, { name: 'stranger', clientUrls: [] }),
+    /refers to unknown member/,
+  )
 })
 
 void test('a snapshot carries members, removed ids and the version', async () => {

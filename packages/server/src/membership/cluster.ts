@@ -9,18 +9,18 @@ import {
 } from '@etcd-ts/data-dir'
 import { type ParsedSnapshot, V2Code, V2Error, type V2Event, type V2Node, V2Store } from '@etcd-ts/v2store'
 
-/** Why a committed membership change does not take effect. */
+/** Why a committed membership change was rejected. */
 export type RejectedChange =
   'idRemoved' | 'idExists' | 'idNotFound' | 'peerUrlExists' | 'tooManyLearners' | 'notLearner'
 
-/** A committed membership change, decoded. */
+/** A decoded membership change. */
 export type MembershipChange =
   | { readonly kind: 'add'; readonly member: Member }
   | { readonly kind: 'promote'; readonly id: bigint }
   | { readonly kind: 'remove'; readonly id: bigint }
   | { readonly kind: 'update'; readonly id: bigint; readonly peerUrls: readonly string[] }
 
-/** A downgrade that an operator has begun, so that members of `targetVersion` (`X.Y.0`) may join. */
+/** State of an operator-initiated downgrade. While it is enabled, members of `targetVersion` (`X.Y.0`) may join. */
 export interface DowngradeInfo {
   readonly enabled: boolean
   readonly targetVersion: string
@@ -34,21 +34,21 @@ const VERSION = '/0/version'
 const LEARNERS_MAX = 1
 
 export interface ClusterOptions {
-  /** Must be the same on all members, or they apply the log differently. */
+  /** Must be the same on all members, or apply diverges. */
   readonly learnersMax?: number
-  /** The time of day, from which the v2 store computes the remaining life of keys. */
+  /** Wall-clock time, from which the v2 store computes the remaining TTL of keys. */
   readonly nowNs?: () => bigint
 }
 
 /**
- * The members of the cluster, in memory. Every start rebuilds the list from the newest snapshot and the log entries after it,
- * so it is right whatever the backend holds. The v2 store holds it, too, and its snapshots carry it.
+ * The cluster membership, in memory. It is rebuilt at every start from the latest snapshot and the entries after it,
+ * so it does not depend on the backend. It is mirrored in the v2 store, which is how snapshots carry it.
  *
- * All methods are deterministic functions of the log; none does I/O.
+ * All methods are deterministic and do no I/O.
  */
 export class Cluster {
   readonly id: bigint
-  /** The v2 store: the cluster's own data under `/0`, and the keys of the v2 API beside it. */
+  /** The v2 store. Cluster metadata lives under `/0`, next to the keys of the v2 API. */
   readonly v2: V2Store
   readonly #members = new Map<bigint, Member>()
   readonly #removed = new Set<bigint>()
@@ -63,22 +63,22 @@ export class Cluster {
     this.#learnersMax = learnersMax
   }
 
-  /** The cluster's version, `X.Y.0`; undefined until the first one is decided. */
+  /** The cluster version, `X.Y.0`. Undefined until the first one is committed. */
   get version(): string | undefined {
     return this.#version
   }
 
-  /** All members, by ascending id. */
+  /** All members, sorted by id. */
   members(): Member[] {
     return [...this.#members.values()].sort((a, b) => (a.id < b.id ? -1 : 1))
   }
 
-  /** All members but one, by ascending id. */
+  /** All members except `id`, sorted by id. */
   othersThan(id: bigint): Member[] {
     return this.members().filter((member) => member.id !== id)
   }
 
-  /** The members with a vote, by ascending id. */
+  /** The voting members, sorted by id. */
   voters(): Member[] {
     return this.members().filter((member) => !member.isLearner)
   }
@@ -87,7 +87,7 @@ export class Cluster {
     return this.#members.get(id)
   }
 
-  /** Whether `id` is a member without a vote. */
+  /** False for an unknown id. */
   isLearner(id: bigint): boolean {
     return this.#members.get(id)?.isLearner ?? false
   }
@@ -101,15 +101,17 @@ export class Cluster {
   }
 
   /**
-   * Replaces everything by the v2 store of a snapshot, in etcd's JSON or parsed, and ends the watchers of the v2 store.
-   * @throws Error when the snapshot holds no membership
+   * Restores the v2 store and the membership from a snapshot (etcd's JSON, or already parsed), and closes all v2
+   * watchers.
+   *
+   * @throws Error if the snapshot has no valid membership
    */
   restoreV2(snapshot: string | ParsedSnapshot): void {
     this.v2.restore(snapshot)
     this.recover()
   }
 
-  /** Reads the membership from the v2 store. @throws Error when it holds none */
+  /** Rebuilds the membership from the v2 store. @throws Error if it has no valid membership */
   recover(): void {
     const { members, removed } = this.#readMembers()
     this.#members.clear()
@@ -122,7 +124,7 @@ export class Cluster {
     this.#version = this.#read(VERSION)?.node.value
   }
 
-  /** Reads the members from the v2 store in as many steps as etcd, because the store's statistics count them. */
+  /** Makes the same v2 reads as etcd, because they are counted in the store's statistics. */
   #readMembers(): { members: readonly V2Node[]; removed: readonly V2Node[] } {
     const members = this.#read(MEMBERS)
     if (members === undefined) return { members: [], removed: [] }
@@ -138,9 +140,9 @@ export class Cluster {
     }
   }
 
-  /** The reason why `change` may not take effect now, or undefined. */
+  /** Why `change` cannot be applied to the current membership, or undefined if it can. */
   validate(change: MembershipChange): RejectedChange | undefined {
-    // Members of etcd read the v2 store here. The answer is the same, but the read counts in its statistics.
+    // etcd reads the v2 store here. The result is not needed, but the read counts in the store's statistics.
     this.#readMembers()
     const id = change.kind === 'add' ? change.member.id : change.id
     if (this.#removed.has(id)) return 'idRemoved'
@@ -164,7 +166,7 @@ export class Cluster {
     }
   }
 
-  /** Applies a change that `validate` accepts. */
+  /** Applies a change that has passed `validate`. */
   apply(change: MembershipChange): void {
     switch (change.kind) {
       case 'add':
@@ -191,9 +193,10 @@ export class Cluster {
   }
 
   /**
-   * Takes over the name and client URLs that a member has published.
-   * @returns the changed member, or undefined when it has been removed
-   * @throws Error when there has never been such a member: the log contradicts itself
+   * Records the name and client URLs that a member has published.
+   *
+   * @returns the updated member, or undefined if it has been removed
+   * @throws Error if the member never existed, which means that the log is inconsistent
    */
   applyAttributes(id: bigint, attributes: MemberAttributes): Member | undefined {
     if (this.#removed.has(id)) return undefined
@@ -211,7 +214,7 @@ export class Cluster {
 
   #known(id: bigint): Member {
     const member = this.#members.get(id)
-    if (member === undefined) throw new Error(`the log changes member ${hexId(id)}, which does not exist`)
+    if (member === undefined) throw new Error(`log entry refers to unknown member ${hexId(id)}`)
     return member
   }
 
@@ -241,7 +244,7 @@ function memberOf(node: V2Node): Member {
   const hex = nameOf(node)
   const values = new Map(node.nodes?.map((child) => [nameOf(child), child.value]))
   const raftAttributes = values.get('raftAttributes')
-  if (raftAttributes === undefined) throw new Error(`the snapshot holds member ${hex} without raftAttributes`)
+  if (raftAttributes === undefined) throw new Error(`member ${hex} in the snapshot has no raftAttributes`)
   return {
     id: idOf(hex),
     ...parseRaftAttributes(raftAttributes),
@@ -250,6 +253,6 @@ function memberOf(node: V2Node): Member {
 }
 
 function idOf(hex: string): bigint {
-  if (!/^[0-9a-f]{1,16}$/.test(hex)) throw new Error(`the snapshot holds a member with the invalid id ${hex}`)
+  if (!/^[0-9a-f]{1,16}$/.test(hex)) throw new Error(`invalid member id ${hex} in the snapshot`)
   return BigInt(`0x${hex}`)
 }

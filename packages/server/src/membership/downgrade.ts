@@ -20,7 +20,10 @@ export interface DowngradeParts extends PeerVersionsParts {
   readonly clock: Clock
 }
 
-/** Downgrades the whole cluster by one minor release. A downgrade ends when all members have followed, or an operator cancels it. */
+/**
+ * Downgrades the cluster by one minor version. A downgrade lasts until every member reports the target version or an
+ * operator cancels it.
+ */
 export class Downgrades {
   readonly #parts: DowngradeParts
 
@@ -29,27 +32,28 @@ export class Downgrades {
   }
 
   /**
-   * Whether a downgrade to `target` (`X.Y` or `X.Y.Z`) may begin.
+   * Checks that a downgrade to `target` (`X.Y` or `X.Y.Z`) can start.
    *
-   * @returns the present cluster version
+   * @returns the current cluster version
    * @throws ApiError `wrongDowngradeVersionFormat`, `clusterVersionUnavailable`, `invalidDowngradeTargetVersion`,
-   * `downgradeInProcess`, and those of a linearizable read
+   *   `downgradeInProcess`, and the errors of a linearizable read
    */
   async validate(target: string): Promise<string> {
-    const asked = parseTarget(target)
+    const requested = parseTarget(target)
     await this.#parts.loop.catchUp()
     const { version, downgrade } = this.#parts.cluster
     if (version === undefined) throw new ApiError('clusterVersionUnavailable')
-    const present = knownVersion(version)
-    // Members older than this release stop at the log entry that begins a downgrade: a cluster with one refuses to begin.
-    const isTooOld = compareMinors(present, knownVersion(this.#parts.serverVersion)) < 0
-    if (isTooOld || compareMinors(asked, downgradeTarget(present)) !== 0)
+    const current = knownVersion(version)
+    // Members older than this release would stop on the downgrade entry, so it is not proposed while any may be
+    // present.
+    const isTooOld = compareMinors(current, knownVersion(this.#parts.serverVersion)) < 0
+    if (isTooOld || compareMinors(requested, downgradeTarget(current)) !== 0)
       throw new ApiError('invalidDowngradeTargetVersion')
     if (downgrade.enabled) throw new ApiError('downgradeInProcess')
     return version
   }
 
-  /** Begins a downgrade. @returns the present cluster version @throws ApiError as `validate` and proposals */
+  /** Starts a downgrade. @returns the current cluster version @throws ApiError from `validate` or the proposal */
   async enable(target: string): Promise<string> {
     const { proposer, logger } = this.#parts
     try {
@@ -63,7 +67,7 @@ export class Downgrades {
     return this.#parts.cluster.version ?? ''
   }
 
-  /** Cancels a downgrade. @returns the present cluster version @throws ApiError `noInflightDowngrade` */
+  /** Cancels a downgrade. @returns the current cluster version @throws ApiError `noInflightDowngrade` */
   async cancel(): Promise<string> {
     const { cluster, loop, proposer } = this.#parts
     await loop.catchUp()
@@ -72,7 +76,10 @@ export class Downgrades {
     return cluster.version ?? ''
   }
 
-  /** On the leader, ends a downgrade once all members report the new cluster version. Runs until `signal` aborts. */
+  /**
+   * On the leader, completes a downgrade once every member reports the target cluster version. Runs until `signal`
+   * aborts.
+   */
   async run(signal: AbortSignal): Promise<void> {
     const { clock, cluster, loop, config, logger } = this.#parts
     const { downgradeCheckIntervalMs: intervalMs } = config

@@ -13,19 +13,19 @@ export interface LeaderTransferParts {
   readonly clock: Clock
   readonly logger: Logger
   readonly heartbeatMs: number
-  /** How long a call may take that sets no deadline of its own. */
+  /** Timeout of a request that has no deadline of its own. */
   readonly requestTimeoutMs: number
 }
 
-/** A caller that waits for the end of a transfer. */
+/** The request that waits for a transfer to complete. */
 export interface TransferCaller {
-  /** Milliseconds left, or undefined for the default. */
+  /** Time until its deadline, or undefined to use the default timeout. */
   remainingMs(): number | undefined
-  /** Whether the caller has gone away. */
+  /** True once the request has been cancelled. */
   readonly ended: boolean
 }
 
-/** Transfers leadership to another member: for an operator, or because this member stops. */
+/** Transfers leadership, on an operator's request or during shutdown. */
 export class LeaderTransfer {
   readonly #parts: LeaderTransferParts
 
@@ -34,7 +34,7 @@ export class LeaderTransfer {
   }
 
   /**
-   * Transfers leadership to `target`. Resolves once this member knows it as the leader.
+   * Transfers leadership to `target`. Resolves once this member sees it as the leader.
    *
    * @throws ApiError `notLeader`, `badLeaderTransferee`, `timeoutLeaderTransfer`
    */
@@ -45,9 +45,9 @@ export class LeaderTransfer {
   }
 
   /**
-   * Called before the member stops: a leader hands over to the voter that has been reachable for longest, so that the
-   * cluster need not wait for an election. If that voter is gone before it leads, as when all members stop at once, the next
-   * one is asked. Never throws: if nobody takes over, the member stops all the same.
+   * Called before shutdown. A leader transfers to the longest-connected voter, so that the cluster does not have to
+   * wait for an election timeout. If that voter disconnects first, as when all members stop together, the next one is
+   * tried. Never throws: a failed transfer must not prevent the shutdown.
    */
   async onStop(): Promise<void> {
     const { memberId, cluster, loop, transport, clock, logger, requestTimeoutMs } = this.#parts

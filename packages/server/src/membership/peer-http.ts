@@ -1,4 +1,4 @@
-/** A request to another member's peer URL. */
+/** An HTTP request to a peer URL. */
 export interface PeerRequest {
   /** Scheme, host and path. */
   readonly url: string
@@ -6,23 +6,23 @@ export interface PeerRequest {
   readonly method?: string
   readonly headers?: Readonly<Record<string, string>>
   readonly body?: Uint8Array
-  /** Keeps the connection, because many more requests go to the same member. */
+  /** Use a pooled keep-alive connection. For frequent requests to the same peer. */
   readonly keepsConnection?: boolean
-  /** How long the whole exchange may take. */
+  /** Timeout for the whole exchange, including connecting and reading the body. */
   readonly timeoutMs: number
-  /** The largest answer that is read. Default: 16 MiB. */
+  /** Maximum size of the response body. Default: 16 MiB. */
   readonly responseBytesMax?: number
 }
 
 export interface PeerResponse {
   readonly status: number
-  /** The headers by their names in lower case. */
+  /** Keyed by lower-case name. */
   readonly headers: Readonly<Record<string, string | undefined>>
   readonly body: Buffer
 }
 
-/** Sends HTTP requests to other members, with the TLS settings for peers. Redirects are not followed. */
+/** An HTTP client with the peer TLS settings. It does not follow redirects. */
 export interface PeerHttp {
-  /** @throws Error when there is no answer in time, or it is too large */
+  /** @throws Error on a network failure or timeout, or if the response is too large */
   request(request: PeerRequest): Promise<PeerResponse>
 }

@@ -5,29 +5,29 @@ import type { Logger } from '../log/index.ts'
 import type { PeerHttp } from './peer-http.ts'
 import type { Cluster } from './cluster.ts'
 
-/** The answer of a member's `/version`. */
+/** A member's response to `/version`. */
 export interface PeerVersion {
   readonly memberId: bigint
-  /** The member's own release. */
+  /** The member's server version. */
   readonly server: string
-  /** The cluster version that the member knows; `not_decided` before there is one. */
+  /** The cluster version as the member knows it, or `not_decided`. */
   readonly cluster: string
 }
 
-export interface VersionQuestion {
+export interface VersionRequestOptions {
   readonly peerHttp: PeerHttp
   readonly logger: Logger
-  /** How long one request may take. */
+  /** Timeout per peer URL. */
   readonly requestTimeoutMs: number
 }
 
-export interface PeerVersionsParts extends VersionQuestion {
+export interface PeerVersionsParts extends VersionRequestOptions {
   readonly memberId: bigint
   readonly serverVersion: string
   readonly cluster: Cluster
 }
 
-/** Asks all members for their versions, at each peer URL in turn. @returns undefined for those that do not answer */
+/** Fetches the versions of all members concurrently. @returns undefined in place of a member that does not respond */
 export function peerVersions(parts: PeerVersionsParts): Promise<(PeerVersion | undefined)[]> {
   const { memberId, serverVersion: server, cluster } = parts
   return Promise.all(
@@ -38,10 +38,10 @@ export function peerVersions(parts: PeerVersionsParts): Promise<(PeerVersion | u
   )
 }
 
-/** Asks one member, at each of its peer URLs in turn. @returns undefined when it does not answer */
+/** Fetches one member's versions, trying its peer URLs in order. @returns undefined if none responds */
 export async function versionOf(
   { id, peerUrls }: Member,
-  { peerHttp, logger, requestTimeoutMs: timeoutMs }: VersionQuestion,
+  { peerHttp, logger, requestTimeoutMs: timeoutMs }: VersionRequestOptions,
 ): Promise<PeerVersion | undefined> {
   for (const peerUrl of peerUrls) {
     try {
@@ -49,7 +49,7 @@ export async function versionOf(
       if (status !== 200) throw new Error(`unexpected status ${status}`)
       const { etcdserver, etcdcluster } = jsonFields(parseJson(body.toString('utf8')))
       if (typeof etcdserver !== 'string' || typeof etcdcluster !== 'string')
-        throw new Error('the answer holds no versions')
+        throw new Error('invalid version response')
       return { memberId: id, server: etcdserver, cluster: etcdcluster }
     } catch (error) {
       logger.warn('failed to reach the peer URL', {

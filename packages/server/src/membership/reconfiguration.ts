@@ -1,6 +1,6 @@
 import { ApiError, type ErrorReason, hexId } from '@etcd-ts/api'
-import { type Member, addedMemberId, memberJson, parseMembers, promotionJson } from '@etcd-ts/data-dir'
 import type { AuthStore } from '@etcd-ts/auth'
+import { type Member, addedMemberId, memberJson, parseMembers, promotionJson } from '@etcd-ts/data-dir'
 import type { Clock } from '@etcd-ts/platform'
 import { type ConfChange, ConfChangeType } from '@etcd-ts/raft'
 import { ConfigError, type ServerConfig, parseUrl } from '../config/index.ts'
@@ -9,9 +9,8 @@ import type { Counters } from '../metrics/index.ts'
 import type { Proposer } from '../raft/proposer.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import type { PeerTransport } from '../raft/transport.ts'
-import type { PeerHttp, PeerResponse } from './peer-http.ts'
 import type { Cluster } from './cluster.ts'
-import { internalText } from './refusals.ts'
+import type { PeerHttp, PeerResponse } from './peer-http.ts'
 
 export interface ReconfigurationParts {
   readonly memberId: bigint
@@ -24,28 +23,31 @@ export interface ReconfigurationParts {
   readonly clock: Clock
   readonly logger: Logger
   readonly metrics: Counters
-  /** With the strict check a change that would cost the cluster its quorum is refused. */
+  /** With the strict check, a change that would cause a loss of quorum is rejected. */
   readonly config: Pick<ServerConfig, 'strictReconfigCheck'>
   readonly requestTimeoutMs: number
 }
 
-/** A member counts as healthy after it has been reachable for this long. */
+/** A peer counts as healthy once it has been connected for this long. */
 const HEALTHY_AFTER_MS = 5000
-/** The share of the leader's log that a learner must have to be promoted. */
+/** A learner can be promoted once its match index is at least this fraction of the leader's. */
 const READY_SHARE = 0.9
 const APPLY_WAIT_MS = 1000
 const APPLY_POLL_MS = 10
-/** The pause between two rounds over the leader's URLs. */
+/** Delay before the leader's URLs are tried again. */
 const FORWARD_PAUSE_MS = 50
 const LEADER_POLL_MS = 100
 
-/** The added member, and all members after the change. */
+/** The new member, and the membership after it was added. */
 export interface Addition {
   readonly member: Member
   readonly members: readonly Member[]
 }
 
-/** Changes the membership for operators. A change that would harm the cluster is refused before it is proposed. */
+/**
+ * Adds, removes, updates and promotes members. Changes that would endanger the cluster are rejected before they are
+ * proposed.
+ */
 export class Reconfiguration {
   readonly #parts: ReconfigurationParts
 
@@ -53,13 +55,13 @@ export class Reconfiguration {
     this.#parts = parts
   }
 
-  /** @throws ApiError `memberBadUrls`, `memberNotEnoughStarted`, `unhealthy`, and what applying the change refuses */
+  /** @throws ApiError `memberBadUrls`, `memberNotEnoughStarted`, `unhealthy`, or an error from applying the change */
   async add(urls: readonly string[], isLearner: boolean): Promise<Addition> {
     const { clock } = this.#parts
     const peerUrls = checkedUrls(urls)
     const id = addedMemberId(peerUrls, Math.floor(clock.wallMs() / 1000))
     const member: Member = { id, peerUrls, isLearner, name: '', clientUrls: [] }
-    this.#refuseAddition(member)
+    this.#checkAddition(member)
     const members = await this.#propose({
       type: isLearner ? ConfChangeType.ConfChangeAddLearnerNode : ConfChangeType.ConfChangeAddNode,
       nodeId: id,
@@ -69,9 +71,9 @@ export class Reconfiguration {
     return { member, members }
   }
 
-  /** @throws ApiError `memberNotEnoughStarted`, `unhealthy`, and what applying the change refuses */
+  /** @throws ApiError `memberNotEnoughStarted`, `unhealthy`, or an error from applying the change */
   async remove(id: bigint): Promise<readonly Member[]> {
-    this.#refuseRemoval(id)
+    this.#checkRemoval(id)
     const members = await this.#propose({
       type: ConfChangeType.ConfChangeRemoveNode,
       nodeId: id,
@@ -81,12 +83,12 @@ export class Reconfiguration {
     return members
   }
 
-  /** Replaces the peer URLs of a member. @throws ApiError `memberBadUrls` and what applying the change refuses */
+  /** Replaces a member's peer URLs. @throws ApiError `memberBadUrls`, or an error from applying the change */
   async update(id: bigint, peerUrls: readonly string[]): Promise<readonly Member[]> {
-    // Members of etcd stop when they apply an invalid URL. In a cluster of one there are no others.
+    // etcd peers would stop on applying an invalid URL. A single-member cluster has no peers.
     const { cluster } = this.#parts
     if (cluster.members().length > 1) checkedUrls(peerUrls)
-    // Older members take the flag from this message, and would list a learner as a voter without it.
+    // Older members copy the flag from this message, and would otherwise list a learner as a voter.
     const isLearner = cluster.member(id)?.isLearner ?? false
     const member: Member = { id, peerUrls, isLearner, name: '', clientUrls: [] }
     const members = await this.#propose({
@@ -99,11 +101,12 @@ export class Reconfiguration {
   }
 
   /**
-   * Makes a learner a voter. Only the leader knows whether it is ready; other members ask it.
+   * Promotes a learner to a voter. Only the leader knows the learner's progress, so other members forward the
+   * request.
    *
-   * @param token the caller's, for a leader of etcd
+   * @param token the client's auth token, which an etcd leader requires
    * @throws ApiError `memberNotFound`, `memberNotLearner`, `learnerNotReady`, `memberNotEnoughStarted`,
-   * `timeoutWaitAppliedIndex`, `timeout`, `notLeader` when only the leader itself can be asked
+   *   `timeoutWaitAppliedIndex`, `timeout`; `notLeader` if the client must send the request to the leader itself
    */
   async promote(id: bigint, token?: string): Promise<readonly Member[]> {
     const { metrics } = this.#parts
@@ -144,7 +147,7 @@ export class Reconfiguration {
     return members
   }
 
-  /** Asks the leader, at each of its URLs in turn, until it answers or time is up. */
+  /** Forwards the request to the leader, trying its URLs in order, until it responds or the request times out. */
   async #forwardPromotion(id: bigint, token: string | undefined): Promise<readonly Member[]> {
     const { authStore, clock, cluster, loop, memberId, peerHttp, requestTimeoutMs } = this.#parts
     const headers = {
@@ -161,7 +164,8 @@ export class Reconfiguration {
         try {
           const url = `${peerUrl}/members/promote/${id}`
           const response = await peerHttp.request({ url, method: 'POST', headers, timeoutMs: leftMs() })
-          // A leader of etcd needs a user's token, and ignores it before 3.5.28. Ours accepts a member, which has checked the user.
+          // An etcd leader requires a user's token, and before 3.5.28 ignores the forwarded one. An etcd-ts leader
+          // trusts the forwarding member, which has already checked the user.
           if (response.status === 500 && authStore.isEnabled) throw new ApiError('notLeader')
           return promotionOf(response)
         } catch (error) {
@@ -173,22 +177,24 @@ export class Reconfiguration {
     throw new ApiError('timeout')
   }
 
-  /** Waits until everything committed is applied here, because the checks read the membership. */
+  /**
+   * Waits until the current commit index has been applied, so that the checks see every committed membership change.
+   */
   async #waitApplied(): Promise<void> {
     const { clock, loop } = this.#parts
     const index = loop.committedIndex
-    const giveUpMs = clock.monotonicMs() + APPLY_WAIT_MS
+    const deadlineMs = clock.monotonicMs() + APPLY_WAIT_MS
     while (loop.appliedIndex < index) {
-      if (clock.monotonicMs() >= giveUpMs) throw new ApiError('timeoutWaitAppliedIndex')
+      if (clock.monotonicMs() >= deadlineMs) throw new ApiError('timeoutWaitAppliedIndex')
       await clock.sleep(APPLY_POLL_MS)
     }
   }
 
-  #refuseAddition(member: Member): void {
+  #checkAddition(member: Member): void {
     const { memberId, cluster, config, logger } = this.#parts
     if (!config.strictReconfigCheck) return
     const voters = cluster.voters()
-    const refuse = (reason: ErrorReason, text: string): ApiError => {
+    const rejection = (reason: ErrorReason, text: string): ApiError => {
       const error = new ApiError(reason)
       logger.warn(text, {
         'local-member-id': hexId(memberId),
@@ -198,25 +204,25 @@ export class Reconfiguration {
       return error
     }
     if (!member.isLearner && !isQuorumStarted(voters, { alsoVoters: 1, alsoStarted: 0 }))
-      throw refuse('memberNotEnoughStarted', 'rejecting member add request; not enough healthy members')
+      throw rejection('memberNotEnoughStarted', 'rejecting member add request; not enough healthy members')
     // A single voter is its own quorum, whatever the learners do.
     if (voters.length > 1 && this.#healthy(voters) < quorum(voters.length + 1)) {
-      throw refuse(
+      throw rejection(
         'unhealthy',
         'rejecting member add request; local member has not been connected to all peers, reconfigure breaks active quorum',
       )
     }
   }
 
-  #refuseRemoval(id: bigint): void {
+  #checkRemoval(id: bigint): void {
     const { memberId, cluster, config, logger } = this.#parts
-    // No quorum needs a learner.
+    // Learners do not count towards a quorum.
     if (cluster.member(id)?.isLearner === true) return
     const voters = cluster.voters()
     const others = voters.filter((member) => member.id !== id)
-    // The last voter stays even without the strict check: etcd members panic when they apply its removal.
+    // The last voter is protected even without the strict check: etcd panics on applying its removal.
     if (!config.strictReconfigCheck && others.length > 0) return
-    const refuse = (reason: ErrorReason, text: string): ApiError => {
+    const rejection = (reason: ErrorReason, text: string): ApiError => {
       const error = new ApiError(reason)
       logger.warn(text, {
         'local-member-id': hexId(memberId),
@@ -226,19 +232,19 @@ export class Reconfiguration {
       return error
     }
     if (!isQuorumStarted(others, { alsoVoters: 0, alsoStarted: 0 })) {
-      throw refuse('memberNotEnoughStarted', 'rejecting member remove request; not enough healthy members')
+      throw rejection('memberNotEnoughStarted', 'rejecting member remove request; not enough healthy members')
     }
-    // The quorum that is up does not include a member that is down.
+    // Removing a member that is already down cannot reduce the active quorum.
     if (id !== memberId && this.#parts.transport.activeSinceMs(id) === undefined) return
     if (this.#healthy(voters) - 1 < 1 + Math.floor((voters.length - 1) / 2)) {
-      throw refuse(
+      throw rejection(
         'unhealthy',
         'rejecting member remove request; local member has not been connected to all peers, reconfigure breaks active quorum',
       )
     }
   }
 
-  /** How many of `members` are healthy, this one included. */
+  /** The number of healthy `members`. This member always counts as healthy. */
   #healthy(members: readonly Member[]): number {
     const { memberId, clock } = this.#parts
     const sinceMs = clock.monotonicMs() - HEALTHY_AFTER_MS
@@ -247,7 +253,7 @@ export class Reconfiguration {
     ).length
   }
 
-  /** @returns the members once this one has applied the change */
+  /** @returns the membership after the change has been applied locally */
   #propose(change: Omit<ConfChange, 'id'>): Promise<readonly Member[]> {
     return this.#parts.proposer.confChange(change)
   }
@@ -265,14 +271,14 @@ function quorum(voters: number): number {
   return Math.floor(voters / 2) + 1
 }
 
-/** Whether enough voters have started, counting members that are about to become voters. */
+/** Whether a quorum of voters has started, after adding `alsoVoters` new ones, of which `alsoStarted` are running. */
 function isQuorumStarted(
   voters: readonly Member[],
   { alsoVoters, alsoStarted }: { readonly alsoVoters: number; readonly alsoStarted: number },
 ): boolean {
   const count = voters.length + alsoVoters
   const started = voters.filter((member) => member.name !== '').length + alsoStarted
-  // The second member of a cluster must be added before it can run.
+  // Growing from one member to two is always allowed, because the second cannot start before it has been added.
   if (alsoVoters > alsoStarted && started === 1 && count === 2) return true
   return started >= quorum(count)
 }
@@ -294,14 +300,30 @@ function isFinal(error: ApiError): boolean {
   return ['memberNotFound', 'memberNotLearner', 'learnerNotReady', 'notLeader'].includes(error.reason)
 }
 
-/** Reads the leader's answer to a promotion. @throws ApiError when it refuses; Error for any other answer */
+/** Parses the leader's response to a promotion. @throws ApiError for a known rejection; Error for any other failure */
 function promotionOf({ status, body }: PeerResponse): readonly Member[] {
   const text = body.toString('utf8')
   if (status === 200) return parseMembers(text)
   if (status === 404) throw new ApiError('memberNotFound')
   if (status === 412) {
-    const refusal = preconditions.find((error) => text.includes(internalText(error)))
-    if (refusal !== undefined) throw new ApiError(refusal.reason)
+    const known = preconditions.find((error) => text.includes(internalText(error)))
+    if (known !== undefined) throw new ApiError(known.reason)
   }
-  throw new Error(`the leader answered ${status} to a promotion: ${text}`)
+  throw new Error(`unexpected status ${status} from the leader for a promotion: ${text}`)
+}
+
+/** etcd's internal error texts, which peers exchange. They differ from the texts that clients receive. */
+const membershipTexts = {
+  memberNotFound: 'membership: ID not found',
+  memberNotLearner: 'membership: can only promote a learner member',
+  memberExist: 'membership: ID exists',
+  peerUrlExist: 'membership: peerURL exists',
+  tooManyLearners: 'membership: too many learner members in cluster',
+} as const
+
+/** The text of `error` in a response to a peer. */
+export function internalText(error: unknown): string {
+  if (error instanceof ApiError && Object.hasOwn(membershipTexts, error.reason))
+    return membershipTexts[error.reason as keyof typeof membershipTexts]
+  return error instanceof Error ? error.message : String(error)
 }

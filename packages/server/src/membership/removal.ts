@@ -3,7 +3,7 @@ import type { Clock } from '@etcd-ts/platform'
 import type { Logger } from '../log/index.ts'
 import type { Tasks } from '../raft/tasks.ts'
 
-/** A removed member goes on for this long, so that the others learn from it that the removal is committed. */
+/** A removed member keeps running for this long, so that it can still tell its peers that the removal is committed. */
 const LINGER_MS = 1000
 
 export interface RemovalParts {
@@ -11,11 +11,11 @@ export interface RemovalParts {
   readonly clock: Clock
   readonly logger: Logger
   readonly tasks: Tasks
-  /** The member must be stopped for good. */
+  /** The member must be stopped permanently. */
   removed(): void
 }
 
-/** The end of a member that its cluster has removed. */
+/** Shuts down a member that has been removed from the cluster. */
 export class Removal {
   readonly #parts: RemovalParts
   #isOver = false
@@ -24,14 +24,14 @@ export class Removal {
     this.#parts = parts
   }
 
-  /** The removal of this member has been applied here. */
+  /** Called when this member applies its own removal. */
   applied(): void {
     const { clock, tasks } = this.#parts
     tasks.track(clock.sleep(LINGER_MS, tasks.signal).then(() => this.#end({})))
   }
 
-  /** Another member has refused this one: it may never get the entry that removed it. */
-  told(byId: bigint): void {
+  /** Called when a peer rejects this member as removed. The entry that removed it may never arrive. */
+  reportedBy(byId: bigint): void {
     this.#end({ 'remote-peer-id': hexId(byId) })
   }
 

@@ -1,12 +1,13 @@
 /**
- * The document inside a Raft snapshot (`.snap` files, MsgSnap): the v2 store as JSON.
+ * The data of a Raft snapshot (in `.snap` files and `MsgSnap`) is the v2 store as JSON. etcd 3.4 and 3.5 read the
+ * membership and the cluster version from it:
  *
- * Members of 3.4 and 3.5 take the membership and the cluster version from it:
- *   /0/members/<id hex>/raftAttributes   {"peerURLs":[..],"isLearner":true?}
- *   /0/members/<id hex>/attributes       {"name":..,"clientURLs":[..]}      once published
- *   /0/removed_members/<id hex>          empty
- *   /0/version                           X.Y.0
- * The keys of the v2 API are beside it.
+ *     /0/members/<id hex>/raftAttributes   {"peerURLs":[..],"isLearner":true?}
+ *     /0/members/<id hex>/attributes       {"name":..,"clientURLs":[..]}      once published
+ *     /0/removed_members/<id hex>          empty
+ *     /0/version                           X.Y.0
+ *
+ * The same document holds the keys of the v2 API.
  */
 import { type Clock, runToCompletion } from '@etcd-ts/platform'
 import { type V2Image, parseSnapshot } from '@etcd-ts/v2store'
@@ -31,7 +32,7 @@ export async function encodeV2Snapshot(image: V2Image, clock: Clock): Promise<Ui
   return json
 }
 
-/** Restores `cluster` from the JSON of a Raft snapshot. @throws Error when it holds no membership */
+/** Restores `cluster` from the data of a Raft snapshot. @throws Error if it has no valid membership */
 export function restoreV2Snapshot(cluster: Cluster, data: Uint8Array): void {
   cluster.restoreV2(runToCompletion(parseSnapshot(data)))
 }

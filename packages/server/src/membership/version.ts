@@ -1,4 +1,4 @@
-/** A release, for example `3.5.33`. In a cluster version only the first two parts count. */
+/** A semantic version, such as `3.5.33`. In a cluster version only major and minor are significant. */
 export interface Version {
   readonly major: number
   readonly minor: number
@@ -7,41 +7,41 @@ export interface Version {
 
 const FORM = /^(\d+)\.(\d+)\.(\d+)(?:-[^+]*)?(?:\+.*)?$/
 
-/** Reads `X.Y.Z`, with or without the suffixes of pre-releases and builds; undefined for anything else. */
+/** Parses `X.Y.Z`, ignoring a pre-release or build suffix. Undefined if `text` is malformed. */
 export function parseVersion(text: string): Version | undefined {
   const match = FORM.exec(text)
   if (match === null) return undefined
   return { major: Number(match[1]), minor: Number(match[2]), patch: Number(match[3]) }
 }
 
-/** Reads a version that has been checked before. @throws Error */
+/** Parses a version that is expected to be valid. @throws Error if it is not */
 export function knownVersion(text: string): Version {
   const version = parseVersion(text)
   if (version === undefined) throw new Error(`${text} is not a version`)
   return version
 }
 
-/** The form of cluster versions: `X.Y.0`. */
+/** Formats a cluster version: `X.Y.0`. */
 export function clusterVersionText(version: Version): string {
   return `${version.major}.${version.minor}.0`
 }
 
-/** Compares all three parts: negative when `a` is older than `b`, 0 when they are equal, positive when it is newer. */
+/** Negative if `a` is older than `b`, 0 if they are equal, positive if it is newer. */
 export function compareVersions(a: Version, b: Version): number {
   return a.major - b.major || a.minor - b.minor || a.patch - b.patch
 }
 
-/** Like `compareVersions`, but ignores the patch. */
+/** Like `compareVersions`, but ignores the patch number. */
 export function compareMinors(a: Version, b: Version): number {
   return a.major - b.major || a.minor - b.minor
 }
 
-/** The only version to which a cluster of `version` may be downgraded. */
+/** The only valid downgrade target for `version`: the previous minor version. */
 export function downgradeTarget(version: Version): Version {
   return { major: version.major, minor: version.minor - 1, patch: 0 }
 }
 
-/** Whether a cluster of this version may have members of etcd 3.4. */
+/** Whether a cluster at this version may contain etcd 3.4 members. */
 export function isBefore35(clusterVersion: string | undefined): boolean {
   return (
     clusterVersion !== undefined &&

@@ -205,6 +205,6 @@ export class HttpPeerTransport implements PeerTransport {
   }
 
   #removedFromCluster(byId: bigint): void {
-    if (!this.#isStopped) this.#options.removal.told(byId)
+    if (!this.#isStopped) this.#options.removal.reportedBy(byId)
   }
 }

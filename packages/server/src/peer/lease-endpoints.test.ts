@@ -5,8 +5,8 @@ import { type TestContext, test } from 'node:test'
 import { ApiError, type etcdserverpb, leasepb } from '@etcd-ts/api'
 import { runToCompletion, systemClock } from '@etcd-ts/platform'
 import { freeAfter } from '@etcd-ts/testkit'
-import type { LeaseLife } from '../lease/leader-leases.ts'
-import { decodeLife } from '../lease/life-message.ts'
+import type { TimeToLive } from '../lease/leader-leases.ts'
+import { decodeTimeToLive } from '../lease/time-to-live-codec.ts'
 import { type LeaseEndpointsParts, serveLease } from './lease-endpoints.ts'
 import { systemPeerHttp } from './system-peer-http.ts'
 
@@ -113,7 +113,9 @@ void test('a lease may have more keys than fit into one turn', async (context) =
   const ask = await serve(context, { timeToLive: () => Promise.resolve(life) })
   const [, , hex] = await ask('/leases/internal', question)
   const message = Buffer.from(hex, 'hex')
-  const { header, ...decoded } = runToCompletion(decodeLife(message)) as LeaseLife & { header: unknown }
+  const { header, ...decoded } = runToCompletion(decodeTimeToLive(message)) as TimeToLive & {
+    header: unknown
+  }
   assert.deepEqual(decoded, life)
   // Members of etcd decode all of it at once.
   const whole = leasepb.LeaseInternalResponse.decode(message).LeaseTimeToLiveResponse

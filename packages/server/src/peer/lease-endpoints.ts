@@ -4,7 +4,7 @@ import type { Clock } from '@etcd-ts/platform'
 import { sendError } from '../http/responses.ts'
 import { BodyTooLargeError, readBody } from '../http/whole-body.ts'
 import { type LeaderLeases, RENEW_MANY_PATH, RENEW_PATH, TIME_TO_LIVE_PATH } from '../lease/leader-leases.ts'
-import { encodeLife } from '../lease/life-message.ts'
+import { encodeTimeToLive } from '../lease/time-to-live-codec.ts'
 
 export interface LeaseEndpointsParts {
   readonly leaderLeases: Pick<LeaderLeases, 'renew' | 'renewMany' | 'timeToLive'>
@@ -104,7 +104,7 @@ async function timeToLive({ leaderLeases, clock }: LeaseEndpointsParts, body: Ui
   const request = asked ?? etcdserverpb.LeaseTimeToLiveRequest.create()
   const life = await leaderLeases.timeToLive(request, clock.monotonicMs() + CONFIRM_MS)
   if (life === undefined) return undefined
-  return encodeLife(life)
+  return encodeTimeToLive(life)
 }
 
 function respondWithError(response: ServerResponse, error: unknown, pathname: string): void {

@@ -15,7 +15,7 @@ export interface TransportOptions {
   readonly cluster: Pick<Cluster, 'id' | 'isRemoved'>
   readonly loop: Pick<RaftLoop, 'receive' | 'reportUnreachable' | 'reportGone'>
   readonly snapshotInbox: SnapshotInbox
-  readonly removal: Pick<Removal, 'told'>
+  readonly removal: Pick<Removal, 'reportedBy'>
 }
 
 /** Receives snapshots from peers. */

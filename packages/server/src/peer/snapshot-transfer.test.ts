@@ -236,7 +236,10 @@ void test('a body that does not begin with a snapshot is refused with the words 
       body: framed({ ...snapshotMessage(2n, 1n), type: MessageType.MsgApp }),
       answer: '400 wrong raft message type\n',
     },
-    { body: framed(snapshotMessage(9n, 1n)), answer: '400 failed to decode raft message (message of 9)\n' },
+    {
+      body: framed(snapshotMessage(9n, 1n)),
+      answer: '400 failed to decode raft message (unexpected message from 9)\n',
+    },
     {
       body: framed(snapshotMessage(2n, 3n)),
       answer: '403 {"message":"cannot process message to mismatch member"}',

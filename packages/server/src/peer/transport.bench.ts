@@ -40,7 +40,7 @@ async function open(
     metrics: createMetrics(),
     loop: { receive, reportUnreachable: () => undefined, reportGone: () => undefined },
     snapshotInbox: { receive: () => Promise.reject(new Error('none')) },
-    removal: { told: () => undefined },
+    removal: { reportedBy: () => undefined },
   })
   return { transport, url }
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
-import { ProposalField, decodeSent, encodeProposal, partsOf } from './entry-codec.ts'
+import { ProposalField, decodeSent, encodeProposal, envelopeOf } from './entry-codec.ts'
 import { RequestIds } from './request-id.ts'
 
 const put = etcdserverpb.PutRequest.create({
@@ -12,7 +12,7 @@ const put = etcdserverpb.PutRequest.create({
 
 /** What the applier makes of a put entry. */
 function decodePutEntry(bytes: Uint8Array, ids: RequestIds): unknown {
-  const parts = partsOf(bytes, ids)
+  const parts = envelopeOf(bytes, ids)
   if (parts === undefined) return undefined
   const { messageAt, messageEnd, requestId, requester } = parts
   return { put: etcdserverpb.PutRequest.decode(bytes, messageAt, messageEnd), requestId, requester }
@@ -54,7 +54,7 @@ for (const user of [
 void test("another member's id is not taken for one of ours", () => {
   const theirs = new RequestIds(0x1234n, 5)
   const bytes = encodeProposal(theirs, theirs.next(), ProposalField.put, etcdserverpb.PutRequest, put)
-  assert.equal(partsOf(bytes, new RequestIds(0x4321n, 5))?.requestId, -1)
+  assert.equal(envelopeOf(bytes, new RequestIds(0x4321n, 5))?.requestId, -1)
 })
 
 void test('anything but a put or a txn with a plain header is left to the codec', () => {

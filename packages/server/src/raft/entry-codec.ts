@@ -195,7 +195,7 @@ export function decodeSent<Message extends Init, Init>(
 }
 
 /** The envelope of an entry in the format of `encodeProposal`. The request itself is not decoded yet. */
-export interface EntryParts {
+export interface EntryEnvelope {
   readonly messageAt: number
   readonly messageEnd: number
   /** Counter of the request id, or -1 if the id has another member's prefix. */
@@ -213,7 +213,7 @@ export function isPut(bytes: Uint8Array): boolean {
  *
  * @returns undefined for any other request or header layout; use `InternalRaftRequest.decode` for those
  */
-export function partsOf(bytes: Uint8Array, ids: RequestIds): EntryParts | undefined {
+export function envelopeOf(bytes: Uint8Array, ids: RequestIds): EntryEnvelope | undefined {
   if (bytes[0] !== PUT_TAG && bytes[0] !== TXN_TAG) return undefined
   let at = 1
   let length = 0

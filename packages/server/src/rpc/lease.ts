@@ -4,8 +4,8 @@ import type { Method, StreamCall, UnaryCall } from '@etcd-ts/grpc'
 import type { Lease, Lessor } from '@etcd-ts/lease'
 import type { Scheduler, Task } from '@etcd-ts/platform'
 import type { Access } from '../auth/access.ts'
-import type { LeaseLife } from '../lease/leader-leases.ts'
-import { checkLeaseRoom } from '../lease/lease-room.ts'
+import type { TimeToLive } from '../lease/leader-leases.ts'
+import { checkLeaseLimit } from '../lease/lease-limit.ts'
 import type { LeaseRouter } from '../lease/lease-router.ts'
 import { LEASE_GRANT_COST } from '../quota/quota.ts'
 import type { SpaceAlarm } from '../quota/space-alarm.ts'
@@ -71,7 +71,7 @@ async function lifeOf(
   call: UnaryCall,
   parts: LeaseParts,
   disputed?: Lease,
-): Promise<LeaseLife> {
+): Promise<TimeToLive> {
   const { leaseRouter, lessor, loop, store } = parts
   const life = await leaseRouter.timeToLive(request, call)
   if (life !== undefined && life.revision > 0) return life
@@ -84,7 +84,7 @@ async function lifeOf(
 }
 
 /** Tells how long a lease will live, and which keys it has. */
-function* timeToLive(call: UnaryCall, life: LeaseLife, parts: LeaseParts): Task<Uint8Array[]> {
+function* timeToLive(call: UnaryCall, life: TimeToLive, parts: LeaseParts): Task<Uint8Array[]> {
   const { LeaseTimeToLiveResponse } = etcdserverpb
   const { authStore, requesters } = parts
   const requester = requesters.of(call)
@@ -114,7 +114,7 @@ export function leaseService(parts: LeaseParts): [path: string, method: Method][
   return [
     unaryAsync(service.LeaseGrant, async ({ ID, TTL }, call) => {
       spaceAlarm.checkRoom(LEASE_GRANT_COST)
-      checkLeaseRoom(parts.lessor.size)
+      checkLeaseLimit(parts.lessor.size)
       const leaseGrant = { ID: ID === 0n ? freeId() : ID, TTL }
       const { result, revision } = await proposer.proposeAndWait<Lease>({ leaseGrant }, requesters.of(call))
       return { header: fullHeader(parts, revision), ID: result.id, TTL: BigInt(result.ttl) }

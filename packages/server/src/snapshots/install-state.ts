@@ -8,7 +8,7 @@ import type { Alarms } from '../apply/alarms.ts'
 import type { Applier } from '../apply/applier.ts'
 import type { Tokens } from '../auth/tokens.ts'
 import type { Cluster } from '../membership/cluster.ts'
-import type { VersionGate } from '../membership/version-gate.ts'
+import type { VersionGate } from '../membership/cluster-version.ts'
 import type { PeerTransport } from '../raft/transport.ts'
 
 /** The parts whose state a snapshot replaces, and those that must know. */

@@ -1,20 +1,20 @@
 import { decodeProposal } from '@etcd-ts/api'
 import { EntryType } from '@etcd-ts/raft'
-import type { RaftLoop } from '../raft/raft-loop.ts'
 import { ProposalField } from '../raft/entry-codec.ts'
+import type { RaftLoop } from '../raft/raft-loop.ts'
 
-/** The first byte of most entries. They are about keys, and need not be decoded. */
+/** First bytes of key-value entries. These are the vast majority, and need not be decoded. */
 const TAGS_OF_KEYS: readonly (number | undefined)[] = [
   ProposalField.put,
   ProposalField.deleteRange,
   ProposalField.txn,
 ].map((field) => (field << 3) | 2)
 
-/** Knows which leases are ended or checkpointed by entries of the leader's log that are not applied yet. */
-export class LeaseEntriesAhead {
+/** Tracks which leases are revoked or checkpointed by entries in the leader's log that have not been applied yet. */
+export class UnappliedLeaseChanges {
   readonly #loop: Pick<RaftLoop, 'appliedIndex' | 'logEntries'>
   readonly #leases = new Set<bigint>()
-  /** What `#leases` covers: the entries behind `#from` up to `#to`. */
+  /** `#leases` covers the entries in `(#from, #to]`. */
   #from = 0
   #to = 0
 
@@ -23,11 +23,11 @@ export class LeaseEntriesAhead {
   }
 
   /**
-   * Whether an entry up to `index` changes the lease.
+   * Whether an unapplied entry at or below `index` revokes or checkpoints the lease.
    *
-   * @param index within the log of this member, which leads. A read index of another leader may lie beyond it.
+   * @param index must be within this member's log. A read index from another leader may not be.
    */
-  change(leaseId: bigint, index: number): boolean {
+  affects(leaseId: bigint, index: number): boolean {
     const { appliedIndex } = this.#loop
     if (this.#from !== appliedIndex) {
       this.#leases.clear()
