@@ -15,7 +15,7 @@ class World {
   })
   readonly store = new AuthStore(this.backend)
 
-  /** Grants permissions to a new role: `a-c` is a range, `a-` everything from there on. */
+  /** Creates a role with permissions. `a-c` is a range, and `a-` is open-ended. */
   addRole(name: string, permissions: readonly [range: string, type: authpb.PermissionType][]): void {
     this.store.addRole(name)
     for (const [range, permType] of permissions)
@@ -53,7 +53,7 @@ function rangeOf(range: string): { key: Uint8Array; rangeEnd: Uint8Array } {
   return { key: bytes(key), rangeEnd: bytes(end === '' ? '\0' : (end ?? '')) }
 }
 
-/** The reason of a refusal, undefined without one. */
+/** The reason of the error that `run` throws, or undefined if it succeeds. */
 function outcome(run: () => unknown): ErrorReason | undefined {
   try {
     run()
@@ -70,7 +70,7 @@ void test('the rows are those of etcd', () => {
   world.addRole('r', [['k', READ]])
   world.enable()
   assert.deepEqual(world.rows('auth'), ['authEnabled 01', 'authRevision 0000000000000005'])
-  // Name, password, roles, and options that are there even when they are empty.
+  // Name, password, roles and options. The options field is encoded even when it is empty.
   assert.deepEqual(world.rows('authUsers'), ['root 0a04726f6f741204686173681a04726f6f742200'])
   assert.deepEqual(world.rows('authRoles'), ['r 0a0172120312016b'])
 })
@@ -169,7 +169,7 @@ for (const { permissions, may, mayNot } of [
 ])
   void test(`the permissions ${JSON.stringify(permissions)} cover ${JSON.stringify(may)}`, () => {
     const world = new World()
-    // Each in a role of its own: those of all roles count together.
+    // One role per permission, to check that the permissions of all roles are merged.
     for (const [i, range] of permissions.entries()) world.addRole(`r${i}`, [[range, READ]])
     world.addUser('alice', ...permissions.map((_, i) => `r${i}`))
     world.enable()

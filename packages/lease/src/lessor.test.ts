@@ -31,7 +31,7 @@ class World {
     })
   }
 
-  /** Grants leases to a leader's lessor, by id and TTL. */
+  /** A primary lessor with leases of the given TTLs, keyed by id. */
   static leading(ttls: Readonly<Record<number, number>>, options: Partial<LessorOptions> = {}): World {
     const world = new World(options)
     world.lessor.promote(0)
@@ -39,7 +39,7 @@ class World {
     return world
   }
 
-  /** Ids of the leases that have to be revoked now. */
+  /** Ids of the leases that are due for revocation. */
   expired(countMax = 1000, retryMs = 7000): bigint[] {
     return this.lessor.takeExpired({ countMax, retryMs }).map(({ id }) => id)
   }
@@ -333,7 +333,7 @@ void test('what is left of long lives comes up once in an interval', async () =>
   assert.deepEqual(lessor.takeCheckpoints(1000), [])
   lessor.renew(4n)
   await clock.advance(1)
-  // One is over by the next interval, one is too short, one was renewed a moment ago.
+  // Of the others, one expires within the next interval, one has too short a TTL, and one was just renewed.
   assert.deepEqual(lessor.takeCheckpoints(1000), [{ id: 3n, remainingSeconds: 2700 }])
   lessor.revoke(3n)
   await clock.advance(INTERVAL_MS)
@@ -412,7 +412,7 @@ void test('after the state was replaced there are the leases of the new one, wit
   assert.ok(!lessor.isPrimary)
 })
 
-/** The lessor in a few plain words. */
+/** A naive reference model of the lessor. */
 class Model {
   readonly leases = new Map<bigint, { ttl: number; expiryMs: number; remaining: number; keys: Set<string> }>()
   isPrimary = false

@@ -7,7 +7,7 @@ const bytes = (text: string): Uint8Array => Buffer.from(text)
 const key = bytes('k')
 const { WRITE } = authpb.PermissionType
 
-/** Users `root` and `alice`, who may write `k`, and authentication on. */
+/** Authentication enabled, with the users `root` and `alice`. `alice` may write `k`. */
 async function open(context: TestContext, version = '3.5.0'): Promise<World> {
   const world = await World.open(context)
   world.propose({ clusterVersionSet: { ver: version } })
@@ -63,7 +63,7 @@ const nested: etcdserverpb.RequestOpInit = {
 
 for (const { version, expected } of [
   { version: '3.5.0', expected: ['permissionDenied', 'permissionDenied', 'permissionDenied'] },
-  // Members of 3.4 let these pass, and all members must have the same data.
+  // etcd 3.4 accepts these, and replicas must not diverge.
   { version: '3.4.0', expected: ['done', 'done', 'permissionDenied'] },
 ])
   void test(`in a cluster of ${version}, txns are checked as its members do`, async (context) => {

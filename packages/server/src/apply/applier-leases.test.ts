@@ -18,7 +18,7 @@ const revoke = (world: World, ID: bigint): Promise<unknown> => world.attempt({ l
 const rows = (world: World): string[] =>
   world.backend.range('lease').map(([, value]) => Buffer.from(value).toString('hex'))
 
-/** Keys that were deleted, and in which revision, from the first on. */
+/** Every deletion in the store's history, with its revision. */
 function deletions(world: World): string[] {
   const found: string[] = []
   const everything = { rowsMax: Infinity, changesMax: Infinity, bytesMax: Infinity }
@@ -114,10 +114,10 @@ void test('a grant that outgrows the quota succeeds, and raises the alarm', asyn
   world.sizeBytes = 1_000_000 - 64
   assert.equal(await grant(world, 2n), world.lessor.find(2n))
   assert.equal(world.lessor.size, 2)
-  assert.deepEqual(world.told, ['out of space'])
+  assert.deepEqual(world.notifications, ['out of space'])
   world.sizeBytes--
   await grant(world, 3n)
-  assert.deepEqual(world.told, ['out of space'])
+  assert.deepEqual(world.notifications, ['out of space'])
 })
 
 void test('while a member is out of space leases may end but not begin', async (context) => {

@@ -12,12 +12,12 @@ const { ConfChangeAddNode, ConfChangeAddLearnerNode, ConfChangeRemoveNode, ConfC
 const added = (id: bigint, isLearner = false): string =>
   memberJson(sampleMember(id, { isLearner, name: '', clientUrls: [] }))
 
-/** The v2 store, without what counts how it was asked. */
+/** The v2 store without its request statistics. */
 function treeOf({ cluster }: World): unknown {
   return { ...(JSON.parse(cluster.v2.format()) as object), Stats: undefined }
 }
 
-/** Members 1 (this one), 0xab and the learner 0xcd. */
+/** Adds members 1 (the local one), 0xab and the learner 0xcd. */
 function three(world: World): void {
   world.confChange(ConfChangeAddNode, 1n, added(1n))
   world.confChange(ConfChangeAddNode, 0xabn, added(0xabn))
@@ -41,7 +41,7 @@ void test('members come, change and go, in memory, in the backend and for raft a
   assert.equal(world.row('members', 'ab'), undefined)
   assert.equal(world.row('members_removed', 'ab'), 'removed')
   world.confChange(ConfChangeRemoveNode, 1n)
-  assert.deepEqual(world.told, [
+  assert.deepEqual(world.notifications, [
     'added 171',
     'added 205',
     'updated 205 http://z:1,http://a:1',
@@ -101,9 +101,9 @@ for (const { name, type, id, context: change, reason } of refusals) {
   void test(`${name} is refused, and changes nothing`, async (context) => {
     const world = await World.open(context)
     three(world)
-    const before = [treeOf(world), world.applier.confState, world.told.length]
+    const before = [treeOf(world), world.applier.confState, world.notifications.length]
     await assert.rejects(world.ownConfChange(type, id, change), new ApiError(reason))
-    assert.deepEqual([treeOf(world), world.applier.confState, world.told.length], before)
+    assert.deepEqual([treeOf(world), world.applier.confState, world.notifications.length], before)
     assert.equal(world.applier.consistentIndex, 4)
   })
 }
@@ -115,7 +115,7 @@ void test('a committed removal of the last voter is rejected, and the member kee
   await assert.rejects(world.ownConfChange(ConfChangeRemoveNode, 1n), new ApiError('memberNotEnoughStarted'))
   world.confChange(ConfChangeRemoveNode, 0xcdn)
   assert.deepEqual([world.applier.confState.voters, world.applier.confState.learners], [[1n], []])
-  assert.deepEqual(world.told.slice(2), ['removed 171', 'removed 205'])
+  assert.deepEqual(world.notifications.slice(2), ['removed 171', 'removed 205'])
 })
 
 void test('who proposed a change gets the members after it', async (context) => {
@@ -152,7 +152,7 @@ void test('attributes and version are taken from the requests of 3.5 and of 3.6 
   assert.equal(world.row('cluster', 'clusterVersion'), '3.4.0')
   world.propose({ clusterVersionSet: { ver: '3.5.0' } })
   assert.equal(world.row('cluster', 'clusterVersion'), '3.5.0')
-  assert.deepEqual(world.told.slice(-2), ['version 3.4.0', 'version 3.5.0'])
+  assert.deepEqual(world.notifications.slice(-2), ['version 3.4.0', 'version 3.5.0'])
 })
 
 void test('the attributes of a removed member are ignored, those of a stranger stop the member', async (context) => {
@@ -218,7 +218,7 @@ void test('entries that the backend holds already change the memory alone', asyn
   assert.deepEqual(world.backend.range('members'), [])
   assert.deepEqual(world.backend.range('cluster'), [])
   assert.equal(world.row('meta', 'confState'), undefined)
-  assert.deepEqual(world.told, ['added 171', 'added 205', 'version 3.5.0'])
+  assert.deepEqual(world.notifications, ['added 171', 'added 205', 'version 3.5.0'])
 })
 
 void test('an installed snapshot replaces membership, alarms and configuration, and repairs what the rows lack', async (context) => {
@@ -229,7 +229,7 @@ void test('an installed snapshot replaces membership, alarms and configuration, 
 
   const world = await World.open(context)
   world.confChange(ConfChangeAddNode, 0x99n, added(0x99n))
-  // As some releases of 3.5 leave them: without client URLs, and with a member that is gone.
+  // Stale rows as some 3.5 releases leave them: no client URLs, and a removed member.
   world.backend.put(
     'members',
     Buffer.from('1'),

@@ -49,7 +49,7 @@ void test('who was signed in is known again after a restart, unless the password
   const second = start()
   assert.equal(second.requesterOf('letters.8')?.user, 'alice')
   assert.equal(second.requesterOf('other.8'), undefined)
-  // Each spelling that counted would be remembered.
+  // Every accepted spelling would add a cache entry.
   for (const index of ['08', '8.0', ' 8', '0x8'])
     assert.equal(second.requesterOf(`letters.${index}`), undefined)
   await clock.advance(299_000)
@@ -58,7 +58,7 @@ void test('who was signed in is known again after a restart, unless the password
   assert.equal(second.requesterOf('letters.8'), undefined)
 })
 
-/** Tokens signed with keys in files. */
+/** A JWT provider whose keys are read from files. */
 function signed(
   t: TestContext,
   signMethod: string,
@@ -117,7 +117,7 @@ for (const method of [...sizedMethods, 'EdDSA'])
     assert.equal(await holder(tokens, token), 'alice')
     assert.deepEqual({ ...tokens.requesterOf(token) }.authRevision, 3)
     if (method.startsWith('HS')) return
-    // A member with the public key alone checks tokens, and makes none.
+    // A member with only the public key can verify tokens but not issue them.
     const other = signed(t, method, { 'pub-key': pair.publicKey.export({ type: 'spki', format: 'pem' }) })
     assert.equal(await holder(other, token), 'alice')
     assert.throws(() => other.issue(ALICE), /verify-only key/)

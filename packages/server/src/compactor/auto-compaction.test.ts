@@ -6,7 +6,7 @@ import { runPeriodicCompaction, runRevisionCompaction } from './auto-compaction.
 
 const MINUTE_MS = 60_000
 
-/** A clock whose sleeps end at once, one after the other, until its time is up. */
+/** A clock whose sleeps return immediately and advance the time, up to `endMs`. */
 function clockUntil(endMs: number, onTick: (nowMs: number) => void): Clock {
   let nowMs = 0
   return {
@@ -30,7 +30,7 @@ interface Recorded {
   nowMs: number
 }
 
-/** One revision a minute. */
+/** A store that gains one revision per minute. */
 function record(): {
   state: Recorded
   readonly partsUntil: (endMs: number) => Parameters<typeof runPeriodicCompaction>[1]

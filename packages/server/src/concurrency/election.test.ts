@@ -16,13 +16,13 @@ function leader(revision: number): mvccpb.KeyValueInit {
   return { key, createRevision: 2, modRevision: revision, version: revision - 1 }
 }
 
-/** An observer of an election whose leader speaks as a test wants, at revision 2 and later. */
+/** An observer of an election whose leader proclaims on demand, starting at revision 2. */
 class World {
   readonly told: number[] = []
   takesMore = true
   ended: string | undefined
   readonly call: LocalCall
-  /** The watch of the leader's key, once it is opened. */
+  /** Resolves when the watch on the leader's key is opened. */
   readonly watch: Promise<StreamCall>
   readonly watchEnded: Promise<CancelReason>
   #revision = 2
@@ -49,7 +49,7 @@ class World {
             call.onCancel = onWatchEnd
             call.onMessage = (bytes) => {
               const { requestUnion } = WatchRequest.decode(bytes)
-              // From the revision that was read, which is dropped.
+              // The watch starts at the revision that was read, and that event is skipped.
               assert.equal(requestUnion?.case === 'createRequest' && requestUnion.value.startRevision, 2n)
               call.write(WatchResponse.encode({ header: {}, created: true }))
               onWatch(call)
@@ -81,14 +81,14 @@ class World {
     this.call.deliver(LeaderRequest.encode({ name: Buffer.from('e') }))
   }
 
-  /** @returns whether the observer's side takes more */
+  /** @returns false under backpressure from the observer */
   async speak(): Promise<boolean> {
     const kv = leader(++this.#revision)
     const type = mvccpb.EventType.PUT
     return (await this.watch).write(WatchResponse.encode({ header: {}, events: [{ type, kv }] }))
   }
 
-  /** Waits until that many answers are there. */
+  /** Waits until `count` responses have arrived. */
   async count(count: number): Promise<void> {
     while (this.told.length < count) await new Promise<void>((resolve) => (this.#onTold = resolve))
   }
@@ -109,7 +109,7 @@ void test('an observer that does not read holds the watch up, and misses nothing
   assert.equal(world.told.length, 2)
   const watch = await world.watch
   const drained = new Promise<void>((resolve) => (watch.onDrain = resolve))
-  // It takes one after another.
+  // The observer reads one response at a time.
   for (let next = 3; next <= spoken; next++) {
     world.call.drained()
     await world.count(next)

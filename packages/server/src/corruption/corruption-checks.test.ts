@@ -10,7 +10,7 @@ import { type Backend, openLmdbBackend } from '@etcd-ts/backend'
 import { type Member, memberJson } from '@etcd-ts/data-dir'
 import { MvccStore } from '@etcd-ts/mvcc'
 import { systemClock, systemRandom } from '@etcd-ts/platform'
-import { unaskedParts } from '../peer/testing/unasked-parts.ts'
+import { unusedParts } from '../peer/testing/unused-parts.ts'
 import { silentLogger } from '../log/index.ts'
 import { Cluster } from '../membership/cluster.ts'
 import { sampleMember } from '../membership/testing/sample-cluster.ts'
@@ -23,7 +23,7 @@ const rethrow = (error: unknown): never => {
   throw error
 }
 
-/** A member with a store of its own that answers at its peer URL. */
+/** A member with its own store, serving its peer URL. */
 class Node {
   readonly member: Member
   readonly backend: Backend
@@ -55,7 +55,7 @@ class Node {
       store,
       reconfiguration: undefined as unknown as PeerEndpointsParts['reconfiguration'],
       logger: silentLogger,
-      ...unaskedParts,
+      ...unusedParts,
       loop: { catchUp: () => Promise.resolve() },
     })
     const server = createServer((request, response) => {
@@ -90,15 +90,15 @@ const config = {
 interface World {
   readonly cluster: Cluster
   readonly nodes: readonly Node[]
-  /** Of member 1. */
+  /** The checks of member 1. */
   readonly checks: CorruptionChecks
-  /** Members whose CORRUPT alarm was proposed. */
+  /** Members for which a CORRUPT alarm was proposed. */
   readonly alarms: bigint[]
   readonly lines: string[]
   readonly clock: SteppingClock
 }
 
-/** Members 1 to `count` with the same data at revision 4; member 1 leads. */
+/** Starts members 1 to `count` with identical data at revision 4. Member 1 is the leader. */
 async function start(
   context: TestContext,
   count: number,

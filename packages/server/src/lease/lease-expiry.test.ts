@@ -15,7 +15,7 @@ interface Proposed {
   refused(reason: ErrorReason): void
 }
 
-/** A member that leads, whose proposals a test answers. */
+/** A leader whose proposals the test completes. */
 class Leader extends LeaseWorld {
   readonly proposed: Proposed[] = []
   readonly warnings: string[] = []
@@ -49,7 +49,7 @@ class Leader extends LeaseWorld {
     return this.proposed.map(({ request }) => request.leaseRevoke?.ID)
   }
 
-  /** Answers the proposals that wait. */
+  /** Completes the pending proposals. */
   async apply(): Promise<void> {
     for (const { request, applied } of this.proposed.splice(0)) {
       if (request.leaseRevoke?.ID !== undefined) this.lessor.revoke(request.leaseRevoke.ID)
@@ -88,7 +88,7 @@ void test('an expiry does not end a new lease with the same id', async () => {
   await world.clock.advance(10_000)
   assert.equal(world.ids.length, 16)
   assert.ok(!world.ids.includes(1n))
-  // The client's entries are applied, for that lease and for the one that waits behind the sixteen.
+  // Apply the client's entries for that lease, and for one that is queued behind the 16 concurrent revocations.
   const replaced = [...Array(18).keys()].map((i) => BigInt(i + 1)).filter((id) => !world.ids.includes(id))
   for (const id of replaced) {
     world.lessor.revoke(id)

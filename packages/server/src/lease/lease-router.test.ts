@@ -19,12 +19,12 @@ const refused = (status: number): PeerResponse => ({ status, headers: {}, body: 
 
 type Answer = (request: PeerRequest) => PeerResponse | Promise<PeerResponse>
 
-/** Member 1 of three, which follows member 2. */
+/** Member 1 of three. Member 2 is the leader. */
 class Follower extends LeaseWorld {
-  /** Requests about one lease, as etcd has them. */
+  /** Single-lease requests, as in etcd. */
   readonly requests: PeerRequest[] = []
   answer: Answer = () => renewed(10n)
-  /** Requests for many renewals, which members of etcd do not know. */
+  /** Batched renewals, which etcd does not support. */
   readonly batches: PeerRequest[] = []
   answerBatch: Answer = () => refused(404)
   readonly leases: LeaseRouter
@@ -59,7 +59,7 @@ class Follower extends LeaseWorld {
     return waiter
   }
 
-  /** Leads from now on. */
+  /** Makes this member the leader. */
   elect(): void {
     this.leader = 1n
     this.term++
@@ -188,7 +188,7 @@ const { LeaseCheckpointRequest } = etcdserverpb
 const leasesOf = ({ body }: PeerRequest): bigint[] =>
   LeaseCheckpointRequest.decode(body ?? new Uint8Array()).checkpoints.map(({ ID }) => ID)
 
-/** A leader's answer, with the seconds of each lease that was asked for. */
+/** A leader's batch response, with a TTL for each requested lease. */
 const decided = (request: PeerRequest, secondsOf: (leaseId: bigint) => bigint): PeerResponse => {
   const checkpoints = leasesOf(request).map((ID) => ({ ID, remainingTTL: secondsOf(ID) }))
   return { status: 200, headers: {}, body: Buffer.from(LeaseCheckpointRequest.encode({ checkpoints })) }

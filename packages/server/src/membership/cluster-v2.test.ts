@@ -91,7 +91,7 @@ void test('what clients of the v2 API stored in a received snapshot is in the ne
   } = JSON.parse(after.v2.format()) as Record<string, unknown>
   const before = JSON.parse(cluster.v2.format()) as Record<string, unknown>
   assert.deepEqual([root, hub, index], [before['Root'], before['WatcherHub'], before['CurrentIndex']])
-  // Members, removed members (none) and version are read when a store is taken over.
+  // Restoring reads the members, the removed members (none) and the version.
   assert.deepEqual(counted(after), { ...counted(cluster), getsSuccess: 2, getsFail: 2 })
 })
 

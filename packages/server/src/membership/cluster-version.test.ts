@@ -11,7 +11,7 @@ interface Outcome {
   readonly sleeps: number
 }
 
-/** Lets the monitor of member 1 look `rounds` times in a cluster with members 2 and 3 of the given releases. */
+/** Runs member 1's monitor for `rounds` polls, with members 2 and 3 at the given versions. */
 async function watch(options: {
   readonly own?: string
   readonly max?: string

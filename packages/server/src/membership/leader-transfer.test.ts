@@ -11,13 +11,13 @@ interface World {
   readonly asked: bigint[]
   readonly clock: SteppingClock
   leader: bigint
-  /** Whether who is asked leads, some heartbeats later. */
+  /** Whether the transferee becomes the leader after a few heartbeats. */
   isWilling: boolean
-  /** Whether who is asked has gone two heartbeats later. */
+  /** Whether the transferee disconnects after two heartbeats. */
   isLeaving: boolean
 }
 
-/** Member 1 of five, of which 4 is a learner and 5 is down. */
+/** Member 1 of five. Member 4 is a learner, and member 5 is down. */
 function world(): World {
   const clock = new SteppingClock()
   const asked: bigint[] = []

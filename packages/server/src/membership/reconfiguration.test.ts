@@ -5,7 +5,7 @@ import { type TestContext, test } from 'node:test'
 import { ApiError, type ErrorReason, raftpb } from '@etcd-ts/api'
 import { type Member, addedMemberId } from '@etcd-ts/data-dir'
 import type { ConfChange } from '@etcd-ts/raft'
-import { unaskedParts } from '../peer/testing/unasked-parts.ts'
+import { unusedParts } from '../peer/testing/unused-parts.ts'
 import { silentLogger } from '../log/index.ts'
 import { createMetrics } from '../metrics/index.ts'
 import { peerEndpoints } from '../peer/endpoints.ts'
@@ -31,11 +31,11 @@ interface WorldOptions {
   readonly loop?: Loop
   readonly activeSinceMs?: (id: bigint) => number | undefined
   readonly peerHttp?: ReconfigurationParts['peerHttp']
-  /** Set: what proposals fail with. */
+  /** If set, every proposal fails with this error. */
   readonly refusal?: ApiError
 }
 
-/** Member 1 as the leader of `cluster`, which has been connected to all others for long. */
+/** Member 1 as the leader of `cluster`, with long-established connections to all peers. */
 function world(cluster: Cluster, options: WorldOptions = {}): World {
   const proposed: Omit<ConfChange, 'id'>[] = []
   const metrics = createMetrics({ extensive: false })
@@ -358,7 +358,7 @@ void test('a promotion waits for apply, for a second', async () => {
   assert.equal(loop.appliedIndex, 10)
 })
 
-/** A leader behind its endpoints, and a follower that knows where it is. */
+/** A leader that serves its peer endpoints, and a follower that knows its URL. */
 async function follower(context: TestContext, refusal?: ApiError, hasAuth = false): Promise<Reconfiguration> {
   const server = createServer()
   await new Promise<void>((resolve) => {
@@ -377,7 +377,7 @@ async function follower(context: TestContext, refusal?: ApiError, hasAuth = fals
     store: { revision: 1, hashKv: () => assert.fail('no hash was asked for') },
     reconfiguration,
     logger: silentLogger,
-    ...unaskedParts,
+    ...unusedParts,
     loop: { catchUp: () => Promise.resolve() },
   })
   server.on('request', (request, response) => assert.ok(handle(request, response)))
@@ -411,7 +411,7 @@ void test('a follower whose leader fails for another reason gives up when its ti
 })
 
 void test('a follower says at once that a leader of etcd has to be asked itself, with authentication on', async (context) => {
-  // What etcd answers when it finds no user.
+  // etcd's error for a request without a user.
   const reconfiguration = await follower(context, new ApiError('userEmpty'), true)
   await assert.rejects(reconfiguration.promote(4n), new ApiError('notLeader'))
 })

@@ -11,10 +11,10 @@ import { TestMember, listen, messageFrom, serveRaw } from './testing/test-member
 const REJECTION =
   'HTTP/1.1 401 Unauthorized\r\nX-Etcd-Tls-Alert: bad certificate\r\nContent-Length: 0\r\nConnection: close\r\n\r\n'
 const HEARTBEAT_MS = 100
-/** Long enough for the pauses to reach a second. */
+/** Long enough for the backoff to reach one second. */
 const OUTAGE_MS = 5000
 
-/** A clock that moves only while no connection is open, and a count of the connections. */
+/** Counts connections, with a clock that advances only while none is open. */
 class Attempts {
   readonly clock = new SimClock()
   count = 0
@@ -25,7 +25,7 @@ class Attempts {
     this.#closing.push(once(socket, 'close').catch(() => undefined))
   }
 
-  /** Calls `step` once a heartbeat. @returns the connections that were opened in that time */
+  /** Calls `step` once per heartbeat. @returns the number of connections opened during `durationMs` */
   async during(durationMs: number, step = (): void => undefined): Promise<number> {
     const before = this.count
     for (let ms = 0; ms < durationMs; ms += HEARTBEAT_MS) {
@@ -38,7 +38,7 @@ class Attempts {
     return this.count - before
   }
 
-  /** Asserts that `step` and the member's own timers end up opening `perPause` connections in `pauseMs`. */
+  /** Asserts that, in steady state, `step` and the member's timers open `perPause` connections every `pauseMs`. */
   async assertSettlesAt(perPause: number, pauseMs: number, step: () => void): Promise<void> {
     await this.during(5 * pauseMs, step)
     const count = await this.during(2 * pauseMs, step)
@@ -54,7 +54,7 @@ void test('streams and posts to a member that rejects the certificate back off',
   const attempts = new Attempts()
   const a = await TestMember.start(t, 1n, { clock: attempts.clock, dialled: attempts.dialled })
   a.transport.addPeer(2n, [await serveRejections(t)])
-  // Two streams, a post and a probe.
+  // Two streams, a POST and a probe.
   await attempts.assertSettlesAt(4, 4000, () =>
     a.transport.send([messageFrom(1n, 2n, MessageType.MsgHeartbeat)]),
   )
@@ -97,7 +97,7 @@ void test('a member that comes back after a long outage is dialled at once', asy
   while ((await attempts.during(HEARTBEAT_MS)) < 2);
   await attempts.during(HEARTBEAT_MS)
 
-  // The clock of `a` stands still from here on, in the middle of a pause.
+  // From here on, the clock of `a` is frozen in the middle of a backoff.
   await listen(b.server, Number(new URL(b.url).port))
   b.transport.addPeer(1n, [a.url])
   await a.untilLogged('established TCP streaming connection', 2)

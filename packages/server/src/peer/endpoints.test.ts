@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net'
 import { type TestContext, test } from 'node:test'
 import { ApiError } from '@etcd-ts/api'
 import type { Member } from '@etcd-ts/data-dir'
-import { unaskedParts } from './testing/unasked-parts.ts'
+import { unusedParts } from './testing/unused-parts.ts'
 import { silentLogger } from '../log/index.ts'
 import { Reconfiguration } from '../membership/reconfiguration.ts'
 import { sampleCluster, sampleMember } from '../membership/testing/sample-cluster.ts'
@@ -56,7 +56,7 @@ async function serve(
     },
     reconfiguration,
     logger: silentLogger,
-    ...unaskedParts,
+    ...unusedParts,
     loop: { catchUp: () => Promise.resolve() },
     ...overrides,
   })

@@ -40,7 +40,7 @@ void test('appends go by one stream and everything else by the other, each in or
 })
 
 void test('an acknowledgement that says nothing new leaves with the next message, or a moment later', async (context) => {
-  /** What the transport wants to do within the next milliseconds. */
+  /** The transport's timers that are due within a few milliseconds. */
   const soon: (() => void)[] = []
   const clock: Clock = {
     ...systemClock,
@@ -63,7 +63,7 @@ void test('an acknowledgement that says nothing new leaves with the next message
   acknowledge(7)
   await b.changed.until(() => b.received.length === 1)
   acknowledge(7)
-  // Appends have a connection of their own, which takes nothing else along.
+  // Appends use a separate stream, so they do not flush the deferred message.
   await passOn(append(1n, 2n, 1, Buffer.alloc(1)))
   assert.equal(b.received.filter(({ type }) => type === MessageType.MsgAppResp).length, 1)
   acknowledge(8)
@@ -97,7 +97,7 @@ void test('what is addressed to nobody, or to somebody unknown, goes nowhere', a
 void test('a member that is not known yet is answered by the pipeline', async (context) => {
   const a = await TestMember.start(context, 1n)
   const b = await TestMember.start(context, 2n)
-  // b knows a, a does not know b: what b asks for tells a where b is.
+  // b knows a, but a does not know b. a learns b's URL from b's stream request.
   b.transport.addPeer(1n, [a.url])
   await a.untilLogged('added new remote peer')
   b.transport.send([messageFrom(2n, 1n, MessageType.MsgHeartbeat, 3)])
@@ -106,7 +106,7 @@ void test('a member that is not known yet is answered by the pipeline', async (c
   await b.changed.until(() => b.received.length > 0)
   assert.equal(b.received[0]?.index, 4)
   assert.equal(a.transport.activeSinceMs(2n), undefined)
-  // Once it is known, it gets everything.
+  // Once b is a known peer, it receives every message.
   a.transport.addPeer(2n, [b.url])
   await b.untilLogged('established TCP streaming connection', 4)
 })
@@ -216,7 +216,7 @@ void test('a member that has become the leader takes back what it had sent to th
   )
 })
 
-/** Asks as member 2 for a stream of appends, and then never reads it. */
+/** Opens an append stream as member 2 and never reads from it. */
 async function stall(context: TestContext, { url }: TestMember): Promise<Socket> {
   const request = httpRequest(`${url}/raft/stream/msgapp/2`, {
     headers: { ...asMember('2'), 'X-Raft-To': '1' },
@@ -260,7 +260,7 @@ void test('a slow member costs bounded memory, is reported, and does not hold up
   const before = process.memoryUsage().rss
   for (let i = 0; i < 300; i++) a.transport.send([append(1n, 2n, i, data), append(1n, 3n, i, data)])
   await a.changed.until(() => a.unreachable.includes(2n))
-  // Nothing of it stands in the way of the third member.
+  // The stalled peer must not delay messages to the third member.
   a.transport.send([messageFrom(1n, 3n, MessageType.MsgHeartbeat, 1)])
   await c.changed.until(() => c.received.some((message) => message.type === MessageType.MsgHeartbeat))
   assert.ok(process.memoryUsage().rss - before < 400 << 20)
@@ -294,7 +294,7 @@ void test('a stream that says nothing, and one that is not read, end after five 
   a.transport.addPeer(2n, [url])
   await a.untilLogged('lost TCP streaming connection', 2)
   assert.ok(a.logged.some((line) => line.includes('i/o timeout')))
-  // And again.
+  // The streams are established a second time.
   await a.untilLogged('established TCP streaming connection', 4)
   assert.ok(asked.length >= 4)
 })
@@ -534,7 +534,7 @@ void test('a probe measures the way and compares the clocks', async (context) =>
   assert.ok(a.metrics.network.peer('2').roundTripSeconds.sum > 0)
 })
 
-/** Time in which a second lasts a hundredth. */
+/** A clock that runs 100 times faster than real time. */
 class FastClock {
   wallMs = (): number => systemClock.wallMs()
   monotonicMs = (): number => systemClock.monotonicMs() * 100

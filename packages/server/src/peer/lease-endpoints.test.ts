@@ -10,7 +10,7 @@ import { decodeTimeToLive } from '../lease/time-to-live-codec.ts'
 import { type LeaseEndpointsParts, serveLease } from './lease-endpoints.ts'
 import { systemPeerHttp } from './system-peer-http.ts'
 
-// Requests and answers are those of real etcd, recorded with curl.
+// The requests and responses were recorded from etcd with curl.
 const LEASE = 0x390da22f317f4c05n
 const LEASE_BYTES = '088598fd8bf3c5e88639'
 const renewal = Buffer.from(LEASE_BYTES, 'hex')
@@ -117,7 +117,7 @@ void test('a lease may have more keys than fit into one turn', async (context) =
     header: unknown
   }
   assert.deepEqual(decoded, life)
-  // Members of etcd decode all of it at once.
+  // etcd decodes the whole body as one message.
   const whole = leasepb.LeaseInternalResponse.decode(message).LeaseTimeToLiveResponse
   assert.deepEqual(
     {

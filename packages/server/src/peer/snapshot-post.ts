@@ -112,9 +112,9 @@ async function sendBody(
   deadline: Deadline,
   onSent: (sizeBytes: number) => void,
 ): Promise<void> {
-  for (const piece of headOf(message)) {
-    await write(request, piece)
-    onSent(piece.length)
+  for (const chunk of headOf(message)) {
+    await write(request, chunk)
+    onSent(chunk.length)
   }
   let sizeBytes = 0
   for await (const chunk of database.chunks()) {
@@ -137,7 +137,7 @@ async function sendBody(
  */
 function headOf(message: Message): Uint8Array[] {
   const { data, metadata } = message.snapshot ?? {}
-  const pieces =
+  const chunks =
     data === undefined || data.length <= COPIED_BYTES_MAX
       ? [raftpb.Message.encode(message)]
       : [
@@ -145,8 +145,8 @@ function headOf(message: Message): Uint8Array[] {
           ...fieldPieces(SNAPSHOT_FIELD, fieldPieces(STORE_FIELD, [data])),
         ]
   const size = Buffer.alloc(8)
-  size.writeBigUInt64BE(BigInt(pieces.reduce((sum, { length }) => sum + length, 0)))
-  return [size, ...pieces]
+  size.writeBigUInt64BE(BigInt(chunks.reduce((sum, { length }) => sum + length, 0)))
+  return [size, ...chunks]
 }
 
 /** Resolves once the connection has accepted the bytes, so that only one chunk is in memory at a time. */

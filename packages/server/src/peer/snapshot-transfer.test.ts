@@ -203,7 +203,7 @@ const headers = {
   'X-Etcd-Cluster-ID': 'abc',
 }
 
-/** Posts a body, and gives the answer as text. */
+/** Posts `body` and returns the response as text. */
 async function post(url: string, body: Uint8Array): Promise<string> {
   const answer = await http.request({
     url: `${url}/raft/snapshot`,

@@ -11,7 +11,7 @@ import { MessageDecoder, MessageEncoder } from './message-stream.ts'
 const LEADER = 0x6e4ddde757677b80n
 const FOLLOWER = 0xd8f1851d516421d7n
 
-// Recorded from a real etcd 3.4.23 that led a 3.5.9: the beginnings of its two streams.
+// The start of both streams, recorded from an etcd 3.4.23 leader with a 3.5.9 follower.
 const recordedAppends = Buffer.from(
   `
 020000000000000037080310d7c3908bd5a3e1f8d8011880f79dbbf5bcf7a66e2002280130023a0608001002180340024a0a12080a02280010001800
@@ -50,7 +50,7 @@ function decodeMessages(bytes: Uint8Array, chunkBytes = bytes.length): Message[]
   return messages
 }
 
-/** The frames of the next chunk, and what was around them. */
+/** Splits the next HTTP chunk into its frames and its framing. */
 function take(buffer: FrameBuffer): { frames: Buffer; head: string; tail: string } {
   const sizeBytes = buffer.sizeBytes
   const chunk = Buffer.concat(buffer.takeChunk())

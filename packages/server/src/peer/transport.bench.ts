@@ -1,6 +1,8 @@
 /**
- * How fast do appends reach two followers and come back acknowledged? The leader's process does nothing else, and each
- * follower has one of its own. Run: node packages/server/dist/peer/transport.bench.js
+ * Measures the rate at which appends reach two followers and are acknowledged. Each member runs in its own process
+ * and does no other work.
+ *
+ * Run: node packages/server/dist/peer/transport.bench.js
  */
 import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
@@ -45,7 +47,7 @@ async function open(
   return { transport, url }
 }
 
-/** Acknowledges every append; all those of a turn go out together, as a real follower's do after its sync. */
+/** Acknowledges every append, in one batch per event-loop iteration, as a real follower does after its sync. */
 async function follow(memberId: bigint, leaderUrl: string): Promise<void> {
   let answers: Message[] = []
   const { transport, url } = await open(memberId, (message) => {
@@ -80,7 +82,7 @@ async function lead(): Promise<void> {
     transport.addPeer(id, [String(followerUrl)])
     acknowledged.set(id, 0)
   }
-  // Until both streams of both followers are there.
+  // Wait for both streams to both followers.
   await systemClock.sleep(1000)
   let index = 0
   for (const entriesPerMessage of [1, 16, 128]) {

@@ -15,7 +15,7 @@ const skip = skipWithout(program, 'etcd')
 const etcdctl = findProgram('etcdctl')
 const http = systemPeerHttp(undefined)
 
-/** A member of ours with nothing behind the transport, in one cluster with a real one. */
+/** Starts a cluster of a real etcd and a bare etcd-ts transport. */
 async function startMixed(
   context: TestContext,
 ): Promise<{ ours: TestMember; real: ServerProcess; realId: bigint; oursId: bigint }> {
@@ -37,7 +37,7 @@ async function startMixed(
   return { ours, real, realId, oursId }
 }
 
-/** What a follower says that stores everything at once. */
+/** The response of a follower that persists every entry immediately. */
 function answerOf(message: Message): Message | undefined {
   const { from, to, term, index, entries } = message
   const answer = (type: MessageType): Message => ({ ...newMessage(type, from), from: to, term })
@@ -100,7 +100,7 @@ void test(
     assert.equal(ours.removed, 0)
     await real.log.waitFor(/established TCP streaming connection/)
 
-    // A proposal that is forwarded goes the other way.
+    // A forwarded proposal travels in the opposite direction.
     const before = ours.received.length
     const proposal = { ...newMessage(MessageType.MsgProp, realId), from: oursId }
     proposal.entries = [{ type: 0, term: 0, index: 0, data: raftpb.Entry.encode({ index: 1 }) }]
@@ -125,7 +125,7 @@ void test(
     )
     await ours.untilLogged('established TCP streaming connection', 4)
     ours.transport.removePeer(realId)
-    // An unknown peer gets no stream, so that its votes come by post.
+    // An unknown peer gets no stream, so its votes arrive through the pipeline.
     const before = ours.received.length
     await ours.changed.until(() => ours.received.length > before)
     assert.equal(ours.received[before]?.type, MessageType.MsgVote)
@@ -187,7 +187,7 @@ void test(
         { path, method: 'POST', headers: { ...headers, 'X-Etcd-Cluster-ID': `0${hexId(clusterId)}` } },
       ]),
       { path: '/raft', method: 'POST', body: Buffer.from('nonsense') },
-      // 403 to what a removed member posts, and to what is meant for another member, came after 3.4.
+      // etcd 3.4 does not yet return 403 for a POST from a removed member or for another recipient.
       { path: '/raft', method: 'POST', body: message({}) },
       { path: '/raft/snapshot', method: 'POST', body: snapshot({ type: MessageType.MsgHeartbeat }) },
       ...['msgapp', 'message', 'other'].flatMap((type) => [

@@ -10,7 +10,7 @@ const put = etcdserverpb.PutRequest.create({
   lease: 7n,
 })
 
-/** What the applier makes of a put entry. */
+/** Decodes a put entry as the applier does. */
 function decodePutEntry(bytes: Uint8Array, ids: RequestIds): unknown {
   const parts = envelopeOf(bytes, ids)
   if (parts === undefined) return undefined
@@ -45,7 +45,7 @@ for (const user of [
     const decoded = etcdserverpb.InternalRaftRequest.decode(bytes)
     assert.deepEqual(decoded.header, { ID: ids.full(requestId), username: user, authRevision: 300 })
     const fast = decodePutEntry(bytes, ids)
-    // A long header is left to the codec.
+    // A long header falls back to the generated codec.
     if (user.length < 100) assert.deepEqual(fast, { put, requestId, requester })
     else assert.equal(fast, undefined)
   })
@@ -101,7 +101,7 @@ for (const { name, bytes, isPlain } of [
     const ids = new RequestIds(0x8e9e05c52164694dn, 1_795_500_000_123)
     const received = Uint8Array.from(bytes)
     const sent = decodeSent(ids, ProposalField.txn, etcdserverpb.TxnRequest, received)
-    // The connection uses this memory again.
+    // The connection reuses this buffer.
     received.fill(0)
     assert.deepEqual(sent.request, etcdserverpb.TxnRequest.decode(bytes))
     assert.equal(sent.kept !== undefined, isPlain)

@@ -13,7 +13,7 @@ export interface FirstElectionParts {
 }
 
 const POLL_MS = 50
-const GIVE_UP_MS = 5000
+const WAIT_MS_MAX = 5000
 
 /**
  * Implements `--initial-election-tick-advance`. Once several peers are connected, an existing leader would have made
@@ -22,10 +22,10 @@ const GIVE_UP_MS = 5000
  */
 export async function advanceFirstElection(parts: FirstElectionParts, signal: AbortSignal): Promise<void> {
   const { memberId, node, loop, transport, clock, electionTicks } = parts
-  const isReached = (id: bigint): boolean => id !== memberId && transport.activeSinceMs(id) !== undefined
-  const giveUpMs = clock.monotonicMs() + GIVE_UP_MS
-  while (loop.leader === NONE && clock.monotonicMs() < giveUpMs && !signal.aborted) {
-    if (node.raft.tracker.ids.filter(isReached).length > 1) {
+  const isConnected = (id: bigint): boolean => id !== memberId && transport.activeSinceMs(id) !== undefined
+  const deadlineMs = clock.monotonicMs() + WAIT_MS_MAX
+  while (loop.leader === NONE && clock.monotonicMs() < deadlineMs && !signal.aborted) {
+    if (node.raft.tracker.ids.filter(isConnected).length > 1) {
       loop.advanceTicks(Math.max(0, electionTicks - 2))
       return
     }

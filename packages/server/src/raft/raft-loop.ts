@@ -310,10 +310,10 @@ export class RaftLoop {
   wake(): void {
     if (this.#isScheduled || !this.#isStarted || this.#isStopped) return
     this.#isScheduled = true
-    this.#options.scheduler.soon('raft', this.#turn)
+    this.#options.scheduler.soon('raft', this.#runBatch)
   }
 
-  readonly #turn = (): void => {
+  readonly #runBatch = (): void => {
     this.#isScheduled = false
     if (this.#isStopped) return
     try {

@@ -21,7 +21,7 @@ class Read {
   }
 }
 
-/** What Raft is asked with for the next reads. */
+/** Starts a round and returns its request context. */
 function startRound(reads: ReadIndex, nowMs: number): Uint8Array {
   const context = reads.startRound(nowMs)
   assert.ok(context !== undefined)

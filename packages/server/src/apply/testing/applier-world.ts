@@ -37,7 +37,7 @@ function confChangeData(
   })
 }
 
-/** Member 1, whose applier runs over a real backend. */
+/** The applier of member 1, on a real backend. */
 export class World {
   readonly cluster: Cluster
   readonly backend: Backend
@@ -48,11 +48,11 @@ export class World {
   readonly alarms: Alarms
   readonly auth: ReturnType<typeof authParts>
   readonly applier: Applier
-  /** The calls of other parts of the member. */
-  readonly told: string[] = []
+  /** The notifications that the applier has sent to other components. */
+  readonly notifications: string[] = []
   readonly warnings: string[] = []
   readonly metrics = createMetrics({ extensive: false })
-  /** The size that the backend reports; its quota is 1 MB. */
+  /** The size that the backend reports. The quota is 1 MB. */
   sizeBytes = 0
   #index = 0
   #confState: ConfState = emptyConfState()
@@ -99,16 +99,16 @@ export class World {
       consistent: { index: 0, term: 0 },
       confState: emptyConfState(),
       node: { applyConfChange: (change) => this.#applyToRaft(change as ConfChange) },
-      spaceAlarm: { raise: () => this.told.push('out of space') },
-      leaseExpiry: { termStarted: () => this.told.push('term started') },
+      spaceAlarm: { raise: () => this.notifications.push('out of space') },
+      leaseExpiry: { termStarted: () => this.notifications.push('term started') },
       versionMonitor: { termStarted: () => undefined },
-      versionGate: { set: (version) => this.told.push(`version ${version}`) },
+      versionGate: { set: (version) => this.notifications.push(`version ${version}`) },
       transport: {
-        addPeer: (id) => this.told.push(`added ${id}`),
-        updatePeer: (id, peerUrls) => this.told.push(`updated ${id} ${peerUrls.join()}`),
-        removePeer: (id) => this.told.push(`removed ${id}`),
+        addPeer: (id) => this.notifications.push(`added ${id}`),
+        updatePeer: (id, peerUrls) => this.notifications.push(`updated ${id} ${peerUrls.join()}`),
+        removePeer: (id) => this.notifications.push(`removed ${id}`),
       },
-      removal: { applied: () => this.told.push('removed self') },
+      removal: { applied: () => this.notifications.push('removed self') },
     })
   }
 
@@ -167,7 +167,7 @@ export class World {
     this.apply(confChangeData(0n, type, nodeId, context), EntryType.EntryConfChange)
   }
 
-  /** Proposes a membership change of this member. @returns the result of applying it */
+  /** Proposes and applies a membership change as the local member. @returns the result of applying it */
   ownConfChange(type: raftpb.ConfChangeType, nodeId: bigint, context?: string): Promise<unknown> {
     const requestId = this.requestIds.next()
     const data = confChangeData(this.requestIds.full(requestId), type, nodeId, context)
@@ -185,9 +185,10 @@ export class World {
   }
 
   /**
-   * Proposes a request of this member.
-   * @param requester the fields of the header that say who asks
-   * @returns the result of applying it, or the reason of a refusal
+   * Proposes and applies a request as the local member.
+   *
+   * @param requester the user fields of the header
+   * @returns the result, or the reason of the error
    */
   attempt(
     request: etcdserverpb.InternalRaftRequestInit,
@@ -201,7 +202,7 @@ export class World {
     return outcome.catch((error: unknown) => (error instanceof ApiError ? error.reason : 'other'))
   }
 
-  /** Result of the entry with `data`, which this member proposed. @param request what its caller has kept of it */
+  /** The result of a local proposal with `data`. @param request the decoded request that its waiter holds */
   outcome(requestId: number, data: Uint8Array, request?: unknown): Promise<unknown> {
     return new Promise((resolve, reject) => {
       this.proposals.register(

@@ -15,7 +15,7 @@ export interface AuthWorld {
   readonly cluster?: { readonly version: string | undefined }
 }
 
-/** The parts of a member that know who may do what, with simple tokens and authentication off. */
+/** A member's auth components, with simple tokens and authentication disabled. */
 export function authParts({
   clock = new SimClock(),
   backend = new SimBackendFile().open({ clock, onWriteFailed: () => undefined }),

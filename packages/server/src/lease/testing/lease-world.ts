@@ -8,7 +8,7 @@ import type { LeaderLeasesParts } from '../leader-leases.ts'
 
 export const REQUEST_TIMEOUT_MS = 7000
 
-/** The lessor of a member that leads in term 1 unless it is told otherwise, and whose reads wait to be confirmed. */
+/** The lessor of a member that starts as the leader of term 1. Its reads stay pending until `confirm`. */
 export class LeaseWorld {
   readonly clock = new SimClock()
   readonly metrics = createMetrics({ extensive: false })
@@ -16,12 +16,12 @@ export class LeaseWorld {
   readonly reads: PendingRead[] = []
   isApplying = false
   appliedIndex = 5
-  /** Entries behind the applied index. */
+  /** Entries after the applied index. */
   readonly ahead: Entry[] = []
-  /** The member that leads: this one is 1. */
+  /** The current leader. The local member is 1. */
   leader = 1n
   term = 1
-  /** Checkpoints that were asked to be cleared; this decides how that ends. */
+  /** The leases whose checkpoint was to be cleared. The test controls the outcome. */
   readonly cleared: bigint[] = []
   clearing: (leaseId: bigint) => Promise<void> = (leaseId) => {
     this.lessor.checkpoint({ id: leaseId, remainingSeconds: 0 })
@@ -45,7 +45,7 @@ export class LeaseWorld {
     this.lessor.promote(0)
   }
 
-  /** The world is the loop, too. */
+  /** This object also stands in for the Raft loop. */
   parts(): LeaderLeasesParts {
     return {
       lessor: this.lessor,
@@ -87,12 +87,12 @@ export class LeaseWorld {
     return this.clock.monotonicMs() + REQUEST_TIMEOUT_MS
   }
 
-  /** A quorum answers: what has waited goes on. */
+  /** Confirms the pending reads, as a quorum would. */
   confirm(): void {
     for (const read of this.reads.splice(0)) read.ready()
   }
 
-  /** Member 2 is elected. */
+  /** Makes member 2 the leader. */
   depose(): void {
     this.leader = 2n
     this.term++
@@ -100,7 +100,7 @@ export class LeaseWorld {
   }
 }
 
-/** A caller that waits for a renewal, and its outcome: seconds, or the error's text. */
+/** A renewal waiter that records its outcome: the TTL, or the error message. */
 export class TestWaiter {
   readonly deadlineMs: number
   ended = false
@@ -119,7 +119,7 @@ export class TestWaiter {
   }
 }
 
-/** Lets promises that are ready go on. */
+/** Lets pending promise callbacks run. */
 export function settled(): Promise<void> {
   return new Promise((resolve) => {
     setImmediate(resolve)

@@ -1,7 +1,7 @@
 import type { Member } from '@etcd-ts/data-dir'
 import { Cluster } from '../cluster.ts'
 
-/** A member that has started. */
+/** A member that has started and published its attributes. */
 export function sampleMember(id: bigint, overrides: Partial<Member> = {}): Member {
   return {
     id,
@@ -13,7 +13,6 @@ export function sampleMember(id: bigint, overrides: Partial<Member> = {}): Membe
   }
 }
 
-/** A cluster of these members. */
 export function sampleCluster(...members: readonly Member[]): Cluster {
   const cluster = new Cluster(0xcdf818194e3a8c32n)
   for (const member of members) cluster.apply({ kind: 'add', member })

@@ -1,6 +1,6 @@
 import type { Clock } from '@etcd-ts/platform'
 
-/** A clock for tests without waiting: every sleep moves the time forward, and `onSleep` may change the world meanwhile. */
+/** A clock whose sleeps return immediately and advance the time. `onSleep` lets a test change state during a sleep. */
 export class SteppingClock implements Clock {
   nowMs: number
   onSleep: (delayMs: number) => void = () => undefined

@@ -11,7 +11,7 @@ import { Tasks } from '../../raft/tasks.ts'
 import type { SnapshotBody } from '../../raft/transport.ts'
 import { HttpPeerTransport, type HttpPeerTransportOptions } from '../http-peer-transport.ts'
 
-/** Waits for something that another event will bring about. */
+/** Lets a test wait for a condition that another event makes true. */
 export class Signal {
   #waiting: (() => void)[] = []
 
@@ -24,12 +24,12 @@ export class Signal {
   }
 }
 
-/** Options of the transport; the cluster has no members. */
+/** Transport options. The cluster has no members. */
 export interface TestMemberOptions extends Partial<Omit<HttpPeerTransportOptions, 'cluster'>> {
   readonly clusterId?: bigint
 }
 
-/** A transport on a listener of its own, for a member that only writes down what it is told. */
+/** A transport on its own listener, with a stand-in member that only records what it receives. */
 export class TestMember {
   readonly received: Message[] = []
   readonly unreachable: bigint[] = []
@@ -41,7 +41,7 @@ export class TestMember {
   readonly metrics = createMetrics()
   readonly changed = new Signal()
   removed = 0
-  /** Replaces how a snapshot is taken in. */
+  /** Overrides how an incoming snapshot is consumed. */
   takeSnapshot: ((database: AsyncIterable<Uint8Array>) => Promise<void>) | undefined
   readonly url: string
   readonly transport: HttpPeerTransport
@@ -99,7 +99,7 @@ export class TestMember {
     })
   }
 
-  /** Sends a snapshot, and writes down what became of it. */
+  /** Sends a snapshot and records the outcome. */
   sendSnapshot(message: Message, database: SnapshotBody): void {
     void this.transport.sendSnapshot(message, database).then((isDelivered) => {
       this.snapshotReports.push([message.to, isDelivered])
@@ -107,7 +107,7 @@ export class TestMember {
     })
   }
 
-  /** Serves at a port of its own until the end of `scope`. */
+  /** Listens on a free port until `scope` ends. */
   static async start(
     scope: Scope,
     memberId: bigint,
@@ -134,7 +134,7 @@ export class TestMember {
     this.server.close()
   }
 
-  /** Resolves once the log has said it so often. */
+  /** Resolves once `text` has been logged `times` times. */
   async untilLogged(text: string, times = 1): Promise<void> {
     await this.changed.until(() => this.logged.filter((line) => line.includes(text)).length >= times)
   }
@@ -157,7 +157,7 @@ export class TestMember {
   }
 }
 
-/** Two members that know each other, with all four streams between them. */
+/** Starts two peers and waits for all four streams between them. */
 export async function startPair(
   scope: Scope,
   options: TestMemberOptions = {},
@@ -181,7 +181,7 @@ export async function listen(
   return `http://127.0.0.1:${String(bound)}`
 }
 
-/** A TCP server for the answers that no member gives. */
+/** A raw TCP server, for responses that no correct member sends. */
 export async function serveRaw(
   scope: Scope,
   onConnection: (socket: Socket) => void,
