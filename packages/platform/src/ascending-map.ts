@@ -1,12 +1,13 @@
 /**
- * A map for ids that count up, whose entries come and go all the time.
+ * A map for ascending IDs with high churn, such as in-flight requests.
  *
- * `Map` makes a new table every now and then. Tables that are no longer in use keep the entries that they once had, and the
- * next table, until a full garbage collection: nearly everything that was ever in a busy map gets old. This one keeps its place.
+ * V8's `Map` reallocates its table periodically. A discarded table still references its entries and the next table
+ * until a full GC, so almost every value in a busy `Map` is promoted to the old generation. This map reuses its
+ * arrays instead:
  *
- *     ids and values, ascending: gone ... gone | first ... end | free
+ *     ids and values, ascending: removed ... removed | first ... end | free
  *
- * Values in between may be gone, too. Mostly the first one is asked for.
+ * Slots between `first` and `end` may also be empty. Most lookups are for the first entry.
  */
 export class AscendingMap<Value> {
   readonly #ids: number[] = []
@@ -15,13 +16,13 @@ export class AscendingMap<Value> {
   #end = 0
   size = 0
 
-  /** Adds a value with an id that is not there. Only ids above all others are fast. */
+  /** `id` must not be present. Amortized O(1) if it is greater than all other IDs, otherwise O(n). */
   add(id: number, value: Value): void {
     const ids = this.#ids
     const values = this.#values
     if (this.#end === ids.length && this.size * 2 <= this.#end) this.#closeGaps()
     let at = this.#end++
-    // Before the place of an earlier value with the same id, so that it is the first that is found.
+    // Insert before an emptied slot with the same ID, so that `#find` reaches the live entry first.
     for (; at > this.#first && ids[at - 1]! >= id; at--) {
       ids[at] = ids[at - 1]!
       values[at] = values[at - 1]
@@ -36,7 +37,7 @@ export class AscendingMap<Value> {
     return at < 0 ? undefined : this.#values[at]
   }
 
-  /** Removes the value of `id`. @returns the value, or undefined if there was none */
+  /** Removes `id`. @returns its value, or undefined if it was absent */
   take(id: number): Value | undefined {
     const values = this.#values
     const at = this.#find(id)
@@ -70,7 +71,7 @@ export class AscendingMap<Value> {
     this.size = this.#first = this.#end = 0
   }
 
-  /** @returns the place of `id`, whose value may be gone, or -1 */
+  /** @returns the slot of `id`, which may be empty, or -1 */
   #find(id: number): number {
     const ids = this.#ids
     let low = this.#first

@@ -1,26 +1,26 @@
-/** A call that `Clock.setTimer` will make. `cancel` prevents it, and does nothing once it has been made or cancelled. */
+/** A pending `Clock.setTimer` callback. `cancel` is a no-op once the timer has fired or been cancelled. */
 export interface Timer {
   cancel(): void
 }
 
 /**
- * The program's source of time. A simulation passes one of its own, so simulated code never uses `Date`, `performance` or
- * timers itself.
+ * The source of time. Simulations inject their own, so code that runs in them must not use `Date`, `performance` or
+ * timers.
  */
 export interface Clock {
-  /** Milliseconds since the Unix epoch, which may jump in either direction: only for people, ids and logs. */
+  /** Milliseconds since the Unix epoch. It can jump in either direction, so use it only for display, IDs and logs. */
   wallMs(): number
-  /** Milliseconds since an arbitrary start, with fractions. It never goes back: use it for every duration and deadline. */
+  /** Fractional milliseconds since an arbitrary origin. It never decreases: use it for all durations and deadlines. */
   monotonicMs(): number
-  /** Calls `run` once, after at least `delayMs` milliseconds (negative: soon). The timer does not keep the process alive. */
+  /** Calls `run` after at least `delayMs`; a negative delay counts as 0. The timer does not keep the process alive. */
   setTimer(delayMs: number, run: () => void): Timer
-  /** Calls `run` once, after the events that have already arrived have been handled. Cheaper than a timer. */
+  /** Calls `run` after the pending I/O events have been handled. Cheaper than a timer. */
   soon(run: () => void): void
-  /** Resolves to true after `delayMs`, or to false at once when `signal` aborts. */
+  /** Resolves to true after `delayMs`, or to false as soon as `signal` aborts. */
   sleep(delayMs: number, signal?: AbortSignal): Promise<boolean>
 }
 
-/** About 25 days. Node ends a longer timeout after 1 ms. */
+/** About 25 days. Node fires a longer timeout after 1 ms, so longer delays are chained. */
 const TIMEOUT_MS_MAX = 2 ** 31 - 1
 
 function startTimer(delayMs: number, run: () => void, keepsProcessAlive: boolean): Timer {
@@ -36,7 +36,6 @@ function startTimer(delayMs: number, run: () => void, keepsProcessAlive: boolean
   return { cancel: () => clearTimeout(handle) }
 }
 
-/** The machine's own clock. */
 export const systemClock: Clock = {
   wallMs: () => Date.now(),
   monotonicMs: () => performance.now(),

@@ -1,4 +1,4 @@
-/** How fast is CRC-32C? Run: node packages/platform/dist/crc32c.bench.js */
+/** Measures CRC-32C throughput. Run: node packages/platform/dist/crc32c.bench.js */
 import { crc32c, crc32cOfView } from './crc32c.ts'
 
 const bytes = Uint8Array.from({ length: 1 << 20 }, (_, i) => (i * 2654435761) >>> 24)

@@ -1,9 +1,10 @@
 /**
- * CRC-32C (Castagnoli): reflected polynomial 0x82f63b78, initial value and final xor 0xffffffff, as in RFC 3720 appendix
- * B.4. Each step takes sixteen bytes, with one table look-up for each byte ("slicing by 16", Kounavis and Berry 2005).
+ * CRC-32C (Castagnoli): reflected polynomial 0x82f63b78, initial value and final XOR 0xffffffff, as in RFC 3720
+ * appendix B.4. Each step consumes 16 bytes, with one table lookup per byte ("slicing by 16", Kounavis and Berry
+ * 2005).
  *
- * `crc32c.bench.ts` measures it. Reading words through a DataView is a third faster than reading bytes, but making the view
- * costs as much as 250 bytes do. So short pieces are read byte by byte unless the caller has a view already.
+ * Reading words through a DataView is a third faster than reading bytes, but creating the view costs as much as 250
+ * bytes of input (`crc32c.bench.ts`). Short inputs are therefore read bytewise, unless the caller already has a view.
  */
 
 const POLYNOMIAL = 0x82f63b78
@@ -16,7 +17,7 @@ for (let byte = 0; byte < 256; byte++) {
   T0[byte] = crc
 }
 
-/** The CRC of each byte followed by one zero byte more than in `table`. */
+/** Derives the next slicing table: each entry of `table`, extended by one zero byte. */
 function oneZeroMore(table: Int32Array): Int32Array {
   return table.map((crc) => (crc >>> 8) ^ T0[crc & 0xff]!)
 }
@@ -38,10 +39,10 @@ const T14 = oneZeroMore(T13)
 const T15 = oneZeroMore(T14)
 
 /**
- * Continues a CRC over `bytes[start, end)`.
+ * Extends a CRC over `bytes[start, end)`.
  *
- * @param seed the CRC of the bytes before them; 0 when there are none
- * @returns a whole number in `[0, 2^32)`
+ * @param seed the CRC of the preceding bytes, or 0
+ * @returns an unsigned 32-bit integer
  */
 export function crc32c(bytes: Uint8Array, start = 0, end = bytes.length, seed = 0): number {
   if (end - start >= VIEW_PAYS_FROM_BYTES) {
@@ -73,7 +74,7 @@ export function crc32c(bytes: Uint8Array, start = 0, end = bytes.length, seed = 
   return ~crc >>> 0
 }
 
-/** `crc32c` for a caller that already has a view of its buffer: the fastest way for any length. */
+/** Like `crc32c`, for a caller that already has a view. This is the fastest variant at any length. */
 export function crc32cOfView(view: DataView, start: number, end: number, seed: number): number {
   let crc = ~seed
   let at = start

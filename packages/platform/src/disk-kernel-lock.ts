@@ -1,6 +1,7 @@
 /**
- * The kernel's file locks, which Node does not offer. They belong to an open file, so they also exclude each other within one
- * process, and they end when the file is closed, however the process ends. A network file system passes them to its server.
+ * Kernel file locks, which Node does not expose. They belong to the open file description, so they also conflict
+ * within one process, and are released when the file is closed, however the process exits. Network file systems
+ * forward them to the server.
  */
 import { closeSync, openSync } from 'node:fs'
 import { createRequire } from 'node:module'
@@ -16,8 +17,8 @@ const F_OFD_SETLK = 37
 const F_RDLCK = 0n
 const F_WRLCK = 1n
 /**
- * A record lock covers this one byte, far beyond the end of any file. That conflicts with a lock on the whole file, but does not
- * block the holder's other descriptors on SMB, which enforces locks.
+ * The record lock covers only this byte, far past the end of any file. It still conflicts with a whole-file lock, but
+ * does not block the holder's other descriptors on SMB, where locks are mandatory.
  */
 const LOCKED_BYTE = 1n << 48n
 
@@ -43,7 +44,7 @@ export function lockFile(path: string, kind: FileLockKind): DirectoryLock | unde
 function tryLock(descriptor: number, { call, isShared }: FileLockKind): boolean {
   let errno = EINVAL
   if (call === 'fcntl' && process.platform === 'linux') {
-    // `struct flock`: type and whence, start, length, pid. All supported processors are little-endian.
+    // `struct flock`: type and whence, start, length, pid. All supported architectures are little-endian.
     const range = BigInt64Array.of(isShared ? F_RDLCK : F_WRLCK, LOCKED_BYTE, 1n, 0n)
     errno = callLibc('fcntl', descriptor, F_OFD_SETLK, Buffer.from(range.buffer))
   }
@@ -58,7 +59,7 @@ function tryLock(descriptor: number, { call, isShared }: FileLockKind): boolean 
 const LIBC = 'etcd-ts-libc'
 let ffi: typeof Ffi | undefined
 
-/** @returns 0, or the `errno` of a failure */
+/** @returns 0 on success, otherwise `errno` */
 function callLibc(name: string, ...values: (number | Buffer)[]): number {
   const { DataType, load } = (ffi ??= loadFfi())
   const { value, errnoCode } = load({
@@ -72,19 +73,21 @@ function callLibc(name: string, ...values: (number | Buffer)[]): number {
   return value === 0 ? 0 : errnoCode
 }
 
-/** Loads the library at the first lock: most runs of the command line take none. */
+/** Loaded lazily, because most runs of the command-line tools take no lock. */
 function loadFfi(): typeof Ffi {
-  // It tells glibc from musl by a diagnostic report, which would ask the DNS about every open socket.
+  // ffi-rs detects glibc or musl from a diagnostic report, which would otherwise do a reverse DNS lookup for every
+  // open socket.
   const report = process.report as { excludeNetwork?: boolean }
   const { excludeNetwork = false } = report
   report.excludeNetwork = true
   try {
     const load = createRequire(import.meta.url)
     const loaded = load('ffi-rs') as typeof Ffi
-    // Node unloads an addon with the last worker thread that uses it, and this one crashes the process then. So it opens itself.
+    // Node unloads an addon when the last worker that uses it exits, and this one then crashes the process. An extra
+    // dlopen pins it.
     const addon = Object.keys(load.cache).find((path) => /ffi-rs\.[\w-]+\.node$/.test(path))
     if (addon !== undefined) loaded.open({ library: addon, path: addon })
-    // The empty path stands for this program with the libraries that it has loaded.
+    // An empty path opens the running executable with its loaded libraries, including libc.
     loaded.open({ library: LIBC, path: '' })
     return loaded
   } catch (cause) {

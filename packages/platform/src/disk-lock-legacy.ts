@@ -1,6 +1,7 @@
 /**
- * Earlier releases neither take the kernel's lock nor look for it. They go by a mark: a file that names its process, contains its
- * own inode number, which a copy does not match, and is touched once a second for those who cannot look the process up.
+ * Interoperates with earlier releases, which neither take nor check the kernel lock. They rely on a marker file,
+ * which is named after its process and contains its own inode number, so that a copy is not mistaken for it. It is
+ * touched once per second for observers that cannot look up the process.
  */
 import {
   closeSync,
@@ -14,14 +15,18 @@ import {
 } from 'node:fs'
 
 const TOUCH_EVERY_MS = 1000
-/** A mark that has not been touched for this long is abandoned. */
+/** A marker that has not been touched for this long is stale. */
 const TOUCH_MISSING_MS = 3500
 const POLL_MS = 100
 
-/** `<pid>-<start time>-<boot id>-<pid namespace>` of a process in this namespace. The start is `unknown` once it has ended. */
+/**
+ * Identifies a process as `<pid>-<start time>-<boot id>-<pid namespace>`. The start time is `unknown` once it has
+ * exited.
+ */
 export function processName(pid = process.pid): string {
   const stat = attempt(() => readFileSync(`/proc/${pid}/stat`, 'latin1')) ?? ''
-  // proc(5): the name in parentheses may contain anything. The state (field 3) and the start (field 22) come after it.
+  // proc(5): the command name in parentheses may contain anything. The state (field 3) and start time (field 22)
+  // follow it.
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
   const start = fields[0] === 'Z' ? undefined : fields[19]
   const boot = attempt(() => readFileSync('/proc/sys/kernel/random/boot_id', 'latin1'))?.replaceAll(/\W/g, '')
@@ -30,21 +35,24 @@ export function processName(pid = process.pid): string {
 }
 
 export function createLegacyMark(path: string): void {
-  // Other users test the lock on it, for which they have to read it.
+  // World-readable, because other users must open the file to test its lock.
   const descriptor = openSync(path, 'wx', 0o644)
-  // If the disk is full, an empty mark counts, too.
+  // The write may fail on a full disk. An empty marker is still valid.
   attempt(() => writeSync(descriptor, String(fstatSync(descriptor).ino)))
   closeSync(descriptor)
 }
 
-/** @returns a function that ends the touching */
+/** @returns a function that stops the heartbeat */
 export function keepTouching(path: string): () => void {
   const touch = (): unknown => attempt(() => utimesSync(path, new Date(), new Date()))
   const timer = setInterval(touch, TOUCH_EVERY_MS).unref()
   return () => clearInterval(timer)
 }
 
-/** Whether the process of a mark still runs. Blocks for up to 3.5 s if the mark is fresh. @param name as of `processName` */
+/**
+ * Whether a marker's process is still running. Blocks for up to 3.5 s on a recently touched marker. @param name see
+ * `processName`
+ */
 export function isLegacyMarkLive(path: string, name: string): boolean {
   const seen = statSync(path, { throwIfNoEntry: false })
   if (seen === undefined) return false
@@ -65,7 +73,7 @@ function attempt<T>(run: () => T): T | undefined {
   try {
     return run()
   } catch {
-    // There is no /proc, or the file is gone or belongs to another user. Each caller can do without.
+    // /proc is missing, or the file was removed or belongs to another user. Every caller has a fallback.
     return undefined
   }
 }

@@ -1,13 +1,13 @@
 /**
- * Makes sure that only one process uses a directory.
+ * Gives one process exclusive use of a directory.
  *
- * A process creates a lock file of its own there, takes the kernel's lock on it, and then looks at the other lock files. If one
- * is locked, it gives up; the others it removes. Of two processes that come at the same time, at least the later one sees the
- * other's file. So two never hold the directory, but both may give up.
+ * A process creates its own lock file, takes the kernel lock on it, and only then scans the other lock files. It
+ * gives up if one is locked, and removes those that are not. Of two concurrent contenders, at least the later one
+ * sees the other's file. Both may therefore give up, but both can never succeed.
  *
  *     .lock-<pid>-<start>-<boot>-<namespace>-<random>
  *
- * The name is the one by which earlier releases recognize a holder (disk-lock-legacy.ts), with one more part.
+ * The name extends the one that earlier releases recognize (disk-lock-legacy.ts) with a random part.
  */
 import { randomBytes } from 'node:crypto'
 import { existsSync, readdirSync, rmSync } from 'node:fs'
@@ -43,7 +43,7 @@ export function lockDirectory(path: string): DirectoryLock {
       else if (name.startsWith(ownPrefix)) throw new DirectoryInUseError(path, 'this process', true)
       else throw new DirectoryInUseError(path, holderOf(name))
     }
-    // Another process may have come upon the file before it was locked.
+    // Another process may have probed or removed our file before we locked it.
     if (lock === undefined || !existsSync(own)) throw new DirectoryInUseError(path, 'another process')
   } catch (error) {
     release()
@@ -52,13 +52,16 @@ export function lockDirectory(path: string): DirectoryLock {
   return { release }
 }
 
-/** Returns the live process that holds a directory, if there is one, and leaves the directory as it is. */
+/** Describes the live process that holds a directory, if any. Does not modify the directory. */
 export function directoryHolder(path: string): string | undefined {
   const name = lockFilesIn(path).find((name) => isHeld(path, name))
   return name && holderOf(name)
 }
 
-/** Whether `lockDirectory` of any release gives a file this name. Other programs' files may begin with `.lock-`, too. */
+/**
+ * Whether any release uses this name for a lock file. The prefix alone is not enough: other programs use `.lock-`
+ * too.
+ */
 export function isLockFileName(name: string): boolean {
   return NAME.test(name)
 }
@@ -80,7 +83,7 @@ function isHeld(directory: string, name: string): boolean {
       return lock === undefined
     } catch (error) {
       if (errorCode(error) === 'ENOENT') return false
-      // The file of another user may be unreadable. Its name and its time still tell.
+      // Another user's file may be unreadable. Fall back to its name and modification time.
       if (errorCode(error) !== 'EACCES') throw error
     }
   }

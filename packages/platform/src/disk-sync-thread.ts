@@ -1,9 +1,9 @@
 import { Worker } from 'node:worker_threads'
 
-/** The worker's answer: the number of the request, with the message and code of the error if there was one. */
+/** The worker's reply: the request's sequence number, plus the error message and code if the sync failed. */
 type Reply = number | [number: number, message: string, code: string | undefined]
 
-/** Places in the memory that both threads share; `disk-sync-worker.ts` uses the same ones. */
+/** Indexes into the shared memory. Must match `disk-sync-worker.ts`. */
 const [NUMBER, REQUEST] = [0, 1]
 
 interface Waiter {
@@ -13,26 +13,26 @@ interface Waiter {
 }
 
 /**
- * Runs fdatasync and fsync on a thread of its own, in the order of the calls. In libuv's pool a slow name look-up or password
- * hash would hold up every write of the cluster.
+ * Runs fdatasync and fsync on a dedicated thread, in call order. In the libuv pool, a slow DNS lookup or password
+ * hash would delay every write in the cluster.
  *
- * The thread starts with the first use, and does not keep the process alive while it is idle. Requests go through shared
+ * The thread starts on first use, and does not keep the process alive while idle. Requests are passed through shared
  * memory, which takes half as long as a message; `disk.bench.ts` measures the round trip.
  */
 export class SyncThread {
   readonly #shared = new Int32Array(new SharedArrayBuffer(8))
   #worker: Worker | undefined
   #failure: Error | undefined
-  /** Requests without an answer, oldest first. The thread works on the first one. */
+  /** Pending requests, oldest first. Only the first has been sent to the thread. */
   #waiters: Waiter[] = []
 
-  /** Starts the thread unless it is running, so that the first sync does not have to wait for it. */
+  /** Starts the thread early, so that the first sync does not pay for its startup. Idempotent. */
   start(): void {
     if (this.#worker !== undefined) return
     const worker = new Worker(new URL('./disk-sync-worker.js', import.meta.url), {
       name: 'disk-sync',
       workerData: this.#shared.buffer,
-      // The thread needs no loaders and no inspector, and it opens no files.
+      // The thread needs no loaders or inspector, and opens no files.
       execArgv: [],
       trackUnmanagedFds: false,
       resourceLimits: { maxOldGenerationSizeMb: 8, maxYoungGenerationSizeMb: 2, stackSizeMb: 1 },
@@ -52,7 +52,7 @@ export class SyncThread {
     return this.#submit(-1 - descriptor)
   }
 
-  /** Ends the thread. It cannot be started again. */
+  /** Stops the thread permanently. */
   async stop(): Promise<void> {
     await this.#worker?.terminate()
     this.#died(new Error('the thread for disk syncs has been stopped'))
@@ -66,7 +66,7 @@ export class SyncThread {
         reject(this.#failure ?? new Error('no thread for disk syncs'))
         return
       }
-      // Keeps the process alive until the sync is done.
+      // Keep the process alive while a sync is pending.
       if (this.#waiters.length === 0) worker.ref()
       if (this.#waiters.push({ request, resolve, reject }) === 1) this.#send(request)
     })
@@ -80,7 +80,7 @@ export class SyncThread {
 
   #onReply(reply: Reply): void {
     const [number, message, code] = typeof reply === 'number' ? [reply] : reply
-    // The thread has one request at a time. An answer to any other one would call a file durable that may not be.
+    // Invariant: exactly one request is outstanding. Accepting any other reply could report unsynced data as durable.
     if (this.#waiters.length === 0 || number !== Atomics.load(this.#shared, NUMBER)) {
       this.#died(new Error('the thread for disk syncs has answered a request that is not under way'))
       return
@@ -93,7 +93,7 @@ export class SyncThread {
     else waiter?.reject(Object.assign(new Error(message), { code }))
   }
 
-  /** Nobody can know whether the lost sync was done, so the thread is not started again. */
+  /** The outcome of the interrupted sync is unknown, so the failure is permanent and the thread is not restarted. */
   #died(error: Error): void {
     if (this.#failure !== undefined) return
     this.#failure = error

@@ -1,12 +1,12 @@
 /**
- * This thread waits for the disk, so that no other thread has to. `disk-sync-thread.ts` starts it.
+ * The worker thread that blocks in fsync, so that no other thread has to. `disk-sync-thread.ts` starts it.
  *
- * For each request the other thread puts two numbers into shared memory. One says what to sync: `descriptor` for fdatasync
- * of a file, `-1 - descriptor` for fsync of a folder. The other is the request's number, which goes up by one each time and
- * wakes this thread. The answer is a message: that number, with the message and code of the error if there was one.
+ * Each request is two integers in shared memory. REQUEST is `descriptor` for fdatasync of a file, or `-1 -
+ * descriptor` for fsync of a directory. NUMBER is a sequence number, whose increment wakes this thread. The reply is
+ * a message with that number, plus the error message and code on failure.
  *
- * The other thread loads this file by its address. So it imports no other file of the project, and a bundle must keep it
- * beside itself under this name.
+ * This file is loaded by URL, so it must not import other project files, and a bundle must ship it alongside under
+ * this name.
  */
 import { fdatasyncSync, fsyncSync } from 'node:fs'
 import { parentPort, workerData } from 'node:worker_threads'
@@ -16,8 +16,8 @@ const port = parentPort
 const shared = new Int32Array(workerData as SharedArrayBuffer)
 
 for (let served = 0; port !== null;) {
-  // The call that wakes this thread may come late, when the thread has served the request and is waiting for the next one.
-  // So the end of a wait does not mean a new request: only a new number does.
+  // A notify can arrive late, after its request has been served and this thread is waiting again. A wakeup therefore
+  // does not imply a new request; only a new sequence number does.
   Atomics.wait(shared, NUMBER, served)
   const number = Atomics.load(shared, NUMBER)
   if (number === served) continue

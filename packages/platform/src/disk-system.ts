@@ -38,7 +38,7 @@ import {
 
 const { O_CREAT, O_EXCL, O_RDONLY, O_RDWR, O_TRUNC } = constants
 
-/** Freeing the blocks of a file takes about 0.2 ms a megabyte. */
+/** Freeing a file's blocks takes about 0.2 ms per megabyte, so larger files are freed off the main thread. */
 const SLOW_TO_FREE_BYTES = 1 << 20
 
 const OPEN_FLAGS = {
@@ -48,16 +48,16 @@ const OPEN_FLAGS = {
   replace: O_RDWR | O_CREAT | O_TRUNC,
 } as const satisfies Record<OpenMode, number>
 
-/** The files of this machine. Each instance has its own thread for syncs; members in one process can share an instance. */
+/** The real file system. Each instance has its own sync thread; members in one process can share an instance. */
 export class SystemDisk implements Disk {
   readonly #syncs: SyncThread | undefined
 
-  /** @param options `isSynced`: false for data that need not survive a loss of power; no thread is started then. Default: true */
+  /** @param options `isSynced: false` skips all syncs, for data that need not survive a power failure. Default: true */
   constructor({ isSynced = true }: { readonly isSynced?: boolean } = {}) {
     if (isSynced) this.#syncs = new SyncThread()
   }
 
-  /** Ends the sync thread, once nobody waits for a sync any more. */
+  /** Stops the sync thread. No sync may be pending. */
   async close(): Promise<void> {
     await this.#syncs?.stop()
   }
@@ -104,13 +104,13 @@ export class SystemDisk implements Disk {
 
   makeDirectory(path: string, permissions = 0o700): void {
     if (statSync(path, { throwIfNoEntry: false })?.isDirectory() === true) return
-    // Node's recursive mkdir never returns on a file system such as /proc, where nobody can make folders.
+    // Node's recursive mkdir never returns on a file system that forbids new directories, such as /proc.
     const above = dirname(path)
     if (above !== path && !this.exists(above)) this.makeDirectory(above, permissions)
     try {
       mkdirSync(path, { mode: permissions })
     } catch (error) {
-      // Members that start together may share a directory above theirs.
+      // Members that start concurrently may race to create a common parent.
       if (errorCode(error) !== 'EEXIST' || this.stat(path)?.kind !== 'directory') throw error
     }
   }
@@ -128,11 +128,11 @@ export class SystemDisk implements Disk {
       unlinkSync(path)
       return
     }
-    // The system frees a file's blocks when its last descriptor is closed. In libuv's pool that does not block this thread.
+    // Blocks are freed when the last descriptor closes. Closing asynchronously moves that work to the libuv pool.
     const descriptor = openSync(path, O_RDONLY)
     unlinkSync(path)
     close(descriptor, () => {
-      // The file is deleted, so an error loses nothing.
+      // The file is already unlinked, so a close error loses nothing.
     })
   }
 
@@ -173,7 +173,7 @@ export class SystemDisk implements Disk {
   }
 }
 
-/** The files of this machine, for callers that can share a thread for syncs. */
+/** A shared instance, for callers that do not need their own sync thread. */
 export const systemDisk: Disk = new SystemDisk()
 
 class SystemFile implements DiskFile {
@@ -207,7 +207,7 @@ class SystemFile implements DiskFile {
 
   writeAt(bytes: Uint8Array, position: number): void {
     this.#call((descriptor) => {
-      // When the disk fills up, the system may write only a part. The next call then fails with the reason.
+      // A write can be partial when the disk fills up. The next one then fails with the cause.
       for (let done = 0; done < bytes.length;) {
         done += writeSync(descriptor, bytes, done, bytes.length - done, position + done)
       }
@@ -240,7 +240,8 @@ class SystemFile implements DiskFile {
       throw withPath(error, this.path)
     } finally {
       this.#syncsRunning--
-      // While the sync thread may still use the descriptor, the system must not give its number to another file.
+      // Closing is deferred while the sync thread may use the descriptor, so that its number is not reused for
+      // another file.
       if (this.#isClosed && this.#syncsRunning === 0) closeSync(this.#descriptor)
     }
   }
@@ -255,7 +256,7 @@ class SystemFile implements DiskFile {
     if (this.#syncsRunning === 0) closeSync(this.#descriptor)
   }
 
-  /** Calls the system for the open file. */
+  /** Runs a system call on the open descriptor, and adds the path to its errors. */
   #call<T>(run: (descriptor: number) => T): T {
     if (this.#isClosed) throw Object.assign(new Error(`${this.path} is closed`), { code: 'EBADF' })
     try {

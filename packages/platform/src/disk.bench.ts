@@ -1,8 +1,8 @@
 /**
- * What does it cost to sync off the calling thread? Run: node packages/platform/dist/disk.bench.js [folder]
+ * Measures the overhead of the sync thread. Run: node packages/platform/dist/disk.bench.js [directory]
  *
- * `here` is fdatasync on the calling thread, `there` the same through the sync thread, `nothing` the way there and back
- * with nothing to sync, each for one write of `size` bytes into a file of zeros.
+ * Each sample writes `size` bytes into a preallocated file. `here` is fdatasync on the calling thread, `there` is
+ * fdatasync on the sync thread, and `nothing` is the round trip with nothing to sync.
  */
 import { fdatasyncSync, mkdtempSync, openSync, rmSync, writeSync } from 'node:fs'
 import { tmpdir } from 'node:os'

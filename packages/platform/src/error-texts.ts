@@ -1,21 +1,25 @@
-/** Texts of errors. This file can be imported alone, because `etcdctl` would start later with the whole package. */
+/**
+ * Error messages. This file is a separate entry point, because importing the whole package would slow the startup of
+ * `etcdctl`.
+ */
 
-/** Returns the text of anything that was thrown. */
+/** Returns the message of any thrown value. */
 export function messageOf(thrown: unknown): string {
   return thrown instanceof Error ? firstAttempt(thrown).message : String(thrown)
 }
 
 /**
- * When no address of a host name can be reached, Node reports an `AggregateError` without a message, with one error for each.
+ * When all addresses of a hostname fail, Node throws an `AggregateError` with an empty message and one error per
+ * address.
  *
- * @returns the error of the first address, as in Go; any other error unchanged
+ * @returns the error for the first address, as Go does; any other error unchanged
  */
 export function firstAttempt(error: Error): Error {
   const first: unknown = error instanceof AggregateError && error.message === '' ? error.errors[0] : undefined
   return first instanceof Error ? first : error
 }
 
-/** What Go says of an error of the system, by its code: etcd's users and their logs know these words. */
+/** Go's messages for errno codes, which etcd users and their log filters already know. */
 export const systemTexts: Readonly<Record<string, string>> = {
   E2BIG: 'argument list too long',
   EACCES: 'permission denied',
@@ -28,5 +32,5 @@ export const systemTexts: Readonly<Record<string, string>> = {
   ETIMEDOUT: 'connection timed out',
 }
 
-/** The `code` of the error for a certificate that is not accepted. Its message is in Go's words already. */
+/** The `code` of a certificate verification error. Its message is already worded as in Go. */
 export const CERTIFICATE_REJECTED = 'ERR_TLS_CERTIFICATE_REJECTED'

@@ -1,14 +1,14 @@
 import { randomBytes, randomInt } from 'node:crypto'
 
-/** The program's source of random numbers. A simulation passes a seeded one. */
+/** The source of randomness. Simulations inject a seeded one. */
 export interface Random {
-  /** A whole number in `[0, bound)`; `bound` is at most 2^48. */
+  /** Returns an integer in `[0, bound)`; `bound` must be at most 2^48. */
   below(bound: number): number
-  /** `length` fresh bytes, owned by the caller. */
+  /** Returns `length` random bytes, owned by the caller. */
   bytes(length: number): Uint8Array
 }
 
-/** Unpredictable random numbers from the operating system. */
+/** Cryptographically secure randomness. */
 export const systemRandom: Random = {
   below: (bound) => randomInt(bound),
   bytes: (length) => randomBytes(length),

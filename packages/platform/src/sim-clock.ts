@@ -3,7 +3,7 @@ import type { Clock, Timer } from './clock.ts'
 interface Pending {
   readonly dueMs: number
   readonly order: number
-  /** Undefined once it is cancelled. */
+  /** Undefined once cancelled. */
   run: (() => void) | undefined
 }
 
@@ -12,19 +12,19 @@ function isBefore(a: Pending, b: Pending): boolean {
 }
 
 /**
- * A clock that stands still until a test moves it.
+ * A simulated clock that advances only when a test tells it to.
  *
- * Timers fire in the order of their due time, and in the order they were set when that is equal. Wall time moves along
- * with monotonic time; `stepWall` makes it jump, as an operator or NTP would.
+ * Timers fire in order of due time, with ties broken by creation order. Wall time advances with monotonic time, and
+ * `stepWall` makes it jump, as an operator or NTP would.
  */
 export class SimClock implements Clock {
   #nowMs = 0
   #wallOffsetMs: number
   #order = 0
-  /** A heap: each comes before those at twice its place plus one and two. */
+  /** A binary min-heap, ordered by `isBefore`. */
   readonly #pending: Pending[] = []
 
-  /** @param wallStartMs what `wallMs` says at the beginning */
+  /** @param wallStartMs the initial value of `wallMs` */
   constructor(wallStartMs = Date.UTC(2026, 0, 1)) {
     this.#wallOffsetMs = wallStartMs
   }
@@ -37,7 +37,7 @@ export class SimClock implements Clock {
     return this.#nowMs
   }
 
-  /** Moves wall time by `deltaMs` (either way) and leaves monotonic time and timers alone. */
+  /** Shifts wall time by `deltaMs`, in either direction. Monotonic time and timers are unaffected. */
   stepWall(deltaMs: number): void {
     this.#wallOffsetMs += deltaMs
   }
@@ -81,8 +81,8 @@ export class SimClock implements Clock {
   }
 
   /**
-   * Moves time on by `deltaMs` and fires what falls due, each timer at its own instant. Promise callbacks that a timer
-   * releases run before the next timer fires, so a loop that sleeps again is woken again within one call.
+   * Advances time by `deltaMs`, and fires each timer at its due time. Microtasks run between timers, so a loop that
+   * sleeps repeatedly is woken repeatedly within one call.
    */
   async advance(deltaMs: number): Promise<void> {
     const untilMs = this.#nowMs + deltaMs
@@ -98,7 +98,7 @@ export class SimClock implements Clock {
     await this.settled()
   }
 
-  /** Resolves once the promise callbacks that are ready, and those they make ready, have run. */
+  /** Resolves once the microtask queue is empty. */
   protected settled(): Promise<void> {
     return new Promise((resolve) => setImmediate(resolve))
   }

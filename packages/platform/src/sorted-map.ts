@@ -1,19 +1,19 @@
-/** Keys in a leaf; one with more is split in two. */
+/** A leaf is split when it exceeds this many keys. */
 const LEAF_KEYS_MAX = 128
 
 interface Leaf<Key, Value> {
-  /** In order, at least one. */
+  /** Sorted and never empty. */
   readonly keys: Key[]
   readonly values: Value[]
-  /** Set when a copy of the map has it, too. It never changes then: another one takes its place. */
+  /** Set once a copy of the map references this leaf. A shared leaf is immutable: writers replace it with a clone. */
   isShared: boolean
 }
 
 /**
- * A map whose keys are in order. It grows leaf by leaf, whereas `Map` holds everybody up when it moves a million keys to a larger
- * table.
+ * An ordered map, stored as a sorted array of leaves. It grows one leaf at a time, whereas `Map` blocks the event
+ * loop when it rehashes a million keys.
  *
- * A copy shares the leaves, and so takes microseconds even if there are 100,000 keys.
+ * Leaves are copy-on-write, so copying a map of 100,000 keys takes microseconds.
  */
 export class SortedMap<Key, Value> {
   readonly #compare: (a: Key, b: Key) => number
@@ -51,7 +51,7 @@ export class SortedMap<Key, Value> {
     return leaf.keys[at] === key ? leaf.values[at] : undefined
   }
 
-  /** @returns the value that was there before */
+  /** @returns the previous value */
   set(key: Key, value: Value): Value | undefined {
     if (this.#leaves.length === 0) this.#leaves.push({ keys: [], values: [], isShared: false })
     const leafIndex = this.#leafFor(key)
@@ -67,13 +67,13 @@ export class SortedMap<Key, Value> {
     insert(keys, at + 1, key)
     insert(values, at + 1, value)
     if (keys.length <= LEAF_KEYS_MAX) return undefined
-    // Keys that only grow leave full leaves behind.
+    // Split at the end when appending, so that ascending keys leave full leaves instead of half-empty ones.
     const half = at + 1 === LEAF_KEYS_MAX ? LEAF_KEYS_MAX : LEAF_KEYS_MAX / 2
     this.#leaves.splice(leafIndex, 1, part(leaf, 0, half), part(leaf, half))
     return undefined
   }
 
-  /** @returns the value that was there */
+  /** @returns the removed value */
   delete(key: Key): Value | undefined {
     const leafIndex = this.#leafFor(key)
     const leaf = this.#leaves[leafIndex]
@@ -85,7 +85,10 @@ export class SortedMap<Key, Value> {
     return value
   }
 
-  /** Deletes the keys of `[from, to)`, without a look at the leaves that lie within. @param to undefined for no upper end */
+  /**
+   * Deletes the keys in `[from, to)`. Fully covered leaves are dropped without being scanned. @param to undefined for
+   * no upper bound
+   */
   deleteRange(from: Key, to: Key | undefined): void {
     const leaves = this.#leaves
     if (leaves.length === 0 || (to !== undefined && this.#compare(from, to) >= 0)) return
@@ -102,7 +105,10 @@ export class SortedMap<Key, Value> {
     this.#remove(first, start, leaves[first]!.keys.length)
   }
 
-  /** All entries, or those from a key on. Nothing may be changed meanwhile, except in a copy. */
+  /**
+   * Iterates in key order, optionally starting at `from`. The map must not be modified during iteration; a copy may
+   * be.
+   */
   *entries(from?: Key): Generator<readonly [key: Key, value: Value]> {
     const first = from === undefined ? 0 : this.#leafFor(from)
     for (let leafIndex = first; leafIndex < this.#leaves.length; leafIndex++) {
@@ -113,18 +119,21 @@ export class SortedMap<Key, Value> {
     }
   }
 
-  /** All keys in order, up to 128 in each run. Nothing may be changed meanwhile, except in a copy. */
+  /**
+   * Iterates over the keys in order, in runs of up to 128. The map must not be modified during iteration; a copy may
+   * be.
+   */
   *keyRuns(): Generator<readonly Key[]> {
     for (const { keys } of this.#leaves) yield keys
   }
 
-  /** The leaf at a place, for a change. */
+  /** Returns a writable leaf, cloning it first if it is shared. */
   #own(leafIndex: number): Leaf<Key, Value> {
     const leaf = this.#leaves[leafIndex]!
     return leaf.isShared ? (this.#leaves[leafIndex] = part(leaf, 0)) : leaf
   }
 
-  /** Removes the entries `[from, to)` of the leaf at a place. */
+  /** Removes the entries `[from, to)` of a leaf, and the leaf itself if that empties it. */
   #remove(leafIndex: number, from: number, to: number): void {
     if (from >= to) return
     this.#size -= to - from
@@ -136,14 +145,14 @@ export class SortedMap<Key, Value> {
     }
   }
 
-  /** How many keys of the leaf at a place come before `key`. */
+  /** The number of keys in a leaf that are less than `key`. */
   #countBefore(key: Key, leafIndex: number): number {
     const { keys } = this.#leaves[leafIndex]!
     const at = this.#lastUpTo(key, keys)
     return keys[at] === key ? at : at + 1
   }
 
-  /** Where the leaf is that has a key, or would have it. */
+  /** The index of the leaf that contains `key`, or would contain it. */
   #leafFor(key: Key): number {
     let low = 0
     let high = this.#leaves.length
@@ -155,7 +164,7 @@ export class SortedMap<Key, Value> {
     return low
   }
 
-  /** Where the last of `keys` is that does not come after `key`; -1 for none. */
+  /** The index of the last key that is less than or equal to `key`; -1 if there is none. */
   #lastUpTo(key: Key, keys: readonly Key[]): number {
     let low = -1
     let high = keys.length
@@ -172,7 +181,7 @@ function part<Key, Value>({ keys, values }: Leaf<Key, Value>, from: number, to?:
   return { keys: keys.slice(from, to), values: values.slice(from, to), isShared: false }
 }
 
-/** `splice` takes several times as long, above all at the end. */
+/** Several times faster than `splice`, especially near the end of the array. */
 function insert<Item>(items: Item[], at: number, item: Item): void {
   for (let i = items.length; i > at; i--) items[i] = items[i - 1]!
   items[at] = item

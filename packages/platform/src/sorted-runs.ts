@@ -1,13 +1,13 @@
 import type { Task } from './scheduler/task.ts'
 
-/** Items that are merged in one step. */
+/** Items merged between yields. */
 const STEP_ITEMS = 1000
 
 /**
- * Sorts items that come in small batches, and keeps no more than the first `limit` of them.
+ * An incremental merge sort that keeps only the first `limit` items.
  *
- * Sorted runs wait until the next one is as long as they are; then the two are merged. So each item is moved a logarithmic number
- * of times, and the longest work without a break is the sorting of one batch.
+ * Each batch becomes a sorted run, and a run is merged with its predecessor once it is at least as long. Every item
+ * is therefore moved O(log n) times, and the longest uninterrupted step is the sort of one batch.
  */
 export class SortedRuns<Item> {
   readonly #compare: (a: Item, b: Item) => number
@@ -19,13 +19,13 @@ export class SortedRuns<Item> {
     this.#limit = limit
   }
 
-  /** Whether `item` would not be kept if it came now. */
+  /** Whether `item` is already known to fall outside the limit. */
   isBeyond(item: Item): boolean {
     const run = this.#runs[0]
     return run !== undefined && run.length >= this.#limit && this.#compare(run[run.length - 1]!, item) <= 0
   }
 
-  /** Adds a batch. Items that compare equal stay in the order in which they came. */
+  /** Adds a batch. The sort is stable: equal items keep their arrival order. */
   *add(batch: Item[]): Task<void> {
     let run = batch.sort(this.#compare)
     if (run.length > this.#limit) run.length = this.#limit
@@ -37,7 +37,7 @@ export class SortedRuns<Item> {
     if (run.length > 0) this.#runs.push(run)
   }
 
-  /** All that is kept, in order. */
+  /** Merges the remaining runs and returns the sorted result. */
   *all(): Task<readonly Item[]> {
     let run = this.#runs.pop() ?? []
     for (let last = this.#runs.pop(); last !== undefined; last = this.#runs.pop()) {

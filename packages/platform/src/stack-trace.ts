@@ -1,15 +1,18 @@
 /**
- * Stack traces that name source files. The programs are bundles with a source map beside each. Node's own support would parse the
- * map at every start, so it is read here, and only when a trace is printed.
+ * Maps stack traces from bundles back to source files. Node's `--enable-source-maps` would parse the map on every
+ * start, so it is read here instead, only when a trace is printed.
  */
 import { readFileSync, writeSync } from 'node:fs'
 import { SourceMap, type SourceMapPayload } from 'node:module'
 import { inspect } from 'node:util'
 
-/** File, line and column at the end of a frame. */
+/** Matches the file, line and column at the end of a stack frame. */
 const POSITION = /(?<=^ +at (?:async )?(?:[^(\n]*\()?)(\/.*\.js):(\d+):(\d+)/gm
 
-/** Replaces the positions in bundles with those in the source, such as `packages/wal/src/wal.ts:12:5`. Others stay as they are. */
+/**
+ * Replaces bundle positions with source positions, such as `packages/wal/src/wal.ts:12:5`. Frames without a map are
+ * unchanged.
+ */
 export function withSourcePositions(trace: string): string {
   const maps = new Map<string, SourceMap | undefined>()
   return trace.replaceAll(POSITION, (position, file: string, line: string, column: string) => {
@@ -31,8 +34,8 @@ function sourceMapOf(file: string): SourceMap | undefined {
 }
 
 /**
- * A program's handler for uncaught errors: prints the trace with source positions, and exits with the code 1. Node would print the
- * line that threw, which in a bundle is most of the program.
+ * The handler for uncaught exceptions: prints the trace with source positions and exits with code 1. Node's default
+ * handler prints the offending line, which in a bundle is most of the program.
  */
 export function exitWithTrace(error: unknown): never {
   try {

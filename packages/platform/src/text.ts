@@ -1,7 +1,7 @@
-/** Text that is not in the encoding that it begins in. */
+/** A file contains bytes that are invalid in its detected encoding. */
 export class TextError extends Error {
   override readonly name = 'TextError'
-  /** Counted from 1. */
+  /** 1-based. */
   readonly line: number
 
   constructor(line: number) {
@@ -13,9 +13,9 @@ export class TextError extends Error {
 const NEWLINE = 0x0a
 
 /**
- * The encoding that a text is in, by its byte-order mark or by the zeros of UTF-16.
+ * Detects the encoding from the byte-order mark, or from the zero bytes of UTF-16.
  *
- * @param bytes text that begins with an ASCII character, by which UTF-16 without a mark is told from UTF-8
+ * @param bytes must start with an ASCII character, which is what distinguishes UTF-16 without a BOM from UTF-8
  */
 export function encodingOf([first, second]: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16be' {
   if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0)) return 'utf-16le'
@@ -23,8 +23,8 @@ export function encodingOf([first, second]: Uint8Array): 'utf-8' | 'utf-16le' | 
 }
 
 /**
- * The text of a file as editors and shells save it: UTF-8 or UTF-16, each with or without a byte-order mark. Windows
- * PowerShell writes UTF-16 when output is sent to a file.
+ * Decodes a text file in UTF-8 or UTF-16, with or without a byte-order mark. UTF-16 matters because Windows
+ * PowerShell uses it for redirected output.
  *
  * @param bytes see `encodingOf`
  * @throws TextError
@@ -37,7 +37,7 @@ export function decodeText(bytes: Uint8Array): string {
   }
 }
 
-/** No character of UTF-8 goes on after a line's end, so that each line can be tried alone. */
+/** A UTF-8 sequence never spans a newline, so each line can be validated separately. */
 function firstBadLine(bytes: Uint8Array): number {
   const decoder = new TextDecoder('utf-8', { fatal: true })
   let line = 1

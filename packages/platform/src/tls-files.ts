@@ -1,16 +1,16 @@
 /**
- * Certificates and keys as people save them: PEM with a byte-order mark, in UTF-16, with any line ends, indented, with text
- * around it, or DER. OpenSSL skips some of these files without a word, and a server then trusts nobody.
+ * Parses certificates and keys leniently: DER, or PEM with a byte-order mark, UTF-16, any line ending, indentation or
+ * surrounding text. OpenSSL silently skips some such files, which would leave a server that trusts no CA.
  */
 import { type KeyObject, X509Certificate, createPrivateKey } from 'node:crypto'
 import { decodeText } from './text.ts'
 
-/** Why a file is not the one that is needed. */
+/** A TLS file is malformed or has the wrong kind of content. */
 export class TlsFileError extends Error {
   override readonly name = 'TlsFileError'
 }
 
-/** The certificates of a file, in its order; at least one. @throws TlsFileError */
+/** Returns the certificates in file order, at least one. @throws TlsFileError */
 export function certificatesIn(file: Uint8Array): readonly X509Certificate[] {
   try {
     return derIn(file, 'certificate').map((der) => new X509Certificate(der))
@@ -20,23 +20,23 @@ export function certificatesIn(file: Uint8Array): readonly X509Certificate[] {
   }
 }
 
-/** The first private key of a file. @throws TlsFileError */
+/** Returns the first private key in a file. @throws TlsFileError */
 export function privateKeyIn(file: Uint8Array): KeyObject {
   const [key = Buffer.alloc(0)] = derIn(file, 'private key')
   for (const type of ['pkcs8', 'pkcs1', 'sec1'] as const) {
     try {
       return createPrivateKey({ key, format: 'der', type })
     } catch {
-      // It is a key of another type, or none.
+      // Try the next key format.
     }
   }
   throw new TlsFileError('the private key is damaged, or neither in PEM nor in DER')
 }
 
 /**
- * The chain that goes with a key: its own certificate first, as TLS sends it, whatever the order in the file.
+ * Orders a chain as TLS requires, with the certificate for `key` first, whatever the order in the file.
  *
- * @returns undefined when none of them belongs to the key
+ * @returns undefined if no certificate matches the key
  */
 export function chainOf(
   key: KeyObject,
@@ -46,7 +46,7 @@ export function chainOf(
   return own === undefined ? undefined : [own, ...certificates.filter((certificate) => certificate !== own)]
 }
 
-/** By the labels of PEM blocks, without the kind of a key. */
+/** Content kind by PEM label, after any key-type prefix has been removed. */
 const contents: Readonly<Record<string, string>> = {
   CERTIFICATE: 'certificate',
   'X509 CERTIFICATE': 'certificate',
@@ -57,7 +57,7 @@ const contents: Readonly<Record<string, string>> = {
 const SEQUENCE = 0x30
 
 /**
- * The blocks of one kind in a file, in DER; at least one.
+ * Returns the DER encoding of each block of the wanted kind, at least one.
  *
  * @throws TlsFileError
  */
@@ -86,12 +86,12 @@ export function derIn(
   return found.map(({ body }) => Buffer.from(body, 'base64'))
 }
 
-/** The first moment at which a certificate is valid, in milliseconds since the Unix epoch. */
+/** The certificate's notBefore, in milliseconds since the Unix epoch. */
 export function validFromMs(certificate: X509Certificate): number {
   return Date.parse(certificate.validFrom)
 }
 
-/** The last one. */
+/** The certificate's notAfter, in milliseconds since the Unix epoch. */
 export function validToMs(certificate: X509Certificate): number {
   return Date.parse(certificate.validTo)
 }

@@ -12,16 +12,16 @@ import { type LogFields, type RootLogger, createLogger, writeNotes, type Logger 
 import { runProxy } from './proxy/run-proxy.ts'
 
 export interface RunServerOptions {
-  /** Called with the client addresses, and the URL of the console if there is one, as soon as the member serves them. */
+  /** Called once the member serves clients, with the client addresses and the console URL, if any. */
   readonly onReady?: (addresses: readonly string[], consoleUrl: string | undefined) => void
   /** For tests that slice long work more finely. */
   readonly scheduler?: SchedulerOptions
 }
 
 /**
- * The `etcd` program: reads its arguments, runs a member or a proxy until it receives a signal, and exits.
+ * The `etcd` program: parses the arguments, and runs a member or a proxy until it receives a signal.
  *
- * @param argv arguments without the program's name
+ * @param argv the arguments, without the program name
  */
 export async function runServer(
   argv: readonly string[],
@@ -58,7 +58,7 @@ export async function runServer(
   await runMember(parsed.config, logger, { ...options, onReady })
 }
 
-/** Runs a member until a signal comes, the cluster removes it, or it fails. */
+/** Runs a member until it is signalled, is removed from the cluster, or fails. */
 async function runMember(config: ServerConfig, logger: RootLogger, options: RunServerOptions): Promise<void> {
   const exit = (code: number): never => {
     logger.close()
@@ -70,7 +70,7 @@ async function runMember(config: ServerConfig, logger: RootLogger, options: RunS
   }
   const failToStart = (error: unknown): never => {
     const { message, advice } = describeStartFailure(error)
-    // An Error is logged with its stack trace, which only an unforeseen one needs.
+    // Logging an Error adds its stack trace, which only unexpected failures need.
     return fail(message, advice === undefined ? { error } : { error: messageOf(error), advice })
   }
   let member: ServedMember
@@ -110,13 +110,16 @@ async function runMember(config: ServerConfig, logger: RootLogger, options: RunS
   }
 }
 
-/** SIGHUP asks a server to refresh itself, unless it tells that the terminal has been closed. */
+/**
+ * SIGHUP reloads the certificates, unless it means that the controlling terminal has closed. Then it stops the
+ * member.
+ */
 function onHangup(refresh: (signal: NodeJS.Signals) => void, stop: (signal: NodeJS.Signals) => void): void {
   const hadTerminal = hasTerminal()
   process.on('SIGHUP', (signal) => (hadTerminal && !hasTerminal() ? stop(signal) : refresh(signal)))
 }
 
-/** Whether the process has a terminal that controls it, which a closed one does not any more. */
+/** Whether the process has a controlling terminal. Becomes false when the terminal is closed. */
 function hasTerminal(): boolean {
   try {
     systemDisk.open('/dev/tty', 'read').close()
@@ -126,7 +129,10 @@ function hasTerminal(): boolean {
   }
 }
 
-/** Ends the process by the signal itself, so that a shell or supervisor sees the cause. */
+/**
+ * Re-raises the signal, so that a shell or supervisor sees the cause. PID 1 ignores default signal actions and exits
+ * instead.
+ */
 function exitBySignal(signal: NodeJS.Signals): void {
   if (process.pid === 1) process.exit(0)
   process.removeAllListeners(signal)
@@ -134,10 +140,10 @@ function exitBySignal(signal: NodeJS.Signals): void {
 }
 
 /**
- * Reports to systemd that the member serves clients, for units with `Type=notify`.
+ * Reports readiness to systemd, for units with `Type=notify`.
  *
- * Node cannot open the kind of socket on which systemd listens, so the program runs `systemd-notify`. Units must allow this
- * separate process with `NotifyAccess=all`.
+ * Node cannot open Unix datagram sockets, so this runs `systemd-notify`. The unit must accept messages from that
+ * child process, with `NotifyAccess=all`.
  */
 function notifySystemd(env: Readonly<Record<string, string | undefined>>, logger: Logger): void {
   if (env['NOTIFY_SOCKET'] === undefined) return

@@ -1,22 +1,25 @@
-/** The `etcd-test-cluster` program: a cluster for tests in other languages, which ends with the program that started it. */
+/**
+ * The `etcd-test-cluster` program: a cluster for tests in other languages, which exits together with its parent
+ * process.
+ */
 import { parseArgs } from 'node:util'
 import { startCluster } from './embedded/start-cluster.ts'
 
 const HELP = `Usage: etcd-test-cluster [--members N]
 
 Starts a cluster for tests on free ports of this machine, and prints one line of JSON
-once every member answers:
+once every member is ready:
 
   {"endpoints":["http://127.0.0.1:40001","http://127.0.0.1:40002","http://127.0.0.1:40003"]}
 
-The cluster ends, and its data is removed, when standard input closes or a signal arrives.
-Start it with a pipe as its standard input: the pipe closes when your program ends, however it ends.
+The cluster stops, and its data is removed, when standard input closes or a signal arrives.
+Start it with a pipe as its standard input: the pipe closes when your process exits or is killed.
 
   --members N   number of members (default: 3)
   -h, --help    print this text
 `
 
-/** @param argv arguments without the program's name */
+/** @param argv the arguments, without the program name */
 export async function runTestCluster(argv: readonly string[]): Promise<void> {
   try {
     const { members, help } = readArguments(argv)
@@ -49,8 +52,8 @@ async function runUntilEnd(members: number): Promise<void> {
       resolve()
     }
     process.stdin.once('end', end).on('error', end).resume()
-    process.stdout.on('error', end) // nobody reads the endpoints
-    // A second signal ends the process at once.
+    process.stdout.on('error', end) // the parent has closed the pipe
+    // `once` restores the default action, so a second signal kills the process immediately.
     for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(signal, end)
   })
   const cluster = await startCluster({ members })

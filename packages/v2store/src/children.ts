@@ -2,15 +2,18 @@ import { SortedMap } from '@etcd-ts/platform'
 import { compareUtf8 } from './path.ts'
 
 interface Child {
-  /** Its place by age: no other child of the directory has the same, and the youngest has the greatest. */
+  /** Insertion order: unique among siblings, and highest for the newest. */
   readonly position: number
 }
 
-/** The children of a directory, by name and by age. A copy takes microseconds, however many they are. */
+/**
+ * The children of a directory, indexed by name and by insertion order. Copies are copy-on-write and take
+ * microseconds.
+ */
 export class Children<Node extends Child> {
   #byName = new SortedMap<string, Node>(compareUtf8)
   #byAge = new SortedMap<number, string>((a, b) => a - b)
-  /** The estimated size of the children and of everything below them. Whoever changes them keeps it up to date. */
+  /** Estimated size of all descendants. The caller must update it on every change. */
   bytes = 0
 
   get size(): number {
@@ -29,7 +32,7 @@ export class Children<Node extends Child> {
     return this.#byName.get(name)
   }
 
-  /** @returns the child that had the name */
+  /** @returns the replaced child */
   set(name: string, node: Node): Node | undefined {
     const before = this.#byName.set(name, node)
     if (before?.position === node.position) return before
@@ -38,19 +41,19 @@ export class Children<Node extends Child> {
     return before
   }
 
-  /** @returns the child that had the name */
+  /** @returns the removed child */
   delete(name: string): Node | undefined {
     const node = this.#byName.delete(name)
     if (node !== undefined) this.#byAge.delete(node.position)
     return node
   }
 
-  /** In the order of the names' bytes. */
+  /** In UTF-8 byte order. */
   byName(): Generator<readonly [name: string, node: Node]> {
     return this.#byName.entries()
   }
 
-  /** The oldest first. */
+  /** Oldest first. */
   *byAge(): Generator<readonly [name: string, node: Node]> {
     for (const [, name] of this.#byAge.entries()) yield [name, this.#byName.get(name)!]
   }

@@ -2,27 +2,30 @@ import { eventBytes } from './sizes.ts'
 import { V2Code, V2Error } from './v2-error.ts'
 import type { V2Event } from './v2-event.ts'
 
-/** Events that are kept, of the whole store. */
+/** Number of events retained for the whole store. */
 export const HISTORY_CAPACITY = 1000
-/** Fewer are kept if their keys and values have more bytes than this. Up to 16 KiB a value, the history equals etcd's. */
+/**
+ * Older events are evicted early beyond this total size. With values of up to 16 KiB, the history is identical to
+ * etcd's.
+ */
 export const HISTORY_BYTES_MAX = 33 * 1024 * 1024
 
-/** The events as they lie in the ring: `size` of them from `front` on. */
+/** The raw ring buffer: `size` events, starting at index `front`. */
 export interface EventRing {
   readonly events: readonly (V2Event | undefined)[]
   readonly front: number
   readonly size: number
 }
 
-/** Keeps the last events of the store in a ring, one for each index. The newest one is always among them. */
+/** A ring buffer of the latest events, one per store index. Invariant: the newest event is always retained. */
 export class EventHistory {
   readonly #ring = Array.from<V2Event | undefined>({ length: HISTORY_CAPACITY })
-  /** The place of the oldest. */
+  /** Index of the oldest event. */
   #front = 0
   #size = 0
   #bytes = 0
 
-  /** @param events oldest first; of too many the oldest are dropped */
+  /** @param events oldest first; the oldest are dropped if they exceed the limits */
   constructor(events: readonly V2Event[] = []) {
     for (const event of events) this.add(event)
   }
@@ -43,10 +46,10 @@ export class EventHistory {
   }
 
   /**
-   * The first event that a watcher of `path` would be told, not before `sinceIndex`; undefined when it has not happened yet.
+   * Finds the first event at or after `sinceIndex` that matches a watch on `path`; undefined if there is none yet.
    *
-   * As in etcd, a watcher of what was below a removed directory finds that event, whether or not its path was there, and so
-   * does one whose path merely begins with the same letters; hidden keys are found from above.
+   * Two quirks of etcd are preserved. The removal of a directory matches every path that has its key as a string
+   * prefix, whether or not that path existed. Hidden keys match a recursive watch on an ancestor.
    *
    * @throws V2Error `eventIndexCleared`
    */

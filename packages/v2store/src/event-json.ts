@@ -2,14 +2,14 @@ import { formatJson } from '@etcd-ts/api'
 import { formatTime } from './rfc3339.ts'
 import type { V2Event, V2Listing } from './v2-event.ts'
 
-/** Characters a chunk may have before the next one begins. */
+/** A chunk is emitted once it reaches this length. */
 const CHUNK_CHARS = 4 * 1024
 
 /**
- * Formats an event as etcd's JSON: `{"action":..,"node":{..},"prevNode":{..}}`. It comes in pieces of about 4 KiB, so that
- * other work can run while a large directory is sent.
+ * Formats an event as etcd's JSON: `{"action":..,"node":{..},"prevNode":{..}}`. It yields chunks of about 4 KiB, so
+ * that a large directory does not block the event loop.
  *
- * @param prefix is removed from the keys: `/1` for clients; a key that is empty then is left out
+ * @param prefix stripped from keys (`/1` for clients); a key that becomes empty is omitted
  */
 export function* eventChunks(
   event: Pick<V2Event, 'action' | 'prevNode'> & { readonly node: V2Listing },
@@ -29,7 +29,7 @@ export function* eventChunks(
   yield prevNode === undefined ? `${text}}` : `${text},"prevNode":${nodeJson(prevNode, prefix)}}`
 }
 
-/** Formats an event like `eventChunks`, as one text. */
+/** Like `eventChunks`, but returns one string. */
 export function eventText(event: V2Event, prefix: string): string {
   return [...eventChunks(event, prefix)].join('')
 }
@@ -40,7 +40,10 @@ export function eventJson(event: V2Event): string {
   return event.refresh ? `${text.slice(0, -1)},"refresh":true}` : text
 }
 
-/** One piece for each file, and for each beginning and end of a directory; without recursion, since trees may be deep. */
+/**
+ * Yields one fragment per file, and one each for the start and end of a directory. Iterative, because trees can be
+ * deep.
+ */
 function* listingFragments(root: V2Listing, prefix: string): Generator<string> {
   yield headJson(root, prefix)
   const open = [openNode(root)]
@@ -72,15 +75,15 @@ function openNode(node: V2Listing): OpenNode {
   return { node, children: node.nodes?.[Symbol.iterator](), hasChildren: false }
 }
 
-/** A node without children. */
+/** Formats a node without its children. */
 function nodeJson(node: V2Listing, prefix: string): string {
   return headJson(node, prefix) + tailJson(node)
 }
 
-/** The members before `nodes`, which may be none. */
+/** The opening brace and the fields that precede `nodes`, if any. */
 function headJson(node: V2Listing, prefix: string): string {
   const key = node.key.slice(prefix.length)
-  // Most nodes are like this, and listings have thousands of them.
+  // Fast path for a file without a TTL, of which a listing has thousands.
   if (key !== '' && node.value !== undefined && node.expirationNs === undefined)
     return `{"key":${formatJson(key)},"value":${formatJson(node.value)}`
   const parts: string[] = []
@@ -92,7 +95,7 @@ function headJson(node: V2Listing, prefix: string): string {
   return `{${parts.join(',')}`
 }
 
-/** The members after `nodes`; one of those before them is always there. */
+/** The fields that follow `nodes`. Each starts with a comma, because some field always precedes them. */
 function tailJson({ modifiedIndex, createdIndex }: V2Listing): string {
   const modified = modifiedIndex === 0 ? '' : `,"modifiedIndex":${modifiedIndex}`
   const created = createdIndex === 0 ? '' : `,"createdIndex":${createdIndex}`

@@ -4,11 +4,11 @@ import { compareUtf8, pathsBelow } from './path.ts'
 interface Expiration {
   readonly path: string
   readonly atNs: bigint
-  /** In the heap. */
+  /** Index in the heap. */
   position: number
 }
 
-/** A heap of the paths that expire, ordered by time. It knows the place of each path. */
+/** A min-heap of paths by expiration time, with an index by path for updates and removals. */
 export class Expirations {
   readonly #heap: Expiration[] = []
   readonly #byPath = new SortedMap<string, Expiration>(compareUtf8)
@@ -17,12 +17,12 @@ export class Expirations {
     return this.#heap.length
   }
 
-  /** The path whose life ends first; of several that end together, the first by name, so that all members agree. */
+  /** The next path to expire. Ties are broken by path, so that all members expire keys in the same order. */
   first(): { readonly path: string; readonly atNs: bigint } | undefined {
     return this.#heap[0]
   }
 
-  /** @param atNs undefined: its life does not end any more */
+  /** @param atNs undefined removes the expiration */
   set(path: string, atNs: bigint | undefined): void {
     this.#remove(path)
     if (atNs === undefined) return
@@ -32,7 +32,7 @@ export class Expirations {
     this.#rise(expiration)
   }
 
-  /** Forgets a path and everything below it. */
+  /** Removes a path and all of its descendants. */
   remove(path: string): void {
     for (const removed of [path, ...pathsBelow(this.#byPath, path)]) this.#remove(removed)
   }

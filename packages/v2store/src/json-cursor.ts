@@ -8,12 +8,13 @@ const OPEN_OBJECT = 0x7b
 const CLOSE_OBJECT = 0x7d
 
 /**
- * Walks through JSON in UTF-8, member by member, so that its reader can pause anywhere in a large document. It only finds where values
- * end, and leaves them to `JSON.parse`. Every method throws SyntaxError for what is not JSON.
+ * A pull parser over UTF-8 JSON, which lets its caller yield anywhere in a large document. It only finds the
+ * boundaries of values, and leaves their decoding to `JSON.parse`. Every method throws SyntaxError on malformed
+ * input.
  */
 export class JsonCursor {
   readonly #bytes: Buffer
-  /** Whether an object or array has just been entered, so that no comma comes next. */
+  /** True directly after entering an object or array, where no comma is expected. */
   #isFirst = false
   #at = 0
 
@@ -21,18 +22,21 @@ export class JsonCursor {
     this.#bytes = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
   }
 
-  /** The number of bytes that have been read. */
+  /** The current byte offset. */
   get at(): number {
     return this.#at
   }
 
-  /** Goes into the next value if that is an object. @returns whether it is one */
+  /** Enters the next value if it is an object. @returns whether it did */
   enter(): boolean {
     this.#isFirst = this.#take(OPEN_OBJECT)
     return this.#isFirst
   }
 
-  /** Reads the name of the next member, whose value follows. At the end of the object it leaves that, and returns undefined. */
+  /**
+   * Reads the next property name; the caller then reads its value. At the end of the object, leaves it and returns
+   * undefined.
+   */
   name(): string | undefined {
     const isFirst = this.#isFirst
     this.#isFirst = false
@@ -43,13 +47,16 @@ export class JsonCursor {
     return name
   }
 
-  /** Goes into the next value if that is an array. @returns whether it is one */
+  /** Enters the next value if it is an array. @returns whether it did */
   enterArray(): boolean {
     this.#isFirst = this.#take(OPEN_ARRAY)
     return this.#isFirst
   }
 
-  /** Passes over the next item of an array, unchecked. @returns its JSON; undefined at the end of the array, which it leaves */
+  /**
+   * Returns the raw, unvalidated JSON of the next array element. At the end of the array, leaves it and returns
+   * undefined.
+   */
   item(): Buffer | undefined {
     const isFirst = this.#isFirst
     this.#isFirst = false
@@ -61,16 +68,16 @@ export class JsonCursor {
   }
 
   /**
-   * Reads the next value, with all that is in it.
+   * Parses the next value in full.
    *
-   * @param depthMax levels of objects and arrays; a value with more is left unread, and undefined is returned
+   * @param depthMax maximum nesting; a deeper value is left unread, and undefined is returned
    */
   value(depthMax = Infinity): unknown {
     const start = this.#at
     return this.#skip(depthMax) ? JSON.parse(this.#bytes.toString('utf8', start, this.#at)) : undefined
   }
 
-  /** Goes to the end of the next value. @returns false, and stays, if it has more than `depthMax` levels */
+  /** Advances past the next value. @returns false, without advancing, if it nests deeper than `depthMax` */
   #skip(depthMax: number): boolean {
     const bytes = this.#bytes
     let at = this.#at
@@ -88,7 +95,7 @@ export class JsonCursor {
     return true
   }
 
-  /** Checks that only white space is left. */
+  /** Checks that only whitespace remains. */
   end(): void {
     if (this.#peek() !== undefined) throw this.#unexpected()
   }
@@ -99,7 +106,7 @@ export class JsonCursor {
     return true
   }
 
-  /** Skips white space. @returns the next byte */
+  /** Skips whitespace. @returns the next byte, without consuming it */
   #peek(): number | undefined {
     for (; ; this.#at++) {
       const byte = this.#bytes[this.#at]

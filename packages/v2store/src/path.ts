@@ -1,7 +1,7 @@
 import { bytesOf } from '@etcd-ts/api'
 import type { SortedMap } from '@etcd-ts/platform'
 
-/** The names on the way from the root to `path`, with `.`, `..` and empty ones resolved; none for the root. */
+/** Splits a path into segments, resolving `.`, `..` and empty ones. The root has none. */
 export function namesOf(path: string): string[] {
   const names: string[] = []
   for (const name of path.split('/')) {
@@ -11,27 +11,26 @@ export function namesOf(path: string): string[] {
   return names
 }
 
-/** The path to the first `count` of `names`. */
+/** Joins the first `count` segments into a path. */
 export function pathOf(names: readonly string[], count = names.length): string {
   return `/${names.slice(0, count).join('/')}`
 }
 
-/** The path of the child `name` of the directory at `path`. */
 export function childPath(path: string, name: string): string {
   return path === '/' ? `/${name}` : `${path}/${name}`
 }
 
-/** Names that begin so are not listed, nor do they wake watchers from above. */
+/** Hidden nodes are omitted from listings, and do not notify watchers of their ancestors. */
 export function isHiddenName(name: string): boolean {
   return name.startsWith('_')
 }
 
-/** Whether a hidden name lies between the watched path and the key below it. */
+/** Whether `key` has a hidden segment below `watchedPath`. */
 export function isHiddenBelow(watchedPath: string, key: string): boolean {
   return key.indexOf('/_', watchedPath === '/' ? 0 : watchedPath.length) !== -1
 }
 
-/** The paths below `path`, in their order. */
+/** The descendants of `path` that are in `paths`, sorted. */
 export function pathsBelow(paths: SortedMap<string, unknown>, path: string): string[] {
   const found: string[] = []
   for (const [other] of paths.entries(`${path}/`)) {
@@ -41,9 +40,9 @@ export function pathsBelow(paths: SortedMap<string, unknown>, path: string): str
   return found
 }
 
-/** The order of two texts by their bytes. */
+/** Compares two strings in UTF-8 byte order. */
 export function compareUtf8(a: string, b: string): number {
-  // Most paths are slices of longer texts, which the runtime compares far more slowly than this loop.
+  // Most paths are sliced strings, which V8 compares much more slowly than this loop does.
   const length = Math.min(a.length, b.length)
   for (let i = 0; i < length; i++) {
     const x = a.charCodeAt(i)
@@ -54,7 +53,7 @@ export function compareUtf8(a: string, b: string): number {
   return a.length - b.length
 }
 
-/** Surrogates stand for characters after all others, or for single bytes. */
+/** A surrogate encodes a supplementary character or an invalid byte. Neither sorts by its code unit. */
 function isSurrogate(unit: number): boolean {
   return unit >= 0xd800 && unit <= 0xdfff
 }

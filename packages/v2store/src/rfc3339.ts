@@ -3,7 +3,7 @@
 const NS_PER_SECOND = 1_000_000_000n
 const TIME = /^(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d)(?:\.(\d{1,9})\d*)?(Z|[+-]\d\d:\d\d)$/
 
-/** Formats a time, given in nanoseconds since the epoch, in UTC and with as many digits of a second as necessary. */
+/** Formats nanoseconds since the epoch as RFC 3339 in UTC, without trailing zeros in the fraction. */
 export function formatTime(ns: bigint): string {
   const fraction = ((ns % NS_PER_SECOND) + NS_PER_SECOND) % NS_PER_SECOND
   const text = new Date(Number((ns - fraction) / 1_000_000n)).toISOString().slice(0, 19)
@@ -11,7 +11,7 @@ export function formatTime(ns: bigint): string {
   return `${text}.${fraction.toString().padStart(9, '0').replace(/0+$/, '')}Z`
 }
 
-/** Parses a time. @returns nanoseconds since the epoch, or undefined if `text` does not have the form of RFC 3339 */
+/** @returns nanoseconds since the epoch, or undefined if `text` is not an RFC 3339 time */
 export function parseTime(text: string): bigint | undefined {
   const [, seconds, fraction = '', zone] = TIME.exec(text) ?? []
   const ms = Date.parse(`${seconds}${zone}`)

@@ -1,4 +1,4 @@
-/** Prepares nodes for clients, with their whole path and, if they expire, with the remaining seconds. */
+/** Converts tree nodes to their client representation, which adds the full path and the remaining TTL. */
 import { childPath, isHiddenName } from './path.ts'
 import type { TreeNode } from './tree.ts'
 import type { V2Listing, V2Node } from './v2-event.ts'
@@ -10,18 +10,18 @@ function clamp(value: bigint, max: bigint): bigint {
   return value > max ? max : value < -max ? -max : value
 }
 
-/** Returns a node without its children. */
+/** Converts a node without its children. */
 export function showNode(key: string, node: TreeNode, nowNs: bigint): V2Node {
   const { modifiedIndex, createdIndex, value, expirationNs, children } = node
   if (expirationNs === undefined) {
-    // Every write shows two nodes: literals are several times as fast as a spread.
+    // Every write converts two nodes, and literals are several times faster than a spread.
     return children === undefined
       ? { key, value, modifiedIndex, createdIndex }
       : { key, dir: true, modifiedIndex, createdIndex }
   }
-  // As in etcd, where a span of time has 63 bits and a sign; one that is longer is shown as the longest.
+  // Go durations saturate at the limits of an int64, so etcd's TTLs do too.
   const leftNs = clamp(expirationNs - nowNs, SPAN_MAX_NS)
-  // Division drops the fraction: up for what is left, and towards the present for what is over.
+  // Round a remaining TTL up, and an elapsed one toward zero.
   const ttl = Number(leftNs > 0n ? (leftNs + NS_PER_SECOND - 1n) / NS_PER_SECOND : leftNs / NS_PER_SECOND)
   const kind = children === undefined ? { value } : { dir: true as const }
   return { key, ...kind, expirationNs, ttl, modifiedIndex, createdIndex }
@@ -29,14 +29,14 @@ export function showNode(key: string, node: TreeNode, nowNs: bigint): V2Node {
 
 export interface ListOptions {
   readonly recursive: boolean
-  /** Sorts each level by the bytes of the names; otherwise the oldest come first. */
+  /** Sorts each level in byte order of the names; otherwise the oldest child comes first. */
   readonly sorted: boolean
   readonly nowNs: bigint
 }
 
 /**
- * Returns a node with its children, and with everything below them if `recursive`. They are shown when somebody takes them: if that
- * is later, the tree must be frozen.
+ * Converts a node with its children, or with all descendants if `recursive`. Children are converted lazily, so the
+ * tree must be frozen if it can change before they are consumed.
  */
 export function listNode(key: string, node: TreeNode, options: ListOptions): V2Listing {
   const shown = showNode(key, node, options.nowNs)
@@ -55,7 +55,7 @@ function* listChildren(
   }
 }
 
-/** Returns `listNode` with all nodes in place. It uses a loop, because trees can be deep. */
+/** Like `listNode`, but eager. Iterative, because trees can be deep. */
 export function showTree(key: string, node: TreeNode, options: ListOptions): V2Node {
   type Growing = Omit<V2Listing, 'nodes'> & { nodes?: Iterable<V2Listing> }
   const root: Growing = listNode(key, node, options)

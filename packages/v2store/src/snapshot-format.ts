@@ -1,13 +1,13 @@
 /**
- * Writes the store as JSON, in the form of etcd's snapshots. The members of each object come in this order:
+ * Serializes the store in the JSON format of etcd's snapshots. Fields appear in this order:
  *
  *   { Root: <node>, WatcherHub: { EventHistory: { Queue: { Events: [<event or null> x 1000], Size, Front, Back, Capacity },
  *     StartIndex, LastIndex } }, CurrentIndex, Stats: {..}, CurrentVersion: 2 }
- *   <node>: { Path, CreatedIndex, ModifiedIndex, ExpireTime, Value, Children: {name: <node>, ..} by name, or null in a file }
- *   <event>: as clients see it, with whole paths, and `refresh: true` where it gave a new life only
+ *   <node>: { Path, CreatedIndex, ModifiedIndex, ExpireTime, Value, Children: {name: <node>, ..} sorted, or null for a file }
+ *   <event>: as clients see it, but with full paths, and with `refresh: true` if it only renewed a TTL
  *
- * A node that does not expire has the ExpireTime `0001-01-01T00:00:00Z`. If the array of events is shorter than its Capacity,
- * etcd panics at the next event.
+ * A node without a TTL has the ExpireTime `0001-01-01T00:00:00Z`. Events must have exactly Capacity entries: if it is
+ * shorter, etcd panics at the next event.
  */
 import { formatJson } from '@etcd-ts/api'
 import { type EventRing, HISTORY_CAPACITY } from './event-history.ts'
@@ -20,10 +20,10 @@ import type { V2Stats } from './v2-stats.ts'
 export const PERMANENT = '0001-01-01T00:00:00Z'
 const CHUNK_CHARS = 64 * 1024
 
-/** The state of the store at one moment. Later changes do not affect it. */
+/** A point-in-time view of the store, unaffected by later changes. */
 export interface V2Image {
   readonly index: number
-  /** Its JSON, in pieces of some 64 KiB; each takes about a millisecond. */
+  /** Yields the JSON in chunks of about 64 KiB, each of which takes about a millisecond. */
   chunks(): Generator<string>
 }
 
@@ -61,7 +61,10 @@ function* chunks({ root, index, stats, history }: ImageParts): Generator<string>
   yield `${text}],"Size":${size},"Front":${front},"Back":${back},"Capacity":${HISTORY_CAPACITY}},"StartIndex":${startIndex},"LastIndex":${lastIndex}}},"CurrentIndex":${index},"Stats":${JSON.stringify(stats)},"CurrentVersion":2}`
 }
 
-/** One piece for each beginning and each end of a node; without recursion, since trees may be deep. */
+/**
+ * Yields one fragment for the start of each node and one for the end of each directory. Iterative, because trees can
+ * be deep.
+ */
 function* nodeFragments(root: TreeNode): Generator<string> {
   yield headJson('/', root)
   const open = [openDirectory('/', root)]
@@ -83,7 +86,7 @@ function* nodeFragments(root: TreeNode): Generator<string> {
 interface OpenDirectory {
   readonly path: string
   readonly children: Iterator<readonly [name: string, node: TreeNode]> | undefined
-  /** Whether none of its children has been written. */
+  /** True until its first child has been written. */
   isEmpty: boolean
 }
 
@@ -91,7 +94,7 @@ function openDirectory(path: string, { children }: TreeNode): OpenDirectory {
   return { path, children: children?.byName(), isEmpty: true }
 }
 
-/** A whole file, or a directory up to its first child. */
+/** Serializes a whole file, or a directory up to its first child. */
 function headJson(path: string, node: TreeNode): string {
   const expireTime = node.expirationNs === undefined ? PERMANENT : formatTime(node.expirationNs)
   return `{"Path":${formatJson(path)},"CreatedIndex":${node.createdIndex},"ModifiedIndex":${node.modifiedIndex},"ExpireTime":"${expireTime}","Value":${formatJson(node.value)},"Children":${node.children === undefined ? 'null}' : '{'}`

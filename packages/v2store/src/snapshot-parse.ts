@@ -11,7 +11,7 @@ import { type TreeNode, treeBytes } from './tree.ts'
 import type { V2Action, V2Event, V2Node } from './v2-event.ts'
 import { type V2Stats, newStats } from './v2-stats.ts'
 
-/** The content of a snapshot. Parts that it lacks have the values of a new store. */
+/** A parsed snapshot. Missing parts take the values of an empty store. */
 export interface ParsedSnapshot {
   readonly root: TreeNode
   readonly expirations: Expirations
@@ -23,33 +23,36 @@ export interface ParsedSnapshot {
 
 type Fields = Readonly<Record<string, unknown>>
 
-/** A node whose end has not been read yet. */
+/** A node whose closing brace has not been read yet. */
 interface OpenNode {
   readonly name: string
   readonly path: string
   readonly fields: Record<string, unknown>
   children: Children<TreeNode> | undefined
-  /** Whether the cursor is among its children, and not among its fields. */
+  /** Whether the cursor is inside the node's `Children` object. */
   isInChildren: boolean
 }
 
-/** About a hundred nodes: less than a millisecond. */
+/** Input consumed between yields: about 100 nodes, or less than a millisecond. */
 const BYTES_PER_STEP = 16 * 1024
-/** Below the position of every node that is made later, by more than a directory can have children. */
+/**
+ * Restored nodes are numbered from here, so that they sort before all nodes created later, even in the largest
+ * directory.
+ */
 const FIRST_POSITION = -(2 ** 30)
 const NUMBER = /^(?:0|[1-9]\d{0,9})$/
 const FIRST_NUMBER_POSITION = FIRST_POSITION - 1e10
 
 /**
- * Reads the JSON of a store, for `V2Store.restore`. Its minimal form has only `Root` and `CurrentIndex`.
+ * Parses a snapshot for `V2Store.restore`. The minimal snapshot has only `Root` and `CurrentIndex`.
  *
- * @param json in UTF-8; it must not change until the last step
+ * @param json UTF-8; must not be modified until the task completes
  * @throws SyntaxError if it is not JSON; Error if it is not a store
  */
 export function* parseSnapshot(json: Uint8Array): Task<ParsedSnapshot> {
   const cursor = new JsonCursor(json)
   const expirations = new Expirations()
-  // Every number in it is an index or a count, which have no more digits than a double holds.
+  // Every number here is an index or a counter, so it fits in a double.
   const fields: Record<string, unknown> = {}
   let root: TreeNode | undefined
   let events: V2Event[] = []
@@ -75,7 +78,7 @@ export function* parseSnapshot(json: Uint8Array): Task<ParsedSnapshot> {
   }
 }
 
-/** Reads the root, which `cursor` has entered. Without recursion, since trees may be deep. */
+/** Parses the root object, which `cursor` has already entered. Iterative, because trees can be deep. */
 function* parseTree(cursor: JsonCursor, expirations: Expirations): Task<TreeNode> {
   const open = [openNode('', '/')]
   const add = (parent: OpenNode, name: string, fields: Fields, children?: Children<TreeNode>): void => {
@@ -102,9 +105,9 @@ function* parseTree(cursor: JsonCursor, expirations: Expirations): Task<TreeNode
         add(open.at(-1)!, top.name, top.fields, top.children)
       }
     } else if (top.isInChildren) {
-      // Names that are not UTF-8 may have become equal in JSON. The last one counts.
+      // Distinct names with invalid UTF-8 can collide once encoded as JSON. The last one wins.
       if (top.children!.get(name) !== undefined) expirations.remove(childPath(top.path, name))
-      // A file has no object within it. Reading it whole takes half the time.
+      // A file contains no nested object, and parsing it in one call takes half the time.
       const file = cursor.value(1)
       if (file !== undefined) add(top, name, fieldsOf(file))
       else if (cursor.enter()) open.push(openNode(name, childPath(top.path, name)))
@@ -120,7 +123,10 @@ function openNode(name: string, path: string): OpenNode {
   return { name, path, fields: {}, children: undefined, isInChildren: false }
 }
 
-/** A snapshot does not tell the order of unsorted listings. Names that are numbers come first, by value, and then the others. */
+/**
+ * A snapshot does not record insertion order. Numeric names are ordered first, by value, and the others follow in
+ * file order.
+ */
 function positionOf(name: string, place: number): number {
   return NUMBER.test(name) ? FIRST_NUMBER_POSITION + Number(name) : FIRST_POSITION + place
 }
@@ -139,7 +145,7 @@ function nodeOf(fields: Fields, children: Children<TreeNode> | undefined, positi
   }
 }
 
-/** Reads the next value, in which the members `names` lead to the ring of events. @returns the events, oldest first */
+/** Descends through the properties `names` of the next value to the event queue. @returns the events, oldest first */
 function* parseHistory(cursor: JsonCursor, names: readonly string[]): Task<V2Event[]> {
   if (!cursor.enter()) {
     cursor.value()
@@ -161,7 +167,10 @@ function* parseHistory(cursor: JsonCursor, names: readonly string[]): Task<V2Eve
   return ring === undefined ? events : yield* newestEvents(ring, fields)
 }
 
-/** Parses no more events than the history keeps: a snapshot may have gigabytes of them. @param ring the JSON of each place */
+/**
+ * Parses only the events that the history will retain, since a snapshot can hold gigabytes of them. @param ring raw
+ * JSON per slot
+ */
 function* newestEvents(ring: readonly Buffer[], queue: Fields): Task<V2Event[]> {
   const room = numberOf(queue['Capacity']) || HISTORY_CAPACITY
   const front = numberOf(queue['Front'])
@@ -182,7 +191,7 @@ function* newestEvents(ring: readonly Buffer[], queue: Fields): Task<V2Event[]> 
 function parseEvent({ action, node, prevNode, refresh }: Fields): V2Event {
   const parsed = parseEventNode(fieldsOf(node))
   return {
-    // What etcd writes there is one of them; anything else would only be shown as it came.
+    // etcd writes only known actions. An unknown one is harmless, because it would only be echoed to clients.
     action: String(action) as V2Action,
     node: parsed,
     ...(prevNode === undefined || prevNode === null ? {} : { prevNode: parseEventNode(fieldsOf(prevNode)) }),

@@ -1,28 +1,28 @@
 import { Children } from './children.ts'
 import { nodeBytes } from './sizes.ts'
 
-/** A file or directory. It never changes, except for the children of a directory; those of a frozen tree never do, see `Tree`. */
+/** A file or directory. Immutable, except for the children of a directory in the current generation; see `Tree`. */
 export interface TreeNode {
-  /** Of the tree that may change its children. */
+  /** The tree generation that owns this node. Only that generation may modify `children` in place. */
   readonly generation: number
   readonly createdIndex: number
   readonly modifiedIndex: number
-  /** Its place among its siblings by age: the index that added it, or a number below 0 if that was a snapshot. */
+  /** Insertion order among siblings: the index that added the node, or a negative number if it came from a snapshot. */
   readonly position: number
-  /** Empty in a directory. */
+  /** Empty for a directory. */
   readonly value: string
-  /** When its life ends, in nanoseconds since the epoch; undefined: never. */
+  /** Expiration time in nanoseconds since the epoch; undefined if the node has no TTL. */
   readonly expirationNs: bigint | undefined
-  /** Undefined in a file. */
+  /** Undefined for a file. */
   readonly children: Children<TreeNode> | undefined
 }
 
-/** A node that a tree of another kind describes, as `Tree.add` takes it. */
+/** The input to `Tree.add`. */
 export type NewNode = Pick<TreeNode, 'value' | 'expirationNs'> & { readonly isDirectory: boolean }
 
 /**
- * A tree that can be frozen at no cost. After that, a change first copies the node and the directories above it, which share
- * what stays as it is. So the frozen root always shows the old state.
+ * A copy-on-write tree. `freeze` is O(1): it starts a new generation, and later writes copy each older node on their
+ * path before modifying it. A frozen root therefore always shows the state at the time of the freeze.
  */
 export class Tree {
   #root: TreeNode
@@ -36,13 +36,13 @@ export class Tree {
     return this.#root
   }
 
-  /** @returns the root, below which nothing will ever change */
+  /** @returns a root whose subtree will never change */
   freeze(): TreeNode {
     this.#generation++
     return this.#root
   }
 
-  /** Puts a changed copy in the place of the node at `names`, which must be there and not be the root. */
+  /** Replaces the node at `names` with an updated copy. The node must exist and must not be the root. */
   change(
     names: readonly string[],
     changes: Partial<Omit<TreeNode, 'generation' | 'position' | 'children'>>,
@@ -53,7 +53,7 @@ export class Tree {
     return changed
   }
 
-  /** Puts a new node at `names`, in place of the one that may be there; missing directories above it get the same index. */
+  /** Creates or replaces the node at `names`. Missing parent directories are created with the same index. */
   add(names: readonly string[], { isDirectory, value, expirationNs }: NewNode, index: number): TreeNode {
     const added: TreeNode = {
       generation: this.#generation,
@@ -72,7 +72,7 @@ export class Tree {
     put(this.#writable(names), names, undefined)
   }
 
-  /** Returns by how many bytes the tree would grow if `node` were put at `names`. It is negative if a larger one is there. */
+  /** The change in size, in bytes, if `node` were stored at `names`. Negative if it would replace a larger file. */
   growth(names: readonly string[], { isDirectory, value }: Omit<NewNode, 'expirationNs'>): number {
     let bytes = 0
     let pathLength = 0
@@ -86,7 +86,7 @@ export class Tree {
     return bytes + nodeBytes(pathLength, value, isDirectory) - treeBytes(pathLength, node)
   }
 
-  /** Makes the directories above `names` writable. Missing ones are made, with `index`. */
+  /** Makes the ancestors of `names` writable, and creates missing ones with `index`. */
   #writable(names: readonly string[], index = 0): Ancestors {
     this.#root = this.#owned(this.#root)
     const levels = [this.#root.children!]
@@ -96,7 +96,8 @@ export class Tree {
       const child = levels[i]!.get(name)
       const own = child === undefined ? newDirectory(index, this.#generation) : this.#owned(child)
       if (child === undefined) made++
-      // The name is a slice that keeps the whole path in memory, and a new directory may outlive the node at that path.
+      // Clone the name: as a slice it retains the whole path string, and a new directory may outlive the node at that
+      // path.
       if (own !== child) levels[i]!.set(child === undefined ? structuredClone(name) : name, own)
       levels.push(own.children!)
     }
@@ -110,15 +111,15 @@ export class Tree {
   }
 }
 
-/** The directories above a node. */
+/** The writable ancestors of a node. */
 interface Ancestors {
-  /** The children of each, from the root on. */
+  /** The children of each ancestor, root first. */
   readonly levels: readonly Children<TreeNode>[]
-  /** How many of the last ones are new, and not counted in the sizes of those above them yet. */
+  /** How many of the deepest ancestors were just created. Their sizes are not yet included in their parents' totals. */
   readonly made: number
 }
 
-/** Puts `node` at `names`, or with undefined removes what is there, and corrects the sizes above it. */
+/** Stores `node` at `names`, or removes the entry if `node` is undefined, and updates the sizes of all ancestors. */
 function put({ levels, made }: Ancestors, names: readonly string[], node: TreeNode | undefined): void {
   const siblings = levels.at(-1)!
   const name = names.at(-1)!
@@ -133,7 +134,7 @@ function put({ levels, made }: Ancestors, names: readonly string[], node: TreeNo
   }
 }
 
-/** Returns the estimated size of a node and of everything below it. */
+/** The estimated size of a node and its descendants. */
 export function treeBytes(pathLength: number, node: TreeNode | undefined): number {
   if (node === undefined) return 0
   return nodeBytes(pathLength, node.value, node.children !== undefined) + (node.children?.bytes ?? 0)

@@ -1,25 +1,27 @@
 import { eventBytes } from './sizes.ts'
 import type { V2Event } from './v2-event.ts'
 
-/** The unread events of all watchers may have this many bytes. An event counts once, however many wait for it. */
+/** Limit on the unread events of all watchers together. An event that several watchers share counts once. */
 export const UNREAD_BYTES_MAX = 32 * 1024 * 1024
-/** They are counted whenever this many bytes of events have happened. */
+/** The total is recomputed after this many bytes of new events, so the limit can be exceeded by about this much. */
 const COUNT_EVERY_BYTES = 4 * 1024 * 1024
 
 export interface EventReader {
   /** Oldest first. */
   readonly unread: readonly V2Event[]
-  /** Drops its unread events and ends it. */
+  /** Drops the unread events and ends the watcher. */
   abandon(): void
 }
 
-/** Bounds the memory that clients hold by not reading: the watchers that are furthest behind end first. */
+/**
+ * Bounds the memory that slow clients can pin. Over the limit, the watchers that are furthest behind are ended first.
+ */
 export class UnreadEvents {
-  /** The watchers that have unread events. They add and remove themselves. */
+  /** The watchers that have unread events. Watchers add and remove themselves. */
   readonly readers = new Set<EventReader>()
   #uncountedBytes = 0
 
-  /** Call it for each event of the store. */
+  /** Must be called for every event, before it is delivered. */
   makeRoomFor(event: V2Event): void {
     if (this.readers.size === 0) return
     this.#uncountedBytes += eventBytes(event)

@@ -1,4 +1,4 @@
-/** The errors of the v2 API, with code and message: the store's own (1xx), those of its HTTP endpoints (2xx), and those around it. */
+/** The code and message of each v2 error: store errors (1xx), request errors (2xx), Raft errors (3xx) and others. */
 const errors = {
   keyNotFound: [100, 'Key not found'],
   compareFailed: [101, 'Compare failed'],
@@ -11,7 +11,7 @@ const errors = {
   directoryNotEmpty: [108, 'Directory not empty'],
   existingPeerAddress: [109, 'Peer address has existed'],
   unauthorized: [110, 'The request requires user authentication'],
-  /** Not one of etcd's, whose store has no limit. */
+  /** Specific to etcd-ts: etcd's v2 store has no size limit. */
   storeFull: [190, 'The v2 store is full'],
   valueRequired: [200, 'Value is Required in POST form'],
   prevValueRequired: [201, 'PrevValue is Required in POST form'],
@@ -38,7 +38,7 @@ const errors = {
 
 type Errors = typeof errors
 
-/** The codes of the errors. */
+/** Error codes by name. */
 export const V2Code = Object.fromEntries(
   Object.entries(errors).map(([name, [code]]) => [name, code]),
 ) as unknown as { readonly [Name in keyof Errors]: Errors[Name][0] }

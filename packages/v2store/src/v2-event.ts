@@ -1,44 +1,44 @@
 export type V2Action =
   'get' | 'create' | 'set' | 'update' | 'delete' | 'compareAndSwap' | 'compareAndDelete' | 'expire'
 
-/** A node, in the form that clients see. It never changes. */
+/** An immutable node, as clients see it. */
 export interface V2Node {
-  /** The path in the store: `/1/a` for the users' key `/a`. */
+  /** The path in the store: `/1/a` for the client key `/a`. */
   readonly key: string
   /** The value of a file, which can be empty. Absent for directories and removed nodes. */
   readonly value?: string
   readonly dir?: true
-  /** The time at which it expires, in nanoseconds since the epoch. Absent if it does not expire. */
+  /** Expiration time in nanoseconds since the epoch. Absent if the node has no TTL. */
   readonly expirationNs?: bigint
-  /** The remaining seconds at the time of the event, rounded up. Present with `expirationNs`. */
+  /** Seconds remaining at the time of the event, rounded up. Present whenever `expirationNs` is. */
   readonly ttl?: number
-  /** The children that are not hidden, if the request asked for them. */
+  /** The non-hidden children, if the request listed them. */
   readonly nodes?: readonly V2Node[]
   readonly modifiedIndex: number
   readonly createdIndex: number
 }
 
-/** A node whose children can be made while they are taken, once. */
+/** A node whose children may be produced lazily, and can be iterated only once. */
 export interface V2Listing extends Omit<V2Node, 'nodes'> {
   readonly nodes?: Iterable<V2Listing>
 }
 
-/** The result of a request, and the message to watchers. It never changes. */
+/** The immutable result of a request, which is also what watchers receive. */
 export interface V2Event {
   readonly action: V2Action
   readonly node: V2Node
   readonly prevNode?: V2Node
   /** The store's index after the event. */
   readonly index: number
-  /** Whether the event only renewed the node's life. Watchers do not get such events. */
+  /** Set if the event only refreshed a TTL. Such events are not delivered to watchers. */
   readonly refresh?: true
 }
 
-/** What a read finds, as the JSON of its event. */
+/** The result of a read, serialized as JSON. */
 export interface V2Reading {
   /** The store's index. */
   readonly index: number
   readonly text: string
-  /** What follows the text; undefined when that is all. */
+  /** The chunks that follow `text`; undefined if `text` is complete. */
   readonly rest: Iterator<string> | undefined
 }

@@ -1,7 +1,4 @@
-/**
- * Counts how often each kind of request has succeeded and failed on this member, in the order and with the names of etcd's
- * JSON.
- */
+/** The counters of `/v2/stats/store`. Names and order match etcd's JSON. */
 export interface V2Stats {
   getsSuccess: number
   getsFail: number
@@ -43,7 +40,7 @@ export function newStats(): V2Stats {
   }
 }
 
-/** The statistics that each operation counts in. */
+/** The success and failure counters of each operation. */
 export const COUNTERS = {
   gets: { done: 'getsSuccess', failed: 'getsFail' },
   sets: { done: 'setsSuccess', failed: 'setsFail' },
@@ -56,17 +53,20 @@ export const COUNTERS = {
 
 export type Operation = keyof typeof COUNTERS
 
-/** The requests of one kind that a store has handled. */
+/** Request counts for one action. */
 export interface V2ActionCounts {
   readonly isWrite: boolean
-  /** Failed ones included. */
+  /** Includes failures. */
   total: number
   failed: number
 }
 
-/** What a store has done since it was created. Unlike its statistics, this is no part of snapshots, so it only grows. */
+/**
+ * Counters for the Prometheus metrics. Unlike `V2Stats`, they are not restored from snapshots, so they never
+ * decrease.
+ */
 export class V2Activity {
-  /** By etcd's name of the action. */
+  /** Keyed by etcd's action name. */
   readonly actions = {
     get: reads(),
     getRecursive: reads(),

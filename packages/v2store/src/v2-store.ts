@@ -13,15 +13,15 @@ import { V2Activity, COUNTERS, type Operation, type V2Stats, newStats } from './
 import { type V2WatchOptions, V2Watcher, WatcherHub } from './watcher-hub.ts'
 
 export interface V2StoreOptions {
-  /** Returns the time of day in nanoseconds since the epoch. The store uses it only for the `ttl` of nodes. */
+  /** Returns the wall-clock time in nanoseconds since the epoch. Used only to report `ttl`, never to expire a node. */
   readonly nowNs: () => bigint
 }
 
 export interface V2UpdateOptions {
   readonly value: string
-  /** The time at which the node expires, in nanoseconds since the epoch; undefined: never. */
+  /** Expiration time in nanoseconds since the epoch; undefined for no TTL. */
   readonly expirationNs?: bigint | undefined
-  /** Keeps the value, and sends nothing to watchers. */
+  /** Updates only the TTL: keeps the value, and does not notify watchers. */
   readonly refresh?: boolean
 }
 
@@ -30,29 +30,29 @@ export interface V2SetOptions extends V2UpdateOptions {
 }
 
 export interface V2CreateOptions extends Omit<V2SetOptions, 'refresh'> {
-  /** Makes a child of the directory at the path. Its name is the index of this change. */
+  /** Creates an in-order key: a child of the path, named after the index of this change. */
   readonly unique?: boolean
 }
 
-/** Conditions for a file. An empty value and the index 0 mean that there is no such condition. */
+/** The conditions of a compare-and-swap or compare-and-delete. An empty value or index 0 disables that condition. */
 export interface V2Compare {
   readonly prevValue: string
   readonly prevIndex: bigint
 }
 
 const READ_ONLY: ReadonlySet<string> = new Set(['/', '/0', '/1'])
-/** The year 2000: an earlier end is taken for none when a node is made. */
+/** 1 January 2000. When a node is created, an earlier expiration time means no TTL. */
 const EXPIRATION_MIN_NS = 946_684_800_000_000_000n
 
 /**
- * The store of the v2 API: a tree of directories and files. Each change gets the next index.
+ * The store of the v2 API: a tree of directories and files, in which each change increments the index.
  *
- * The cluster's own data is under `/0`, the clients' data under `/1`, and users and roles of the v2 API under `/2`. All methods
- * are synchronous. Except for `ttl`, their results depend only on the calls before, and nodes expire only in `deleteExpired`.
- * The store behaves like etcd's, even where that is odd; comments mark such places with "as in etcd".
+ * Cluster metadata lives under `/0`, client keys under `/1`, and v2 users and roles under `/2`. All methods are
+ * synchronous and, except for the reported `ttl`, deterministic: nodes expire only in `deleteExpired`. etcd's quirks
+ * are preserved, and are marked "as in etcd".
  *
- * Every method with a path throws V2Error `keyNotFound` if a part of the path is missing, and `notDirectory` if a file is in
- * the way.
+ * Every method that takes a path throws V2Error `keyNotFound` if a required segment is missing, and `notDirectory` if
+ * an ancestor is a file.
  */
 export class V2Store {
   readonly activity = new V2Activity()
@@ -78,12 +78,12 @@ export class V2Store {
     return { ...this.#stats, watchers: this.#hub.size }
   }
 
-  /** The estimated memory of all nodes, in bytes. The history is not included. */
+  /** Estimated heap usage of all nodes, excluding the event history. */
   get sizeBytes(): number {
     return this.#tree.root.children!.bytes
   }
 
-  /** Returns by how many bytes a write would raise `sizeBytes` if it succeeded. It is negative if a file gets shorter. */
+  /** The change in `sizeBytes` if this write succeeded. Negative if it shrinks a file. */
   growth(path: string, { unique = false, dir = false, value }: V2CreateOptions): number {
     return this.#tree.growth(this.#namesToCreate(path, unique), { isDirectory: dir, value })
   }
@@ -94,14 +94,13 @@ export class V2Store {
     return names
   }
 
-  /** Whether any node will expire. */
   get hasTtlNodes(): boolean {
     return this.#expirations.size > 0
   }
 
   /**
-   * Reads the node at `path`. A directory comes with its children, and with everything below them if `recursive`.
-   * @param options `sorted` sorts each level by the bytes of the keys; otherwise the oldest come first
+   * Reads the node at `path`. A directory includes its children, or all descendants if `recursive`.
+   * @param options `sorted` orders each level by key bytes; otherwise the oldest child comes first
    */
   get(path: string, { recursive, sorted }: { recursive: boolean; sorted: boolean }): V2Event {
     return this.#counted(recursive ? 'getRecursive' : 'get', () => {
@@ -112,10 +111,10 @@ export class V2Store {
   }
 
   /**
-   * Reads like `get`, and returns the event as JSON. A large directory comes in several texts, which the caller may take later:
-   * they all show the present state.
+   * Like `get`, but returns the event as JSON. A large directory is returned in chunks, which the caller may consume
+   * later: the tree is frozen, so they all show the state at the time of this call.
    *
-   * @param prefix is removed from the keys, see `eventChunks`
+   * @param prefix stripped from keys; see `eventChunks`
    */
   read(
     path: string,
@@ -135,18 +134,18 @@ export class V2Store {
     })
   }
 
-  /** Returns the file at `path`, or undefined. The member itself uses this. It counts as a read. */
+  /** For the member's internal use: returns the file at `path`, or undefined. Counts as a read in the statistics. */
   fileAt(path: string): { readonly value: string; readonly modifiedIndex: number } | undefined {
     const node = this.#countedNodeAt(path)
     return node?.children === undefined ? node : undefined
   }
 
-  /** Returns the names in the directory at `path`, and none if there is no such directory. It counts as a read. */
+  /** Lists the directory at `path`; empty if it does not exist. Counts as a read in the statistics. */
   namesIn(path: string): string[] {
     return Array.from(this.#countedNodeAt(path)?.children?.byName() ?? [], ([name]) => name)
   }
 
-  /** Whether the directory at `path` has anything in it. It does not count as a read. */
+  /** Whether the directory at `path` has children. Does not count in the statistics. */
   hasEntries(path: string): boolean {
     return (this.#nodeAt(path)?.children?.size ?? 0) > 0
   }
@@ -165,7 +164,7 @@ export class V2Store {
     return node
   }
 
-  /** Makes a node and any missing directories above it. @throws V2Error `nodeExists`, `rootReadOnly` */
+  /** Creates a node and any missing parent directories. @throws V2Error `nodeExists`, `rootReadOnly` */
   create(path: string, { unique = false, dir = false, value, expirationNs }: V2CreateOptions): V2Event {
     return this.#counted('create', () => {
       const names = this.#namesToCreate(path, unique)
@@ -174,8 +173,8 @@ export class V2Store {
   }
 
   /**
-   * Puts a new node at `path`, replaces a file if there is one, and makes any missing directories above it.
-   * @throws V2Error `notFile` on a directory, `rootReadOnly`; with `refresh` `keyNotFound`
+   * Creates or replaces the file at `path`, and creates any missing parent directories.
+   * @throws V2Error `notFile` for a directory, `rootReadOnly`, or `keyNotFound` when refreshing
    */
   set(path: string, { dir = false, value, expirationNs, refresh = false }: V2SetOptions): V2Event {
     return this.#counted('set', () => {
@@ -187,9 +186,9 @@ export class V2Store {
   }
 
   /**
-   * Changes value and expiry of the node at `path`, which stays the same node. A directory has only an expiry and, as in etcd,
-   * keeps its index.
-   * @throws V2Error `notFile` for a directory if there is a value, `rootReadOnly`
+   * Updates the value and TTL of an existing node, which keeps its `createdIndex`. For a directory only the TTL
+   * changes and, as in etcd, the stored `modifiedIndex` does not.
+   * @throws V2Error `notFile` if a value is given for a directory, `rootReadOnly`
    */
   update(path: string, { value, expirationNs, refresh = false }: V2UpdateOptions): V2Event {
     return this.#counted('update', () => {
@@ -247,7 +246,10 @@ export class V2Store {
     })
   }
 
-  /** Removes all nodes that have expired by `nowNs`, each with its own index. A directory goes with everything below it. */
+  /**
+   * Removes every node that has expired by `nowNs`, each at its own index. An expired directory takes its descendants
+   * with it.
+   */
   deleteExpired(nowNs: bigint): void {
     for (let next = this.#expirations.first(); next !== undefined; next = this.#expirations.first()) {
       if (next.atNs > nowNs) return
@@ -259,9 +261,9 @@ export class V2Store {
   }
 
   /**
-   * Watches changes at `path`. If the first one has already happened, the watcher gets it at once and nothing after it, as in
-   * etcd even if it is a stream.
-   * @throws V2Error `eventIndexCleared` when the history does not reach back to `sinceIndex`
+   * Watches `path`. If the history has a matching event, the watcher receives only that event, as in etcd even for a
+   * stream.
+   * @throws V2Error `eventIndexCleared` if the history no longer includes `sinceIndex`
    */
   watch(path: string, options: V2WatchOptions): V2Watcher {
     this.activity.watchRequests++
@@ -276,22 +278,22 @@ export class V2Store {
     return watcher
   }
 
-  /** Returns the current state at no cost. Later changes copy nodes first. */
+  /** Returns a point-in-time view without copying the tree. Later writes copy the nodes that they change. */
   image(): V2Image {
     const history = this.#history.ring()
     return imageOf({ root: this.#tree.freeze(), index: this.#index, stats: { ...this.#stats }, history })
   }
 
-  /** Returns the store as JSON, in the form of etcd's snapshots. */
+  /** Serializes the store in etcd's snapshot format. */
   format(): string {
     return [...this.image().chunks()].join('')
   }
 
   /**
-   * Replaces the state with the output of `format` or of etcd, and ends all watchers.
+   * Replaces the state with a snapshot from `format` or from etcd, and ends all watchers.
    *
-   * @param snapshot that JSON, or what `parseSnapshot` has made of it in steps, which belongs to the store from now on
-   * @throws Error if it is not a store; nothing changes then
+   * @param snapshot the JSON, or the result of `parseSnapshot`, of which the store takes ownership
+   * @throws Error if the snapshot is invalid; the store is then unchanged
    */
   restore(snapshot: string | ParsedSnapshot): void {
     const { root, expirations, index, stats, events } =
@@ -307,7 +309,7 @@ export class V2Store {
 
   #addNamespaces(): void {
     const children = this.#tree.root.children!
-    // Behind what a snapshot had, and before what the first change adds.
+    // These positions sort after all restored nodes, and before the node that the first change adds.
     for (const [name, position] of [
       ['0', -1],
       ['1', 0],
@@ -340,7 +342,7 @@ export class V2Store {
     throw this.#countedAsDone(operation, new V2Error(V2Code.rootReadOnly, '/', this.#index))
   }
 
-  /** As in etcd, which counts some refusals as successes. */
+  /** Moves a failure to the success counter, because etcd counts some failures as successes. */
   #countedAsDone(operation: Operation, failure: V2Error): V2Error {
     this.#stats[COUNTERS[operation].done]++
     this.#stats[COUNTERS[operation].failed]--
@@ -355,7 +357,7 @@ export class V2Store {
     throw new V2Error(V2Code.keyNotFound, pathOf(names, found + 1), this.#index)
   }
 
-  /** `#find`, but undefined where there is nothing. */
+  /** Like `#find`, but returns undefined for a missing node. */
   #lookUp(names: readonly string[]): TreeNode | undefined {
     let node = this.#tree.root
     for (let i = 0; i < names.length; i++) {
@@ -367,7 +369,7 @@ export class V2Store {
     return node
   }
 
-  /** Why a node is not a file as `compare` says. */
+  /** Returns the error if the node is not a file, or does not meet the conditions. */
   #differenceOf(
     { value, modifiedIndex, children }: TreeNode,
     names: readonly string[],
@@ -382,7 +384,7 @@ export class V2Store {
     return new V2Error(V2Code.compareFailed, causes.join(' '), this.#index)
   }
 
-  /** Puts a new node at `names`, where `before` is. */
+  /** Stores a new node at `names`. @param before the node that is currently there */
   #add(
     action: 'create' | 'set',
     names: readonly string[],
@@ -404,12 +406,12 @@ export class V2Store {
     return this.#publish(event, refresh)
   }
 
-  /** What is at `names`, where a node is to be made. */
+  /** Looks up the target of a create. */
   #existing(names: readonly string[]): TreeNode | undefined {
     try {
       return this.#lookUp(names)
     } catch (error) {
-      // As in etcd, which counts a file in the way here and where the call ends.
+      // As in etcd, an ancestor that is a file counts as a failed set in addition to the failed create.
       this.#stats.setsFail++
       throw error
     }
@@ -466,7 +468,6 @@ export class V2Store {
     return event
   }
 
-  /** A node without its children. */
   #show(key: string, node: TreeNode): V2Node {
     return showNode(key, node, this.#nowNs())
   }

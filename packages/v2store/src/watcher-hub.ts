@@ -4,35 +4,39 @@ import type { V2Event } from './v2-event.ts'
 import { compareUtf8, isHiddenBelow, pathsBelow } from './path.ts'
 import { type EventReader, UnreadEvents } from './unread-events.ts'
 
-/** How many unread events a watcher can have. With one more it ends. */
+/** A watcher that exceeds this many unread events is ended. */
 const UNREAD_MAX = 100
 
 export interface V2WatchOptions {
-  /** Whether it watches everything below the path, too. */
+  /** Whether to watch all descendants too. */
   readonly recursive: boolean
-  /** Whether it gets one event after another, instead of only one. */
+  /** Whether to keep delivering events, instead of ending after the first. */
   readonly stream: boolean
-  /** The first index that it wants, which can be in the past; 0: from now on. */
+  /** The first index to deliver, which may be in the past; 0 means future events only. */
   readonly sinceIndex: number
 }
 
 /**
- * The reason why a watcher has ended: it had too many or too large unread events, a snapshot has replaced the store, its only event has come
- * (from the store or from the history), or somebody has closed it.
+ * Why a watcher ended:
+ *
+ * - `overrun`: its unread events exceeded the count or size limit.
+ * - `recovered`: a snapshot replaced the store.
+ * - `done`: it received its single event, live or from the history.
+ * - `closed`: its owner closed it.
  */
 export type V2WatchEnd = 'overrun' | 'recovered' | 'done' | 'closed'
 
-/** Collects events for a client: up to 100, until somebody takes them. */
+/** Buffers the events of one watch, up to `UNREAD_MAX`, until the client reads them. */
 export class V2Watcher implements EventReader {
   readonly path: string
   readonly recursive: boolean
   readonly stream: boolean
   readonly sinceIndex: number
-  /** The store's index when it began. */
+  /** The store's index when the watch started. */
   readonly startIndex: number
   /**
-   * Called when an event can be taken, or the watcher has ended: in the middle of a change, so it must neither throw nor
-   * call the store.
+   * Called when an event is available or the watcher has ended. It runs in the middle of a store mutation, so it must
+   * neither throw nor call the store.
    */
   onReady: (() => void) | undefined
   readonly #unread: V2Event[] = []
@@ -40,7 +44,7 @@ export class V2Watcher implements EventReader {
   readonly #readers: Set<EventReader> | undefined
   #end: V2WatchEnd | undefined
 
-  /** @param readers has this watcher while it has unread events */
+  /** @param readers contains this watcher whenever it has unread events */
   constructor(
     path: string,
     { recursive, stream, sinceIndex }: V2WatchOptions,
@@ -57,22 +61,22 @@ export class V2Watcher implements EventReader {
     this.#readers = readers
   }
 
-  /** The events that were not taken yet, oldest first. */
+  /** Oldest first. */
   get unread(): readonly V2Event[] {
     return this.#unread
   }
 
-  /** Set once no more events will come; those that are unread can still be taken. */
+  /** Set once no more events will arrive. Unread events can still be taken. */
   get end(): V2WatchEnd | undefined {
     return this.#end
   }
 
-  /** What to tell the client instead of an event, when the watcher ended in a way that has an error. */
+  /** The error to send in place of an event, if the watcher ended with one. */
   get error(): V2Error | undefined {
     return this.#end === 'recovered' ? new V2Error(V2Code.watcherCleared, '', this.startIndex) : undefined
   }
 
-  /** The oldest event that was not taken yet. */
+  /** Removes and returns the oldest unread event. */
   take(): V2Event | undefined {
     if (this.#unread.length === 1) this.#readers?.delete(this)
     return this.#unread.shift()
@@ -83,14 +87,14 @@ export class V2Watcher implements EventReader {
     this.finish('closed')
   }
 
-  /** For the store: drops the unread events, and ends the watcher. */
+  /** Internal to the store: drops the unread events and ends the watcher. */
   abandon(): void {
     this.#unread.length = 0
     this.#readers?.delete(this)
     this.finish('overrun')
   }
 
-  /** For the store: tells the watcher of an event, without asking whether it wants it. */
+  /** Internal to the store: queues an event. The caller has already checked that it matches. */
   deliver(event: V2Event): void {
     if (this.#unread.length >= UNREAD_MAX) {
       this.finish('overrun')
@@ -101,7 +105,7 @@ export class V2Watcher implements EventReader {
     else this.finish('done')
   }
 
-  /** For the store: ends the watcher, if it has not ended. */
+  /** Internal to the store: ends the watcher. Idempotent. */
   finish(end: V2WatchEnd): void {
     if (this.#end !== undefined) return
     this.#end = end
@@ -110,7 +114,7 @@ export class V2Watcher implements EventReader {
   }
 }
 
-/** Holds all watchers, by the path that they watch. */
+/** All active watchers, indexed by watched path. */
 export class WatcherHub {
   readonly #byPath = new SortedMap<string, Set<V2Watcher>>(compareUtf8)
   readonly #unread = new UnreadEvents()
@@ -130,7 +134,7 @@ export class WatcherHub {
     return watcher
   }
 
-  /** Tells an event to the watchers of its key and of the directories above. */
+  /** Delivers an event to the watchers of its key and of each ancestor. */
   notify(event: V2Event): void {
     this.#unread.makeRoomFor(event)
     if (this.#size === 0) return
@@ -141,10 +145,7 @@ export class WatcherHub {
     this.#notifyAt(key, event, { isForced: false })
   }
 
-  /**
-   * Tells the removal of a node to the watchers of its path, and of all below that are removed with it, children before their
-   * parents.
-   */
+  /** Delivers a removal to the watchers of the node and of its removed descendants, children before parents. */
   notifyRemoved(event: V2Event, isRemoved: (path: string) => boolean): void {
     const { key } = event.node
     for (const path of [key, ...pathsBelow(this.#byPath, key)].reverse())

@@ -1,14 +1,14 @@
 /**
- * Bytes as text and back, joined and compared, by Node's own functions: they are several times as fast as what browsers have, and
- * every message of a member needs them. Browsers get `web.ts` in place of this file (`exports` in package.json).
+ * Byte and string conversions on top of `Buffer`, which is several times faster than the web APIs and is on the path
+ * of every message. Browsers get `web.ts` instead, through `exports` in package.json.
  */
 
-/** The UTF-8 of a text; half of a surrogate pair becomes U+FFFD. */
+/** Encodes as UTF-8. A lone surrogate becomes U+FFFD. */
 export function utf8Bytes(text: string): Uint8Array {
   return Buffer.from(text, 'utf8')
 }
 
-/** The text of UTF-8; each part that is none becomes U+FFFD. */
+/** Decodes UTF-8. Each invalid sequence becomes U+FFFD. */
 export function utf8Text(bytes: Uint8Array): string {
   return bufferOf(bytes).toString('utf8')
 }
@@ -18,17 +18,17 @@ export function base64Text(bytes: Uint8Array): string {
   return bufferOf(bytes).toString('base64')
 }
 
-/** The bytes of standard base64, whose padding may be missing. */
+/** Decodes standard base64, with or without padding. */
 export function base64Bytes(text: string): Uint8Array {
   return Buffer.from(text, 'base64')
 }
 
-/** A copy of `parts`, one after the other. */
+/** Concatenates `parts` into a new array. */
 export function joinBytes(parts: readonly Uint8Array[]): Uint8Array {
   return Buffer.concat(parts)
 }
 
-/** Below 0 when `one` comes first, above when `other` does, and 0 when they are the same. */
+/** Compares lexicographically: negative if `one` sorts first, positive if `other` does, 0 if they are equal. */
 export function compareBytes(one: Uint8Array, other: Uint8Array): number {
   return Buffer.compare(one, other)
 }

@@ -1,8 +1,8 @@
-/** What `node.ts` does, by the means of browsers. */
+/** The browser implementation of `node.ts`. */
 
 const encoder = new TextEncoder()
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true })
-/** Arguments that one call takes on every engine. */
+/** An argument count that is safe to spread in every engine. */
 const CODES_MAX = 8192
 
 export function utf8Bytes(text: string): Uint8Array {

@@ -1,15 +1,14 @@
 /**
- * Loaded into the thread for disk syncs before its own code. It keeps the thread awake for a moment before each wait, so
- * that the next request arrives while it is not asleep; it counts the thread's syncs where the test can see them; and it
- * repeats each answer if the test asks for that.
+ * Preloaded into the sync thread by tests. It spins briefly before each wait, so that the next request arrives while
+ * the thread is awake. It also counts syncs in shared memory, and can send each reply twice.
  */
 import fs from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
 import { getEnvironmentData, parentPort } from 'node:worker_threads'
 
-/** What the test and this file share, under the name `syncThreadProbe`. */
+/** Shared with the test as the environment data `syncThreadProbe`. */
 export interface SyncThreadProbe {
-  /** How many syncs have ended, and the descriptor of the last one. */
+  /** The number of completed syncs, and the descriptor of the last one. */
   readonly synced: Int32Array
   readonly repeatsAnswers: boolean
 }

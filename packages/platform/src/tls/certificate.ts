@@ -1,5 +1,6 @@
 /**
- * Reads an X.509 certificate (RFC 5280 section 4.1). Node's `X509Certificate` shows neither key usages nor constraints.
+ * A parsed X.509 certificate (RFC 5280 section 4.1). Node's `X509Certificate` exposes neither key usages nor
+ * constraints.
  *
  *     Certificate    ::= SEQUENCE { tbsCertificate, signatureAlgorithm, signature BIT STRING }
  *     tbsCertificate ::= SEQUENCE { [0] version?, serial INTEGER, signatureAlgorithm, issuer, validity, subject,
@@ -12,31 +13,36 @@ import { type Extensions, readExtensions } from './extensions.ts'
 import { PublicKey, type SignatureAlgorithm, readSignatureAlgorithm } from './signatures.ts'
 
 export interface Certificate extends Readonly<Extensions> {
-  /** All of it in DER. */
+  /** The whole certificate in DER. */
   readonly bytes: Buffer
   /** 1, 2 or 3. */
   readonly version: number
   readonly serial: bigint
   readonly subject: DistinguishedName
   readonly issuer: DistinguishedName
-  /** In milliseconds since the Unix epoch, both included. */
+  /** In milliseconds since the Unix epoch. Both bounds are inclusive. */
   readonly validFromMs: number
   readonly validToMs: number
   readonly publicKey: PublicKey
-  /** The part that the issuer has signed. */
+  /** The encoded tbsCertificate, which the signature covers. */
   readonly signed: Buffer
-  /** Undefined for one that is not accepted. */
+  /** Undefined if the algorithm is unsupported or insecure. */
   readonly signatureAlgorithm: SignatureAlgorithm | undefined
   readonly signature: Buffer
 }
 
-/** Why a certificate is rejected: the cause, as far as possible in Go's words, and which certificate it is. */
+/**
+ * A rejected certificate. The message gives the cause, in Go's wording where possible, and identifies the
+ * certificate.
+ */
 export class CertificateError extends Error {
   override readonly name = 'CertificateError'
   readonly code = CERTIFICATE_REJECTED
-  /** Of that certificate, like `O=etcd,CN=web`; undefined if there is none, or it cannot be read. */
+  /**
+   * The certificate's subject, such as `O=etcd,CN=web`; undefined if there is no certificate or it cannot be parsed.
+   */
   readonly subject: string | undefined
-  /** The message without the certificate's names. */
+  /** The message without the subject and issuer. */
   readonly reason: string
 
   constructor(cause: string, certificate?: Pick<Certificate, 'subject' | 'issuer'>) {
@@ -51,7 +57,10 @@ export class CertificateError extends Error {
 
 const PRINTED_CHARS_MAX = 2000
 
-/** Names come from the other side, at any length, and may be logged or printed on a terminal. */
+/**
+ * Names are chosen by the remote side and end up in logs and terminals, so truncate them and replace control
+ * characters.
+ */
 function printable(text: string): string {
   const shown = text.length > PRINTED_CHARS_MAX ? `${text.slice(0, PRINTED_CHARS_MAX)}...` : text
   return shown.replace(/\p{Cc}/gu, '?')
@@ -108,7 +117,10 @@ export function isSelfIssued({ subject, issuer }: Certificate): boolean {
   return subject.id === issuer.id
 }
 
-/** @param bytes one's own certificate in DER @throws CertificateError if nobody accepts it, whichever CAs they trust */
+/**
+ * Checks our own certificate. @param bytes DER @throws CertificateError if every peer would reject it, whatever CAs
+ * it trusts
+ */
 export function verifyUsable(bytes: Buffer): void {
   const certificate = parseCertificate(bytes)
   const problem = certificate.publicKey.problem ?? certificate.publicKey.sizeProblem

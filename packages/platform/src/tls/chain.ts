@@ -8,12 +8,12 @@ import { constraintViolation } from './name-constraints.ts'
 import { satisfiesPolicies } from './policies.ts'
 import type { TrustedCas } from './trusted-cas.ts'
 
-/** The leaf first, then its issuer, and so on. */
+/** The leaf first, then each certificate's issuer. */
 export type Chain = readonly [Certificate, ...Certificate[]]
 
 export interface ChainRules {
   readonly cas: TrustedCas
-  /** What the owner of the leaf is in the connection. */
+  /** The role of the leaf's owner in the connection. */
   readonly role: 'server' | 'client'
   /** In milliseconds since the Unix epoch. */
   readonly nowMs: number
@@ -21,12 +21,12 @@ export interface ChainRules {
 
 const purposes = { server: '1.3.6.1.5.5.7.3.1', client: '1.3.6.1.5.5.7.3.2', any: '2.5.29.37.0' }
 const UNKNOWN_AUTHORITY = 'x509: certificate signed by unknown authority'
-/** Bounds the work that the other side can cause with many certificates of one name. */
+/** Bounds the work that a remote side can cause by sending many certificates with the same subject. */
 const CANDIDATES_MAX = 100
 
 /**
- * @param sent the leaf, and certificates in any order that may lead to a CA
- * @returns a chain that ends with a trusted certificate, or why there is none
+ * @param sent the leaf, followed by possible intermediates in any order
+ * @returns a chain that ends at a trusted certificate, or the reason why none exists
  */
 export function findChain([leaf, ...others]: Chain, rules: ChainRules): Chain | CertificateError {
   const { cas, nowMs } = rules
@@ -34,7 +34,7 @@ export function findChain([leaf, ...others]: Chain, rules: ChainRules): Chain | 
   if (oversized !== undefined)
     return new CertificateError(`x509: ${oversized.publicKey.sizeProblem}`, oversized)
   let candidates = 0
-  // A fault of a complete chain says more than a dead end does.
+  // Prefer to report an error in a complete chain: it is more informative than a dead end.
   let chainError: CertificateError | undefined
   let deadEnd: CertificateError | undefined
 
@@ -64,7 +64,7 @@ export function findChain([leaf, ...others]: Chain, rules: ChainRules): Chain | 
   )
 }
 
-/** Cross-signed CAs would otherwise lead in circles. */
+/** Detects loops, which cross-signed CAs would otherwise cause. */
 function isSameEntity(a: Certificate, b: Certificate): boolean {
   return (
     a.subject.id === b.subject.id &&
@@ -73,7 +73,7 @@ function isSameEntity(a: Certificate, b: Certificate): boolean {
   )
 }
 
-/** What is wrong with a certificate at any place in a chain. */
+/** The checks that apply at every position in a chain. */
 function checkCertificate(certificate: Certificate, nowMs: number): CertificateError | undefined {
   const { unhandled, validFromMs, validToMs, publicKey } = certificate
   const problem = (cause: string): CertificateError => new CertificateError(`x509: ${cause}`, certificate)
@@ -88,7 +88,7 @@ function timeText(wallMs: number): string {
   return new Date(wallMs).toISOString().replace(/\.\d+/, '')
 }
 
-/** Why `issuer` cannot be the next certificate of `chain`. */
+/** Checks that `issuer` can extend `chain`. */
 function checkIssuer(issuer: Certificate, chain: Chain, isTrusted: boolean): CertificateError | undefined {
   const child = chain.at(-1)!
   const { signed, signatureAlgorithm, signature } = child
@@ -101,7 +101,7 @@ function checkIssuer(issuer: Certificate, chain: Chain, isTrusted: boolean): Cer
     return new CertificateError(`x509: ${issuer.publicKey.problem}`, issuer)
   if (!issuer.publicKey.hasSigned(signed, signatureAlgorithm, signature))
     return new CertificateError(`${UNKNOWN_AUTHORITY}: the CA of that name has another key`, child)
-  // Before version 3, a certificate could not say that it is a CA.
+  // Certificates before version 3 have no basic constraints, so a trusted one counts as a CA.
   if (!(issuer.isCa ?? (isTrusted && issuer.version < 3)) || !issuer.maySignCertificates)
     return new CertificateError('x509: certificate is not authorized to sign other certificates', issuer)
   if (chain.length - 1 > issuer.pathLengthMax)
@@ -109,7 +109,7 @@ function checkIssuer(issuer: Certificate, chain: Chain, isTrusted: boolean): Cer
   return undefined
 }
 
-/** What the certificates of a chain, the trusted one included, forbid the leaf. */
+/** Checks the constraints that span the chain, including its trusted end: extended key usage, names and policies. */
 function checkChain(chain: Chain, { role }: ChainRules): CertificateError | undefined {
   for (const [index, link] of chain.entries()) {
     if (link.purposes.length > 0 && !link.purposes.some((id) => id === purposes[role] || id === purposes.any))

@@ -1,4 +1,4 @@
-/** Reads DER (ITU-T X.690): each value is a tag, a length and that many bytes, which may be values again. */
+/** A reader for DER (ITU-T X.690), in which each value is a tag, a length and content that may hold nested values. */
 
 export const Tag = {
   Boolean: 0x01,
@@ -14,9 +14,9 @@ export const Tag = {
 
 export interface DerValue {
   readonly tag: number
-  /** Without tag and length. */
+  /** Excludes the tag and length. */
   readonly content: Buffer
-  /** With them. */
+  /** Includes the tag and length. */
   readonly bytes: Buffer
 }
 
@@ -25,7 +25,10 @@ export function expectDer(isWellFormed: boolean): asserts isWellFormed {
   if (!isWellFormed) throw new Error('invalid DER encoding')
 }
 
-/** A list of values, read from the front. Every method throws an Error if the next value is not what it asks for. */
+/**
+ * Reads a sequence of values in order. Every method throws an Error if the next value is malformed or has another
+ * type.
+ */
 export class DerReader {
   #rest: Buffer
 
@@ -33,7 +36,7 @@ export class DerReader {
     this.#rest = bytes
   }
 
-  /** Undefined at the end. */
+  /** Undefined at the end of input. */
   get nextTag(): number | undefined {
     return this.#rest[0]
   }
@@ -42,7 +45,7 @@ export class DerReader {
     return this.nextTag === tag
   }
 
-  /** @param tag default: any */
+  /** @param tag the expected tag; default: any */
   read(tag = this.nextTag): DerValue {
     const rest = this.#rest
     expectDer(tag !== undefined && rest.length >= 2 && rest[0] === tag && (tag & 0x1f) !== 0x1f)
@@ -64,7 +67,7 @@ export class DerReader {
     return this.isNext(tag) ? this.read() : undefined
   }
 
-  /** The values inside the next one. */
+  /** Consumes the next value, and returns a reader for its content. */
   enter(tag: number = Tag.Sequence): DerReader {
     return new DerReader(this.read(tag).content)
   }
@@ -76,7 +79,7 @@ export class DerReader {
     return items
   }
 
-  /** A BOOLEAN that is false if it is left out. */
+  /** Reads an optional BOOLEAN that defaults to false. */
   flag(): boolean {
     const text = this.optional(Tag.Boolean)?.content.toString('hex') ?? '00'
     expectDer(text === '00' || text === 'ff')
@@ -90,21 +93,21 @@ export class DerReader {
     return BigInt.asIntN(8 * content.length, BigInt(`0x${hex}`))
   }
 
-  /** An integer that is not negative; Infinity if it is left out. */
+  /** Reads an optional non-negative INTEGER that defaults to Infinity. */
   limit(tag: number = Tag.Integer): number {
     const limit = this.isNext(tag) ? Number(this.integer(tag)) : Infinity
     expectDer(limit >= 0)
     return limit
   }
 
-  /** A BIT STRING of whole bytes. */
+  /** Reads a BIT STRING without unused bits. */
   bits(): Buffer {
     const { content } = this.read(Tag.BitString)
     expectDer(content[0] === 0)
     return content.subarray(1)
   }
 
-  /** Like `2.5.4.3`. */
+  /** Reads an OID in dotted form, such as `2.5.4.3`. */
   objectId(): string {
     const { content } = this.read(Tag.ObjectId)
     expectDer(content.length <= OBJECT_ID_BYTES_MAX && (content.at(-1) ?? 0x80) < 0x80)
@@ -137,5 +140,5 @@ export class DerReader {
   }
 }
 
-/** Far above those in use. Decoding takes quadratic time. */
+/** Far longer than any real OID. The limit matters because decoding takes quadratic time. */
 const OBJECT_ID_BYTES_MAX = 256

@@ -3,11 +3,11 @@ import { DerReader, type DerValue, Tag } from './der.ts'
 
 /** The subject or the issuer of a certificate. */
 export interface DistinguishedName {
-  /** Its encoding in hexadecimal. Names are equal only if this is. */
+  /** The DER encoding in hexadecimal. Names are compared by this alone. */
   readonly id: string
-  /** Like `O=etcd,CN=web`. */
+  /** For example `O=etcd,CN=web`. */
   readonly text: string
-  /** The last one if there are several; empty without one. */
+  /** The last CN attribute; empty if there is none. */
   readonly commonName: string
 }
 
@@ -43,7 +43,7 @@ function readAttribute(reader: DerReader): { label: string; value: string } {
 
 const UTF8_STRING = 0x0c
 const BMP_STRING = 0x1e
-/** The types with one byte to a character: NumericString, PrintableString, T61String and IA5String. */
+/** The valid characters of the single-byte string types: NumericString, PrintableString, T61String and IA5String. */
 const alphabets: Readonly<Record<number, RegExp>> = {
   0x12: /^[\d ]*$/,
   0x13: /^[a-z\d '()+,\-./:=?*&]*$/i,

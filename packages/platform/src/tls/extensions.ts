@@ -1,28 +1,31 @@
-/** The extensions of a certificate that decide whether it is accepted (RFC 5280 section 4.2). */
+/** The certificate extensions that affect verification (RFC 5280 section 4.2). */
 import { type DerReader, Tag, expectDer } from './der.ts'
 import { type GeneralNames, generalNames, isUri } from './general-names.ts'
 import { type NameConstraints, readNameConstraints } from './name-constraints.ts'
 
 export interface Extensions {
-  /** Undefined without basic constraints. */
+  /** Undefined if there is no basic constraints extension. */
   isCa?: boolean
-  /** How many intermediate CAs may follow. */
+  /** Maximum number of intermediate CAs below this certificate. */
   pathLengthMax: number
-  /** False if key usages are listed, and signing certificates is not among them. No other key usage matters to Go. */
+  /** False if a key usage extension is present and lacks keyCertSign. Go ignores all other key usages. */
   maySignCertificates: boolean
-  /** Extended key usages as object IDs; empty: any. */
+  /** Extended key usages as OIDs; empty allows any. */
   purposes: readonly string[]
   altNames: GeneralNames
   nameConstraints?: NameConstraints
   policies: readonly string[]
   policyMappings: readonly (readonly [from: string, to: string])[]
-  /** After how many more certificates a policy is required, mappings end, and the wildcard policy ends. */
+  /**
+   * requireExplicitPolicy, inhibitPolicyMapping and inhibitAnyPolicy: the number of further certificates before each
+   * applies.
+   */
   policyLimits: { required: number; mapping: number; wildcard: number }
-  /** The object ID of a critical extension that is not understood. */
+  /** The OID of an unrecognized critical extension. */
   unhandled?: string
 }
 
-/** @param list the extensions; empty for a certificate without any @throws Error if one is malformed */
+/** @param list the extensions, possibly none @throws Error if one is malformed */
 export function readExtensions(list: DerReader): Extensions {
   const found: Extensions = {
     pathLengthMax: Infinity,
@@ -62,7 +65,7 @@ const AUTHORITY_INFO_ACCESS = '1.3.6.1.5.5.7.1.1'
 const NEVER_CRITICAL = [SUBJECT_KEY_ID, AUTHORITY_KEY_ID, AUTHORITY_INFO_ACCESS]
 const KEY_CERT_SIGN = 0x04
 
-/** @returns whether all of the extension was understood */
+/** @returns whether the extension was fully understood */
 function readExtension(id: string, value: DerReader, found: Extensions): boolean {
   switch (id) {
     case KEY_USAGE: {
@@ -112,7 +115,8 @@ function readExtension(id: string, value: DerReader, found: Extensions): boolean
       expectDer(value.isNext(Tag.Integer))
       found.policyLimits.wildcard = value.limit()
       return true
-    // These only help to find other certificates and revocation lists.
+    // The remaining extensions only help to locate issuers and CRLs, so they are checked for syntax and otherwise
+    // ignored.
     case SUBJECT_KEY_ID:
       value.read(Tag.OctetString)
       return true

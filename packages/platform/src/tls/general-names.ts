@@ -1,4 +1,4 @@
-/** The names in the extensions of a certificate (RFC 5280 section 4.2.1.6), and which hosts they stand for. */
+/** The names in a SAN or name constraints extension (RFC 5280 section 4.2.1.6). */
 import { isAscii } from 'node:buffer'
 import { SocketAddress, isIP } from 'node:net'
 import type { DerValue } from './der.ts'
@@ -9,7 +9,7 @@ export interface GeneralNames {
   readonly ips: readonly Buffer[]
   readonly emails: readonly string[]
   readonly uris: readonly string[]
-  /** How many are of the four types above. */
+  /** The total number of names of the four types above. */
   readonly knownCount: number
 }
 
@@ -18,7 +18,7 @@ const DNS = 0x82
 const URI = 0x86
 const IP = 0x87
 
-/** Sorts names by their types. @throws Error if one is malformed */
+/** Groups names by type. @throws Error if one is malformed */
 export function generalNames(values: readonly DerValue[]): GeneralNames {
   const contents = (wanted: number): Buffer[] =>
     values.filter(({ tag }) => tag === wanted).map(({ content }) => content)
@@ -31,7 +31,7 @@ export function generalNames(values: readonly DerValue[]): GeneralNames {
   return { ...names, knownCount: Object.values(names).flat().length }
 }
 
-/** Whether a name has only visible characters, and no empty label unless it is empty itself. */
+/** Whether a name is empty, or consists of non-empty labels of visible ASCII characters. */
 export function isDomain(name: string): boolean {
   return name === '' || name.split('.').every((label) => /^[!-~]+$/.test(label))
 }
@@ -45,7 +45,7 @@ export function hostOfUri(uri: string): string {
   return authorityOf(uri).replace(/^.*@/, '').replace(/:\d*$/, '')
 }
 
-/** Whether it has no control character and no broken escape outside its query, and a well-formed user and host. */
+/** Requires a well-formed user and host, no control characters, and no invalid escapes outside the query. */
 export function isUri(uri: string): boolean {
   return (
     !/\p{Cc}/u.test(uri) &&
@@ -55,22 +55,23 @@ export function isUri(uri: string): boolean {
   )
 }
 
-/** The usual text of an address of 4 or 16 bytes. An IPv4 address within IPv6 has the text of IPv4. */
+/** Formats a 4- or 16-byte address canonically. An IPv4-mapped address is formatted as IPv4. */
 export function ipText(bytes: Buffer): string {
   return bytes.length === 4
     ? bytes.join('.')
     : canonicalIp(bytes.toString('hex').replace(/.{4}(?=.)/g, '$&:'))
 }
 
-/** The same for any spelling of an address. */
+/** Converts any spelling of an address to the form that `ipText` returns. */
 export function canonicalIp(address: string): string {
   if (isIP(address) !== 6) return address
   return new SocketAddress({ address, family: 'ipv6' }).address.replace(/^::ffff:(?=\d+\.)/, '')
 }
 
 /**
- * Why a certificate with these alternative names is not valid for a host name or IP address, in Go's words; undefined if it is.
- * The common name never counts.
+ * Matches a hostname or IP address against SANs. The common name is never considered.
+ *
+ * @returns Go's error message, or undefined on a match
  */
 export function hostMismatch(
   { dns, ips }: Pick<GeneralNames, 'dns' | 'ips'>,
@@ -95,7 +96,7 @@ function lowerAscii(text: string): string {
   return text.replace(/[A-Z]+/g, (letters) => letters.toLowerCase())
 }
 
-/** A wildcard stands for exactly one label, the first, and only in a well-formed host name. */
+/** A wildcard matches exactly one label, the leftmost, and only in a well-formed hostname. */
 function matches(pattern: string, host: string): boolean {
   const name = host.replace(/\.$/, '')
   if (!isHostName(name) || !isHostName(pattern.replace(/^\*\./, ''))) return pattern === host && name !== ''

@@ -1,4 +1,7 @@
-/** Verifies the certificates that the other side has sent in a TLS handshake, which has proved that it owns the leaf's key. */
+/**
+ * The rules for verifying a remote certificate chain. The handshake itself has already proved possession of the
+ * leaf's key.
+ */
 import type { DetailedPeerCertificate, TLSSocket } from 'node:tls'
 import { type Certificate, CertificateError, isSelfIssued, parseCertificate } from './certificate.ts'
 import { type Chain, type ChainRules, findChain } from './chain.ts'
@@ -10,9 +13,9 @@ export interface HandshakeRules extends Omit<ChainRules, 'nowMs'> {
 }
 
 /**
- * Call it once for a socket, when its handshake has finished.
+ * Verifies the remote certificate. Call it once per socket, after the handshake.
  *
- * @returns the chain from the other side's certificate to a trusted one
+ * @returns the chain from the remote certificate to a trusted one
  * @throws CertificateError
  */
 export function verifyHandshake(socket: TLSSocket, rules: HandshakeRules): Chain {
@@ -35,7 +38,8 @@ export function verifyHandshake(socket: TLSSocket, rules: HandshakeRules): Chain
   }
   if (chain instanceof CertificateError) throw chain
 
-  // etcd compares serial numbers whoever has issued them, so a root CA counts only if it was sent.
+  // etcd compares serial numbers regardless of issuer, so a root CA counts as revoked only if the remote side sent
+  // it.
   const revoked = [...(sent ?? linked), ...chain].filter(({ serial }) => revokedSerials?.has(serial))
   for (const certificate of revoked) {
     const isRoot = isSelfIssued(certificate) && cas.has(certificate)
@@ -49,15 +53,18 @@ export function verifyHandshake(socket: TLSSocket, rules: HandshakeRules): Chain
   return chain
 }
 
-/** What was last sent with a leaf. Each entry saves the memory that `sentCertificates` would leak in every further connection. */
+/**
+ * The issuers last sent with a leaf. Caching them avoids the memory that `sentCertificates` would leak on every
+ * connection.
+ */
 interface KnownIssuers {
   issuers: readonly Certificate[]
-  /** When they may be read again if they give no valid chain, by `performance.now()`. */
+  /** The earliest `performance.now()` at which they may be reread if they yield no valid chain. */
   nextReadMs: number
 }
 
 const READ_INTERVAL_MS = 60_000
-/** By the signed part of the leaf, which its owner cannot vary. */
+/** Keyed by the leaf's signed part, which its owner cannot vary to grow the cache. */
 const knownIssuers = new Map<string, KnownIssuers>()
 
 function knownIssuersOf({ signed }: Certificate): KnownIssuers {
@@ -66,18 +73,18 @@ function knownIssuersOf({ signed }: Certificate): KnownIssuers {
   return knownIssuers.get(id)!
 }
 
-/** The leaf and the issuers that Node can link to it. It misses some if they were sent out of order, or if there is a choice. */
+/** The leaf and the issuers that Node links to it. Node misses some if they were sent out of order or are ambiguous. */
 function linkedCertificates(socket: TLSSocket): readonly Certificate[] {
   const links = new Set<Partial<DetailedPeerCertificate>>()
-  // Null after the connection has closed, and an empty object without a certificate. A root is its own issuer.
+  // Null once the connection has closed, and an empty object if there is no certificate. A root links to itself.
   let link: Partial<DetailedPeerCertificate> | null | undefined = socket.getPeerCertificate(true)
   for (; link?.raw !== undefined && !links.has(link); link = link.issuerCertificate) links.add(link)
   return [...links].map(({ raw }) => parseCertificate(raw!))
 }
 
 /**
- * Exactly what was sent. Node takes the issuers out of the connection for this and never frees them, so it works once, and is only
- * for those whom a trusted CA has signed.
+ * The certificates exactly as sent. Node removes the issuers from the connection and never frees them, so this works
+ * only once per socket and must be reserved for leaves that a trusted CA has signed.
  */
 function sentCertificates(socket: TLSSocket): readonly Certificate[] {
   const sent: Certificate[] = []
@@ -86,7 +93,7 @@ function sentCertificates(socket: TLSSocket): readonly Certificate[] {
   return sent
 }
 
-/** The names that the other side may have; at most one list has entries, and empty lists allow all. */
+/** Restricts the names in a remote certificate. At most one list is non-empty, and empty lists allow any name. */
 export interface AllowedNames {
   readonly allowedCommonNames: readonly string[]
   readonly allowedHostnames: readonly string[]

@@ -1,4 +1,7 @@
-/** The names for which a CA may sign (RFC 5280 section 4.2.1.10). As in Go, they bind alternative names only, not subjects. */
+/**
+ * The names for which a CA may issue certificates (RFC 5280 section 4.2.1.10). As in Go, they apply to SANs, not
+ * subjects.
+ */
 import { isIP } from 'node:net'
 import { type DerReader, expectDer } from './der.ts'
 import { type GeneralNames, generalNames, hostOfUri, ipText, isDomain } from './general-names.ts'
@@ -6,7 +9,7 @@ import { type GeneralNames, generalNames, hostOfUri, ipText, isDomain } from './
 export interface NameConstraints {
   readonly permitted: GeneralNames
   readonly excluded: GeneralNames
-  /** Whether some are of a type that is not checked, such as directory names. */
+  /** Whether some constraint has a type that is not checked, such as a directory name. */
   readonly hasUnknown: boolean
 }
 
@@ -36,14 +39,14 @@ export function readNameConstraints(extension: DerReader): NameConstraints {
 /** Bounds the work for one certificate and one CA. */
 const COMPARISONS_MAX = 250_000
 
-/** Which of the names violates the constraints, and how; undefined if none does. */
+/** @returns a description of the first violation, or undefined if all names satisfy the constraints */
 export function constraintViolation(constraints: NameConstraints, names: GeneralNames): string | undefined {
   const { permitted, excluded } = constraints
   if (names.knownCount * (permitted.knownCount + excluded.knownCount) > COMPARISONS_MAX)
     return 'too many names to compare'
   for (const ip of names.ips) {
     const what = `IP address ${ipText(ip)}`
-    // As a host, ::ffff:10.0.0.1 is 10.0.0.1, but the ranges for IPv4 would not cover it.
+    // ::ffff:10.0.0.1 matches the host 10.0.0.1, but would evade the IPv4 ranges.
     if (ip.length === 16 && isIP(ipText(ip)) === 4 && permitted.ips.length + excluded.ips.length > 0)
       return `${what} is written as IPv6`
     const isWithin = (range: Buffer): boolean => isInRange(ip, range)
@@ -89,7 +92,7 @@ const partsOf: Record<'dns' | 'uris' | 'emails', (name: string) => NameParts | u
   emails: mailboxOf,
 }
 
-/** Undefined also for a local part in quotes or with escapes. */
+/** Returns undefined for an invalid address, and for a local part with quotes or escapes. */
 function mailboxOf(email: string): NameParts | undefined {
   const [, local = '', domain = ''] = /^([\w!#$%&'*+\-/=?^`{|}~.]+)@(.*)$/.exec(email) ?? []
   return local !== '' && isDomain(local) && isDomain(domain)
@@ -97,7 +100,9 @@ function mailboxOf(email: string): NameParts | undefined {
     : undefined
 }
 
-/** `example.com` covers itself and the names below it, `.example.com` only the latter, and an empty constraint everything. */
+/**
+ * `example.com` covers itself and its subdomains, `.example.com` only subdomains, and an empty constraint everything.
+ */
 function isInDomain(name: string, constraint: string): boolean {
   if (constraint === '' || name === constraint) return true
   return name.endsWith(constraint.startsWith('.') ? constraint : `.${constraint}`)

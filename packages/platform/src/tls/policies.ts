@@ -1,14 +1,17 @@
-/** Certificate policies (RFC 5280 section 6.1). etcd asks for none, so they matter only if a CA in the chain requires one. */
+/**
+ * Certificate policy validation (RFC 5280 section 6.1). etcd requests no policy, so this matters only if a CA in the
+ * chain requires one.
+ */
 import { type Certificate, isSelfIssued } from './certificate.ts'
 
 const ANY = '2.5.29.32.0'
 
-/** @param chain from the leaf to the trusted CA, whose own policies do not count */
+/** @param chain from the leaf to the trusted CA, whose own policies are ignored */
 export function satisfiesPolicies(chain: readonly Certificate[]): boolean {
   const [leaf, ...cas] = chain.slice(0, -1)
   if (leaf === undefined) return true
   const left = { required: Infinity, mapping: Infinity, wildcard: Infinity }
-  // The policies that the next certificate may continue. The rest of the RFC's tree only tells where they came from.
+  // Only the deepest level of the RFC's valid_policy_tree affects the result, so only that level is kept.
   let expected = new Set([ANY])
   const continuedBy = ({ policies }: Certificate, allowsWildcard: boolean): Set<string> =>
     new Set([

@@ -1,13 +1,13 @@
-/** The versions and cipher suites of TLS connections. The defaults are Go's, whatever the version and the flags of Node. */
+/** TLS versions and cipher suites. The defaults are Go's, regardless of Node's version and flags. */
 import { constants } from 'node:crypto'
 import type { SecureContextOptions } from 'node:tls'
 
 export interface TlsProtocol {
   /** Default: TLS 1.2. */
   readonly tlsMinVersion?: 'TLSv1.2' | 'TLSv1.3'
-  /** Default, or null: TLS 1.3. */
+  /** Default, also for null: TLS 1.3. */
   readonly tlsMaxVersion?: 'TLSv1.2' | 'TLSv1.3' | null
-  /** In OpenSSL's names. As in Go, they restrict TLS 1.2 only. Default, or empty: those with ECDHE. */
+  /** In OpenSSL's names. As in Go, they restrict only TLS 1.2. Default, also if empty: the ECDHE suites. */
   readonly tlsCiphers?: readonly string[]
 }
 
@@ -19,12 +19,12 @@ const SUITES_1_2 = [
   'AES128-SHA',
   'AES256-SHA',
 ].flatMap((cipher) => [`ECDHE-ECDSA-${cipher}`, `ECDHE-RSA-${cipher}`])
-/** Node 24 has level 2, which excludes the RSA keys below 2048 bits that Go accepts. */
+/** Node 24 defaults to level 2, which rejects RSA keys below 2048 bits. Go accepts them. */
 const SECURITY_LEVEL = '@SECLEVEL=1'
 
 /**
  * @param serverKeyType for a listener, the `asymmetricKeyType` of its key
- * @throws Error if no connection is possible with these settings
+ * @throws Error if no handshake could succeed with these settings
  */
 export function protocolOptions(protocol: TlsProtocol, serverKeyType?: string): SecureContextOptions {
   const { tlsMinVersion = 'TLSv1.2', tlsCiphers = [] } = protocol
@@ -41,9 +41,9 @@ export function protocolOptions(protocol: TlsProtocol, serverKeyType?: string): 
   return {
     minVersion: suites.length === 0 ? 'TLSv1.3' : tlsMinVersion,
     maxVersion,
-    // OpenSSL wants a list for TLS 1.2 even if that version is off.
+    // OpenSSL requires a TLS 1.2 cipher list even when that version is disabled.
     ciphers: [...SUITES_1_3, ...(suites.length === 0 ? SUITES_1_2 : suites), SECURITY_LEVEL].join(':'),
-    // Certificates are verified after the first handshake, and a second one could bring others.
+    // Certificates are verified only after the first handshake, and renegotiation could replace them.
     secureOptions: constants.SSL_OP_NO_RENEGOTIATION,
   }
 }

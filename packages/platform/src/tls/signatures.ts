@@ -1,10 +1,10 @@
-/** The keys and signatures that Go accepts in certificates. `node:crypto` does the verification. */
+/** The key types and signature algorithms that Go accepts in certificates. `node:crypto` verifies the signatures. */
 import { type KeyObject, constants, createPublicKey, verify } from 'node:crypto'
 import { DerReader, Tag } from './der.ts'
 
 type KeyType = 'rsa' | 'ec' | 'ed25519'
 
-/** By the encoding of the algorithm and its parameters. */
+/** Keyed by the DER encoding of the algorithm and its parameters. */
 const keyTypes: Readonly<Record<string, KeyType>> = {
   '06092a864886f70d0101010500': 'rsa',
   '06072a8648ce3d020106052b81040021': 'ec', // P-224
@@ -18,16 +18,15 @@ const RSA_BITS_MIN = 1024
 const RSA_BITS_MAX = 8192
 const UNCOMPRESSED_POINT = 4
 
-/** The public key in a certificate. */
 export class PublicKey {
   /** SubjectPublicKeyInfo in DER. */
   readonly bytes: Buffer
-  /** Why the key is not accepted; undefined if it is. */
+  /** The reason if the key is unacceptable. */
   readonly problem: string | undefined
-  /** Why it is not accepted in a handshake, although a CA file may contain it; undefined if it is. */
+  /** The reason if the key is too large for a handshake. Such a key is still allowed in a CA file. */
   readonly sizeProblem: string | undefined
   readonly #type: KeyType | undefined
-  /** Made when it is first needed, because that takes longer than verifying a signature. */
+  /** Created lazily, because that takes longer than verifying a signature. */
   #key: KeyObject | undefined
 
   /** @throws Error if the key is malformed */
@@ -48,7 +47,7 @@ export class PublicKey {
       const padding = saltLength !== undefined && { padding: constants.RSA_PKCS1_PSS_PADDING, saltLength }
       return verify(hash, data, { key, ...padding }, signature)
     } catch {
-      return false // the key is damaged
+      return false // the key is malformed
     }
   }
 }
@@ -81,7 +80,7 @@ function wrongSize({ bits }: RsaKey): string {
 
 export interface SignatureAlgorithm {
   readonly keyType: KeyType
-  /** Null for Ed25519, which has its own. */
+  /** Null for Ed25519, which has a built-in hash. */
   readonly hash: string | null
   /** In bytes, for RSA-PSS. */
   readonly saltLength?: number
@@ -104,12 +103,15 @@ const pssHashBits: Readonly<Record<string, number>> = {
   '2.16.840.1.101.3.4.2.3': 512,
 }
 
-/** Reads the fields of an AlgorithmIdentifier. @returns undefined for one that is not accepted, such as SHA-1 */
+/**
+ * Parses the fields of an AlgorithmIdentifier. @returns undefined for an unacceptable algorithm, such as one with
+ * SHA-1
+ */
 export function readSignatureAlgorithm(fields: DerReader): SignatureAlgorithm | undefined {
   const id = fields.objectId()
   if (id === ED25519) return fields.nextTag === undefined ? { keyType: 'ed25519', hash: null } : undefined
   if (id !== RSA_PSS) return algorithms[id]
-  // Go takes one hash for the message and the mask, and a salt of its length.
+  // Go requires the same hash for the message and the mask, and a salt as long as that hash.
   const parameters = fields.enter()
   if (!parameters.isNext(0xa0)) return undefined
   const hash = parameters.enter(0xa0).enter().objectId()

@@ -5,18 +5,21 @@ import { messageOf } from '../error-texts.ts'
 import { derIn } from '../tls-files.ts'
 import { type Certificate, isSelfIssued, parseCertificate } from './certificate.ts'
 
-/** The certificates at which a chain may end. Any certificate can be one: a root CA, an intermediate CA, or the leaf itself. */
+/** A set of trust anchors. Any certificate can be one: a root CA, an intermediate CA or a leaf. */
 export class TrustedCas {
   static #system: TrustedCas | undefined
-  /** What was left out, and why. It may explain an unknown CA. */
+  /** Why certificates were skipped while loading. Appended to "unknown authority" errors, which it may explain. */
   readonly omissions: string[] = []
   readonly #bySubject = new Map<string, Certificate[]>()
-  /** In base64. A system has each of its CAs twice, in its bundle and in a file, and reading one takes time. */
+  /**
+   * The certificates in base64. Systems list each CA twice, in a bundle and in its own file, and this avoids parsing
+   * it twice.
+   */
   readonly #known = new Set<string>()
 
   /**
-   * @param file certificates in PEM or DER; undefined: those of the system, which are read once
-   * @throws Error if the file has no certificate that can be used
+   * @param file certificates in PEM or DER; undefined for the system CAs, which are loaded once
+   * @throws Error if the file has no usable certificate
    */
   static of(file: string | Uint8Array | undefined): TrustedCas {
     if (file === undefined) return (TrustedCas.#system ??= TrustedCas.#ofSystem(process.env))
@@ -26,7 +29,7 @@ export class TrustedCas {
     return cas
   }
 
-  /** What Go reads on Linux, and the file that Node's own variable adds. */
+  /** Loads the locations that Go reads on Linux, plus `NODE_EXTRA_CA_CERTS`. */
   static #ofSystem({ SSL_CERT_FILE, SSL_CERT_DIR, NODE_EXTRA_CA_CERTS }: NodeJS.ProcessEnv): TrustedCas {
     const cas = new TrustedCas()
     const bundle = SSL_CERT_FILE || BUNDLES.find((path) => realFile(path) !== undefined)
@@ -34,13 +37,13 @@ export class TrustedCas {
     for (const path of new Set(paths.map(realFile))) {
       try {
         const file = path === undefined ? undefined : readFileSync(path)
-        // A file in DER is not trusted by other programs that read these directories.
+        // Skip DER files: other programs that read these directories do not trust them either.
         if (file?.includes('-----BEGIN ')) cas.#add(file)
       } catch {
-        // These directories hold other files, too.
+        // These directories also contain files that are not certificates.
       }
     }
-    // Slim container images and Windows have none of the files.
+    // Slim container images and Windows have none of these files, so fall back to Node's bundled roots.
     if (cas.#bySubject.size === 0 && !SSL_CERT_FILE && !SSL_CERT_DIR)
       cas.#add(Buffer.from(rootCertificates.join('\n')))
     if (SSL_CERT_FILE && realFile(SSL_CERT_FILE) === undefined)
@@ -53,7 +56,7 @@ export class TrustedCas {
     return cas
   }
 
-  /** Those whose subject is the issuer of `certificate`. */
+  /** The trusted certificates whose subject is the issuer of `certificate`. */
   issuersOf({ issuer }: Certificate): readonly Certificate[] {
     return this.#bySubject.get(issuer.id) ?? []
   }
@@ -63,9 +66,9 @@ export class TrustedCas {
   }
 
   /**
-   * The certificates in PEM, for the option `ca` of `node:tls`. OpenSSL appends them to one's own chain, so those that would
-   * fail a handshake are left out. So is one of several CAs that have signed each other: `getPeerCertificate` would follow their
-   * issuers for ever.
+   * The certificates in PEM, for the `ca` option of `node:tls`. OpenSSL appends them to our own chain, so any that
+   * would fail a handshake are omitted. One CA of each cross-signing cycle is omitted too, because
+   * `getPeerCertificate` would loop forever.
    */
   forOpenSsl(): string[] {
     const kept = new Set<Certificate>()
@@ -80,7 +83,7 @@ export class TrustedCas {
     return [...kept].map(({ bytes }) => pemOf(bytes))
   }
 
-  /** @returns the errors of malformed certificates, which must not disable the rest of a bundle */
+  /** @returns an error for each malformed certificate. These are skipped, so that one cannot disable a whole bundle. */
   #add(file: Buffer): string[] {
     const errors: string[] = []
     for (const bytes of derIn(file, 'certificate')) {
@@ -112,7 +115,7 @@ function pemOf(certificate: Buffer): string {
   return `-----BEGIN CERTIFICATE-----\n${lines}\n-----END CERTIFICATE-----\n`
 }
 
-/** Where distributions keep their CAs. Only the first file that exists counts; macOS has the last. */
+/** CA bundle locations of common distributions. Only the first that exists is used; macOS has the last. */
 const BUNDLES = [
   '/etc/ssl/certs/ca-certificates.crt',
   '/etc/pki/tls/certs/ca-bundle.crt',
@@ -131,7 +134,7 @@ function pathsIn(directory: string): string[] {
   }
 }
 
-/** Follows links, of which these directories have several to each file. Undefined for anything but a regular file. */
+/** Resolves symlinks, of which these directories have several per file. Undefined unless it is a regular file. */
 function realFile(path: string): string | undefined {
   try {
     return statSync(path).isFile() ? realpathSync.native(path) : undefined

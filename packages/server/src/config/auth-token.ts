@@ -6,9 +6,9 @@ export type AuthToken =
   | { readonly kind: 'simple' }
   | {
       readonly kind: 'jwt'
-      /** A method of JSON Web Algorithms that etcd supports, such as RS256. */
+      /** A JWS algorithm that etcd supports, such as RS256. */
       readonly signMethod: string
-      /** Names of PEM files (of any files for HS methods); empty if not given. */
+      /** Paths of PEM files, or of raw secrets for the HS algorithms; empty if not set. */
       readonly publicKeyFile: string
       readonly privateKeyFile: string
       readonly ttlMs: number
@@ -18,7 +18,7 @@ const SIGN_METHODS = /^(?:(?:RS|PS|ES|HS)(?:256|384|512)|EdDSA)$/
 const JWT_TTL_MS = 5 * 60 * 1000
 
 /**
- * Reads `--auth-token`: a kind, followed by options after commas. The options of `simple` are ignored.
+ * Parses `--auth-token`: a token type followed by comma-separated options. The options of `simple` are ignored.
  *
  * @throws ConfigError
  */
@@ -50,6 +50,6 @@ function readTtl(text: string, invalid: ConfigError): number {
   try {
     return Number(parseDuration(text)) / 1e6
   } catch {
-    throw invalid // like etcd, without the reason
+    throw invalid // etcd does not report the cause either
   }
 }

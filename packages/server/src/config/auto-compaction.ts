@@ -10,10 +10,10 @@ export type AutoCompaction =
 const HOUR_MS = 3_600_000
 
 /**
- * Reads mode and retention together. A number without a unit means hours or revisions; a duration in revision mode means its
- * number of nanoseconds. Retention 0 or an empty mode turns compaction off.
+ * Interprets the retention according to the mode. A bare number means hours or revisions. In revision mode, a
+ * duration is taken as its count of nanoseconds. A retention of 0 or an empty mode disables auto-compaction.
  *
- * @param mode a valid mode
+ * @param mode already validated
  * @throws ConfigError
  */
 export function parseAutoCompaction(mode: string, retention: string): AutoCompaction {

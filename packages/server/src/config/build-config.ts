@@ -16,14 +16,14 @@ import type { DiscoveryConfig, ServerConfig, TlsConfig } from './server-config.t
 import { opensslCiphers, tlsVersions } from './tls-protocol.ts'
 
 const QUOTA_BYTES_DEFAULT = 2 * 1024 * 1024 * 1024
-/** Members send heartbeats every few seconds, so that a lower timeout would close working connections. */
+/** Idle peer connections carry a heartbeat only every few seconds, so a lower timeout would close healthy ones. */
 const RAFT_TIMEOUT_MS_MIN = 5_000
 
 const UINT32_MAX = 2 ** 32 - 1
 /** More frequent notifications would cost more than the events themselves. */
 export const WATCH_PROGRESS_MS_MIN = 100
 
-/** Values that depend on which flags were given, not only on their values. */
+/** Settings whose defaults depend on which other flags were set. */
 export interface Addresses {
   readonly advertisePeerUrls: readonly EndpointUrl[]
   readonly advertiseClientUrls: readonly EndpointUrl[]
@@ -31,9 +31,10 @@ export interface Addresses {
 }
 
 /**
- * Turns validated values into the configuration.
+ * Builds the configuration from validated flag values.
  *
- * @throws ConfigError for faults that etcd reports only at its start: compaction retention, cipher suites, auth token
+ * @throws ConfigError for the settings that etcd checks only at startup: compaction retention, cipher suites, auth
+ *   token
  */
 export function buildConfig(values: FlagValues, addresses: Addresses): ServerConfig {
   const name = values.get('name')
@@ -135,7 +136,7 @@ function keepAliveOf(
   return { grpcKeepAliveIntervalMs: pings ? intervalMs : Infinity, grpcKeepAliveTimeoutMs: timeoutMs }
 }
 
-/** Names that are accepted in certificates; an empty flag accepts all. */
+/** An empty flag parses as one empty name. Dropping it leaves an empty list, which allows all names. */
 function namesOf(list: readonly string[]): readonly string[] {
   return list.filter((name) => name !== '')
 }
@@ -198,9 +199,9 @@ export function peerTlsOf(values: FlagValues): TlsConfig {
 }
 
 /**
- * Combines `--feature-gates` with the older flags for single features.
+ * Merges `--feature-gates` with the older flags that each control one gate.
  *
- * @throws ConfigError if both set the same feature
+ * @throws ConfigError if both set the same gate
  */
 export function readFeatures(values: FlagValues): Features {
   const gates = values.get('feature-gates')

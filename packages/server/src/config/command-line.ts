@@ -20,8 +20,8 @@ export type CommandLine =
   | { readonly kind: 'invalid'; readonly error: string }
 
 /**
- * Reads flags by the rules of Go's `flag` package: one or two dashes, `-flag=value` or `-flag value`, booleans only with
- * `=`. Reading ends at the first argument that is not a flag, or after `--`.
+ * Parses flags by the rules of Go's `flag` package: one or two dashes, `-flag=value` or `-flag value`, and boolean
+ * values only after `=`. Parsing stops at the first non-flag argument, or after `--`.
  */
 export function parseCommandLine(args: readonly string[]): CommandLine {
   const values = new FlagValues()
@@ -74,7 +74,7 @@ export function noLongerSupported(name: string): Note {
   return note('warn', 'flag is no longer supported, ignoring it', { flag: name })
 }
 
-/** Arguments for the log, with secrets replaced. */
+/** Redacts the values of secret flags, so that the arguments can be logged. */
 export function withoutSecrets(args: readonly string[]): readonly string[] {
   return args.map((argument, index) => {
     const { name, value } = split(argument)

@@ -1,7 +1,8 @@
 /**
- * Reads the configuration file: a flat YAML map whose keys are the names of the flags, with nested maps for TLS, sockets and
- * discovery, like etcd's. It accepts every unambiguous form of a value: with or without quotes, a list or text with commas, a
- * duration with a unit or in nanoseconds. Errors name the file, the line and the expected value.
+ * Parses the configuration file. As in etcd, it is a YAML map keyed by flag name, with nested maps for TLS, socket
+ * and discovery settings. Any unambiguous form of a value is accepted: quoted or not, a YAML list or a
+ * comma-separated string, a duration with a unit or in nanoseconds. Errors name the file, the line and the expected
+ * value.
  */
 import { quote } from '@etcd-ts/api'
 import { messageOf } from '@etcd-ts/platform'
@@ -17,14 +18,14 @@ export interface ConfigFile {
   readonly notes: readonly Note[]
 }
 
-/** The flags by their key in the file, with a dot between the names of a nested key. */
+/** Flag rows by file key. Nested keys are joined with a dot. */
 const rowsByKey = new Map(
   flagTable.flatMap((row) => (row.yaml === null ? [] : [[(row.yaml ?? [row.name]).join('.'), row] as const])),
 )
 const sections = new Set([...rowsByKey.keys()].flatMap((key) => (key.includes('.') ? key.split('.', 1) : [])))
 
 /**
- * @param path of the file, for messages
+ * @param path used only in messages
  * @throws ConfigError
  */
 export function readConfigFile(path: string, text: string): ConfigFile {
@@ -50,7 +51,7 @@ class Reader implements ConfigFile {
     this.#path = path
   }
 
-  /** @param section with a dot after it; empty for the map of the whole file */
+  /** @param section the enclosing key with a trailing dot; empty at the top level */
   readMap(map: YamlMap, section: string): void {
     for (const { key: written, line, value } of map.pairs) {
       const key = section + written.toLowerCase()
@@ -66,7 +67,7 @@ class Reader implements ConfigFile {
       if (row !== undefined) {
         const read = this.#expect(line, key, () => readValue(row, value))
         if (read !== undefined) this.values.setValue(row, read)
-        // A number below a million is less than a millisecond, and was probably meant as seconds.
+        // A bare number below one million is under a millisecond, so the author probably meant seconds.
         if (row.kind === 'duration' && typeof value === 'string' && /^[1-9]\d{0,5}$/.test(value))
           this.#warn('a duration without a unit counts nanoseconds', line, { key, value })
       } else if (sections.has(key)) {
@@ -86,7 +87,7 @@ class Reader implements ConfigFile {
     this.notes.push(note('warn', message, { path: this.#path, line, ...fields }))
   }
 
-  /** Runs `read` and puts the file, the line and the key before its errors. */
+  /** Runs `read`, and prefixes its errors with the file, line and key. */
   #expect<Value>(line: number, key: string, read: () => Value): Value {
     try {
       return read()
@@ -102,10 +103,10 @@ function mapOf(value: YamlValue): YamlMap {
 }
 
 const listKinds: ReadonlySet<FlagKind> = new Set(['urls', 'origins', 'strings', 'set'])
-/** Kinds for which an empty text leaves the default. */
+/** Kinds for which an empty string keeps the default. */
 const optionalKinds: ReadonlySet<FlagKind> = new Set(['urls', 'origins', 'choice', 'set'])
 
-/** @returns undefined for a value that leaves the default */
+/** @returns undefined if the default applies */
 function readValue(row: FlagRow, value: Exclude<YamlValue, null>): FlagValue | undefined {
   const text = textIn(row, value)
   if (text === undefined) throw new ConfigError(`must be ${expectation(row)}, not ${describe(value)}`)
@@ -124,7 +125,7 @@ function readValue(row: FlagRow, value: Exclude<YamlValue, null>): FlagValue | u
   }
 }
 
-/** The value in the form of the command line, with commas; undefined if it has the wrong shape. */
+/** Converts a YAML value to its command-line form; undefined if it has the wrong shape for the flag. */
 function textIn(row: FlagRow, value: Exclude<YamlValue, null>): string | undefined {
   if (typeof value === 'string') return value === '' && row.yamlList === true ? undefined : value
   if (!isYamlMap(value)) {
@@ -138,7 +139,10 @@ function textIn(row: FlagRow, value: Exclude<YamlValue, null>): string | undefin
   return gates.join(',')
 }
 
-/** Converts spellings of YAML into those of the flag: more words for true and false, and 1e3 or 5.0 for whole numbers. */
+/**
+ * Normalizes YAML spellings that the flag parser would reject: `yes` and `off` for booleans, `1e3` and `5.0` for
+ * integers.
+ */
 function spelledForFlag(kind: FlagKind, written: string): string {
   if (kind === 'string') return written
   const text = written.trim()
@@ -168,16 +172,16 @@ function describe(value: YamlValue): string {
 }
 
 const keysByFlag = new Map<string, string>([...rowsByKey].map(([key, row]) => [row.name, key]))
-/** Keys of the file by the names that people write outside of a section. */
+/** Maps flag and section names to file keys, to suggest a correction for an unknown top-level key. */
 const keysOutside = new Map([...keysByFlag, ...[...sections].map((section) => [section, section] as const)])
 
-/** The key that an unknown key probably stands for: a flag with another name in the file, or a typing error. */
+/** Suggests the intended key for an unknown one, which may be a typo or a flag whose file key has another name. */
 function keyMeantBy(written: string, section: string): string | undefined {
   const name = written
     .toLowerCase()
     .replaceAll('_', '-')
     .replace(/^-+|^etcd-/, '')
-  if (flagRow(name)?.yaml === null) return undefined // this flag has no place in the file
+  if (flagRow(name)?.yaml === null) return undefined // the file cannot set this flag
   const keys =
     section === ''
       ? keysOutside

@@ -5,9 +5,9 @@ import { ConfigError } from './diagnostics.ts'
 export type ReadFile = (path: string) => string
 
 /**
- * Finds the address at which other machines probably reach this one: that of the interface with the default route.
+ * Guesses the externally reachable address of this machine: that of the interface with the default route. Linux only.
  *
- * @throws ConfigError if there is none, or if the system does not provide it
+ * @throws ConfigError if there is no such address, or on another OS
  */
 export function detectDefaultHost(readFile: ReadFile): string {
   if (process.platform !== 'linux') {

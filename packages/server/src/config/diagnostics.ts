@@ -3,10 +3,9 @@ import { errorCode, messageOf } from '@etcd-ts/platform'
 
 export { ConfigError } from '@etcd-ts/data-dir'
 
-/** A value in a log line. */
 export type NoteField = string | number | boolean | readonly string[]
 
-/** A line to write once the log is open. */
+/** A log line that is held back until the configuration has been parsed and the log can be opened. */
 export interface Note {
   readonly level: 'info' | 'warn' | 'error' | 'fatal'
   readonly message: string
@@ -20,16 +19,19 @@ export function note(level: Note['level'], message: string, fields: Note['fields
 /** Replaces secrets in the log. */
 export const REDACTED = '<redacted>'
 
-/** The reason within an error of `node:fs`, such as `ENOENT: no such file or directory, open 'x'`. */
+/**
+ * Extracts the reason from a `node:fs` error: `no such file or directory` from `ENOENT: no such file or directory,
+ * open 'x'`.
+ */
 export function systemErrorText(error: unknown): string {
   if (errorCode(error) === 'EISDIR') return 'is a directory'
   return /^E[A-Z]+: ([^,]*)/.exec(messageOf(error))?.[1] ?? messageOf(error)
 }
 
-/** The name that an unknown name probably stands for; undefined if none is similar. */
+/** The closest name by edit distance, for "did you mean" hints; undefined if none is close. */
 export function nearestName(unknown: string, names: Iterable<string>): string | undefined {
   let nearest: string | undefined
-  // With more than one error in four characters, the guess would be arbitrary.
+  // Beyond one edit per four characters, a suggestion would be arbitrary.
   let least = Math.max(1, Math.floor(unknown.length / 4)) + 1
   for (const name of names) {
     if (Math.abs(name.length - unknown.length) >= least) continue

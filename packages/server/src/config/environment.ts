@@ -8,13 +8,13 @@ export type Environment = Readonly<Record<string, string | undefined>>
 
 export type EnvironmentResult = {
   readonly notes: readonly Note[]
-  /** The reason to exit, if there is one: `conflict` exits at once, `refused` like any invalid value. */
+  /** Set if startup must fail. etcd logs a `conflict` as fatal, and reports `invalid` like any other bad flag value. */
   readonly failure?: { readonly kind: 'conflict' | 'invalid'; readonly error: string }
 }
 
-/** Flags whose variables have another purpose in images and on hosts. */
+/** Flags whose variable is ignored, because container images and hosts use it for something else. */
 const notForFlags = new Set(['version'])
-/** Read first, because it decides whether all others are ignored. */
+/** Checked first, because a configuration file disables all other variables. */
 export const CONFIG_FILE_VARIABLE = 'ETCD_CONFIG_FILE'
 
 const claimedNames = [...flagTable.map((row) => row.name), ...ignoredFlags]
@@ -28,9 +28,9 @@ export function variableOf(flagName: string): string {
 }
 
 /**
- * Sets the flags that are missing on the command line from the environment.
+ * Fills in the flags that are absent from the command line from their `ETCD_*` variables.
  *
- * @param given names of the flags on the command line; their variables must not exist, not even empty
+ * @param given the flags on the command line; it is a conflict if their variables are set, even to an empty string
  */
 export function applyEnvironment(
   values: FlagValues,
@@ -45,7 +45,7 @@ export function applyEnvironment(
     const row = flagRow(name)
     const written = env[variable] ?? ''
     const bare = withoutWrapping(written)
-    // Members may already have a quoted name or data directory, so these keep their quotes.
+    // String values keep their quotes: an existing member may already have them in its name or data directory.
     const text = row?.kind === 'string' ? written : bare
     if (given.has(name) || text === '') continue
     used.add(variable)
@@ -75,7 +75,7 @@ export function applyEnvironment(
       notes.push(
         note('warn', 'unrecognized environment variable', {
           'environment-variable': shownAs(variable, text),
-          // An empty variable of a known flag gets this warning too, like in etcd.
+          // As in etcd, an empty variable of a known flag also ends up here. It needs no suggestion.
           ...(nearest !== undefined && nearest !== variable && { 'did-you-mean': nearest }),
         }),
       )
@@ -84,12 +84,12 @@ export function applyEnvironment(
   return invalid === undefined ? { notes } : { notes, failure: { kind: 'invalid', error: invalid } }
 }
 
-/** Some programs read files with variables and keep quotes or Windows line ends in the values. */
+/** Some tools that load env files leave quotes or a Windows line ending in the value. */
 function withoutWrapping(text: string): string {
   return text.trim().replace(/^(["'])(.*)\1$/s, '$2')
 }
 
-/** An unknown variable may contain a secret, such as the root password of some images. */
+/** An unknown variable may hold a secret, such as the root password that some images use. */
 function shownAs(variable: string, text: string): string {
   return `${variable}=${/PASS|SECRET|CREDENTIAL|TOKEN|KEY|USER/.test(variable) ? REDACTED : text}`
 }

@@ -2,7 +2,7 @@ import { parseBool } from '@etcd-ts/api'
 import { messageOf } from '@etcd-ts/platform'
 import { ConfigError } from './diagnostics.ts'
 
-/** The features that `--feature-gates` controls, with their defaults. */
+/** The gates that `--feature-gates` accepts, with their defaults. */
 const defaults = {
   StopGRPCServiceOnDefrag: false,
   TxnModeWriteWithSharedBuffer: true,
@@ -14,12 +14,12 @@ const defaults = {
   FastLeaseKeepAlive: true,
   PriorityRequest: false,
 }
-/** Features in the beta stage; all others are in the alpha stage. */
+/** All other gates are alpha. */
 const beta: ReadonlySet<string> = new Set(['TxnModeWriteWithSharedBuffer', 'FastLeaseKeepAlive'])
 
 export type FeatureName = keyof typeof defaults
 export type Features = Readonly<Record<FeatureName, boolean>>
-/** The requested features; a missing one keeps its default. */
+/** The gates that were set explicitly. */
 export type FeatureGates = Readonly<Partial<Record<FeatureName, boolean>>>
 
 const featureNames = Object.keys(defaults).filter((name) => isFeature(name))
@@ -37,7 +37,7 @@ export function describeFeatures(features: Features): { name: string; stage: str
   }))
 }
 
-/** All features, as requested or by default. */
+/** Fills in the defaults of the gates that were not set. */
 export function resolveFeatures(requested: FeatureGates): Features {
   const features: Record<FeatureName, boolean> = { ...defaults }
   for (const name of featureNames) features[name] = requested[name] ?? defaults[name]
@@ -45,8 +45,7 @@ export function resolveFeatures(requested: FeatureGates): Features {
 }
 
 /**
- * Reads `NAME=true,NAME=false`. `AllAlpha` and `AllBeta` set all features of a stage, except those that have an entry of
- * their own.
+ * Parses `NAME=true,NAME=false`. `AllAlpha` and `AllBeta` set every gate of a stage that is not also listed by name.
  *
  * @throws ConfigError
  */

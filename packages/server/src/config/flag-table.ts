@@ -1,6 +1,6 @@
 /**
- * The table of all flags, with kind, name, default, group and text of the help in each row. It is one table, and long because
- * etcd has so many flags. The command line, environment variables, the configuration file and the help follow from it.
+ * The definitions of all server flags. The command-line parser, the environment variables, the configuration file,
+ * `--help` and docs/reference/flags.md are all derived from this table.
  */
 import type { FeatureGates } from './feature-gates.ts'
 import { flag, type FlagKind, type FlagRow, type RowOptions } from './flag-types.ts'
@@ -840,7 +840,7 @@ function gated<const Name extends string>(
 }
 
 const olderNames = [
-  // Flags of 3.4 that 3.5 dropped: a command line of etcd 3.4 also starts this server.
+  // Flags that etcd 3.5 removed. They are accepted so that a 3.4 command line still starts this server.
   flag('bool', 'debug', 'false', OLD, 'Same as log-level=debug.'),
   renamed('set', 'log-output', 'default', 'log-outputs'),
   flag('string', 'log-package-levels', '', OLD, 'Log levels of individual packages.', { hasNoEffect: true }),
@@ -923,7 +923,7 @@ const unsafe = [
   ),
 ] as const
 
-/** Flags that decide how the others are read, and that the configuration file cannot set. */
+/** Flags that control parsing itself, and therefore cannot be set in the configuration file. */
 const outside = [
   flag('bool', 'version', 'false', 'Member', 'Print the version and exit.', { yaml: null }),
   flag(
@@ -952,7 +952,10 @@ export const flagTable = [
   ...outside,
 ] as const
 
-/** Flags that a program may give as options: all but older names, those that decide how others are read, and the v2 proxy's. */
+/**
+ * The flags that an embedded member accepts as options. Excludes old names, the v2 proxy, `--version` and
+ * `--config-file`.
+ */
 export const optionTable = [
   ...member,
   ...clustering,

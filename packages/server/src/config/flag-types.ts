@@ -4,22 +4,22 @@ import { ConfigError } from './diagnostics.ts'
 import { parseFeatureGates, type FeatureGates } from './feature-gates.ts'
 import { parseUrlList, type EndpointUrl } from '@etcd-ts/data-dir'
 
-/** The type of a flag's value, by the kind of the flag. */
+/** Maps each flag kind to the type of its parsed value. */
 interface ValueOfKind {
   string: string
   bool: boolean
-  /** Whole numbers. Above 2^53 they are rounded, which does not matter for limits. */
+  /** Integers above 2^53 are rounded, which is harmless for limits. */
   int: number
   int64: number
   uint: number
   uint32: number
   uint64: number
-  /** Milliseconds, with a fraction. */
+  /** Milliseconds, possibly fractional. */
   duration: number
   urls: readonly EndpointUrl[]
-  /** `*` or a list of URLs, as text. */
+  /** `*` or a list of URLs. */
   origins: readonly string[]
-  /** A list in the given order. */
+  /** A list that keeps duplicates. */
   strings: readonly string[]
   /** A list without duplicates. */
   set: readonly string[]
@@ -45,26 +45,26 @@ export type HelpGroup =
   | 'Unsafe'
 
 export interface RowOptions {
-  /** Keys of the value in the configuration file. Default: the flag's name; null: the file cannot set it. */
+  /** Path of the key in the configuration file. Default: the flag name; null if the file cannot set the flag. */
   readonly yaml?: readonly string[] | null
-  /** Whether the configuration file has a list instead of text with commas. */
+  /** Whether etcd's file format has a YAML list here, rather than a comma-separated string. */
   readonly yamlList?: boolean
   readonly choices?: readonly string[]
-  /** Whether logs must not show the value. */
+  /** Whether the value is redacted in logs. */
   readonly secret?: boolean
-  /** The newer name of this flag, which wins if both are given. */
+  /** The current name of this flag, which wins if both are set. */
   readonly oldNameOf?: string
   /** The feature gate that replaced this flag. */
   readonly gate?: keyof FeatureGates
-  /** Whether the server only accepts the flag, so that a configuration of etcd works, and ignores its value. */
+  /** The flag is accepted for compatibility with etcd, but its value is ignored. */
   readonly hasNoEffect?: boolean
 }
 
-/** The definition of a flag, for command line, environment, configuration file and help. */
+/** The definition of one flag. */
 export interface FlagRow<Name extends string = string, Kind extends FlagKind = FlagKind> extends RowOptions {
   readonly name: Name
   readonly kind: Kind
-  /** In the form of the command line. */
+  /** In command-line syntax. */
   readonly default: string
   readonly group: HelpGroup
   readonly help: string
@@ -100,15 +100,15 @@ export function integerType(kind: FlagKind): (typeof INTEGER_TYPES)[IntegerKind]
 
 const listKinds: ReadonlySet<FlagKind> = new Set(['urls', 'strings', 'set'])
 
-/** The value of a flag that is not given. For a list, an empty default means no entries. */
+/** For list kinds, an empty default is an empty list. */
 export function defaultValue(row: FlagRow): FlagValue {
   return row.default === '' && listKinds.has(row.kind) ? [] : readFlagValue(row, row.default)
 }
 
 /**
- * Reads the text of a flag. An empty text is a list with one empty entry, like in etcd.
+ * Parses a flag value. As in etcd, an empty string is a list with one empty entry.
  *
- * @throws ConfigError with the reason only; the caller adds the name of the flag or variable
+ * @throws ConfigError with only the reason; the caller adds the name of the flag or variable
  */
 export function readFlagValue(row: FlagRow, text: string): FlagValue {
   switch (row.kind) {
@@ -146,12 +146,12 @@ function readInteger(kind: IntegerKind, text: string): number {
   try {
     return read()
   } catch (error) {
-    // etcd implements this kind itself and reports the full error.
+    // etcd has its own parser for uint32 flags, which reports the full error.
     throw new ConfigError(messageOf(error), { cause: error })
   }
 }
 
-/** Runs `read` and shortens its errors like Go's `flag` package. */
+/** Runs `read`, and reduces its errors to the short messages of Go's `flag` package. */
 function readShort<Value>(read: () => Value): Value {
   try {
     return read()

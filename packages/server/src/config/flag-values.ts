@@ -14,14 +14,14 @@ export function flagRow(name: string): (FlagRow & { readonly name: FlagName }) |
   return rowsByName.get(name)
 }
 
-/** The values of all flags, with the information which were given. */
+/** The values of all flags, and which of them were set explicitly. */
 export class FlagValues {
   readonly #given = new Map<FlagName, FlagValue>()
 
   /**
-   * Sets a flag from its text. An empty list of URLs marks the flag as given and does not change its value, like in etcd.
+   * Parses and sets a flag. As in etcd, an empty URL list marks the flag as set without changing its value.
    *
-   * @throws ConfigError with the reason only
+   * @throws ConfigError with only the reason
    */
   setText(row: FlagRow & { readonly name: FlagName }, text: string): void {
     const value = row.kind === 'urls' && text === '' ? this.get(row.name) : readFlagValue(row, text)
@@ -36,14 +36,14 @@ export class FlagValues {
     return this.#given.has(name)
   }
 
-  /** Whether a flag has its default value, even if it was given. */
+  /** Also true if the flag was set explicitly to its default. */
   isDefault(name: FlagName): boolean {
     return isDeepStrictEqual(this.get(name), defaultOf(name))
   }
 
-  /** The given value of a flag, or of an older name of it, or its default. */
+  /** Looks up the flag, then its older names, then its default. */
   get<Name extends FlagName>(name: Name): ValueOf<RowOf<Name>> {
-    // Every value in the map comes from `readFlagValue`, which returns the type for the row's kind.
+    // The cast is safe: every stored value has the type of its row's kind.
     return this.#find(name) as ValueOf<RowOf<Name>>
   }
 

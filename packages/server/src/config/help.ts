@@ -1,7 +1,7 @@
 import { flagTable } from './flag-table.ts'
 import type { FlagRow, HelpGroup } from './flag-types.ts'
 
-/** Text on stderr, before the list of flags and after an error on the command line. */
+/** Printed to stderr for `--help`, and after a command-line error. */
 export const usageText = `Usage:
 
   etcd [flags]
@@ -24,7 +24,7 @@ export const usageText = `Usage:
 
 `
 
-/** Text on stdout for `--help`. */
+/** Printed to stdout for `--help`. */
 export function flagListText(): string {
   const groups = new Map<HelpGroup, string>()
   for (const row of flagTable) groups.set(row.group, (groups.get(row.group) ?? '') + describe(row))

@@ -7,22 +7,22 @@ export const logLevels = ['debug', 'info', 'warn', 'error', 'panic', 'fatal'] as
 export type LogLevel = (typeof logLevels)[number]
 
 export interface LogRotation {
-  /** Size limit of a file, in units of 2^20 bytes. */
+  /** Maximum size of a log file, in MiB. */
   readonly sizeMegabytesMax: number
-  /** Number of days before an old file is deleted; 0 keeps it. */
+  /** Days after which a rotated file is deleted; 0 means never. */
   readonly ageDaysMax: number
-  /** Number of old files to keep; 0 keeps all. */
+  /** Number of rotated files to keep; 0 keeps all. */
   readonly backupsMax: number
-  /** Whether the names of old files contain local time instead of UTC. */
+  /** Whether rotated files are named by local time instead of UTC. */
   readonly localTime: boolean
-  /** Whether old files are compressed with gzip. */
+  /** Whether rotated files are compressed with gzip. */
   readonly compress: boolean
 }
 
 export interface LogSettings {
   readonly level: LogLevel
   readonly format: 'json' | 'console'
-  /** `default` and `stderr`, `stdout`, `systemd/journal`, or files. */
+  /** Each is `default` (stderr), `stderr`, `stdout`, `systemd/journal` or a file path. */
   readonly outputs: readonly string[]
   readonly rotation: LogRotation | null
 }
@@ -34,7 +34,7 @@ export const defaultLogSettings: LogSettings = {
   rotation: null,
 }
 
-/** An unknown log level. etcd panics; this program reports it and exits with the same code. */
+/** etcd panics on an unknown log level. This server reports an error instead, but exits with the same code. */
 export class UnknownLogLevel extends ConfigError {}
 
 /** @throws ConfigError */
@@ -42,7 +42,7 @@ export function readLogSettings(values: FlagValues): LogSettings {
   const logger = values.get('logger')
   if (logger !== 'zap' && logger !== 'capnslog')
     throw new ConfigError(`unknown logger option ${quote(logger)}`)
-  // Like in etcd, the older --log-output may be empty and --log-outputs may not.
+  // As in etcd, the older --log-output may be empty, but --log-outputs may not.
   const given = values.get('log-outputs').filter((output) => output !== '' || values.isGiven('log-outputs'))
   const outputs = given.length === 0 ? ['default'] : given
   if (outputs.length > 1 && outputs.includes('default')) {
@@ -62,7 +62,6 @@ export function readLogSettings(values: FlagValues): LogSettings {
 
 const streams = new Set(['default', 'stderr', 'stdout', 'systemd/journal'])
 
-/** Whether an output of the log is a file. */
 export function isLogFile(output: string): boolean {
   return !streams.has(output)
 }
@@ -109,7 +108,7 @@ function parseSettings(json: string): ReadonlyMap<string, unknown> {
   return new Map(Object.entries(value).map(([key, item]) => [key.toLowerCase(), item]))
 }
 
-/** The text of Go's JSON parser for an error of V8's. */
+/** Translates a V8 JSON syntax error into the message of Go's parser. */
 function syntaxErrorText(message: string): string {
   const token = /Unexpected token '?(.)'?/su.exec(message)?.[1]
   return token === undefined

@@ -1,6 +1,6 @@
 /**
- * The flags of the server as options of a program: the same names in camel case with typed values, the same checks, and the
- * same errors. Environment variables and configuration files play no part.
+ * The server flags as options of an embedded member: camel-case names and typed values, with the same validation.
+ * Environment variables and configuration files are not read.
  */
 import { quote } from '@etcd-ts/api'
 import { messageOf } from '@etcd-ts/platform'
@@ -14,7 +14,7 @@ import type { ServerConfig } from './server-config.ts'
 import { checkTlsFiles } from './tls-files.ts'
 import { validate } from './validate.ts'
 
-/** How a program writes the value of each kind of flag. */
+/** Maps each flag kind to the type of its option. */
 interface OptionOfKind {
   string: string
   bool: boolean
@@ -23,7 +23,7 @@ interface OptionOfKind {
   uint: number
   uint32: number
   uint64: number
-  /** Like `'1m30s'`, or in milliseconds. */
+  /** A string such as `'1m30s'`, or a number of milliseconds. */
   duration: string | number
   urls: readonly string[]
   origins: readonly string[]
@@ -37,7 +37,9 @@ type CamelCase<Name extends string> = Name extends `${infer Word}-${infer Rest}`
   ? `${Word}${Capitalize<CamelCase<Rest>>}`
   : Name
 
-/** The flags of `etcd` in camel case: `--listen-client-urls` is `listenClientUrls`. `etcd --help` says what each does. */
+/**
+ * The flags of `etcd` in camel case: `--listen-client-urls` is `listenClientUrls`. `etcd --help` describes each one.
+ */
 export type FlagOptions = {
   readonly [Row in (typeof optionTable)[number] as CamelCase<Row['name']>]?:
     OptionOfKind[Row['kind']] | undefined
@@ -46,14 +48,13 @@ export type FlagOptions = {
 type OptionRow = FlagRow & { readonly name: FlagName }
 const rowsByOption = new Map<string, OptionRow>(optionTable.map((row) => [camelCase(row.name), row]))
 
-/** Whether the option says something about the log. */
 export function isLogOption(name: string): boolean {
   return rowsByOption.get(name)?.group === 'Logging'
 }
 
 /**
- * The configuration of a member in another program. What is not said to be advertised is where the member listens, and a member
- * that names no others is a cluster by itself.
+ * Builds the configuration of an embedded member. Advertised URLs default to the listen URLs. Without
+ * `initialCluster` or discovery, the member forms a single-member cluster.
  *
  * @throws ConfigError that names the option
  */
@@ -107,7 +108,7 @@ function setOption(values: FlagValues, name: string, value: unknown): void {
   }
 }
 
-/** The value as its flag would be given; undefined when it has another type. */
+/** Converts an option to command-line syntax; undefined if it has the wrong type. */
 function textOfOption(kind: FlagKind, value: unknown): string | undefined {
   switch (kind) {
     case 'string':
@@ -146,7 +147,9 @@ function camelCase(flag: string): string {
   return flag.replace(/-(.)/g, (_, first: string) => first.toUpperCase())
 }
 
-/** Etcd's errors name flags. Parts of a path or an address that look like one stay as they are. */
+/**
+ * Rewrites the flag names in an error message as option names, without touching paths or addresses that contain one.
+ */
 function withOptionNames(text: string): string {
   return text.replace(
     /(?<![\w/.-])(?:--)?([a-z0-9]+(?:-[a-z0-9]+)+)(?![\w/.-])/g,

@@ -2,14 +2,13 @@
 
 export type ProxyCommand = 'gateway' | 'grpc-proxy'
 
-/** Whether the first argument asks for a proxy instead of a member. */
 export function isProxyCommand(argument: string | undefined): argument is ProxyCommand {
   return argument === 'gateway' || argument === 'grpc-proxy'
 }
 
 export type ProxyFlagType = 'string' | 'strings' | 'bool' | 'int' | 'uint' | 'uint32' | 'duration'
 
-/** Type, default in the form of the help (empty: none), help text. */
+/** The default is written as `--help` prints it, and is empty if there is none. */
 export type ProxyFlag = readonly [type: ProxyFlagType, byDefault: string, help: string]
 
 const gatewayFlags: Readonly<Record<string, ProxyFlag>> = {

@@ -17,7 +17,7 @@ import { withHost, type EndpointUrl } from '@etcd-ts/data-dir'
 import { ADVERTISE_CLIENT_URLS_REQUIRED, validate } from './validate.ts'
 import { versionText } from './version.ts'
 
-/** The result of the command line. The notes are the first lines of the log, in this order. */
+/** What the process should do. `notes` are logged first, in order. */
 export type ServerArguments =
   | { readonly kind: 'run'; readonly config: ServerConfig; readonly notes: readonly Note[] }
   | {
@@ -25,7 +25,7 @@ export type ServerArguments =
       readonly code: number
       readonly stdout: string
       readonly stderr: string
-      /** Lines for a log with default settings. */
+      /** To be logged with the default log settings. */
       readonly notes: readonly Note[]
     }
 
@@ -36,12 +36,12 @@ function exit(code: number, rest: Partial<Omit<Exit, 'kind' | 'code'>> = {}): Ex
 }
 
 /**
- * Reads and checks the command line, the environment and the configuration file, with the same precedence and the same
- * order of checks as etcd.
+ * Parses and validates the command line, the environment and the configuration file, with etcd's precedence and order
+ * of checks.
  *
- * @param argv arguments without the program's name
- * @param readFile reads the configuration file and the system's route tables
- * @param defaultHost finds the address to advertise if the member listens on all addresses; throws if there is none
+ * @param argv the arguments, without the program name
+ * @param readFile reads the configuration file and the kernel's routing tables
+ * @param defaultHost finds the address to advertise when listening on 0.0.0.0; throws if there is none
  */
 export function parseServerArguments(
   argv: readonly string[],
@@ -108,7 +108,8 @@ function readValuesFromFile(path: string, readFile: ReadFile, notes: Note[]): Fl
 }
 
 /**
- * @param mustAdvertise whether --listen-client-urls was given outside of a file, so that --advertise-client-urls is needed too
+ * @param mustAdvertise whether a flag or variable set --listen-client-urls, which makes --advertise-client-urls
+ *   mandatory
  */
 function configure(
   values: FlagValues,
@@ -145,7 +146,7 @@ function configure(
   }
 }
 
-/** Warnings about values that the server does not follow to the letter. */
+/** Warns about values that the server ignores or adjusts. */
 function warningsAbout(values: FlagValues): readonly Note[] {
   const warnings = flagTable.flatMap((row) => {
     const { hasNoEffect } = (row.oldNameOf === undefined ? row : flagRow(row.oldNameOf)) ?? row
@@ -165,8 +166,9 @@ const DEFAULT_CLIENT_URL = 'http://localhost:2379'
 const DEFAULT_CLUSTER = `default=${DEFAULT_PEER_URL}`
 
 /**
- * Adapts defaults to the network: a member that listens on 0.0.0.0 and has no address to advertise advertises that of the
- * default route, and a member with a name but without a list of members is the only one in the list.
+ * Resolves the defaults that depend on other settings. A member that listens on 0.0.0.0 with default advertised URLs
+ * advertises the address of the default route. A named member with the default initial cluster becomes its only
+ * member.
  */
 function settleAddresses(
   values: FlagValues,

@@ -4,7 +4,7 @@ import type { Features } from './feature-gates.ts'
 import type { LogSettings } from './log-settings.ts'
 import type { EndpointUrl } from '@etcd-ts/data-dir'
 
-/** TLS for clients or for other members. File names are empty if not given. */
+/** TLS settings for client or peer traffic. Paths are empty if not set. */
 export interface TlsConfig {
   readonly certFile: string
   readonly keyFile: string
@@ -16,12 +16,11 @@ export interface TlsConfig {
   readonly crlFile: string
   readonly allowedCommonNames: readonly string[]
   readonly allowedHostnames: readonly string[]
-  /** Whether the member generates its certificate. */
+  /** Whether the member generates a self-signed certificate. */
   readonly auto: boolean
   readonly skipClientSanVerification: boolean
 }
 
-/** No TLS. */
 export const noTls: TlsConfig = {
   certFile: '',
   keyFile: '',
@@ -50,10 +49,10 @@ export interface DiscoveryConfig {
   readonly v3: {
     readonly token: string
     readonly endpoints: readonly string[]
-    /** 0: no limit. */
+    /** 0 means no timeout. */
     readonly dialTimeoutMs: number
     readonly requestTimeoutMs: number
-    /** 0: no pings. */
+    /** 0 disables pings. */
     readonly keepAliveTimeMs: number
     readonly keepAliveTimeoutMs: number
     readonly insecureTransport: boolean
@@ -71,7 +70,7 @@ export interface ServerConfig {
   readonly name: string
   /** Never empty; may be relative to the working directory. */
   readonly dataDir: string
-  /** Empty: inside the data directory. */
+  /** Empty if the WAL is inside the data directory. */
   readonly walDir: string
 
   readonly snapshotCount: number
@@ -86,14 +85,14 @@ export interface ServerConfig {
   readonly preVote: boolean
   readonly strictReconfigCheck: boolean
   readonly maxLearners: number
-  /** A learner asks for its vote by itself. */
+  /** Whether a learner promotes itself once it has caught up. */
   readonly becomeVoter: boolean
-  /** `X.Y.0`; empty: the version of this program. */
+  /** `X.Y.0`; empty means this server's own version. */
   readonly clusterVersionMax: string
 
   readonly listenPeerUrls: readonly EndpointUrl[]
   readonly listenClientUrls: readonly EndpointUrl[]
-  /** If there is one, only these URLs serve HTTP, and `listenClientUrls` serve gRPC only. */
+  /** If not empty, only these URLs serve HTTP, and `listenClientUrls` serve only gRPC. */
   readonly listenClientHttpUrls: readonly EndpointUrl[]
   readonly listenMetricsUrls: readonly EndpointUrl[]
   readonly advertisePeerUrls: readonly EndpointUrl[]
@@ -101,21 +100,21 @@ export interface ServerConfig {
   readonly socketReusePort: boolean
   readonly socketReuseAddress: boolean
 
-  /** NAME=URL,NAME=URL. Only the creation of a data directory reads it, with `parseInitialCluster`. */
+  /** `NAME=URL,NAME=URL`. Parsed only when the data directory is created, with `parseInitialCluster`. */
   readonly initialCluster: string
   readonly initialClusterState: 'new' | 'existing'
   readonly initialClusterToken: string
   readonly forceNewCluster: boolean
   readonly discovery: DiscoveryConfig
 
-  /** Bytes; negative: no quota. */
+  /** Negative means no quota. */
   readonly quotaBackendBytes: number
   readonly backendBatchIntervalMs: number
   readonly backendBatchLimit: number
   readonly backendFreelistType: string
   readonly unsafeNoFsync: boolean
   readonly memoryMlock: boolean
-  /** 0: never. */
+  /** 0 disables defragmentation at startup. */
   readonly bootstrapDefragThresholdMegabytes: number
   readonly autoCompaction: AutoCompaction
   readonly compactionBatchLimit: number
@@ -126,7 +125,7 @@ export interface ServerConfig {
   readonly maxUnreadAnswerBytes: number
   readonly maxConcurrentStreams: number
   readonly grpcKeepAliveMinTimeMs: number
-  /** Infinity: the server sends no pings. */
+  /** Infinity disables pings. */
   readonly grpcKeepAliveIntervalMs: number
   readonly grpcKeepAliveTimeoutMs: number
   readonly raftReadTimeoutMs: number
@@ -138,23 +137,23 @@ export interface ServerConfig {
   readonly clientTls: TlsConfig
   readonly peerTls: TlsConfig
   readonly selfSignedCertValidityYears: number
-  /** OpenSSL's names; empty: the runtime's default. */
+  /** In OpenSSL's names; empty means the default suites. */
   readonly tlsCiphers: readonly string[]
-  /** Number of processes that do the TLS of clients; 0: the member itself does. */
+  /** Number of processes that terminate client TLS; 0 terminates it in the member process. */
   readonly tlsProcesses: number
   readonly tlsMinVersion: TlsVersion
-  /** null: no limit. */
+  /** Null means no limit. */
   readonly tlsMaxVersion: TlsVersion | null
-  /** Origins as text; `*` for all. */
+  /** Allowed origins; `*` allows all. */
   readonly cors: readonly string[]
-  /** Host names; `*` for all. */
+  /** Allowed hostnames; `*` allows all. */
   readonly hostWhitelist: readonly string[]
   readonly authToken: AuthToken
   readonly authTokenTtlSeconds: number
   readonly bcryptCost: number
 
   readonly enableV2: boolean
-  /** Whether the v2 API is on because it was asked for, and not by default. */
+  /** Whether the v2 API was enabled explicitly, rather than by default. */
   readonly isV2Requested: boolean
   readonly enableV2V3Prefix: string
   readonly v2Deprecation: string
@@ -163,7 +162,7 @@ export interface ServerConfig {
   readonly enablePprof: boolean
   readonly extensiveMetrics: boolean
   readonly features: Features
-  /** 0: never. */
+  /** 0 disables the periodic check. */
   readonly corruptCheckIntervalMs: number
   readonly compactHashCheckIntervalMs: number
   readonly downgradeCheckIntervalMs: number
@@ -175,6 +174,6 @@ export interface ServerConfig {
     readonly samplingRatePerMillion: number
   }
   readonly log: LogSettings
-  /** Empty: none. */
+  /** Empty disables the audit log. */
   readonly auditFile: string
 }

@@ -11,7 +11,7 @@ import {
   startUsage,
 } from './proxy-flags.ts'
 
-/** Ends the program at once, like etcd: with help or an error. */
+/** Exit immediately, after printing help or an error. */
 interface Exit {
   readonly kind: 'exit'
   readonly code: number
@@ -19,20 +19,20 @@ interface Exit {
   readonly stderr?: string
 }
 
-/** A proxy that is to start. */
+/** The parsed command line of a proxy. */
 export interface ProxyArguments {
   readonly kind: 'proxy'
   readonly command: ProxyCommand
   readonly flags: ProxyValues
 }
 
-/** The proxy that the arguments of `etcd` start; undefined if they start none. */
+/** @returns undefined unless the arguments are a valid command to start a proxy */
 export function parseProxyArguments([command, ...args]: readonly string[]): ProxyArguments | undefined {
   const parsed = isProxyCommand(command) ? parseSubcommand(command, args) : undefined
   return parsed?.kind === 'proxy' ? parsed : undefined
 }
 
-/** Reads the arguments behind `etcd gateway` or `etcd grpc-proxy`, and checks them like etcd. */
+/** Parses and validates the arguments after `etcd gateway` or `etcd grpc-proxy`, with etcd's messages. */
 export function parseSubcommand(command: ProxyCommand, args: readonly string[]): Exit | ProxyArguments {
   const start = args[0] === 'start'
   const { group, about, flags } = proxyCommands[command]
@@ -56,7 +56,7 @@ export function parseSubcommand(command: ProxyCommand, args: readonly string[]):
   return { kind: 'proxy', command, flags: values }
 }
 
-/** The flags as they were given, or by default. */
+/** Typed access to the flags of a proxy, with defaults applied. */
 export class ProxyValues {
   readonly #flags: Readonly<Record<string, ProxyFlag>>
   readonly #given: ReadonlyMap<string, string>
@@ -105,7 +105,10 @@ type Parsed =
   | { readonly kind: 'help' }
   | { readonly kind: 'invalid'; readonly error: string }
 
-/** Flags have two dashes, and a value after `=` or in the next argument. Other arguments may be anywhere. */
+/**
+ * Flags take two dashes, and a value after `=` or in the next argument. Positional arguments may appear anywhere and
+ * are ignored.
+ */
 function parse(args: readonly string[], flags: Readonly<Record<string, ProxyFlag>>): Parsed {
   const given = new Map<string, string>()
   for (let at = 0; at < args.length; at++) {

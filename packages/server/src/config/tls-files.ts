@@ -3,9 +3,9 @@ import type { ServerConfig, TlsConfig } from './server-config.ts'
 import { isSecure, type EndpointUrl } from '@etcd-ts/data-dir'
 
 /**
- * Checks that there is a certificate for every https URL. The listeners read the files.
+ * Checks that every https URL has a certificate configured. The files themselves are read later, by the listeners.
  *
- * @returns warnings about TLS settings for URLs without TLS
+ * @returns warnings about TLS settings that a plaintext URL ignores
  * @throws ConfigError
  */
 export function checkTlsFiles(config: ServerConfig): readonly Note[] {
@@ -35,7 +35,10 @@ export function checkTlsFiles(config: ServerConfig): readonly Note[] {
   ]
 }
 
-/** Is there a URL for clients that needs a certificate? Unlike those for peers, the files do not matter to etcd if not. */
+/**
+ * Whether any client URL uses TLS. If none does, etcd ignores the client certificate files; it always checks the peer
+ * files.
+ */
 export function clientsUseTls(config: ServerConfig): boolean {
   const { listenClientUrls, listenClientHttpUrls, listenMetricsUrls } = config
   return [...listenClientUrls, ...listenClientHttpUrls, ...listenMetricsUrls].some(isSecure)

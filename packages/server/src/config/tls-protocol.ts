@@ -3,8 +3,8 @@ import { ConfigError } from './diagnostics.ts'
 import type { ServerConfig, TlsVersion } from './server-config.ts'
 
 /**
- * OpenSSL's names for the names that `--cipher-suites` accepts. null marks suites that the runtime no longer has: old
- * configurations may name them, and no connection uses them.
+ * Maps the names that `--cipher-suites` accepts to OpenSSL's. Null marks a suite that Node no longer supports: old
+ * configurations may list it, but it is never negotiated.
  */
 const suites: Readonly<Record<string, string | null>> = {
   TLS_RSA_WITH_RC4_128_SHA: null,
@@ -37,7 +37,7 @@ const suites: Readonly<Record<string, string | null>> = {
 }
 
 /**
- * Converts names of cipher suites into those that `node:tls` accepts.
+ * Converts cipher suite names to those of `node:tls`.
  *
  * @throws ConfigError for an unknown name
  */
@@ -48,14 +48,14 @@ export function opensslCiphers(names: readonly string[]): readonly string[] {
     return cipher
   })
   const available = ciphers.filter((cipher) => cipher !== null)
-  // An empty list would allow the default suites. One of TLS 1.3 leaves none for TLS 1.2.
+  // An empty list would enable the default suites. Listing only a TLS 1.3 suite leaves none for TLS 1.2.
   return available.length === 0 && names.length > 0 ? ['TLS_AES_128_GCM_SHA256'] : available
 }
 
 /**
- * Reads `--tls-min-version` and `--tls-max-version`; either may be empty.
+ * Parses `--tls-min-version` and `--tls-max-version`; either may be empty.
  *
- * @throws ConfigError if they contradict each other or the cipher suites
+ * @throws ConfigError if they conflict with each other or with the cipher suites
  */
 export function tlsVersions(
   min: string,

@@ -12,7 +12,7 @@ export const ADVERTISE_CLIENT_URLS_REQUIRED =
 const ELECTION_TIMEOUT_MS_MAX = 50_000
 
 /**
- * Checks the rules for combinations of values. Only the first violation is reported, so the order is etcd's.
+ * Validates combinations of flags. Only the first violation is reported, so the checks must stay in etcd's order.
  *
  * @throws ConfigError
  */
@@ -46,7 +46,7 @@ export function validate(values: FlagValues, addresses: Addresses & { clientUrls
 function checkBinding(urls: readonly EndpointUrl[]): void {
   for (const url of urls) {
     if (isUnix(url) || url.hostname === 'localhost') continue
-    // The runtime accepts addresses with a zone, but etcd does not.
+    // `isIP` accepts an address with a zone, but etcd does not.
     if (isIP(url.hostname) === 0 || url.hostname.includes('%')) {
       throw new ConfigError(`expected IP in URL for binding (${url.text})`)
     }

@@ -3,9 +3,9 @@ import { COMPAT_VERSION, OWN_VERSION } from '@etcd-ts/api'
 /** The oldest cluster version that a member of this version may join. */
 export const MIN_CLUSTER_VERSION = '3.0.0'
 
-/** The name of this program, where etcd shows its commit. */
+/** Reported in place of etcd's Git SHA. */
 export const BUILD_ID = `etcd-ts ${OWN_VERSION}`
-/** The version of the runtime, where etcd shows that of Go. */
+/** Reported in place of etcd's Go version. */
 export const RUNTIME_VERSION = `Node.js ${process.version}`
 
 const systems: Readonly<Record<string, string>> = { win32: 'windows', sunos: 'solaris' }
@@ -16,7 +16,7 @@ const architectures: Readonly<Record<string, string>> = {
   mips: 'mips',
 }
 
-/** Operating system and processor with Go's names, such as `linux/amd64`. */
+/** The OS and architecture in Go's notation, such as `linux/amd64`. */
 export function platformName(): string {
   const system = systems[process.platform] ?? process.platform
   return `${system}/${architectures[process.arch] ?? process.arch}`

@@ -1,6 +1,6 @@
 /**
- * Reads YAML for the configuration file: every value is text, because the flag decides on its type, and every key has its line.
- * Errors name the line and what to change there, for people who write such a file once a year.
+ * Parses YAML for the configuration file. Every scalar stays a string, because its flag determines the type, and
+ * every key records its line. Errors say what to change on which line, since most operators rarely edit this file.
  */
 import {
   isAlias,
@@ -17,14 +17,14 @@ import {
 /** `null` is a key without a value. */
 export type YamlValue = null | string | readonly YamlValue[] | YamlMap
 
-/** The pairs are in the order of the file, and a key may occur twice. */
+/** Pairs are in file order, and may contain duplicate keys. */
 export interface YamlMap {
   readonly pairs: readonly YamlPair[]
 }
 
 export interface YamlPair {
   readonly key: string
-  /** Counted from 1. */
+  /** 1-based. */
   readonly line: number
   readonly value: YamlValue
 }
@@ -44,11 +44,11 @@ export function isYamlMap(value: YamlValue): value is YamlMap {
 }
 
 /**
- * Reads the map that the first document of a text consists of.
+ * Parses the first document, which must be a map.
  *
- * @param text whose lines end in newlines alone
- * @returns null for a document without content
- * @throws YamlFault
+ * @param text with line endings normalized to LF
+ * @returns null for an empty document
+ * @throws YamlError
  */
 export function readYamlMap(text: string): YamlMap | null {
   const lines = new LineCounter()
@@ -74,7 +74,7 @@ const NULL_WORDS = new Set(['', '~', 'null', 'Null', 'NULL'])
 const NO_COLON = 'a key needs a colon and a space after it, as in "name: m1"'
 const NEEDS_QUOTES = 'needs quotes around it'
 
-/** @param known maps and lists met so far; undefined for one that is still being read */
+/** @param known the collections visited so far, for aliases; undefined marks one in progress, which detects cycles */
 function convert(
   node: unknown,
   document: Document.Parsed,
@@ -111,7 +111,7 @@ function convert(
   return value
 }
 
-/** Replaces `<<: *other` by the pairs of the other map, except for keys that this map has itself. */
+/** Expands `<<: *other` merge keys. The map's own keys take precedence. */
 function withMerged(pairs: readonly YamlPair[]): readonly YamlPair[] {
   const own = new Set(pairs.map((pair) => pair.key))
   return pairs.flatMap((pair) =>
@@ -121,7 +121,10 @@ function withMerged(pairs: readonly YamlPair[]): readonly YamlPair[] {
   )
 }
 
-/** Where and why a text is not YAML. The parser's own message says what it expected, not what to change. */
+/**
+ * Translates a parser error into a position and advice. The parser's own message says what it expected, not what to
+ * change.
+ */
 function explain(
   { code, message, pos }: YAMLParseError,
   document: Document.Parsed,
@@ -130,7 +133,7 @@ function explain(
   const [offset, end] = pos
   const first = text[offset] ?? ''
   const line = text.slice(text.lastIndexOf('\n', offset - 1) + 1).split('\n', 1)[0] ?? ''
-  // Text that is copied from web pages and word processors contains such characters.
+  // Text pasted from web pages and word processors often contains non-ASCII spaces.
   if (/[\u00a0\u2000-\u200b\u202f\u3000]/.test(line))
     return { offset, reason: 'this line contains a special space character: type the space again' }
   if (line.startsWith('```')) return { offset, reason: 'this line belongs to Markdown: delete it' }
@@ -140,7 +143,7 @@ function explain(
     case 'MULTILINE_IMPLICIT_KEY':
       return { offset, reason: NO_COLON }
     case 'BLOCK_AS_IMPLICIT_KEY':
-      // If the value reaches into the next line, the parser has read the key there as a part of it.
+      // If the value spans lines, the parser has taken the next line's key for a part of it.
       return document.errors.some((error) => error.code === 'MULTILINE_IMPLICIT_KEY')
         ? { offset: document.errors[1]?.pos[1] ?? end, reason: 'this line is indented too far' }
         : { offset, reason: `a value that contains ": " ${NEEDS_QUOTES}` }
@@ -167,7 +170,9 @@ function explain(
   }
 }
 
-/** The last quoted value: one that is never closed reaches to the end of the text. */
+/**
+ * The offset of the last quoted scalar. An unterminated quote runs to the end of the text, so it is always the last.
+ */
 function lastQuoted(document: Document.Parsed): number | undefined {
   let offset: number | undefined
   visit(document, {

@@ -24,30 +24,30 @@ import type { V2Http } from '../v2/v2-http.ts'
 import { debugVars } from '../member/monitoring.ts'
 import { allowsAllOrigins, isDisallowedOrigin, isListed } from './origins.ts'
 
-/** The parts of a client listener's HTTP side. `auth/access-table.ts` says which one serves a path. */
+/** The handlers behind a client URL. `auth/access-table.ts` maps each path to one of them. */
 export interface ClientHttpParts {
-  /** The member behind `/health`, `/version` and `/debug/vars`. */
+  /** Serves `/health`, `/version` and `/debug/vars`. */
   readonly member: HealthParts & {
     readonly authStore: Pick<AuthStore, 'isEnabled'>
     readonly cluster: Pick<Cluster, 'members' | 'version'>
     readonly loop: Pick<RaftLoop, 'status'>
   }
   readonly metrics: () => Promise<MetricsPage>
-  /** Answers `/v3/...`; undefined when a flag has turned it off. */
+  /** Serves `/v3/...`; undefined with `--enable-grpc-gateway=false`. */
   readonly gateway: Pick<JsonGateway, 'handle' | 'upgrade'> | undefined
-  /** Whether there is a console below `/ui/`. */
+  /** Whether to serve the web console at `/ui/`. */
   readonly console: boolean
-  /** Answers `/v2/...`; undefined when a flag has turned it off. */
+  /** Serves `/v2/...`; undefined with `--enable-v2=false`. */
   readonly v2: Pick<V2Http, 'handle'> | undefined
-  /** Whether gRPC clients may be known by their certificates. */
+  /** Whether gRPC clients can authenticate with a certificate (`--client-cert-auth`). */
   readonly trustsCertificates: boolean
-  /** Allowed hosts of plain-text requests; `*` allows all. */
+  /** Allowed Host headers for requests without TLS; `*` allows all. */
   readonly hostWhitelist: readonly string[]
   /** Allowed origins of cross-origin requests; an empty list or `*` allows all. */
   readonly cors: readonly string[]
 }
 
-/** Answers `GET /metrics`. @returns false for any other path */
+/** Serves `/metrics`. @returns false for any other path */
 export async function handleMetrics(
   metrics: ClientHttpParts['metrics'],
   request: HttpRequest,
@@ -64,7 +64,10 @@ function hostOf(header: string): string {
   return bracketed?.[1] ?? header.replace(/:\d*$/, '')
 }
 
-/** Whether the Host header is allowed. Another site may lead a browser here through DNS, under that site's name. */
+/**
+ * Guards against DNS rebinding, in which a hostile site points its own hostname at this member. TLS already prevents
+ * that.
+ */
 function isHostAllowed({ hostWhitelist: allowed }: ClientHttpParts, request: HttpRequest): boolean {
   if ('encrypted' in request.socket || allowed.length === 0 || allowed.includes('*')) return true
   return allowed.includes(hostOf(request.headers.host ?? ''))
@@ -91,8 +94,8 @@ This requirement has been added to help prevent "DNS Rebinding" attacks (CVE-201
 }
 
 /**
- * Whether a client of the gateway may expect to be known by its certificate. Only gRPC does that, and the client must not be
- * taken for nobody.
+ * Whether a gateway client presents a certificate with a common name. Only gRPC authenticates by common name, so such
+ * a request is rejected rather than silently treated as anonymous.
  */
 function expectsCommonName(parts: ClientHttpParts, request: HttpRequest, { path }: RequestTarget): boolean {
   const { gateway, trustsCertificates, member } = parts
@@ -114,7 +117,10 @@ function addCorsHeaders(parts: ClientHttpParts, request: HttpRequest, response: 
   response.setHeader('Access-Control-Allow-Headers', 'accept, content-type, authorization')
 }
 
-/** Does the checks, CORS and redirects of all paths. @returns the target, unless the request is answered already */
+/**
+ * Applies the host check, CORS and path cleaning that all routes share. @returns undefined if a response has been
+ * sent
+ */
 function targetToServe(
   parts: ClientHttpParts,
   request: HttpRequest,
@@ -135,7 +141,7 @@ function targetToServe(
     response.end()
     return undefined
   }
-  // Browsers keep the response to a GET from a foreign page themselves.
+  // GET and HEAD have no side effects, and the browser itself withholds the response from a disallowed origin.
   if (
     request.method !== 'GET' &&
     request.method !== 'HEAD' &&
@@ -159,7 +165,7 @@ async function serve(
     sendNotFound(response)
 }
 
-/** @returns false if the part is turned off, or has nothing at this path */
+/** @returns false if the handler is disabled or does not serve this path */
 function dispatch(
   parts: ClientHttpParts,
   route: ClientRoute,
@@ -200,14 +206,14 @@ function handleDebugVars(
   return true
 }
 
-/** Makes the request listener for the HTTP side of a client URL. */
+/** Creates the HTTP request handler of a client URL. */
 export function clientHttpHandler(parts: ClientHttpParts, onError: (error: unknown) => void): HttpHandler {
   return (request, response) => {
     serve(parts, request, response).catch((error: unknown) => sendInternalError(response, error, onError))
   }
 }
 
-/** Makes the listener for plain requests of the v2 API. */
+/** Creates the handler for the v2 requests that `PlainServer` parses. */
 export function plainV2Handler(
   parts: ClientHttpParts & { readonly v2: Pick<V2Http, 'handle'> },
   onError: (error: unknown) => void,
@@ -231,7 +237,10 @@ function sendInternalError(response: HttpResponse, error: unknown, onError: (err
   else sendError(response, 500, 'Internal Server Error')
 }
 
-/** Makes the listener for requests to change the protocol: the gateway may turn the connection into a WebSocket. */
+/**
+ * Creates the handler for Upgrade requests. Gateway paths can become WebSockets; all others are served without
+ * upgrading.
+ */
 export function clientHttpUpgrade(
   parts: ClientHttpParts,
   server: Server,

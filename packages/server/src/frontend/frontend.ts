@@ -30,30 +30,28 @@ import type { Listeners } from './listeners.ts'
 import { peerHttpHandler } from './peer-http.ts'
 import { IDLE_TIMEOUT_MS, createHttpServer, serveByNode, split } from './protocols.ts'
 
-/** How long calls in progress may take when the member stops. */
+/** Grace period for in-flight requests at shutdown. */
 const DRAIN_MS = 1000
 
-/** How soon the log warns that the v2 API has become unprotected. */
+/** Interval between checks of whether the v2 API has become unprotected. */
 const V2_CHECK_MS = 2000
 
-/** An address that nobody can go to. */
+/** A wildcard address, which cannot be opened in a browser. */
 const ANY_ADDRESS = /\/\/(?:0\.0\.0\.0|\[::\]):/
 
-/** For addresses that serve no gRPC. */
+/** For listeners that speak HTTP/2 but serve no gRPC. */
 const NO_SERVICES: ServiceTable = new Map()
 
 function textOfAddress({ remoteAddress = '', remotePort = 0 }: Address): string {
   return remoteAddress.includes(':') ? `[${remoteAddress}]:${remotePort}` : `${remoteAddress}:${remotePort}`
 }
 
-/**
- * Serves the connections of a member: those of other members from the start, those of clients once it is ready.
- */
+/** Serves the connections of a member: peers from startup, and clients once the member is ready. */
 export class Frontend {
   readonly #listeners: Listeners
   readonly #member: Member
   readonly #metrics: ServerMetrics
-  /** Those that speak HTTP/2 with clients. */
+  /** The HTTP/2 servers of the client, HTTP and metrics listeners. */
   readonly #clientGrpc: GrpcServer[] = []
   readonly #peerGrpc: GrpcServer
   readonly #clientServers: HttpServer[] = []
@@ -70,7 +68,7 @@ export class Frontend {
     this.#peerGrpc = grpcServer(member.services, member)
     for (const listener of Object.values(listeners).flat() as Listener[]) {
       listener.onRejected = (error, client) =>
-        // A TCP probe closes its connection before the handshake.
+        // TCP health probes disconnect before the handshake, and would flood the log with warnings.
         logger[error === 'EOF' ? 'debug' : 'warn']('rejected connection', {
           'remote-addr': textOfAddress(client),
           subject: client.subject,
@@ -87,17 +85,16 @@ export class Frontend {
     }
   }
 
-  /** The addresses that clients connect to. */
+  /** The bound client addresses, as `HOST:PORT` or a socket path. */
   get addresses(): readonly string[] {
     return this.#listeners.client.map((listener) => listener.address)
   }
 
-  /** The same as URLs. */
   get clientUrls(): readonly string[] {
     return this.#listeners.client.map(({ boundUrl }) => boundUrl.text)
   }
 
-  /** Where browsers find the console; undefined when a flag or the build has left it out. */
+  /** Undefined if the console is disabled, is not in this build, or has no TCP listener. */
   get consoleUrl(): string | undefined {
     const { enableConsole, enableGrpcGateway } = this.#member.parts.config
     const { client, clientHttp } = this.#listeners
@@ -107,7 +104,6 @@ export class Frontend {
     return url.text.replace(ANY_ADDRESS, '//localhost:') + CONSOLE_PATH
   }
 
-  /** Answers other members. */
   servePeers(): void {
     const http = createHttpServer(peerHttpHandler(this.#member))
     this.#peerServer = http
@@ -117,7 +113,7 @@ export class Frontend {
       )
   }
 
-  /** Answers clients from now on, and logs the addresses. */
+  /** Starts serving clients and logs the addresses. */
   serveClients(): void {
     const member = this.#member
     const { config, logger, scheduler } = member.parts
@@ -182,13 +178,13 @@ export class Frontend {
     this.#logReady()
   }
 
-  /** For connections without HTTP/2 to an address that serves nothing but gRPC. */
+  /** Handles the non-HTTP/2 connections to a gRPC-only address. */
   #grpcOnly(grpc: GrpcServer): (socket: Socket) => void {
     const http = createHttpServer((_, response) =>
       sendError(response, 415, 'this address serves only gRPC; use one of --listen-client-http-urls'),
     )
     this.#clientServers.push(http)
-    // A TLS client that has named no protocol can only mean gRPC here.
+    // On this address, a TLS client that negotiated no ALPN protocol can only be a gRPC client.
     return (socket) =>
       isTls(socket) && !socket.alpnProtocol ? grpc.handle(socket) : serveByNode(http, socket)
   }
@@ -199,7 +195,7 @@ export class Frontend {
     this.#member.parts.tasks.every(V2_CHECK_MS, () => gate.warnIfUnprotected())
   }
 
-  /** Serves connections so that simple requests for keys of the v2 API bypass node:http, which is slower. */
+  /** Routes connections through `PlainServer`, so that simple v2 key requests bypass the slower node:http. */
   #plainFirst(fallback: HttpServer, handle: ReturnType<typeof plainV2Handler>): (socket: Socket) => void {
     const plain = new PlainServer({
       prefix: V2_KEYS,
@@ -229,7 +225,7 @@ export class Frontend {
     if (consoleUrl !== undefined) logger.info('serving the web console', { url: consoleUrl })
   }
 
-  /** Stops accepting clients, gives their calls a moment to end, and closes their connections. */
+  /** Stops accepting clients, waits up to `DRAIN_MS` for in-flight requests, and closes the connections. */
   async closeClients(): Promise<void> {
     const { client, clientHttp, metrics } = this.#listeners
     for (const listener of [...client, ...clientHttp, ...metrics]) listener.close()
@@ -241,7 +237,7 @@ export class Frontend {
     this.#gateway?.close()
   }
 
-  /** Closes the connections of other members, which the member needs for as long as it runs. */
+  /** Call this last: the member needs its peer connections until it has stopped. */
   async closePeers(): Promise<void> {
     for (const listener of this.#listeners.peer) listener.close()
     this.#peerServer?.closeAllConnections()

@@ -13,7 +13,7 @@ import type { TlsHelpers } from '../listen/tls-gate.ts'
 import type { TlsSource } from '../listen/tls-source.ts'
 import { clientListenerTls, peerListenerTls } from '../listen/tls.ts'
 
-/** The listeners of a member, bound at once and served once the member is ready. */
+/** The listeners of a member. They are bound before the member opens, and serve clients only once it is ready. */
 export interface Listeners {
   readonly client: readonly Listener[]
   readonly clientHttp: readonly Listener[]
@@ -22,10 +22,10 @@ export interface Listeners {
 }
 
 /**
- * Binds every address of the configuration.
+ * Binds every listen URL in the configuration. If one fails, those already bound are closed.
  *
- * @param helpers do the TLS of clients, unless this process does
- * @throws Error with etcd's text when one cannot be bound
+ * @param helpers terminate client TLS; undefined terminates it in this process
+ * @throws Error with etcd's message if an address cannot be bound
  */
 export async function openListeners(
   config: ServerConfig,
@@ -44,7 +44,7 @@ export async function openListeners(
   ): Promise<Listener[]> => {
     const listeners: Listener[] = []
     for (const url of urls) {
-      // One address may be listed as http and as https: the plain listener then serves both.
+      // An address may be listed as both http and https. One listener then serves both, by sniffing each connection.
       const twin = urls.find((other) => other.host === url.host && isSecure(other) !== isSecure(url))
       if (twin !== undefined && isSecure(url)) continue
       const listener = await Listener.open(url, tls, { ...options, others, alsoTls: twin !== undefined })
@@ -67,12 +67,12 @@ export async function openListeners(
   }
 }
 
-/** Releases the addresses of a member that could not be opened. */
+/** Releases the addresses of a member that failed to open. */
 export function closeListeners(listeners: Listeners): void {
   for (const listener of Object.values(listeners).flat() as Listener[]) listener.close()
 }
 
-/** The configuration with the ports that the system has chosen, where a member advertises port 0 on which it listens. */
+/** Replaces port 0 in the advertised URLs and the initial cluster with the ports that the OS assigned. */
 export function withBoundPorts(config: ServerConfig, { client, peer }: Listeners): ServerConfig {
   if (![...client, ...peer].some(({ url, boundUrl }) => url !== boundUrl)) return config
   const cluster = [...parseInitialCluster(config.initialCluster)]

@@ -1,4 +1,4 @@
-/** Which web pages may call a member: `--cors`. */
+/** Enforces `--cors`, which lists the origins that may call a member from a browser. */
 import type { IncomingHttpHeaders } from 'node:http'
 
 /** Whether `--cors` allows every origin, as it does by default. */
@@ -6,21 +6,21 @@ export function allowsAllOrigins(cors: readonly string[]): boolean {
   return cors.length === 0 || cors.includes('*')
 }
 
-/** Whether `--cors` names an origin. The flag demands a port, but browsers leave out the default one. */
+/** Whether `--cors` lists `origin`. The flag requires a port, but browsers omit the default port. */
 export function isListed(cors: readonly string[], origin: string): boolean {
   return cors.includes(origin) || cors.includes(`${origin}:${origin.startsWith('https:') ? 443 : 80}`)
 }
 
 /**
- * Whether a request comes from a page that `--cors` does not allow. Browsers ask for permission before most cross-origin
- * requests, but not before a WebSocket, a form or a POST of plain text, so the member has to reject those itself.
+ * Whether a request comes from an origin that `--cors` does not allow. Browsers send no preflight before a WebSocket,
+ * a form submission or a text/plain POST, so the member must reject those itself.
  *
- * The member's own pages are always allowed. Other programs send no origin.
+ * Same-origin requests are always allowed, as are clients other than browsers, which send no Origin header.
  */
 export function isDisallowedOrigin(cors: readonly string[], headers: IncomingHttpHeaders): boolean {
   const { origin } = headers
   if (origin === undefined || allowsAllOrigins(cors) || isListed(cors, origin)) return false
-  // A reverse proxy may have replaced Host. No page can set any of these headers without permission.
+  // A reverse proxy may have rewritten Host. A page cannot forge any of these headers without a preflight.
   const host = origin.replace(/^https?:\/\//, '')
   return (
     host !== headers.host &&

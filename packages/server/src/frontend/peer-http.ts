@@ -6,7 +6,7 @@ import { httpRequester } from '../auth/http-requester.ts'
 import { sendError, sendNotFound, targetOf } from '../http/responses.ts'
 import type { Member } from '../member/member.ts'
 
-/** Makes the request listener for the HTTP side of a peer URL. */
+/** Creates the HTTP request handler of a peer URL. */
 export function peerHttpHandler(
   member: Member,
 ): (request: IncomingMessage, response: ServerResponse) => void {
@@ -19,7 +19,7 @@ export function peerHttpHandler(
     try {
       parts.authStore.checkRoot(await httpRequester(parts, { authorization: headers.authorization, socket }))
     } catch (error) {
-      // As in etcd. A member that forwards a promotion takes this status to mean that the client has to ask the leader.
+      // As in etcd. A member that forwarded a promotion interprets 500 as "the client must send it to the leader".
       sendError(response, 500, messageOf(error))
       return
     }
@@ -36,7 +36,10 @@ export function peerHttpHandler(
   }
 }
 
-/** Whether a request claims to be from a member. That proves as much as it does for a Raft message, which could do the same. */
+/**
+ * Whether a request claims to come from a member. The claim is not verified, but neither is that of a Raft message,
+ * which could make the same change.
+ */
 function namesMember({ cluster }: Member, { headers }: IncomingMessage): boolean {
   const id = parseHexId(String(headers['x-server-from']))
   return (

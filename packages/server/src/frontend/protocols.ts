@@ -1,17 +1,20 @@
-/** Connections, which may speak HTTP/1.1 or HTTP/2, with TLS or without. */
+/** Dispatches connections by protocol: HTTP/1.1 or HTTP/2, with or without TLS. */
 import { type Server as HttpServer, type RequestListener, createServer } from 'node:http'
 import type { Socket } from 'node:net'
 import { type GrpcServer, isTls, sniff } from '@etcd-ts/grpc'
 import type { Listener } from '../listen/listener.ts'
 
-/** How long a new connection may take to show its protocol. */
+/** Time limit for a new connection to send the bytes that identify its protocol. */
 const SNIFF_TIMEOUT_MS = 10_000
-/** Large, because a request's target may hold the value of a v2 key. */
+/** Large, because a v2 client may send a whole value in the query string. */
 const HEADERS_BYTES_MAX = 1024 * 1024
-/** How long an HTTP connection may be idle between two requests. */
+/** Keep-alive timeout of HTTP/1.1 connections. */
 export const IDLE_TIMEOUT_MS = 5 * 60_000
 
-/** An HTTP server for connections that a listener accepts. Bodies have no time limit, since streams are endless. */
+/**
+ * Creates an HTTP server that is fed by a `Listener`. Request bodies have no timeout, because streaming requests
+ * never end.
+ */
 export function createHttpServer(handle: RequestListener): HttpServer {
   const server = createServer(
     {
@@ -23,7 +26,7 @@ export function createHttpServer(handle: RequestListener): HttpServer {
     },
     handle,
   )
-  // From this event on it enforces the timeouts of its connections.
+  // node:http enforces its timeouts only after this event, and this server never calls `listen`.
   server.emit('listening')
   return server
 }
@@ -33,7 +36,7 @@ export function serveByNode(server: HttpServer, socket: Socket): void {
   socket.resume()
 }
 
-/** Hands a connection to the server that speaks its version of HTTP. */
+/** Hands a connection to the HTTP/2 or the HTTP/1.1 server, by ALPN with TLS and by sniffing without. */
 export function split(
   listener: Listener,
   socket: Socket,

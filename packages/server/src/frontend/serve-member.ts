@@ -32,63 +32,67 @@ import { HttpPeerTransport } from '../peer/http-peer-transport.ts'
 import { systemPeerHttp } from '../peer/system-peer-http.ts'
 import { TlsProcesses } from '../relay/tls-processes.ts'
 
-/** What knows all members of a cluster that starts in one process. */
+/** Hooks for a cluster whose members all run in one process. */
 export interface MemberNetwork {
-  /** Given a member whose addresses are bound, adds the others to its initial cluster. */
+  /**
+   * Called once the member's addresses are bound. Returns its configuration with all members in the initial cluster.
+   */
   complete(config: ServerConfig): Promise<ServerConfig>
-  /** Called when the member has a log, and is about to join the others. */
+  /** Called when the member has opened its storage, before it joins the cluster. */
   opened(member: Member): void
-  /** Called with each connection that the member opens to another, to one of its peer URLs. */
+  /** Called for each outgoing peer connection, with the URL that was dialled. */
   dialled(socket: Socket, url: string): void
 }
 
-/** The program that a member runs in. */
+/** The process that hosts a member: the `etcd` program or an embedding application. */
 export interface MemberHost {
   readonly logger: Logger
-  /** The other members, where they run in this process, too. */
+  /** Set if the other members run in this process too. */
   readonly network?: MemberNetwork | undefined
-  /** Default: the system's. */
+  /** Default: the system clock. */
   readonly clock?: Clock | undefined
-  /** Default: the system's, synced unless the configuration says otherwise. It is closed with the member. */
+  /** Default: the system disk, with fsync unless `unsafeNoFsync` is set. Closed with the member. */
   readonly disk?: SystemDisk | undefined
   /** For tests that slice long work more finely. */
   readonly scheduler?: SchedulerOptions | undefined
-  /** Called with each connection of the member, whoever has opened it. */
+  /** Called for each incoming and outgoing connection of the member. */
   readonly connected?: ((socket: Socket) => void) | undefined
-  /** Ends the wait for a data folder that is in use. */
+  /** Aborts the wait for a data directory that another process has locked. */
   readonly giveUp?: AbortSignal | undefined
-  /** Called when the cluster has removed the member: close it, and never start it again. */
+  /** Called when the member has been removed from the cluster. The host must close it and never restart it. */
   removed(): void
-  /** Called when the member cannot go on, and has stopped. */
+  /** Called after an unrecoverable error has stopped the member. */
   fatal(error: unknown): void
 }
 
-/** A member with its sockets. */
+/** A member together with its listeners. */
 export interface ServedMember {
   readonly member: Member
-  /** Resolves to true once the member answers clients, or to false when it is closed before. */
+  /** Resolves to true once the member serves clients, or to false if it is closed first. */
   readonly ready: Promise<boolean>
-  /** The addresses that clients connect to. */
+  /** The bound client addresses, as `HOST:PORT` or a socket path. */
   readonly addresses: readonly string[]
-  /** The same as URLs. */
   readonly clientUrls: readonly string[]
-  /** Where browsers find the console; undefined where there is none. */
+  /** Undefined if the web console is not served. */
   readonly consoleUrl: string | undefined
-  /** Reads the TLS files that have changed. New connections do so themselves; this tells at once whether they are fit. */
+  /**
+   * Reloads changed TLS files. New connections do that anyway; calling this logs any problem with the files
+   * immediately.
+   */
   refreshCertificates(): void
   /**
-   * Transfers leadership, gives calls a moment to end, and closes sockets and files.
+   * Transfers leadership, drains in-flight requests, and closes sockets and files.
    *
-   * @param isSudden the other members are left to find out by themselves, and calls are cut off
+   * @param isSudden skips the leadership transfer and ends streams abruptly, so peers have to detect the loss
    */
   close(isSudden?: boolean): Promise<void>
 }
 
 /**
- * Starts a member on this machine's disk, clock and network.
+ * Starts a member on the real disk, clock and network.
  *
- * @returns the member, as soon as its addresses are bound and its state is restored
- * @throws Error when an address or the data folder cannot be used, or the cluster cannot be joined
+ * @returns the member, once its addresses are bound and its state is restored
+ * @throws Error if an address or the data directory cannot be used, or the cluster cannot be joined
  */
 export async function serveMember(config: ServerConfig, host: MemberHost): Promise<ServedMember> {
   const { logger, network, connected, clock = systemClock } = host
@@ -168,7 +172,7 @@ export async function serveMember(config: ServerConfig, host: MemberHost): Promi
   return serve(member, new Frontend(listeners, member, metrics, source), { disk, source, processes })
 }
 
-/** Starts the processes that do the TLS of clients, if there is any for them to do. */
+/** Starts the processes that terminate client TLS, if they are enabled and some client URL uses TLS. */
 function startTlsProcesses(config: ServerConfig, logger: Logger): TlsProcesses | undefined {
   const urls = [...config.listenClientUrls, ...config.listenClientHttpUrls, ...config.listenMetricsUrls]
   return config.tlsProcesses > 0 && urls.some(isSecure)
@@ -176,7 +180,7 @@ function startTlsProcesses(config: ServerConfig, logger: Logger): TlsProcesses |
     : undefined
 }
 
-/** What a member holds besides its parts. */
+/** Resources that are owned outside the member and released when it closes. */
 interface Resources {
   readonly disk: SystemDisk
   readonly source: TlsSource

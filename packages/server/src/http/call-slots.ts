@@ -1,4 +1,4 @@
-/** How many calls may run at once, and the calls that wait for their turn. */
+/** A counting semaphore with a bounded FIFO queue, which limits concurrent gateway calls. */
 export class CallSlots {
   readonly #runningMax: number
   readonly #waitingMax: number
@@ -12,9 +12,10 @@ export class CallSlots {
   }
 
   /**
-   * Calls `run`, now or when it is its turn; each run ends in one `release`.
+   * Calls `run` as soon as a slot is free, possibly synchronously. Each run must be followed by exactly one
+   * `release`.
    *
-   * @returns false, and never calls it, when too many wait already
+   * @returns false if the queue is full; `run` is then never called
    */
   take(run: () => void): boolean {
     if (this.#running >= this.#runningMax && this.#waiting.length >= this.#waitingMax) return false
@@ -23,13 +24,12 @@ export class CallSlots {
     return true
   }
 
-  /** Gives a slot back; the call that has waited longest gets it. */
   release(): void {
     this.#running--
     this.#runWaiting()
   }
 
-  // A run may release at once: that is one more turn of this loop, not one more level of the stack.
+  // A run may call `release` synchronously. `#looping` turns that recursion into iteration, which bounds the stack.
   #runWaiting(): void {
     if (this.#looping) return
     this.#looping = true

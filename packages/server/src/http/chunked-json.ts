@@ -3,19 +3,20 @@ import { type AnyCodec, type JsonValue, formatJson } from '@etcd-ts/api'
 const LENGTH_DELIMITED = 2
 
 /**
- * The JSON of a message that comes in pieces. They are cut between any two fields, also those of inner messages.
+ * Converts a protobuf message to JSON incrementally. Chunks may be split at any field boundary, including those of
+ * nested messages, but not within a scalar field.
  */
 export class ChunkedJson {
-  /** The messages that go on in the next piece, from the outermost to the innermost. */
+  /** The messages that continue in the next chunk, outermost first. */
   readonly #open: OpenMessage[]
-  /** Bytes of the pieces so far. */
+  /** Total size of the chunks so far. */
   #bytes = 0
 
   constructor(codec: AnyCodec) {
     this.#open = [new OpenMessage(codec, Infinity)]
   }
 
-  /** @returns the text of the next piece */
+  /** @returns the JSON text for this chunk */
   add(chunk: Uint8Array): string {
     let text = ''
     for (let at = 0; at < chunk.length;) {
@@ -38,20 +39,20 @@ export class ChunkedJson {
     return text
   }
 
-  /** @returns the end of the text */
+  /** @returns the text that closes the message */
   end(): string {
     return this.#open[0]!.finish()
   }
 }
 
 interface Fields {
-  /** The place behind the last field that is whole. */
+  /** Offset after the last complete field. */
   readonly end: number
-  /** The message behind it, if that is longer than the piece: the number of its field, and where it begins and ends. */
+  /** The nested message that follows, if it extends past the chunk: its field number, and its start and end offsets. */
   readonly inner: { readonly number: number; readonly at: number; readonly end: number } | undefined
 }
 
-/** Finds the fields of a message that lie in `bytes[at, end)` as a whole. */
+/** Scans the complete fields in `bytes[at, end)`. */
 function wholeFields(bytes: Uint8Array, at: number, end: number): Fields {
   let next = at
   const readVarint = (): number => {
@@ -74,12 +75,12 @@ function wholeFields(bytes: Uint8Array, at: number, end: number): Fields {
   return { end: next, inner: undefined }
 }
 
-/** A message of which a part has been written as JSON. */
+/** A message whose JSON has been partly written. */
 class OpenMessage {
   readonly codec: AnyCodec
-  /** Its end, in bytes from the beginning of the first piece. */
+  /** End offset, counted from the start of the first chunk. */
   readonly end: number
-  /** The list that the text is in. */
+  /** Name of the repeated field whose array is still open. */
   #list: string | undefined
   #isBegun = false
 
@@ -97,7 +98,7 @@ class OpenMessage {
     return text
   }
 
-  /** @returns what comes before a value, or before the next ones of a list */
+  /** @returns the text that precedes a value, or the next elements of an array */
   begin(name: string, isList: boolean): string {
     if (isList && name === this.#list) return ','
     const text = `${this.#closeList()}${this.#isBegun ? ',' : '{'}${formatJson(name)}:${isList ? '[' : ''}`

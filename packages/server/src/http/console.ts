@@ -1,12 +1,12 @@
 /**
- * The web console: files below `/ui/` that the build has put beside this program (scripts/console.mjs). They are read when a browser
- * asks for them, and only the browser keeps them.
+ * Serves the web console at `/ui/`, from the files that scripts/console.mjs puts next to the server bundle. Files are
+ * read on each request and cached only by the browser.
  *
- *     index.html       names the others, relative to itself, so that it works below any path; always asked for again
- *     NAME-HASH.TYPE   never changes
- *     FILE.br, .gz     the same, compressed
+ *     index.html       refers to the others by relative URL, so it works under any path prefix; always revalidated
+ *     NAME-HASH.TYPE   immutable
+ *     FILE.br, .gz     precompressed variants
  *
- * The console changes nothing through this path: it calls the JSON gateway as every other client does.
+ * This route is read-only. The console calls the JSON gateway like any other client.
  */
 // oxlint-disable-next-line no-restricted-imports -- the program's own files, not the member's
 import { existsSync } from 'node:fs'
@@ -17,7 +17,6 @@ import type { Cluster } from '../membership/cluster.ts'
 import { sendNotFound, rejectsMethod } from './responses.ts'
 import type { HttpRequest, StreamedResponse } from './messages.ts'
 
-/** Where the console is on the addresses that serve HTTP. */
 export const CONSOLE_PATH = '/ui/'
 
 const DIRECTORY = new URL('./console/', import.meta.url)
@@ -32,12 +31,12 @@ const TYPES: Readonly<Record<string, string>> = {
   woff2: 'font/woff2',
 }
 
-/** Whether this program was built with the console. */
+/** Whether this build includes the console. */
 export function hasConsole(): boolean {
   return existsSync(new URL(INDEX, DIRECTORY))
 }
 
-/** Answers what is below `/ui/`. @returns false, with the request untouched, for any other path */
+/** @returns false, leaving the request untouched, for a path outside `/ui/` */
 export function handleConsole(
   cluster: Pick<Cluster, 'members'>,
   path: string,
@@ -46,7 +45,7 @@ export function handleConsole(
 ): Promise<boolean> | boolean {
   if (path === '/ui') {
     response.statusCode = 301
-    response.setHeader('Location', 'ui/') // relative, for a proxy that has the member below a path
+    response.setHeader('Location', 'ui/') // relative, in case a reverse proxy adds a path prefix
     response.end()
     return true
   }
@@ -86,10 +85,10 @@ interface StoredFile {
   readonly encoding: string
 }
 
-/** Endings of compressed files by the name of their encoding, the smallest first. */
+/** File extensions by content encoding, best compression first. */
 const ENCODINGS = { br: '.br', gzip: '.gz' }
 
-/** Reads a file in the smallest form that there is and that the browser takes; undefined when there is no such file. */
+/** Reads the smallest variant of a file that the browser accepts. @returns undefined if the file does not exist */
 async function readSmallest(name: string, accepted: string): Promise<StoredFile | undefined> {
   const forms = Object.entries(ENCODINGS).filter(([encoding]) =>
     new RegExp(`\\b${encoding}\\b(?!;q=0)`).test(accepted),
@@ -104,10 +103,10 @@ async function readSmallest(name: string, accepted: string): Promise<StoredFile 
   return undefined
 }
 
-/** A member's address in a form that a policy can have; it knows no IPv6. */
+/** Matches the client URLs that a Content Security Policy can express, which excludes IPv6 literals. */
 const MEMBER_URL = /^http(s?:\/\/[\w.-]+(?::\d+)?)\/?$/
 
-/** Scripts and connections of the member alone, and connections to the others of its cluster. */
+/** Allows scripts only from this member, and connections only to the members of its cluster. */
 function policyFor(cluster: Pick<Cluster, 'members'>): string {
   const members = cluster.members().flatMap(({ clientUrls }) => clientUrls)
   const others = members.flatMap((url) => {

@@ -2,7 +2,7 @@ import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
 import type { ValueSink } from './json-body.ts'
 
-/** What a call's metadata are taken from. */
+/** The parts of a request from which gRPC metadata is derived. */
 export interface CallHead extends Pick<IncomingMessage, 'headers' | 'rawHeaders'> {
   readonly url?: string | undefined
   readonly socket: Pick<Socket, 'remoteAddress'>
@@ -10,54 +10,55 @@ export interface CallHead extends Pick<IncomingMessage, 'headers' | 'rawHeaders'
 
 export type Pairs = readonly (readonly [name: string, value: string])[]
 
-/** The end of an answer. */
+/** The final part of a response. */
 export interface Ending {
-  /** As HTTP has it; it does not matter any more when the answer has begun. */
+  /** The HTTP status. Ignored if the headers have been sent. */
   readonly status: number
   readonly body: string
-  /** Response metadata of a call that did not fail. */
+  /** Response metadata; present only if the call succeeded. */
   readonly metadata?: Pairs
-  /** Trailing metadata, if they are the service's. */
+  /** Trailing metadata; present only if the service ended the call. */
   readonly trailers?: Pairs
-  /** The connection ends, too: nobody waits for what the client still sends. */
+  /** Closes the connection too, instead of reading the rest of the request. */
   readonly isLast?: boolean
 }
 
 export interface ExchangeLimits {
-  /** Of a request as the client sends it; a stream may have any number of them. */
+  /** Maximum size of one request in JSON. A stream may carry any number of requests. */
   readonly requestBytesMax: number
-  /** A client that for so long takes nothing of what waits for it is cut off. */
+  /** A client that reads none of its pending output for this long is disconnected. */
   readonly stallTimeoutMs: number
 }
 
-/** How one call and its client talk: by an HTTP request, or by a WebSocket. */
+/** The transport of one gateway call: an HTTP request or a WebSocket. */
 export interface Exchange {
   readonly head: CallHead
-  /** Set by the owner to learn that `write` may go on. */
+  /** Called when a paused writer may continue. */
   onDrain: (() => void) | undefined
-  /** Set by the owner to learn that nobody reads the answer any more, be it because it has ended. */
+  /** Called when the response can no longer be written: the client has disconnected or the response is complete. */
   onGone: (() => void) | undefined
 
-  /** Reads the text whose first value is the one request of a call; undefined when it is longer than the limit. */
+  /** Reads the body of a call that has a single request. `onText` receives undefined if the body exceeds the limit. */
   readOne(onText: (text: string | undefined) => void): void
   /** Reads the requests of a stream. */
   readAll(sink: ValueSink): void
-  /** Goes on with `readAll` after a pause. */
+  /** Resumes `readAll` after the sink has paused. */
   resume(): void
 
-  /** Bytes of the answer that the client has not taken yet. */
+  /** Response bytes that the client has not read yet. */
   readonly bufferedBytes: number
   /**
-   * Sends one of several answers at once.
+   * Sends one response of a stream.
    *
-   * @param json without a line break
-   * @returns false to ask for a pause until `onDrain`
+   * @param json must not contain a line break
+   * @returns false if the caller should wait for `onDrain`
    */
   write(json: string, metadata: Pairs): boolean
   /**
-   * Sends the next part of a long answer. `write` sends the last part, or `end` if nothing follows.
+   * Sends a chunk of a large response. The last chunk goes through `write`, or through `end` if it also ends the
+   * call.
    *
-   * @returns false to ask for a pause until `onDrain`
+   * @returns false if the caller should wait for `onDrain`
    */
   writePart(text: string, metadata: Pairs): boolean
   end(ending: Ending): void

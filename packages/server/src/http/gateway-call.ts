@@ -8,26 +8,29 @@ import { errorEnding, httpStatusOf, streamErrorBody } from './json-status.ts'
 import { ChunkedJson } from './chunked-json.ts'
 
 export interface GatewayCallOptions extends Omit<LocalCallOptions, 'path'> {
-  /** Turns large messages into JSON. */
+  /** Converts large messages to JSON without blocking the event loop. */
   readonly scheduler: Scheduler
 }
 
-/** The client's side of one call: turns what the service answers into JSON. */
+/** One call through the JSON gateway: converts the service's responses to JSON and writes them to the client. */
 export class GatewayCall implements LocalCaller {
   readonly call: LocalCall
-  /** Set by the owner to learn, once, that the call has ended, however it did. */
+  /** Called exactly once, when the call ends for any reason. */
   onDone: (() => void) | undefined
 
   readonly #method: ServiceMethod
   readonly #exchange: Exchange
-  /** Whether the service has the call: its errors look different on a stream. */
+  /** Whether the call has reached its service. From then on, a streaming call reports errors in the stream's format. */
   #started = false
-  /** The answer of a unary call. */
+  /** The response of a unary call, held until the status is known. */
   #body = '{}'
   readonly #scheduler: Scheduler
-  /** Set while a large message of a stream is sent. Later messages and the end wait behind it. */
+  /**
+   * Set while a large stream message is being sent. Later messages and the status queue behind it, which preserves
+   * order.
+   */
   #sending: Promise<unknown> | undefined
-  /** Lets a large message go on, which waits for its client. */
+  /** Wakes `#sendPieces` when it is waiting for the client to read. */
   #resumeSending = (): void => undefined
   #isGone = false
 
@@ -49,15 +52,15 @@ export class GatewayCall implements LocalCaller {
     }
   }
 
-  /** From now on the service answers. */
+  /** Marks the call as handed to its service. */
   begin(): void {
     this.#started = true
   }
 
   /**
-   * Ends the call before it has reached its service.
+   * Fails a call that has not reached its service.
    *
-   * @param isLast whether the connection ends, too
+   * @param isLast whether to close the connection too
    */
   reject(status: Status, isLast = false): void {
     if (this.call.ended) return
@@ -94,7 +97,7 @@ export class GatewayCall implements LocalCaller {
     })
   }
 
-  /** Calls `send` when everything before it has been sent. The service may go on after the last one. */
+  /** Queues `send` behind all earlier sends. The service is resumed when the queue is empty. */
   #sendLater(send: () => unknown): void {
     const sending: Promise<unknown> = (this.#sending ?? Promise.resolve())
       .then(send)
@@ -108,10 +111,10 @@ export class GatewayCall implements LocalCaller {
   }
 
   /**
-   * Turns one piece after the other into JSON, as fast as the client takes them, and lets other work in between.
+   * Converts and sends the chunks one at a time, under the client's backpressure, yielding to other work in between.
    *
-   * @param opening text before the message
-   * @returns the end of the message, which is not sent yet; undefined if the client has gone
+   * @param opening text that precedes the message
+   * @returns the unsent tail of the message; undefined if the client has disconnected
    */
   async #sendPieces(opening: string, pieces: readonly Uint8Array[]): Promise<string | undefined> {
     const json = new ChunkedJson(this.#method.response)

@@ -8,7 +8,6 @@ import type { RaftLoop } from '../raft/raft-loop.ts'
 import { sendOk, sendError, sendNotFound, rejectsMethod, targetOf } from './responses.ts'
 import type { HttpRequest, HttpResponse } from './messages.ts'
 
-/** The parts of a member that its health depends on. */
 export interface HealthParts {
   readonly memberId: bigint
   readonly cluster: Pick<Cluster, 'isLearner' | 'v2'>
@@ -26,12 +25,12 @@ const firstKey = etcdserverpb.RangeRequest.create({
   keysOnly: true,
 })
 
-/** `NOSPACE`, `CORRUPT`, or both. */
+/** The names of the active alarms: `NOSPACE`, `CORRUPT`. */
 function activeAlarms({ alarms }: HealthParts): string[] {
   return alarms.list().map((alarm) => alarmName(alarm.alarm))
 }
 
-/** Reads a key. As in etcd, that counts as a Range request. @throws ApiError when that fails */
+/** Reads one key. As in etcd, the read counts as a Range request in the metrics. @throws ApiError */
 async function read(
   { cluster, loop, store, clock, metrics }: HealthParts,
   { serializable }: { readonly serializable: boolean },
@@ -48,7 +47,7 @@ async function read(
   } finally {
     metrics.requests.ranges.observe(success, clock.monotonicMs() - arrivedMs)
   }
-  // With the v2 API on, etcd reads its root, which shows in the API's statistics.
+  // etcd's health check reads the v2 root too, and that read is visible in the v2 statistics.
   if (!serializable) cluster.v2.fileAt('/')
 }
 
@@ -93,7 +92,9 @@ const checks: Readonly<Record<string, Check>> = {
   },
 }
 
-/** Checks of `/livez` (is this process worth keeping?) and `/readyz` (may it get traffic?). */
+/**
+ * The checks of each probe. `/livez` needs no quorum, because restarting a member does not help when quorum is lost.
+ */
 const probes: Readonly<Record<string, readonly string[]>> = {
   '/livez': ['serializable_read'],
   '/readyz': ['data_corruption', 'serializable_read', 'linearizable_read', 'non_learner'],
@@ -136,8 +137,8 @@ async function serveProbe(
 }
 
 /**
- * Answers `/health`, `/livez`, `/readyz` and their sub-paths.
- * @returns false when the path is another one
+ * Serves `/health`, `/livez`, `/readyz`, and single checks such as `/readyz/non_learner`.
+ * @returns false for any other path
  */
 export async function handleHealth(
   parts: HealthParts,

@@ -1,6 +1,6 @@
 import type { Clock } from '@etcd-ts/platform'
 
-/** The `Date` of answers, made once a second. */
+/** The value of the `Date` response header, formatted at most once per second. */
 export class HttpDate {
   readonly #clock: Clock
   #text = ''
@@ -11,13 +11,12 @@ export class HttpDate {
     this.#clock = clock
   }
 
-  /** The date alone. */
   get text(): string {
     this.#refresh()
     return this.#text
   }
 
-  /** The field as HTTP/1.1 writes it. */
+  /** The complete HTTP/1.1 header line, including CRLF. */
   get line(): string {
     this.#refresh()
     return this.#line

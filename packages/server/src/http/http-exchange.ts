@@ -5,11 +5,14 @@ import { collectBody } from './whole-body.ts'
 import { METADATA_PREFIX, TRAILER_PREFIX, canonicalHeader } from './json-metadata.ts'
 import type { StreamedRequest, StreamedResponse } from './messages.ts'
 
-/** Every answer of a gRPC server has this header, and one that has nothing else has it as a trailer. */
+/** etcd's gateway copies this gRPC header into every response. In a trailers-only response it is a trailer. */
 const GRPC_CONTENT_TYPE = ['content-type', 'application/grpc'] as const
 const JSON_TYPE = { 'Content-Type': 'application/json' }
 
-/** A call by an HTTP request: its body holds the requests, that of the response a line for each answer. */
+/**
+ * A gateway call over HTTP. The request body holds the requests, and the response body has one line per streamed
+ * response.
+ */
 export class HttpExchange implements Exchange {
   readonly head: StreamedRequest
   onDrain: (() => void) | undefined
@@ -24,7 +27,7 @@ export class HttpExchange implements Exchange {
     this.#response = response
     this.#limits = limits
     const { socket } = request
-    // Until the response has ended; a client for which nothing waits may be quiet.
+    // The timeout fires on any idle socket, but an idle watch is legitimate: disconnect only if output is pending.
     response.setTimeout?.(limits.stallTimeoutMs, () => {
       if (socket.writableLength > 0) socket.destroy()
     })
@@ -76,7 +79,7 @@ export class HttpExchange implements Exchange {
       }
     }
     response.end(body)
-    // Whatever of the request has not been read is in the way of the next one.
+    // Discard the unread part of the body, which would block the next request on this connection.
     this.head.resume()
   }
 

@@ -1,4 +1,4 @@
-/** Requests over HTTP/2 and their responses, for the handlers of HTTP/1.1. */
+/** Adapts HTTP/2 streams to the request and response interfaces that the HTTP/1.1 handlers use. */
 import { EventEmitter } from 'node:events'
 import type { IncomingHttpHeaders, OutgoingHttpHeaders } from 'node:http'
 import type { Socket } from 'node:net'
@@ -7,7 +7,7 @@ import type { HttpHead, HttpStream } from '@etcd-ts/grpc'
 import type { HttpDate } from './http-date.ts'
 import type { HttpHandler, StreamedRequest, StreamedResponse } from './messages.ts'
 
-/** Makes the receiver of the requests of HTTP/2 connections that are not gRPC's. */
+/** Creates the handler for HTTP/2 requests that are not gRPC calls. */
 export function http2Handler(handle: HttpHandler, date: HttpDate): (stream: HttpStream) => void {
   return (stream) => {
     const request = new Http2Request(stream)
@@ -56,7 +56,7 @@ function headersOf(fields: HttpHead['fields']): IncomingHttpHeaders {
   return headers
 }
 
-/** Fields that belong to an HTTP/1.1 connection (RFC 9113, 8.2.2). */
+/** Connection-specific headers, which HTTP/2 forbids (RFC 9113, 8.2.2). */
 const CONNECTION_FIELDS: ReadonlySet<string> = new Set(['connection', 'keep-alive', 'transfer-encoding'])
 
 class Http2Response extends EventEmitter implements StreamedResponse {
@@ -66,7 +66,7 @@ class Http2Response extends EventEmitter implements StreamedResponse {
   writableNeedDrain = false
   readonly #stream: HttpStream
   readonly #date: HttpDate
-  /** By their names in lower case. */
+  /** Keyed by lower-case name. */
   readonly #fields = new Map<string, string | number | readonly string[]>()
   #trailers: HttpHead['fields'] = []
 

@@ -2,26 +2,25 @@ import { JsonError, JsonReader, type JsonValue } from '@etcd-ts/api'
 import { JsonSplitter } from './json-splitter.ts'
 import type { StreamedRequest } from './messages.ts'
 
-/** The value that a body begins with, null when there is none; what follows it does not matter. */
+/** The first JSON value of a body, or null if it is empty. Anything after that value is ignored. */
 export function firstValue(body: string): JsonValue {
   return new JsonReader(body).next() ?? null
 }
 
-/** Who takes the values of a body, one after another. */
+/** Consumes the JSON values of a streaming request body. */
 export interface ValueSink {
-  /** Whether it takes none now; `BodyValues.resume` says that it does again. */
+  /** While true, no values are delivered. Call `BodyValues.resume` when it becomes false. */
   readonly paused: boolean
-  /** Whether it takes no more at all. */
+  /** Once true, the rest of the body is discarded. */
   readonly ended: boolean
-  /** @throws JsonError when the value will not do */
+  /** @throws JsonError if the value is not a valid request */
   onValue(value: JsonValue): void
-  /** The body has ended. */
   onEnd(): void
-  /** A value is not JSON, will not do, or is longer than the limit (undefined); no more is read. */
+  /** Called for a malformed or invalid value, or with undefined for one that exceeds the limit. Reading then stops. */
   onError(error: JsonError | undefined): void
 }
 
-/** Reads a body that is a sequence of JSON values, as fast as they are taken. */
+/** Reads a body that is a sequence of JSON values, and applies the sink's backpressure to the request. */
 export class BodyValues {
   readonly #request: StreamedRequest
   readonly #sink: ValueSink
@@ -46,7 +45,6 @@ export class BodyValues {
     })
   }
 
-  /** Goes on after a pause. */
   resume(): void {
     this.#request.resume()
     this.#pump()

@@ -1,13 +1,13 @@
 /**
- * The v3 API as JSON over HTTP, as the gateway of etcd 3.5 gives it.
+ * The v3 API as JSON over HTTP, compatible with the gateway of etcd 3.5.
  *
- *     POST /v3/...  body: the request as JSON,        200: the answer as JSON,
- *                   or a stream of requests:          or a stream of answers: a line {"result":...} for
- *                   JSON values one after another     each, and {"error":...} at the end of one that failed
- *     GET /v3/...   messages: the same requests,      101: a message for each answer
- *      (WebSocket)  any number in each
+ *     POST /v3/...   body: one request, or for a stream a sequence of JSON values
+ *                    200: the response, or for a stream one {"result":...} line per response,
+ *                         followed by {"error":...} if it fails
+ *     GET /v3/...    WebSocket: each client message holds any number of requests
+ *                    101: one message per response
  *
- * Every call goes to the service table that gRPC calls go to, with the headers as its metadata.
+ * Calls go to the same service table as gRPC calls, with the HTTP headers as metadata.
  */
 import type { IncomingMessage } from 'node:http'
 import { JsonError, type JsonValue, type ServiceMethod, errorTable, gatewayMethods } from '@etcd-ts/api'
@@ -28,35 +28,33 @@ import { parseTarget, redirect } from './target.ts'
 import { isWebSocketUpgrade } from './upgrade.ts'
 
 export interface GatewayOptions {
-  /** Calls of all clients together that run at once; others wait their turn. */
+  /** Limit on concurrent calls across all clients. Further calls are queued. */
   readonly maxConcurrentCalls: number
-  /** Largest request in its encoded form; by default what etcd's defaults come to. */
+  /** Maximum size of a request in protobuf encoding. Default: 2 MiB, the limit of etcd's default configuration. */
   readonly maxRequestMessageBytes?: number
-  /** Default: 60,000. */
+  /** See `ExchangeLimits`. Default: 60,000. */
   readonly stallTimeoutMs?: number
   readonly clock?: Clock
-  /** Turns large messages into JSON. Default: one of its own */
+  /** Converts large messages to JSON. Default: a new scheduler. */
   readonly scheduler?: Scheduler
-  /** Counts the calls. */
   readonly metrics?: GrpcMetrics
 }
 
 const REQUEST_MESSAGE_BYTES_MAX_DEFAULT = 2 * 1024 * 1024
-/** What one byte of a message may take in JSON, with base64, names and white space. */
+/** Allowed expansion from protobuf to JSON, for base64, field names and whitespace. */
 const JSON_BYTES_PER_BYTE = 4
-/** Calls that wait their turn; more are refused. */
+/** Calls beyond this queue length are rejected with "too many requests". */
 const CALLS_WAITING_MAX = 10_000
 
-/** A client that takes nothing of what waits for it is cut off after this time. */
 const STALL_TIMEOUT_MS_DEFAULT = 60_000
 
 const PREFIX = '/v3/'
-/** The prefix of etcd 3.3, whose clients are still served. */
+/** The prefix used by clients of etcd 3.3. */
 const OLD_PREFIX = '/v3beta/'
 
 const FORM_TYPE = 'application/x-www-form-urlencoded'
 
-/** Answers `/v3/...`. */
+/** Serves `/v3/...`. */
 export class JsonGateway {
   readonly #services: ServiceTable
   readonly #serviceNames: ReadonlySet<string>
@@ -83,7 +81,7 @@ export class JsonGateway {
     this.#webSockets = new GatewayWebSockets(this.#limits)
   }
 
-  /** @returns false, with the request untouched, when its path is not the gateway's */
+  /** @returns false, leaving the request untouched, if the path is not a gateway path */
   handle(request: StreamedRequest, response: StreamedResponse): boolean {
     const path = gatewayPathOf(request)
     if (path === undefined) return redirectsToPrefix(request, response)
@@ -95,10 +93,10 @@ export class JsonGateway {
   }
 
   /**
-   * Makes a WebSocket of the connection of a request that asks for one.
+   * Upgrades a request to a WebSocket.
    *
-   * @param head what has been read of the connection after the request's headers
-   * @returns false, with the request untouched, when it is not the gateway's
+   * @param head bytes that were read from the connection after the request headers
+   * @returns false, leaving the request untouched, unless it is a WebSocket request for a gateway path
    */
   upgrade(request: IncomingMessage, head: Buffer): boolean {
     const path = gatewayPathOf(request)
@@ -111,7 +109,7 @@ export class JsonGateway {
     return true
   }
 
-  /** Cuts off the WebSockets, which no HTTP server knows any more. */
+  /** Terminates the WebSockets. Closing the HTTP server does not, because it no longer tracks upgraded connections. */
   close(): void {
     this.#webSockets.close()
   }
@@ -156,7 +154,7 @@ export class JsonGateway {
     })
   }
 
-  /** A stream begins with its first message, or with the end of a body that has none. */
+  /** The call starts when its first request arrives, or when an empty body ends. */
   #streamRequests(method: ServiceMethod, exchange: Exchange, gatewayCall: GatewayCall): void {
     const { call } = gatewayCall
     let started = false
@@ -175,7 +173,7 @@ export class JsonGateway {
       onValue: (value) => {
         const message = encode(method, value)
         const fits = message.length <= this.#messageBytesMax
-        // Before the call begins, since whoever begins it may ask for the next message at once.
+        // Deliver before starting: the service may read the next message synchronously when it starts.
         if (fits) call.deliver(message)
         begin()
         if (!fits) call.fail(this.#tooLarge(message.length))
@@ -185,7 +183,7 @@ export class JsonGateway {
         begin()
       },
       onError: (error) => {
-        // What came before it is answered; a stream that begins with it is not one.
+        // The requests before the bad one still get their responses. If the first one is bad, the call never starts.
         if (started) call.halfClose()
         else if (error === undefined) this.#rejectBody(exchange, gatewayCall)
         else gatewayCall.reject({ code: Code.Unknown, message: error.message })
@@ -193,7 +191,7 @@ export class JsonGateway {
     })
   }
 
-  /** Hands the call to its service when it is its turn, with the one message that it has or without any. */
+  /** Hands the call to its service once a slot is free. @param message undefined for a client stream */
   #start(gatewayCall: GatewayCall, message: Uint8Array | undefined): void {
     const { call } = gatewayCall
     const taken = this.#slots.take(() => {
@@ -219,7 +217,7 @@ export class JsonGateway {
     if (!taken) gatewayCall.reject({ code: Code.ResourceExhausted, message: errorTable.tooManyRequests.text })
   }
 
-  /** Refuses a body that is too long for any request; what the client still sends of it is not waited for. */
+  /** Rejects an oversized body, and closes the connection instead of reading the rest. */
   #rejectBody({ head }: Exchange, gatewayCall: GatewayCall): void {
     gatewayCall.reject(
       this.#tooLarge(Number(head.headers['content-length'] ?? this.#limits.requestBytesMax + 1)),
@@ -245,19 +243,19 @@ function encode(method: ServiceMethod, value: JsonValue): Uint8Array {
   return method.request.encode(method.request.fromJson(value))
 }
 
-/** `package.Service` of `/package.Service/Method`. */
+/** Extracts `package.Service` from `/package.Service/Method`. */
 function serviceOf(path: string): string {
   return path.slice(1, path.lastIndexOf('/'))
 }
 
-/** The path of a request for the gateway, as of today; undefined for others. */
+/** The path with `/v3beta/` normalized to `/v3/`; undefined if it is not a gateway path. */
 function gatewayPathOf(request: HttpRequest): string | undefined {
   const path = pathOf(request)
   if (path.startsWith(OLD_PREFIX)) return PREFIX + path.slice(OLD_PREFIX.length)
   return path.startsWith(PREFIX) ? path : undefined
 }
 
-/** Sends a request for `/v3` on to `/v3/`, like etcd. @returns whether it did */
+/** Redirects `/v3` to `/v3/`, as etcd does. @returns whether it did */
 function redirectsToPrefix(request: HttpRequest, response: StreamedResponse): boolean {
   const target = parseTarget(request.url ?? '/')
   if (target === undefined || `${target.path}/` !== PREFIX) return false
@@ -265,7 +263,7 @@ function redirectsToPrefix(request: HttpRequest, response: StreamedResponse): bo
   return true
 }
 
-/** The decoded path of the request target, which is not cleaned: `//v3/kv/put` is another path. */
+/** The percent-decoded path. It is not cleaned, so `//v3/kv/put` does not match a gateway path. */
 function pathOf(request: HttpRequest): string {
   const target = request.url ?? '/'
   if (!target.startsWith('/')) return targetOf(request).pathname
@@ -275,11 +273,11 @@ function pathOf(request: HttpRequest): string {
   try {
     return decodeURIComponent(path)
   } catch {
-    return path // not UTF-8, so no path of ours
+    return path // invalid UTF-8 matches no route
   }
 }
 
-/** The method, which a form may override: that is how some browsers' scripts did what forms cannot. */
+/** The request method. A form POST may override it with `X-HTTP-Method-Override`. */
 function httpMethodOf(request: HttpRequest): string {
   const override = request.headers['x-http-method-override']
   const isForm = request.method === 'POST' && request.headers['content-type'] === FORM_TYPE

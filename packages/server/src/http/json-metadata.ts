@@ -2,7 +2,7 @@ import { JsonError, decodeBase64 } from '@etcd-ts/api'
 import { Code, MetadataList } from '@etcd-ts/grpc'
 import type { CallHead } from './exchange.ts'
 
-/** Headers that HTTP itself defines; a service sees them with this prefix. Host is not among them: see below. */
+/** Standard HTTP headers reach the service under this prefix. Host is passed as `x-forwarded-host` instead. */
 const PERMANENT_PREFIX = 'grpcgateway-'
 const PERMANENT_HEADERS: ReadonlySet<string> = new Set([
   'accept',
@@ -30,13 +30,13 @@ const PERMANENT_HEADERS: ReadonlySet<string> = new Set([
   'warning',
 ])
 
-/** Headers that are metadata for the service carry this prefix, in both directions. */
+/** Marks a header as gRPC metadata, in requests and in responses. */
 export const METADATA_PREFIX = 'Grpc-Metadata-'
 const METADATA_PREFIX_LOWER = METADATA_PREFIX.toLowerCase()
-/** Trailing metadata in a response. */
+/** Marks trailing metadata in a response. */
 export const TRAILER_PREFIX = 'Grpc-Trailer-'
 
-/** Names that belong to gRPC: a client cannot send them as metadata. */
+/** Names that gRPC reserves. They are dropped if a client sends them as metadata. */
 const RESERVED: ReadonlySet<string> = new Set([
   'content-type',
   'user-agent',
@@ -49,20 +49,20 @@ const RESERVED: ReadonlySet<string> = new Set([
 ])
 
 /**
- * At the end of a target, it stands for the header `Grpc-Metadata-Hasleader: true`, which a page can send neither with a WebSocket
- * nor to a member of another address.
+ * A URL suffix equivalent to the header `Grpc-Metadata-Hasleader: true`. Browsers cannot send that header on a
+ * WebSocket or in a cross-origin request.
  */
 const HAS_LEADER = '?hasleader=true'
 
 const METADATA_NAME = /^[0-9a-z\-_.]+$/
 const METADATA_VALUE = /^[\x20-\x7e]*$/
 
-/** `foo-bar` as HTTP writes it, `Foo-Bar`. */
+/** Converts `foo-bar` to `Foo-Bar`. */
 export function canonicalHeader(name: string): string {
   return name.toLowerCase().replace(/(^|-)[a-z]/g, (start) => start.toUpperCase())
 }
 
-/** A header that no call can be made with; what a gRPC client would say to it. */
+/** A header that cannot be converted to metadata. Carries the status that a gRPC client would report. */
 export class InvalidHeaderError extends Error {
   override readonly name = 'RefusedHeaderError'
   readonly code: number
@@ -74,9 +74,9 @@ export class InvalidHeaderError extends Error {
 }
 
 /**
- * What a request's headers tell its service.
+ * Converts request headers to gRPC metadata.
  *
- * @throws RefusedHeaderError
+ * @throws InvalidHeaderError
  */
 export function metadataOf(request: CallHead): MetadataList {
   const metadata = new MetadataList()
@@ -88,7 +88,8 @@ export function metadataOf(request: CallHead): MetadataList {
     if (PERMANENT_HEADERS.has(header)) add(metadata, PERMANENT_PREFIX + header, value)
     else if (header.startsWith(METADATA_PREFIX_LOWER)) {
       const name = header.slice(METADATA_PREFIX_LOWER.length)
-      // The audit file and the queues of password checks take the client's address from it.
+      // The audit log and the password-check queues take the client address from this key, so a client must not set
+      // it.
       if (name === 'x-forwarded-for') continue
       if (name.endsWith('-bin')) addBinary(metadata, name, value)
       else add(metadata, name, value)
@@ -128,7 +129,8 @@ function add(metadata: MetadataList, name: string, value: string): void {
 function addBinary(metadata: MetadataList, name: string, value: string): void {
   let bytes: Uint8Array
   try {
-    // gRPC's base64 needs no padding; a single digit too many is not a matter of padding.
+    // gRPC allows base64 without padding. A remainder of one character is invalid, and is left for the decoder to
+    // reject.
     bytes = decodeBase64(value.length % 4 < 2 ? value : value.padEnd(Math.ceil(value.length / 4) * 4, '='))
   } catch (error) {
     if (!(error instanceof JsonError)) throw error
@@ -141,9 +143,9 @@ function addBinary(metadata: MetadataList, name: string, value: string): void {
 const UNIT_MS: Readonly<Record<string, number>> = { H: 3_600_000, M: 60_000, S: 1000, m: 1, u: 1e-3, n: 1e-6 }
 
 /**
- * Milliseconds that a request's Grpc-Timeout header gives its call, undefined for any time.
+ * The timeout in the Grpc-Timeout header, in milliseconds; undefined if there is none.
  *
- * @throws RefusedHeaderError
+ * @throws InvalidHeaderError
  */
 export function timeoutOf(request: CallHead): number | undefined {
   const text = request.headers['grpc-timeout']
@@ -153,6 +155,6 @@ export function timeoutOf(request: CallHead): number | undefined {
   if (unit === undefined || !/^[+-]?\d+$/.test(count)) {
     throw new InvalidHeaderError(Code.InvalidArgument, `invalid grpc-timeout: ${text}`)
   }
-  // Unlike in gRPC, 0 means none.
+  // Unlike in gRPC itself, 0 means no timeout.
   return Number(count) === 0 ? undefined : Number(count) * unit
 }

@@ -1,28 +1,28 @@
 /**
- * Cuts a text that arrives in pieces into the JSON values that it consists of.
+ * Splits a stream of text chunks into JSON values.
  *
- * It counts brackets and quotes only, and looks at each character once however small the pieces are. Whether a
- * value is JSON is for the parser to say, which gets it whole.
+ * It tracks only brackets and quotes, and scans each character once, however small the chunks are. Validation is left
+ * to the parser, which receives each value whole.
  */
 export class JsonSplitter {
-  /** The piece at hand, and where in it the next character is. */
+  /** The current chunk, and the offset of its next unscanned character. */
   #chunk = ''
   #at = 0
-  /** Earlier pieces of the value that has begun. */
+  /** Earlier chunks of the incomplete value. */
   #earlier: string[] = []
   #earlierLength = 0
-  /** Where in `#piece` the value began or goes on; -1 between values. */
+  /** Offset at which the incomplete value starts in `#chunk`; -1 between values. */
   #start = -1
   #depth = 0
   #inString = false
   #escaped = false
 
-  /** Characters of the value that has begun and not ended. */
+  /** Length of the incomplete value so far, in characters. */
   get pendingLength(): number {
     return this.#start < 0 ? 0 : this.#earlierLength + this.#chunk.length - this.#start
   }
 
-  /** Adds a piece; `next` must have taken all values of the one before. */
+  /** Adds a chunk. `next` must have returned undefined since the previous call. */
   push(chunk: string): void {
     if (this.#start >= 0) {
       this.#earlier.push(this.#chunk.slice(this.#start))
@@ -33,7 +33,7 @@ export class JsonSplitter {
     this.#at = 0
   }
 
-  /** @returns the next complete value, or undefined when another piece is needed */
+  /** @returns the next complete value, or undefined if more input is needed */
   next(): string | undefined {
     const chunk = this.#chunk
     while (this.#at < chunk.length) {
@@ -57,7 +57,7 @@ export class JsonSplitter {
         }
         this.#start = this.#at
       } else if (this.#depth === 0 && (isSpace || isOpening || unit === 0x22)) {
-        // A word or a number ends where something else begins.
+        // A literal or number has no terminator, so it ends where the next token starts.
         return this.#take()
       }
       this.#at++
@@ -71,7 +71,7 @@ export class JsonSplitter {
     return undefined
   }
 
-  /** @returns at the end of the text, what is left: a word, a number or a value that was cut short */
+  /** Call this at the end of input. @returns a trailing literal, number or truncated value, if any */
   rest(): string | undefined {
     return this.#start < 0 ? undefined : this.#take()
   }

@@ -3,7 +3,7 @@ import { formatJson } from '@etcd-ts/api'
 import { Code, type Status } from '@etcd-ts/grpc'
 import type { Ending } from './exchange.ts'
 
-/** HTTP status by gRPC code; every other code is 500. */
+/** Codes that are not listed map to 500. */
 const httpStatusByCode: Readonly<Record<number, number>> = {
   [Code.Ok]: 200,
   [Code.Cancelled]: 408,
@@ -25,7 +25,7 @@ export function httpStatusOf(code: number): number {
   return httpStatusByCode[code] ?? 500
 }
 
-/** The answer of a call that failed; what is zero or empty is left out, as in every message. */
+/** The response of a failed call. Zero and empty fields are omitted, as in every protobuf JSON message. */
 export function errorEnding({ code, message }: Status): Ending {
   const body = formatJson({
     ...(message !== '' && { error: message }),
@@ -35,7 +35,7 @@ export function errorEnding({ code, message }: Status): Ending {
   return { status: httpStatusOf(code), body }
 }
 
-/** The last piece of a stream that failed. */
+/** The last line of a failed stream. */
 export function streamErrorBody({ code, message }: Status): string {
   const httpCode = httpStatusOf(code)
   return formatJson({

@@ -1,7 +1,7 @@
 import type { IncomingHttpHeaders, OutgoingHttpHeaders } from 'node:http'
 import type { Socket } from 'node:net'
 
-/** What handlers read of a request: of one of node:http, or of a plain one. */
+/** The subset of `IncomingMessage` that handlers use, so that `PlainRequest` can implement it too. */
 export interface HttpRequest {
   readonly method?: string | undefined
   readonly url?: string | undefined
@@ -11,7 +11,7 @@ export interface HttpRequest {
   on(event: 'end', listener: () => void): unknown
 }
 
-/** What handlers make of a response, with the meaning that node:http gives it. */
+/** The subset of `ServerResponse` that handlers use, with the semantics of node:http. */
 export interface HttpResponse {
   statusCode: number
   readonly headersSent: boolean
@@ -26,21 +26,21 @@ export interface HttpResponse {
   once(event: 'drain', listener: () => void): unknown
 }
 
-/** A request whose handler reads the body at its own pace. */
+/** A request whose body supports backpressure. */
 export interface StreamedRequest extends HttpRequest {
   readonly rawHeaders: string[]
   pause(): unknown
   resume(): unknown
 }
 
-/** A response that may go on for a long time, and end with trailers. */
+/** A response that supports streaming and trailers. */
 export interface StreamedResponse extends HttpResponse {
   readonly writableLength: number
   end(body?: string | Uint8Array): unknown
   writeHead(status: number, headers: OutgoingHttpHeaders): unknown
   addTrailers(trailers: readonly [name: string, value: string][]): void
   on(event: 'close' | 'drain', listener: () => void): unknown
-  /** Absent in HTTP/2, where the connection resets streams that stall. */
+  /** Absent for HTTP/2, where the connection itself resets stalled streams. */
   setTimeout?(timeoutMs: number, onTimeout: () => void): unknown
 }
 

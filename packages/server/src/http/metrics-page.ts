@@ -2,7 +2,7 @@ import { constants, gzipSync } from 'node:zlib'
 import type { MetricsPage } from '../metrics/index.ts'
 import type { HttpRequest, StreamedResponse } from './messages.ts'
 
-/** Sends metrics, with gzip if the request prefers that. */
+/** Sends the metrics, compressed with gzip if the request prefers it. */
 export function sendMetrics(
   request: HttpRequest,
   response: StreamedResponse,
@@ -16,7 +16,8 @@ export function sendMetrics(
     return
   }
   response.setHeader('Content-Encoding', 'gzip')
-  // A page takes a millisecond or two at this level. In Node's thread pool, a flood of scrapes would delay file operations.
+  // Synchronous on purpose: this level takes 1 to 2 ms, and a flood of scrapes in the libuv pool would delay file
+  // operations.
   response.end(gzipSync(body, { level: constants.Z_BEST_SPEED }))
 }
 

@@ -2,12 +2,12 @@ import type { Socket } from 'node:net'
 import type { Clock } from '@etcd-ts/platform'
 import { HttpDate } from './http-date.ts'
 
-/** Text of one connection that is not kept for the end of the turn any more. */
+/** A connection's buffer is flushed early when it reaches this size. */
 const KEPT_CHARS_MAX = 64 * 1024
 
 /**
- * Writes what a turn of the event loop answered at its end, connection by connection: clients on this machine are then at work
- * while the next answers are written, where each would have had to be woken for its own.
+ * Batches the responses of one event-loop iteration and flushes them together at its end. Local clients are then
+ * still running when the next response is written, instead of being woken for each one.
  */
 export class PlainOutput {
   readonly #clock: Clock
@@ -25,7 +25,7 @@ export class PlainOutput {
     for (const output of waiting) output.flush()
   }
 
-  /** Has `output` flushed at the end of this turn. */
+  /** Flushes `output` at the end of this event-loop iteration. */
   schedule(output: ConnectionOutput): void {
     if (this.#waiting.push(output) === 1) this.#clock.soon(this.#flush)
   }
@@ -35,7 +35,7 @@ export class PlainOutput {
   }
 }
 
-/** What goes out on one connection. */
+/** The output buffer of one connection. */
 export class ConnectionOutput {
   readonly socket: Socket
   readonly #all: PlainOutput
@@ -52,8 +52,8 @@ export class ConnectionOutput {
   }
 
   /**
-   * @param bytes how long the text is in UTF-8; whoever writes it has counted already
-   * @returns false to ask for a pause until the socket has drained
+   * @param bytes UTF-8 length of `text`, which the caller has already computed
+   * @returns false if the caller should wait for the socket to drain
    */
   write(text: string, bytes: number): boolean {
     if (text === '') return true
@@ -63,14 +63,13 @@ export class ConnectionOutput {
     return this.#text.length < KEPT_CHARS_MAX ? !this.socket.writableNeedDrain : this.flush()
   }
 
-  /** Hands over everything to the socket. */
   flush(): boolean {
     const text = this.#text
     if (text === '') return true
     const isAscii = this.#bytes === text.length
     this.#text = ''
     this.#bytes = 0
-    // Most of it is ASCII, whose writing as Latin-1 is the cheaper one.
+    // Most responses are ASCII, which is cheaper to encode as Latin-1.
     return this.socket.write(text, isAscii ? 'latin1' : 'utf8')
   }
 }

@@ -1,23 +1,22 @@
 /**
- * HTTP/1.1 requests of the simplest kind (RFC 9112): the whole head in one piece, no transfer coding, nothing asked of the
- * connection but that it stays. They are what clients of the v2 API send; whatever is not of this kind is for node:http, which
- * gets it byte by byte as it came.
+ * Parses "plain" HTTP/1.1 requests (RFC 9112): the head arrives in one chunk, there is no transfer coding, and the
+ * connection is kept alive. v2 clients send such requests. Anything else is passed to node:http unmodified.
  */
 import { EventEmitter } from 'node:events'
 import type { IncomingHttpHeaders } from 'node:http'
 import type { Socket } from 'node:net'
 import type { HttpRequest } from './messages.ts'
 
-/** What is known of a request before its body. */
+/** The request line and headers. */
 export interface PlainHead extends Pick<PlainFields, 'headers' | 'bodyBytes'> {
   readonly method: string
   readonly url: string
-  /** Of the head itself, with the empty line. */
+  /** Size of the head, including the empty line. */
   readonly headBytes: number
 }
 
 interface PlainFields {
-  /** As they came. */
+  /** The raw header block. */
   readonly text: string
   readonly headers: IncomingHttpHeaders
   readonly bodyBytes: number
@@ -26,13 +25,13 @@ interface PlainFields {
 export const PLAIN_BODY_BYTES_MAX = 64 * 1024
 
 const END_OF_HEAD = Buffer.from('\r\n\r\n')
-/** Methods that node:http refuses to know, and bytes in targets that it takes in paths alone, are answered here, too. */
+/** Deliberately laxer than node:http, which rejects unknown methods and allows non-ASCII bytes only in the path. */
 const REQUEST_LINE = /^([!#$%&'*+.^_`|~0-9A-Za-z-]+) (\/[!-~\x80-\xff]*) HTTP\/1\.1$/
 const BAD_ESCAPE = /%(?![0-9a-fA-F]{2})/
 const NAME = /^[!#$%&'*+.^_`|~0-9A-Za-z-]+$/
 // eslint-disable-next-line no-control-regex -- the characters that no field value may hold
 const BAD_VALUE = /[\x00-\x08\x0a-\x1f\x7f]/
-/** Fields that ask for more than a plain answer, or of which there must be one. */
+/** Headers that require node:http. So does a duplicate of a header in `SINGLE`. */
 const NOT_PLAIN: ReadonlySet<string> = new Set(['transfer-encoding', 'upgrade', 'expect', 'te', 'trailer'])
 const SINGLE: ReadonlySet<string> = new Set([
   'host',
@@ -42,11 +41,11 @@ const SINGLE: ReadonlySet<string> = new Set([
   'origin',
 ])
 
-/** Reads the heads of one connection. Clients send the same fields again and again, so those of the last request are kept. */
+/** Parses the request heads of one connection. Clients repeat the same headers, so the last parsed block is cached. */
 export class PlainHeads {
   #last: PlainFields | undefined
 
-  /** Reads the head that `bytes` begin with; undefined when it is not whole, or not plain. */
+  /** Parses the head at the start of `bytes`. @returns undefined if it is incomplete or not plain */
   read(bytes: Buffer): PlainHead | undefined {
     const end = bytes.indexOf(END_OF_HEAD)
     if (end < 0) return undefined
@@ -64,7 +63,7 @@ export class PlainHeads {
   }
 }
 
-/** @returns undefined when they make the request another kind */
+/** @returns undefined if the request is not plain */
 function parseFields(text: string): PlainFields | undefined {
   const headers: IncomingHttpHeaders = {}
   for (const line of text.split('\r\n')) if (!addField(headers, line)) return undefined
@@ -76,7 +75,7 @@ function parseFields(text: string): PlainFields | undefined {
   return bodyBytes > PLAIN_BODY_BYTES_MAX ? undefined : { text, headers, bodyBytes }
 }
 
-/** @returns false when the line is not a field, or one that makes the request another kind */
+/** @returns false if the line is malformed or the header requires node:http */
 function addField(headers: IncomingHttpHeaders, line: string): boolean {
   const colon = line.indexOf(':')
   const name = line.slice(0, Math.max(colon, 0)).toLowerCase()
@@ -88,7 +87,10 @@ function addField(headers: IncomingHttpHeaders, line: string): boolean {
   return true
 }
 
-/** A request whose body is at hand. It is told, as node:http would, once the handler has asked for it. */
+/**
+ * A request whose body has already arrived. `emitBody` delivers it as events, after the handler has added its
+ * listeners.
+ */
 export class PlainRequest extends EventEmitter implements HttpRequest {
   readonly method: string
   readonly url: string

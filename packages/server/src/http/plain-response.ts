@@ -3,7 +3,7 @@ import { STATUS_CODES } from 'node:http'
 import type { HttpResponse } from './messages.ts'
 import type { ConnectionOutput } from './plain-output.ts'
 
-/** The answer to a plain request. A body that is given whole goes out with its head, in one piece. */
+/** The response to a plain request. A body passed to `end` is written together with the head. */
 export class PlainResponse extends EventEmitter implements HttpResponse {
   statusCode = 200
   headersSent = false
@@ -14,8 +14,8 @@ export class PlainResponse extends EventEmitter implements HttpResponse {
   #isChunked = false
 
   /**
-   * @param isHead the answer to HEAD, which has no body
-   * @param onEnd called when the answer is complete
+   * @param isHead whether the request method is HEAD, which suppresses the body
+   * @param onEnd called when the response is complete
    */
   constructor(output: ConnectionOutput, isHead: boolean, onEnd: () => void) {
     super()

@@ -7,23 +7,27 @@ import { PLAIN_BODY_BYTES_MAX, PlainHeads, PlainRequest } from './plain-request.
 import { PlainResponse } from './plain-response.ts'
 
 const NOTHING: Buffer = Buffer.alloc(0)
-/** Bytes of further requests that may wait while one is answered. */
+/** The socket is paused when this many bytes of pipelined requests are waiting behind the current one. */
 const HELD_BYTES_MAX = PLAIN_BODY_BYTES_MAX
 
 export interface PlainServerOptions {
-  /** Targets that are answered here begin with this. */
+  /** Only request targets with this prefix are handled here. */
   readonly prefix: string
   readonly handle: (request: HttpRequest, response: HttpResponse) => void
-  /** Gets every connection whose next request is not plain, or for another target, with not a byte read of that. */
+  /**
+   * Takes over a connection at its first request that is not plain or lacks the prefix, with that request unconsumed.
+   */
   readonly fallback: Server
-  /** A connection that is quiet for so long between two requests, or within one, is closed. */
+  /** A connection is closed after this long without data, between requests or in the middle of one. */
   readonly idleTimeoutMs: number
   readonly clock: Clock
 }
 
 /**
- * Answers the plain requests of HTTP/1.1 connections without node:http, which takes three quarters of a small request's time.
- * The first request of another kind takes its connection to node:http, for good.
+ * Serves plain HTTP/1.1 requests without node:http, which accounts for most of the CPU time of a small request. The
+ * first request that is not plain moves its connection to node:http permanently.
+ *
+ * @see docs/internals/decisions/0012-plain-http-requests.md
  */
 export class PlainServer {
   readonly #options: PlainServerOptions
@@ -43,7 +47,7 @@ export class PlainServer {
     connection.start()
   }
 
-  /** Closes the connections that wait for a request. */
+  /** Closes idle connections now, and busy ones after their current response. */
   closeIdle(): void {
     for (const connection of this.#connections) connection.closeWhenIdle()
   }
@@ -59,12 +63,12 @@ class PlainConnection {
   readonly #options: PlainServerOptions
   readonly #onLeft: () => void
   readonly #heads = new PlainHeads()
-  /** What has been read and not been answered. */
+  /** Received bytes that have not been parsed yet. */
   #held = NOTHING
   #response: PlainResponse | undefined
-  /** Requests are being taken, so that the end of an answer need not take the next one. */
+  /** True while `#take` runs, so that a response that completes synchronously does not re-enter it. */
   #isTaking = false
-  /** Nothing is read or answered after this request. */
+  /** The connection closes after the current response. */
   #isLast = false
 
   constructor(output: ConnectionOutput, options: PlainServerOptions, onLeft: () => void) {
@@ -80,7 +84,7 @@ class PlainConnection {
     else if (this.#held.length > HELD_BYTES_MAX) this.#socket.pause()
   }
 
-  /** A client that has ended its side gets the answer that it waits for, but no events without an end. */
+  /** After a half-close the client still gets its pending response, but a watch that is already streaming is closed. */
   readonly #onEnd = (): void => {
     this.#isLast = true
     if (this.#response === undefined) this.#socket.end()
@@ -123,7 +127,7 @@ class PlainConnection {
     this.#socket.destroy()
   }
 
-  /** Answers the requests that are held, one after another. */
+  /** Handles buffered requests in order, until one does not complete synchronously. */
   #take(): void {
     this.#isTaking = true
     while (this.#held.length > 0 && this.#response === undefined && !this.#isLast) {
@@ -136,7 +140,7 @@ class PlainConnection {
       const end = bodyFrom + head.bodyBytes
       if (this.#held.length < end) break
       const body = this.#held.subarray(bodyFrom, end)
-      // Nothing held is nothing kept: a part of a chunk would keep all of it.
+      // Even an empty subarray would keep the whole chunk alive.
       this.#held = this.#held.length === end ? NOTHING : this.#held.subarray(end)
       const request = new PlainRequest(head, this.#socket)
       const response = new PlainResponse(this.#output, head.method === 'HEAD', () => this.#onResponseEnd())

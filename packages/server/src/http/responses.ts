@@ -1,6 +1,6 @@
 import type { HttpRequest, HttpResponse } from './messages.ts'
 
-/** A text answer as Go's `http.Error` gives it: trailing newline, nosniff. */
+/** Sends a plain-text error in the format of Go's `http.Error`: trailing newline and `nosniff`. */
 export function sendError(response: HttpResponse, status: number, text: string): void {
   response.statusCode = status
   response.setHeader('Content-Type', 'text/plain; charset=utf-8')
@@ -8,7 +8,7 @@ export function sendError(response: HttpResponse, status: number, text: string):
   response.end(`${text}\n`)
 }
 
-/** 405 with the methods that would do, unless the request's method is one of them. @returns whether it answered */
+/** Sends 405 with an Allow header unless the request's method is in `allowed`. @returns whether it did */
 export function rejectsMethod(
   request: HttpRequest,
   response: HttpResponse,
@@ -24,20 +24,19 @@ export function sendNotFound(response: HttpResponse): void {
   sendError(response, 404, '404 page not found')
 }
 
-/** 200 with a body whose content type is the given one. */
 export function sendOk(response: HttpResponse, contentType: string, body: string): void {
   response.statusCode = 200
   response.setHeader('Content-Type', contentType)
   response.end(body)
 }
 
-/** What is answered for when a target is no URL: a path that nobody serves. */
+/** Stands in for a request target that cannot be parsed. No route matches its path. */
 const NO_TARGET = 'http://member/%'
 
-/** Path and query of a request target; an absolute-form target loses its authority. */
+/** The path and query of a request. The host of an absolute-form target is irrelevant to callers. */
 export function targetOf(request: HttpRequest): URL {
   const target = request.url ?? '/'
-  // By itself a path that begins with two slashes would be an authority.
+  // Without the prefix, a path that starts with two slashes would be parsed as a host.
   const url = target.startsWith('/') ? `http://member${target}` : target
   return new URL(URL.canParse(url, 'http://member') ? url : NO_TARGET, 'http://member')
 }

@@ -1,18 +1,20 @@
 import { bytesOf, textOf } from '@etcd-ts/api'
 import type { HttpRequest, HttpResponse } from './messages.ts'
 
-/** What a request is for. */
 export interface RequestTarget {
-  /** Without escapes. */
+  /** Percent-decoded. */
   readonly path: string
-  /** What follows the question mark, as it came. */
+  /** The raw text after the question mark. */
   readonly query: string
 }
 
-/** Paths that have to be looked at: with escapes, with bytes that are not ASCII, or that may not be clean. */
+/** Paths that need the slow path: those with escapes, non-ASCII bytes, or possibly empty or dot segments. */
 const NOT_PLAIN = /[%\x80-\xff]|\/[./]/
 
-/** Path and query of a request target, by the rules of Go's `url.ParseRequestURI`; undefined when an escape is none. */
+/**
+ * Parses a request target by the rules of Go's `url.ParseRequestURI`. @returns undefined for an invalid escape in the
+ * path
+ */
 export function parseTarget(target: string): RequestTarget | undefined {
   const local = target.startsWith('/') ? target : target.replace(/^[a-zA-Z][a-zA-Z0-9+.-]*:\/\/[^/?]*/, '')
   const mark = local.indexOf('?')
@@ -23,16 +25,16 @@ export function parseTarget(target: string): RequestTarget | undefined {
   return typeof decoded === 'string' ? { path: decoded, query } : undefined
 }
 
-/** An escape that is none, such as `%zz` or a `%` at the end. */
+/** An invalid escape, such as `%zz` or a trailing `%`. */
 export interface BadEscape {
   readonly badEscape: string
 }
 
-/** Decodes `%xx`; the bytes, also those that stand for themselves, are read as `textOf` does. */
+/** Decodes `%xx` escapes, and converts the resulting bytes to a string with `textOf`. */
 export function unescape(text: string): string | BadEscape {
   const bad = /%(?![0-9a-fA-F]{2}).{0,2}/s.exec(text)
   if (bad !== null) return { badEscape: bad[0] }
-  // In place: `replace` would hold a hundred bytes for each escape, and a form can have millions.
+  // Decode in place: `replace` would hold about 100 bytes per escape, and a form can contain millions.
   const bytes = Buffer.from(text, 'latin1')
   let length = 0
   for (let at = 0; at < bytes.length; at++) {
@@ -45,7 +47,7 @@ export function unescape(text: string): string | BadEscape {
   return textOf(bytes.subarray(0, length))
 }
 
-/** `path` without empty and dotted parts; a slash at its end stays. */
+/** Resolves empty, `.` and `..` segments. A trailing slash is kept. */
 function clean(path: string): string {
   const names: string[] = []
   for (const name of path.split('/')) {
@@ -56,7 +58,7 @@ function clean(path: string): string {
   return `/${names.join('/')}${end}`
 }
 
-/** What a path may hold as it is; the rest is escaped byte by byte. */
+/** Percent-encodes each byte that is not allowed in a path. */
 function escapePath(path: string): string {
   const bytes = Buffer.from(bytesOf(path)).toString('latin1')
   return bytes.replace(/[^A-Za-z0-9._~$&+,/:;=@-]/g, (byte) => {
@@ -72,7 +74,7 @@ const HTML_ESCAPES: Readonly<Record<string, string>> = {
   "'": '&#39;',
 }
 
-/** 400, as Go's server answers what it cannot read. */
+/** Sends the 400 with which Go's server rejects a malformed request. */
 export function sendBadTarget(response: HttpResponse): void {
   response.statusCode = 400
   response.setHeader('Content-Type', 'text/plain; charset=utf-8')
@@ -80,7 +82,7 @@ export function sendBadTarget(response: HttpResponse): void {
   response.end('400 Bad Request')
 }
 
-/** Answers a request whose path has empty or dotted parts: 301 to the path without them. @returns whether it did */
+/** Redirects a path with empty or dot segments to its clean form. @returns whether it did */
 export function redirectsToClean(
   request: HttpRequest,
   response: HttpResponse,
@@ -93,7 +95,7 @@ export function redirectsToClean(
   return true
 }
 
-/** Answers 301, as Go's server does. */
+/** Sends a 301 with the headers and body of Go's `http.Redirect`. */
 export function redirect(request: HttpRequest, response: HttpResponse, { path, query }: RequestTarget): void {
   const location = `${escapePath(path)}${query === '' ? '' : `?${query}`}`
   response.statusCode = 301

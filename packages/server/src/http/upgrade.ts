@@ -5,15 +5,15 @@ export function isWebSocketUpgrade({ headers }: IncomingMessage): boolean {
   return headers.upgrade?.toLowerCase() === 'websocket'
 }
 
-/** Headers that ask for another protocol. */
 const UPGRADE_HEADERS: ReadonlySet<string> = new Set(['upgrade', 'connection', 'http2-settings'])
 
 /**
- * Has a request answered as if it had not asked for another protocol, which is what a server does that does not speak it.
+ * Serves a request as if it had no Upgrade header, as a server that does not support the protocol would.
  *
- * node:http gives it away with the connection, so the connection is given back as if it were new.
+ * node:http has already detached the connection, so the request is re-serialized and the socket is fed back as a new
+ * connection.
  *
- * @param head what has been read of the connection after the request's headers
+ * @param head bytes that were read from the connection after the request headers
  */
 export function serveWithoutUpgrade(server: Server, request: IncomingMessage, head: Buffer): void {
   const { method, url, httpVersion, rawHeaders, socket } = request
@@ -27,10 +27,10 @@ export function serveWithoutUpgrade(server: Server, request: IncomingMessage, he
   socket.resume()
 }
 
-/** Rejects a request for a WebSocket, and names the version that would do (RFC 6455, 4.4). */
+/** Rejects a WebSocket handshake, and advertises the supported version (RFC 6455, 4.4). */
 export function rejectWebSocket(socket: Duplex, status: number, reason = STATUS_CODES[status]): void {
   const text = `${reason}\n`
-  socket.on('error', () => undefined) // node:http no longer listens, and the connection ends anyway
+  socket.on('error', () => undefined) // node:http has removed its handler, and we are closing anyway
   socket.once('finish', () => socket.destroy())
   socket.end(
     `HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\n` +

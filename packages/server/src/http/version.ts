@@ -3,7 +3,7 @@ import type { Cluster } from '../membership/cluster.ts'
 import { sendOk, rejectsMethod, targetOf } from './responses.ts'
 import type { HttpRequest, HttpResponse } from './messages.ts'
 
-/** `GET /version`, the same on client and peer listeners. @returns false when the path is another one */
+/** Serves `/version` on both client and peer listeners. @returns false for any other path */
 export function handleVersion(
   cluster: Pick<Cluster, 'version'>,
   request: HttpRequest,

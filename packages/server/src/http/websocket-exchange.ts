@@ -6,10 +6,12 @@ import type { CallHead, Ending, Exchange, ExchangeLimits } from './exchange.ts'
 import type { ValueSink } from './json-body.ts'
 import { rejectWebSocket } from './upgrade.ts'
 
-/** RFC 6455: the purpose of the connection is fulfilled. */
+/** Close code from RFC 6455, 7.4.1. */
 const NORMAL_CLOSURE = 1000
 
-/** A call by a WebSocket: each message of the client is one request, or several, and each answer is a message. */
+/**
+ * A gateway call over a WebSocket. Each client message holds one or more requests, and each response is one message.
+ */
 export class WebSocketExchange implements Exchange {
   readonly head: CallHead
   onDrain: (() => void) | undefined
@@ -19,19 +21,19 @@ export class WebSocketExchange implements Exchange {
   readonly #socket: Socket
   #hasRequest = false
 
-  /** @param request that the WebSocket was made of, with its connection */
+  /** @param request the HTTP request that was upgraded */
   constructor(webSocket: WebSocket, request: IncomingMessage, { stallTimeoutMs }: ExchangeLimits) {
     const { socket } = request
     this.#webSocket = webSocket
     this.#socket = socket
     this.head = headOf(request)
-    // Nor may it stay without a call.
+    // Disconnect a client that stops reading, or that never sends a request.
     socket.setTimeout(stallTimeoutMs, () => {
       if (!this.#hasRequest || socket.writableLength > 0) socket.destroy()
     })
     socket.on('drain', () => this.onDrain?.())
     webSocket.on('close', () => this.onGone?.())
-    webSocket.on('error', () => undefined) // it closes
+    webSocket.on('error', () => undefined) // `close` follows
   }
 
   readOne(onText: (text: string) => void): void {
@@ -60,7 +62,7 @@ export class WebSocketExchange implements Exchange {
     })
   }
 
-  /** Messages that are empty, as some clients send them to be heard, say nothing. */
+  /** Skips blank messages, which some clients send as keepalives. */
   #onText(take: (text: string) => void): void {
     this.#webSocket.on('message', (data: RawData) => {
       const text = (data as Buffer).toString()
@@ -92,7 +94,7 @@ export class WebSocketExchange implements Exchange {
   }
 }
 
-/** The headers of a WebSocket's request that a call gets: who it is by, and from which page. */
+/** Selects the handshake headers that become metadata: the credentials, Origin and Referer. */
 function headOf({ url, headers, socket }: IncomingMessage): CallHead {
   const { origin, referer } = headers
   const rawHeaders = Object.entries({ authorization: authorizationOf(headers), origin, referer }).flatMap(
@@ -101,7 +103,7 @@ function headOf({ url, headers, socket }: IncomingMessage): CallHead {
   return { url, headers: {}, rawHeaders, socket }
 }
 
-/** A browser can send no Authorization with a WebSocket, but a cookie, or a token in place of a protocol's name. */
+/** Browsers cannot set Authorization on a WebSocket, so the token may come in a cookie or in the subprotocol list. */
 function authorizationOf(headers: IncomingMessage['headers']): string | undefined {
   const token =
     /(?:^|;\s*)token="?([^;"]*)/.exec(headers.cookie ?? '')?.[1] ??
@@ -109,15 +111,15 @@ function authorizationOf(headers: IncomingMessage['headers']): string | undefine
   return token === undefined ? undefined : `Bearer ${token}`
 }
 
-/** In place of a protocol's name, this announces a token. */
+/** A pseudo-subprotocol, which is followed in the list by an auth token. */
 const BEARER = 'Bearer'
 
-/** The WebSockets of the gateway. */
+/** Accepts and tracks the gateway's WebSockets. */
 export class GatewayWebSockets {
   readonly #server: WebSocketServer
   readonly #limits: ExchangeLimits
 
-  /** A client that sends a message beyond the limit of requests is cut off. */
+  /** A client that sends a message larger than `limits.requestBytesMax` is disconnected. */
   constructor(limits: ExchangeLimits) {
     this.#limits = limits
     this.#server = new WebSocketServer({
@@ -132,14 +134,13 @@ export class GatewayWebSockets {
     )
   }
 
-  /** Makes a WebSocket of the request's connection, or refuses the request if it is no proper one. */
+  /** Completes the WebSocket handshake, or rejects an invalid one. */
   accept(request: IncomingMessage, head: Buffer, onOpen: (exchange: WebSocketExchange) => void): void {
     this.#server.handleUpgrade(request, request.socket, head, (webSocket) => {
       onOpen(new WebSocketExchange(webSocket, request, this.#limits))
     })
   }
 
-  /** Cuts all off. */
   close(): void {
     for (const webSocket of this.#server.clients) webSocket.terminate()
   }

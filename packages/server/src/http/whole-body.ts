@@ -1,4 +1,4 @@
-/** The one way to read a whole HTTP body, of a request or of an answer, up to a limit. */
+/** An HTTP request or response body exceeded its size limit. */
 import type { IncomingMessage } from 'node:http'
 import type { HttpRequest } from './messages.ts'
 
@@ -7,9 +7,10 @@ export class BodyTooLargeError extends Error {
 }
 
 /**
- * Reads by events, which cost half as much as an iteration.
+ * Buffers a whole body. It uses events, which cost half as much as async iteration.
  *
- * @param onBody gets the body, or undefined once it is longer than `bytesMax`; not called when the other side is gone
+ * @param onBody receives the body, or undefined as soon as it exceeds `bytesMax`; not called if the sender
+ *   disconnects
  */
 export function collectBody(
   message: HttpRequest,
@@ -31,7 +32,7 @@ export function collectBody(
   })
 }
 
-/** @throws BodyTooLargeError, or Error when the connection breaks before the end */
+/** @throws BodyTooLargeError, or Error if the connection closes before the body ends */
 export function readBody(message: IncomingMessage, bytesMax: number): Promise<Buffer> {
   return new Promise((resolve, reject) => {
     collectBody(message, bytesMax, (body) => {
@@ -39,7 +40,7 @@ export function readBody(message: IncomingMessage, bytesMax: number): Promise<Bu
       else resolve(body)
     })
     message.once('error', reject)
-    // After the end this changes nothing any more.
+    // A no-op if the promise has already settled.
     message.once('close', () => reject(new Error('unexpected EOF')))
   })
 }

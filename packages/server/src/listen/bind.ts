@@ -1,4 +1,4 @@
-/** Binds the addresses that a URL stands for. */
+/** Binds the addresses that a listen URL resolves to. */
 import { lookup } from 'node:dns/promises'
 import { once } from 'node:events'
 // oxlint-disable-next-line no-restricted-imports -- socket files, not files of the member
@@ -6,22 +6,25 @@ import { lstatSync, rmSync } from 'node:fs'
 import { type AddressInfo, type ListenOptions, type Server, connect, isIP } from 'node:net'
 import { type EndpointUrl, isUnix, socketPath } from '../config/index.ts'
 
-/** Number of connections that the system holds until this process accepts them. */
+/** Length of the kernel's accept queue. */
 const BACKLOG = 4096
 
-/** How often the system may choose a port that is in use at another address of the same name. */
+/**
+ * With port 0, the port assigned for a host's first address may be taken on another. Binding is attempted this many
+ * times.
+ */
 const PORT_CHOICES_MAX = 10
 
 /**
- * Errors for an address that the machine does not have, such as ::1 where IPv6 is off. EINVAL is for a link-local address, which
- * `lookup` returns without its interface.
+ * Errors that mean the machine lacks the address, such as ::1 with IPv6 disabled. EINVAL covers link-local addresses,
+ * which `lookup` returns without a zone.
  */
 const ABSENT: ReadonlySet<string> = new Set(['EADDRNOTAVAIL', 'EAFNOSUPPORT', 'EPROTONOSUPPORT', 'EINVAL'])
 
-/** The prefix that makes an IPv6 address another spelling of an IPv4 address. */
+/** The prefix of an IPv4-mapped IPv6 address. */
 const IPV4_MAPPED = /^::ffff:(?=\d+\.)/
 
-/** The spellings of "every address of this machine". */
+/** All spellings of the wildcard address. */
 const WILDCARD = /^(?:[0:]*|0\.0\.0\.0)$/
 
 const REASONS: Readonly<Record<string, string>> = {
@@ -32,16 +35,16 @@ const REASONS: Readonly<Record<string, string>> = {
 }
 
 /**
- * Listens on `url`. A host name is bound at each of its addresses that the machine has, with the same port, because clients differ
- * in which one they try. If one of them is in use, none is bound: the clients would be split between two programs.
+ * Listens on `url`. A hostname is bound on all of its local addresses, with one port, because clients differ in which
+ * address they try. If any of them is in use, none is bound: clients would otherwise be split between two processes.
  *
- * `0.0.0.0`, `::` and an empty host all stand for IPv4 and IPv6, as in Go. Each gets its own socket: a dual-stack socket would report
- * IPv4 clients as `::ffff:a.b.c.d`.
+ * As in Go, `0.0.0.0`, `::` and an empty host each mean both IPv4 and IPv6. Each family gets its own socket, because
+ * a dual-stack socket would report IPv4 clients as `::ffff:a.b.c.d`.
  *
- * @param create makes the server for one address
- * @param others the URLs that the same program listens on; a host name or wildcard leaves their addresses to them
+ * @param create creates the server for one address
+ * @param others the other listen URLs of this member; a hostname or wildcard skips the addresses that they bind
  * @returns at least one server
- * @throws Error with etcd's text: `listen tcp HOST:PORT: bind: address already in use`
+ * @throws Error with etcd's message: `listen tcp HOST:PORT: bind: address already in use`
  */
 export async function bind(
   url: EndpointUrl,
@@ -78,7 +81,8 @@ async function addressesOf(
   }
   if (isIP(host) !== 0) return [host]
   const found = (await lookup(hostname, { all: true })).map(({ address }) => address.replace(IPV4_MAPPED, ''))
-  // etcdctl dials this address by default, and some resolvers return only the first matching line of the hosts file.
+  // Always include 127.0.0.1: etcdctl dials it by default, and some resolvers return only the first match in the
+  // hosts file.
   const addresses = [...new Set(hostname === 'localhost' ? ['127.0.0.1', ...found] : found)]
   const left = addresses.filter(
     (address) =>
@@ -107,7 +111,10 @@ async function bindAll(addresses: readonly string[], port: number, create: () =>
   return servers
 }
 
-/** Replaces the socket file of a process that was killed. etcd removes whatever is there, even a socket in use. */
+/**
+ * Replaces a stale socket file left by a killed process. Unlike etcd, it never removes a live socket or another kind
+ * of file.
+ */
 async function bindSocketFile(path: string, create: () => Server): Promise<Server> {
   const found = lstatSync(path, { throwIfNoEntry: false })
   if (found?.isSocket() === false)
@@ -130,7 +137,7 @@ async function isAbandoned(path: string): Promise<boolean> {
 
 async function listen(server: Server, at: ListenOptions): Promise<Server> {
   await once(server.listen({ ...at, backlog: BACKLOG }), 'listening')
-  // A connection that cannot be accepted, for lack of file descriptors, must not end the process.
+  // A failed accept, for example for lack of file descriptors, must not crash the process.
   return server.on('error', () => undefined)
 }
 

@@ -3,19 +3,19 @@ import type { Logger } from '../log/index.ts'
 import type { CertificateFile } from './tls-files.ts'
 import type { TlsSource } from './tls-source.ts'
 
-/** How often the files are looked at while no connections come. */
+/** Polling interval for the TLS files. New connections check them too. */
 const CHECK_INTERVAL_MS = 10_000
 const DAY_MS = 24 * 60 * 60 * 1000
 const WARNING_TIME_MS = 30 * DAY_MS
 
-/** When the first certificate of a file expires. */
+/** The earliest expiry among the certificates in a file, in milliseconds since the epoch. */
 export function expiryMs({ certificates }: CertificateFile): number {
   return Math.min(...certificates.map(validToMs))
 }
 
 /**
- * Keeps up with the files of TLS, and warns of certificates that are out of date or expire soon: when a file is new, and then once a
- * day. Ends when `signal` aborts.
+ * Polls the TLS files until `signal` aborts. Warns about certificates that are not yet valid, have expired or expire
+ * soon: once when a file is loaded, then daily.
  */
 export async function watchCertificates(
   source: TlsSource,

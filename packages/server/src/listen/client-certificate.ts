@@ -11,20 +11,19 @@ import {
   verifyHandshake,
 } from '@etcd-ts/platform/tls'
 
-/** What a listener requires of the certificates of clients. Plain data, because it is sent to the TLS processes. */
+/** A listener's requirements for client certificates. Must stay plain data, because it is sent to the TLS processes. */
 export interface ClientCertificateRules extends AllowedNames {
-  /** The trusted CAs in PEM; undefined: those of the system. */
+  /** The trusted CAs in PEM; undefined means the system CAs. */
   readonly ca: string | undefined
   readonly revokedSerials: ReadonlySet<bigint>
-  /** Whether a certificate with host names or addresses must contain the client's. */
+  /** Whether the certificate's SANs, if it has any, must match the client's address. */
   readonly checksAddress: boolean
 }
 
-/** DNS queries. */
 export interface NameResolver {
-  /** The names of an address. */
+  /** Resolves an address to hostnames. */
   reverse(address: string): Promise<readonly string[]>
-  /** The addresses of a name. */
+  /** Resolves a hostname to addresses. */
   lookup(name: string): Promise<readonly string[]>
 }
 
@@ -34,10 +33,10 @@ const systemResolver: NameResolver = {
 }
 
 /**
- * Verifies the client of a connection whose handshake has just finished.
+ * Verifies the client certificate of a completed handshake.
  *
- * @param cas made from `rules.authorities`
- * @returns the common names of its chain, its own first
+ * @param cas parsed from `rules.ca`
+ * @returns the common names of the chain, leaf first
  * @throws CertificateError
  */
 export async function verifyClient(
@@ -60,8 +59,10 @@ export async function verifyClient(
 }
 
 /**
- * Why the names of a certificate do not belong to the host at `address`; undefined if they do, or if they contain no host. One of
- * them must be the address or a name of it, or resolve to it.
+ * Checks that some SAN is `address`, matches its reverse lookup, or resolves to it. A certificate without DNS or IP
+ * SANs passes.
+ *
+ * @returns the error message, or undefined on a match
  */
 export async function addressMismatch(
   names: Pick<Certificate['altNames'], 'dns' | 'ips'>,

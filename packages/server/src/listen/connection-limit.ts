@@ -1,17 +1,17 @@
-/** Keeps clients from taking the file descriptors that the log, the database and the other members need. */
+/** Keeps clients from exhausting the file descriptors that the WAL, the database and peer connections need. */
 import type { Socket } from 'node:net'
 import { processLimit } from '@etcd-ts/platform'
 
-/** Descriptors that clients cannot have; as many as in etcd. */
+/** Descriptors reserved for internal use; etcd reserves the same number. */
 const RESERVED_DESCRIPTORS = 150
 
-/** Counts the connections of clients, at all addresses of a member together. */
+/** Counts client connections across all listeners of a member. */
 export class ConnectionLimit {
   readonly #descriptorsMax = processLimit('open files')
   readonly #connectionsMax = Math.max(this.#descriptorsMax - RESERVED_DESCRIPTORS, this.#descriptorsMax / 2)
   #connections = 0
 
-  /** Counts a new connection until it closes. @returns why there is no room for it, or undefined */
+  /** Counts a connection until it closes. @returns the reason if it must be rejected */
   admit(socket: Socket): string | undefined {
     if (this.#connections >= this.#connectionsMax) {
       return (

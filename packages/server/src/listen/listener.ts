@@ -10,36 +10,36 @@ import {
   type TlsOutcome,
 } from './tls-gate.ts'
 
-/** Idle time after which the system checks whether the other end still exists. */
+/** Idle time before the first TCP keepalive probe. */
 export const KEEPALIVE_MS = 30_000
 
 export interface ListenerOptions {
   /** Whether an http address also accepts TLS. Default: false. */
   readonly alsoTls?: boolean
-  /** Do the TLS of https and unixs. Default: this process does. */
+  /** Terminate TLS for https and unixs URLs. Default: this process terminates it. */
   readonly helpers?: TlsHelpers | undefined
-  /** The URLs that the same program listens on; a host name or wildcard leaves their addresses to them. Default: none. */
+  /** The other listen URLs of this member; see `bind`. Default: none. */
   readonly others?: readonly EndpointUrl[]
-  /** Connections beyond it are closed at once. Those that `helpers` take do not count. Default: none. */
+  /** Connections over the limit are closed immediately. Those handed to `helpers` do not count. Default: no limit. */
   readonly limit?: ConnectionLimit
 }
 
 /**
- * A bound address that holds its connections until `serve` is called. A member binds its addresses before it is ready, so that
- * early clients wait instead of being refused.
+ * A bound address that queues connections until `serve` is called. A member binds before it is ready, so that early
+ * clients wait instead of getting "connection refused".
  */
 export class Listener {
   readonly url: EndpointUrl
   /** Whether an http address also accepts TLS. */
   readonly alsoTls: boolean
-  /** One for each address of the URL's host, all with the same port. */
+  /** One server per address of the URL's host, all on the same port. */
   #servers: readonly Server[] = []
   readonly #tls: Pick<TlsGate, 'take'> | undefined
-  /** Called for connections that are refused: because of TLS, with Go's text, or because of `limit`. */
+  /** Called when a connection fails TLS, with Go's error message, or exceeds the connection limit. */
   onRejected: (error: string, client: RejectedClient) => void = () => undefined
-  /** Called when a connection has come, whether or not it will be accepted. */
+  /** Called for every incoming connection, before it is accepted or rejected. */
   onArrived: () => void = () => undefined
-  /** Called with each connection that is accepted. */
+  /** Called for each accepted connection, after the TLS handshake if there is one. */
   onAccepted: (socket: Socket) => void = () => undefined
   #waiting: Socket[] = []
   #serve: ((socket: Socket) => void) | undefined
@@ -60,10 +60,10 @@ export class Listener {
   }
 
   /**
-   * Binds `url`; a host name at all of its addresses.
+   * Binds `url`. A hostname is bound on all of its addresses.
    *
-   * @param tls certificate and verification, looked up for each new connection; required for https and unixs
-   * @throws Error with etcd's text: `listen tcp HOST:PORT: bind: address already in use`
+   * @param tls read anew for each connection; required for https and unixs
+   * @throws Error with etcd's message: `listen tcp HOST:PORT: bind: address already in use`
    */
   static async open(url: EndpointUrl, tls?: CurrentTls, options: ListenerOptions = {}): Promise<Listener> {
     if ((isSecure(url) || options.alsoTls) && tls === undefined) {
@@ -79,17 +79,17 @@ export class Listener {
     return listener
   }
 
-  /** Takes a connection that begins with a TLS handshake, and serves its content. */
+  /** Performs the TLS handshake on a raw connection, then serves the decrypted stream. */
   startTls(socket: Socket): void {
     this.#tls?.take(socket)
   }
 
-  /** The bound `HOST:PORT`, with the real port instead of port 0. */
+  /** The bound `HOST:PORT`, with port 0 resolved, or the socket path. */
   get address(): string {
     return isUnix(this.url) ? socketPath(this.url) : this.boundUrl.host
   }
 
-  /** The URL as bound, with the port that the system chose for port 0. */
+  /** The URL with port 0 replaced by the assigned port. */
   get boundUrl(): EndpointUrl {
     const address = this.#servers[0]?.address()
     if (isUnix(this.url) || this.url.port !== 0 || typeof address !== 'object' || address === null)
@@ -98,14 +98,14 @@ export class Listener {
     return withHost(this.url, `${hostname.includes(':') ? `[${hostname}]` : hostname}:${address.port}`)
   }
 
-  /** Passes all waiting and future connections to `serve`. */
+  /** Passes all queued and future connections to `handle`. */
   serve(handle: (socket: Socket) => void): void {
     this.#serve = handle
     for (const socket of this.#waiting) handle(socket)
     this.#waiting = []
   }
 
-  /** Stops accepting connections. Connections that `serve` has received stay open. */
+  /** Stops accepting and drops queued connections. Connections already passed to the handler stay open. */
   close(): void {
     for (const server of this.#servers) server.close()
     for (const socket of this.#waiting) socket.destroy()
@@ -114,12 +114,12 @@ export class Listener {
 
   #createServer(isRelayed: boolean, limit: ConnectionLimit | undefined): Server {
     const options = {
-      // A client of HTTP/1.1 may close its side before it has the answer.
+      // An HTTP/1.1 client may half-close before it has read the response.
       allowHalfOpen: true,
       noDelay: true,
       keepAlive: true,
       keepAliveInitialDelay: KEEPALIVE_MS,
-      // Of a connection that another process gets, this one must not read anything.
+      // Bytes read here would be lost to the TLS process that receives the socket.
       pauseOnConnect: isRelayed,
     }
     return createServer(options, (socket) => {

@@ -1,21 +1,21 @@
 /**
- * Reads the serial numbers of certificate revocation lists (RFC 5280 section 5.1) in DER or PEM:
+ * Reads the serial numbers from certificate revocation lists (RFC 5280 section 5.1) in DER or PEM:
  *
  *     CertificateList ::= SEQUENCE { tbsCertList, signatureAlgorithm, signature }
  *     tbsCertList     ::= SEQUENCE { version INTEGER?, signature SEQUENCE, issuer SEQUENCE, thisUpdate Time,
  *                                    nextUpdate Time?, revokedCertificates SEQUENCE OF SEQUENCE { serial INTEGER, ... }?,
  *                                    [0] extensions? }
  *
- * Like etcd, it ignores signature and dates: the administrator is responsible for the file.
+ * As in etcd, the signature and dates are not checked: the file comes from the operator and is trusted.
  */
 
 import { derIn } from '@etcd-ts/platform'
 import { DerReader, Tag } from '@etcd-ts/platform/tls'
 
 /**
- * Reads all lists in a file.
+ * Returns the serial numbers of all CRLs in a file.
  *
- * @throws Error if there is no list, or a damaged one
+ * @throws Error if the file has no CRL, or a malformed one
  */
 export function revokedSerials(file: Uint8Array): ReadonlySet<bigint> {
   const lists = derIn(file, 'revocation list')
@@ -34,7 +34,8 @@ function serialsOf(list: Buffer): bigint[] {
   fields.time()
   if (fields.isNext(Tag.UtcTime) || fields.isNext(Tag.GeneralizedTime)) fields.read()
   if (!fields.isNext(Tag.Sequence)) return []
-  // Not `integer`: a serial number that a tool wrote with a zero byte too many or too few still counts.
+  // Avoid the strict `integer`: a serial that a tool encoded with an extra or missing zero byte must still be
+  // revoked.
   return fields
     .enter()
     .each((entries) => BigInt(`0x${entries.enter().read(Tag.Integer).content.toString('hex')}`))

@@ -7,10 +7,9 @@ import { certificatePem } from './x509.ts'
 
 const DAY_MS = 24 * 60 * 60 * 1000
 const SERIAL_BYTES = 16
-/** The end of the year 9999, the latest time that a certificate can contain. */
+/** The end of the year 9999, the latest time that X.509 can represent. */
 const VALID_TO_MS_MAX = 253_402_300_799_000
 
-/** Access to the outside world for generating certificates. */
 export interface SelfSignedPorts {
   readonly disk: Disk
   readonly clock: Clock
@@ -19,9 +18,10 @@ export interface SelfSignedPorts {
 }
 
 /**
- * Generates the certificates for `--auto-tls` and `--peer-auto-tls` in the data directory, unless they exist and are valid.
+ * Generates the certificates for `--auto-tls` and `--peer-auto-tls` in the data directory, unless unexpired ones
+ * exist.
  *
- * @returns the configuration with the names of the files; `auto` marks them as self-signed
+ * @returns the configuration with the file paths filled in; `auto` stays set only if they are self-signed
  * @throws Error if the files cannot be written
  */
 export function withSelfSignedCertificates(config: ServerConfig, ports: SelfSignedPorts): ServerConfig {
@@ -32,7 +32,7 @@ export function withSelfSignedCertificates(config: ServerConfig, ports: SelfSign
   }
 }
 
-/** The same for one side, which gives its folder the name. */
+/** Generates one certificate and key, in `DATA_DIR/fixtures/SIDE`. */
 export function selfSigned(
   config: Pick<ServerConfig, 'dataDir' | 'selfSignedCertValidityYears'>,
   tls: TlsConfig,
@@ -61,7 +61,7 @@ export function selfSigned(
   return { ...noTls, certFile, keyFile, auto: true }
 }
 
-/** Whether a certificate that this program has made is too old. A file that holds none is for the listener to report. */
+/** An unreadable file counts as not expired, so that the listener reports the real error. */
 function hasExpired(certFile: string, disk: Disk, clock: Clock): boolean {
   try {
     return certificatesIn(disk.readFile(certFile)).some(
@@ -82,7 +82,7 @@ function makePair(
   const subject = { organization: 'etcd' }
   const validFromMs = clock.wallMs()
   const serial = random.bytes(SERIAL_BYTES)
-  // Positive, and without leading zeros.
+  // DER requires a positive serial without leading zero bytes.
   serial[0] = ((serial[0] ?? 0) & 0x7f) | 1
   const cert = certificatePem({
     subject,

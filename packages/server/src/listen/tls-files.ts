@@ -1,4 +1,4 @@
-/** Reads the files of TLS. Errors name the flag and the file. */
+/** A file and the flag that names it, so that errors can cite both. */
 import type { X509Certificate } from 'node:crypto'
 import { type Disk, certificatesIn, chainOf, privateKeyIn } from '@etcd-ts/platform'
 import { TrustedCas, verifyUsable } from '@etcd-ts/platform/tls'
@@ -6,29 +6,28 @@ import { systemErrorText } from '../config/index.ts'
 import { revokedSerials } from './revoked-serials.ts'
 
 export interface NamedFile {
-  /** The name without dashes. */
+  /** Without the leading dashes. */
   readonly flag: string
   readonly path: string
 }
 
-/** The certificates of one file. */
 export interface CertificateFile extends NamedFile {
   readonly certificates: readonly X509Certificate[]
 }
 
-/** Reads files, and remembers what was in them. */
+/** Reads TLS files, and remembers their contents so that changes can be detected. */
 export class TlsFiles {
   readonly #disk: Pick<Disk, 'readFile'>
-  /** By path; undefined for a file that could not be read. */
+  /** Keyed by path; undefined for a file that could not be read. */
   readonly #contents = new Map<string, Uint8Array | undefined>()
-  /** The files with certificates. */
+  /** The certificate files read so far. */
   readonly certificateFiles: CertificateFile[] = []
 
   constructor(disk: Pick<Disk, 'readFile'>) {
     this.#disk = disk
   }
 
-  /** A key and its chain in PEM. @throws Error naming flag and file */
+  /** Returns a private key and its certificate chain in PEM. @throws Error that names the flag and the file */
   keyPair(certFile: NamedFile, keyFile: NamedFile): { readonly certificate: string; readonly key: string } {
     const certificates = this.#certificates(certFile)
     const key = this.#read(keyFile, privateKeyIn)
@@ -39,7 +38,10 @@ export class TlsFiles {
     return { certificate: chain.join(''), key: key.export({ type: 'pkcs8', format: 'pem' }).toString() }
   }
 
-  /** The certificates of CAs in PEM; undefined if no file is named. @throws Error naming flag and file */
+  /**
+   * Returns the CA certificates in PEM, or undefined if the path is empty. @throws Error that names the flag and the
+   * file
+   */
   ca(file: NamedFile): string | undefined {
     if (file.path === '') return undefined
     const pem = this.#certificates(file).join('')
@@ -47,12 +49,12 @@ export class TlsFiles {
     return pem
   }
 
-  /** @throws Error naming flag and file */
+  /** @throws Error that names the flag and the file */
   revokedSerials(file: NamedFile): ReadonlySet<bigint> {
     return this.#read(file, revokedSerials)
   }
 
-  /** Whether one of the files has changed since it was read. */
+  /** Rereads every file and compares its contents with those seen before. */
   haveChanged(): boolean {
     for (const [path, before] of this.#contents) {
       const now = this.#contentOf(path)
@@ -81,12 +83,12 @@ export class TlsFiles {
     try {
       return this.#disk.readFile(path)
     } catch {
-      return undefined // `#read` tells why
+      return undefined // the reload reports the error
     }
   }
 }
 
-/** Adds flag and file to the errors of `action`. */
+/** Prefixes the errors of `action` with the flag and the path. */
 function inFile<Result>(file: NamedFile, action: () => Result): Result {
   try {
     return action()

@@ -7,64 +7,66 @@ import { BAD_CERTIFICATE_HEADER, peerErrorText } from '../peer/dial-error.ts'
 import { verifyClient } from './client-certificate.ts'
 import type { ListenerTls } from './tls.ts'
 
-/** Time for a refused client to read the reason. */
+/** How long a rejected client gets to read the rejection before its connection is destroyed. */
 const REJECTION_TIMEOUT_MS = 1000
-/** Time limit for a TLS handshake. */
 const HANDSHAKE_TIMEOUT_MS = 10_000
 
 /**
- * The answer to a client whose certificate is refused. etcd sends a TLS alert, but here the runtime has already finished the
- * handshake.
+ * Sent to an HTTP/1.1 client whose certificate is rejected. etcd sends a TLS alert, but Node has already completed
+ * the handshake by the time we verify.
  */
 const HTTP1_REJECTION = `HTTP/1.1 401 Unauthorized\r\n${BAD_CERTIFICATE_HEADER}: bad certificate\r\nContent-Length: 0\r\nConnection: close\r\n\r\n`
 /**
- * The same in HTTP/2 (RFC 9113): GOAWAY with INADEQUATE_SECURITY. Clients take a connection for a good one when SETTINGS have
- * come, and would connect again at once, without end; so there are none.
+ * The HTTP/2 equivalent: GOAWAY with INADEQUATE_SECURITY (RFC 9113). No SETTINGS frame precedes it, because clients
+ * would count the connection as successful and reconnect in a tight loop.
  */
 const HTTP2_REJECTION = Buffer.concat([
   Buffer.from('000017070000000000' + '000000000000000c', 'hex'),
   Buffer.from('bad certificate'),
 ])
 
-/** Certificate and rules for clients, looked up for each new connection. */
+/** The current TLS settings of a listener. Read for each new connection, so that certificates can rotate. */
 export interface CurrentTls {
   readonly current: ListenerTls
 }
 
-/** What becomes of the connections that begin with a TLS handshake. */
+/** Receives the result of each TLS handshake. */
 export interface TlsOutcome<Secure extends Socket = Socket> {
   accepted(socket: Secure): void
-  /** Called with Go's text for the reason. */
+  /** @param error worded as in Go */
   rejected(error: string, client: RejectedClient): void
 }
 
-/** Where a connection comes from. */
+/** The remote end of a connection. */
 export type Address = Pick<Socket, 'remoteAddress' | 'remotePort'>
 
 export interface RejectedClient extends Address {
-  /** Of the certificate that was refused. */
+  /** Subject of the rejected certificate. */
   readonly subject?: string | undefined
 }
 
-/** Others who do what `TlsGate` does. */
+/** Terminates TLS outside this process, in place of a local `TlsGate`. */
 export interface TlsHelpers {
-  /** Makes the gate of an address. */
+  /** Creates the gate for one listener. */
   gate(tls: CurrentTls, outcome: TlsOutcome): Pick<TlsGate, 'take'>
 }
 
-/** Where a client came from whose handshake has failed. When he has left, only the socket below that of TLS still knows. */
+/**
+ * The client address of a failed handshake. Once the client has disconnected, only the underlying TCP socket still
+ * has it.
+ */
 function originOf(socket: TLSSocket): Address {
   const { _parent: below } = socket as TLSSocket & { readonly _parent?: Socket | null }
   return below ?? socket
 }
 
-/** Does the TLS handshake of connections, and applies the rules for certificates. */
+/** Performs TLS handshakes and verifies client certificates. */
 export class TlsGate {
   readonly #server: Server
   readonly #tls: CurrentTls
   readonly #outcome: TlsOutcome<TLSSocket>
   #used: ListenerTls
-  /** Those of `#used`, once a client has needed them. */
+  /** The CAs of `#used`, parsed on first use. */
   #cas: TrustedCas | undefined
 
   constructor(tls: CurrentTls, outcome: TlsOutcome<TLSSocket>) {
@@ -73,18 +75,18 @@ export class TlsGate {
     this.#used = tls.current
     const server = createServer({ handshakeTimeout: HANDSHAKE_TIMEOUT_MS, ...this.#used.options })
     server.on('secureConnection', (socket) => {
-      // A client of HTTP/1.1 may close its side before it has the answer.
+      // An HTTP/1.1 client may half-close before it has read the response.
       socket.allowHalfOpen = true
       void this.#admit(socket)
     })
     server.on('tlsClientError', (error, socket) => {
       outcome.rejected(peerErrorText(error), originOf(socket))
-      socket.destroy() // node:tls leaves it open when the time for the handshake is over
+      socket.destroy() // node:tls leaves it open after a handshake timeout
     })
     this.#server = server
   }
 
-  /** Takes a connection on which the client begins with the handshake. */
+  /** Starts the server side of the handshake on a raw connection. */
   take(socket: Socket): void {
     const { current } = this.#tls
     if (current !== this.#used) {
@@ -92,9 +94,9 @@ export class TlsGate {
       this.#used = current
       this.#cas = undefined
     }
-    // Who closes his side before the end of the handshake has gone.
+    // A half-close during the handshake is a disconnect.
     socket.allowHalfOpen = false
-    // Once it has been asked for, the socket keeps its client's address.
+    // Reading the address caches it, so it is still available after the socket closes.
     void socket.remoteAddress
     this.#server.emit('connection', socket)
   }
@@ -102,7 +104,7 @@ export class TlsGate {
   async #admit(socket: TLSSocket): Promise<void> {
     const destroy = (): void => void socket.destroy()
     socket.on('error', destroy)
-    // Name servers may take their time.
+    // Verification may wait for DNS, so it needs its own timeout.
     socket.setTimeout(HANDSHAKE_TIMEOUT_MS, destroy)
     const rejection = await this.#verify(socket)
     socket.setTimeout(0)

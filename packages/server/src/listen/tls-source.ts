@@ -1,20 +1,20 @@
-/** TLS settings that follow their files, so that certificates change without a restart. */
+/** Reloads TLS settings when their files change, so that certificates can rotate without a restart. */
 import { type Disk, messageOf } from '@etcd-ts/platform'
 import type { Logger } from '../log/index.ts'
 import { type CertificateFile, TlsFiles } from './tls-files.ts'
 
-/** Settings made from files. */
+/** Settings derived from TLS files. If a changed file is invalid, the last valid settings stay in use. */
 export class LiveSettings<Settings> {
   readonly #disk: Pick<Disk, 'readFile'>
   readonly #logger: Logger
   readonly #load: (files: TlsFiles) => Settings
-  /** The files as they were read last, which may have been in vain... */
+  /** The files as last read, valid or not. Comparing against them reports each bad version only once. */
   #seen: TlsFiles
-  /** ...and those that `#current` was made from. */
+  /** The files from which `#current` was built. */
   #used: TlsFiles
   #current: Settings
 
-  /** @throws Error when a file cannot be used */
+  /** @throws Error if a file cannot be used */
   constructor(disk: Pick<Disk, 'readFile'>, logger: Logger, load: (files: TlsFiles) => Settings) {
     this.#disk = disk
     this.#logger = logger
@@ -23,13 +23,13 @@ export class LiveSettings<Settings> {
     this.#current = load(this.#used)
   }
 
-  /** The settings by today's files, or by the last ones that could be used. */
+  /** Reloads first if any file has changed. */
   get current(): Settings {
     if (this.#seen.haveChanged()) this.#loadAgain()
     return this.#current
   }
 
-  /** The files that the settings were made from. */
+  /** The certificate files behind `current`. */
   get certificateFiles(): readonly CertificateFile[] {
     return this.#used.certificateFiles
   }
@@ -49,7 +49,7 @@ export class LiveSettings<Settings> {
   }
 }
 
-/** Makes the TLS settings of a member. */
+/** Tracks all the reloadable TLS settings of a member. */
 export class TlsSource {
   readonly #disk: Pick<Disk, 'readFile'>
   readonly #logger: Logger
@@ -60,19 +60,19 @@ export class TlsSource {
     this.#logger = logger
   }
 
-  /** @throws Error when a file cannot be used */
+  /** @throws Error if a file cannot be used */
   settings<Settings>(load: (files: TlsFiles) => Settings): LiveSettings<Settings> {
     const settings = new LiveSettings(this.#disk, this.#logger, load)
     this.#all.push(settings)
     return settings
   }
 
-  /** Reads the files that have changed now, not when the next connection comes. */
+  /** Reloads changed files now, instead of at the next connection. */
   refresh(): void {
     for (const settings of this.#all) void settings.current
   }
 
-  /** Every file with certificates that are in use, once. */
+  /** All certificate files in use, without duplicates. */
   certificateFiles(): readonly CertificateFile[] {
     const files = this.#all.flatMap((settings) => settings.certificateFiles)
     return [...new Map(files.map((file) => [`${file.flag} ${file.path}`, file])).values()]

@@ -7,23 +7,25 @@ import type { PeerTls } from '../peer/peer-address.ts'
 import type { ClientCertificateRules } from './client-certificate.ts'
 import type { LiveSettings, TlsSource } from './tls-source.ts'
 
-/** The TLS options of a listener, and its rules for clients. */
+/** The TLS options of a listener, and its rules for client certificates. */
 export interface ListenerTls {
   readonly options: TlsOptions
-  /** Undefined if clients need no certificate. */
+  /** Undefined if no client certificate is required. */
   readonly rules: ClientCertificateRules | undefined
 }
 
-/** The versions and ciphers that are allowed. */
+/** The allowed protocol versions and cipher suites. */
 type TlsVersions = Pick<ServerConfig, 'tlsMinVersion' | 'tlsMaxVersion' | 'tlsCiphers'>
 
-/** Protocols in order of preference (ALPN). gRPC clients need HTTP/2; browsers open more requests at once over it. */
+/**
+ * ALPN protocols in order of preference. gRPC requires HTTP/2, and browsers can run more concurrent requests over it.
+ */
 const CLIENT_PROTOCOLS = ['h2', 'http/1.1']
-/** Members talk over HTTP/1.1. */
+/** The peer protocol runs over HTTP/1.1. */
 const PEER_PROTOCOLS = ['http/1.1', 'h2']
 
 /**
- * TLS of the listeners for clients; undefined if no certificate is configured.
+ * TLS settings of the client listeners; undefined if no certificate is configured.
  *
  * @throws Error that names the flag and the file, if a file cannot be used
  */
@@ -34,7 +36,7 @@ export function clientListenerTls(
   return listenerTls(config, config.clientTls, 'client', source, { checksAddress: false })
 }
 
-/** The same for other members. */
+/** Like `clientListenerTls`, for the peer listeners. */
 export function peerListenerTls(
   config: ServerConfig,
   source: TlsSource,
@@ -44,9 +46,9 @@ export function peerListenerTls(
 }
 
 /**
- * TLS of connections to other members; undefined if it is not configured.
+ * TLS settings of outgoing peer connections; undefined if none are configured.
  *
- * @param serverName the name that the members' certificates must contain instead of their hosts: the domain of DNS discovery
+ * @param serverName the DNS discovery domain, which peer certificates must then contain instead of the peer's host
  * @throws Error that names the flag and the file, if a file cannot be used
  */
 export function peerTlsOf(config: ServerConfig, source: TlsSource, serverName?: string): PeerTls | undefined {
@@ -69,9 +71,9 @@ export function peerTlsOf(config: ServerConfig, source: TlsSource, serverName?: 
         ...(certFile.path !== '' && keyFile.path !== '' && files.keyPair(certFile, keyFile)),
         authorities: files.ca({ flag: 'peer-trusted-ca-file', path: tls.trustedCaFile }),
         serverName: tls.trustedCaFile === '' ? serverName : undefined,
-        // The same rule in both directions.
+        // The allowed names apply to outgoing connections as well as incoming ones.
         allowedNames: tls,
-        // With self-signed certificates, TLS only encrypts.
+        // Self-signed certificates cannot be verified, so auto TLS encrypts but does not authenticate.
         skipVerify: tls.auto,
       }),
   )
@@ -101,19 +103,19 @@ function listenerTls(
       ...protocol,
       cert: certificate,
       key,
-      // Tells clients which of their certificates to send.
+      // The CA list tells a client which of its certificates to present.
       ...(ca !== undefined && { ca: TrustedCas.of(ca).forOpenSsl() }),
       ALPNProtocols: side === 'peer' ? PEER_PROTOCOLS : CLIENT_PROTOCOLS,
       requestCert: isRequired,
-      // `TlsGate` applies the rules.
+      // `TlsGate` verifies the certificate instead of OpenSSL.
       rejectUnauthorized: false,
-      // A client that resumes a session does not send its chain again, so it could not be verified.
+      // Disable session tickets: a resuming client does not resend its chain, so it could not be verified.
       ...(isRequired && { secureOptions: protocol.secureOptions! | constants.SSL_OP_NO_TICKET }),
     }
     try {
       createSecureContext(options)
     } catch (error) {
-      // Such as one that is signed with SHA-1.
+      // OpenSSL rejects some certificates only here, such as those signed with SHA-1.
       throw new Error(`--${prefix}cert-file ${tls.certFile}: ${messageOf(error)}`, { cause: error })
     }
     const rules = { ca, revokedSerials, allowedCommonNames, allowedHostnames, checksAddress }

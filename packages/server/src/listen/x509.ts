@@ -12,17 +12,17 @@ import { isIP } from 'node:net'
 
 export interface CertificateOptions {
   readonly subject: Name
-  /** The authority that signs. */
+  /** Subject of the signing CA. */
   readonly issuer: Name
   readonly issuerKey: KeyObject
-  /** The private or public key of the subject, over P-256. */
+  /** The subject's P-256 key, private or public. */
   readonly key: KeyObject
   /** Positive, at most 20 bytes, big-endian. */
   readonly serial: Uint8Array
   /** Milliseconds since the Unix epoch. */
   readonly validFromMs: number
   readonly validToMs: number
-  /** Host names and IP addresses. */
+  /** Subject alternative names: hostnames and IP addresses. */
   readonly hosts: readonly string[]
   readonly isCa: boolean
 }
@@ -78,7 +78,8 @@ export function pem(label: string, bytes: Buffer): string {
 }
 
 function extensions({ hosts, isCa }: CertificateOptions): readonly Buffer[] {
-  // Bits from the top: digitalSignature, keyEncipherment; keyCertSign, cRLSign.
+  // The count of unused bits, then keyCertSign and cRLSign for a CA, or digitalSignature and keyEncipherment for a
+  // leaf.
   const usage = Buffer.from(isCa ? [1, 0x06] : [5, 0xa0])
   const constraints = isCa ? [der(BOOLEAN, Buffer.from([0xff]))] : []
   return [
@@ -102,7 +103,7 @@ function altName(host: string): Buffer {
 }
 
 function ipv6(address: string): Buffer {
-  // The URL parser converts every spelling, such as embedded IPv4 addresses, into the canonical one.
+  // The URL parser canonicalizes the address, including any embedded IPv4 part.
   const text = new URL(`http://[${address.replace(/%.*/, '')}]`).hostname.slice(1, -1)
   const [head = '', tail] = text.split('::')
   const words = (part: string | undefined): string[] =>
@@ -145,7 +146,7 @@ export function objectId(id: string): Buffer {
   return der(OBJECT_ID, Buffer.from(bytes))
 }
 
-/** Encodes a tag, the length of the parts, and the parts. */
+/** Encodes a DER value whose content is the concatenation of `parts`. */
 export function der(tag: number, ...parts: readonly Buffer[]): Buffer {
   const body = Buffer.concat(parts)
   const length: number[] = []

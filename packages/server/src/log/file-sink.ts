@@ -4,7 +4,7 @@ import { messageOf } from '@etcd-ts/platform'
 import { ConfigError } from '../config/diagnostics.ts'
 import type { Sink } from './sink.ts'
 
-/** Appends to a file, which other programs may move or truncate. A line is lost if the disk refuses it. */
+/** Appends to a file, which external tools may move or truncate. A line that cannot be written is dropped. */
 export function openFileSink(path: string): Sink {
   let fd: number | undefined
   try {
@@ -17,7 +17,7 @@ export function openFileSink(path: string): Sink {
       try {
         if (fd !== undefined) writeSync(fd, line)
       } catch {
-        // There is no place left to report this.
+        // A logging failure cannot itself be logged.
       }
     },
     flush: () => {},

@@ -5,12 +5,12 @@ import type { LogLevel, LogSettings } from '../config/log-settings.ts'
 import { openSink, type Sink } from './open-sink.ts'
 import { zapTime } from './zap-time.ts'
 
-/** Values next to a message. An `Error` appears as its message, and callers pass ids as hexadecimal text. */
+/** Structured fields of a log line. An `Error` is logged as its message. Pass IDs as hexadecimal strings. */
 export type LogFields = Readonly<Record<string, unknown>>
 
 /**
- * Writes lines of constant text with fields. `warn` means that the problem may disappear by itself, `error` that something is
- * lost. After `panic` and `fatal`, the caller ends the process; the line has left the process by then.
+ * Logs constant messages with structured fields. `warn` means that the problem may resolve itself, `error` that
+ * something was lost. `panic` and `fatal` flush the line before they return, and the caller must then exit.
  */
 export interface Logger {
   debug(message: string, fields?: LogFields): void
@@ -19,15 +19,15 @@ export interface Logger {
   error(message: string, fields?: LogFields): void
   panic(message: string, fields?: LogFields): void
   fatal(message: string, fields?: LogFields): void
-  /** Whether this level is logged. Callers check it before they compose an expensive line. */
+  /** Check this before computing expensive fields. */
   isEnabled(level: LogLevel): boolean
-  /** A logger for another part of the program, whose name appears as `caller`. */
+  /** Returns a logger for another component, whose name appears in the `caller` field. */
   child(caller: string): Logger
 }
 
-/** The log of a process, which its owner closes. */
+/** The logger that owns the outputs. */
 export interface RootLogger extends Logger {
-  /** Waits up to about a second until slow readers have received all lines. */
+  /** Blocks for up to about a second, until slow readers have received all lines. */
   flush(): void
   /** Flushes the log and closes its files. */
   close(): void
@@ -46,13 +46,14 @@ export const silentLogger: Logger = {
 }
 
 function nothing(): void {
-  // A line that nobody asked for.
+  // Intentionally empty.
 }
 
 /**
- * Opens the outputs and creates a log of JSON lines with zap's names: `level`, `ts`, `caller`, `msg`, then the fields.
+ * Opens the outputs and creates a logger that writes zap's JSON format: `level`, `ts`, `caller`, `msg`, then the
+ * fields.
  *
- * @param caller name of the part of the program that uses this logger
+ * @param caller name of the component that uses this logger
  * @throws ConfigError if an output cannot be opened
  */
 export function createLogger(settings: LogSettings, clock: Clock, caller: string): RootLogger {
@@ -63,7 +64,6 @@ export function createLogger(settings: LogSettings, clock: Clock, caller: string
   return root
 }
 
-/** Creates a logger for any sink. */
 export function loggerOf(
   sink: Sink,
   settings: Pick<LogSettings, 'level' | 'format'>,
@@ -140,7 +140,7 @@ class PinoLogger implements RootLogger {
 
   #write(level: LogLevel, message: string, fields: LogFields = {}): void {
     if (!this.#lines.isLevelEnabled(level)) return
-    // pino writes the fields of one object in this order, but would put a separate message last.
+    // pino keeps the order of an object's fields, but would write a separate message argument last.
     const line: Record<string, unknown> = { caller: this.#caller, msg: message }
     for (const [name, value] of Object.entries(fields))
       line[name] = value instanceof Error ? messageOf(value) : value
@@ -155,12 +155,12 @@ class PinoLogger implements RootLogger {
   }
 }
 
-/** Writes the notes from the time before the log was open. */
+/** Writes the lines that were held back while the configuration was parsed. */
 export function writeNotes(logger: Logger, notes: readonly Note[]): void {
   for (const { level, message, fields } of notes) logger[level](message, fields)
 }
 
-/** Converts a JSON line into the format of zap's console encoder: time, level, caller, message and fields, with tabs between. */
+/** Converts a JSON line to zap's console format: time, level, caller, message and fields, separated by tabs. */
 function asConsole(line: string): string {
   const { level, ts, caller, msg, ...fields } = JSON.parse(line) as Record<string, unknown>
   const parts = [ts, level, caller, msg].map((part) => String(part))

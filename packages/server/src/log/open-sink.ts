@@ -11,9 +11,9 @@ const STDOUT = 1
 const STDERR = 2
 
 /**
- * Opens the outputs of the log.
+ * Opens the configured log outputs as one sink.
  *
- * @param onDropped receives the number of lines that a slow reader missed
+ * @param onDropped receives the number of lines dropped because a reader was too slow
  * @throws ConfigError if a file cannot be opened
  */
 export function openSink(settings: LogSettings, clock: Clock, onDropped: (lines: number) => void): Sink {
@@ -42,7 +42,7 @@ const priorities: Readonly<Record<string, number>> = {
   fatal: 2,
 }
 
-/** Puts the priority in angle brackets before each line, where systemd's journal expects it. */
+/** Prefixes each line with its syslog priority, as in `<6>`, which journald parses. */
 function withPriority(sink: Sink): Sink {
   return {
     write: (line) => {

@@ -1,7 +1,7 @@
 import { type LogLevel, logLevels } from '../config/log-settings.ts'
 import type { LogFields, Logger } from './logger.ts'
 
-/** The log of a program that has a member inside; `console` is one. */
+/** The logger of an application that embeds a member. `console` satisfies this interface. */
 export interface ProgramLogger {
   debug(message: string, fields?: LogFields): void
   info(message: string, fields?: LogFields): void
@@ -9,7 +9,7 @@ export interface ProgramLogger {
   error(message: string, fields?: LogFields): void
 }
 
-/** Writes a member's lines from `level` on into the log of its program, for which last words are errors. */
+/** Forwards lines at `level` and above to the application's logger. `panic` and `fatal` are mapped to `error`. */
 export function loggerInto(target: ProgramLogger, level: LogLevel): Logger {
   const isEnabled = (of: LogLevel): boolean => logLevels.indexOf(of) >= logLevels.indexOf(level)
   const writer = (of: LogLevel, into: keyof ProgramLogger): Logger['info'] =>

@@ -26,8 +26,9 @@ const DAY_MS = 86_400_000
 const COMPRESSED = '.gz'
 
 /**
- * A log file with a size limit. A full file is renamed to `NAME-2006-01-02T15-04-05.000.EXT`; old files are compressed, and
- * deleted by number and age. Names and settings are those of lumberjack, so that a directory of etcd's logs continues to work.
+ * A log file with size-based rotation. A full file is renamed to `NAME-2006-01-02T15-04-05.000.EXT`. Rotated files
+ * are optionally compressed, and deleted by count and age. Names and settings match lumberjack's, so an existing etcd
+ * log directory keeps working.
  */
 export class RotatingFileSink implements Sink {
   readonly #path: string
@@ -62,12 +63,12 @@ export class RotatingFileSink implements Sink {
     try {
       this.#bytes += writeSync(this.#fd, bytes)
     } catch {
-      // The disk refused the line, and there is no place left to report this.
+      // The line is dropped: a logging failure cannot itself be logged.
     }
   }
 
   flush(): void {
-    // `write` has already passed every line to the system.
+    // `write` does not buffer.
   }
 
   close(): void {
@@ -76,7 +77,7 @@ export class RotatingFileSink implements Sink {
     closeSync(this.#fd)
   }
 
-  /** Resolves after old files have been compressed and deleted. */
+  /** Resolves when pending compression and deletion have finished. */
   cleaned(): Promise<void> {
     return this.#cleaning
   }
@@ -108,7 +109,7 @@ export class RotatingFileSink implements Sink {
     return { prefix: `${basename(this.#path, extension)}-`, extension }
   }
 
-  /** Runs once at a time. The next run does what a failed one left. */
+  /** Cleanups run one at a time. Errors are ignored, because the next cleanup retries whatever is left. */
   #clean(): void {
     const { ageDaysMax, backupsMax, compress } = this.#settings
     if (ageDaysMax === 0 && backupsMax === 0 && !compress) return
@@ -127,7 +128,7 @@ export class RotatingFileSink implements Sink {
     }
   }
 
-  /** The newest file first. */
+  /** Newest first. */
   async #listBackups(): Promise<{ name: string; wallMs: number }[]> {
     const { prefix, extension } = this.#nameParts()
     const backups: { name: string; wallMs: number }[] = []
@@ -142,7 +143,10 @@ export class RotatingFileSink implements Sink {
   }
 }
 
-/** Compresses into a temporary file, so that a crash leaves the original. */
+/**
+ * Compresses to a temporary file and renames it, so that a crash never leaves a truncated archive in place of the
+ * original.
+ */
 async function compressFile(path: string): Promise<void> {
   const { mode } = await stat(path)
   const partial = `${path}${COMPRESSED}.partial`

@@ -3,16 +3,16 @@ import { closeSync, constants, fstatSync, openSync, writeSync } from 'node:fs'
 import type { Clock, Timer } from '@etcd-ts/platform'
 import type { Sink } from './sink.ts'
 
-/** Limit for lines that wait for a slow reader. Further lines are dropped and counted. */
+/** Limit on output queued for a slow reader. Further lines are dropped and counted. */
 const QUEUED_BYTES_MAX = 1024 * 1024
 const RETRY_MS = 20
-/** Together about a second, for the last lines to a reader that may never continue. */
+/** Bounds `flush` to about one second, because the reader may never resume. */
 const FLUSH_ATTEMPTS_MAX = 200
 const FLUSH_PAUSE_MS = 5
 
 /**
- * A standard stream of the process. Each line is written immediately by the calling thread, so that none is lost when the
- * process ends. If the reader is slow, lines wait here instead of blocking the thread.
+ * Logs to stdout or stderr. Lines are written synchronously, so none is lost when the process exits. If the reader is
+ * slow, lines are queued instead of blocking the event loop.
  */
 export class StreamSink implements Sink {
   readonly #fd: number
@@ -23,12 +23,10 @@ export class StreamSink implements Sink {
   #queuedBytes = 0
   #dropped = 0
   #retry: Timer | undefined
-  /** Prevents writing to a closed descriptor, whose number may belong to another file by then. */
+  /** Prevents writes after `close`, when the descriptor number may have been reused for another file. */
   #closed = false
 
-  /**
-   * @param onDropped receives the number of lines that the reader missed, once it continues
-   */
+  /** @param onDropped receives the number of dropped lines once the reader has caught up */
   constructor(fd: number, clock: Clock, onDropped: (lines: number) => void) {
     const reopened = reopenWithoutWaiting(fd)
     this.#fd = reopened ?? fd
@@ -43,7 +41,7 @@ export class StreamSink implements Sink {
     if (this.#queue.length === 0) {
       const rest = writeSome(this.#fd, bytes)
       if (rest.length === 0) return
-      // A partly written line is completed before any other.
+      // Always queue the rest of a partial write, even over the limit, so that lines are never torn.
       this.#enqueue(rest)
     } else if (this.#queuedBytes + bytes.length > QUEUED_BYTES_MAX) {
       this.#dropped++
@@ -80,7 +78,7 @@ export class StreamSink implements Sink {
     })
   }
 
-  /** @returns whether all lines are written */
+  /** @returns whether the queue is empty */
   #drain(): boolean {
     let written = 0
     for (const bytes of this.#queue) {
@@ -101,8 +99,8 @@ export class StreamSink implements Sink {
 }
 
 /**
- * Opens a pipe a second time in non-blocking mode, so that writing to a full pipe fails instead of blocking. The first
- * descriptor keeps its mode, because other processes may share it.
+ * Reopens a pipe in non-blocking mode, so that a write to a full pipe fails instead of blocking. The original
+ * descriptor's mode must not change, because other processes may share it.
  */
 function reopenWithoutWaiting(fd: number): number | undefined {
   try {
@@ -119,7 +117,7 @@ function writeSome(fd: number, bytes: Buffer): Buffer {
   try {
     while (rest.length > 0) rest = rest.subarray(writeSync(fd, rest))
   } catch (error) {
-    // The reader has closed the pipe, and the line is lost.
+    // Anything but EAGAIN means that the reader is gone, so the line is dropped.
     if (!(error instanceof Error && 'code' in error && error.code === 'EAGAIN'))
       return rest.subarray(rest.length)
   }

@@ -23,7 +23,7 @@ export function zapTime(wallMs: number): string {
   return `${secondText}.${pad(Math.floor(wallMs - now * 1000), 3)}${zoneText}`
 }
 
-/** Formats a time like lumberjack in the names of old files: `2006-01-02T15-04-05.000`. */
+/** Formats a time as lumberjack does in the names of rotated files: `2006-01-02T15-04-05.000`. */
 export function fileTime(wallMs: number, localTime: boolean): string {
   // oxlint-disable-next-line no-restricted-globals -- as above
   const date = new Date(wallMs)
@@ -36,7 +36,7 @@ export function fileTime(wallMs: number, localTime: boolean): string {
   return `${calendar(...day, '-', time)}.${pad(date.getUTCMilliseconds(), 3)}`
 }
 
-/** The time in a file name in milliseconds since the epoch; undefined if there is none. */
+/** The inverse of `fileTime`; undefined if `text` is not in that format. */
 export function parseFileTime(text: string, localTime: boolean): number | undefined {
   const match = /^(\d{4}-\d\d-\d\d)T(\d\d)-(\d\d)-(\d\d\.\d{3})$/.exec(text)
   if (match === null) return undefined

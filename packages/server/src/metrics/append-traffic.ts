@@ -1,12 +1,12 @@
-/** Requests of which the rate is taken. */
+/** The rate is computed over at most this many requests. */
 const SAMPLES_MAX = 200
-/** After such a pause there is no rate. */
+/** After this long without a request, the rate is reported as 0 and the window restarts. */
 const IDLE_MS = 1000
 
-/** Counts requests, and tells how many came lately. */
+/** Counts requests, and computes their recent rate for `/v2/stats`. */
 export class RequestRate {
   count = 0
-  /** Of the newest requests: when they came, and how large they were; a ring. */
+  /** Ring buffers with the arrival time and size of the latest requests. */
   readonly #times = new Float64Array(SAMPLES_MAX)
   readonly #sizes = new Float64Array(SAMPLES_MAX)
   #samples = 0
@@ -21,7 +21,7 @@ export class RequestRate {
     if (this.#samples < SAMPLES_MAX) this.#samples++
   }
 
-  /** Requests and their bytes a second; 0 when there were none of late, or one alone. */
+  /** Requests and bytes per second; both are 0 when idle or with fewer than two samples. */
   perSecond(nowMs: number): { readonly requests: number; readonly bytes: number } {
     if (this.#samples < 2 || this.#isIdle(nowMs)) return { requests: 0, bytes: 0 }
     const oldest = (this.#newest - this.#samples + 1 + SAMPLES_MAX) % SAMPLES_MAX
@@ -37,12 +37,12 @@ export class RequestRate {
   }
 }
 
-/** How appends to one member went; times are in milliseconds. */
+/** Latency statistics for appends to one follower, in milliseconds. */
 export class AppendLatency {
   successes = 0
   failures = 0
   current = 0
-  /** What etcd shows before the first one. */
+  /** etcd reports this value until the first sample. */
   minimum = 2 ** 63
   maximum = 0
   #sum = 0

@@ -9,10 +9,11 @@ const fastSeconds = (): Histogram => new Histogram(exponentialBounds(0.001, 2, 1
 const hashSeconds = (): Histogram => new Histogram(exponentialBounds(0.01, 2, 15))
 
 /**
- * What the member counts, as plain fields that any part may count up; they are read when somebody asks for
- * `/metrics`. Names and meanings of what is shown are in `families.ts`.
+ * The member's metrics as plain fields, so that updating one on a hot path costs a single increment. They are read on
+ * each scrape; `families.ts` maps them to metric names.
  *
- * Fields that mirror a state (sizes, revisions, the leader) need not be kept up to date: `beforeRender` sets them.
+ * Fields that mirror state, such as sizes, revisions and the leader, are not kept current: `beforeRender` refreshes
+ * them.
  */
 export class Counters {
   readonly server = new MemberMetrics()
@@ -26,7 +27,7 @@ export class Counters {
   readonly network = new NetworkMetrics()
   readonly grpc: GrpcMetrics
   readonly scrapes = { inFlight: 0, total: new LabelledValues(['code']) }
-  /** Called before the fields are read. */
+  /** Called at the start of each scrape. */
   beforeRender: () => void = () => undefined
 
   constructor(extensive: boolean) {
@@ -36,9 +37,9 @@ export class Counters {
 }
 
 class MemberMetrics {
-  /** Hexadecimal; empty until it is known. */
+  /** Hexadecimal; empty until known. */
   id = ''
-  /** `X.Y`; empty until it is decided. */
+  /** `X.Y`; empty until decided. */
   clusterVersion = ''
   hasLeader = false
   isLeader = false
@@ -58,19 +59,19 @@ class MemberMetrics {
   readonly learnerPromoteFailures = new LabelledValues(['Reason'])
   snapshotApplyInProgress = false
   quotaBackendBytes = 0
-  /** The files with certificates that are in use, and the Unix time at which the first certificate of each expires. */
+  /** The certificate files in use, each with the Unix time of its earliest expiry. */
   certificates: readonly { flag: string; file: string; expirySeconds: number }[] = []
-  /** The active alarms; ids are hexadecimal. */
+  /** The active alarms, with member IDs in hexadecimal. */
   alarms: readonly { memberId: string; type: string }[] = []
-  /** The feature gates; a stage is `ALPHA` or `BETA`. */
+  /** The feature gates; `stage` is `ALPHA` or `BETA`. */
   features: readonly { name: string; stage: string; isEnabled: boolean }[] = []
-  /** What v3 authentication means for the v2 API. */
+  /** A `V2State`; empty while v3 authentication is disabled. */
   v2State = ''
-  /** By kind of call (`unary`, `stream`) and the version of the API that the client says it has. */
+  /** By call type (`unary`, `stream`) and the API version that the client reports. */
   readonly clientRequests = new LabelledValues(['type', 'client_api_version'])
-  /** 1 or 0 by kind (`livez`, `readyz`) and name of the check. */
+  /** 1 or 0, by probe (`livez`, `readyz`) and check name. */
   readonly healthcheck = new LabelledValues(['type', 'name'])
-  /** By kind, name and outcome (`success`, `error`). */
+  /** By probe, check name and result (`success`, `error`). */
   readonly healthchecks = new LabelledValues(['type', 'name', 'status'])
 }
 
@@ -85,7 +86,7 @@ class MvccMetrics {
   compactedKeys = 0
   /** Unix time of the last compaction, 0 before the first. */
   lastCompactionSeconds = 0
-  /** Of all pairs put, keys and values. */
+  /** Total size of all keys and values put. */
   putBytes = 0
   events = 0
   watchers = 0
@@ -108,7 +109,7 @@ class DiskMetrics {
   readonly backendCommitSeconds = fastSeconds()
   readonly backendDefragSeconds = new Histogram(exponentialBounds(0.1, 2, 13))
   readonly backendSnapshotSeconds = new Histogram(exponentialBounds(0.01, 2, 17))
-  /** Requests that defragment the store, or wait for that. */
+  /** Defragment requests that are running or queued. */
   defragmentations = 0
 }
 
@@ -128,12 +129,12 @@ class LeaseMetrics {
 }
 
 class NetworkMetrics {
-  /** Appends of raft, from and to all members; shown by the v2 API alone. */
+  /** Raft append traffic with all peers. Exposed only in `/v2/stats`. */
   readonly appendsReceived = new RequestRate()
   readonly appendsSent = new RequestRate()
   readonly #peers = new Map<string, PeerMetrics>()
 
-  /** @param id of the other member, hexadecimal */
+  /** @param id the peer's member ID in hexadecimal */
   peer(id: string): PeerMetrics {
     let peer = this.#peers.get(id)
     if (peer === undefined) {
@@ -148,12 +149,12 @@ class NetworkMetrics {
   }
 }
 
-/** What is counted of the traffic with one other member. */
+/** Traffic counters for one peer. */
 export class PeerMetrics {
   readonly id: string
-  /** A member of the cluster. */
+  /** Whether the peer is currently a cluster member. */
   known = false
-  /** Connections that are up. */
+  /** 1 while the peer is reachable, otherwise 0. */
   active = 0
   disconnects = 0
   sentBytes = 0
@@ -161,7 +162,7 @@ export class PeerMetrics {
   sentFailures = 0
   receivedFailures = 0
   readonly roundTripSeconds = new Histogram(exponentialBounds(0.0001, 2, 16))
-  /** Appends to it: how long it took to give them to a stream, or to post them. */
+  /** Time to hand each append to the peer's stream, or to POST it. */
   readonly appends = new AppendLatency()
   readonly snapshotsSent = new SnapshotMetrics()
   readonly snapshotsReceived = new SnapshotMetrics()

@@ -11,23 +11,23 @@ export interface MetricsPage {
   readonly body: string
 }
 
-/** The fields to count in, and the page that shows them. */
+/** The counters, and the means to render them. */
 export interface ServerMetrics extends Counters {
-  /** The response to `GET /metrics`. */
+  /** Renders the body of `GET /metrics`. */
   render(): Promise<MetricsPage>
 }
 
 /**
- * Starts counting.
+ * Creates the metrics of a member.
  *
- * @param options `extensive` adds histograms of gRPC calls, which are a dozen samples for each method
+ * @param options `extensive` adds gRPC latency histograms, which cost about a dozen series per method
  */
 export function createMetrics(options: { readonly extensive?: boolean } = {}): ServerMetrics {
   const { extensive = false } = options
   return withPage(new Counters(extensive), Object.values(familyGroups(extensive)).flat())
 }
 
-/** Starts counting for a gRPC proxy. Its page shows only its calls and its process. */
+/** Creates the metrics of a gRPC proxy, which cover only its calls and its process. */
 export function createProxyMetrics(): ServerMetrics {
   return withPage(new Counters(false), proxyFamilies)
 }
@@ -73,8 +73,8 @@ interface Collected {
 }
 
 /**
- * Puts a family into the registry. The registry asks no more of a metric than its name and a `get`, though its types
- * ask for one of its own classes; those keep their values themselves, in maps that are too slow to count in.
+ * Registers a family. At run time the registry needs only a name and `get`, although its types demand prom-client's
+ * own classes. Those store their values in maps, which are too slow for hot paths.
  */
 function register(registry: Registry, family: Family, metrics: Counters): void {
   const { name, help, type, read } = family

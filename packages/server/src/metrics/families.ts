@@ -1,4 +1,4 @@
-/** All metrics by name, type and text of the help. It is one table, and long because etcd has so many. */
+/** The name, type and help text of every metric. docs/reference/metrics.md is generated from this table. */
 import { COMPAT_VERSION } from '@etcd-ts/api'
 import type { V2Activity } from '@etcd-ts/v2store'
 import { RUNTIME_VERSION } from '../config/version.ts'
@@ -338,7 +338,7 @@ const leases: readonly Family[] = [
   ),
 ]
 
-/** One sample for each action of the v2 store that reads, or that writes. */
+/** One sample for each read action, or each write action, of the v2 store. */
 function perAction({ actions }: V2Activity, kind: 'reads' | 'writes', count: 'total' | 'failed'): Sample[] {
   return Object.entries(actions)
     .filter(([, { isWrite }]) => isWrite === (kind === 'writes'))
@@ -377,7 +377,7 @@ const v2store: readonly Family[] = [
   gauge('etcd_debugging_store_watchers', 'Active watchers of the v2 store.', (m) => m.v2store.watchers),
 ]
 
-/** One sample for each other member. */
+/** One sample for each peer. */
 function perPeer(
   metrics: Counters,
   labels: (id: string) => Labels,
@@ -500,7 +500,7 @@ const scrapes: readonly Family[] = [
 /** The families of a gRPC proxy, which has no store and no peers. */
 export const proxyFamilies: readonly Family[] = [...program, ...grpc, ...scrapes]
 
-/** The families of a member, in the order of `/metrics`, by the section of the reference page that lists them. */
+/** The families of a member in `/metrics` order, grouped by their section in the reference page. */
 export function familyGroups(extensive: boolean): Readonly<Record<string, readonly Family[]>> {
   return {
     Server: [...program, ...server],

@@ -5,11 +5,11 @@ import type { Counters } from './counters.ts'
 export interface Sample {
   readonly labels: Labels
   readonly value: number
-  /** Where it is not the family's own: the parts of a histogram. */
+  /** Overrides the family name, for the `_bucket`, `_sum` and `_count` series of a histogram. */
   readonly metricName?: string
 }
 
-/** Samples of one name, as they are read from the fields. */
+/** A metric family: its metadata, and a function that reads its samples from the counters. */
 export interface Family {
   readonly name: string
   readonly type: 'counter' | 'gauge' | 'histogram'
@@ -28,7 +28,10 @@ export function gauge(name: string, help: string, read: Read<number | boolean>):
   return { name, help, type: 'gauge', read: (metrics) => [{ labels: NONE, value: Number(read(metrics)) }] }
 }
 
-/** A gauge that is 1 and says what it says with a label; there is no sample while the text is empty. */
+/**
+ * An info metric: a gauge with the constant value 1, which carries its data in a label. It has no sample while the
+ * label is empty.
+ */
 export function info(name: string, help: string, label: string, read: Read<string>): Family {
   const one = (text: string): readonly Sample[] =>
     text === '' ? [] : [{ labels: { [label]: text }, value: 1 }]
@@ -61,7 +64,7 @@ export function histograms(
   }
 }
 
-/** Writes a bound as Go does. Queries across members of both programs join their buckets by this text. */
+/** Formats a bucket bound as Go does. Queries aggregate by the `le` string, so it must match in a mixed cluster. */
 function boundText(bound: number): string {
   return bound < 1e6 ? String(bound) : bound.toExponential().replace(/\+(\d)$/, '+0$1')
 }

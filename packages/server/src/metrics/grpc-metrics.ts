@@ -3,7 +3,7 @@ import type { GrpcServerStats, MethodStats, CallContext, Method, ServiceTable } 
 import { Histogram } from './histogram.ts'
 import type { Labels, LabelledValues } from './labelled-values.ts'
 
-/** Status codes by number, in the words of the label `grpc_code`. */
+/** Values of the `grpc_code` label, indexed by status code. */
 export const codeNames = [
   'OK',
   'Canceled',
@@ -27,12 +27,11 @@ export const codeNames = [
 const UNKNOWN_CODE = 2
 const HANDLING_BOUNDS_SECONDS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10]
 
-/** Counts the calls of one method. */
 class CallCounts {
   started = 0
   messagesReceived = 0
   messagesSent = 0
-  /** By status code. */
+  /** Indexed by status code. */
   readonly handled = codeNames.map(() => 0)
 
   get ended(): number {
@@ -47,24 +46,24 @@ class CallCounts {
   }
 }
 
-/** Is told what happens in a call that no gRPC server carries. */
+/** Observes a call that bypasses the gRPC server, which would otherwise count it. */
 export interface CallObserver {
   received(sizeBytes: number): void
   sent(sizeBytes: number): void
   ended(code: number, tookMs: number): void
 }
 
-/** The counters of one gRPC method. As an observer it counts the calls of the JSON gateway. */
+/** The counters of one gRPC method. It also observes that method's calls through the JSON gateway. */
 class GrpcMethodMetrics implements CallObserver {
   readonly labels: Labels
-  /** The labels with `grpc_code` for each code, as `handled` has them. */
+  /** The label set for each status code, precomputed and indexed like `handled`. */
   readonly labelsByCode: readonly Labels[]
-  /** Only with `--metrics extensive`. */
+  /** Null unless `--metrics=extensive`. */
   readonly seconds: Histogram | null
   readonly gateway = new CallCounts()
   gatewayReceivedBytes = 0
   gatewaySentBytes = 0
-  /** Of the gateway and all gRPC servers, when they were last collected. */
+  /** The sum over the gateway and all gRPC servers, as of the last `collect`. */
   total = new CallCounts()
 
   constructor(service: string, method: string, type: string, extensive: boolean) {
@@ -102,9 +101,9 @@ class GrpcMethodMetrics implements CallObserver {
 /** The counters of all gRPC methods. */
 export class GrpcMetrics {
   readonly #methods = new Map<string, GrpcMethodMetrics>()
-  /** The option of that name for gRPC servers; undefined unless calls are to be timed. */
+  /** To be passed to each `GrpcServer`; undefined unless latency histograms are enabled. */
   readonly onCallEnded: ((path: string, tookMs: number) => void) | undefined
-  /** Of all messages, when they were last collected. */
+  /** Message bytes over all methods, as of the last `collect`. */
   receivedBytes = 0
   sentBytes = 0
 
@@ -119,7 +118,8 @@ export class GrpcMetrics {
   }
 
   /**
-   * Counts the start of a call through the JSON gateway. etcd's gateway is a gRPC client, so its calls count like all others.
+   * Counts the start of a gateway call. etcd's gateway is itself a gRPC client, so these calls appear in the gRPC
+   * metrics.
    *
    * @param path `/package.Service/Method`
    */
@@ -129,7 +129,10 @@ export class GrpcMetrics {
     return method
   }
 
-  /** Adds up the counts of the gateway and of the gRPC servers, whose package does not know the metrics. */
+  /**
+   * Sums the counts of the gateway and the gRPC servers. The servers keep their own, because `grpc` cannot depend on
+   * this module.
+   */
   collect(servers: readonly GrpcServerStats[]): void {
     this.receivedBytes = servers.reduce((sum, { receivedBytes }) => sum + receivedBytes, 0)
     this.sentBytes = servers.reduce((sum, { sentBytes }) => sum + sentBytes, 0)
@@ -153,7 +156,7 @@ function typeOf(service: string, method: string): string {
   return serverStreaming ? 'server_stream' : 'unary'
 }
 
-/** Returns the same services, which count each call by its kind and by the API version that its client states. */
+/** Wraps the services so that each call is counted by type and by the API version that its client reports. */
 export function countingClients(services: ServiceTable, requests: LabelledValues): ServiceTable {
   const countUnary = counterOf('unary', requests)
   const countStream = counterOf('stream', requests)
@@ -177,7 +180,7 @@ export function countingClients(services: ServiceTable, requests: LabelledValues
 }
 
 function counterOf(type: string, requests: LabelledValues): (call: CallContext) => void {
-  // Most calls have the version of the one before, and need no look-up.
+  // Consecutive calls almost always have the same version, so caching the last counter saves the lookup.
   let lastVersion: string | undefined
   let last = { value: 0 }
   return ({ metadata }) => {

@@ -1,8 +1,8 @@
-/** A distribution over fixed buckets, cheap enough for every request: one search among a few bounds, three additions. */
+/** A histogram with fixed buckets, cheap enough to update on every request. */
 export class Histogram {
-  /** Upper bounds, ascending and inclusive; what is above the last one counts in one more bucket. */
+  /** Inclusive upper bounds, ascending. Values above the last bound fall into an extra overflow bucket. */
   readonly bounds: Float64Array
-  /** Observations of each bucket alone, the one without a bound last. */
+  /** Non-cumulative count per bucket, with the overflow bucket last. */
   readonly counts: Float64Array
   sum = 0
 
@@ -14,15 +14,15 @@ export class Histogram {
   observe(value: number): void {
     const { bounds } = this
     let at = 0
-    // The small buckets come first and are the ones that are met, so that this beats a binary search.
+    // Most observations fall into the first few buckets, so a linear scan beats a binary search.
     while (at < bounds.length && value > (bounds[at] ?? 0)) at++
     this.counts[at] = (this.counts[at] ?? 0) + 1
     this.sum += value
   }
 }
 
-/** `count` bounds, each `factor` times the one before. */
+/** Returns `count` bounds from `start`, each `factor` times the previous one. */
 export function exponentialBounds(start: number, factor: number, count: number): readonly number[] {
-  // Twelve digits are more than any bound has, and hide that 0.1 * 2 * 2 * 2 * ... is not quite what it should be.
+  // Rounding to 12 digits removes floating-point error, which would otherwise appear in the `le` label.
   return Array.from({ length: count }, (_, index) => Number((start * factor ** index).toPrecision(12)))
 }

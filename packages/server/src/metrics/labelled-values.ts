@@ -5,13 +5,16 @@ interface Child {
   value: number
 }
 
-/** Label values may come from outside; those that would be one too many are counted together under this one. */
+/**
+ * Clients can choose label values, so cardinality is capped: combinations beyond `CHILDREN_MAX` are counted under
+ * this value.
+ */
 const OTHER = 'other'
 const CHILDREN_MAX = 256
-/** Longer label values are cut off. */
+/** Longer label values are truncated. */
 const VALUE_LENGTH_MAX = 128
 
-/** A number for each combination of label values, of which there are never more than a few hundred. */
+/** A counter or gauge with labels and bounded cardinality. */
 export class LabelledValues {
   readonly #names: readonly string[]
   readonly #children = new Map<string, Child>()
@@ -20,7 +23,7 @@ export class LabelledValues {
     this.#names = names
   }
 
-  /** @param values of the labels, in the order of their names */
+  /** @param values the label values, in the order of the label names */
   add(amount: number, ...values: readonly string[]): void {
     this.child(...values).value += amount
   }
@@ -33,7 +36,7 @@ export class LabelledValues {
     return [...this.#children.values()]
   }
 
-  /** The number of these label values, which the caller may keep and change. */
+  /** Returns the series for these label values. Callers may cache it and update `value` directly. */
   child(...given: readonly string[]): Child {
     const values = given.map((value) => value.slice(0, VALUE_LENGTH_MAX))
     const key = values.join('\0')

@@ -8,7 +8,10 @@ export interface ExportParts {
   readonly metrics: Counters
 }
 
-/** Does what `Backend.exportBbolt` does. The export counts as an open read transaction, and is timed, until `close` is called. */
+/**
+ * Wraps `Backend.exportBbolt` with metrics. The export is timed, and counts as an open read transaction, until it is
+ * closed.
+ */
 export async function measuredExport(
   { backend, clock, metrics }: ExportParts,
   options: Parameters<Backend['exportBbolt']>[0],

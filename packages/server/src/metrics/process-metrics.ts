@@ -2,18 +2,18 @@
 import { readFileSync } from 'node:fs'
 import { collectDefaultMetrics, Counter, Gauge, type Metric, Registry } from 'prom-client'
 
-/** The largest 64-bit number, which stands for "no limit". */
+/** RLIM_INFINITY, as a double. */
 const UNLIMITED = 2 ** 64
 
 let ofProcess: readonly Metric[] | undefined
 
 /**
- * What is known of the process and its runtime, event loop delay included. All members in a process show the same, because
- * counting cannot be stopped again. It begins with the first call, when somebody asks for metrics: it wakes the process a hundred
- * times a second, which takes as long as all else that an idle member does.
+ * The process and runtime metrics, including event-loop delay. All members in a process share them, because
+ * collection cannot be stopped. It starts at the first scrape: sampling wakes the process 100 times per second, which
+ * doubles the CPU time of an idle member.
  */
 export function processMetrics(): readonly Metric[] {
-  ofProcess ??= startProcessMetrics().getMetricsAsArray() as unknown as readonly Metric[] // says less than it returns
+  ofProcess ??= startProcessMetrics().getMetricsAsArray() as unknown as readonly Metric[] // its declared type is too narrow
   return ofProcess
 }
 
@@ -21,7 +21,7 @@ function startProcessMetrics(): Registry {
   const registry = new Registry()
   collectDefaultMetrics({ register: registry })
   const limit = readAddressSpaceLimit()
-  if (limit === undefined) return registry // only Linux tells these
+  if (limit === undefined) return registry // the rest needs Linux's /proc
   const max = new Gauge({
     name: 'process_virtual_memory_max_bytes',
     help: 'Virtual memory limit of the process.',
@@ -36,7 +36,7 @@ function startProcessMetrics(): Registry {
   return registry
 }
 
-/** Shows a gauge under a second name. */
+/** Exports a gauge under a second name. */
 function mirror(registry: Registry, name: string, help: string, source: string): void {
   const second = new Gauge({
     name,
@@ -50,7 +50,7 @@ function mirror(registry: Registry, name: string, help: string, source: string):
   registry.registerMetric(second)
 }
 
-/** Shows a column of Linux's IP statistics, which are a line of names and a line of numbers. */
+/** Exports one column of the `IpExt` statistics in /proc/self/net/netstat, which are a header line and a value line. */
 function traffic(registry: Registry, name: string, help: string, column: string): void {
   const counter = new Counter({
     name,

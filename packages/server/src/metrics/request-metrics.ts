@@ -2,7 +2,7 @@ import type { etcdserverpb } from '@etcd-ts/api'
 import { exponentialBounds, Histogram } from './histogram.ts'
 import type { Labels } from './labelled-values.ts'
 
-/** A request's own field, as etcd's metrics write it: `LeaseGrant` for `leaseGrant`. */
+/** The operation of a request as etcd's metrics label it: `LeaseGrant` for the field `leaseGrant`. */
 export function operationName(request: etcdserverpb.InternalRaftRequest): string {
   const isOperation = ([name, value]: [string, unknown]): boolean =>
     name !== 'header' && typeof value === 'object'
@@ -10,7 +10,7 @@ export function operationName(request: etcdserverpb.InternalRaftRequest): string
   return name.charAt(0).toUpperCase() + name.slice(1)
 }
 
-/** The durations of one kind of work, apart for what has succeeded and what has failed. */
+/** A pair of latency histograms, for successes and for failures. */
 export class OutcomeSeconds {
   readonly #labels: Labels
   readonly #succeeded: Histogram
@@ -27,7 +27,7 @@ export class OutcomeSeconds {
     histogram.observe(tookMs / 1000)
   }
 
-  /** Those with observations, with the label `success`. */
+  /** The non-empty histograms, labelled with `success`. */
   children(): { readonly labels: Labels; readonly histogram: Histogram }[] {
     return [
       { labels: { ...this.#labels, success: 'true' }, histogram: this.#succeeded },
@@ -36,7 +36,7 @@ export class OutcomeSeconds {
   }
 }
 
-/** What an entry of the log asks for: `Put` or `LeaseGrant` of API 3, `PUT` or `QGET` of API 2. */
+/** The operation in a log entry, such as `Put` or `LeaseGrant` for v3, and `PUT` or `QGET` for v2. */
 export interface AppliedOperation {
   readonly version: 'v2' | 'v3'
   readonly name: string
@@ -45,17 +45,17 @@ export interface AppliedOperation {
 const WORK_BOUNDS = exponentialBounds(0.0001, 2, 20)
 const REQUEST_BOUNDS = exponentialBounds(0.001, 2, 14)
 
-/** How long requests take: as a whole, and in the store. */
+/** Latency histograms for whole requests, for apply, and for range reads. */
 export class RequestMetrics {
-  /** By name: no operation of one API is called like one of the other. */
+  /** Keyed by operation name alone, because v2 and v3 names never collide. */
   readonly #applies = new Map<string, OutcomeSeconds>()
   readonly #requests = new Map<string, OutcomeSeconds>()
-  /** Reading a range from the store. */
+  /** Time spent reading a range from the store. */
   readonly rangeReads = new OutcomeSeconds({}, WORK_BOUNDS)
-  /** A Range request, with its wait for the read index. */
+  /** End-to-end latency of Range requests, including the wait for ReadIndex. */
   readonly ranges = this.ofType('Range')
 
-  /** Requests from their arrival to their result. @param type `ReadonlyTxn`, or the name of an operation */
+  /** End-to-end latency of a request type. @param type `ReadonlyTxn` or an operation name */
   ofType(type: string): OutcomeSeconds {
     let seconds = this.#requests.get(type)
     if (seconds === undefined)
@@ -63,7 +63,7 @@ export class RequestMetrics {
     return seconds
   }
 
-  /** Applying the entries of an operation. */
+  /** Apply latency of an operation. */
   applying({ version, name }: AppliedOperation): OutcomeSeconds {
     let seconds = this.#applies.get(name)
     if (seconds === undefined)

@@ -4,25 +4,25 @@ import { splitHostPort, unescapeZone } from '@etcd-ts/data-dir'
 import { messageOf } from '@etcd-ts/platform'
 import type { ProxyValues } from '../config/index.ts'
 
-/** A member that a proxy may connect to. */
+/** A member that a proxy can connect to. */
 export interface ProxyEndpoint {
   /** `HOST:PORT` */
   readonly address: string
   readonly hostname: string
   readonly port: number
-  /** As it was given, or with the scheme of its record. */
+  /** As given in `--endpoints`, or built from the SRV record. */
   readonly url: string
-  /** Those with a higher number are for the time when no other can be reached. */
+  /** SRV priority. A higher value is used only when no endpoint with a lower one is reachable. */
   readonly priority: number
-  /** Its share of the connections, among those of equal priority. */
+  /** SRV weight: the share of connections among endpoints of equal priority. */
   readonly weight: number
 }
 
 /**
- * The members that the SRV records of `--discovery-srv` name, or else those of `--endpoints`. Records of members without TLS
- * count with `--insecure-discovery` only.
+ * Resolves the SRV records of `--discovery-srv`, or else parses `--endpoints`. Records for members without TLS are
+ * used only with `--insecure-discovery`.
  *
- * @throws Error if there are no such records
+ * @throws Error if discovery finds no usable record
  */
 export async function endpointsOf(flags: ProxyValues): Promise<ProxyEndpoint[]> {
   const domain = flags.text('discovery-srv')

@@ -1,4 +1,4 @@
-/** The methods of a proxy: each hands its calls on to a member. */
+/** The service table of the gRPC proxy, in which every method forwards its calls to a member. */
 import { type ServiceMethod, services } from '@etcd-ts/api'
 import {
   type CallContext,
@@ -15,12 +15,12 @@ import {
 import { statusOf } from '../rpc/respond.ts'
 import { type Rewriting, unchanged } from './namespace.ts'
 
-/** What members want to know of a caller. All other metadata concern one connection. */
+/** The metadata that members act on. All other metadata is hop-by-hop. */
 const FORWARDED = ['token', 'authorization', 'hasleader', 'client-api-version']
 
 /**
- * @param transport leads to the members
- * @param rewritings by the path of their methods
+ * @param transport connects to the members
+ * @param rewritings keyed by method path
  */
 export function forwardingServices(
   transport: Transport,
@@ -52,7 +52,7 @@ function metadataOf({ metadata }: CallContext): MetadataList {
   return forwarded
 }
 
-/** A member's refusal as it is, or that of a message which is none. */
+/** Passes a member's status through unchanged, and converts local errors such as a malformed message. */
 function statusOfError(error: unknown): Status {
   return error instanceof GrpcError ? error : statusOf(error)
 }
@@ -72,7 +72,7 @@ async function forwardUnary(
     ...(deadlineMs !== undefined && { deadlineMs }),
   }
   try {
-    // The request is valid until this function waits, and the transport may have to wait for a connection.
+    // Copy the request: its buffer is valid only until the first await, and the transport may wait for a connection.
     const response = await transport.unary(call.path, rewriting.request(Uint8Array.from(request)), options)
     call.respond(rewriting.response(response))
   } catch (error) {
@@ -85,7 +85,7 @@ async function forwardStream(call: StreamCall, transport: Transport, rewriting: 
   call.onCancel = () => gone.abort()
   call.pause(true)
   let member: TransportStream | undefined
-  // Either side stops the other while its own reader is slow.
+  // Backpressure propagates in both directions: a slow reader on one side pauses the other.
   let isFull = false
   call.onDrain = () => {
     isFull = false
@@ -115,7 +115,7 @@ async function forwardStream(call: StreamCall, transport: Transport, rewriting: 
     try {
       if (!open.write(rewriting.request(message))) call.pause(true)
     } catch (error) {
-      // Not a message of this method.
+      // The message could not be decoded for rewriting.
       open.cancel()
       call.end(statusOfError(error))
     }

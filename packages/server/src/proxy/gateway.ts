@@ -6,26 +6,26 @@ import { KEEPALIVE_MS } from '../listen/listener.ts'
 import type { Logger } from '../log/index.ts'
 import type { ProxyEndpoint } from './endpoints.ts'
 
-/** Without a limit, the system waits two minutes for a host that does not respond. */
+/** Without this timeout, the kernel waits two minutes for an unresponsive host. */
 const DIAL_TIMEOUT_MS = 30_000
 
 /** A member that the gateway forwards to. */
 interface Target extends ProxyEndpoint {
-  /** False after a connection to it has failed, until a later attempt succeeds. */
+  /** Cleared when a dial fails, and set again when a retry succeeds. */
   isActive: boolean
 }
 
 export interface GatewayOptions {
   readonly endpoints: readonly ProxyEndpoint[]
-  /** How long a member that could not be reached is left alone. */
+  /** Interval between attempts to reactivate unreachable members. */
   readonly retryDelayMs: number
   readonly clock: Clock
   readonly logger: Logger
 }
 
 /**
- * Forwards TCP connections to members, in turn, like `etcd gateway`. It reads nothing of what they carry, so TLS goes through
- * from end to end.
+ * `etcd gateway`: a TCP proxy that balances connections across members. It never inspects the traffic, so TLS is end
+ * to end.
  */
 export class Gateway {
   readonly #targets: readonly Target[]
@@ -37,9 +37,9 @@ export class Gateway {
     this.#targets = options.endpoints.map((endpoint) => ({ ...endpoint, isActive: true }))
   }
 
-  /** Listens on an address, until the process ends. @throws Error if it cannot be bound */
+  /** Listens until the process exits. @throws Error if the address cannot be bound */
   async listen(url: EndpointUrl): Promise<void> {
-    // Half-open, because a client may end its side before it has the answer.
+    // A client may half-close before it has read the response.
     await bind(url, () => createServer({ allowHalfOpen: true }, (client) => void this.#serve(client)))
     this.#options.logger.info('ready to proxy client requests', {
       endpoints: this.#targets.map(({ address }) => address),
@@ -58,7 +58,7 @@ export class Gateway {
         else join(client, member)
         return
       } catch (error) {
-        // The gateway's own shortage says nothing about the member.
+        // Running out of descriptors is the gateway's problem, so the member stays active.
         if (isOutOfDescriptors(error)) {
           this.#options.logger.warn('rejected connection', { error })
           break
@@ -72,7 +72,10 @@ export class Gateway {
     client.destroy()
   }
 
-  /** One of the active members of the best priority: by chance if they have weights, else in turn. */
+  /**
+   * Picks among the active members with the lowest priority value: at random by weight, or round-robin without
+   * weights.
+   */
   #pick(): Target | undefined {
     const active = this.#targets.filter(({ isActive }) => isActive)
     const best = Math.min(...active.map(({ priority }) => priority))
@@ -83,7 +86,7 @@ export class Gateway {
     return candidates.find(({ weight }) => (left -= weight) < 0)
   }
 
-  /** Tries the inactive members again, now and then. */
+  /** Probes the inactive members every `retryDelayMs`. */
   #retryLater(): void {
     const { clock, retryDelayMs, logger } = this.#options
     clock.setTimer(retryDelayMs, () => {
@@ -108,7 +111,7 @@ export class Gateway {
 
 function isOutOfDescriptors(error: unknown): boolean {
   const { code, syscall } = error as NodeJS.ErrnoException
-  // With glibc, EBUSY is what a lookup reports that cannot open the hosts file or a socket.
+  // With glibc, a lookup that cannot open the hosts file or a socket reports EBUSY.
   return code === 'EMFILE' || code === 'ENFILE' || (code === 'EBUSY' && syscall === 'getaddrinfo')
 }
 
@@ -128,7 +131,7 @@ function dial({ address, hostname, port }: ProxyEndpoint, clock: Clock): Promise
   })
 }
 
-/** Carries bytes both ways, until both sides have ended or one fails. */
+/** Pipes both directions until both sides have closed, or one fails. */
 function join(client: Socket, member: Socket): void {
   for (const [from, to] of [
     [client, member],

@@ -33,16 +33,16 @@ import { registeredProxies, stayRegistered } from './registration.ts'
 
 const DIAL_TIMEOUT_MS = 5000
 const HEALTH_TIMEOUT_MS = 1000
-/** As in grpc-go. Members disconnect a client that pings much more often. */
+/** The same minimum as in grpc-go. Members disconnect a client that pings much more often. */
 const PING_INTERVAL_MIN_MS = 10_000
 const PING_TIMEOUT_MS = 20_000
 const { RangeRequest, MemberListResponse, ClusterService, KVService } = etcdserverpb
 
 /**
- * Serves gRPC clients, and sends their calls on to members, like `etcd grpc-proxy`: over few connections, within a
- * namespace, or from where the members cannot be reached.
+ * Starts `etcd grpc-proxy`, which multiplexes the calls of its clients over a few connections to members, and can
+ * confine them to a namespace.
  *
- * @throws Error that names the flag at fault, or the address that cannot be bound
+ * @throws Error that names the invalid flag, or the address that cannot be bound
  */
 export async function startGrpcProxy(
   flags: ProxyValues,
@@ -102,7 +102,7 @@ export async function startGrpcProxy(
   logger.info('started gRPC proxy', { address })
 }
 
-/** Pings that find out when a member has disappeared without closing its connection. */
+/** Keepalive pings detect a member that has vanished without closing its connection. */
 function memberKeepalive(flags: ProxyValues): { keepalive?: ClientKeepalive } {
   const intervalMs = positiveMs(flags, 'dial-keepalive-time')
   if (intervalMs === undefined) return {}
@@ -120,7 +120,7 @@ function positiveMs(flags: ProxyValues, name: string): number | undefined {
   return ms > 0 ? ms : undefined
 }
 
-/** Every method of a member. A list of members has the proxies instead, so that clients stay with them. */
+/** Forwards every method except MemberList, which returns the proxies so that clients do not bypass them. */
 function servicesOf(flags: ProxyValues, members: Transport, logger: Logger): ServiceTable {
   const namespace = flags.text('namespace')
   const rewritings = namespace === '' ? new Map<string, Rewriting>() : namespaced(Buffer.from(namespace))
@@ -145,7 +145,9 @@ function servicesOf(flags: ProxyValues, members: Transport, logger: Logger): Ser
   return new Map([...forwarding, [ClusterService.MemberList.path, memberList]])
 }
 
-/** Members may be behind each other. A linearizable range never shows an older state than the one before. */
+/**
+ * Makes every range linearizable. Members may lag one another, so serializable reads could otherwise go back in time.
+ */
 function readInOrder(rewritings: Map<string, Rewriting>): void {
   const { path } = KVService.Range
   const { request, response } = rewritings.get(path) ?? unchanged
@@ -155,7 +157,7 @@ function readInOrder(rewritings: Map<string, Rewriting>): void {
   })
 }
 
-/** The pages of the proxy itself are below `/proxy`; the others are a member's. */
+/** The HTTP routes. `/metrics` returns a member's metrics, and `/proxy/metrics` the proxy's own. */
 function pagesOf(
   endpoints: readonly ProxyEndpoint[],
   tls: TlsOptions,
@@ -167,7 +169,8 @@ function pagesOf(
       const request = RangeRequest.encode({ key: Buffer.from('health'), countOnly: true })
       await members.unary(KVService.Range.path, request, { deadlineMs: HEALTH_TIMEOUT_MS })
     } catch (error) {
-      // The proxy has no user. A member checks that only after it has reached a quorum.
+      // The proxy sends no credentials. A member checks them only after reaching a quorum, so this error still proves
+      // health.
       if (!(error instanceof GrpcError && errorReason(error.message) === 'userEmpty')) {
         sendError(response, 503, JSON.stringify({ health: 'false', reason: messageOf(error) }))
         return

@@ -8,9 +8,9 @@ import type { ProxyEndpoint } from './endpoints.ts'
 const TIMEOUT_MS = 5000
 
 /**
- * Fetches a page from the first member that has it.
+ * Fetches `path` from the first endpoint that responds with 200.
  *
- * @throws Error if none has
+ * @throws Error from the last endpoint if none does
  */
 export async function pageOfMember(
   path: string,

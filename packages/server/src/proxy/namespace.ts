@@ -10,13 +10,12 @@ import {
 } from '@etcd-ts/api'
 import { prefixEnd } from '@etcd-ts/client'
 
-/** A change to the messages of one method, on their way to the members and back. */
+/** Transforms the requests and responses of one method as they pass through the proxy. */
 export interface Rewriting {
   readonly request: (bytes: Uint8Array) => Uint8Array
   readonly response: (bytes: Uint8Array) => Uint8Array
 }
 
-/** For methods whose messages stay as they are. */
 export const unchanged: Rewriting = { request: (bytes) => bytes, response: (bytes) => bytes }
 
 const FIRST_KEY = new Uint8Array(1)
@@ -24,9 +23,10 @@ const FIRST_KEY = new Uint8Array(1)
 const { KVService, LeaseService, WatchService } = pb
 
 /**
- * Puts a prefix before all keys that clients name, and takes it off all keys that they get, so that they see nothing else.
+ * Confines clients to a namespace: adds `prefix` to every key in a request, and strips it from every key in a
+ * response.
  *
- * @returns the rewritings by the path of their methods; all other methods name no keys
+ * @returns the rewritings by method path; the methods that are not listed are forwarded unchanged
  */
 export function namespaced(prefix: Uint8Array): Map<string, Rewriting> {
   const isInside = (key: Uint8Array): boolean => compareBytes(key.subarray(0, prefix.length), prefix) === 0
@@ -34,7 +34,7 @@ export function namespaced(prefix: Uint8Array): Map<string, Rewriting> {
   const strip = (key: Uint8Array): Uint8Array => (isInside(key) ? key.subarray(prefix.length) : key)
   const behind = prefixEnd(prefix)
 
-  /** A request without a key stays one, and a member refuses it. */
+  /** An empty key stays empty, so that the member still rejects the request. */
   const addToNamed = (key: Uint8Array): Uint8Array => (key.length === 0 ? key : add(key))
   const addToRange = (range: { key: Uint8Array; rangeEnd: Uint8Array }): void => {
     range.key = addToNamed(range.key)
@@ -102,7 +102,8 @@ export function namespaced(prefix: Uint8Array): Map<string, Rewriting> {
         pb.WatchRequest,
         ({ requestUnion }) => {
           if (requestUnion?.case !== 'createRequest') return
-          // A member accepts a watch without a key, and begins it at the first key of all.
+          // A member accepts an empty key in a watch and starts from the lowest key, which would escape the
+          // namespace.
           if (requestUnion.value.key.length === 0) requestUnion.value.key = FIRST_KEY
           addToRange(requestUnion.value)
         },

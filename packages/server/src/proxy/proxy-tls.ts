@@ -1,4 +1,4 @@
-/** TLS on both sides of the gRPC proxy. */
+/** TLS settings for both sides of the gRPC proxy. */
 import { X509Certificate } from 'node:crypto'
 import type { TlsOptions } from '@etcd-ts/client'
 import { systemClock, systemDisk, systemRandom } from '@etcd-ts/platform'
@@ -16,7 +16,7 @@ import { TlsFiles } from '../listen/tls-files.ts'
 import { type LiveSettings, TlsSource } from '../listen/tls-source.ts'
 import type { Logger } from '../log/index.ts'
 
-/** For connections to members. @throws Error that names the flag and the file, if one cannot be used */
+/** TLS for connections to members. @throws Error that names the flag and the file, if a file cannot be used */
 export function memberTls(flags: ProxyValues): TlsOptions {
   const files = new TlsFiles(systemDisk)
   const file = (flag: string): { flag: string; path: string } => ({ flag, path: flags.text(flag) })
@@ -34,15 +34,20 @@ export function memberTls(flags: ProxyValues): TlsOptions {
   }
 }
 
-/** Without this, the proxy would silently do without TLS or without a certificate. */
+/**
+ * Rejects an incomplete pair of flags, with which the proxy would silently run without TLS or without a certificate.
+ */
 function requireWith(flags: ProxyValues, given: string, needed: string): void {
   if (flags.text(given) !== '' && flags.text(needed) === '')
     throw new Error(`--${given} needs --${needed} as well`)
 }
 
-/** A member with `--client-cert-auth` would take every client of the proxy that sends no token for the user of this name. */
+/**
+ * A member with `--client-cert-auth` would authenticate every anonymous client of the proxy as the user with this
+ * common name.
+ */
 function rejectCommonName(pem: string | Buffer, path: string): void {
-  // A certificate with an empty subject has none here, whatever the types say.
+  // Despite its type, `subject` is undefined for a certificate with an empty subject.
   const [, name] = /(?:^| \+ )CN=(.+)$/m.exec(new X509Certificate(pem).subject ?? '') ?? []
   if (name === undefined) return
   throw new Error(
@@ -53,9 +58,9 @@ function rejectCommonName(pem: string | Buffer, path: string): void {
 }
 
 /**
- * For connections of clients to `url`; undefined without a certificate.
+ * TLS for client connections to `url`; undefined if no certificate is configured.
  *
- * @throws Error that names the flag and the file, if one cannot be used
+ * @throws Error that names the flag and the file, if a file cannot be used
  */
 export function proxyListenerTls(
   flags: ProxyValues,

@@ -6,9 +6,9 @@ import type { Logger } from '../log/index.ts'
 
 export interface RegistrationOptions {
   readonly client: TransportClient
-  /** The keys of all proxies begin with it. */
+  /** The key prefix that all proxies share. */
   readonly prefix: string
-  /** Where clients reach this proxy. */
+  /** The advertised client address of this proxy. */
   readonly address: string
   readonly ttlSeconds: number
   readonly logger: Logger
@@ -16,7 +16,10 @@ export interface RegistrationOptions {
 
 const RETRY_MS = 1000
 
-/** Keeps a key with the address of this proxy, until the process ends. */
+/**
+ * Publishes the proxy's address in a key attached to a lease, and registers again whenever the lease is lost. Never
+ * returns.
+ */
 export async function stayRegistered(options: RegistrationOptions): Promise<never> {
   const { client, prefix, address, ttlSeconds, logger } = options
   const value = JSON.stringify({ Op: 0, Addr: address, Metadata: JSON.stringify({ name: hostname() }) })
@@ -38,13 +41,13 @@ export async function stayRegistered(options: RegistrationOptions): Promise<neve
   }
 }
 
-/** The proxies that have registered themselves, as members, so that clients go on to another proxy and to no member. */
+/** Lists the registered proxies as members, so that clients that sync their endpoints fail over to proxies only. */
 export async function registeredProxies(
   client: TransportClient,
   prefix: string,
 ): Promise<etcdserverpb.MemberInit[]> {
   const key = Buffer.from(`${prefix}/`)
-  const rangeEnd = Buffer.from(`${prefix}0`) // 0 comes after /
+  const rangeEnd = Buffer.from(`${prefix}0`) // '0' is the byte after '/'
   const { kvs } = await client.kv.range({ key, rangeEnd, serializable: true })
   return kvs.flatMap(({ value }) => {
     const { Addr: address = '', Metadata: metadata = '' } = fieldsOf(Buffer.from(value).toString())
@@ -53,7 +56,7 @@ export async function registeredProxies(
   })
 }
 
-/** The texts in a JSON object; none if it is something else. */
+/** Parses a JSON object. Any other input yields no fields. */
 function fieldsOf(json: string): Partial<Record<string, string>> {
   try {
     const value: unknown = JSON.parse(json)

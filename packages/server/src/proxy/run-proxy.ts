@@ -5,10 +5,10 @@ import { endpointsOf } from './endpoints.ts'
 import { Gateway } from './gateway.ts'
 import { startGrpcProxy } from './grpc-proxy.ts'
 
-/** What etcd makes of `--retry-delay=0`. */
+/** etcd substitutes this for `--retry-delay=0`. */
 const UNSET_RETRY_DELAY_MS = 5 * 60_000
 
-/** Runs `etcd gateway start` or `etcd grpc-proxy start` until a signal ends the process. */
+/** Runs `etcd gateway start` or `etcd grpc-proxy start` until the process is signalled. */
 export async function runProxy({ command, flags }: ProxyArguments): Promise<void> {
   const level = command === 'grpc-proxy' && flags.isOn('debug') ? 'debug' : 'info'
   const logger = createLogger({ ...defaultLogSettings, level }, systemClock, `etcdmain/${command}`)

@@ -1,33 +1,33 @@
 /**
- * The frames that a member and a TLS process exchange:
+ * The frame format between a member and a TLS process, with sizes in bytes:
  *
  *     connection (4) | kind (1) | length (3) | payload
  *
- * Numbers are big-endian. `FrameKind` says what a payload is.
+ * Integers are big-endian. `FrameKind` defines the payloads.
  */
 import type { Socket } from 'node:net'
 
 export const FrameKind = {
-  /** To the member: a client has connected (`Arrival`). */
+  /** To the member: a client completed the handshake. Payload: `Arrival` as JSON. */
   Accepted: 0,
-  /** To the member: a client has been refused because of TLS (`Refusal`). */
+  /** To the member: a client failed the handshake or verification. Payload: `Rejection` as JSON. */
   Rejected: 1,
-  /** Bytes of the connection, without their encryption. */
+  /** Plaintext bytes of the connection. */
   Data: 2,
-  /** So many bytes (4) have been read, and as many more may come. */
+  /** Flow control. Payload: the number of bytes consumed (uint32), which is added to the sender's window. */
   Credit: 3,
-  /** No more bytes follow in this direction. */
+  /** Half-close: no more data follows in this direction. */
   End: 4,
-  /** To the member: its end has left, and all that was before it. */
+  /** To the member: its `End` and all earlier data have been flushed to the client. */
   Ended: 5,
-  /** The connection is closed: an error's code, or nothing. */
+  /** The connection is closed. Payload: an error code, or empty. */
   Close: 6,
 } as const
 export type FrameKind = (typeof FrameKind)[keyof typeof FrameKind]
 
-/** What either end may send on a connection before the other has read it. */
+/** The flow-control window of each connection, in each direction. */
 export const CREDIT_BYTES = 256 * 1024
-/** Bytes that have been read are reported in steps of this size. */
+/** Credit is returned once this many bytes have been consumed. */
 export const CREDIT_STEP_BYTES = CREDIT_BYTES / 4
 
 const HEADER_BYTES = 8
@@ -35,21 +35,20 @@ const PAYLOAD_BYTES_MAX = 0xff_ffff
 const BUFFER_BYTES = 64 * 1024
 const NOTHING = new Uint8Array()
 
-/** One end of the pipe. What a turn of the event loop has to send leaves at its end, in one piece. */
+/** One end of the pipe. The frames of one event-loop iteration are batched into a single write. */
 export class FramePipe {
   readonly #socket: Socket
   readonly #onFrame: (connection: number, kind: FrameKind, payload: Buffer) => void
   #buffer = Buffer.allocUnsafeSlow(BUFFER_BYTES)
   #at = 0
   #isScheduled = false
-  /** The parts of a frame that has not come completely, */
+  /** The chunks of an incomplete frame. */
   #parts: Buffer[] = []
-  /** their length, */
   #partBytes = 0
-  /** and the length at which there is more to know. */
+  /** Parsing resumes once `#partBytes` reaches this size. */
   #wantedBytes = 0
 
-  /** @param onFrame gets payloads that nobody changes afterwards */
+  /** @param onFrame may retain `payload`, which is never modified */
   constructor(socket: Socket, onFrame: (connection: number, kind: FrameKind, payload: Buffer) => void) {
     this.#socket = socket
     this.#onFrame = onFrame
@@ -86,7 +85,7 @@ export class FramePipe {
     this.send(connection, FrameKind.Credit, payload)
   }
 
-  /** Ends the pipe after all that was sent. */
+  /** Flushes pending frames and ends the pipe. */
   end(): void {
     this.#flush()
     this.#socket.end()
@@ -107,7 +106,7 @@ export class FramePipe {
     const socket = this.#socket
     socket.write(this.#buffer.subarray(0, this.#at))
     this.#at = 0
-    // What the system has not taken yet belongs to the socket.
+    // The socket still references the buffer if the write did not complete, so it cannot be reused.
     if (socket.writableLength > 0 || this.#buffer.length > BUFFER_BYTES)
       this.#buffer = Buffer.allocUnsafeSlow(BUFFER_BYTES)
   }

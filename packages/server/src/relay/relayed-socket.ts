@@ -4,20 +4,20 @@ import { type Timer, systemClock } from '@etcd-ts/platform'
 import { setVerifiedNames } from '../auth/common-name.ts'
 import { CREDIT_BYTES, CREDIT_STEP_BYTES, FrameKind, type FramePipe } from './frame-pipe.ts'
 
-/** What a member learns of a client that another process has let in. */
+/** Describes a connection that a TLS process has accepted. */
 export interface Arrival {
-  /** The number of the address to which the client has connected. */
+  /** Index of the listener that the client connected to. */
   readonly gate: number
   readonly remoteAddress: string | undefined
   readonly remotePort: number | undefined
   readonly alpnProtocol: string | false | null
-  /** As `verifiedNamesOf` returns them. */
+  /** The common names of the verified client chain; see `verifiedNamesOf`. */
   readonly verifiedNames: readonly string[]
 }
 
 /**
- * A connection whose socket is in another process. It has the properties and methods of a `TLSSocket` that servers use, and treats
- * a slow client in the same way: what the client does not take waits here.
+ * Stands in for a `TLSSocket` that lives in a TLS process. It implements the subset that the servers use, including
+ * backpressure: data that the client does not read stays buffered here.
  */
 export class RelayedSocket extends Duplex {
   readonly encrypted = true
@@ -28,11 +28,11 @@ export class RelayedSocket extends Duplex {
   readonly #id: number
   #credit = CREDIT_BYTES
   #sentBytes = 0
-  /** What `_write` could not send for lack of credit. */
+  /** The part of the current write that is waiting for credit. */
   #unsent: Uint8Array | undefined
   #onSent: (() => void) | undefined
   #onEnded: (() => void) | undefined
-  /** Bytes that the owner has read since the last report. */
+  /** Bytes consumed since credit was last returned. */
   #readBytes = 0
   #isClosedThere = false
   #timeoutMs = 0
@@ -52,17 +52,17 @@ export class RelayedSocket extends Duplex {
     return this.#sentBytes + this.writableLength
   }
 
-  /** The listener has done this already. */
+  /** A no-op: the listener has set this option on the real socket. */
   setNoDelay(): this {
     return this
   }
 
-  /** The same. */
+  /** A no-op, like `setNoDelay`. */
   setKeepAlive(): this {
     return this
   }
 
-  /** Emits `timeout` after a time without bytes in either direction; 0 turns this off. */
+  /** Emits `timeout` after `timeoutMs` without traffic in either direction; 0 disables it. */
   setTimeout(timeoutMs: number, onTimeout?: () => void): this {
     this.#timeoutMs = timeoutMs
     this.#startTimer()
@@ -76,14 +76,14 @@ export class RelayedSocket extends Duplex {
       this.#timeoutMs > 0 ? systemClock.setTimer(this.#timeoutMs, () => this.emit('timeout')) : undefined
   }
 
-  /** Closes the connection when everything has left. */
+  /** Closes the connection once all pending data has been flushed. */
   destroySoon(): void {
     if (this.writable) this.end()
     if (this.writableFinished) this.destroy()
     else this.once('finish', () => this.destroy())
   }
 
-  // ---- from the other process
+  // ---- frames from the TLS process
 
   onFrame(kind: FrameKind, payload: Buffer): void {
     if (this.destroyed) return
@@ -109,13 +109,13 @@ export class RelayedSocket extends Duplex {
     }
   }
 
-  /** The socket is gone. @param code of the error, or empty */
+  /** Reports that the real socket has closed. @param code the error code, or empty for a clean close */
   lost(code: string): void {
     this.#isClosedThere = true
     this.destroy(code === '' ? undefined : Object.assign(new Error(`read ${code}`), { code }))
   }
 
-  // ---- from the owner
+  // ---- Duplex implementation
 
   override _read(): void {
     this.#reportRead()

@@ -1,8 +1,8 @@
 /**
- * A process that does the TLS of a member's clients. `tls-processes.ts` starts it, and hands over each new connection. Decrypted bytes
- * go to the member through a pipe, and its answers come back.
+ * Entry point of a process that terminates client TLS. `tls-processes.ts` forks it and passes it new connections.
+ * Plaintext is relayed to and from the member over a pipe.
  *
- * The member loads this file by its address, so a bundle must keep it beside itself under this name.
+ * The member forks this file by URL, so a bundle must ship it alongside, under this name.
  */
 import { Socket } from 'node:net'
 import type { TLSSocket } from 'node:tls'
@@ -14,9 +14,9 @@ import { CREDIT_BYTES, CREDIT_STEP_BYTES, FrameKind, FramePipe } from './frame-p
 import type { Arrival } from './relayed-socket.ts'
 import type { HandOver, Rejection } from './tls-processes.ts'
 
-/** The descriptor of the pipe. */
+/** File descriptor of the pipe to the member. */
 const PIPE = 3
-/** Time for clients to take the last answers when the member has ended. */
+/** Grace period for clients to read their last responses after the member has closed the pipe. */
 const LINGER_MS = 1000
 
 process.on('uncaughtException', exitWithTrace)
@@ -26,12 +26,12 @@ let lastId = 0
 const toMember = new Socket({ fd: PIPE })
 const pipe = new FramePipe(toMember, (id, kind, payload) => relays.get(id)?.onFrame(kind, payload))
 
-/** Carries the bytes of one connection. */
+/** Relays one connection. */
 class Relay {
   readonly #id = ++lastId
   readonly #socket: TLSSocket
   #credit = CREDIT_BYTES
-  /** Bytes that the client has taken since the last report. */
+  /** Bytes written to the client since credit was last returned. */
   #takenBytes = 0
   #error = ''
 
@@ -82,13 +82,13 @@ class Relay {
     this.#takenBytes = 0
   }
 
-  /** The member has ended. */
+  /** Flushes and closes the connection at shutdown. */
   end(): void {
     this.#socket.destroySoon()
   }
 }
 
-/** By the number of the address. The member sends other settings when its files have changed. */
+/** Indexed by listener. The member sends new settings when its TLS files change. */
 const settings: ListenerTls[] = []
 const gates: TlsGate[] = []
 
@@ -110,7 +110,7 @@ function gateOf({ gate, tls }: HandOver): TlsGate {
 
 process.on('message', (handOver: HandOver, socket: Socket | undefined) => {
   const gate = gateOf(handOver)
-  // The client may have gone meanwhile.
+  // The socket is missing if the client disconnected during the transfer.
   if (socket === undefined) return
   gate.take(socket)
 })
@@ -121,5 +121,6 @@ toMember.on('end', () => {
   systemClock.setTimer(LINGER_MS, () => process.exit())
 })
 toMember.on('error', () => process.exit())
-// The signals of a terminal reach all processes of the member, which ends them itself.
+// A terminal signals the whole process group. Ignore that: the member shuts this process down after draining its
+// clients.
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => undefined)

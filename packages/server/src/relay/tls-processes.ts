@@ -7,29 +7,30 @@ import type { Logger } from '../log/index.ts'
 import { FrameKind, FramePipe } from './frame-pipe.ts'
 import { type Arrival, RelayedSocket } from './relayed-socket.ts'
 
-/** The message that comes with each new connection. */
+/** The IPC message that accompanies each new connection. */
 export interface HandOver {
-  /** The number of the address to which the client has connected. */
+  /** Index of the listener that the client connected to. */
   readonly gate: number
-  /** The settings of that address, when the process does not have them yet. */
+  /** The listener's TLS settings; omitted if the process already has the current ones. */
   readonly tls?: ListenerTls
 }
 
-/** A client that was refused. */
+/** A failed handshake, as reported by a TLS process. */
 export interface Rejection extends RejectedClient {
   readonly gate: number
   readonly error: string
 }
 
-/** An address whose clients speak TLS. */
+/** A TLS listener. */
 interface Gate {
   readonly tls: CurrentTls
   readonly outcome: TlsOutcome
 }
 
 /**
- * Processes that do the TLS of a member's clients, so that its own thread has time for their requests. The member accepts connections,
- * and hands them over in turn. It gets back sockets that behave like those that `TlsGate` accepts.
+ * A pool of processes that terminate client TLS, which takes that CPU time off the member's event loop. The member
+ * accepts connections and distributes them round-robin. Each comes back as a socket that behaves like one accepted by
+ * `TlsGate`.
  */
 export class TlsProcesses implements TlsHelpers {
   readonly #processes: (TlsProcess | undefined)[]
@@ -54,7 +55,7 @@ export class TlsProcesses implements TlsHelpers {
     }
   }
 
-  /** Ends the processes. Clients get what was written before. */
+  /** Stops the processes, after they have flushed what was written to clients. */
   async close(): Promise<void> {
     await Promise.all(this.#processes.map(async (process) => process?.close()))
   }
@@ -74,9 +75,9 @@ class TlsProcess {
   readonly #pipe: FramePipe
   readonly #gates: readonly Gate[]
   readonly #sockets = new Map<number, RelayedSocket>()
-  /** The settings that the process has, by address. */
+  /** The settings last sent to the process, indexed by listener. */
   readonly #known: ListenerTls[] = []
-  /** Connections that are on their way to the process. */
+  /** Sockets whose transfer is in progress. They must be destroyed here if the process exits first. */
   readonly #leaving = new Set<Socket>()
   #isClosing = false
 
@@ -90,7 +91,7 @@ class TlsProcess {
     this.#child = child
     const pipe = child.stdio[3] as Socket
     this.#pipe = new FramePipe(pipe, (id, kind, payload) => this.#onFrame(id, kind, payload))
-    pipe.on('error', () => undefined) // the process has ended, which `exit` tells
+    pipe.on('error', () => undefined) // handled by `exit` below
     child.on('error', () => undefined)
     child.once('exit', (code, signal) => {
       for (const socket of this.#leaving) socket.destroy()

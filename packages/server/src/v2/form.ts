@@ -1,18 +1,18 @@
 import { quote } from '@etcd-ts/api'
 import { unescape } from '../http/target.ts'
 
-/** The parameters of a request. Of several with one name, the first counts. */
+/** The parameters of a request. If a name is repeated, the first value wins. */
 export type Form = ReadonlyMap<string, string>
 
-/** The parameters of a request are invalid. The message is etcd's. */
+/** Malformed request parameters. The message is etcd's. */
 export class FormError extends Error {
   override readonly name = 'FormError'
 }
 
-/** The longest body of parameters. */
+/** Maximum size of a form body. */
 export const FORM_BYTES_MAX = 10 * 1024 * 1024
 
-/** Characters that may have to be decoded, or refused. */
+/** Characters that require decoding or validation. Text without them takes the fast path. */
 const NOT_PLAIN = /[%+;\x80-\uffff]/
 
 const TOKEN = /^[!#$%&'*+.^_`|~0-9A-Za-z-]+/
@@ -20,10 +20,10 @@ const PARAMETER =
   /^\s*;\s*([!#$%&'*+.^_`|~0-9A-Za-z-]+)\s*=\s*([!#$%&'*+.^_`|~0-9A-Za-z-]+|"(?:[^"\\\r\n]|\\.)*")/
 
 /**
- * Reads the parameters of the body, if there is one, and then those of the query.
+ * Parses the form body and then the query string, so body parameters take precedence.
  *
- * @param query still encoded
- * @param body undefined when the request has no form in its body
+ * @param query still percent-encoded
+ * @param body undefined if the request has no form body
  * @throws FormError
  */
 export function parseForm(query: string, body: string | undefined): Form {
@@ -34,7 +34,7 @@ export function parseForm(query: string, body: string | undefined): Form {
   return form
 }
 
-/** @returns the fault of the pairs, or undefined */
+/** @returns an error message if a pair is malformed */
 function addPairs(form: Map<string, string>, text: string): string | undefined {
   if (text === '') return undefined
   const isPlain = !NOT_PLAIN.test(text)
@@ -60,10 +60,10 @@ function decode(text: string, isPlain: boolean): ReturnType<typeof unescape> {
 }
 
 /**
- * Whether a body of this content type is a form.
+ * Whether a body of this content type is a URL-encoded form.
  *
- * @param contentType empty when the header is missing
- * @throws FormError when it is invalid
+ * @param contentType empty if the header is missing
+ * @throws FormError if the content type is malformed
  */
 export function isForm(contentType: string): boolean {
   if (contentType === 'application/x-www-form-urlencoded') return true

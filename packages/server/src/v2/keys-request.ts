@@ -1,17 +1,17 @@
 import { V2Code, V2Error } from '@etcd-ts/v2store'
 import type { Form } from './form.ts'
 
-/** The parameters of a request for `/v2/keys`. */
+/** The parameters of a `/v2/keys` request. */
 export interface KeysRequest {
-  /** The path in the store: `/1` and the key. */
+  /** The path in the store: the key prefixed with `/1`. */
   readonly path: string
   readonly value: string
   readonly isDir: boolean
-  /** Seconds, or undefined for a node that stays. */
+  /** In seconds; undefined if the node does not expire. */
   readonly ttl: bigint | undefined
-  /** Empty: any. */
+  /** Empty means no condition. */
   readonly prevValue: string
-  /** 0n: any. */
+  /** 0n means no condition. */
   readonly prevIndex: bigint
   readonly prevExist: boolean | undefined
   readonly refresh: boolean | undefined
@@ -20,12 +20,12 @@ export interface KeysRequest {
   readonly sorted: boolean
   readonly quorum: boolean
   readonly wait: boolean
-  /** 0 for events from now on; infinite for an index that cannot be reached. */
+  /** 0 watches future events only. Infinity stands for an index above 2^53, which is never reached. */
   readonly waitIndex: number
   readonly stream: boolean
 }
 
-/** The folder of users' keys in the store. */
+/** The store directory that holds client keys. */
 export const KEYS_ROOT = '/1'
 
 const TRUE = ['1', 't', 'T', 'true', 'TRUE', 'True']
@@ -33,10 +33,10 @@ const FALSE = ['0', 'f', 'F', 'false', 'FALSE', 'False']
 const UINT64_MAX = 2n ** 64n - 1n
 
 /**
- * Reads the parameters of a request.
+ * Parses and validates the parameters of a request.
  *
- * @param key what follows `/v2/keys` in its path: empty, or a slash and more
- * @throws V2Error with the index 0 for the first invalid parameter, in etcd's order
+ * @param key the path after `/v2/keys`: empty, or starting with a slash
+ * @throws V2Error with index 0 for the first invalid parameter, in etcd's order of checks
  */
 export function parseKeysRequest(method: string, key: string, form: Form): KeysRequest {
   const path = KEYS_ROOT + (key.endsWith('/') ? key.slice(0, -1) : key)
@@ -81,7 +81,10 @@ export function parseKeysRequest(method: string, key: string, form: Form): KeysR
   }
 }
 
-/** A request without parameters. A literal, because spreading so many fields would take a tenth of the time of a GET. */
+/**
+ * A request without parameters. Written as a literal, because spreading this many fields would take a tenth of a
+ * GET's time.
+ */
 function plainRequest(path: string): KeysRequest {
   return {
     path,
@@ -102,12 +105,12 @@ function plainRequest(path: string): KeysRequest {
   }
 }
 
-/** An error of the request itself, which has not reached the store. */
+/** An error raised before the request reached the store, and which therefore has index 0. */
 export function requestError(code: number, cause: string): V2Error {
   return new V2Error(code, cause, 0)
 }
 
-/** An unsigned number of 64 bits, or undefined when it is not given. */
+/** Parses a uint64; undefined if the parameter is absent. */
 function numberOf(form: Form, name: string, code: number): bigint | undefined {
   const text = form.get(name)
   if (text === undefined) return undefined
@@ -123,7 +126,7 @@ function flagOf(form: Form, name: string): boolean {
   return booleanOf(text, `invalid value for "${name}"`)
 }
 
-/** A boolean whose absence means something. */
+/** Parses a boolean for which absent differs from false. */
 function choiceOf(form: Form, name: string): boolean | undefined {
   const text = form.get(name)
   return text === undefined ? undefined : booleanOf(text, `invalid value for ${name}`)

@@ -12,14 +12,14 @@ import { KEYS_ROOT, type KeysRequest, parseKeysRequest, requestError } from './k
 import { UniqueTimes } from './wall-time.ts'
 
 const METHODS = ['HEAD', 'GET', 'PUT', 'POST', 'DELETE']
-/** The actions whose answers `noValueOnSuccess` shortens. */
+/** The actions whose responses omit the node when `noValueOnSuccess` is set. */
 const SHORTENED = ['set', 'create', 'update', 'compareAndSwap']
 
 const NS_PER_SECOND = 1_000_000_000n
-/** An answer that is longer leaves in several parts. */
+/** Larger responses are written in chunks of about this size. */
 const CHUNK_CHARS = 64 * 1024
 
-/** `/v2/keys` and everything below it. */
+/** Serves `/v2/keys`. */
 export class Keys {
   readonly #parts: V2Parts
   readonly #guard: V2Guard
@@ -35,11 +35,7 @@ export class Keys {
     this.#times = new UniqueTimes(parts.clock)
   }
 
-  /**
-   * Answers a request.
-   *
-   * @param key what follows `/v2/keys` in its path: empty, or a slash and more
-   */
+  /** @param key the path after `/v2/keys`: empty, or starting with a slash */
   handle(request: HttpRequest, response: HttpResponse, key: string, query: string): void {
     if (rejectsMethod(request, response, METHODS)) return
     response.setHeader('X-Etcd-Cluster-Id', this.#clusterId)
@@ -67,7 +63,7 @@ export class Keys {
         .v2<V2Event>(this.#proposal(request.method ?? '', parsed))
         .then((event) => this.#sendEvent(response, event, parsed.noValueOnSuccess), fail)
     } else if (request.method === 'GET' && parsed.quorum) {
-      // Etcd sends such a read through the log; a ReadIndex round promises the same without a sync.
+      // etcd sends a quorum read through the log. ReadIndex gives the same guarantee without an fsync.
       loop
         .catchUp()
         .then(() => this.#sendNode(response, parsed))
@@ -79,7 +75,7 @@ export class Keys {
     }
   }
 
-  /** Answers with what this member has now. @throws V2Error */
+  /** Responds from local state. @throws V2Error */
   #sendNode(response: HttpResponse, { path, recursive, sorted }: KeysRequest): void {
     const { index, text, rest } = this.#parts.cluster.v2.read(path, { recursive, sorted }, KEYS_ROOT)
     setStoreHeaders(response, index, this.#parts.loop)
@@ -87,7 +83,7 @@ export class Keys {
     else this.#writeListing(response, text, rest)
   }
 
-  /** The request in the form of the log. */
+  /** Converts a request to its log entry. */
   #proposal(method: string, parsed: KeysRequest): etcdserverpb.RequestInit {
     const { path, value, isDir, ttl, prevValue, prevIndex, prevExist, refresh } = parsed
     const { recursive, sorted, quorum } = parsed
@@ -107,12 +103,12 @@ export class Keys {
     }
   }
 
-  /** The log has 64 bits for the time: like etcd, a TTL of some hundred years overflows. */
+  /** The log entry stores an int64 of nanoseconds, so a TTL of a few hundred years wraps around, as in etcd. */
   #expirationNs(ttl: bigint): bigint {
     return BigInt.asIntN(64, this.#times.nextNs() + ttl * NS_PER_SECOND)
   }
 
-  /** Answers with what a write has done. */
+  /** Sends the result of a write. */
   #sendEvent(response: HttpResponse, event: V2Event, noValue: boolean): void {
     const { action } = event
     const isCreated = action === 'create' || (action === 'set' && event.prevNode === undefined)
@@ -122,7 +118,7 @@ export class Keys {
     endWith(response, isShort ? `{"action":"${action}"}\n` : `${eventText(event, KEYS_ROOT)}\n`)
   }
 
-  /** Writes a large directory beside everything else, and pauses while the client does not read. */
+  /** Streams a large directory as a scheduler task, and pauses under backpressure. */
   #writeListing(response: HttpResponse, text: string, rest: Iterator<string>): void {
     void this.#parts.scheduler.run(this.#write(response, text, rest), { priority: 'request' })
   }
@@ -133,7 +129,7 @@ export class Keys {
       text += next.value
       if (text.length >= CHUNK_CHARS) {
         if (!response.write(text)) {
-          // A fast client's system takes the text at once, and `drain` comes within the same turn.
+          // Reschedule instead of continuing: with a fast client, `drain` fires within the same event-loop iteration.
           response.once('drain', () => this.#writeListing(response, '', rest))
           return
         }
@@ -155,7 +151,7 @@ function endWith(response: HttpResponse, body: string): void {
   response.end(body)
 }
 
-/** Gives `onForm` the parameters of a request, or `onFailed` the error. */
+/** Passes the request parameters to `onForm`. Errors, including those that `onForm` throws, go to `onFailed`. */
 function readForm(
   request: HttpRequest,
   query: string,
@@ -178,7 +174,7 @@ function readForm(
     collectBody(request, FORM_BYTES_MAX, (body) => {
       attempt(() => {
         if (body === undefined) throw new FormError('http: POST too large')
-        onForm(parseForm(query, body.toString('latin1'))) // a character for each byte
+        onForm(parseForm(query, body.toString('latin1'))) // preserves the raw bytes
       })
     })
   })

@@ -18,7 +18,6 @@ import type { RaftLoop } from '../raft/raft-loop.ts'
 import { sendJson, sendMessage, collectJson, whenResolved } from './responses.ts'
 import type { V2Guard } from './v2-parts.ts'
 
-/** The parts of a member behind `/v2/members`. */
 export interface MembersParts {
   readonly cluster: Cluster
   readonly loop: Pick<RaftLoop, 'leader'>
@@ -27,7 +26,7 @@ export interface MembersParts {
 
 const METHODS = ['GET', 'POST', 'DELETE', 'PUT']
 
-/** `/v2/members`: the members of the cluster. */
+/** Serves `/v2/members`. */
 export class Members {
   readonly #parts: MembersParts
   readonly #guard: V2Guard
@@ -39,7 +38,7 @@ export class Members {
     this.#clusterId = hexId(parts.cluster.id)
   }
 
-  /** @param name what follows `/v2/members/` in the path */
+  /** @param name the path after `/v2/members/` */
   handle(request: HttpRequest, response: HttpResponse, name: string): void {
     if (rejectsMethod(request, response, METHODS)) return
     const fail = (error: unknown): void => sendFailure(response, error)
@@ -88,7 +87,7 @@ export class Members {
     )
   }
 
-  /** PUT and DELETE of one member. */
+  /** Handles PUT and DELETE of one member. */
   #change(request: HttpRequest, response: HttpResponse, name: string): void {
     if (name === '') {
       sendError(response, 405, 'Method Not Allowed')
@@ -125,7 +124,7 @@ export class Members {
   }
 }
 
-/** Answers with the reason only when it is a conflict, like etcd. */
+/** As in etcd, only conflicts report their cause. Every other failure is a bare 500. */
 function sendFailure(response: HttpResponse, error: unknown): void {
   const isConflict =
     error instanceof ApiError && (error.reason === 'peerUrlExist' || error.reason === 'memberExist')
@@ -138,7 +137,7 @@ function memberJson({ id, name, peerUrls, clientUrls }: Member): string {
   return `{"id":"${hexId(id)}","name":${formatJson(name)},${urls}}`
 }
 
-/** Gives `onUrls` the peer URLs in a request's body. Answers an invalid body itself (400, 415). */
+/** Passes the peer URLs in a request body to `onUrls`. Responds with 400 or 415 if the body is invalid. */
 function collectUrls(
   request: HttpRequest,
   response: HttpResponse,
@@ -158,9 +157,9 @@ function collectUrls(
 }
 
 /**
- * Reads the URLs of `{"peerURLs":[..]}`, and sorts them. The case of the name does not matter.
+ * Parses `{"peerURLs":[..]}` and sorts the URLs. The field name is case-insensitive.
  *
- * @throws JsonError, or ConfigError for an invalid URL; both with etcd's text
+ * @throws JsonError, or ConfigError for an invalid URL; both with etcd's message
  */
 export function parseUrls(text: string): readonly string[] {
   const json = parseJson(text)

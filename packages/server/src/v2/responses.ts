@@ -5,7 +5,6 @@ import { collectBody } from '../http/whole-body.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import { KEYS_ROOT } from './keys-request.ts'
 
-/** Answers with JSON. */
 export function sendJson(response: HttpResponse, status: number, body: string): void {
   response.statusCode = status
   response.setHeader('Content-Type', 'application/json')
@@ -13,7 +12,7 @@ export function sendJson(response: HttpResponse, status: number, body: string): 
   response.end(body)
 }
 
-/** Sets the headers of an answer from the store. @param index of the store */
+/** Sets the headers that every key response carries. @param index the v2 store's index */
 export function setStoreHeaders(
   response: HttpResponse,
   index: number,
@@ -25,7 +24,7 @@ export function setStoreHeaders(
   response.setHeader('X-Raft-Term', term)
 }
 
-/** Answers with an error: `{"message":...}`, without a newline. Errors of keys have another form. */
+/** Sends an error as `{"message":...}`, without a trailing newline. Key requests use `sendKeyError` instead. */
 export function sendMessage(response: HttpResponse, status: number, message: string): void {
   sendJson(response, status, `{"message":${formatJson(message)}}`)
 }
@@ -41,7 +40,7 @@ const STATUS: Readonly<Record<number, number>> = {
   [V2Code.leaderElect]: 500,
 }
 
-/** Answers a request for keys with an error of the store; any other error gets etcd's code 300. */
+/** Sends the error of a key request. Anything but a `V2Error` is reported as code 300, as in etcd. */
 export function sendKeyError(response: HttpResponse, error: unknown): void {
   const shown =
     error instanceof V2Error
@@ -54,7 +53,7 @@ export function sendKeyError(response: HttpResponse, error: unknown): void {
   sendJson(response, STATUS[code] ?? 400, line)
 }
 
-/** Calls `onDone` with `value`: at once, or when the promise resolves. */
+/** Calls `onDone` synchronously for a plain value, and later for a promise. The common case then costs no microtask. */
 export function whenResolved<Value>(
   value: Value | Promise<Value>,
   onDone: (value: Value) => void,
@@ -64,11 +63,11 @@ export function whenResolved<Value>(
   else onDone(value)
 }
 
-/** The longest JSON body. */
 const JSON_BYTES_MAX = 1024 * 1024
 
 /**
- * Gives `onText` the JSON body of a request. Answers a body of another type (415) or one that is too long (400) itself.
+ * Passes the JSON body of a request to `onText`. Responds with 415 for another content type, and with 400 if it is
+ * too large.
  */
 export function collectJson(
   request: HttpRequest,

@@ -8,7 +8,6 @@ import type { Counters } from '../metrics/index.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import { sendJson, sendMessage } from './responses.ts'
 
-/** The parts of a member that `/v2/stats` describes. */
 export interface StatsParts {
   readonly memberId: bigint
   readonly config: Pick<ServerConfig, 'name'>
@@ -18,13 +17,13 @@ export interface StatsParts {
   readonly metrics: Counters
 }
 
-/** The time that etcd shows for something that has not happened. */
+/** Go's zero time, which etcd reports for an event that has not happened. */
 const NEVER = '0001-01-01T00:00:00Z'
 
-/** `/v2/stats/self`, `/v2/stats/leader` and `/v2/stats/store`. */
+/** Serves `/v2/stats/self`, `/v2/stats/leader` and `/v2/stats/store`. */
 export class Stats {
   readonly #parts: StatsParts
-  /** Wall time at which the member was started. */
+  /** Wall-clock time of the member's start. */
   readonly #startedMs: number
 
   constructor(parts: StatsParts) {
@@ -32,7 +31,7 @@ export class Stats {
     this.#startedMs = parts.clock.wallMs()
   }
 
-  /** Answers with this member, and the appends that it has sent and received. */
+  /** Reports this member's state and its append traffic. */
   self(response: HttpResponse): void {
     const { memberId, config, loop, metrics } = this.#parts
     const { appendsReceived, appendsSent } = metrics.network
@@ -49,7 +48,7 @@ export class Stats {
     sendJson(response, 200, `{${parts.join(',')}}`)
   }
 
-  /** Answers with the other members, as the leader sees them. */
+  /** Reports the append latency of each follower. Only the leader has these figures. */
   leader(response: HttpResponse): void {
     const { memberId, cluster, loop, metrics } = this.#parts
     if (!loop.isLeader) {
@@ -72,7 +71,7 @@ export class Stats {
     sendJson(response, 200, JSON.stringify({ leader: hexId(memberId), followers }))
   }
 
-  /** Answers with the counts of the store's operations. */
+  /** Reports the store's operation counters. */
   store(response: HttpResponse): void {
     sendJson(response, 200, JSON.stringify(this.#parts.cluster.v2.stats))
   }

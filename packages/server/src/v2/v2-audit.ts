@@ -4,7 +4,7 @@ import type { HttpRequest, HttpResponse } from '../http/messages.ts'
 
 const UNAUTHORIZED = 401
 
-/** Has the audit file tell of every change through API 2, and of every request that is refused for want of a right. */
+/** Records v2 requests in the audit log: every write, and every request rejected as unauthorized. */
 export class V2Audit {
   readonly #audit: Pick<Audit, 'write'>
   readonly #users = new WeakMap<HttpRequest, string>()
@@ -13,12 +13,12 @@ export class V2Audit {
     this.#audit = audit
   }
 
-  /** Remembers who makes a request, as he has proved. */
+  /** Associates a request with its authenticated user. */
   identify(request: HttpRequest, user: string): void {
     this.#users.set(request, user)
   }
 
-  /** @returns the response to answer with, so that the file tells before the client learns of it */
+  /** @returns a wrapper to use in place of `response`. It writes the audit record before the response is sent. */
   follow(request: HttpRequest, response: HttpResponse, path: string): HttpResponse {
     const { method = '', socket } = request
     const isChange = method !== 'GET' && method !== 'HEAD'
@@ -37,13 +37,13 @@ export class V2Audit {
   }
 }
 
-/** A response that tells when it is complete. */
+/** A response that calls a hook just before it ends. */
 class AuditedResponse implements HttpResponse {
   readonly #response: HttpResponse
   readonly #onEnd: (index: number | undefined) => void
   #index: number | undefined
 
-  /** @param onEnd gets the index of API 2, if the response has it */
+  /** @param onEnd receives the X-Etcd-Index header, if it was set */
   constructor(response: HttpResponse, onEnd: (index: number | undefined) => void) {
     this.#response = response
     this.#onEnd = onEnd

@@ -16,8 +16,8 @@ export interface V2ExpiryParts {
 }
 
 /**
- * Keys of the v2 API expire here: the leader tells all members the time, through the log, so that the same keys expire on
- * each of them. While no key has a TTL it proposes nothing.
+ * Drives the expiry of v2 keys. The leader proposes its current time in a SYNC entry, so every member expires the
+ * same keys at the same log position. Nothing is proposed while no key has a TTL.
  */
 export class V2Expiry {
   readonly #parts: V2ExpiryParts
@@ -27,7 +27,7 @@ export class V2Expiry {
     this.#parts = parts
   }
 
-  /** Looks for keys with a TTL, twice a second until the member stops. */
+  /** Runs until the member stops. */
   start(): void {
     this.#parts.tasks.every(INTERVAL_MS, () => this.#proposeSync())
   }
@@ -39,7 +39,7 @@ export class V2Expiry {
     const done = (): void => {
       this.#isProposing = false
     }
-    // After a failure the next round tries again.
+    // A failed proposal needs no handling: the next tick proposes again.
     proposer.v2({ Method: 'SYNC', Time: wallNs(clock) }).then(done, done)
   }
 }

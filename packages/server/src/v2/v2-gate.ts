@@ -19,11 +19,11 @@ export interface V2GateParts extends HttpRequesterParts {
 }
 
 /**
- * What the v2 API is while v3 authentication is on.
+ * The state of the v2 API while v3 authentication is enabled.
  *
- * - `closed`: it rejects all requests for keys, users and roles.
+ * - `closed`: all requests for keys, users and roles are rejected.
  * - `unprotected`: anonymous clients can read or write keys.
- * - `protected`: its own authentication is on, and guests have no permissions.
+ * - `protected`: v2 authentication is enabled, and the role `guest` has no permissions.
  */
 export type V2State = 'closed' | 'unprotected' | 'protected'
 
@@ -32,15 +32,16 @@ const CLOSED =
 const ROOT_ONLY = 'v3 authentication is on: changing members needs a v3 user with the role root'
 
 /**
- * Keeps the v2 API, which is served by default and has users of its own, from being a way around v3 authentication.
+ * Prevents the v2 API, which is served by default and has its own users, from bypassing v3 authentication.
  *
- * While that is on, the v2 API is open only where somebody has asked for it, or already keeps data in it.
+ * While v3 authentication is enabled, the v2 API stays open only if `--enable-v2` was set explicitly or the v2 store
+ * holds data.
  */
 export class V2Gate {
   readonly #parts: V2GateParts
   readonly #users: V2AuthStore
   readonly #audit: Pick<V2Audit, 'identify'> | undefined
-  /** Reading the role `guest` counts in the statistics of the store, so it is read once for each index. */
+  /** Cached per store index, because each read of the role `guest` counts in the store's statistics. */
   #guests = { index: -1, haveAccess: true }
   #hasWarned = false
 
@@ -50,7 +51,7 @@ export class V2Gate {
     this.#audit = audit
   }
 
-  /** Undefined while v3 authentication is off. */
+  /** Undefined while v3 authentication is disabled. */
   get state(): V2State | undefined {
     if (!this.#parts.authStore.isEnabled) return undefined
     if (!this.#isOpen()) return 'closed'
@@ -72,13 +73,13 @@ export class V2Gate {
     this.#hasWarned = isUnprotected
   }
 
-  /** @returns whether the request may go on; if not, it has got its response */
+  /** @returns whether the request may proceed; if not, a response has been sent */
   admits(request: HttpRequest, response: HttpResponse, route: V2Route): boolean | Promise<boolean> {
     if (!this.#parts.authStore.isEnabled) return true
     const need = request.method === 'GET' || request.method === 'HEAD' ? route.read : route.write
     if (need !== 'root' && this.#isOpen()) return true
     if (need !== 'openV2') return this.#admitsUser(request, response, need === 'root')
-    // Clients of keys understand only errors of this form.
+    // v2 clients can parse errors from `/v2/keys` only in this format.
     if (route.path === '/v2/keys') sendKeyError(response, requestError(V2Code.unauthorized, CLOSED))
     else sendMessage(response, 401, CLOSED)
     return false

@@ -16,18 +16,17 @@ import { V2Audit } from './v2-audit.ts'
 import { V2Gate, type V2GateParts } from './v2-gate.ts'
 import { V2Quota } from './v2-quota.ts'
 
-/** The parts of a member behind the v2 API. */
+/** The dependencies of the whole v2 API. */
 export interface V2HttpParts extends V2Parts, MembersParts, StatsParts {
   readonly cluster: Cluster
   readonly loop: V2Parts['loop'] & MembersParts['loop'] & StatsParts['loop']
   readonly audit?: Audit | undefined
 }
 
-/** The path of the keys. */
 export const V2_KEYS = '/v2/keys'
 const MEMBERS = '/v2/members'
 
-/** The v2 API at `/v2`. */
+/** Routes the requests under `/v2`. */
 export class V2Http<Gate extends Pick<V2Gate, 'admits'> = V2Gate> {
   readonly gate: Gate
   readonly #keys: Keys
@@ -38,9 +37,9 @@ export class V2Http<Gate extends Pick<V2Gate, 'admits'> = V2Gate> {
   readonly #audit: V2Audit | undefined
 
   /**
-   * @param gate decides first, by v3 authentication
-   * @param guard decides about each request for keys or members
-   * @param auth answers what is below `/v2/auth`
+   * @param gate checked first, against v3 authentication
+   * @param guard authorizes key and member requests against v2 users and roles
+   * @param auth serves `/v2/auth`
    */
   constructor(
     parts: V2HttpParts,
@@ -58,7 +57,7 @@ export class V2Http<Gate extends Pick<V2Gate, 'admits'> = V2Gate> {
     this.#audit = audit
   }
 
-  /** The v2 API of a member, with its own users and roles. @param trustsCertificates `--client-cert-auth` */
+  /** Assembles the v2 API of a member. @param trustsCertificates the value of `--client-cert-auth` */
   static of(given: V2HttpParts & V2GateParts, trustsCertificates: boolean): V2Http {
     const parts = { ...given, proposer: new V2Quota(given.cluster.v2, given.proposer) }
     const store = new V2AuthStore(parts)
@@ -68,7 +67,7 @@ export class V2Http<Gate extends Pick<V2Gate, 'admits'> = V2Gate> {
     return new V2Http(parts, gate, guard, new V2AuthHttp(store, guard, parts.cluster.id), audit)
   }
 
-  /** @param route the row of the target's path */
+  /** @param route the access-table row for the request's path */
   handle(request: HttpRequest, given: HttpResponse, target: RequestTarget, route: V2Route): void {
     const response = this.#audit?.follow(request, given, target.path) ?? given
     const isAdmitted = this.gate.admits(request, response, route)
@@ -98,7 +97,7 @@ export class V2Http<Gate extends Pick<V2Gate, 'admits'> = V2Gate> {
     }
   }
 
-  /** Answers with the client URLs of all members, as text. */
+  /** Sends the client URLs of all members as comma-separated text. */
   #machines(response: HttpResponse): void {
     const urls = this.#cluster.members().flatMap(({ clientUrls }) => clientUrls)
     const text = urls.sort().join(', ')

@@ -4,9 +4,9 @@ import type { Cluster } from '../membership/cluster.ts'
 import type { Proposer } from '../raft/proposer.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 
-/** The parts of a member behind the keys of the v2 API. */
+/** The dependencies of the v2 key and auth handlers. */
 export interface V2Parts {
-  /** The API reads and watches its v2 store, but writes through the log. */
+  /** Reads and watches use the v2 store directly. Writes must go through `proposer`. */
   readonly cluster: Pick<Cluster, 'id' | 'v2'>
   readonly loop: Pick<RaftLoop, 'committedIndex' | 'term' | 'catchUp'>
   readonly proposer: Pick<Proposer, 'v2'>
@@ -14,16 +14,16 @@ export interface V2Parts {
   readonly scheduler: Scheduler
 }
 
-/** The access that a request needs. */
+/** The access that a request requires. */
 export interface V2Access {
   readonly write: boolean
-  /** Whether it includes everything below the path. */
+  /** Whether the access covers the whole subtree. */
   readonly recursive: boolean
 }
 
-/** Decides by the credentials of a request whether it is allowed. Checking a password takes a while, on another thread. */
+/** Authorizes v2 requests. The result is a promise only when a password must be verified on another thread. */
 export interface V2Guard {
-  /** @param path of the key: empty for the root, else a slash and more */
+  /** @param path the key: empty for the root, otherwise starting with a slash */
   allowsKeys(request: HttpRequest, path: string, access: V2Access): boolean | Promise<boolean>
   allowsMembers(request: HttpRequest, access: Pick<V2Access, 'write'>): boolean | Promise<boolean>
 }

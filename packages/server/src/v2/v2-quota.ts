@@ -4,21 +4,27 @@ import { V2Code, V2Error, type V2Store } from '@etcd-ts/v2store'
 import type { Proposer } from '../raft/proposer.ts'
 
 const MIB = 1024 * 1024
-/** The rest of the heap is for the history, the old nodes of a snapshot in progress, requests, responses and the v3 API. */
+/**
+ * The rest of the heap is left for the event history, nodes retained by a snapshot in progress, in-flight requests
+ * and the v3 API.
+ */
 const HEAP_SHARE = 1 / 4
 
 /**
- * Proposes the writes of v2 clients while they fit into memory. The v2 store lives on the JavaScript heap, and a member whose
- * store has outgrown it can neither go on nor start again.
+ * Rejects v2 writes that would not fit in memory. The v2 store lives on the JavaScript heap, and a member whose store
+ * outgrows the heap can neither keep running nor restart.
  *
- * The decision comes before the proposal, because the heap is this member's own, and etcd applies every write in the log. Writes
- * that other members have in progress can therefore exceed the limit a little.
+ * The check happens before proposing, never at apply time: heap size is local to a member, and etcd members apply
+ * every committed write. Concurrent writes through other members can therefore overshoot the limit slightly.
  */
 export class V2Quota implements Pick<Proposer, 'v2'> {
   readonly #store: V2Store
   readonly #proposer: Pick<Proposer, 'v2'>
   readonly #limitBytes: number
-  /** Of the writes that are proposed, but not applied: what they add to the store, and what they hold until then. */
+  /**
+   * Totals over in-flight proposals: the bytes that they will add to the store, and the bytes that they hold until
+   * applied.
+   */
   #growthBytes = 0
   #waitingBytes = 0
 
@@ -33,9 +39,11 @@ export class V2Quota implements Pick<Proposer, 'v2'> {
   }
 
   /**
-   * Does the same as `Proposer.v2`. A write that does not enlarge the store is accepted however large that is.
+   * Like `Proposer.v2`, but enforces the quota. A write that does not grow the store is accepted even when the store
+   * is full.
    *
-   * @throws V2Error `storeFull`, ApiError `requestTooLarge` or `tooManyRequests` (as rejections): the request was not proposed
+   * @throws V2Error `storeFull`, or ApiError `requestTooLarge` or `tooManyRequests`, as a rejection; nothing was
+   *   proposed
    */
   v2<Result>(request: etcdserverpb.RequestInit): Promise<Result> {
     const { Path: path = '', Val: value = '', PrevValue: prevValue = '' } = request
@@ -70,7 +78,10 @@ export class V2Quota implements Pick<Proposer, 'v2'> {
   }
 }
 
-/** Whether `text` may take more than `bytes` in a response or a snapshot, where a character can grow to `\u003c`. */
+/**
+ * Whether `text` exceeds `bytes` once escaped for a response or snapshot, where one character can expand to six
+ * (`\u003c`).
+ */
 function isLongerInJson(text: string, bytes: number): boolean {
   if (6 * text.length <= bytes) return false
   let length = 0

@@ -1,13 +1,15 @@
 import type { Clock } from '@etcd-ts/platform'
 
 const NS_PER_MS = 1_000_000
-/** The rest of a millisecond is left for times that would otherwise be equal. */
+/** The last 100 µs of each millisecond are reserved for breaking ties. */
 const FRACTION_NS_MAX = 900_000
 
 /**
- * Times of day in nanoseconds since the epoch, no two of them equal. Members of etcd expire keys that end at the same moment
- * in no certain order, and the order decides the indexes. The wall clock has only milliseconds, so the digits below come from
- * the monotonic clock, and are arbitrary. They lie within the last full millisecond: no time is ahead of the clock.
+ * Generates unique wall-clock timestamps, in nanoseconds since the epoch.
+ *
+ * etcd expires keys with equal expiration times in an unspecified order, and that order determines their indexes, so
+ * ties could make members diverge. The wall clock has millisecond resolution; the lower digits come from the
+ * monotonic clock and are arbitrary. Timestamps fall in the previous millisecond, so they are not ahead of the clock.
  */
 export class UniqueTimes {
   readonly #clock: Clock
@@ -25,7 +27,7 @@ export class UniqueTimes {
   }
 }
 
-/** The time of day in nanoseconds since the epoch, as exact as the clock. */
+/** The wall-clock time in nanoseconds since the epoch, at the clock's resolution. */
 export function wallNs(clock: Clock): bigint {
   return BigInt(Math.round(clock.wallMs() * 1000)) * 1000n
 }

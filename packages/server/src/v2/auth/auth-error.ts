@@ -1,4 +1,4 @@
-/** A change of users or roles is refused, with etcd's text. */
+/** A rejected operation on v2 users or roles. The message is etcd's. */
 export class V2AuthError extends Error {
   /** The HTTP status. */
   readonly status: number

@@ -9,8 +9,8 @@ import { GUEST, mayAccess } from './role.ts'
 import type { User } from './user.ts'
 
 /**
- * Checks requests once authentication is on: by name and password, by the common name of a client's certificate
- * (`--client-cert-auth`), or, without either, as the role `guest`.
+ * Authorizes requests while v2 authentication is enabled. A client is identified by basic authentication, or by the
+ * common name of its certificate (`--client-cert-auth`). An anonymous client gets the role `guest`.
  */
 export class V2AuthGuard implements V2Guard {
   readonly #store: V2AuthStore
@@ -31,7 +31,7 @@ export class V2AuthGuard implements V2Guard {
     }
     return this.#asUser(request, (user) => {
       if (user === 'invalid') return false
-      // As in etcd, guests may also read or write everything below the paths that they may read or write.
+      // As in etcd, the recursive flag is ignored for guests: access to a path includes its subtree.
       if (user === 'anonymous') return may(GUEST, { recursive: false })
       return (user.roles ?? []).some((role) => may(role, access))
     })
@@ -41,7 +41,7 @@ export class V2AuthGuard implements V2Guard {
     return !write || this.isRoot(request)
   }
 
-  /** Whether a request may do everything. */
+  /** Whether the client has the root role, or authentication is disabled. */
   isRoot(request: HttpRequest): boolean | Promise<boolean> {
     if (!this.#store.isEnabled) return true
     return this.#asUser(request, (user) => typeof user !== 'string' && user.roles?.includes(ROOT) === true)
@@ -71,7 +71,7 @@ export class V2AuthGuard implements V2Guard {
     return typeof matches === 'boolean' ? onChecked(matches) : matches.then(onChecked)
   }
 
-  /** The first user who is named by a certificate in the client's chain. */
+  /** The first user whose name matches a common name in the client's certificate chain. */
   #certificateUser({ socket }: HttpRequest): User | undefined {
     if (!this.#trustsCertificates) return undefined
     for (const name of verifiedNamesOf(socket)) {

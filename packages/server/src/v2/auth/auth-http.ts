@@ -14,7 +14,7 @@ import { type User, parseUserRequest, userJson } from './user.ts'
 const PREFIX = '/v2/auth/'
 const BODY_BYTES_MAX = 1024 * 1024
 
-/** `/v2/auth`: users, roles, and the switch that turns authentication on. */
+/** Serves `/v2/auth`: users, roles, and enabling or disabling authentication. */
 export class V2AuthHttp {
   readonly #store: V2AuthStore
   readonly #guard: V2AuthGuard
@@ -32,7 +32,7 @@ export class V2AuthHttp {
     const [resource = '', ...names] = path.slice(PREFIX.length).replace(/\/$/, '').split('/')
     if (path === `${PREFIX}enable`) {
       const respond = (): Promise<void> => this.#enable(request, response)
-      // Everybody may know whether authentication is on.
+      // Reading the authentication status needs no credentials.
       const isAllowed = request.method === 'GET' || this.#guard.isRoot(request)
       this.#serve(request, response, ['GET', 'PUT', 'DELETE'], respond, isAllowed)
     } else if (resource !== 'users' && resource !== 'roles') {
@@ -53,7 +53,7 @@ export class V2AuthHttp {
     return true
   }
 
-  /** Answers a request, if it is allowed, and reports errors to the client. */
+  /** Checks the method and the permission, runs `respond`, and converts its errors to responses. */
   #serve(
     request: HttpRequest,
     response: HttpResponse,
@@ -129,7 +129,7 @@ export class V2AuthHttp {
         body.roles.length > 0
           ? { user: await this.#store.createUser(body), isNew: false }
           : await this.#store.createOrUpdateUser(body)
-      // Like etcd, which answers 201 only for users without roles.
+      // etcd responds with 201 only for a user created without roles.
       sendJson(response, isNew ? 201 : 200, `${userJson(user)}\n`)
     } else if (body.roles.length > 0) {
       sendMessage(response, 400, 'User JSON contains both roles and grant/revoke')
@@ -200,7 +200,7 @@ function userWithRolesJson({ name }: User, roles: readonly Role[]): string {
   return `{"user":${formatJson(name)}${list}}`
 }
 
-/** The fields of a JSON body; undefined when it is invalid or too long. */
+/** The fields of a JSON body; undefined if it is invalid or too large. */
 function readFields(request: HttpRequest): Promise<Fields | undefined> {
   return new Promise((resolve) => {
     collectBody(request, BODY_BYTES_MAX, (body) => resolve(parsed(body?.toString(), parseFields)))

@@ -20,19 +20,19 @@ const AUTH_ROOT = '/2'
 const ENABLED = `${AUTH_ROOT}/enabled`
 const USERS = `${AUTH_ROOT}/users/`
 const ROLES = `${AUTH_ROOT}/roles/`
-/** How often a change starts again because another one was faster. */
+/** Limit on attempts of a read-modify-write that keeps losing to concurrent changes. */
 const ATTEMPTS_MAX = 16
 
-/** A user or role, and the index of its last change. */
+/** A user or role, with the index of its last modification. */
 interface Stored<Content> {
   readonly content: Content
   readonly index: number
 }
 
 /**
- * Users and roles of the v2 API, which are files of the v2 store: `/2/users/NAME`, `/2/roles/NAME`, and `/2/enabled`.
+ * The users and roles of the v2 API, stored in the v2 store at `/2/users/NAME`, `/2/roles/NAME` and `/2/enabled`.
  *
- * Reads take this member's state; changes go through the log. The role `root` may do everything, and needs no file.
+ * Reads are served from local state; writes go through Raft. The role `root` has every permission and is not stored.
  */
 export class V2AuthStore {
   readonly passwords = new Passwords()
@@ -43,7 +43,6 @@ export class V2AuthStore {
     this.#parts = parts
   }
 
-  /** Whether requests are checked. */
   get isEnabled(): boolean {
     return this.#parts.cluster.v2.fileAt(ENABLED)?.value === 'true'
   }
@@ -53,7 +52,7 @@ export class V2AuthStore {
     return v2.hasEntries(USERS) || v2.hasEntries(ROLES)
   }
 
-  /** @throws V2AuthError when it is on, or without a root user */
+  /** @throws V2AuthError if authentication is already enabled, or there is no root user */
   async enable(): Promise<void> {
     if (this.isEnabled) throw new V2AuthError(409, 'already enabled')
     if ((await this.#readUser(ROOT)) === undefined)
@@ -62,7 +61,7 @@ export class V2AuthStore {
     await this.#change(ENABLED, 'true')
   }
 
-  /** @throws V2AuthError when it is off */
+  /** @throws V2AuthError if authentication is already disabled */
   async disable(): Promise<void> {
     if (!this.isEnabled) throw new V2AuthError(409, 'already disabled')
     await this.#change(ENABLED, 'false')
@@ -79,7 +78,7 @@ export class V2AuthStore {
     return this.#fileAt(`${USERS}${name}`, (text) => parseUser(parseFields(text)))?.content
   }
 
-  /** Creates a user. @throws V2AuthError when the name is taken or the password is missing */
+  /** @throws V2AuthError if the user exists or the password is empty */
   async createUser({ name, password, roles: given }: UserRequest): Promise<User> {
     if (password === '') throw new V2AuthError(400, `Cannot create user ${name} with an empty password`)
     const passwordHash = await this.passwords.hash(password)
@@ -88,14 +87,13 @@ export class V2AuthStore {
     return user
   }
 
-  /** Creates a user, or changes the existing one. */
   async createOrUpdateUser(request: UserRequest): Promise<{ user: User; isNew: boolean }> {
     if ((await this.#readUser(request.name)) !== undefined)
       return { user: await this.updateUser(request), isNew: false }
     return { user: await this.createUser(request), isNew: true }
   }
 
-  /** Changes a user's password and roles. @throws V2AuthError when the user does not exist, or nothing changes */
+  /** Changes a user's password and roles. @throws V2AuthError if the user does not exist or nothing would change */
   async updateUser(request: UserRequest): Promise<User> {
     const { name, password } = request
     let passwordHash: string | undefined
@@ -112,7 +110,7 @@ export class V2AuthStore {
     })
   }
 
-  /** @throws V2AuthError when the user does not exist, or is root while authentication is on */
+  /** @throws V2AuthError if the user does not exist, or is root while authentication is enabled */
   async deleteUser(name: string): Promise<void> {
     if (this.isEnabled && name === ROOT)
       throw new V2AuthError(403, 'Cannot delete root user while auth is enabled.')
@@ -131,13 +129,13 @@ export class V2AuthStore {
     return this.#fileAt(`${ROLES}${name}`, (text) => parseRole(parseFields(text)))?.content
   }
 
-  /** @throws V2AuthError when the name is taken */
+  /** @throws V2AuthError if the role exists */
   async createRole(role: Role): Promise<void> {
     rejectRoot(role.name)
     await this.#create(`${ROLES}${role.name}`, roleJson(role), `Role ${role.name} already exists.`)
   }
 
-  /** Grants and revokes permissions. @throws V2AuthError when the role does not exist, or nothing changes */
+  /** Grants and revokes permissions. @throws V2AuthError if the role does not exist or nothing would change */
   updateRole({ name, grant, revoke }: RoleRequest): Promise<Role> {
     return this.#retried(async () => {
       rejectRoot(name)
@@ -152,7 +150,7 @@ export class V2AuthStore {
     })
   }
 
-  /** @throws V2AuthError when the role does not exist, or is root */
+  /** @throws V2AuthError if the role does not exist or is root */
   async deleteRole(name: string): Promise<void> {
     rejectRoot(name)
     await this.#delete(`${ROLES}${name}`, `Role ${name} doesn't exist.`)
@@ -169,7 +167,7 @@ export class V2AuthStore {
     return file === undefined ? undefined : { content: parse(file.value), index: file.modifiedIndex }
   }
 
-  /** Reads a file by way of the log, so that everything committed before is applied. */
+  /** A linearizable read: it goes through the Raft log, so all earlier commits have been applied. */
   async #readUser(name: string): Promise<Stored<User> | undefined> {
     const path = `${USERS}${name}`
     await this.#catchUp(path)
@@ -192,7 +190,7 @@ export class V2AuthStore {
     await this.#propose({ Method: 'PUT', Path: path, Val: value, PrevExist: false }, failures)
   }
 
-  /** @param index of the change that this one must follow; undefined for any */
+  /** @param index the write succeeds only if this is the file's last modification; undefined writes unconditionally */
   async #change(path: string, value: string, index?: number): Promise<void> {
     await this.#createDirectories()
     const PrevIndex = BigInt(index ?? 0)
@@ -205,7 +203,7 @@ export class V2AuthStore {
     await this.#propose({ Method: 'DELETE', Path: path, PrevExist: true }, failures)
   }
 
-  /** Creates the folders of users and roles if they are missing. */
+  /** Creates the directories and the `enabled` file if they are missing. Idempotent. */
   async #createDirectories(): Promise<void> {
     if (this.#hasDirectories) return
     const mayExist = { [V2Code.nodeExists]: undefined }
@@ -215,7 +213,7 @@ export class V2AuthStore {
     this.#hasDirectories = true
   }
 
-  /** @param failures the error to throw for each code of the store; undefined ignores it */
+  /** @param failures maps a store error code to the error to throw, or to undefined to ignore it */
   async #propose(
     request: Omit<etcdserverpb.RequestInit, 'ID'>,
     failures: Readonly<Record<number, Error | undefined>>,
@@ -229,7 +227,7 @@ export class V2AuthStore {
     }
   }
 
-  /** Runs a change, and starts it again when another one has come between its read and its write. */
+  /** Runs a read-modify-write, and retries it if a concurrent change made its compare-and-swap fail. */
   async #retried<Result>(change: () => Promise<Result>): Promise<Result> {
     for (let attempt = 1; ; attempt++) {
       try {

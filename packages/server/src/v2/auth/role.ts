@@ -3,7 +3,7 @@ import { ROOT, compareNames } from '@etcd-ts/auth'
 import { V2AuthError } from './auth-error.ts'
 import { type Fields, fieldsOf, textOf, textsOf } from './auth-json.ts'
 
-/** Paths that a role may read, and write. A `*` at the end matches any rest. */
+/** The paths that a role may read and write. A trailing `*` matches any suffix. */
 export interface Permissions {
   readonly read: readonly string[] | null
   readonly write: readonly string[] | null
@@ -14,7 +14,7 @@ export interface Role {
   readonly permissions: Permissions
 }
 
-/** A request about a role: its permissions, or the changes to them. */
+/** The body of a role request: either the permissions, or changes to them. */
 export interface RoleRequest extends Role {
   readonly grant: Permissions
   readonly revoke: Permissions
@@ -26,7 +26,7 @@ const EVERYTHING: Permissions = { read: ['/*'], write: ['/*'] }
 export const rootRole: Role = { name: ROOT, permissions: EVERYTHING }
 export const guestRole: Role = { name: GUEST, permissions: EVERYTHING }
 
-/** Whether `role` may read or write the key, alone or with everything below it. */
+/** Whether `role` grants the access. A recursive access requires a wildcard pattern. */
 export function mayAccess(role: Role, key: string, { write, recursive }: Access): boolean {
   if (role.name === ROOT) return true
   const patterns = (write ? role.permissions.write : role.permissions.read) ?? []
@@ -61,7 +61,6 @@ export function roleJson({ name, permissions: { read, write } }: Role): string {
   return `{"role":${formatJson(name)},"permissions":{"kv":${kv}}}`
 }
 
-/** A list, or null. */
 export function listJson(list: readonly string[] | null): string {
   return list === null ? 'null' : formatJson([...list])
 }
@@ -71,8 +70,8 @@ export function isEmpty({ read, write }: Permissions): boolean {
 }
 
 /**
- * The permissions of a role after a change.
- * @throws V2AuthError when it has one of the granted permissions already
+ * Applies grants and revocations.
+ * @throws V2AuthError if a granted permission is already present
  */
 export function changePermissions(before: Permissions, grant: Permissions, revoke: Permissions): Permissions {
   return {

@@ -6,15 +6,15 @@ import { listJson } from './role.ts'
 
 export interface User {
   readonly name: string
-  /** Made by bcrypt. */
+  /** A bcrypt hash. */
   readonly passwordHash: string
   readonly roles: readonly string[] | null
 }
 
-/** A request about a user. */
+/** The body of a user request. */
 export interface UserRequest {
   readonly name: string
-  /** In plain text; empty when there is none. */
+  /** Plaintext; empty if not given. */
   readonly password: string
   readonly roles: readonly string[]
   readonly grant: readonly string[]
@@ -32,7 +32,7 @@ export function parseUserRequest(fields: Fields): UserRequest {
   }
 }
 
-/** Reads a user from the store, which keeps it in the form of a request with a hash for the password. @throws JsonError */
+/** Parses a stored user, which has the format of a request with the hash in `password`. @throws JsonError */
 export function parseUser(fields: Fields): User {
   const name = textOf(fields.get('user'))
   return {
@@ -42,22 +42,25 @@ export function parseUser(fields: Fields): User {
   }
 }
 
-/** User `root` always has the role `root`, even when somebody has revoked it: nobody else could undo that. */
+/**
+ * The user `root` keeps the role `root` even if it was revoked. Otherwise no user might be left who could grant it
+ * again.
+ */
 export function withRootRole(name: string, roles: readonly string[] | null): readonly string[] | null {
   return name !== ROOT || roles?.includes(ROOT) === true ? roles : [...(roles ?? []), ROOT]
 }
 
-/** The JSON of a user in the store. */
+/** The stored form, which includes the password hash. */
 export function storedUserJson({ name, passwordHash, roles }: User): string {
   return `{"user":${formatJson(name)},"password":${formatJson(passwordHash)},"roles":${listJson(roles)}}`
 }
 
-/** The JSON of a user for clients. */
+/** The form sent to clients, which omits the password hash. */
 export function userJson({ name, roles }: User): string {
   return `{"user":${formatJson(name)},"roles":${listJson(roles)}}`
 }
 
-/** The roles of a user after a change. @throws V2AuthError when the user has a granted role already, or lacks a revoked one */
+/** Applies grants and revocations. @throws V2AuthError if the user already has a granted role or lacks a revoked one */
 export function changeRoles(user: User, { grant, revoke }: UserRequest): readonly string[] {
   const roles = new Set(user.roles)
   for (const role of grant) {

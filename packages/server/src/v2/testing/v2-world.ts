@@ -26,7 +26,7 @@ export interface Answer {
 }
 
 interface V2WorldOptions {
-  /** Default: everybody may do everything. */
+  /** Default: allows every request. */
   readonly guard?: V2Guard
   readonly reconfiguration?: V2HttpParts['reconfiguration']
 }
@@ -44,17 +44,17 @@ export interface AskOptions {
   readonly headers?: Readonly<Record<string, string>>
 }
 
-/** A server of the v2 API over a store of its own; what is proposed is applied at once. */
+/** A v2 API server with its own store and no Raft: proposals are applied in the next event-loop iteration. */
 export class V2World {
   readonly clock: Clock = systemClock
   readonly cluster = new Cluster(CLUSTER_ID, { nowNs: () => wallNs(this.clock) })
   readonly store: V2Store = this.cluster.v2
   readonly metrics = createMetrics({ extensive: false })
-  /** What was proposed. */
+  /** All proposals so far. */
   readonly proposed: etcdserverpb.Request[] = []
-  /** Set: what proposals and reads with a quorum fail with. */
+  /** If set, proposals and quorum reads fail with this error. */
   refusal: Error | undefined
-  /** What was committed elsewhere, and is applied once a read asks for it. */
+  /** Simulates a committed but unapplied change: it runs when a quorum read catches up. */
   unapplied: (() => void) | undefined
   leader = MEMBER_ID
   readonly #server: Server
@@ -108,7 +108,7 @@ export class V2World {
     return (this.#server.address() as AddressInfo).port
   }
 
-  /** Begins a request, and gives the response once its headers are there. */
+  /** Sends a request, and resolves as soon as the response headers arrive. */
   start(method: string, path: string, { form, json, headers }: AskOptions = {}): Promise<IncomingMessage> {
     const body = form ?? json ?? ''
     const contentType = form === undefined ? 'application/json' : 'application/x-www-form-urlencoded'
@@ -178,7 +178,6 @@ export class V2World {
   }
 }
 
-/** The whole body. */
 export async function textOf(response: IncomingMessage): Promise<string> {
   const chunks: Buffer[] = []
   for await (const chunk of response) chunks.push(chunk as Buffer)
