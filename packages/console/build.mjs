@@ -1,5 +1,5 @@
-// Builds the console's pages into dist/site: index.html, and files whose names change with what is in them, so that browsers may
-// keep them for ever. All addresses in them are relative: the site works below any path.
+// Builds the console's pages into dist/site: index.html, and assets with content hashes in their names, which browsers
+// can cache forever. All URLs are relative, so the site works under any path prefix.
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
@@ -9,9 +9,9 @@ const folder = dirname(fileURLToPath(import.meta.url))
 const site = join(folder, 'dist', 'site')
 
 /**
- * Builds the site. What `tsc -b` makes of the packages below the console has to be there.
+ * Builds the site. Requires the `tsc -b` output of the packages that the console imports.
  *
- * @returns the paths of the files that are bundled
+ * @returns the paths of the bundled input files
  */
 export async function buildConsole() {
   const { outputFiles, metafile } = await build({
@@ -46,7 +46,7 @@ export async function buildConsole() {
   const names = new Set(['index.html', ...outputFiles.map(({ path }) => basename(path))])
   for (const { path, contents } of outputFiles) writeFileSync(path, contents)
   writeFileSync(join(site, 'index.html'), page)
-  // Last, so that a page that is being loaded finds what it names.
+  // Written last, so that it never refers to assets that do not exist yet.
   for (const name of readdirSync(site)) if (!names.has(name)) rmSync(join(site, name))
   return Object.keys(metafile.inputs)
 }

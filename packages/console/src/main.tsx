@@ -1,7 +1,7 @@
 import { render } from 'preact'
 import { followStore } from './feed/live.ts'
 import { App } from './frame/app.tsx'
-import { followCluster } from './cluster/cluster.ts'
+import { pollCluster } from './cluster/cluster.ts'
 import { language } from './words/words.ts'
 
 document.documentElement.lang = language
@@ -10,4 +10,4 @@ page.className = 'page'
 document.body.append(page)
 render(<App />, page)
 followStore()
-void followCluster()
+void pollCluster()

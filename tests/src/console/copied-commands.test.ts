@@ -123,9 +123,9 @@ for (const program of ['etcdctl', 'curl'] as const) {
       await run(
         all(
           auth.addRoleCommands(target, name),
-          auth.allowCommands(target, name, { keys: prefix(name), access: 'read' }),
+          auth.grantPermissionCommands(target, name, { keys: prefix(name), access: 'read' }),
           auth.addUserCommands(target, name, false),
-          auth.giveRoleCommands(target, name, name),
+          auth.grantRoleCommands(target, name, name),
         ),
       )
       if (!isImpossible(name)) {

@@ -38,7 +38,7 @@ async function open(scope: Scope, options: ConsoleOptions = {}): Promise<World> 
 test('directories and keys are a tree of their own, which follows what happens', { skip }, async (t) => {
   const { page, expect, call } = await open(t)
   expect(/404/) // of a key that is gone
-  await page.getByRole('link', { name: 'Keys of API 2' }).click()
+  await page.getByRole('link', { name: 'v2 keys' }).click()
   const tree = page.getByRole('tree')
   await tree.getByRole('treeitem', { name: '/empty/' }).waitFor()
   await tree.press('ArrowDown')
@@ -54,13 +54,13 @@ test('directories and keys are a tree of their own, which follows what happens',
   await tree.getByRole('treeitem', { name: 'deep/' }).waitFor()
   await call('DELETE', '/config?recursive=true')
   await tree.getByRole('treeitem', { name: '/config/' }).waitFor({ state: 'detached' })
-  await page.getByText('There is no such key.').waitFor()
+  await page.getByText('Key not found.').waitFor()
 })
 
 test('keys are created, changed and deleted, but never over what is newer', { skip }, async (t) => {
   const { page, expect, call } = await open(t, { path: '#/keys?api=2&key=/config/size' })
   expect(/Failed to load resource/) // a comparison that fails, and a key that is gone
-  await page.getByText(/^ends in \d+ s$/).waitFor()
+  await page.getByText(/^expires in \d+ s$/).waitFor()
   await page.getByRole('button', { name: 'Edit' }).click()
   await page.getByRole('textbox', { name: 'Value' }).fill('8')
   await call('PUT', '/config/size', 'value=9&ttl=600')
@@ -71,16 +71,16 @@ test('keys are created, changed and deleted, but never over what is newer', { sk
   const { node } = await call('GET', '/config/size')
   assert.equal(node?.value, '8')
   assert((node.ttl ?? 0) > 0, 'it keeps its time limit')
-  await page.getByRole('button', { name: 'Time limit' }).click()
+  await page.getByRole('button', { name: 'Set TTL' }).click()
   await page.getByRole('spinbutton').fill('')
   await assertReadable(page)
   await page.getByRole('dialog').getByRole('button', { name: 'Save' }).click()
-  await page.getByText(/^ends in/).waitFor({ state: 'detached' })
+  await page.getByText(/^expires in/).waitFor({ state: 'detached' })
   await page.getByRole('button', { name: 'Delete', exact: true }).click()
   await page.getByRole('dialog').getByRole('button', { name: 'Delete', exact: true }).click()
-  await page.getByText('There is no such key.').waitFor()
+  await page.getByText('Key not found.').waitFor()
   await page.getByRole('button', { name: 'Undo' }).click()
-  await page.getByText('It is as it was.').waitFor()
+  await page.getByText('Value restored.').waitFor()
   assert.equal((await call('GET', '/config/size')).node?.value, '8')
 })
 
@@ -132,13 +132,13 @@ test('users of API 2 sign in where guests may see nothing', { skip }, async (t) 
   const everything = { kv: { read: ['/*'], write: ['/*'] } }
   await change('/roles/guest', { role: 'guest', revoke: everything })
   await page.reload()
-  await page.getByText('API 2 has users of its own.').waitFor()
+  await page.getByText('The v2 API has separate users.').waitFor()
   assert.equal(await page.getByText('There are no keys yet.').count(), 0)
   await assertReadable(page)
-  await page.getByLabel('User').fill('root')
+  await page.getByLabel('Username').fill('root')
   await page.getByLabel('Password').fill('wrong')
   await page.getByRole('button', { name: 'Sign in' }).click()
-  await page.getByText('No user has this name and password.').waitFor()
+  await page.getByText('Incorrect username or password.').waitFor()
   await page.getByLabel('Password').fill('secret')
   await page.getByRole('button', { name: 'Sign in' }).click()
   await page.getByRole('treeitem', { name: '/config/' }).click()
@@ -158,7 +158,7 @@ test('a member without API 2 has no such keys', { skip }, async (t) => {
   await page.reload()
   assert.equal((await asked).status(), 404)
   await page.getByRole('link', { name: 'All keys' }).waitFor()
-  assert.equal(await page.getByRole('link', { name: 'Keys of API 2' }).count(), 0)
+  assert.equal(await page.getByRole('link', { name: 'v2 keys' }).count(), 0)
 })
 
 test(
@@ -173,10 +173,10 @@ test(
     const { page, expect } = await openConsole(t, { url: server.clientUrl, path: '#/keys?api=2' })
     expect(/status of 40[01]|ERR_|WebSocket/) // before the user is known, and during the restart
     const dialog = page.getByRole('dialog', { name: 'Sign in' })
-    await dialog.getByLabel('User').fill('root')
+    await dialog.getByLabel('Username').fill('root')
     await dialog.getByLabel('Password').fill('root')
     await dialog.getByRole('button', { name: 'Sign in' }).click()
-    await page.getByText('The v2 API is closed').waitFor()
+    await page.getByText('The v2 API is disabled').waitFor()
 
     server.flags = [...server.flags, '--enable-v2']
     await server.restart()

@@ -110,7 +110,7 @@ test(
     await Promise.all(Array.from({ length: changes }, () => etcd.put('/jobs/0000000', 'changing')))
     await etcd.put('/jobs/0000000', 'changed')
     await page.getByRole('textbox', { name: 'Value' }).getByText('changed').waitFor()
-    await page.getByText(`written ${(changes + 2).toLocaleString('en')} times`).waitFor()
+    await page.getByText(`version ${(changes + 2).toLocaleString('en')}`).waitFor()
     const read = calls().length
     assert(read <= changes / 4, `${read} calls`)
   },

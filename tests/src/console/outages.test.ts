@@ -10,7 +10,7 @@ const skip = withoutBrowser
 
 /** Places where one types, by the page and the button that lead there. */
 const places = [
-  { path: '', button: 'Add a member', field: 'Name' },
+  { path: '', button: 'Add member', field: 'Name' },
   { path: '', button: 'Compact', field: 'Up to revision', text: '1' },
   { path: '#/users', button: 'New user', field: 'Name' },
   { path: '#/users', button: 'New role', field: 'Name' },
@@ -60,10 +60,10 @@ test(
       }),
     )
     await server.kill()
-    for (const { page } of opened) await page.getByText('No member answers.').first().waitFor()
+    for (const { page } of opened) await page.getByText('The cluster is unreachable.').first().waitFor()
     await server.start()
     for (const { page, place, input } of opened) {
-      await page.getByText('No member answers.').first().waitFor({ state: 'detached' })
+      await page.getByText('The cluster is unreachable.').first().waitFor({ state: 'detached' })
       assert.equal(await textIn(input), place.text ?? 'typed', `${place.path} ${place.button}`)
     }
   },
@@ -81,7 +81,7 @@ test(
     await page.getByRole('button', { name: 'New role' }).click()
     await page.getByLabel('Name').fill('app')
     await cluster.members[0]!.kill()
-    await page.getByText('m1 does not answer.').waitFor()
+    await page.getByText('m1 is unreachable.').waitFor()
     await page.getByRole('button', { name: 'Create' }).click()
     await page.getByRole('heading', { name: 'app' }).waitFor()
     const etcd = new Etcd(others.slice(1))
@@ -104,7 +104,7 @@ test(
     const { page, expect } = await openConsole(t, { url: others[0]!, others, path: '#/users' })
     expect(/ERR_|WebSocket|status of [45]0/)
     const signIn = async (password: string): Promise<void> => {
-      await page.getByLabel('User', { exact: true }).fill('root')
+      await page.getByLabel('Username', { exact: true }).fill('root')
       await page.getByLabel('Password', { exact: true }).last().fill(password)
       await page.getByRole('button', { name: 'Sign in' }).click()
     }
@@ -113,11 +113,11 @@ test(
     await page.getByRole('button', { name: 'New role' }).click()
     await page.getByLabel('Name').fill('app')
     await cluster.members[0]!.kill()
-    await page.getByText('m1 does not answer.').waitFor()
+    await page.getByText('m1 is unreachable.').waitFor()
     const root = new Etcd({ endpoints: others.slice(1), credentials: { name: 'root', password: 'secret' } })
     freeAfter(t, () => root.close())
     await root.users.setPassword('root', 'other')
-    await page.getByText('What you have typed is still there.').waitFor()
+    await page.getByText('Your unsaved input has been kept.').waitFor()
     await signIn('other')
     await page.getByRole('button', { name: 'Create' }).click()
     await page.getByRole('heading', { name: 'app' }).waitFor()

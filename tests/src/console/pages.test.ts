@@ -184,7 +184,7 @@ test(
     expect(/Failed to load resource|WebSocket connection/)
     await page.getByRole('heading', { name: 'All 3 members are healthy.' }).waitFor()
     await cluster.members[0]!.server.kill()
-    await page.getByRole('heading', { name: 'm1 does not answer.' }).waitFor()
+    await page.getByRole('heading', { name: 'm1 is unreachable.' }).waitFor()
     const etcd = new Etcd(others)
     freeAfter(t, () => etcd.close())
     await etcd.put('/written-later', 'x')

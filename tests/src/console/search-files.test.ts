@@ -33,14 +33,14 @@ test('keys are found by what is in them, and by their lease', { skip }, async (t
   await results.getByRole('treeitem').first().waitFor()
   await page.keyboard.press('f')
   for (const [field, text, found] of [
-    ['Part of the key', 'color', '/config/Color'],
-    ['Part of the value', 'VALUE 299', '/many/299'],
-    ['Bytes, at least', '5000', '/large'],
+    ['Key contains', 'color', '/config/Color'],
+    ['Value contains', 'VALUE 299', '/many/299'],
+    ['Minimum size (bytes)', '5000', '/large'],
     ['Lease', '*', '/leased'],
   ] as const) {
     await page.getByLabel(field, { exact: true }).fill(text)
     await page.getByRole('button', { name: 'Search', exact: true }).click()
-    await page.getByText('One key found in 303 of 303.').waitFor()
+    await page.getByText('1 match, 303 of 303 keys scanned.').waitFor()
     await results.getByRole('treeitem', { name: found }).click()
     await page.getByRole('heading', { name: found }).waitFor()
     await page.getByLabel(field, { exact: true }).fill('')
@@ -64,7 +64,7 @@ test('a folder is saved in a file, and read again', { skip }, async (t) => {
     { path: '#/keys?folder=/config/' },
   )
   const download = page.waitForEvent('download')
-  await page.getByRole('button', { name: 'Save as a file' }).click()
+  await page.getByRole('button', { name: 'Export' }).click()
   const saved = await download
   assert.equal(saved.suggestedFilename(), 'config.json')
   const path = join(folder, 'config.json')
@@ -78,13 +78,13 @@ test('a folder is saved in a file, and read again', { skip }, async (t) => {
   )
   await etcd.delete('/config/bytes')
   await etcd.put('/config/color', 'green')
-  await page.getByLabel('Read a file …').last().setInputFiles(path)
-  await page.getByText('New keys: 1. Other values: 0. The same as here: 1.').waitFor()
+  await page.getByLabel('Import…').last().setInputFiles(path)
+  await page.getByText('New: 1. Changed: 0. Unchanged: 1.').waitFor()
   await assertReadable(page)
-  await page.getByRole('button', { name: 'Write one key' }).waitFor()
-  await page.getByRole('checkbox', { name: /changed here after the file was saved/ }).check()
-  await page.getByRole('button', { name: 'Write 2 keys' }).click()
-  await page.getByText('2 keys were written.').waitFor()
+  await page.getByRole('button', { name: 'Import 1 key' }).waitFor()
+  await page.getByRole('checkbox', { name: /modified after the export/ }).check()
+  await page.getByRole('button', { name: 'Import 2 keys' }).click()
+  await page.getByText('Imported 2 keys.').waitFor()
   assert.equal((await etcd.get('/config/color')).value, 'blue')
   assert.equal((await etcd.get('/config/bytes')).value, '\udcff\0')
 })
@@ -93,7 +93,7 @@ test('a file that is none is refused, and changes nothing', { skip }, async (t) 
   const path = join(makeTempDir(t, 'files'), 'colors.json')
   writeFileSync(path, '{"colors":{"sky":"blue"}}')
   const { page, etcd } = await open(t, { '/a': 'x' }, { path: '#/keys?folder=', width: 360 })
-  await page.getByLabel('Read a file …').last().setInputFiles(path)
+  await page.getByLabel('Import…').last().setInputFiles(path)
   await page.getByText(/^The file has no keys/).waitFor()
   await assertReadable(page)
   assert.equal(await etcd.count(), 1)
@@ -107,7 +107,7 @@ test('what is packed with gzip is shown and changed unpacked', { skip }, async (
   )
   await page.getByRole('textbox', { name: 'Value' }).getByText('"web"').waitFor()
   await assertReadable(page)
-  await page.getByRole('button', { name: 'Unpacked' }).click()
+  await page.getByRole('button', { name: 'Decompress' }).click()
   await page.getByRole('textbox', { name: 'Value' }).getByText('1f 8b').waitFor()
   await page.getByRole('button', { name: 'Edit' }).click()
   await rewrite(page.getByRole('textbox', { name: 'Value' }), '{"name":"api"}')

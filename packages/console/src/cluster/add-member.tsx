@@ -2,25 +2,24 @@ import { shellWord } from '@etcd-ts/api'
 import { useState } from 'preact/hooks'
 import type { VNode } from 'preact'
 import { addMemberCommands } from '../commands/cluster-commands.ts'
-import { AskButton } from '../parts/ask-button.tsx'
+import { DialogButton } from '../parts/dialog-button.tsx'
 import { Dialog } from '../parts/dialog.tsx'
-import { Question } from '../parts/question.tsx'
-import { Command } from '../parts/same-as.tsx'
-import { commandTarget } from '../session/command-target.ts'
-import { ask } from '../session/session.ts'
+import { ConfirmDialog } from '../parts/confirm-dialog.tsx'
+import { Command } from '../parts/equivalent-commands.tsx'
+import { commandTarget, request } from '../session/session.ts'
 import { words } from '../words/words.ts'
 import { readCluster } from './cluster.ts'
 import type { ClusterFacts } from './health.ts'
-import { votesAfter } from './votes.ts'
+import { quorumAfter } from './quorum.ts'
 
-/** Adds a member, and says how to start it. */
+/** Adds a member and then shows the command that starts it. */
 export function AddMember({ facts }: { readonly facts: ClusterFacts }): VNode {
   const [startCommand, setStartCommand] = useState('')
   return (
     <div>
-      <AskButton text={words.addMember} icon="add">
-        {(onEnd) => <AskMember facts={facts} onAdded={setStartCommand} onEnd={onEnd} />}
-      </AskButton>
+      <DialogButton text={words.addMember} icon="add">
+        {(onEnd) => <AddMemberDialog facts={facts} onAdded={setStartCommand} onEnd={onEnd} />}
+      </DialogButton>
       {startCommand !== '' && (
         <Dialog title={words.startMember} onEnd={() => setStartCommand('')}>
           <p>{words.startMemberHow}</p>
@@ -34,24 +33,24 @@ export function AddMember({ facts }: { readonly facts: ClusterFacts }): VNode {
   )
 }
 
-interface AskMemberProps {
+interface AddMemberDialogProps {
   readonly facts: ClusterFacts
-  /** Gets the command that starts the member. */
+  /** Called with the command that starts the new member. */
   readonly onAdded: (command: string) => void
   readonly onEnd: () => void
 }
 
-function AskMember({ facts, onAdded, onEnd }: AskMemberProps): VNode {
+function AddMemberDialog({ facts, onAdded, onEnd }: AddMemberDialogProps): VNode {
   const [name, setName] = useState('')
   const [peerUrl, setPeerUrl] = useState('')
   const [isLearner, setLearner] = useState(true)
   const run = async (): Promise<void> => {
-    await ask((etcd) => etcd.members.add(peerUrl, { learner: isLearner }))
+    await request((etcd) => etcd.members.add(peerUrl, { learner: isLearner }))
     onAdded(commandToStart(name, peerUrl, facts))
     await readCluster()
   }
   return (
-    <Question
+    <ConfirmDialog
       title={words.addMember}
       action={words.add}
       commands={addMemberCommands(commandTarget(), name || 'NAME', peerUrl || 'http://HOST:2380', isLearner)}
@@ -87,12 +86,12 @@ function AskMember({ facts, onAdded, onEnd }: AskMemberProps): VNode {
         />
         {words.asLearner}
       </label>
-      <p>{words.votes(votesAfter(facts, { adds: isLearner ? 'learner' : 'voter' }))}</p>
-    </Question>
+      <p>{words.quorum(quorumAfter(facts, { adds: isLearner ? 'learner' : 'voter' }))}</p>
+    </ConfirmDialog>
   )
 }
 
-/** What starts a member that the cluster waits for. Its clients get the port below that of the members, as is usual. */
+/** The command line for the new member. By convention, its client port is the peer port minus one. */
 function commandToStart(name: string, peerUrl: string, { members = [] }: ClusterFacts): string {
   const others = members
     .filter((member) => member.name !== '')

@@ -1,52 +1,51 @@
-/** How the cluster is, read again and again while somebody looks at the page. */
+/** Polls the state of the cluster while the page is visible. */
 import { signal } from '@preact/signals'
 import type { Etcd, Member, Status } from '@etcd-ts/client/web'
 import { type Connection, ownMember } from '../session/connection.ts'
-import { ask } from '../session/session.ts'
+import { request } from '../session/session.ts'
 import { type ClusterFacts, idText } from './health.ts'
 import { connectedPeers, type Metrics, parseMetrics, ratesBetween } from './metrics.ts'
 import { readStatuses } from './statuses.ts'
 
 export interface Cluster {
   readonly facts: ClusterFacts
-  /** Calls a second that the answering member has; undefined at first. */
+  /** Requests per second on the connected member. Undefined until there are two samples. */
   readonly rates: { readonly reads: number; readonly writes: number } | undefined
   readonly keys: number | undefined
-  /** What authentication of the v3 API means for the v2 API; undefined while it is off, or if nothing is amiss. */
+  /** How v3 authentication affects the v2 API. Undefined if authentication is disabled or no warning is needed. */
   readonly v2: 'closed' | 'unprotected' | undefined
 }
 
-/** Undefined until a member has answered. */
+/** Undefined until a member has responded. */
 export const cluster = signal<Cluster | undefined>(undefined)
-/** Why the newest reading has failed; undefined while members answer. */
+/** The error of the latest poll, or undefined if it succeeded. */
 export const clusterFailure = signal<unknown>(undefined)
 
 const V2_STATES = ['closed', 'unprotected'] as const
 
 const PERIOD_MS = 3_000
-/** Until the second reading, which gives the rates. */
+/** The second poll comes sooner, because the rates need two samples. */
 const FIRST_PERIOD_MS = 1_000
 const LIMITS = { timeoutMs: 2_500 }
 
-/** Reads it now and from then on. */
-export async function followCluster(): Promise<void> {
+export async function pollCluster(): Promise<void> {
   for (let pauseMs = FIRST_PERIOD_MS; ; pauseMs = PERIOD_MS) {
     if (!document.hidden) await readCluster()
     await new Promise((resolve) => setTimeout(resolve, pauseMs))
   }
 }
 
-/** Reads it now: after something has changed it. */
+/** Polls immediately. Call it after an action that changes the cluster. */
 export async function readCluster(): Promise<void> {
   try {
-    cluster.value = await ask(readNow)
+    cluster.value = await request(readNow)
     clusterFailure.value = undefined
   } catch (error) {
     clusterFailure.value = error
   }
 }
 
-/** What a member has counted until when. */
+/** The previous metrics sample. */
 let last: { readonly endpoint: string; readonly metrics: Metrics; readonly atMs: number } | undefined
 
 async function readNow(etcd: Etcd, { core }: Connection): Promise<Cluster> {
@@ -56,11 +55,11 @@ async function readNow(etcd: Etcd, { core }: Connection): Promise<Cluster> {
   )
   const [members, alarms, metrics] = await Promise.all([
     readMembers(etcd),
-    // Asking for alarms writes to the log, and the status says whether there are any.
+    // Listing alarms goes through the Raft log, so do it only if the status reports errors.
     status.errors.length > 0 ? etcd.maintenance.alarms(LIMITS).catch(() => []) : [],
     readMetrics(endpoint),
   ])
-  // From now on the page finds another member when this one ends.
+  // With the members known, the client can fail over if this one goes down.
   const others = members?.flatMap(({ id, clientUrls }) => (id === status.memberId ? [] : clientUrls)) ?? []
   if (endpoint === ownMember) core.useEndpoints([ownMember, ...others])
   let rates = cluster.peek()?.rates
@@ -71,17 +70,17 @@ async function readNow(etcd: Etcd, { core }: Connection): Promise<Cluster> {
   }
   const quotaBytes = metrics.get('etcd_server_quota_backend_bytes') || undefined
   const peers = connectedPeers(metrics)
-  const isAway = ({ id }: Member): boolean => peers.get(idText(id)) === false
+  const isDown = ({ id }: Member): boolean => peers.get(idText(id)) === false
   const statuses = new Map([[status.memberId, status]])
   const facts = { status, statuses, members, alarms, peers, quotaBytes }
   const v2 = V2_STATES.find((state) => metrics.has(`etcd_ts_v2_api_state{state="${state}"}`))
   const known = { facts, rates, v2, keys: metrics.get('etcd_debugging_mvcc_keys_total') }
-  // The other members may take a while to answer.
+  // Render the first result now, because the other members may be slow to respond.
   cluster.value ??= known
-  return { ...known, facts: { ...facts, statuses: await readStatuses(etcd, members ?? [], status, isAway) } }
+  return { ...known, facts: { ...facts, statuses: await readStatuses(etcd, members ?? [], status, isDown) } }
 }
 
-/** Asks members in turn until one answers. */
+/** Returns the status of the first endpoint that responds. */
 async function readStatus(
   etcd: Etcd,
   endpoints: readonly string[],
@@ -97,7 +96,7 @@ async function readStatus(
   throw failure
 }
 
-/** Without a leader nobody can say who the members are now: those that were known remain. */
+/** Falls back to the last known list, because the request fails without a leader. */
 async function readMembers(etcd: Etcd): Promise<readonly Member[] | undefined> {
   try {
     const members = await etcd.members.list(LIMITS)
@@ -107,12 +106,12 @@ async function readMembers(etcd: Etcd): Promise<readonly Member[] | undefined> {
   }
 }
 
-/** Nothing where a proxy keeps them back. Where a busy member takes too long, what it had counted before. */
+/** Empty if a proxy blocks `/metrics`. If the request fails or times out, returns the previous sample. */
 async function readMetrics(endpoint: string): Promise<Metrics> {
   try {
     const url = `${endpoint.replace(/\/$/, '')}/metrics`
-    const answer = await fetch(url, { signal: AbortSignal.timeout(LIMITS.timeoutMs) })
-    return parseMetrics(answer.ok ? await answer.text() : '')
+    const response = await fetch(url, { signal: AbortSignal.timeout(LIMITS.timeoutMs) })
+    return parseMetrics(response.ok ? await response.text() : '')
   } catch {
     return last?.endpoint === endpoint ? last.metrics : new Map()
   }

@@ -38,8 +38,8 @@ const oneAway = new Map([
 ])
 
 for (const [name, facts, health] of [
-  ['all members answer', three, { is: 'well', members: 3 }],
-  ['a member is away', { ...three, peers: oneAway }, { is: 'away', names: ['m3'], members: 3, spare: 0 }],
+  ['all members answer', three, { is: 'healthy', members: 3 }],
+  ['a member is away', { ...three, peers: oneAway }, { is: 'down', names: ['m3'], members: 3, spare: 0 }],
   [
     'a new member has not started',
     { ...three, members: [member(1n), member(2n), { ...member(3n), name: '' }], peers: oneAway },
@@ -48,7 +48,7 @@ for (const [name, facts, health] of [
   [
     'a learner is away, which takes nothing from the quorum',
     { ...three, members: [member(1n), member(2n), member(3n, true)], peers: oneAway },
-    { is: 'away', names: ['m3'], members: 3, spare: 0 },
+    { is: 'down', names: ['m3'], members: 3, spare: 0 },
   ],
   [
     'nobody leads',
@@ -78,7 +78,7 @@ for (const [name, facts, health] of [
   [
     'a user who may not see the members still learns',
     { ...three, members: undefined },
-    { is: 'well', members: 1 },
+    { is: 'healthy', members: 1 },
   ],
 ] satisfies [string, ClusterFacts, Health][]) {
   test(name, () => assert.deepEqual(healthOf(facts), health))

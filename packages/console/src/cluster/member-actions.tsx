@@ -1,16 +1,15 @@
 import type { VNode } from 'preact'
 import type { Etcd, Member } from '@etcd-ts/client/web'
 import { moveLeaderCommands, promoteCommands, removeMemberCommands } from '../commands/cluster-commands.ts'
-import { Question } from '../parts/question.tsx'
+import { ConfirmDialog } from '../parts/confirm-dialog.tsx'
 import { go } from '../route/location.ts'
-import { commandTarget } from '../session/command-target.ts'
-import { ask } from '../session/session.ts'
+import { commandTarget, request } from '../session/session.ts'
 import { words } from '../words/words.ts'
 import { readCluster } from './cluster.ts'
 import { type ClusterFacts, nameOf } from './health.ts'
-import { votesAfter } from './votes.ts'
+import { quorumAfter } from './quorum.ts'
 
-/** `promote`: a learner gets its vote; `lead`: it is to lead from now on. */
+/** `promote` makes a learner a voter. `lead` transfers leadership to the member. */
 export type MemberAction = 'promote' | 'lead' | 'remove'
 
 const actions = {
@@ -19,34 +18,34 @@ const actions = {
   remove: { commands: removeMemberCommands, run: (etcd: Etcd, id: bigint) => etcd.members.remove(id) },
 } as const
 
-interface AskAboutMemberProps {
+interface MemberActionDialogProps {
   readonly action: MemberAction
   readonly member: Member
   readonly facts: ClusterFacts
   readonly onEnd: () => void
 }
 
-/** Says what an action means for the cluster before it is done. */
-export function AskAboutMember({ action, member, facts, onEnd }: AskAboutMemberProps): VNode {
+/** Confirms a member action and shows its effect on the quorum. */
+export function MemberActionDialog({ action, member, facts, onEnd }: MemberActionDialogProps): VNode {
   const { id } = member
   const { commands, run } = actions[action]
   const change = action === 'promote' ? { promotes: member } : { removes: member }
-  const runAndLook = async (): Promise<void> => {
-    await ask((etcd) => run(etcd, id))
+  const runAndRefresh = async (): Promise<void> => {
+    await request((etcd) => run(etcd, id))
     if (action === 'remove') go({ page: 'cluster' })
     await readCluster()
   }
   return (
-    <Question
+    <ConfirmDialog
       title={`${words.memberActions[action]}: ${nameOf(id, facts.members ?? [])}`}
       action={words.memberActions[action]}
-      isLoss={action === 'remove'}
+      isDestructive={action === 'remove'}
       commands={commands(commandTarget(), id)}
-      run={runAndLook}
+      run={runAndRefresh}
       onEnd={onEnd}
     >
-      <p>{words.whatMemberActionsDo[action]}</p>
-      {action !== 'lead' && <p>{words.votes(votesAfter(facts, change))}</p>}
-    </Question>
+      <p>{words.memberActionEffects[action]}</p>
+      {action !== 'lead' && <p>{words.quorum(quorumAfter(facts, change))}</p>}
+    </ConfirmDialog>
   )
 }

@@ -7,12 +7,11 @@ import { words } from '../words/words.ts'
 import { AddMember } from './add-member.tsx'
 import { type ClusterFacts, entriesBehind, idText, nameOf, stateOf } from './health.ts'
 
-const tones = { leads: 'good', follows: 'good', learns: 'good', notStarted: 'warn', away: 'warn' } as const
+const tones = { leader: 'good', follower: 'good', learner: 'good', notStarted: 'warn', down: 'warn' } as const
 
-/** Log entries that a member always lags behind under load. */
+/** A lag of up to this many log entries is normal under load, and is not shown. */
 const BEHIND_MIN = 1000
 
-/** The members, and what each of them is doing. */
 export function MemberList({ facts }: { readonly facts: ClusterFacts }): VNode | null {
   const { members, status } = facts
   if (members === undefined) return null
@@ -41,7 +40,7 @@ export function MemberList({ facts }: { readonly facts: ClusterFacts }): VNode |
           )
         })}
       </ul>
-      {live.value?.rights.isRoot === true && <AddMember facts={facts} />}
+      {live.value?.access.isRoot === true && <AddMember facts={facts} />}
     </section>
   )
 }

@@ -1,16 +1,15 @@
 import type { VNode } from 'preact'
 import type { Member } from '@etcd-ts/client/web'
 import { live } from '../feed/live.ts'
-import { AskButton } from '../parts/ask-button.tsx'
+import { DialogButton } from '../parts/dialog-button.tsx'
 import { PlainText } from '../parts/plain-text.tsx'
 import { count, size } from '../words/amounts.ts'
 import { words } from '../words/words.ts'
 import { cluster } from './cluster.ts'
 import { type ClusterFacts, entriesBehind, idText, nameOf, stateOf } from './health.ts'
-import { AskAboutMember, type MemberAction } from './member-actions.tsx'
+import { MemberActionDialog, type MemberAction } from './member-actions.tsx'
 import { isNewcomer } from './statuses.ts'
 
-/** A member, and what one can do with it. */
 export function MemberPage({ id }: { readonly id: string }): VNode {
   const facts = cluster.value?.facts
   const member = facts?.members?.find((member) => idText(member.id) === id)
@@ -29,8 +28,8 @@ function MemberView({ member, facts }: { readonly member: Member; readonly facts
   const rows = [
     [words.memberId, idText(id)],
     [words.version, status?.version],
-    [words.space, status && size(status.sizeBytes)],
-    [words.toCatchUp, status && count(entriesBehind(member, facts) ?? 0)],
+    [words.storage, status && size(status.sizeBytes)],
+    [words.lag, status && count(entriesBehind(member, facts) ?? 0)],
     [words.clientUrls, clientUrls.join(' ')],
     [words.peerUrls, peerUrls.join(' ')],
   ] as const
@@ -47,11 +46,11 @@ function MemberView({ member, facts }: { readonly member: Member; readonly facts
         <p class="note">
           {words.joinedSince}{' '}
           <button type="button" onClick={() => location.reload()}>
-            {words.loadAnew}
+            {words.reload}
           </button>
         </p>
       )}
-      {live.value?.rights.isRoot === true && <Actions member={member} facts={facts} />}
+      {live.value?.access.isRoot === true && <Actions member={member} facts={facts} />}
     </article>
   )
 }
@@ -70,16 +69,16 @@ function Row({ name, value }: { readonly name: string; readonly value: string })
 function Actions({ member, facts }: { readonly member: Member; readonly facts: ClusterFacts }): VNode {
   const offered: Record<MemberAction, boolean> = {
     promote: member.isLearner,
-    lead: stateOf(member, facts) === 'follows',
+    lead: stateOf(member, facts) === 'follower',
     remove: (facts.members?.length ?? 0) > 1,
   }
   const actions = (Object.keys(offered) as MemberAction[]).filter((action) => offered[action])
   return (
     <div class="toolbar">
       {actions.map((action) => (
-        <AskButton key={action} text={words.memberActions[action]}>
-          {(onEnd) => <AskAboutMember action={action} member={member} facts={facts} onEnd={onEnd} />}
-        </AskButton>
+        <DialogButton key={action} text={words.memberActions[action]}>
+          {(onEnd) => <MemberActionDialog action={action} member={member} facts={facts} onEnd={onEnd} />}
+        </DialogButton>
       ))}
     </div>
   )

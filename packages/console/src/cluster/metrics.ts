@@ -1,6 +1,6 @@
-/** What the member counts, from the text that it gives to Prometheus. */
+/** Parses a member's metrics from the Prometheus text format. */
 
-/** Values by the name of the metric, with its labels where it has any: `name` or `name{a="b"}`. */
+/** Values by series: `name`, or `name{a="b"}` for one with labels. */
 export type Metrics = ReadonlyMap<string, number>
 
 export function parseMetrics(text: string): Metrics {
@@ -10,7 +10,7 @@ export function parseMetrics(text: string): Metrics {
   return metrics
 }
 
-/** Of each other member, by its id in hexadecimal: whether the member that answers is connected with it. */
+/** Whether the member is connected to each of its peers, by hexadecimal member ID. */
 export function connectedPeers(metrics: Metrics): ReadonlyMap<string, boolean> {
   const peers = new Map<string, boolean>()
   for (const [name, value] of metrics) {
@@ -20,7 +20,7 @@ export function connectedPeers(metrics: Metrics): ReadonlyMap<string, boolean> {
   return peers
 }
 
-/** Calls a second between two readings; undefined where one of them has failed. */
+/** Requests per second between two samples. Undefined if either sample is empty. */
 export function ratesBetween(
   before: { readonly metrics: Metrics; readonly atMs: number },
   now: { readonly metrics: Metrics; readonly atMs: number },

@@ -3,21 +3,21 @@ import { live } from '../feed/live.ts'
 import { count, rate, size } from '../words/amounts.ts'
 import { words } from '../words/words.ts'
 import type { Cluster } from './cluster.ts'
-import { Upkeep } from './upkeep.tsx'
+import { Maintenance } from './maintenance.tsx'
 
-/** How much room there is, and how much is going on. */
+/** Database size against the quota, and request rates. */
 export function SpaceMeter({ facts: { status, quotaBytes }, rates, keys }: Cluster): VNode {
   const { sizeBytes, usedBytes } = status
   const used = size(sizeBytes)
-  const text = quotaBytes === undefined ? words.spaceTaken(used) : words.spaceOf(used, size(quotaBytes))
+  const text = quotaBytes === undefined ? words.storageUsed(used) : words.usedOfQuota(used, size(quotaBytes))
   return (
     <section class="panel" aria-labelledby="space">
-      <h2 id="space">{words.space}</h2>
+      <h2 id="space">{words.storage}</h2>
       <p>
         {text}
         {sizeBytes > 2 * usedBytes &&
           sizeBytes > LARGE_BYTES &&
-          ` ${words.spaceFree(size(sizeBytes - usedBytes))}`}
+          ` ${words.reclaimable(size(sizeBytes - usedBytes))}`}
       </p>
       {quotaBytes !== undefined && (
         <meter min={0} max={quotaBytes} value={sizeBytes} aria-labelledby="space" />
@@ -25,15 +25,15 @@ export function SpaceMeter({ facts: { status, quotaBytes }, rates, keys }: Clust
       <dl class="figures">
         {keys !== undefined && <Figure name={words.keys} value={count(keys)} />}
         <Figure name={words.revision} value={String(status.revision)} />
-        <Figure name={words.writesASecond} value={rates ? rate(rates.writes) : '–'} />
-        <Figure name={words.readsASecond} value={rates ? rate(rates.reads) : '–'} />
+        <Figure name={words.writesPerSecond} value={rates ? rate(rates.writes) : '–'} />
+        <Figure name={words.readsPerSecond} value={rates ? rate(rates.reads) : '–'} />
       </dl>
-      {live.value?.rights.isRoot === true && <Upkeep revision={status.revision} />}
+      {live.value?.access.isRoot === true && <Maintenance revision={status.revision} />}
     </section>
   )
 }
 
-/** Smaller files are not worth a word about free space. */
+/** Defragmentation is suggested only for databases larger than this. */
 const LARGE_BYTES = 10_000_000
 
 function Figure({ name, value }: { readonly name: string; readonly value: string }): VNode {

@@ -1,12 +1,12 @@
 import type { Etcd, Member, Status } from '@etcd-ts/client/web'
 
-/** Addresses that the browser has not reached, and when it is worth another try: a member may have other addresses for its clients. */
+/** Backoff state per unreachable URL. An advertised client URL may never be reachable from the browser's network. */
 const unreached = new Map<string, { readonly againAtMs: number; readonly pauseMs: number }>()
 
-/** Addresses of the members that there were when the page was loaded: its policy lets it call no others. */
+/** The client URLs known when the page was loaded. The Content Security Policy blocks requests to any other. */
 let allowed: ReadonlySet<string> | undefined
 
-/** Whether a member has joined since, so that the page cannot ask it before it is loaded anew. */
+/** Whether the member joined after the page was loaded, so that the page must be reloaded to query it. */
 export function isNewcomer({ clientUrls: [url] }: Member): boolean {
   return url !== undefined && allowed?.has(url) === false
 }
@@ -15,20 +15,20 @@ const PAUSE_FIRST_MS = 5_000
 const PAUSE_MAX_MS = 300_000
 
 /**
- * Asks each member how it is, where the browser reaches it.
+ * Requests the status of each member that the browser can reach.
  *
- * @param own what the member says that serves the page
- * @param isAway says which ones need not be asked
+ * @param own the status of the connected member
+ * @param isDown selects members to skip because they are known to be down
  */
 export async function readStatuses(
   etcd: Etcd,
   members: readonly Member[],
   own: Status,
-  isAway: (member: Member) => boolean,
+  isDown: (member: Member) => boolean,
 ): Promise<ReadonlyMap<bigint, Status>> {
   if (members.length > 0) allowed ??= new Set(members.flatMap(({ clientUrls }) => clientUrls))
   const statuses = new Map([[own.memberId, own]])
-  const others = members.filter((member) => member.id !== own.memberId && !isAway(member))
+  const others = members.filter((member) => member.id !== own.memberId && !isDown(member))
   await Promise.all(
     others.map(async (member) => {
       const {

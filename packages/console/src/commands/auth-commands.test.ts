@@ -1,7 +1,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { everything, prefix, range } from '@etcd-ts/client/web'
-import { addUserCommands, allowCommands, giveRoleCommands, turnOnCommands } from './auth-commands.ts'
+import {
+  addUserCommands,
+  grantPermissionCommands,
+  grantRoleCommands,
+  enableAuthCommands,
+} from './auth-commands.ts'
 
 const target = { member: 'http://localhost:2379', user: undefined }
 
@@ -13,7 +18,7 @@ test('a password is asked for, and in no command', () => {
 })
 
 test('a name is no part of the shell', () => {
-  const { etcdctl, curl } = giveRoleCommands(target, "'$(id)'", 'app')
+  const { etcdctl, curl } = grantRoleCommands(target, "'$(id)'", 'app')
   assert.equal(etcdctl, String.raw`etcdctl user grant-role ''\''$(id)'\''' app`)
   assert.match(curl, /-d '\{"user":"'\\''\$\(id\)'\\''","role":"app"\}'$/)
 })
@@ -26,15 +31,15 @@ for (const { name, keys, words } of [
   { name: 'all keys', keys: everything, words: "--prefix app read ''" },
 ]) {
   test(`etcdctl is told of ${name}`, () => {
-    const { etcdctl } = allowCommands(target, 'app', { keys, access: 'read' })
+    const { etcdctl } = grantPermissionCommands(target, 'app', { keys, access: 'read' })
     assert.equal(etcdctl, `etcdctl role grant-permission ${words}`)
   })
 }
 
 test('what authentication needs is made first', () => {
-  assert.equal(turnOnCommands(target, undefined).etcdctl, 'etcdctl auth enable')
+  assert.equal(enableAuthCommands(target, undefined).etcdctl, 'etcdctl auth enable')
   assert.equal(
-    turnOnCommands(target, 'user').etcdctl,
+    enableAuthCommands(target, 'user').etcdctl,
     'etcdctl user add root &&\netcdctl user grant-role root root &&\netcdctl auth enable',
   )
 })

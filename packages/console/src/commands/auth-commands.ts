@@ -1,16 +1,19 @@
-/** Commands about users, roles and authentication. No password is in them: `etcdctl` asks for it, and so does `read` before `curl`. */
+/**
+ * Commands for users, roles and authentication. They never contain a password: `etcdctl` prompts for it, and the
+ * `curl` variants use `read`.
+ */
 import { shellWord } from '@etcd-ts/api'
 import type { Permission } from '@etcd-ts/client/web'
-import { namedKeys } from '../rights/named-keys.ts'
+import { namedKeys } from '../access/named-keys.ts'
 import { base64 } from './base64.ts'
 import { ASK_PASSWORD, type Commands, curl, etcdctl, type Target } from './command-line.ts'
 
 type Keys = Permission['keys']
 
-/** A command of `etcdctl` with its flags, and its operands. */
+/** An `etcdctl` command with its flags, followed by its operands. */
 type Call = readonly [command: string, ...operands: string[]]
 
-/** @param path below `/v3/auth/` */
+/** @param path relative to `/v3/auth/` */
 function authCommands(target: Target, call: Call, path: string, body: object): Commands {
   return {
     etcdctl: etcdctl(target, ...call),
@@ -18,7 +21,7 @@ function authCommands(target: Target, call: Call, path: string, body: object): C
   }
 }
 
-/** Sends a user with a password that somebody types. */
+/** Reads a password from the terminal and sends it with the user name. */
 function withPassword(target: Target, path: string, name: string): string {
   return `${ASK_PASSWORD} && ${curlWithPassword(target, path, name)}`
 }
@@ -30,14 +33,14 @@ function curlWithPassword(target: Target, path: string, name: string): string {
   return curl(target, `auth/${path}`, body)
 }
 
-/** Signs in for the other commands of `curl`, which send what this keeps in `TOKEN`. */
+/** Authenticates and stores the token in `$TOKEN`, which the other `curl` commands send. */
 export function tokenCommand({ member, user = '' }: Target): string {
   const call = curlWithPassword({ member, user: undefined }, 'authenticate', user)
   return String.raw`${ASK_PASSWORD} && TOKEN=$(${call} | sed 's/.*"token":"\([^"]*\)".*/\1/')`
 }
 
-/** One after the other, until one fails. */
-function inTurn(commands: readonly Commands[]): Commands {
+/** Chains commands with `&&`. */
+function chained(commands: readonly Commands[]): Commands {
   return {
     etcdctl: commands.map(({ etcdctl }) => etcdctl).join(' &&\n'),
     curl: commands.map(({ curl }) => curl).join(' &&\n'),
@@ -64,11 +67,11 @@ export function deleteUserCommands(target: Target, name: string): Commands {
   return authCommands(target, ['user delete', name], 'user/delete', { name })
 }
 
-export function giveRoleCommands(target: Target, user: string, role: string): Commands {
+export function grantRoleCommands(target: Target, user: string, role: string): Commands {
   return authCommands(target, ['user grant-role', user, role], 'user/grant', { user, role })
 }
 
-export function takeRoleCommands(target: Target, name: string, role: string): Commands {
+export function revokeRoleCommands(target: Target, name: string, role: string): Commands {
   return authCommands(target, ['user revoke-role', name, role], 'user/revoke', { name, role })
 }
 
@@ -80,30 +83,34 @@ export function deleteRoleCommands(target: Target, role: string): Commands {
   return authCommands(target, ['role delete', role], 'role/delete', { role })
 }
 
-export function allowCommands(target: Target, name: string, { keys, access }: Permission): Commands {
+export function grantPermissionCommands(
+  target: Target,
+  name: string,
+  { keys, access }: Permission,
+): Commands {
   const call = withKeys(['role grant-permission', name, access], keys)
   const perm = { permType: access.toUpperCase(), ...wireKeys(keys) }
   return authCommands(target, call, 'role/grant', { name, perm })
 }
 
-export function disallowCommands(target: Target, role: string, keys: Keys): Commands {
+export function revokePermissionCommands(target: Target, role: string, keys: Keys): Commands {
   const call = withKeys(['role revoke-permission', role], keys)
   return authCommands(target, call, 'role/revoke', { role, ...wireKeys(keys) })
 }
 
-/** @param missing what user `root` lacks: it is created, and given the role `root`, first */
-export function turnOnCommands(target: Target, missing: 'user' | 'role' | undefined): Commands {
+/** @param missing whether the root user must first be created, or only granted the root role */
+export function enableAuthCommands(target: Target, missing: 'user' | 'role' | undefined): Commands {
   const enable = authCommands(target, ['auth enable'], 'enable', {})
-  const grant = giveRoleCommands(target, 'root', 'root')
+  const grant = grantRoleCommands(target, 'root', 'root')
   if (missing === undefined) return enable
-  return inTurn([...(missing === 'user' ? [addUserCommands(target, 'root', true)] : []), grant, enable])
+  return chained([...(missing === 'user' ? [addUserCommands(target, 'root', true)] : []), grant, enable])
 }
 
-export function turnOffCommands(target: Target): Commands {
+export function disableAuthCommands(target: Target): Commands {
   return authCommands(target, ['auth disable'], 'disable', {})
 }
 
-/** Adds keys as `etcdctl role` takes them. */
+/** Appends a key range in the syntax of `etcdctl role`. */
 function withKeys([command, ...operands]: Call, keys: Keys): Call {
   const named = namedKeys(keys)
   switch (named.are) {
@@ -114,14 +121,14 @@ function withKeys([command, ...operands]: Call, keys: Keys): Call {
     case 'prefix':
       return [`${command} --prefix`, ...operands, named.text]
     case 'range':
-      // With an empty key, `etcdctl` ignores the end. The first key of all is a NUL byte.
+      // `etcdctl` ignores the range end if the key is empty, so use the smallest valid key, a NUL byte.
       return named.to === undefined
         ? [`${command} --from-key`, ...operands, named.from]
         : [command, ...operands, named.from || '\0', named.to]
   }
 }
 
-/** Keys as the API takes them: a zero byte is the first key of all, and the end of a range that has none. */
+/** A range in wire format, where a zero byte is the smallest key and, as `range_end`, means no upper bound. */
 function wireKeys(keys: Keys): { readonly key: string; readonly range_end?: string } {
   if (typeof keys === 'string' || keys instanceof Uint8Array) return { key: base64(keys) }
   const { from, to } = keys

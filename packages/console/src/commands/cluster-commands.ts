@@ -1,9 +1,8 @@
-/** Commands about the members and their store. */
+/** Commands for membership and maintenance. */
 import { shellWord } from '@etcd-ts/api'
 import type { Alarm } from '@etcd-ts/client/web'
 import { type Commands, curl, etcdctl, type Target } from './command-line.ts'
 
-/** @param id as `etcdctl` writes it */
 function memberCommands(target: Target, action: string, path: string, id: bigint): Commands {
   return {
     etcdctl: etcdctl(target, `${action} ${id.toString(16)}`),
@@ -53,7 +52,7 @@ export function defragmentCommands(target: Target): Commands {
 
 const alarmNames = { noSpace: 'NOSPACE', corrupt: 'CORRUPT' } as const
 
-/** Ends alarms: `etcdctl` finds them itself, and the API takes one at a time. */
+/** `etcdctl` disarms all alarms in one command, whereas the API needs one request per alarm. */
 export function disarmCommands(target: Target, alarms: readonly Alarm[]): Commands {
   const calls = alarms.map(({ memberId, type }) =>
     curl(target, 'maintenance/alarm', {

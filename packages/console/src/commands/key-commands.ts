@@ -1,4 +1,4 @@
-/** Commands about keys. */
+/** Commands for v3 keys. */
 import { quote, shellWord, textOf } from '@etcd-ts/api'
 import { base64 } from './base64.ts'
 import {
@@ -11,16 +11,16 @@ import {
   type Target,
 } from './command-line.ts'
 
-/** A range of the API, whose keys are bytes in base64. */
+/** A range in the JSON gateway's format, with keys in base64. */
 interface WireRange {
   readonly key: string
   readonly range_end?: string
 }
 
-/** Values that nobody wants to see in a command line come from a file. */
+/** Longer values are read from a file instead of appearing in the command line. */
 const VALUE_MAX = 2000
 
-/** Reads one key. @param revision undefined: as it is now */
+/** Reads one key. @param revision undefined for the current revision */
 export function getCommands(target: Target, key: string, revision?: number): Commands {
   const at = revision === undefined ? '' : ` --rev=${revision}`
   return {
@@ -32,7 +32,7 @@ export function getCommands(target: Target, key: string, revision?: number): Com
   }
 }
 
-/** Lists the names of the keys that begin with `start`. @param end the smallest key above them all */
+/** Lists the keys with the prefix `start`. @param end the range end of that prefix */
 export function listCommands(target: Target, start: string, end: Uint8Array | undefined): Commands {
   const range: WireRange = { key: base64(start || '\0'), range_end: base64(end ?? '\0') }
   return {
@@ -41,7 +41,6 @@ export function listCommands(target: Target, start: string, end: Uint8Array | un
   }
 }
 
-/** Puts a key. */
 export function putCommands(target: Target, key: string, value: Uint8Array | string): Commands {
   const request = (value: string): object => ({ key: base64(key), value })
   if (value.length > VALUE_MAX)
@@ -52,7 +51,7 @@ export function putCommands(target: Target, key: string, value: Uint8Array | str
   }
 }
 
-/** Puts a key unless somebody has changed it after `revision`. @param revision 0: there is no such key yet */
+/** Puts a key if its mod revision is still `revision`. @param revision 0 if the key must not exist */
 export function changeCommands(
   target: Target,
   key: string,
@@ -74,10 +73,10 @@ function asText(value: Uint8Array | string): string {
   return typeof value === 'string' ? value : textOf(value)
 }
 
-/** Turns its input into what stands between the double quotes of a word in `etcdctl txn`. */
+/** A shell filter that hex-escapes its input for use in a double-quoted word of `etcdctl txn`. */
 export const TO_ESCAPES = String.raw`od -An -v -tx1 | tr -d ' \n' | sed 's/../\\x&/g'`
 
-/** Without the file, the value would be empty. */
+/** Without this guard, a missing file would write an empty value. */
 const IF_FILE = 'test -r FILE &&'
 
 function putFile(target: Target, compares: readonly string[], key: string): string {
@@ -86,13 +85,13 @@ function putFile(target: Target, compares: readonly string[], key: string): stri
   return redirected(target, etcdctl(target, 'txn'), (txn) => `${IF_FILE} printf '%s\\n' ${lines} | ${txn}`)
 }
 
-/** The body goes through a pipe, because an argument holds only 128 KiB on Linux. */
+/** Pipes the body to curl, because Linux limits a single argument to 128 KiB. */
 function sendFile(target: Target, path: string, request: (value: string) => object): string {
   const body = JSON.stringify(request(`'"$(base64 < FILE | tr -d '[:space:]')"'`)).replaceAll('\\"', '"')
   return `${IF_FILE} printf %s '${body}' | ${curlCall(target, path)} -d @-`
 }
 
-/** Deletes a key unless somebody has changed it after `revision`. */
+/** Deletes a key if its mod revision is still `revision`. */
 export function deleteCommands(target: Target, key: string, revision: number): Commands {
   return {
     etcdctl: transaction(target, [unchanged(key, revision)], line('del', key)),
@@ -100,7 +99,7 @@ export function deleteCommands(target: Target, key: string, revision: number): C
   }
 }
 
-/** Deletes all keys that begin with `start`. @param end the smallest key above them all */
+/** Deletes all keys with the prefix `start`. @param end the range end of that prefix */
 export function deleteAllCommands(target: Target, start: string, end: Uint8Array | undefined): Commands {
   return {
     etcdctl: operation(target, 'del --prefix', start),
@@ -108,14 +107,14 @@ export function deleteAllCommands(target: Target, start: string, end: Uint8Array
   }
 }
 
-/** `get`, `put` or `del`. No argument can hold a NUL byte, but a line of a transaction can. */
+/** Builds `get`, `put` or `del`. Falls back to `txn` for a NUL byte, which a command-line argument cannot contain. */
 function operation(target: Target, command: string, ...operands: readonly string[]): string {
   return operands.some((operand) => operand.includes('\0'))
     ? transaction(target, [], line(command, ...operands))
     : etcdctl(target, command, ...operands)
 }
 
-/** The three parts of a transaction: the comparisons, what they allow, and nothing otherwise. */
+/** A transaction with comparisons, one success operation and no failure operations. */
 function transaction(target: Target, compares: readonly string[], success: string): string {
   const input = [...compares, '', success, '', ''].join('\n')
   return redirected(target, etcdctl(target, 'txn'), (txn) => `${txn} <<'END'\n${input}\nEND`)

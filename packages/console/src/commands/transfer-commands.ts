@@ -1,10 +1,10 @@
-/** Commands that save keys in a file and write them from one, in the form that `etcdctl` prints. */
+/** Commands that export and import keys in the JSON format of `etcdctl get`. */
 import { shellWord } from '@etcd-ts/api'
 import { base64 } from './base64.ts'
 import { type Commands, curl, curlCall, etcdctl, redirected, type Target } from './command-line.ts'
 import { TO_ESCAPES } from './key-commands.ts'
 
-/** Saves all keys that begin with `start`. @param end the smallest key above them all */
+/** Exports all keys with the prefix `start`. @param end the range end of that prefix */
 export function saveCommands(
   target: Target,
   start: string,
@@ -19,9 +19,9 @@ export function saveCommands(
   }
 }
 
-/** Writes all keys of a file, whatever is there. */
+/** Imports all keys of a file, overwriting existing ones. */
 export function writeFileCommands(target: Target, file: string): Commands {
-  // As arguments, keys would lose NUL bytes and newlines at their ends, and large values would not fit.
+  // Use `txn`, because arguments would lose NUL bytes and trailing newlines, and cannot hold large values.
   const escaped = (name: string): string => `"$(printf %s "$${name}" | base64 -d | ${TO_ESCAPES})"`
   const loop = (txn: string): string => `jq -r '.kvs[] | "\\(.key) \\(.value // "")"' < ${shellWord(file)} |
   while read -r key value; do

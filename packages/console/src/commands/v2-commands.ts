@@ -1,4 +1,4 @@
-/** Commands about the keys of API 2. */
+/** Commands for v2 keys. */
 import { shellWord } from '@etcd-ts/api'
 import { escaped } from '../route/route.ts'
 import { type Commands, DEFAULT_MEMBER, type Target, userWord, withOperands } from './command-line.ts'
@@ -28,7 +28,7 @@ export function listV2Commands(target: Target, directory: string): Commands {
   return { etcdctl: etcdctl(target, 'ls -p', directory), curl: curl(target, directory) }
 }
 
-/** Writes a key unless somebody has changed it after `index`. @param index 0: there is no such key yet */
+/** Writes a key if its modified index is still `index`. @param index 0 if the key must not exist */
 export function changeV2Commands(target: Target, path: string, value: string, index: number): Commands {
   const [command, guard] =
     index === 0 ? ['mk', 'prevExist=false'] : [`set --swap-with-index=${index}`, `prevIndex=${index}`]
@@ -38,7 +38,7 @@ export function changeV2Commands(target: Target, path: string, value: string, in
   }
 }
 
-/** Deletes a key unless somebody has changed it after `index`. */
+/** Deletes a key if its modified index is still `index`. */
 export function deleteV2Commands(target: Target, path: string, index: number): Commands {
   return {
     etcdctl: etcdctl(target, `rm --with-index=${index}`, path),
@@ -46,7 +46,7 @@ export function deleteV2Commands(target: Target, path: string, index: number): C
   }
 }
 
-/** Deletes a directory with all that is in it. */
+/** Deletes a directory recursively. */
 export function deleteV2DirectoryCommands(target: Target, path: string): Commands {
   return {
     etcdctl: etcdctl(target, 'rm --recursive', path),
@@ -54,8 +54,8 @@ export function deleteV2DirectoryCommands(target: Target, path: string): Command
   }
 }
 
-/** Writes the same value with another time limit. @param seconds undefined: the key stays */
-export function timeLimitCommands(
+/** Rewrites the value with a new TTL. @param seconds undefined to remove the TTL */
+export function ttlCommands(
   target: Target,
   path: string,
   value: string,

@@ -1,53 +1,55 @@
 import { signal } from '@preact/signals'
-import { type Change, type Etcd, type Keys } from '@etcd-ts/client/web'
-import type { Reach } from '../rights/rights.ts'
+import type { Change, Etcd, Keys } from '@etcd-ts/client/web'
+import type { RangeSet } from '../access/access.ts'
 
-/** What has happened to a key. */
-export interface Happened {
+/** A watch event, without the value. */
+export interface KeyEvent {
   readonly key: string
   readonly revision: number
-  /** `created`: there was no such key before. */
   readonly type: 'created' | 'changed' | 'deleted'
-  /** When the page has heard of it, in milliseconds; undefined for what happened before: the store keeps no times. */
+  /**
+   * When the page received the event, as a Unix time in milliseconds. Undefined for older events, because etcd stores
+   * no timestamps.
+   */
   readonly atMs: number | undefined
 }
 
-type Listener = (changes: readonly Happened[]) => void
+type Listener = (changes: readonly KeyEvent[]) => void
 
-/** Changes from before the page was opened that it begins with. */
+/** The watch starts this many revisions in the past, so that the list of changes is not empty at first. */
 const REVISIONS_BEFORE = 30
 const KEPT_MAX = 200
-/** Changes are told together, so that a thousand a second cost as much as ten. */
+/** Events are delivered in batches at this interval, which bounds the rendering cost under heavy writes. */
 const PERIOD_MS = 100
 
-/** Follows all that the user may read, with one watch for the whole page. */
+/** Watches all keys that the user can read, and shares the events with every component of the page. */
 export class Feed {
-  /** The newest changes, the newest one first. */
-  readonly newest = signal<readonly Happened[]>([])
-  /** Grows when changes were missed, because the history was compacted: what was read before may be outdated. */
+  /** The most recent events, newest first. */
+  readonly newest = signal<readonly KeyEvent[]>([])
+  /** Incremented when events were lost to compaction, in which case cached data may be stale. */
   readonly gaps = signal(0)
   readonly #etcd: Etcd
   readonly #abort = new AbortController()
   readonly #listeners = new Set<Listener>()
-  #untold: Happened[] = []
+  #pending: KeyEvent[] = []
 
   constructor(etcd: Etcd) {
     this.#etcd = etcd
   }
 
-  /** Follows the keys until `stop`, or until the member refuses. @throws EtcdError */
-  async run(reach: Reach): Promise<void> {
-    const [first] = reach
+  /** Watches the ranges until `stop` is called or a watch fails. @throws EtcdError */
+  async run(ranges: RangeSet): Promise<void> {
+    const [first] = ranges
     if (first === undefined) return
     const now = await this.#revision(first)
-    await Promise.all(reach.map((keys) => this.#follow(keys, now)))
+    await Promise.all(ranges.map((keys) => this.#follow(keys, now)))
   }
 
   stop(): void {
     this.#abort.abort()
   }
 
-  /** Has a function called with all changes from now on. @returns a function that ends it */
+  /** Subscribes to all future events. @returns a function that unsubscribes */
   listen(listener: Listener): () => void {
     this.#listeners.add(listener)
     return () => this.#listeners.delete(listener)
@@ -65,28 +67,28 @@ export class Feed {
     try {
       for await (const { revision, events, gap } of this.#etcd.watch(keys, { from, signal })) {
         if (gap && revision > now) this.gaps.value++
-        this.#add(events.map((event) => happened(event, revision, now)))
+        this.#add(events.map((event) => keyEventOf(event, revision, now)))
       }
     } catch (error) {
       if (!signal.aborted) throw error
     }
   }
 
-  #add(changes: readonly Happened[]): void {
-    if (this.#untold.length === 0) setTimeout(() => this.#tell(), PERIOD_MS)
-    this.#untold.push(...changes)
+  #add(changes: readonly KeyEvent[]): void {
+    if (this.#pending.length === 0) setTimeout(() => this.#notify(), PERIOD_MS)
+    this.#pending.push(...changes)
   }
 
-  #tell(): void {
-    const changes = this.#untold
-    this.#untold = []
+  #notify(): void {
+    const changes = this.#pending
+    this.#pending = []
     if (this.#abort.signal.aborted) return
     this.newest.value = [...changes.slice(-KEPT_MAX).reverse(), ...this.newest.peek()].slice(0, KEPT_MAX)
     for (const listener of this.#listeners) listener(changes)
   }
 }
 
-function happened(event: Change<string>, revision: number, before: number): Happened {
+function keyEventOf(event: Change<string>, revision: number, before: number): KeyEvent {
   const { key, type, version } = event
   return {
     key,

@@ -1,64 +1,64 @@
-/** What the page knows of the store while it is open, for whoever uses it. */
+/** The event feed and the permissions of the current user. */
 import { effect, signal } from '@preact/signals'
 import type { Key, Keys } from '@etcd-ts/client/web'
-import { covers, type Rights, rightsOf, within } from '../rights/rights.ts'
-import { ask, session, type Session } from '../session/session.ts'
+import { covers, type Access, accessOf, within } from '../access/access.ts'
+import { request, session, type Session } from '../session/session.ts'
 import { Feed } from './feed.ts'
 
 export interface Live {
   readonly feed: Feed
-  readonly rights: Rights
+  readonly access: Access
 }
 
-/** Undefined until it is known what the user may do. */
+/** Undefined until the user's permissions have been loaded. */
 export const live = signal<Live | undefined>(undefined)
-/** Why nothing is followed any more. */
+/** The error that stopped the feed, if any. */
 export const liveFailure = signal<unknown>(undefined)
 
-/** Whether the user of the page may write the key, or all of the keys. */
+/** Whether the current user can write the key, or the whole range. */
 export function mayWrite(keys: Key | Keys): boolean {
-  return covers(live.value?.rights.write ?? [], keys)
+  return covers(live.value?.access.write ?? [], keys)
 }
 
-/** Whether the user of the page may write any of the keys. */
+/** Whether the current user can write any key in the range. */
 export function mayWriteSome(keys: Keys): boolean {
-  return within(live.value?.rights.write ?? [], keys).length > 0
+  return within(live.value?.access.write ?? [], keys).length > 0
 }
 
-/** Follows the store for each user of the page in turn. What is shown stays until it is known what the next one may do. */
+/** Runs a feed for each new session. The old one stays on screen until the new user's permissions have been loaded. */
 export function followStore(): void {
   effect(() => void follow(session.value))
 }
 
 const PERIOD_MS = 3_000
 
-/** Begins anew whenever the user has got other rights, and after a failure. */
+/** Polls the user's permissions, and restarts the feed when they change or after a failure. */
 async function follow(current: Session): Promise<void> {
   const { etcd, user } = current
-  const isOver = (): boolean => current !== session.peek()
+  const isStale = (): boolean => current !== session.peek()
   let feed: Feed | undefined
   let followed = ''
-  for (; !isOver(); await new Promise((resolve) => setTimeout(resolve, PERIOD_MS))) {
-    // Without a user there are no rights that could change.
+  for (; !isStale(); await new Promise((resolve) => setTimeout(resolve, PERIOD_MS))) {
+    // An anonymous session has no permissions that could change.
     if (followed !== '' && (user === undefined || document.hidden)) continue
     try {
-      // Where somebody has to sign in first, another session goes on, with a feed of its own.
-      const rights = await ask((etcd) => rightsOf(etcd, user))
-      if (isOver()) break
-      if (followed === JSON.stringify(rights)) continue
+      // If this triggers a sign-in, the new session starts its own feed and this loop ends.
+      const access = await request((etcd) => accessOf(etcd, user))
+      if (isStale()) break
+      if (followed === JSON.stringify(access)) continue
       feed?.stop()
       const next = new Feed(etcd)
       feed = next
-      followed = JSON.stringify(rights)
-      live.value = { feed, rights }
+      followed = JSON.stringify(access)
+      live.value = { feed, access }
       liveFailure.value = undefined
-      ask(() => next.run(rights.read)).catch((error: unknown) => {
-        if (isOver() || feed !== next) return
+      request(() => next.run(access.read)).catch((error: unknown) => {
+        if (isStale() || feed !== next) return
         liveFailure.value = error
         followed = ''
       })
     } catch (error) {
-      if (!isOver()) liveFailure.value = error
+      if (!isStale()) liveFailure.value = error
     }
   }
   feed?.stop()

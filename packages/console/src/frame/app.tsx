@@ -3,7 +3,7 @@ import type { VNode } from 'preact'
 import { MemberPage } from '../cluster/member-page.tsx'
 import { KeysPage } from '../keys/keys-page.tsx'
 import { ClusterPage } from '../cluster/cluster-page.tsx'
-import { Trouble } from '../cluster/headline.tsx'
+import { HealthBanner } from '../cluster/headline.tsx'
 import { LeasesPage } from '../leases/leases-page.tsx'
 import { route } from '../route/location.ts'
 import type { Route } from '../route/route.ts'
@@ -26,7 +26,7 @@ export function App(): VNode {
   return (
     <>
       <Header />
-      {place.page !== 'cluster' && <Trouble />}
+      {place.page !== 'cluster' && <HealthBanner />}
       {place.page === 'cluster' && <ClusterPage />}
       {place.page === 'member' && <MemberPage id={place.id} />}
       {place.page === 'keys' && place.api !== 2 && (
@@ -46,7 +46,7 @@ export function App(): VNode {
   )
 }
 
-/** What a page is about, where that has a name of its own. */
+/** The key, folder, user or role that the page shows, for the window title. */
 function nameOf(place: Route): string | undefined {
   if (place.page === 'keys') return place.key || place.folder
   return 'name' in place ? place.name : undefined

@@ -6,7 +6,7 @@ import { addressOf, type Route } from '../route/route.ts'
 import { session, signOut } from '../session/session.ts'
 import { words } from '../words/words.ts'
 
-/** Pages that belong to another one. */
+/** Maps each detail page to its navigation tab. */
 const partOf: Partial<Record<Route['page'], Route['page']>> = {
   member: 'cluster',
   user: 'users',
@@ -18,7 +18,7 @@ export function Header(): VNode {
   const here = partOf[page] ?? page
   const { user } = session.value
   const places: Route[] = [{ page: 'cluster' }, keysRoute(), { page: 'leases' }]
-  if (live.value?.rights.isRoot === true) places.push({ page: 'users' })
+  if (live.value?.access.isRoot === true) places.push({ page: 'users' })
   return (
     <header class="top">
       <a class="brand" aria-label="etcd" href={addressOf({ page: 'cluster' })}>
@@ -40,7 +40,7 @@ export function Header(): VNode {
       </nav>
       {user !== undefined && (
         <div class="user">
-          <a href={addressOf({ page: 'user', name: user })} title={words.whatYouMayDo}>
+          <a href={addressOf({ page: 'user', name: user })} title={words.yourPermissions}>
             {user}
           </a>
           <button
@@ -58,7 +58,7 @@ export function Header(): VNode {
   )
 }
 
-/** Three members that know each other. */
+/** The logo: three connected members. */
 function Mark(): VNode {
   return (
     <svg class="mark" viewBox="0 0 20 20" aria-hidden="true">

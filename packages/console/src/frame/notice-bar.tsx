@@ -6,7 +6,7 @@ import { words } from '../words/words.ts'
 
 const SHOWN_MS = 10_000
 
-/** What was just done. Failures stay until somebody has read them. */
+/** Shows the result of the last action. Errors stay until they are dismissed. */
 export function NoticeBar(): VNode {
   const now = notice.value
   const end = (): void => {

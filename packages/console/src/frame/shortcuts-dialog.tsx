@@ -4,7 +4,7 @@ import { Dialog } from '../parts/dialog.tsx'
 import { shortcuts, useShortcut } from '../parts/shortcuts.ts'
 import { words } from '../words/words.ts'
 
-/** Lists what the keys do where one is. */
+/** Lists the keyboard shortcuts of the current page. */
 export function ShortcutsDialog(): VNode | null {
   const [isOpen, setOpen] = useState(false)
   useShortcut('?', words.listShortcuts, () => setOpen(true))
@@ -12,12 +12,12 @@ export function ShortcutsDialog(): VNode | null {
   return (
     <Dialog title={words.shortcuts} onEnd={() => setOpen(false)}>
       <dl class="shortcuts">
-        {[...shortcuts.value].map(({ key, says }) => (
+        {[...shortcuts.value].map(({ key, label }) => (
           <div key={key}>
             <dt>
               <kbd>{key}</kbd>
             </dt>
-            <dd>{says}</dd>
+            <dd>{label}</dd>
           </div>
         ))}
         <div>

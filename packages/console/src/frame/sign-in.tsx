@@ -4,7 +4,7 @@ import { SignInForm } from '../session/sign-in-form.tsx'
 import { session, signIn } from '../session/session.ts'
 import { words } from '../words/words.ts'
 
-/** Asks who uses the page. What is behind it stays as it is. */
+/** A modal sign-in dialog. The page behind it keeps its state. */
 export function SignIn(): VNode {
   const dialog = useModal()
   const { user } = session.peek()
@@ -13,7 +13,7 @@ export function SignIn(): VNode {
       ref={dialog}
       class="sign-in"
       aria-labelledby="sign-in"
-      // Nothing works without a user.
+      // The dialog cannot be dismissed, because every request needs a user.
       onCancel={(event) => event.preventDefault()}
       onClose={() => dialog.current?.showModal()}
     >

@@ -7,9 +7,9 @@ import { TreePane } from './tree/tree-pane.tsx'
 import { KeyPage } from './value/key-page.tsx'
 
 /**
- * The keys, and what somebody looks at: a key or a folder. On a narrow screen it is one or the other.
+ * The key tree next to the selected key or folder. A narrow screen shows only one of the two.
  *
- * @param children links to other keys
+ * @param children extra links below the tree
  */
 export function KeysPage({ children }: { readonly children?: ComponentChildren }): VNode {
   const { find, folder, key, revision } = keysRoute()

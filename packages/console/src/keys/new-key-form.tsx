@@ -1,26 +1,25 @@
 import { useState } from 'preact/hooks'
 import type { ComponentChildren, VNode } from 'preact'
-import { tellFailure } from '../parts/notices.ts'
+import { notifyError } from '../parts/notices.ts'
 import { words } from '../words/words.ts'
 
 interface NewKeyFormProps {
-  /** What the name may begin with. */
+  /** The initial text of the name field. */
   readonly start: string
-  /** Names that are allowed; default: all. */
+  /** A pattern that the name must match. */
   readonly pattern?: string
-  /** What the button says. */
+  /** The label of the submit button. */
   readonly action: string
   readonly begin: (name: string) => Promise<void>
-  /** What stands below the name. */
+  /** Rendered below the name field. */
   readonly children: ComponentChildren
 }
 
-/** Asks for the name of a new key. */
 export function NewKeyForm({ start, pattern, action, begin, children }: NewKeyFormProps): VNode {
   const [name, setName] = useState(start)
   const onSubmit = (event: SubmitEvent): void => {
     event.preventDefault()
-    begin(name).catch(tellFailure)
+    begin(name).catch(notifyError)
   }
   return (
     <form class="new-key" onSubmit={onSubmit}>

@@ -5,7 +5,7 @@ import { go } from '../route/location.ts'
 import { addressOf, type KeysRoute } from '../route/route.ts'
 import { words } from '../words/words.ts'
 
-/** Leads to a new key, by a click or by `n`. */
+/** A link to the new-key form, with the shortcut `n`. */
 export function NewKeyLink({ to }: { readonly to: KeysRoute }): VNode {
   useShortcut('n', words.newKey, () => go(to))
   return (

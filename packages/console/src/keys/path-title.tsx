@@ -8,10 +8,10 @@ import { words } from '../words/words.ts'
 import { childOf } from './tree/children.ts'
 
 /**
- * The name of a key or a folder, whose parts lead to the folders that it lies in.
+ * The name of a key or folder as breadcrumbs.
  *
- * @param path nothing for all keys
- * @param api whose key it is; default: API 3
+ * @param path empty for the whole keyspace
+ * @param api 2 for a v2 key
  */
 export function PathTitle({ path, api }: { readonly path: string; readonly api?: KeysRoute['api'] }): VNode {
   const folders = foldersOf(path)
@@ -33,12 +33,12 @@ export function PathTitle({ path, api }: { readonly path: string; readonly api?:
         ))}
         {path === '' ? words.everyKey : <PlainText text={rest} />}
       </h1>
-      {path !== '' && <CopyButton text={path} says={words.copyKey} />}
+      {path !== '' && <CopyButton text={path} label={words.copyKey} />}
     </header>
   )
 }
 
-/** The folders that a path lies in, the outermost first. */
+/** The ancestors of a path, outermost first. */
 function foldersOf(path: string): string[] {
   const folders: string[] = []
   for (let folder = ''; ;) {

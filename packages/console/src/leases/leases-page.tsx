@@ -2,20 +2,19 @@ import type { VNode } from 'preact'
 import { revokeCommands } from '../commands/cluster-commands.ts'
 import { etcdctl } from '../commands/command-line.ts'
 import { live, mayWrite } from '../feed/live.ts'
-import { AskButton } from '../parts/ask-button.tsx'
-import { Lesson } from '../parts/lesson.tsx'
+import { DialogButton } from '../parts/dialog-button.tsx'
+import { EmptyState } from '../parts/empty-state.tsx'
 import { PlainText } from '../parts/plain-text.tsx'
-import { Question } from '../parts/question.tsx'
+import { ConfirmDialog } from '../parts/confirm-dialog.tsx'
 import { keysRouteTo } from '../route/location.ts'
 import { addressOf } from '../route/route.ts'
-import { commandTarget } from '../session/command-target.ts'
-import { ask } from '../session/session.ts'
+import { commandTarget, request } from '../session/session.ts'
 import { count } from '../words/amounts.ts'
 import { failureText } from '../words/failure.ts'
 import { words } from '../words/words.ts'
 import { type Contest, type HeldLease, leases } from './leases.ts'
 
-/** What ends by itself: locks and leaderships with those who wait for them, and leases with their keys. */
+/** Locks and elections with their waiters, and leases with their keys. */
 export function LeasesPage(): VNode {
   const { value, error } = leases.use()
   return (
@@ -28,7 +27,7 @@ export function LeasesPage(): VNode {
           <section class="panel" aria-labelledby="contests">
             <h2 id="contests">{words.contests}</h2>
             {value.contests.length === 0 && (
-              <Lesson
+              <EmptyState
                 text={words.noContests}
                 commands={['lock /jobs/nightly', 'elect /leader node-1'].map((command) => {
                   return etcdctl(commandTarget(), command)
@@ -42,7 +41,7 @@ export function LeasesPage(): VNode {
           <section class="panel" aria-labelledby="leases">
             <h2 id="leases">{words.leasesAlive(count(value.count))}</h2>
             {value.leases.length === 0 && (
-              <Lesson text={words.noLeases} commands={[etcdctl(commandTarget(), 'lease grant 60')]} />
+              <EmptyState text={words.noLeases} commands={[etcdctl(commandTarget(), 'lease grant 60')]} />
             )}
             <ul class="leases">
               {value.leases.map((lease) => (
@@ -70,7 +69,7 @@ function ContestView({ contest: { name, contenders } }: { readonly contest: Cont
             <a href={addressOf(keysRouteTo({ key }))}>
               <PlainText text={value || lease.toString(16)} />
             </a>
-            <span class="aside">{i === 0 ? words.hasIt : words.waits(i)}</span>
+            <span class="aside">{i === 0 ? words.holder : words.waits(i)}</span>
           </li>
         ))}
       </ol>
@@ -80,16 +79,16 @@ function ContestView({ contest: { name, contenders } }: { readonly contest: Cont
 
 function LeaseView({ lease }: { readonly lease: HeldLease }): VNode {
   const { id, left, granted, keys } = lease
-  const isOurs = live.value?.rights.isRoot === true || keys.every(mayWrite)
+  const isOurs = live.value?.access.isRoot === true || keys.every(mayWrite)
   return (
     <li>
       <div class="lease">
         <span>{words.leftOf(left, granted)}</span>
         <span class="aside">{id.toString(16)}</span>
         {isOurs && (
-          <AskButton text={words.endLease} isQuiet>
-            {(onEnd) => <EndLease lease={lease} onEnd={onEnd} />}
-          </AskButton>
+          <DialogButton text={words.revokeLease} isQuiet>
+            {(onEnd) => <RevokeLease lease={lease} onEnd={onEnd} />}
+          </DialogButton>
         )}
       </div>
       <LeaseKeys keys={keys} />
@@ -110,7 +109,7 @@ function LeaseKeys({ keys }: Pick<HeldLease, 'keys'>): VNode {
   )
 }
 
-function EndLease({
+function RevokeLease({
   lease: { id, keys },
   onEnd,
 }: {
@@ -118,27 +117,27 @@ function EndLease({
   readonly onEnd: () => void
 }): VNode {
   const run = async (): Promise<void> => {
-    await ask((etcd) => etcd.revoke(id))
+    await request((etcd) => etcd.revoke(id))
     await leases.refresh()
   }
   return (
-    <Question
-      title={words.endLeaseTitle}
-      action={words.endLease}
-      isLoss
+    <ConfirmDialog
+      title={words.revokeLeaseTitle}
+      action={words.revokeLease}
+      isDestructive
       commands={revokeCommands(commandTarget(), id)}
       run={run}
       onEnd={onEnd}
     >
-      <p>{words.whatEndingDoes(keys.length)}</p>
+      <p>{words.revokeLeaseEffect(keys.length)}</p>
       <LeaseKeys keys={keys} />
-    </Question>
+    </ConfirmDialog>
   )
 }
 
 const KEYS_SHOWN = 5
 
-/** Members list leases only to those who may read all of their keys. */
+/** Listing leases requires read permission on all attached keys. */
 function isDenied(error: unknown): boolean {
   return error instanceof Error && 'reason' in error && error.reason === 'permissionDenied'
 }

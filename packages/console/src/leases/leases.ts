@@ -1,35 +1,35 @@
-/** Leases, and who holds and waits for locks and leaderships: those are keys that end with the lease of their owner. */
+/** Polls the leases, and derives the locks and elections from the keys attached to them. */
 import { type Entry, prefix } from '@etcd-ts/client/web'
 import { Polled } from '../parts/polled.ts'
-import { ask } from '../session/session.ts'
-import { contestNames } from './contest-names.ts'
+import { request } from '../session/session.ts'
+import { contestNames } from './contests.ts'
 
 export interface HeldLease {
   readonly id: bigint
-  /** Seconds until it ends unless it is renewed. */
+  /** The remaining TTL in seconds. */
   readonly left: number
-  /** Seconds that each renewal gives it. */
+  /** The granted TTL in seconds. */
   readonly granted: number
   readonly keys: readonly string[]
 }
 
-/** A lock, or an election. */
+/** A lock or an election. */
 export interface Contest {
   readonly name: string
-  /** In the order in which they came: the first one has it. */
+  /** Sorted by create revision. The first one is the holder or leader. */
   readonly contenders: readonly Entry[]
 }
 
 export interface Leases {
-  /** Of all leases. */
+  /** The total number of leases. */
   readonly count: number
-  /** Some of them, the one that ends first in front. */
+  /** Up to `SHOWN_MAX` leases, those closest to expiry first. */
   readonly leases: readonly HeldLease[]
   readonly contests: readonly Contest[]
 }
 
 const SHOWN_MAX = 100
-/** A member tells of one lease at a time. With more than these, each reading asks for those that were not read for the longest. */
+/** Each lease costs one request. A poll reads at most this many: new leases first, then the stalest ones. */
 const READ_MAX = 100
 const LIMITS = { timeoutMs: 10_000 }
 
@@ -38,23 +38,23 @@ const PERIOD_MS = 2_000
 export const leases = new Polled(readLeases, PERIOD_MS)
 
 interface KnownLease extends HeldLease {
-  /** Time of the page at which it ends unless it is renewed. */
+  /** When the lease expires unless it is renewed, on the clock of `performance.now()`. */
   readonly endsMs: number
 }
 
-/** All leases that have been read and still exist, the newest reading last. */
+/** The leases that have been read and still exist, least recently read first. */
 let known: ReadonlyMap<bigint, KnownLease> = new Map()
 
 async function readLeases(): Promise<Leases> {
-  const ids = await ask(async (_, { core }) => (await core.lease.list(LIMITS)).leases.map(({ ID }) => ID))
+  const ids = await request(async (_, { core }) => (await core.lease.list(LIMITS)).leases.map(({ ID }) => ID))
   const living = new Set(ids)
-  const isOver = ({ endsMs }: KnownLease): boolean => endsMs <= performance.now()
+  const isPastExpiry = ({ endsMs }: KnownLease): boolean => endsMs <= performance.now()
   const before = [...known.values()].filter(({ id }) => living.has(id))
   const next = [
     ...ids.filter((id) => !known.has(id)),
-    // It must have been renewed.
-    ...before.filter(isOver).map(({ id }) => id),
-    ...before.filter((lease) => !isOver(lease)).map(({ id }) => id),
+    // These still exist after their known expiry, so they have been renewed.
+    ...before.filter(isPastExpiry).map(({ id }) => id),
+    ...before.filter((lease) => !isPastExpiry(lease)).map(({ id }) => id),
   ].slice(0, READ_MAX)
   const read = await Promise.all(next.map(readLease))
   const asked = new Set(next)
@@ -73,12 +73,12 @@ async function readLeases(): Promise<Leases> {
 }
 
 async function readLease(id: bigint): Promise<KnownLease | undefined> {
-  const lease = await ask((etcd) => etcd.timeToLive(id))
+  const lease = await request((etcd) => etcd.timeToLive(id))
   return lease && { id, ...lease, endsMs: performance.now() + lease.left * 1000 }
 }
 
 async function readContest(name: string): Promise<Contest> {
-  const entries = await ask((etcd) => etcd.list(prefix(`${name}/`)).all())
+  const entries = await request((etcd) => etcd.list(prefix(`${name}/`)).all())
   const contenders = entries.filter(({ key, lease }) => key === `${name}/${lease.toString(16)}`)
   return { name, contenders: contenders.toSorted((a, b) => a.created - b.created) }
 }

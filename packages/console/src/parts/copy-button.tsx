@@ -2,12 +2,12 @@ import { useState } from 'preact/hooks'
 import type { VNode } from 'preact'
 import { words } from '../words/words.ts'
 import { Icon } from './icon.tsx'
-import { tellFailure } from './notices.ts'
+import { notifyError } from './notices.ts'
 
 const SHOWN_MS = 1500
 
-/** Puts a text into the clipboard. @param says what is copied */
-export function CopyButton({ text, says }: { readonly text: string; readonly says: string }): VNode {
+/** Copies a text to the clipboard. @param label the tooltip */
+export function CopyButton({ text, label }: { readonly text: string; readonly label: string }): VNode {
   const [isDone, setDone] = useState(false)
   const copy = async (): Promise<void> => {
     await copyText(text)
@@ -18,16 +18,16 @@ export function CopyButton({ text, says }: { readonly text: string; readonly say
     <button
       type="button"
       class="quiet icon-only"
-      title={isDone ? words.copied : says}
-      aria-label={says}
-      onClick={() => void copy().catch(tellFailure)}
+      title={isDone ? words.copied : label}
+      aria-label={label}
+      onClick={() => void copy().catch(notifyError)}
     >
       <Icon name={isDone ? 'check' : 'copy'} />
     </button>
   )
 }
 
-/** Browsers have a clipboard only for pages that came over TLS or from this machine. */
+/** The Clipboard API exists only in a secure context (HTTPS or localhost), hence the fallback. */
 async function copyText(text: string): Promise<void> {
   if (isSecureContext) return navigator.clipboard.writeText(text)
   const field = document.createElement('textarea')

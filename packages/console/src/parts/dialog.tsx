@@ -1,19 +1,19 @@
 import { useEffect, useRef } from 'preact/hooks'
 import type { ComponentChildren, RefObject, VNode } from 'preact'
 
-/** Shows a dialog in front of everything else, and gives the focus back when it is taken away. */
+/** Opens a `<dialog>` as a modal, and restores the focus when it unmounts. */
 export function useModal(): RefObject<HTMLDialogElement | null> {
   const dialog = useRef<HTMLDialogElement>(null)
   useEffect(() => {
     const shown = dialog.current
     shown?.showModal()
-    // Taken away without that, it would take the focus along.
+    // The browser restores the focus only if the dialog is closed before it is removed.
     return () => shown?.close()
   }, [])
   return dialog
 }
 
-/** A question in front of the page. Escape, or a click beside it, ends it. */
+/** A modal dialog that closes on Escape or a click on the backdrop. */
 export function Dialog({
   title,
   onEnd,

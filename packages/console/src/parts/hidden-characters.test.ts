@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { textOf } from '@etcd-ts/api'
-import { piecesOf } from './hidden-characters.ts'
+import { segmentsOf } from './hidden-characters.ts'
 
 for (const { name, text, shown } of [
   { name: 'plain text stays', text: '/config/color', shown: '/config/color' },
@@ -16,7 +16,7 @@ for (const { name, text, shown } of [
   { name: 'nothing stays nothing', text: '', shown: '' },
 ]) {
   test(name, () => {
-    const pieces = piecesOf(text).map(({ text, isHidden }) => (isHidden ? `[${text}]` : text))
+    const pieces = segmentsOf(text).map(({ text, isHidden }) => (isHidden ? `[${text}]` : text))
     assert.equal(pieces.join(''), shown)
   })
 }

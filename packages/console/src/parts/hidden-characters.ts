@@ -1,20 +1,20 @@
-/** Text in which nothing hides: what is not printed is written as an escape sequence. */
+/** Replaces invisible characters with escape sequences. */
 
 /**
- * Control and format characters (among them those that turn the direction), lone surrogates, and what Unicode has not given out.
- * What joins pictures into one, such as a family, is seen by that.
+ * Matches control and format characters (including bidi overrides), lone surrogates and unassigned code points. A
+ * zero-width joiner inside an emoji sequence is exempt, because its effect is visible.
  */
 const HIDDEN =
   /((?!(?<=\p{Extended_Pictographic}[\u{fe0f}\p{Emoji_Modifier}]?)\u{200d}\p{Extended_Pictographic})[\p{C}\p{Zl}\p{Zp}])/u
 
-/** A piece of a text, or one hidden character. */
-export interface Piece {
+/** A run of visible text, or the escape sequence of one invisible character. */
+export interface Segment {
   readonly text: string
   readonly isHidden: boolean
 }
 
-/** @param text as `textOf` gives it: bytes that are no UTF-8 are lone surrogates */
-export function piecesOf(text: string): Piece[] {
+/** @param text from `textOf`, which maps invalid UTF-8 bytes to lone surrogates */
+export function segmentsOf(text: string): Segment[] {
   return text
     .split(HIDDEN)
     .map((part, i) => ({ text: i % 2 === 0 ? part : escapeOf(part), isHidden: i % 2 === 1 }))

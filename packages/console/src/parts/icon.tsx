@@ -1,6 +1,6 @@
 import type { VNode } from 'preact'
 
-/** Lines on a field of 16 by 16. */
+/** SVG paths on a 16x16 grid. */
 const lines = {
   add: 'M8 3v10M3 8h10',
   back: 'M10 3 5 8l5 5',
@@ -20,7 +20,7 @@ const lines = {
 
 export type IconName = keyof typeof lines
 
-/** A picture beside words, or within a button that has a name. */
+/** A decorative icon, hidden from screen readers. */
 export function Icon({ name }: { readonly name: IconName }): VNode {
   return (
     <svg class={`icon icon-${name}`} viewBox="0 0 16 16" aria-hidden="true">

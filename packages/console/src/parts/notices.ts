@@ -1,4 +1,4 @@
-/** Short messages about what was done, with the way back where there is one. */
+/** A short message about the result of an action, optionally with an undo button. */
 import { signal } from '@preact/signals'
 import { failureText } from '../words/failure.ts'
 
@@ -10,10 +10,10 @@ export interface Notice {
 
 export const notice = signal<Notice | undefined>(undefined)
 
-export function tell(next: Notice): void {
+export function notify(next: Notice): void {
   notice.value = next
 }
 
-export function tellFailure(error: unknown): void {
-  tell({ text: failureText(error), isFailure: true })
+export function notifyError(error: unknown): void {
+  notify({ text: failureText(error), isFailure: true })
 }

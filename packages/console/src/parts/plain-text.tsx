@@ -1,11 +1,11 @@
 import type { VNode } from 'preact'
-import { piecesOf } from './hidden-characters.ts'
+import { segmentsOf } from './hidden-characters.ts'
 
-/** A key, or another text of somebody else: as it is, and no part of it invisible. */
+/** Renders untrusted text, such as a key, with bidi isolation and with invisible characters escaped. */
 export function PlainText({ text }: { readonly text: string }): VNode {
   return (
     <bdi class="plain-text">
-      {piecesOf(text).map(({ text, isHidden }) => (isHidden ? <span class="escape">{text}</span> : text))}
+      {segmentsOf(text).map(({ text, isHidden }) => (isHidden ? <span class="escape">{text}</span> : text))}
     </bdi>
   )
 }

@@ -1,13 +1,13 @@
 import { signal } from '@preact/signals'
 import { useEffect } from 'preact/hooks'
 
-/** What was read last, nothing at first; and why the newest reading has failed, where it has. */
+/** The last value that was read successfully, and the error of the latest attempt if it failed. */
 interface State<Value> {
   readonly value?: Value | undefined
   readonly error?: unknown
 }
 
-/** Something that is read again and again while a page shows it. A page that one comes back to is there at once. */
+/** A value that is polled while a component uses it. It stays cached, so returning to a page shows it immediately. */
 export class Polled<Value> {
   readonly #read: () => Promise<Value>
   readonly #periodMs: number
@@ -19,19 +19,19 @@ export class Polled<Value> {
     this.#periodMs = periodMs
   }
 
-  /** Reads it now: after something has changed it. */
+  /** Polls immediately. Call it after an action that changes the value. */
   async refresh(): Promise<void> {
     const round = ++this.#round
     const next = await this.#read().then(
       (value) => ({ value }),
-      // What is shown stays, and with it what somebody is typing there.
+      // Keep the old value, so that an open form is not unmounted.
       (error: unknown) => ({ value: this.#state.peek().value, error }),
     )
-    // Otherwise it was read anew meanwhile.
+    // Discard the result if a newer read has started.
     if (round === this.#round) this.#state.value = next
   }
 
-  /** For components: has it read as long as one of them is there and somebody looks at the page. */
+  /** A hook that polls while the component is mounted and the page is visible. */
   use(): State<Value> {
     useEffect(() => {
       const abort = new AbortController()

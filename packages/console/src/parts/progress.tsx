@@ -1,7 +1,7 @@
 import type { VNode } from 'preact'
 import { words } from '../words/words.ts'
 
-/** How far something is that takes a while, and a way to stop it. */
+/** A progress bar with a Stop button. */
 export function Progress({
   text,
   done,
@@ -10,7 +10,7 @@ export function Progress({
 }: {
   readonly text: string
   readonly done: number
-  /** Undefined as long as nobody knows it. */
+  /** Undefined while the total is unknown. */
   readonly total: number | undefined
   readonly onStop: () => void
 }): VNode {

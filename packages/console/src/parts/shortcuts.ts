@@ -1,32 +1,32 @@
-/** Keys that do something where one is, and what they do: `?` lists them. */
+/** The registry of active keyboard shortcuts, which `?` lists. */
 import { signal } from '@preact/signals'
 import { useEffect, useRef } from 'preact/hooks'
 
 export interface Shortcut {
-  /** As `KeyboardEvent.key` names it. */
+  /** A value of `KeyboardEvent.key`. */
   readonly key: string
-  readonly says: string
+  readonly label: string
   readonly run: () => void
 }
 
 export const shortcuts = signal<readonly Shortcut[]>([])
 
-/** Has a key do something as long as the component is there. */
-export function useShortcut(key: string, says: string, run: () => void): void {
+/** Registers a shortcut while the component is mounted. */
+export function useShortcut(key: string, label: string, run: () => void): void {
   const newest = useRef(run)
   newest.current = run
   useEffect(() => {
-    const shortcut = { key, says, run: () => newest.current() }
+    const shortcut = { key, label, run: () => newest.current() }
     shortcuts.value = [...shortcuts.peek(), shortcut]
     return () => {
       shortcuts.value = shortcuts.peek().filter((other) => other !== shortcut)
     }
-  }, [key, says])
+  }, [key, label])
 }
 
 addEventListener('keydown', (event) => {
   if (event.defaultPrevented || event.ctrlKey || event.metaKey || event.altKey || isTyping(event)) return
-  // The part that came last is in front.
+  // The most recently mounted component wins.
   const shortcut = shortcuts.peek().findLast(({ key }) => key === event.key)
   if (shortcut === undefined || document.querySelector('dialog[open]') !== null) return
   event.preventDefault()
@@ -34,7 +34,7 @@ addEventListener('keydown', (event) => {
 })
 
 function isTyping(event: KeyboardEvent): boolean {
-  // Within the editor, whose parts are hidden from the page.
+  // `event.target` would be the shadow host for events from inside the editor.
   const [target] = event.composedPath()
   return (
     target instanceof HTMLElement &&

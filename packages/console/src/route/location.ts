@@ -1,4 +1,4 @@
-/** The address of the page, and how to change it. */
+/** The current route, kept in sync with the browser history. */
 import { signal } from '@preact/signals'
 import { addressOf, type KeysRoute, type Route, routeOf } from './route.ts'
 
@@ -8,7 +8,7 @@ addEventListener('popstate', () => {
   route.value = routeOf(location.hash)
 })
 
-/** Goes to a place, as a link does. @param options `replace`: the place that one leaves is not one to go back to */
+/** Navigates to a route. @param options `replace`: replace the current history entry instead of adding one */
 export function go(to: Route, options: { readonly replace?: boolean } = {}): void {
   const address = addressOf(to)
   if (options.replace === true) history.replaceState(undefined, '', address)
@@ -16,12 +16,12 @@ export function go(to: Route, options: { readonly replace?: boolean } = {}): voi
   route.value = to
 }
 
-/** The page of the keys, as it is or would be. */
+/** The current route if it is on the keys page, otherwise that page's default route. */
 export function keysRoute(): KeysRoute {
   return route.value.page === 'keys' ? route.value : { page: 'keys' }
 }
 
-/** Something else on the page of the keys; a search goes on meanwhile. */
+/** A route to another key or folder that keeps the current prefix filter. */
 export function keysRouteTo(shown: Omit<KeysRoute, 'page' | 'find'>): KeysRoute {
   return { page: 'keys', find: keysRoute().find, ...shown }
 }

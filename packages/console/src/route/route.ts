@@ -1,35 +1,34 @@
 /**
- * Where one is in the console, as the address says it after `#`, so that a link leads back to every place and the console works
- * below any path:
+ * Routes live in the URL fragment, so that every view can be linked and the console works under any path prefix:
  *
  *     #/                                      the cluster
  *     #/leases, #/users                       leases, locks and elections; users and roles
  *     #/users/ada, #/roles/app                a user, a role
  *     #/members/8e9e05c52164694d              a member
- *     #/keys?find=/config/                    the keys that begin so
+ *     #/keys?find=/config/                    the keys with a prefix
  *     #/keys?folder=/config/                  a folder
- *     #/keys?key=/config/color&revision=12    a key, as it is now or as it was
- *     #/keys?api=2&key=/config/color          a key of API 2
+ *     #/keys?key=/config/color&revision=12    a key, optionally at an earlier revision
+ *     #/keys?api=2&key=/config/color          a v2 key
  *
- * A key is written as the bytes that it has: those outside of UTF-8 come back, too.
+ * Keys are percent-encoded byte by byte, so invalid UTF-8 survives the round trip.
  */
 import { bytesOf, textOf } from '@etcd-ts/api'
 
 export interface KeysRoute {
   readonly page: 'keys'
-  /** The keys of API 2, which are others; default: those of API 3. */
+  /** 2 selects the v2 keyspace, which is separate from that of v3. */
   readonly api?: 2 | undefined
-  /** The key that is shown; without one, and without a folder, it is the tree alone. */
+  /** The selected key. If neither a key nor a folder is selected, only the tree is shown. */
   readonly key?: string | undefined
-  /** The folder that is shown: what the keys in it begin with. */
+  /** The prefix of the selected folder. */
   readonly folder?: string | undefined
-  /** The state of the store that is shown; default: the newest. */
+  /** Defaults to the current revision. */
   readonly revision?: number | undefined
-  /** Only keys that begin so are in the tree; default: all. */
+  /** Limits the tree to the keys with this prefix. */
   readonly find?: string | undefined
 }
 
-/** A member by its id, as `etcdctl` writes it. */
+/** A member, by its hexadecimal ID. */
 export interface MemberRoute {
   readonly page: 'member'
   readonly id: string
@@ -41,7 +40,7 @@ export interface NamedRoute {
   readonly name: string
 }
 
-/** A page that is always the same. */
+/** A page without parameters. */
 export interface PlainRoute {
   readonly page: 'cluster' | 'leases' | 'users'
 }
@@ -60,7 +59,7 @@ export function addressOf(route: Route): string {
   return parts.length === 0 ? '#/keys' : `#/keys?${parts.join('&')}`
 }
 
-/** @returns the first page for an address that names none */
+/** Parses a URL fragment. An unknown one yields the cluster page. */
 export function routeOf(address: string): Route {
   const [path = '', query = ''] = address.split(/\?(.*)/s)
   const [, member] = /^#\/members\/([\da-f]+)$/.exec(path) ?? []
@@ -86,10 +85,10 @@ export function routeOf(address: string): Route {
   }
 }
 
-/** What stays readable in an address. */
+/** Characters that are not percent-encoded. */
 const PLAIN = /[\w/.:@,~-]/
 
-/** A text in an address, as the bytes that it has. Slashes stay. */
+/** Percent-encodes the bytes of a text, except for slashes and other `PLAIN` characters. */
 export function escaped(text: string): string {
   return Array.from(bytesOf(text), (byte) => {
     const character = String.fromCharCode(byte)
@@ -99,7 +98,7 @@ export function escaped(text: string): string {
 
 function unescaped(text: string): string {
   const bytes: number[] = []
-  // Browsers and people leave other characters as they are.
+  // A typed or browser-normalized URL may also contain unescaped characters.
   for (const [part] of text.matchAll(/%[\da-f]{2}|[^%]+|%/gi)) {
     if (/^%./.test(part)) bytes.push(Number.parseInt(part.slice(1), 16))
     else bytes.push(...bytesOf(part))

@@ -1,22 +1,23 @@
 /**
- * Who uses the console. Without authentication nobody asks. With it one signs in; the name and the password stay in the memory of
- * the page, which gets itself a new token whenever the old one has ended.
+ * The current session, which is anonymous until a request needs authentication. The credentials are kept only in
+ * memory, where the client uses them to renew an expired token.
  */
 import { signal } from '@preact/signals'
 import type { Etcd } from '@etcd-ts/client/web'
-import { connect, type Connection } from './connection.ts'
+import { connect, type Connection, ownMember } from './connection.ts'
+import type { Target } from '../commands/command-line.ts'
 
 export interface Session extends Connection {
-  /** Undefined where nobody has signed in. */
+  /** Undefined for an anonymous session. */
   readonly user: string | undefined
 }
 
 export const session = signal<Session>({ ...connect(), user: undefined })
 
-/** Whether somebody has to sign in before the page can go on. */
+/** Whether the sign-in dialog is open. */
 export const isSignInNeeded = signal(false)
 
-/** Calls that wait until somebody has signed in. */
+/** Resumes the requests that are waiting for a sign-in. */
 let waiting: (() => void)[] = []
 
 const NEEDS_USER: ReadonlySet<string> = new Set([
@@ -31,35 +32,35 @@ export function needsUser(error: unknown): boolean {
 }
 
 /**
- * Makes a call as the user of the page. Where the member wants to know who that is, the page asks, and the call is made again: so
- * nothing is lost that was typed before a session ended.
+ * Runs a request as the current user. If it fails for lack of authentication, prompts for a sign-in and retries, so
+ * that an expired session does not lose the user's input.
  */
-export async function ask<Answer>(
-  call: (etcd: Etcd, connection: Connection) => Promise<Answer>,
-): Promise<Answer> {
+export async function request<Result>(
+  call: (etcd: Etcd, connection: Connection) => Promise<Result>,
+): Promise<Result> {
   for (;;) {
     const asked = session.peek()
     try {
       return await call(asked.etcd, asked)
     } catch (error) {
       if (!needsUser(error)) throw error
-      // Otherwise somebody has signed in meanwhile.
+      // If the session has changed in the meantime, retry without prompting again.
       if (asked === session.peek()) await signedIn()
     }
   }
 }
 
-/** Asks who uses the page, and waits for the answer. */
+/** Opens the sign-in dialog and resolves after a successful sign-in. */
 export function signedIn(): Promise<void> {
   isSignInNeeded.value = true
   return new Promise((resolve) => waiting.push(resolve))
 }
 
-/** @throws EtcdError `authFailed` for a wrong name or password */
+/** @throws EtcdError `authFailed` if the name or password is wrong */
 export async function signIn(name: string, password: string): Promise<void> {
   const connection = connect({ name, password }, session.peek())
   try {
-    // Any call of the user's own will do: it gets the token, from another member if need be.
+    // Verify the credentials with a request that every user may make. It fails over like any other.
     await connection.etcd.users.roles(name)
   } catch (error) {
     await connection.etcd.close()
@@ -71,12 +72,12 @@ export async function signIn(name: string, password: string): Promise<void> {
   waiting = []
 }
 
-/** Goes on without a user, where authentication has been turned off. */
-export function goOnWithoutUser(): void {
+/** Switches to an anonymous session, after authentication has been disabled. */
+export function useAnonymousSession(): void {
   change({ ...connect(undefined, session.peek()), user: undefined })
 }
 
-/** Begins anew, so that nothing of the user stays in the page. */
+/** Reloads the page, so that none of the user's data stays in memory. */
 export function signOut(): void {
   location.reload()
 }
@@ -84,5 +85,10 @@ export function signOut(): void {
 function change(next: Session): void {
   const { etcd } = session.peek()
   session.value = next
-  etcd.close().catch(() => undefined) // its calls are over either way
+  etcd.close().catch(() => undefined) // the old session is discarded either way
+}
+
+/** The endpoint and user for the equivalent commands: the member that served the page, and the current user. */
+export function commandTarget(): Target {
+  return { member: ownMember.replace(/\/$/, ''), user: session.value.user }
 }

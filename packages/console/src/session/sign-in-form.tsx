@@ -5,12 +5,11 @@ import { words } from '../words/words.ts'
 import { needsUser } from './session.ts'
 
 interface SignInFormProps {
-  /** Whoever has signed in before. */
+  /** Prefills the name field. */
   readonly user?: string | undefined
   readonly signIn: (name: string, password: string) => Promise<void>
 }
 
-/** Asks for the name and the password of a user. */
 export function SignInForm({ user = '', signIn }: SignInFormProps): VNode {
   const [name, setName] = useState(user)
   const [password, setPassword] = useState('')

@@ -1,10 +1,10 @@
 import type { VNode } from 'preact'
 import { words } from '../words/words.ts'
-import type { NamedKeys } from '../rights/named-keys.ts'
+import type { NamedKeys } from '../access/named-keys.ts'
 
 const kinds = ['prefix', 'one', 'range', 'all'] as const
 
-/** Asks which keys are meant: one, a folder, a range, or all. */
+/** Selects a single key, a prefix, a range or all keys. */
 export function KeysChoice({
   named,
   onChoose,
@@ -16,7 +16,7 @@ export function KeysChoice({
   return (
     <>
       <label>
-        {words.whichKeys}
+        {words.scope}
         <select
           value={named.are}
           onChange={({ currentTarget }) => onChoose(keysFrom(kinds[currentTarget.selectedIndex]!, start))}
@@ -49,7 +49,7 @@ export function KeysChoice({
   )
 }
 
-/** The first key, which stays when another kind is chosen. */
+/** The start key, which is kept when the user switches to another kind. */
 function startOf(named: NamedKeys): string {
   if (named.are === 'all') return ''
   return named.are === 'range' ? named.from : named.text

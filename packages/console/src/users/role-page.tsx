@@ -1,18 +1,17 @@
 import type { VNode } from 'preact'
-import { AskButton } from '../parts/ask-button.tsx'
+import { DialogButton } from '../parts/dialog-button.tsx'
 import { PlainText } from '../parts/plain-text.tsx'
-import { ROOT } from '../rights/rights.ts'
+import { ROOT } from '../access/access.ts'
 import { addressOf } from '../route/route.ts'
 import { words } from '../words/words.ts'
-import { keysLabel } from './keys-text.tsx'
-import { Permissions } from './permissions.tsx'
-import { Allow, DeleteRole, Disallow } from './role-questions.tsx'
+import { keysLabel, Permissions } from './permissions.tsx'
+import { GrantPermission, DeleteRole, RevokePermission } from './role-dialogs.tsx'
 import type { Role, Users } from './users.ts'
 
-/** A role, what it allows, and who has it. */
+/** The page of a role: its permissions and its users. */
 export function RolePage({ name, all }: { readonly name: string; readonly all: Users }): VNode {
   const role = all.roles.find((role) => role.name === name)
-  // The role `root` need not exist for users to have it.
+  // The root role can be granted without having been created.
   if (role === undefined && name !== ROOT) return <p>{words.failures.roleNotFound}</p>
   const users = all.users.filter(({ roles }) => roles.includes(name)).map(({ name }) => name)
   return (
@@ -20,8 +19,8 @@ export function RolePage({ name, all }: { readonly name: string; readonly all: U
       <h1 id="role">
         <PlainText text={name} />
       </h1>
-      <h2>{words.whatItAllows}</h2>
-      {role === undefined ? <p>{words.mayAll}</p> : <GivenPermissions role={role} users={users} />}
+      <h2>{words.permissions}</h2>
+      {role === undefined ? <p>{words.fullAccess}</p> : <GivenPermissions role={role} users={users} />}
       <h2>{words.users}</h2>
       {users.length === 0 && <p>{words.nobodyHasRole}</p>}
       <ul>
@@ -35,16 +34,16 @@ export function RolePage({ name, all }: { readonly name: string; readonly all: U
       </ul>
       {name !== ROOT && (
         <div class="toolbar">
-          <AskButton text={words.delete} icon="delete">
+          <DialogButton text={words.delete} icon="delete">
             {(onEnd) => <DeleteRole role={name} users={users} onEnd={onEnd} />}
-          </AskButton>
+          </DialogButton>
         </div>
       )}
     </article>
   )
 }
 
-/** @param users who have the role */
+/** @param users the users that have the role */
 function GivenPermissions({
   role,
   users,
@@ -59,17 +58,17 @@ function GivenPermissions({
         <Permissions
           role={role}
           action={({ keys }) => (
-            <AskButton text={`${words.takeAway}: ${keysLabel(keys)}`} icon="close" isIconOnly>
-              {(onEnd) => <Disallow role={name} keys={keys} users={users} onEnd={onEnd} />}
-            </AskButton>
+            <DialogButton text={`${words.revoke}: ${keysLabel(keys)}`} icon="close" isIconOnly>
+              {(onEnd) => <RevokePermission role={name} keys={keys} users={users} onEnd={onEnd} />}
+            </DialogButton>
           )}
         />
       </div>
       {name !== ROOT && (
         <div>
-          <AskButton text={words.allowMore} icon="add">
-            {(onEnd) => <Allow role={name} users={users} onEnd={onEnd} />}
-          </AskButton>
+          <DialogButton text={words.addPermission} icon="add">
+            {(onEnd) => <GrantPermission role={name} users={users} onEnd={onEnd} />}
+          </DialogButton>
         </div>
       )}
     </>

@@ -1,19 +1,18 @@
 import type { VNode } from 'preact'
-import { AskButton } from '../parts/ask-button.tsx'
+import { DialogButton } from '../parts/dialog-button.tsx'
 import { PlainText } from '../parts/plain-text.tsx'
-import { ROOT } from '../rights/rights.ts'
+import { ROOT } from '../access/access.ts'
 import { addressOf } from '../route/route.ts'
 import { words } from '../words/words.ts'
-import { Reaches } from './reaches.tsx'
-import { DeleteUser, GiveRole, NewPassword, TakeRole } from './user-questions.tsx'
+import { AccessSummary } from './permissions.tsx'
+import { DeleteUser, GrantRole, NewPassword, RevokeRole } from './user-dialogs.tsx'
 import type { Users } from './users.ts'
 
-/** A user, and what one can do with it. */
 export function UserPage({ name, all }: { readonly name: string; readonly all: Users }): VNode {
   const user = all.users.find((user) => user.name === name)
   if (user === undefined) return <p>{words.failures.userNotFound}</p>
-  const { roles, rights } = user
-  // Nobody could look after the cluster otherwise.
+  const { roles, access } = user
+  // While authentication is enabled, the root user and its role cannot be removed.
   const isNeeded = all.isOn && name === ROOT
   return (
     <article class="panel member" aria-labelledby="user">
@@ -30,27 +29,29 @@ export function UserPage({ name, all }: { readonly name: string; readonly all: U
                 <PlainText text={role} />
               </a>
               {!(isNeeded && role === ROOT) && (
-                <AskButton text={`${words.takeAway}: ${role}`} icon="close" isIconOnly>
-                  {(onEnd) => <TakeRole user={name} role={role} onEnd={onEnd} />}
-                </AskButton>
+                <DialogButton text={`${words.revoke}: ${role}`} icon="close" isIconOnly>
+                  {(onEnd) => <RevokeRole user={name} role={role} onEnd={onEnd} />}
+                </DialogButton>
               )}
             </span>
           </li>
         ))}
       </ul>
       <div>
-        <AskButton text={words.giveRole} icon="add">
-          {(onEnd) => <GiveRole user={user} roles={all.roles} onEnd={onEnd} />}
-        </AskButton>
+        <DialogButton text={words.grantRole} icon="add">
+          {(onEnd) => <GrantRole user={user} roles={all.roles} onEnd={onEnd} />}
+        </DialogButton>
       </div>
-      <h2>{words.whatItMayDo}</h2>
-      <Reaches rights={rights} />
+      <h2>{words.effectivePermissions}</h2>
+      <AccessSummary access={access} />
       <div class="toolbar">
-        <AskButton text={words.newPassword}>{(onEnd) => <NewPassword user={name} onEnd={onEnd} />}</AskButton>
+        <DialogButton text={words.newPassword}>
+          {(onEnd) => <NewPassword user={name} onEnd={onEnd} />}
+        </DialogButton>
         {!isNeeded && (
-          <AskButton text={words.delete} icon="delete">
+          <DialogButton text={words.delete} icon="delete">
             {(onEnd) => <DeleteUser user={name} onEnd={onEnd} />}
-          </AskButton>
+          </DialogButton>
         )}
       </div>
     </article>

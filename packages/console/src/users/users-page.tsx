@@ -1,21 +1,20 @@
 import { useState } from 'preact/hooks'
 import type { VNode } from 'preact'
 import { addRoleCommands, addUserCommands } from '../commands/auth-commands.ts'
-import { AskButton } from '../parts/ask-button.tsx'
-import { Lesson } from '../parts/lesson.tsx'
+import { DialogButton } from '../parts/dialog-button.tsx'
+import { EmptyState } from '../parts/empty-state.tsx'
 import { PlainText } from '../parts/plain-text.tsx'
-import { covers } from '../rights/rights.ts'
+import { covers } from '../access/access.ts'
 import { addressOf } from '../route/route.ts'
-import { commandTarget } from '../session/command-target.ts'
+import { commandTarget } from '../session/session.ts'
 import { words } from '../words/words.ts'
 import { Authentication } from './authentication.tsx'
-import { Permissions } from './permissions.tsx'
-import { Reaches } from './reaches.tsx'
-import { NewRole } from './role-questions.tsx'
-import { NewUser } from './user-questions.tsx'
+import { Permissions, AccessSummary } from './permissions.tsx'
+import { NewRole } from './role-dialogs.tsx'
+import { NewUser } from './user-dialogs.tsx'
 import type { Role, User, Users } from './users.ts'
 
-/** Users and roles, and what each of them may do. */
+/** Lists the users and roles with their permissions. */
 export function UsersPage({ all }: { readonly all: Users }): VNode {
   const { users, roles } = all
   const [key, setKey] = useState('')
@@ -27,14 +26,14 @@ export function UsersPage({ all }: { readonly all: Users }): VNode {
         <section class="panel" aria-labelledby="users">
           <h2 id="users">{words.users}</h2>
           {users.length === 0 && (
-            <Lesson
+            <EmptyState
               text={words.whatUsersAre}
               commands={[addUserCommands(commandTarget(), 'ada', true).etcdctl]}
             />
           )}
           {users.length > 0 && (
             <label>
-              {words.whoMay}
+              {words.checkAccess}
               <input
                 class="code-input"
                 type="search"
@@ -51,15 +50,18 @@ export function UsersPage({ all }: { readonly all: Users }): VNode {
             ))}
           </ul>
           <div>
-            <AskButton text={words.newUser} icon="add">
+            <DialogButton text={words.newUser} icon="add">
               {(onEnd) => <NewUser onEnd={onEnd} />}
-            </AskButton>
+            </DialogButton>
           </div>
         </section>
         <section class="panel" aria-labelledby="roles">
           <h2 id="roles">{words.roles}</h2>
           {roles.length === 0 && (
-            <Lesson text={words.whatRolesAre} commands={[addRoleCommands(commandTarget(), 'app').etcdctl]} />
+            <EmptyState
+              text={words.whatRolesAre}
+              commands={[addRoleCommands(commandTarget(), 'app').etcdctl]}
+            />
           )}
           <ul class="people">
             {roles.map((role) => (
@@ -67,9 +69,9 @@ export function UsersPage({ all }: { readonly all: Users }): VNode {
             ))}
           </ul>
           <div>
-            <AskButton text={words.newRole} icon="add">
+            <DialogButton text={words.newRole} icon="add">
               {(onEnd) => <NewRole onEnd={onEnd} />}
-            </AskButton>
+            </DialogButton>
           </div>
         </section>
       </div>
@@ -77,11 +79,11 @@ export function UsersPage({ all }: { readonly all: Users }): VNode {
   )
 }
 
-/** @param asked a key: whether the user may read and write it is all that is said then */
+/** @param asked if not empty, only the user's access to this key is shown */
 function UserView({ user, asked }: { readonly user: User; readonly asked: string }): VNode {
-  const { name, roles, rights } = user
-  const mayRead = covers(rights.read, asked)
-  const mayWrite = covers(rights.write, asked)
+  const { name, roles, access } = user
+  const mayRead = covers(access.read, asked)
+  const mayWrite = covers(access.write, asked)
   return (
     <li>
       <span class="person">
@@ -91,7 +93,7 @@ function UserView({ user, asked }: { readonly user: User; readonly asked: string
         <span class="aside">{roles.join(', ') || words.noRole}</span>
       </span>
       {asked === '' ? (
-        roles.length > 0 && <Reaches rights={rights} />
+        roles.length > 0 && <AccessSummary access={access} />
       ) : (
         <span class={mayRead || mayWrite ? 'may' : 'may-not'}>{words.mayDo(mayRead, mayWrite)}</span>
       )}

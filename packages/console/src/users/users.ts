@@ -1,12 +1,12 @@
 import type { Etcd, Permission } from '@etcd-ts/client/web'
 import { Polled } from '../parts/polled.ts'
-import { type Rights, rightsWith } from '../rights/rights.ts'
-import { ask } from '../session/session.ts'
+import { type Access, accessWith } from '../access/access.ts'
+import { request } from '../session/session.ts'
 
 export interface User {
   readonly name: string
   readonly roles: readonly string[]
-  readonly rights: Rights
+  readonly access: Access
 }
 
 export interface Role {
@@ -15,7 +15,7 @@ export interface Role {
 }
 
 export interface Users {
-  /** Without authentication, everybody may do everything. */
+  /** Whether authentication is enabled. */
   readonly isOn: boolean
   readonly users: readonly User[]
   readonly roles: readonly Role[]
@@ -23,17 +23,17 @@ export interface Users {
 
 const PERIOD_MS = 5_000
 
-/** All users and roles, for those who have the role `root`. */
+/** All users and roles. Reading them requires the root role. */
 export const users = new Polled(readUsers, PERIOD_MS)
 
-/** Changes users or roles, and reads them anew. @throws EtcdError */
+/** Runs a request that changes users or roles, and then reloads them. @throws EtcdError */
 export async function change(call: (etcd: Etcd) => Promise<void>): Promise<void> {
-  await ask(call)
+  await request(call)
   await users.refresh()
 }
 
 function readUsers(): Promise<Users> {
-  return ask(async (etcd, { core }) => {
+  return request(async (etcd, { core }) => {
     const [{ enabled: isOn }, userNames, roleNames] = await Promise.all([
       core.auth.authStatus({ timeoutMs: PERIOD_MS }),
       etcd.users.list(),
@@ -46,7 +46,7 @@ function readUsers(): Promise<Users> {
     const readUser = async (name: string): Promise<User> => {
       const roles = await etcd.users.roles(name)
       const permissions = roles.flatMap((role) => permissionsOf.get(role) ?? [])
-      return { name, roles, rights: rightsWith(roles, permissions) }
+      return { name, roles, access: accessWith(roles, permissions) }
     }
     return { isOn, roles, users: await Promise.all(userNames.map(readUser)) }
   })

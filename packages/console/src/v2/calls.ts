@@ -1,36 +1,37 @@
-/** The calls of API 2 about keys: `/v2/keys` of the member that the page asks. */
+/** Requests to `/v2/keys` on the connected member. */
 import { signal } from '@preact/signals'
 import { base64 } from '../commands/base64.ts'
 import { escaped } from '../route/route.ts'
-import { session } from '../session/session.ts'
+import { session, commandTarget } from '../session/session.ts'
+import type { Target } from '../commands/command-line.ts'
 
 /** A key or a directory. */
 export interface V2Node {
-  /** Its path: `/config/color`; the root has none. */
+  /** The path, such as `/config/color`. Absent for the root. */
   readonly key?: string
   readonly dir?: boolean
   readonly value?: string
-  /** Seconds that are left. */
+  /** The remaining TTL in seconds. */
   readonly ttl?: number
   readonly nodes?: readonly V2Node[]
   readonly modifiedIndex: number
   readonly createdIndex: number
 }
 
-interface Answer {
+interface NodeBody {
   readonly node: V2Node
 }
 
-/** A user of API 2, which has users of its own. */
+/** Credentials for the v2 API, whose users are separate from those of v3. */
 export interface V2User {
   readonly name: string
   readonly password: string
 }
 
-/** Whoever the calls are made as; undefined: a guest. */
+/** The user of all v2 requests. Undefined for the guest role. */
 export const v2User = signal<V2User | undefined>(undefined)
 
-/** By the numbers that API 2 has for them; the others say themselves what they mean. */
+/** Reasons by v2 error code. For any other code, the server's message is shown. */
 const REASONS: Readonly<Record<number, V2Error['reason']>> = {
   100: 'notFound',
   101: 'conflict',
@@ -52,7 +53,7 @@ export class V2Error extends Error {
 
 export type Parameters = Readonly<Record<string, string | number | boolean | undefined>>
 
-/** @throws V2Error when no member answers */
+/** @throws V2Error if the member is unreachable */
 export async function send(
   method: 'GET' | 'HEAD' | 'PUT' | 'DELETE',
   path: string,
@@ -79,24 +80,24 @@ export async function send(
 /** @throws V2Error */
 async function call(method: 'GET' | 'PUT' | 'DELETE', path: string, parameters: Parameters): Promise<V2Node> {
   const response = await send(method, path, parameters)
-  const answer = (await response.json()) as Answer | ErrorAnswer
-  if ('node' in answer) return answer.node
-  const { errorCode, message, cause } = answer
+  const body = (await response.json()) as NodeBody | ErrorBody
+  if ('node' in body) return body.node
+  const { errorCode, message, cause } = body
   throw new V2Error(REASONS[errorCode] ?? 'other', `${message} (${cause})`)
 }
 
-interface ErrorAnswer {
+interface ErrorBody {
   readonly errorCode: number
   readonly message: string
   readonly cause: string
 }
 
-/** Reads a key, or a directory with what is in it. @throws V2Error */
+/** Reads a key, or a directory with its children. @throws V2Error */
 export function readNode(path: string, parameters: Parameters = {}): Promise<V2Node> {
   return call('GET', path, parameters)
 }
 
-/** @param parameters as API 2 defines them: `value`, `ttl`, `dir`, `prevIndex`, `prevExist` @throws V2Error */
+/** @param parameters those of the v2 API: `value`, `ttl`, `dir`, `prevIndex`, `prevExist` @throws V2Error */
 export function writeNode(path: string, parameters: Parameters): Promise<V2Node> {
   return call('PUT', path, parameters)
 }
@@ -104,4 +105,9 @@ export function writeNode(path: string, parameters: Parameters): Promise<V2Node>
 /** @throws V2Error */
 export function deleteNode(path: string, parameters: Parameters): Promise<V2Node> {
   return call('DELETE', path, parameters)
+}
+
+/** Like `commandTarget`, with the v2 user. */
+export function v2Target(): Target {
+  return { ...commandTarget(), user: v2User.value?.name }
 }

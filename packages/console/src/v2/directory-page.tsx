@@ -3,25 +3,24 @@ import type { VNode } from 'preact'
 import { deleteV2DirectoryCommands, listV2Commands } from '../commands/v2-commands.ts'
 import { PathTitle } from '../keys/path-title.tsx'
 import { Icon } from '../parts/icon.tsx'
-import { tell, tellFailure } from '../parts/notices.ts'
+import { notify, notifyError } from '../parts/notices.ts'
 import { PlainText } from '../parts/plain-text.tsx'
-import { Question } from '../parts/question.tsx'
-import { SameAs } from '../parts/same-as.tsx'
+import { ConfirmDialog } from '../parts/confirm-dialog.tsx'
+import { EquivalentCommands } from '../parts/equivalent-commands.tsx'
 import { go } from '../route/location.ts'
 import { addressOf } from '../route/route.ts'
 import { count } from '../words/amounts.ts'
 import { failureText } from '../words/failure.ts'
 import { words } from '../words/words.ts'
-import { deleteNode, readNode, type V2Node } from './calls.ts'
-import { v2Target } from './command-target.ts'
+import { deleteNode, readNode, type V2Node, v2Target } from './calls.ts'
 import { useNode, v2RouteTo } from './node.ts'
 
-/** A directory of API 2. @param path with a slash at its end */
+/** The page of a v2 directory. @param path ends with a slash */
 export function DirectoryPage({ path }: { readonly path: string }): VNode {
   const reading = useNode(path)
   const [keys, setKeys] = useState<number | undefined>(undefined)
   const node = reading.is === 'read' ? reading.entry : undefined
-  const ask = async (): Promise<void> => setKeys(keysIn(await readNode(path, { recursive: true })))
+  const confirmDelete = async (): Promise<void> => setKeys(keysIn(await readNode(path, { recursive: true })))
   return (
     <article class="key-page" aria-labelledby="path">
       <PathTitle path={path} api={2} />
@@ -31,7 +30,7 @@ export function DirectoryPage({ path }: { readonly path: string }): VNode {
         <>
           <p class="facts">
             <span>{words.v2.inDirectory(node.nodes?.length ?? 0, count(node.nodes?.length ?? 0))}</span>
-            {node.ttl !== undefined && <span>{words.v2.endsIn(node.ttl)}</span>}
+            {node.ttl !== undefined && <span>{words.v2.expiresIn(node.ttl)}</span>}
           </p>
           <div class="toolbar">
             <a class="button primary" href={addressOf(v2RouteTo({ folder: path, key: '' }))}>
@@ -39,13 +38,13 @@ export function DirectoryPage({ path }: { readonly path: string }): VNode {
               {words.newKeyHere}
             </a>
             {path !== '/' && (
-              <button type="button" onClick={() => void ask().catch(tellFailure)}>
+              <button type="button" onClick={() => void confirmDelete().catch(notifyError)}>
                 <Icon name="delete" />
                 {words.delete}
               </button>
             )}
           </div>
-          <SameAs commands={listV2Commands(v2Target(), path)} />
+          <EquivalentCommands commands={listV2Commands(v2Target(), path)} />
         </>
       )}
       {keys !== undefined && <DeleteDirectory path={path} keys={keys} onEnd={() => setKeys(undefined)} />}
@@ -53,7 +52,7 @@ export function DirectoryPage({ path }: { readonly path: string }): VNode {
   )
 }
 
-/** Keys below a node, whatever directories they are in. */
+/** Counts the keys under a node recursively. */
 function keysIn({ nodes = [] }: V2Node): number {
   return nodes.reduce((sum, node) => sum + (node.dir === true ? keysIn(node) : 1), 0)
 }
@@ -69,21 +68,21 @@ function DeleteDirectory({
 }): VNode {
   const run = async (): Promise<void> => {
     await deleteNode(path, { recursive: true })
-    tell({ text: words.deleted })
+    notify({ text: words.deleted })
     const parent = path.replace(/[^/]+\/$/, '')
     go(v2RouteTo(parent === '/' ? {} : { folder: parent }), { replace: true })
   }
   return (
-    <Question
+    <ConfirmDialog
       title={words.v2.deleteDirectory(keys, count(keys))}
       action={words.delete}
-      isLoss
+      isDestructive
       commands={deleteV2DirectoryCommands(v2Target(), path)}
       run={run}
       onEnd={onEnd}
     >
       <PlainText text={path} />
       <p>{words.v2.isNotUndone}</p>
-    </Question>
+    </ConfirmDialog>
   )
 }

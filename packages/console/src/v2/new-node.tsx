@@ -5,9 +5,12 @@ import { go } from '../route/location.ts'
 import { words } from '../words/words.ts'
 import { writeNode } from './calls.ts'
 import { v2Drafts, v2RouteTo } from './node.ts'
-import { SecondsInput } from './time-limit.tsx'
+import { SecondsInput } from './ttl-dialog.tsx'
 
-/** Asks for the name of a key, and goes on with its value; or makes a directory. @param start what the name may begin with */
+/**
+ * Prompts for a name, and then opens the editor or creates a directory. @param start the initial text of the name
+ * field
+ */
 export function NewNode({ start }: { readonly start: string }): VNode {
   const [isDirectory, setDirectory] = useState(false)
   const [ttl, setTtl] = useState<number | undefined>(undefined)
@@ -25,7 +28,7 @@ export function NewNode({ start }: { readonly start: string }): VNode {
     <NewKeyForm
       start={start}
       pattern=".*[^\/].*"
-      action={isDirectory ? words.create : words.goOn}
+      action={isDirectory ? words.create : words.continue}
       begin={begin}
     >
       <SecondsInput seconds={ttl} onInput={setTtl} />

@@ -1,35 +1,38 @@
-/** What happens to the keys of API 2 while somebody looks at them. */
+/** Watches the v2 keyspace while its page is open. */
 import { send, v2User } from './calls.ts'
 
-/** Gets the path of a key that has changed, or the root when anything may have. */
+/** Called with the path of a changed key, or with `/` if any key may have changed. */
 type Listener = (path: string) => void
 
 const listeners = new Set<Listener>()
 const PAUSE_MS = 2000
 
-/** Has a function told of changes, and of each moment from which on all of them are told. @returns a function that ends it */
+/**
+ * Subscribes to changes. Each (re)start of the watch is reported as a change of `/`. @returns a function that
+ * unsubscribes
+ */
 export function listen(listener: Listener): () => void {
   listeners.add(listener)
   return () => listeners.delete(listener)
 }
 
-/** Follows all keys until `signal` ends, or somebody else signs in. */
+/** Watches all keys until `signal` aborts or the v2 user changes. */
 export async function followNodes(signal: AbortSignal): Promise<void> {
   const user = v2User.peek()
   while (!signal.aborted && user === v2User.peek()) {
     try {
       const response = await send('GET', '/', { wait: true, recursive: true, stream: true }, signal)
-      if (!response.ok) return // the page says why
-      tell('/')
+      if (!response.ok) return // the page reports the error
+      notify('/')
       await readEvents(response.body!)
     } catch {
-      // The member has ended, or the page has gone on.
+      // The member went down or the watch was aborted. The loop condition tells which.
     }
     await new Promise((resolve) => setTimeout(resolve, PAUSE_MS))
   }
 }
 
-/** Tells the key in each line of an answer that goes on. */
+/** Reads a streaming watch response, which has one event per line. */
 async function readEvents(body: ReadableStream<Uint8Array<ArrayBuffer>>): Promise<void> {
   const reader = body.pipeThrough(new TextDecoderStream()).getReader()
   let text = ''
@@ -40,11 +43,11 @@ async function readEvents(body: ReadableStream<Uint8Array<ArrayBuffer>>): Promis
     text = lines.pop()!
     for (const line of lines) {
       const { node } = JSON.parse(line) as { readonly node: { readonly key: string } }
-      tell(node.key)
+      notify(node.key)
     }
   }
 }
 
-function tell(path: string): void {
+function notify(path: string): void {
   for (const listener of listeners) listener(path)
 }

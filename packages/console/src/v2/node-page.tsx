@@ -5,18 +5,17 @@ import { PathTitle } from '../keys/path-title.tsx'
 import { ChangeButtons } from '../keys/value/change-buttons.tsx'
 import { DraftEditor } from '../keys/value/draft-editor.tsx'
 import { ShownValue } from '../keys/value/shown-value.tsx'
-import { SameAs } from '../parts/same-as.tsx'
+import { EquivalentCommands } from '../parts/equivalent-commands.tsx'
 import { size } from '../words/amounts.ts'
 import { failureText } from '../words/failure.ts'
 import { words } from '../words/words.ts'
-import type { V2Node } from './calls.ts'
-import { v2Target } from './command-target.ts'
+import { type V2Node, v2Target } from './calls.ts'
 import { DeleteNode } from './delete-node.tsx'
 import { DirectoryPage } from './directory-page.tsx'
 import { useNode, v2Drafts, type V2Version, versionOf } from './node.ts'
-import { TimeLimit } from './time-limit.tsx'
+import { TtlDialog } from './ttl-dialog.tsx'
 
-/** A key of API 2 and its value. */
+/** The page of a v2 key. */
 export function NodePage({ path }: { readonly path: string }): VNode {
   const reading = useNode(path)
   const draft = v2Drafts.all.value.get(path)
@@ -58,17 +57,17 @@ function NodeView({ path, node }: { readonly path: string; readonly node: V2Node
       <p class="facts">
         <span>{size(value.length)}</span>
         <span>{words.v2.atIndex(node.modifiedIndex)}</span>
-        {node.ttl !== undefined && <span>{words.v2.endsIn(node.ttl)}</span>}
+        {node.ttl !== undefined && <span>{words.v2.expiresIn(node.ttl)}</span>}
       </p>
       <ShownValue name={path} value={value}>
         <button type="button" onClick={() => setAsked('limit')}>
-          {words.v2.timeLimit}
+          {words.v2.setTtl}
         </button>
         <ChangeButtons onDelete={() => setAsked('delete')} onEdit={() => void v2Drafts.edit(path, version)} />
       </ShownValue>
-      <SameAs commands={getV2Commands(v2Target(), path)} />
+      <EquivalentCommands commands={getV2Commands(v2Target(), path)} />
       {asked === 'delete' && <DeleteNode path={path} node={node} onEnd={end} />}
-      {asked === 'limit' && <TimeLimit path={path} node={node} onEnd={end} />}
+      {asked === 'limit' && <TtlDialog path={path} node={node} onEnd={end} />}
     </section>
   )
 }

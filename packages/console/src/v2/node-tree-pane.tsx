@@ -5,21 +5,20 @@ import { NewKeyLink } from '../keys/new-key-link.tsx'
 import type { Children } from '../keys/tree/children.ts'
 import { KeyTree } from '../keys/tree/key-tree.ts'
 import { TreeView } from '../keys/tree/tree-view.tsx'
-import { tellFailure } from '../parts/notices.ts'
-import { paced } from '../parts/paced.ts'
-import { SameAs } from '../parts/same-as.tsx'
+import { notifyError } from '../parts/notices.ts'
+import { throttled } from '../parts/throttled.ts'
+import { EquivalentCommands } from '../parts/equivalent-commands.tsx'
 import { keysRoute, keysRouteTo } from '../route/location.ts'
 import { addressOf } from '../route/route.ts'
 import { words } from '../words/words.ts'
-import { readNode, V2Error, v2User } from './calls.ts'
-import { v2Target } from './command-target.ts'
+import { readNode, V2Error, v2User, v2Target } from './calls.ts'
 import { v2Drafts, v2RouteTo } from './node.ts'
 import { listen } from './node-feed.ts'
 import { V2SignIn } from './v2-sign-in.tsx'
 
 const ROOT = '/'
 
-/** All keys of API 2 as a tree of directories. */
+/** The v2 keyspace as a tree. */
 export function NodeTreePane(): VNode {
   const { key, folder } = keysRoute()
   const shown = key || folder
@@ -27,7 +26,7 @@ export function NodeTreePane(): VNode {
   const newNode = v2RouteTo({ key: '', folder: folder ?? key?.slice(0, key.lastIndexOf('/') + 1) })
   const tree = useNodeTree()
   useEffect(() => {
-    if (shown !== undefined) tree.reveal(shown).catch(tellFailure)
+    if (shown !== undefined) tree.reveal(shown).catch(notifyError)
   }, [tree, shown])
   const isEmpty = tree.isReady.value && tree.rows.value.length === 0
   return (
@@ -48,7 +47,7 @@ export function NodeTreePane(): VNode {
           </div>
         )}
       </V2SignIn>
-      <SameAs commands={listV2Commands(v2Target(), folder ?? ROOT)} />
+      <EquivalentCommands commands={listV2Commands(v2Target(), folder ?? ROOT)} />
       <p class="more-keys">
         <a href={addressOf(keysRouteTo({}))}>{words.v2.toOtherKeys}</a>
       </p>
@@ -56,20 +55,20 @@ export function NodeTreePane(): VNode {
   )
 }
 
-/** A tree that is read again where something has happened. */
+/** A tree that reloads the directories affected by each change. */
 function useNodeTree(): KeyTree {
   const user = v2User.value
   const tree = useMemo(() => new KeyTree({ children: childrenOf }, ROOT), [user])
   useEffect(() => {
-    tree.start().catch(tellFailure)
+    tree.start().catch(notifyError)
     const changed = new Set<string>()
-    const readChanged = paced(async () => {
+    const readChanged = throttled(async () => {
       const folders = [...changed]
       changed.clear()
-      await Promise.all(folders.map((folder) => tree.readAgain(folder))).catch(tellFailure)
+      await Promise.all(folders.map((folder) => tree.readAgain(folder))).catch(notifyError)
     })
     return listen((path) => {
-      // Directories may have come or gone with it.
+      // Reload every ancestor, because the change may have created or deleted directories.
       for (let end = 0; end >= 0; end = path.indexOf('/', end + 1)) changed.add(path.slice(0, end + 1))
       readChanged()
     })
@@ -77,7 +76,7 @@ function useNodeTree(): KeyTree {
   return tree
 }
 
-/** API 2 gives a directory as a whole. */
+/** The v2 API has no pagination, so this returns the whole directory. */
 async function childrenOf(folder: string): Promise<Children> {
   try {
     const { nodes = [] } = await readNode(folder, { sorted: true })
@@ -87,7 +86,7 @@ async function childrenOf(folder: string): Promise<Children> {
     }))
     return { children, next: undefined }
   } catch (error) {
-    // It is gone, or nobody may see it: the page says so beside the tree.
+    // The directory is gone or not readable. The page next to the tree reports that.
     if (error instanceof V2Error && ['notFound', 'permissionDenied'].includes(error.reason))
       return { children: [], next: undefined }
     throw error

@@ -3,51 +3,50 @@ import { bytesOf, textOf } from '@etcd-ts/api'
 import { changeV2Commands } from '../commands/v2-commands.ts'
 import { Drafts, type Version } from '../keys/value/drafts.ts'
 import type { Reading } from '../keys/value/entry.ts'
-import { paced } from '../parts/paced.ts'
+import { throttled } from '../parts/throttled.ts'
 import { keysRouteTo } from '../route/location.ts'
 import type { KeysRoute } from '../route/route.ts'
 import { words } from '../words/words.ts'
-import { readNode, V2Error, type V2Node, v2User, writeNode } from './calls.ts'
-import { v2Target } from './command-target.ts'
+import { readNode, V2Error, type V2Node, v2User, writeNode, v2Target } from './calls.ts'
 import { listen } from './node-feed.ts'
 
-/** A key of API 2, or the news that there is none. */
+/** The stored state of a v2 key, which may be missing. */
 export interface V2Version extends Version {
-  /** Seconds that are left; undefined: it stays. */
+  /** The remaining TTL in seconds, or undefined if the key does not expire. */
   readonly ttl: number | undefined
 }
 
-/** Something else on the page of these keys. */
+/** A route to a v2 key or directory. */
 export function v2RouteTo(shown: Pick<KeysRoute, 'folder' | 'key'>): KeysRoute {
   return keysRouteTo({ api: 2, ...shown })
 }
 
-/** Reads a key or a directory, and again whenever it changes, or anything in it. */
+/** Reads a key or directory, and reads it again whenever it, an ancestor or a descendant changes. */
 export function useNode(path: string): Reading<V2Node | undefined> {
   const [reading, setReading] = useState<Reading<V2Node | undefined>>({ is: 'reading' })
   const user = v2User.value
   useEffect(() => {
-    let isOver = false
-    const read = paced(async () => {
+    let isStale = false
+    const read = throttled(async () => {
       const next = await readIfThere(path).then(
         (entry) => ({ is: 'read', entry }) as const,
         (error: unknown) => ({ is: 'failed', error }) as const,
       )
-      if (!isOver) setReading(next)
+      if (!isStale) setReading(next)
     })
     read()
     const stop = listen((changed) => {
       if (isWithin(changed, path) || isWithin(path, changed)) read()
     })
     return () => {
-      isOver = true
+      isStale = true
       stop()
     }
   }, [path, user])
   return reading
 }
 
-/** Whether a path is the same as another one, or lies below it. */
+/** Whether `path` equals `other` or is a descendant of it. */
 function isWithin(path: string, other: string): boolean {
   const folder = other.endsWith('/') ? other : `${other}/`
   return `${path}/`.startsWith(folder)
@@ -73,14 +72,14 @@ export const v2Drafts = new Drafts<V2Version>({
     try {
       const { modifiedIndex } = await writeNode(path, {
         value: textOf(value),
-        // Without it the key would stay from now on.
+        // A write without a TTL would make the key permanent.
         ttl: base.revision === 0 ? base.ttl : (await readNode(path)).ttl,
         ...(base.revision === 0 ? { prevExist: false } : { prevIndex: base.revision }),
       })
       return { revision: modifiedIndex }
     } catch (error) {
       if (!(error instanceof V2Error) || !['conflict', 'notFound'].includes(error.reason)) throw error
-      return { rival: versionOf(await readIfThere(path)) }
+      return { conflict: versionOf(await readIfThere(path)) }
     }
   },
   commandsFor: (path, value, { revision }) =>

@@ -7,10 +7,10 @@ import { words } from '../words/words.ts'
 import { send } from './calls.ts'
 import { v2RouteTo } from './node.ts'
 
-/** Undefined until the page has asked. */
+/** Whether the member serves the v2 API. Undefined until that has been probed. */
 const isServed = signal<boolean | undefined>(undefined)
 
-/** Leads to the keys of API 2 where the member serves it. */
+/** A link to the v2 keys, shown only if the member serves the v2 API. */
 export function V2Link(): VNode | null {
   const mayBeServed = cluster.value !== undefined && cluster.value.v2 !== 'closed'
   useEffect(() => {
@@ -19,7 +19,7 @@ export function V2Link(): VNode | null {
       ({ status }) => {
         isServed.value = status !== 404
       },
-      () => undefined, // no member answers, which the page says elsewhere
+      () => undefined, // the health banner reports the outage
     )
   }, [mayBeServed])
   return mayBeServed && isServed.value === true ? (

@@ -1,4 +1,4 @@
-/** Numbers, sizes and times as one reads them. */
+/** Locale-aware formatting of numbers, sizes and times. */
 import { language } from './words.ts'
 
 const integers = new Intl.NumberFormat(language, { maximumFractionDigits: 0 })
@@ -9,14 +9,14 @@ export function count(value: number): string {
   return integers.format(value)
 }
 
-/** Events a second. */
+/** Formats a rate per second. */
 export function rate(value: number): string {
   return value >= 10 ? integers.format(value) : rates.format(value)
 }
 
 const UNITS = ['byte', 'kilobyte', 'megabyte', 'gigabyte', 'terabyte'] as const
 
-/** A size in units of 1,000. */
+/** Formats a size in decimal units. */
 export function size(bytes: number): string {
   const power = bytes < 1000 ? 0 : Math.min(Math.floor(Math.log10(bytes) / 3), UNITS.length - 1)
   const format = { style: 'unit', unit: UNITS[power]!, maximumSignificantDigits: 3 } as const
@@ -31,7 +31,7 @@ const STEPS = [
   [Infinity, 'day'],
 ] as const
 
-/** How long ago something was. */
+/** Formats a relative time, such as "5 min. ago". */
 export function ago(seconds: number): string {
   let left = seconds
   for (const [length, unit] of STEPS) {

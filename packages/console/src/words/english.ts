@@ -1,4 +1,4 @@
-/** The texts of the console in English, by page. `chinese.ts` has the same ones; the compiler and a test see to it. */
+/** The texts of the console in English, by page. `chinese.ts` must have the same keys, which the compiler and a test enforce. */
 import { cluster } from './english/cluster.ts'
 import { failures } from './english/failures.ts'
 import { frame } from './english/frame.ts'

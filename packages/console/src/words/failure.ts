@@ -1,6 +1,6 @@
 import { words } from './words.ts'
 
-/** Why a call has failed, and what to do, in words for people; else the member's own. */
+/** The localized message for an error, or the server's message if there is none. */
 export function failureText(error: unknown): string {
   const { failures } = words
   if (!(error instanceof Error)) return String(error)

@@ -4,15 +4,23 @@ import { chinese } from './chinese.ts'
 import { english } from './english.ts'
 import { languageOf } from './language.ts'
 
-/** Every text by its name; those with parameters as functions. */
+/** Flattens the texts to [path, text] pairs. A text with parameters is a function. */
 function textsIn(words: object, path = ''): [string, unknown][] {
   return Object.entries(words).flatMap(([name, value]: [string, unknown]) =>
     typeof value === 'object' && value !== null ? textsIn(value, `${path}${name}.`) : [[path + name, value]],
   )
 }
 
-/** They are the same in both languages. */
-const shared = new Set(['saveKeys', 'formats.json', 'formats.yaml'])
+/** Texts that are not translated. */
+const shared = new Set([
+  'saveKeys',
+  'formats.json',
+  'formats.yaml',
+  'memberStates.leader',
+  'memberStates.follower',
+  'peerUrl',
+  'peerUrls',
+])
 
 test('no text is missing, empty or untranslated', () => {
   const { editor: _, ...own } = chinese

@@ -2,24 +2,24 @@ import { useEffect, useRef, useState } from 'preact/hooks'
 import type { VNode } from 'preact'
 import { textOf } from '@etcd-ts/api'
 import type { KeyChange } from '@etcd-ts/client/web'
-import { tell, tellFailure } from '../../parts/notices.ts'
+import { notify, notifyError } from '../../parts/notices.ts'
 import { PlainText } from '../../parts/plain-text.tsx'
 import { Progress } from '../../parts/progress.tsx'
 import { keysRouteTo } from '../../route/location.ts'
 import { addressOf } from '../../route/route.ts'
 import { words } from '../../words/words.ts'
-import { findChanges, goBack } from './folder-state.ts'
+import { findChanges, revertFolder } from './folder-state.ts'
 
 const SHOWN_MAX = 200
 
 interface Comparison {
   readonly from: number
   readonly changes: readonly KeyChange[]
-  /** False while it goes on: a large folder takes a while. */
+  /** False while the comparison is running, which takes a while for a large folder. */
   readonly isDone: boolean
 }
 
-/** What has changed in a folder since a revision, and the way back to that. */
+/** Shows how a folder changed since a revision, and can revert it to that revision. */
 export function FolderChanges({ path, newest }: { readonly path: string; readonly newest: number }): VNode {
   const [from, setFrom] = useState(Math.max(1, newest - 1))
   const [comparison, setComparison] = useState<Comparison | undefined>(undefined)
@@ -40,13 +40,13 @@ export function FolderChanges({ path, newest }: { readonly path: string; readonl
     }
   }
   const undo = async (revision: number): Promise<void> => {
-    const { restored, refused, expired } = await goBack(path, revision)
-    tell({ text: words.restoredKeys(restored, refused + expired) })
+    const { restored, refused, expired } = await revertFolder(path, revision)
+    notify({ text: words.restoredKeys(restored, refused + expired) })
     await compare()
   }
   const onSubmit = (event: SubmitEvent): void => {
     event.preventDefault()
-    compare().catch(tellFailure)
+    compare().catch(notifyError)
   }
   return (
     <section class="history" aria-labelledby="folder-changes">
@@ -79,8 +79,8 @@ export function FolderChanges({ path, newest }: { readonly path: string; readonl
           </ol>
           {comparison.changes.length === SHOWN_MAX && <p class="aside">{words.andMore}</p>}
           <p>
-            <button type="button" onClick={() => void undo(comparison.from).catch(tellFailure)}>
-              {words.putAllBack(comparison.from)}
+            <button type="button" onClick={() => void undo(comparison.from).catch(notifyError)}>
+              {words.restoreAll(comparison.from)}
             </button>
           </p>
         </>

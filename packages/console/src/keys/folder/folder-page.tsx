@@ -3,14 +3,14 @@ import type { VNode } from 'preact'
 import { prefix } from '@etcd-ts/client/web'
 import { listCommands } from '../../commands/key-commands.ts'
 import { live, mayWrite, mayWriteSome } from '../../feed/live.ts'
-import { NewestChanges } from '../../feed/newest-changes.tsx'
+import { RecentChanges } from '../../feed/recent-changes.tsx'
 import { Icon } from '../../parts/icon.tsx'
-import { tellFailure } from '../../parts/notices.ts'
-import { paced } from '../../parts/paced.ts'
-import { SameAs } from '../../parts/same-as.tsx'
+import { notifyError } from '../../parts/notices.ts'
+import { throttled } from '../../parts/throttled.ts'
+import { EquivalentCommands } from '../../parts/equivalent-commands.tsx'
 import { keysRouteTo } from '../../route/location.ts'
 import { addressOf } from '../../route/route.ts'
-import { commandTarget } from '../../session/command-target.ts'
+import { commandTarget } from '../../session/session.ts'
 import { count } from '../../words/amounts.ts'
 import { words } from '../../words/words.ts'
 import { PathTitle } from '../path-title.tsx'
@@ -19,14 +19,14 @@ import { readFolder, type FolderState } from './folder-state.ts'
 import { DeleteFolder } from './delete-folder.tsx'
 import { FolderChanges } from './folder-changes.tsx'
 
-/** What can be said of all keys of a folder, and done with them. @param path nothing for all keys of the store */
+/** The page of a folder. @param path empty for the whole keyspace */
 export function FolderPage({ path }: { readonly path: string }): VNode {
   const [state, setState] = useState<FolderState | undefined>(undefined)
   const [isDeleting, setDeleting] = useState(false)
   const feed = live.value?.feed
   const isWritable = mayWrite(prefix(path))
   useEffect(() => {
-    const read = paced(() => readFolder(path).then(setState, tellFailure))
+    const read = throttled(() => readFolder(path).then(setState, notifyError))
     read()
     return feed?.listen((changes) => changes.some(({ key }) => key.startsWith(path)) && read())
   }, [path, feed])
@@ -48,10 +48,10 @@ export function FolderPage({ path }: { readonly path: string }): VNode {
           </button>
         )}
       </div>
-      <SameAs commands={listCommands(commandTarget(), path, prefix(path).to)} />
+      <EquivalentCommands commands={listCommands(commandTarget(), path, prefix(path).to)} />
       <section aria-labelledby="newest">
-        <h2 id="newest">{words.newestChanges}</h2>
-        <NewestChanges start={path} />
+        <h2 id="newest">{words.recentChanges}</h2>
+        <RecentChanges start={path} />
       </section>
       <Transfer path={path} />
       {state && <FolderChanges path={path} newest={state.revision} />}

@@ -1,40 +1,40 @@
 import { changesBetween, type KeyChange, prefix, type Undone, undoChanges } from '@etcd-ts/client/web'
-import { ask } from '../../session/session.ts'
-import { wireRange } from '../steps/wire-range.ts'
+import { request } from '../../session/session.ts'
+import { wireRange } from '../paged-keys.ts'
 
 export interface FolderState {
   readonly keys: number
-  /** Of the store, when they were counted. */
+  /** The revision at which the keys were counted. */
   readonly revision: number
 }
 
-/** Counts the keys that begin with `path`. */
+/** Counts the keys with the prefix `path`. */
 export async function readFolder(path: string): Promise<FolderState> {
-  const { results, revision } = await ask((etcd) => etcd.txn({ do: [{ count: prefix(path) }] }))
+  const { results, revision } = await request((etcd) => etcd.txn({ do: [{ count: prefix(path) }] }))
   return { keys: results[0], revision }
 }
 
 /**
- * Deletes the keys that begin with `path`, unless one of them was changed after `revision`.
+ * Deletes the keys with the prefix `path`, unless one of them was modified after `revision`.
  *
- * @returns the revision of the deletion; undefined when nothing was deleted
+ * @returns the revision of the deletion, or undefined if the comparison failed
  */
 export async function deleteFolder(path: string, revision: number): Promise<number | undefined> {
   const keys = prefix(path)
-  const answer = await ask((etcd) =>
+  const response = await request((etcd) =>
     etcd.txn({ if: [{ key: keys, below: { revision: revision + 1 } }], do: [{ delete: keys }] }),
   )
-  return answer.succeeded ? answer.revision : undefined
+  return response.succeeded ? response.revision : undefined
 }
 
-/** Finds what differs below `path` from an earlier revision, until `limit` keys have been found or `signal` ends it. */
+/** Compares the keys under `path` with the revision `from`. Stops after `limit` differences or when `signal` aborts. */
 export function findChanges(
   path: string,
   from: number,
   { limit, signal }: { readonly limit: number; readonly signal: AbortSignal },
   onChanges: (changes: readonly KeyChange[]) => void,
 ): Promise<void> {
-  return ask(async (_, { core }) => {
+  return request(async (_, { core }) => {
     const kv: Parameters<typeof changesBetween>[0] = {
       range: (request) => core.kv.range(request, { signal }),
     }
@@ -51,9 +51,12 @@ export function findChanges(
   })
 }
 
-/** Puts all keys below `path` back as they were at `from`, but none that has changed since `to`. @param to default: now */
-export function goBack(path: string, from: number, to?: number): Promise<Undone> {
-  return ask((_, { core }) =>
+/**
+ * Reverts the keys under `path` to the revision `from`, skipping those modified after `to`. @param to default: the
+ * current revision
+ */
+export function revertFolder(path: string, from: number, to?: number): Promise<Undone> {
+  return request((_, { core }) =>
     undoChanges(core, changesBetween(core.kv, wireRange(prefix(path)), revisions(from, to))),
   )
 }

@@ -1,7 +1,7 @@
 import { useEffect, useRef, useState } from 'preact/hooks'
 import type { VNode } from 'preact'
 import { live } from '../../feed/live.ts'
-import { tellFailure } from '../../parts/notices.ts'
+import { notifyError } from '../../parts/notices.ts'
 import { keysRouteTo } from '../../route/location.ts'
 import { addressOf } from '../../route/route.ts'
 import { ago } from '../../words/amounts.ts'
@@ -10,13 +10,13 @@ import type { Found } from '../value/entry.ts'
 import { readAllVersions, readVersions, type Versions } from './versions.ts'
 
 const PAGE_VERSIONS = 8
-/** Of a key that does not exist, nothing is known unless somebody asks for it. */
+/** The history of a deleted key is loaded only on request, because that needs a scan. */
 const NONE: Versions = { versions: [], before: 'others' }
 
 /**
- * The versions of a key, the newest one first. Of a deleted key, those before the revision that is shown.
+ * Lists the versions of a key, newest first. For a deleted key, the list starts at the revision that is shown.
  *
- * @param shown revision that the page shows; undefined: the newest
+ * @param shown the revision that the page shows, or undefined for the current one
  */
 export function KeyHistory({
   name,
@@ -33,15 +33,15 @@ export function KeyHistory({
   const [shownFirst] = useState(shown)
   const from = now.revision || shownFirst
   useEffect(() => {
-    let isOver = false
+    let isStale = false
     const read = async (): Promise<void> => {
       const versions =
         from === undefined ? NONE : await readVersions(name, from, PAGE_VERSIONS, newest.current)
-      if (!isOver) setHistory(versions)
+      if (!isStale) setHistory(versions)
     }
-    read().catch(tellFailure)
+    read().catch(notifyError)
     return () => {
-      isOver = true
+      isStale = true
     }
   }, [name, from])
   const readAll = async (): Promise<void> => setHistory(await readAllVersions(name))
@@ -73,12 +73,12 @@ export function KeyHistory({
       {before === 'compacted' && <p class="aside">{words.compactedBefore}</p>}
       {before === 'nothing' && versions.length === 0 && <p class="aside">{words.noHistory}</p>}
       {before === 'others' && (
-        <button type="button" class="quiet" onClick={() => void readAll().catch(tellFailure)}>
-          {words.lookForOthers}
+        <button type="button" class="quiet" onClick={() => void readAll().catch(notifyError)}>
+          {words.findDeleted}
         </button>
       )}
       {before === 'more' && (
-        <button type="button" class="quiet" onClick={() => void readMore().catch(tellFailure)}>
+        <button type="button" class="quiet" onClick={() => void readMore().catch(notifyError)}>
           {words.older}
         </button>
       )}

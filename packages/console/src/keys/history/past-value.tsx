@@ -3,12 +3,11 @@ import type { VNode } from 'preact'
 import { ConflictError, type Entry } from '@etcd-ts/client/web'
 import { getCommands } from '../../commands/key-commands.ts'
 import { mayWrite } from '../../feed/live.ts'
-import { tell, tellFailure } from '../../parts/notices.ts'
-import { SameAs } from '../../parts/same-as.tsx'
+import { notify, notifyError } from '../../parts/notices.ts'
+import { EquivalentCommands } from '../../parts/equivalent-commands.tsx'
 import { go, keysRouteTo } from '../../route/location.ts'
 import { addressOf } from '../../route/route.ts'
-import { commandTarget } from '../../session/command-target.ts'
-import { ask } from '../../session/session.ts'
+import { commandTarget, request } from '../../session/session.ts'
 import { failureText } from '../../words/failure.ts'
 import { words } from '../../words/words.ts'
 import { CodeEditor } from '../value/code-editor.tsx'
@@ -17,10 +16,10 @@ import { type Format, formatOf, shownAs } from '../value/format.ts'
 import { indentJson } from '../value/indent-json.ts'
 import { useUnpacked } from '../value/unpacked.ts'
 
-/** What a past value is shown beside: nothing, what was there before it, or what is there now. */
-type Beside = 'nothing' | 'before' | 'now'
+/** What an old value is compared with: nothing, the previous version, or the current value. */
+type DiffBase = 'nothing' | 'before' | 'now'
 
-/** A key as it was at a revision, and the way back to that. */
+/** Shows a key at an earlier revision, and can restore that value. */
 export function PastValue({
   name,
   revision,
@@ -35,7 +34,7 @@ export function PastValue({
   return (
     <section aria-label={words.value}>
       <p class="note">
-        {isNow ? words.isStillSo(revision) : words.asItWas(revision)}{' '}
+        {isNow ? words.unchangedSince(revision) : words.showingRevision(revision)}{' '}
         <a href={addressOf(keysRouteTo({ key: name }))}>{words.showNow}</a>
       </p>
       {past.is === 'failed' && <p class="failure">{failureText(past.error)}</p>}
@@ -57,27 +56,27 @@ function PastEntry({
   readonly isNow: boolean
 }): VNode {
   const { key, value, revision, version } = past
-  const [beside, setBeside] = useState<Beside>('before')
+  const [diffBase, setDiffBase] = useState<DiffBase>('before')
   const [before, setBefore] = useState<Found | undefined>(undefined)
   useEffect(() => {
     setBefore(undefined)
-    // What has been compacted cannot be compared.
+    // Ignore errors: the previous version may have been compacted.
     if (version > 1) readEntry(key, revision - 1).then(setBefore, () => undefined)
   }, [key, revision, version])
   const shown = useUnpacked(value)?.content ?? value
   const format = useMemo(() => formatOf(key, shown), [key, shown])
   const others = { nothing: undefined, before: before?.value, now: isNow ? undefined : now?.value }
-  const other = others[beside]
+  const other = others[diffBase]
   const shownOther = useUnpacked(other)?.content ?? other
-  const putBack = async (): Promise<void> => {
+  const restore = async (): Promise<void> => {
     if (now === undefined) return
     try {
-      await ask((etcd) => etcd.put(key, value, { ifRevision: now.revision, keepLease: now.lease !== 0n }))
-      tell({ text: words.restored })
+      await request((etcd) => etcd.put(key, value, { ifRevision: now.revision, keepLease: now.lease !== 0n }))
+      notify({ text: words.restored })
       go(keysRouteTo({ key }))
     } catch (error) {
       if (!(error instanceof ConflictError)) throw error
-      tell({ text: words.changedMeanwhile, isFailure: true })
+      notify({ text: words.modifiedConcurrently, isFailure: true })
     }
   }
   return (
@@ -85,16 +84,16 @@ function PastEntry({
       <div class="toolbar">
         <select
           aria-label={words.compare}
-          value={other === undefined ? 'nothing' : beside}
-          onChange={({ currentTarget }) => setBeside(currentTarget.value as Beside)}
+          value={other === undefined ? 'nothing' : diffBase}
+          onChange={({ currentTarget }) => setDiffBase(currentTarget.value as DiffBase)}
         >
-          <option value="nothing">{words.beside.nothing}</option>
-          {others.before && <option value="before">{words.beside.before}</option>}
-          {others.now && <option value="now">{words.beside.now}</option>}
+          <option value="nothing">{words.diffBase.nothing}</option>
+          {others.before && <option value="before">{words.diffBase.before}</option>}
+          {others.now && <option value="now">{words.diffBase.now}</option>}
         </select>
         {!isNow && now !== undefined && mayWrite(key) && (
-          <button type="button" class="primary" onClick={() => void putBack().catch(tellFailure)}>
-            {words.putBack}
+          <button type="button" class="primary" onClick={() => void restore().catch(notifyError)}>
+            {words.restore}
           </button>
         )}
       </div>
@@ -105,12 +104,12 @@ function PastEntry({
         label={words.value}
         original={shownOther && linesOf(format, shownOther)}
       />
-      <SameAs commands={getCommands(commandTarget(), key, revision)} />
+      <EquivalentCommands commands={getCommands(commandTarget(), key, revision)} />
     </>
   )
 }
 
-/** JSON in one line gets a line for each entry: all of it would count as changed otherwise. */
+/** Indents single-line JSON, because a line diff would otherwise mark the whole value as changed. */
 function linesOf(format: Format, value: Uint8Array): string {
   const text = shownAs(format, value)
   const isOneLine = format === 'json' && formatOf('', value) === 'json' && !text.trim().includes('\n')

@@ -1,23 +1,22 @@
-/** What a key was before. etcd keeps all its versions until they are compacted. */
+/** Reads the version history of a key, which etcd keeps until compaction. */
 import { bytesOf } from '@etcd-ts/api'
 import { EtcdError, historyOf, range } from '@etcd-ts/client/web'
-import { endOf } from '../../rights/key-order.ts'
-import { ask } from '../../session/session.ts'
+import { endOf } from '../../access/key-order.ts'
+import { request } from '../../session/session.ts'
 
-/** A change of a key, without the value. */
 export interface Version {
-  /** Of the store, at which the key was written so. */
+  /** The mod revision. */
   readonly revision: number
-  /** 1 for the one that created it; 0 for a deletion. */
+  /** 1 for the creation, 0 for a deletion. */
   readonly version: number
 }
 
 export interface Versions {
-  /** The newest one first. */
+  /** Newest first. */
   readonly versions: readonly Version[]
   /**
-   * What is before them: more, perhaps another key of this name that has been deleted, what has been compacted, or nothing that
-   * is still known.
+   * What precedes the list: `more` versions, possibly `others` from an earlier generation of the key, `compacted`
+   * history, or `nothing`.
    */
   readonly before: 'more' | 'others' | 'compacted' | 'nothing'
 }
@@ -25,10 +24,10 @@ export interface Versions {
 const NONE_KNOWN: Versions = { versions: [], before: 'more' }
 
 /**
- * Steps back from one version to the one before it.
+ * Walks backwards through the versions of a key, with one request per version.
  *
- * @param from revision of the store to begin at
- * @param known what has been read before, of which nothing is read again
+ * @param from the revision to start at
+ * @param known an earlier result, whose versions are not read again
  */
 export async function readVersions(
   key: string,
@@ -50,9 +49,9 @@ export async function readVersions(
   return { versions, before: 'more' }
 }
 
-/** Reads everything that is known of a key, deletions too. That takes time: the store looks through its whole history. */
+/** Reads all generations of a key, including deletions. This is slow, because the server scans its whole history. */
 export async function readAllVersions(key: string): Promise<Versions> {
-  const versions = await ask(async (_, { core }) => {
+  const versions = await request(async (_, { core }) => {
     const versions: Version[] = []
     for await (const { kv } of historyOf(core, { key: bytesOf(key) }))
       versions.unshift({ revision: kv!.modRevision, version: kv!.version })
@@ -64,7 +63,7 @@ export async function readAllVersions(key: string): Promise<Versions> {
 async function versionAt(key: string, revision: number): Promise<Version | 'compacted' | undefined> {
   const options = { revision, keysOnly: true, limit: 1 } as const
   try {
-    const [entry] = await ask((etcd) => etcd.list(range(key, endOf(key)), options).all())
+    const [entry] = await request((etcd) => etcd.list(range(key, endOf(key)), options).all())
     return entry
   } catch (error) {
     if (error instanceof EtcdError && error.reason === 'compacted') return 'compacted'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { bytesOf, mvccpb } from '@etcd-ts/api'
-import { type Criteria, matcherOf, NOTHING_SOUGHT } from './criteria.ts'
+import { type Criteria, matcherOf, NO_CRITERIA } from './criteria.ts'
 
 const pairs = [
   { key: '/config/Color', value: 'blue', lease: 0n },
@@ -20,7 +20,7 @@ for (const [name, criteria, found] of [
   ['all at once', { inKey: 'config', lease: '1' }, []],
 ] satisfies [string, Partial<Criteria>, number[]][]) {
   test(`somebody who looks for ${name} finds it`, () => {
-    const matches = matcherOf({ ...NOTHING_SOUGHT, ...criteria })
+    const matches = matcherOf({ ...NO_CRITERIA, ...criteria })
     assert.deepEqual(
       pairs.flatMap((pair, i) => (matches(pair) ? [i] : [])),
       found,

@@ -1,24 +1,23 @@
-/** What somebody looks for, beside what the keys begin with. */
+/** Search filters, applied in addition to the prefix. */
 import { type mvccpb, textOf } from '@etcd-ts/api'
 
 export interface Criteria {
-  /** Part of the key, in capitals or not; empty: any. */
+  /** A case-insensitive substring of the key. Empty matches all. */
   readonly inKey: string
-  /** Part of the value, likewise. */
+  /** A case-insensitive substring of the value. Empty matches all. */
   readonly inValue: string
-  /** How large the value is at least. */
+  /** The minimum size of the value. */
   readonly bytesMin: number
-  /** The id of a lease as `etcdctl` writes it, `*` for any, or nothing for keys with and without one. */
+  /** A hexadecimal lease ID, `*` for any lease, or empty for no filter. */
   readonly lease: string
 }
 
-export const NOTHING_SOUGHT: Criteria = { inKey: '', inValue: '', bytesMin: 0, lease: '' }
+export const NO_CRITERIA: Criteria = { inKey: '', inValue: '', bytesMin: 0, lease: '' }
 
 export function needsValues({ inValue, bytesMin }: Criteria): boolean {
   return inValue !== '' || bytesMin > 0
 }
 
-/** Makes a function that tells whether a key is what somebody looks for. */
 export function matcherOf(criteria: Criteria): (pair: mvccpb.KeyValue) => boolean {
   const { bytesMin, lease } = criteria
   const inKey = criteria.inKey.toLowerCase()

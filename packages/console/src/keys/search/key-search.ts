@@ -1,49 +1,49 @@
 import { signal } from '@preact/signals'
 import { textOf } from '@etcd-ts/api'
 import { type Keys, prefix } from '@etcd-ts/client/web'
-import { endOf } from '../../rights/key-order.ts'
-import { type Reach, within } from '../../rights/rights.ts'
-import { keysInSteps } from '../steps/keys-in-steps.ts'
+import { endOf } from '../../access/key-order.ts'
+import { type RangeSet, within } from '../../access/access.ts'
+import { pagedKeys } from '../paged-keys.ts'
 import type { Row } from '../tree/key-tree.ts'
 import { type Criteria, matcherOf, needsValues } from './criteria.ts'
 
-/** So many are found before the search waits until somebody gets there. */
+/** The search pauses after this many matches, until the user scrolls to the end. */
 const PAGE_FOUND = 100
 
-/** `waits`: until somebody looks at the end of what has been found. */
+/** `waits`: paused until the end of the results becomes visible. */
 export type SearchState = 'runs' | 'waits' | 'stopped' | 'done'
 
-/** A search through all keys that begin with a text. */
+/** Scans the keys with a prefix and filters them in the browser. */
 export class KeySearch {
-  /** What has been found, as lines of a tree without folders. */
+  /** The matches, as rows of a flat tree. */
   readonly rows = signal<readonly Row[]>([])
   readonly state = signal<SearchState>('waits')
-  /** Keys that have been looked at. */
-  readonly looked = signal(0)
+  /** The number of keys scanned so far. */
+  readonly scanned = signal(0)
   readonly #start: string
   readonly #criteria: Criteria
-  readonly #reach: Reach
-  /** What has not been looked at. */
+  readonly #ranges: RangeSet
+  /** The range that has not been scanned yet. */
   #left: Keys
   #found: readonly Row[] = []
   #over = new AbortController()
 
-  /** @param start what the keys begin with */
-  constructor(start: string, criteria: Criteria, reach: Reach) {
+  /** @param start the key prefix */
+  constructor(start: string, criteria: Criteria, ranges: RangeSet) {
     this.#start = start
     this.#criteria = criteria
-    this.#reach = reach
+    this.#ranges = ranges
     this.#left = prefix(start)
     this.#enter('waits')
   }
 
-  /** Looks on until there is another page of results, or somebody stops it. @throws EtcdError */
+  /** Scans until it has another page of matches or is stopped. @throws EtcdError */
   async readMore(): Promise<void> {
     if (this.state.peek() === 'runs' || this.state.peek() === 'done') return
     const over = (this.#over = new AbortController())
     this.#enter('runs')
     try {
-      const isAll = await this.#look(over.signal)
+      const isAll = await this.#scan(over.signal)
       if (!over.signal.aborted) this.#enter(isAll ? 'done' : 'waits')
     } catch (error) {
       if (over.signal.aborted) return
@@ -52,22 +52,22 @@ export class KeySearch {
     }
   }
 
-  /** Ends the search where it is; `readMore` goes on from there. */
+  /** Pauses the search. `readMore` resumes it at the same key. */
   stop(): void {
     this.#over.abort()
     this.#enter('stopped')
   }
 
-  /** @returns whether all keys have been looked at */
-  async #look(over: AbortSignal): Promise<boolean> {
+  /** @returns whether the scan reached the end of the range */
+  async #scan(over: AbortSignal): Promise<boolean> {
     const wanted = this.#found.length + PAGE_FOUND
     const matches = matcherOf(this.#criteria)
-    for (const part of within(this.#reach, this.#left)) {
-      for await (const pairs of keysInSteps(part, { keysOnly: !needsValues(this.#criteria) })) {
+    for (const part of within(this.#ranges, this.#left)) {
+      for await (const pairs of pagedKeys(part, { keysOnly: !needsValues(this.#criteria) })) {
         if (over.aborted) return false
         const last = pairs.at(-1)
         if (last !== undefined) this.#left = { from: endOf(last.key), to: this.#left.to }
-        this.looked.value += pairs.length
+        this.scanned.value += pairs.length
         const found = pairs.filter(matches).map(({ key }) => this.#rowOf(textOf(key)))
         if (found.length === 0) continue
         this.#found = [...this.#found, ...found]
@@ -79,8 +79,8 @@ export class KeySearch {
   }
 
   #rowOf(path: string): Row {
-    const said = this.#start.endsWith('/') ? this.#start.length : 0
-    return { kind: 'key', path, said, level: 1, isOpen: false, count: undefined }
+    const prefixLength = this.#start.endsWith('/') ? this.#start.length : 0
+    return { kind: 'key', path, prefixLength, level: 1, isOpen: false, count: undefined }
   }
 
   #enter(state: SearchState): void {

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { NOTHING_SOUGHT } from './criteria.ts'
+import { NO_CRITERIA } from './criteria.ts'
 import { searchCommands } from './search-commands.ts'
 
 const target = { member: 'http://localhost:2379', user: undefined }
 
 test('a search is a command, too', () => {
-  const { etcdctl, curl } = searchCommands(target, '/a/', undefined, { ...NOTHING_SOUGHT, inKey: `It's "X"` })
+  const { etcdctl, curl } = searchCommands(target, '/a/', undefined, { ...NO_CRITERIA, inKey: `It's "X"` })
   const choose = String.raw`jq -r '.kvs[]? | select((.key | @base64d | ascii_downcase | contains("it'\''s \"x\""))) | .key | @base64d'`
   assert.equal(etcdctl, `etcdctl get -w json --prefix /a/ | ${choose}`)
   assert.equal(

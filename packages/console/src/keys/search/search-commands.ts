@@ -4,9 +4,9 @@ import { type Commands, curl, etcdctl, redirected, type Target } from '../../com
 import type { Criteria } from './criteria.ts'
 
 /**
- * Looks for keys among those that begin with `start`: all are read, and `jq` chooses.
+ * Reads all keys with the prefix `start` and filters them with `jq`.
  *
- * @param end the smallest key above them all
+ * @param end the range end of that prefix
  */
 export function searchCommands(
   target: Target,
@@ -24,7 +24,10 @@ export function searchCommands(
   }
 }
 
-/** The criteria in the language of jq, for the JSON of `etcdctl` and of the API alike: they write numbers in different ways. */
+/**
+ * The criteria as a jq filter. It must accept 64-bit integers both as numbers (`etcdctl`) and as strings (the JSON
+ * gateway).
+ */
 function conditionOf({ inKey, inValue, bytesMin, lease }: Criteria): string {
   const has = (field: string, text: string): string =>
     `(${field} | @base64d | ascii_downcase | contains(${JSON.stringify(text.toLowerCase())}))`

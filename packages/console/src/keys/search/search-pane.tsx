@@ -2,15 +2,15 @@ import { useEffect, useState } from 'preact/hooks'
 import type { VNode } from 'preact'
 import { prefix } from '@etcd-ts/client/web'
 import { live } from '../../feed/live.ts'
-import { SameAs } from '../../parts/same-as.tsx'
-import { commandTarget } from '../../session/command-target.ts'
+import { EquivalentCommands } from '../../parts/equivalent-commands.tsx'
+import { commandTarget } from '../../session/session.ts'
 import { words } from '../../words/words.ts'
-import { type Criteria, NOTHING_SOUGHT } from './criteria.ts'
+import { type Criteria, NO_CRITERIA } from './criteria.ts'
 import { KeySearch } from './key-search.ts'
 import { searchCommands } from './search-commands.ts'
 import { SearchResults } from './search-results.tsx'
 
-/** Looks for keys by more than what they begin with. @param start what they begin with @param selected the key that the page shows */
+/** The advanced search form. @param start the key prefix @param selected the key that the page shows */
 export function SearchPane({
   start,
   selected,
@@ -18,20 +18,20 @@ export function SearchPane({
   readonly start: string
   readonly selected: string | undefined
 }): VNode {
-  const rights = live.value?.rights
-  const [criteria, setCriteria] = useState(NOTHING_SOUGHT)
+  const access = live.value?.access
+  const [criteria, setCriteria] = useState(NO_CRITERIA)
   const [search, setSearch] = useState<KeySearch | undefined>(undefined)
   useEffect(() => () => search?.stop(), [search])
   const seek = (more: Partial<Criteria>): void => setCriteria({ ...criteria, ...more })
   const onSubmit = (event: SubmitEvent): void => {
     event.preventDefault()
-    if (rights !== undefined) setSearch(new KeySearch(start, criteria, rights.read))
+    if (access !== undefined) setSearch(new KeySearch(start, criteria, access.read))
   }
   return (
     <>
       <form class="search-form" onSubmit={onSubmit}>
         <label>
-          {words.partOfKey}
+          {words.keyContains}
           <input
             value={criteria.inKey}
             autofocus
@@ -41,7 +41,7 @@ export function SearchPane({
           />
         </label>
         <label>
-          {words.partOfValue}
+          {words.valueContains}
           <input
             value={criteria.inValue}
             autocomplete="off"
@@ -50,7 +50,7 @@ export function SearchPane({
           />
         </label>
         <label>
-          {words.bytesAtLeast}
+          {words.minimumSize}
           <input
             type="number"
             min={0}
@@ -70,12 +70,12 @@ export function SearchPane({
             onInput={({ currentTarget }) => seek({ lease: currentTarget.value })}
           />
         </label>
-        <button class="primary" disabled={rights === undefined}>
+        <button class="primary" disabled={access === undefined}>
           {words.search}
         </button>
       </form>
       {search && <SearchResults search={search} start={start} selected={selected} />}
-      <SameAs commands={searchCommands(commandTarget(), start, prefix(start).to, criteria)} />
+      <EquivalentCommands commands={searchCommands(commandTarget(), start, prefix(start).to, criteria)} />
     </>
   )
 }

@@ -1,10 +1,13 @@
-/** What the keys of a file would change. */
+/** Compares an import file with the store, and writes the keys that differ. */
 import { compareBytes, type mvccpb } from '@etcd-ts/api'
 import { type KeyChange, type Undone, undoChanges } from '@etcd-ts/client/web'
-import { ask } from '../../session/session.ts'
+import { request } from '../../session/session.ts'
 import { type FilePart, partsOf } from './pairs-file.ts'
 
-/** A key that is another one in the file. `newer`: it was changed after the file was saved. */
+/**
+ * A key whose value differs between the file (`there`) and the store (`here`). `newer` means it was modified after
+ * the export.
+ */
 export interface Difference {
   readonly type: 'created' | 'changed' | 'newer'
   readonly there: mvccpb.KeyValue
@@ -13,7 +16,7 @@ export interface Difference {
 
 export interface Comparison {
   readonly differences: readonly Difference[]
-  /** Pairs that have been compared. */
+  /** The number of pairs compared. */
   readonly compared: number
 }
 
@@ -21,7 +24,7 @@ export interface Comparison {
 const KEYS_MAX = 100
 const BYTES_MAX = 500_000
 
-/** Compares a file with what was there at a revision, a part at a time. @throws PairsFileError, EtcdError */
+/** Compares a file with the store at `revision`, in batches. @throws PairsFileError, EtcdError */
 export async function* differencesOf(
   file: Blob,
   revision: number,
@@ -54,8 +57,8 @@ async function compare(
   const reads = pairs.map(({ key }) => {
     return { request: { case: 'requestRange', value: { key, revision: BigInt(revision) } } } as const
   })
-  const { header, responses } = await ask((_, { core }) => core.kv.txn({ success: reads }))
-  // Revisions of another cluster say nothing of this one's.
+  const { header, responses } = await request((_, { core }) => core.kv.txn({ success: reads }))
+  // Revisions are comparable only if the file came from this cluster.
   const isOwn = clusterId === header!.clusterId
   const differences = pairs.flatMap((there, i): Difference[] => {
     const { response } = responses[i]!
@@ -67,23 +70,23 @@ async function compare(
   return { differences, compared: pairs.length }
 }
 
-/** What somebody has seen before he agreed. */
-export interface Agreement {
-  /** That the file was compared with: keys that have changed since are left alone. */
+/** What the user confirmed in the preview. */
+export interface Confirmation {
+  /** The revision of the preview. Keys modified after it are skipped. */
   readonly revision: number
-  /** Whether keys that were changed after the file was saved are replaced, too. */
+  /** Whether to overwrite keys that were modified after the export. */
   readonly withNewer: boolean
 }
 
 /**
- * Writes the keys of a file that differ.
+ * Writes the keys of a file that differ from the store.
  *
- * @param onStep gets the number of pairs that have been looked at since the last step
- * @returns how many were written, and how many left alone
+ * @param onStep called with the number of pairs processed since the previous call
+ * @returns the numbers of keys written and skipped
  */
 export function writeFrom(
   file: Blob,
-  { revision, withNewer }: Agreement,
+  { revision, withNewer }: Confirmation,
   onStep: (pairs: number) => void,
   signal: AbortSignal,
 ): Promise<Undone> {
@@ -95,5 +98,5 @@ export function writeFrom(
       onStep(compared)
     }
   }
-  return ask((_, { core }) => undoChanges(core, changes()))
+  return request((_, { core }) => undoChanges(core, changes()))
 }

@@ -2,19 +2,18 @@ import { useEffect, useRef, useState } from 'preact/hooks'
 import type { VNode } from 'preact'
 import { textOf } from '@etcd-ts/api'
 import { writeFileCommands } from '../../commands/transfer-commands.ts'
-import { tell } from '../../parts/notices.ts'
+import { notify } from '../../parts/notices.ts'
 import { PlainText } from '../../parts/plain-text.tsx'
 import { Progress } from '../../parts/progress.tsx'
-import { SameAs } from '../../parts/same-as.tsx'
-import { commandTarget } from '../../session/command-target.ts'
-import { ask } from '../../session/session.ts'
+import { EquivalentCommands } from '../../parts/equivalent-commands.tsx'
+import { commandTarget, request } from '../../session/session.ts'
 import { count } from '../../words/amounts.ts'
 import { failureText } from '../../words/failure.ts'
 import { words } from '../../words/words.ts'
 import { type Difference, differencesOf, writeFrom } from './differences.ts'
 import { PairsFileError } from './pairs-file.ts'
 
-/** So many differences are listed; all are counted. */
+/** At most this many differences are listed, although all are counted. */
 const LISTED_MAX = 200
 
 interface Preview {
@@ -24,7 +23,7 @@ interface Preview {
   readonly listed: readonly Difference[]
 }
 
-/** Says what a file would change before it changes anything. */
+/** Previews an import and applies it on confirmation. */
 export function FilePreview({ file, onEnd }: { readonly file: File; readonly onEnd: () => void }): VNode {
   const [preview, setPreview] = useState<Preview | undefined>(undefined)
   const [step, setStep] = useState<number | undefined>(0)
@@ -56,7 +55,7 @@ export function FilePreview({ file, onEnd }: { readonly file: File; readonly onE
       const { revision } = preview!
       const onStep = (more: number): void => setStep((pairs += more))
       const { restored, refused, expired } = await writeFrom(file, { revision, withNewer }, onStep, signal)
-      tell({ text: words.fileWritten(restored, count(restored), refused, expired) })
+      notify({ text: words.fileWritten(restored, count(restored), refused, expired) })
       if (!signal.aborted) onEnd()
     })
   const { counts, listed = [], pairs } = preview ?? {}
@@ -103,7 +102,7 @@ export function FilePreview({ file, onEnd }: { readonly file: File; readonly onE
             ))}
           </ul>
           {differing > listed.length && <p class="aside">{words.andMore}</p>}
-          <SameAs commands={writeFileCommands(commandTarget(), file.name)} />
+          <EquivalentCommands commands={writeFileCommands(commandTarget(), file.name)} />
         </>
       )}
       <div class="actions">
@@ -120,9 +119,9 @@ export function FilePreview({ file, onEnd }: { readonly file: File; readonly onE
   )
 }
 
-/** @param onStep gets the number of pairs that have been compared */
+/** @param onStep called with the number of pairs compared so far */
 async function compare(file: File, onStep: (pairs: number) => void, signal: AbortSignal): Promise<Preview> {
-  const { revision } = await ask((etcd) => etcd.txn({}))
+  const { revision } = await request((etcd) => etcd.txn({}))
   const counts = { created: 0, changed: 0, newer: 0 }
   const listed: Difference[] = []
   let pairs = 0
@@ -155,7 +154,7 @@ function DifferingKey({ difference }: { readonly difference: Difference }): VNod
   )
 }
 
-/** How a value begins. */
+/** The first bytes of a value. */
 function Sample({ value }: { readonly value: Uint8Array }): VNode {
   const text = textOf(value.subarray(0, SAMPLE_MAX))
   return <PlainText text={value.length > SAMPLE_MAX ? `${text}…` : text || '""'} />

@@ -2,17 +2,17 @@ import { useRef, useState } from 'preact/hooks'
 import type { VNode } from 'preact'
 import { prefix } from '@etcd-ts/client/web'
 import { saveCommands } from '../../commands/transfer-commands.ts'
-import { tellFailure } from '../../parts/notices.ts'
+import { notifyError } from '../../parts/notices.ts'
 import { Progress } from '../../parts/progress.tsx'
-import { SameAs } from '../../parts/same-as.tsx'
+import { EquivalentCommands } from '../../parts/equivalent-commands.tsx'
 import { saveFile } from '../../parts/save-file.ts'
-import { commandTarget } from '../../session/command-target.ts'
+import { commandTarget } from '../../session/session.ts'
 import { count } from '../../words/amounts.ts'
 import { words } from '../../words/words.ts'
 import { FilePreview } from './file-preview.tsx'
 import { fileNameOf, readIntoFile, type Steps } from './save-folder.ts'
 
-/** Saves the keys of a folder in a file, and reads keys from one. */
+/** Exports the keys of a folder to a file, and imports keys from one. */
 export function Transfer({ path }: { readonly path: string }): VNode {
   const [steps, setSteps] = useState<Steps | undefined>(undefined)
   const [file, setFile] = useState<File | undefined>(undefined)
@@ -31,20 +31,20 @@ export function Transfer({ path }: { readonly path: string }): VNode {
   }
   const onFile = ({ currentTarget }: { readonly currentTarget: HTMLInputElement }): void => {
     setFile(currentTarget.files?.[0])
-    // So that the same file can be chosen again.
+    // Reset the input, so that choosing the same file again fires another event.
     currentTarget.value = ''
   }
   return (
     <section aria-labelledby="files">
       <h2 id="files">{words.files}</h2>
       <div class="toolbar">
-        <button type="button" disabled={steps !== undefined} onClick={() => void save().catch(tellFailure)}>
-          {words.saveAsFile}
+        <button type="button" disabled={steps !== undefined} onClick={() => void save().catch(notifyError)}>
+          {words.export}
         </button>
         <button type="button" onClick={() => chooser.current?.click()}>
-          {words.readFile}
+          {words.import}
         </button>
-        <input ref={chooser} type="file" hidden aria-label={words.readFile} onChange={onFile} />
+        <input ref={chooser} type="file" hidden aria-label={words.import} onChange={onFile} />
       </div>
       {steps && (
         <Progress
@@ -59,7 +59,7 @@ export function Transfer({ path }: { readonly path: string }): VNode {
       {file && (
         <FilePreview key={`${file.name} ${file.lastModified}`} file={file} onEnd={() => setFile(undefined)} />
       )}
-      {!file && <SameAs commands={saveCommands(commandTarget(), path, prefix(path).to, name)} />}
+      {!file && <EquivalentCommands commands={saveCommands(commandTarget(), path, prefix(path).to, name)} />}
     </section>
   )
 }

@@ -1,9 +1,9 @@
-/** What a folder holds: keys are a tree over `/`, though etcd knows no folders. */
+/** Presents the flat v3 keyspace as a tree, with `/` as the separator. */
 import { bytesOf } from '@etcd-ts/api'
 import { type Keys, prefix } from '@etcd-ts/client/web'
-import { endOf } from '../../rights/key-order.ts'
+import { endOf } from '../../access/key-order.ts'
 
-/** A key, or a folder: all keys that begin with its path, which ends with a slash. */
+/** A key or a folder. A folder is a prefix that ends with a slash. */
 export interface Child {
   readonly path: string
   readonly isFolder: boolean
@@ -11,31 +11,31 @@ export interface Child {
 
 export interface Children {
   readonly children: readonly Child[]
-  /** Where the rest begins; undefined: these were the last ones. */
+  /** The key at which the next page starts, or undefined after the last page. */
   readonly next: Uint8Array | undefined
 }
 
-/** Which children of a folder somebody wants to see. */
+/** One page of a folder's children. */
 export interface FolderPart {
-  /** Default: the beginning. */
+  /** Defaults to the start of the folder. */
   readonly from?: Uint8Array | undefined
   readonly limit: number
 }
 
-/** The first keys of a range, in order. */
+/** Reads the first `limit` keys of a range, in order. */
 export type KeyReader = (keys: Keys, limit: number) => Promise<readonly string[]>
 
-/** So many keys tell whether a folder is followed by others, without reading the folder. */
+/** The smallest request size: enough to find the next siblings without reading a whole subfolder. */
 const KEYS_MIN = 8
 const KEYS_MAX = 256
-/** A folder of many large folders takes a call for each. So many are shown before the next ones are read. */
+/** Each large subfolder costs one request, so a page is cut short after this many. */
 const READS_MAX = 8
 
 /**
- * Reads the children of a folder. Of a folder within it, it reads a few keys and jumps over the rest, so that the time depends on
- * what is shown and not on what is there.
+ * Reads one page of a folder's children. It skips over each subfolder after its first few keys, so the cost depends
+ * on the page size and not on the number of keys.
  *
- * @param folder what the keys begin with: a path that ends with a slash, a search, or nothing for all keys
+ * @param folder the key prefix: a folder path, a search text, or empty for the whole keyspace
  */
 export async function readChildren(
   read: KeyReader,
@@ -65,9 +65,9 @@ export async function readChildren(
   return { children, next }
 }
 
-/** The child of `folder` that `key` is, or lies in. */
+/** The child of `folder` that is `key` or contains it. */
 export function childOf(folder: string, key: string): Child {
-  // A folder is never without a name: `/a` lies in `/a/..`, not in `/`.
+  // A leading slash does not form a folder of its own: `/a/b` is in the top-level folder `/a/`, not in `/`.
   const isWhole = folder === '' || folder.endsWith('/')
   const start = isWhole && key[folder.length] === '/' ? folder.length + 1 : folder.length
   const slash = key.indexOf('/', start)

@@ -1,22 +1,22 @@
 import { bytesOf, compareBytes } from '@etcd-ts/api'
-import { compareKeys } from '../../rights/key-order.ts'
+import { compareKeys } from '../../access/key-order.ts'
 import type { Child, Children } from './children.ts'
 
-/** So many children are added to those that somebody has read; the others are read when somebody gets there. */
+/** Watch events can add this many children beyond the loaded ones. The rest is left to pagination. */
 const ADDED_MAX = 1000
 
-/** What is known of a folder's children: the first ones, in order. */
+/** The loaded children of a folder. Invariant: they are sorted, and they are all the children before `next`. */
 export class Folder {
   readonly children: Child[] = []
   #childrenMax = ADDED_MAX
-  /** Where the rest begins; undefined: all children are known. */
+  /** The key at which the next page starts, or undefined if all children are loaded. */
   next: Uint8Array | undefined
 
   constructor(next: Uint8Array) {
     this.next = next
   }
 
-  /** Adds what was read from `next` on. */
+  /** Appends the page that was read from `next`. */
   append({ children, next }: Children): void {
     this.next = next
     this.#childrenMax = Infinity
@@ -25,9 +25,9 @@ export class Folder {
   }
 
   /**
-   * Adds a child where it belongs, unless it is there, or lies in the part that nobody has read.
+   * Inserts a child in order, unless it is present already or belongs to a page that has not been loaded.
    *
-   * @returns whether it did
+   * @returns whether it was inserted
    */
   add(child: Child): boolean {
     if (this.next !== undefined && compareBytes(bytesOf(child.path), this.next) >= 0) return false
@@ -38,7 +38,7 @@ export class Folder {
     return true
   }
 
-  /** @returns whether there was such a child */
+  /** @returns whether the child was present */
   remove(path: string): boolean {
     const at = this.#placeOf(path)
     if (this.children[at]?.path !== path) return false
@@ -46,7 +46,7 @@ export class Folder {
     return true
   }
 
-  /** Of the first child that is not below `path`. */
+  /** The index of the first child that does not sort before `path`. */
   #placeOf(path: string): number {
     let low = 0
     let high = this.children.length

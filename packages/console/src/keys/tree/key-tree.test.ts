@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { textOf } from '@etcd-ts/api'
 import { type Keys, prefix } from '@etcd-ts/client/web'
-import { compareKeys } from '../../rights/key-order.ts'
+import { compareKeys } from '../../access/key-order.ts'
 import { type Children, type FolderPart, readChildren } from './children.ts'
 import { KeyTree } from './key-tree.ts'
 
@@ -35,8 +35,8 @@ class Keyspace {
 }
 
 function shown(tree: KeyTree): string[] {
-  return tree.rows.value.map(({ kind, path, said, level, count }) => {
-    const name = kind === 'more' ? '...' : path.slice(said)
+  return tree.rows.value.map(({ kind, path, prefixLength, level, count }) => {
+    const name = kind === 'more' ? '...' : path.slice(prefixLength)
     return `${'  '.repeat(level - 1)}${name}${count === undefined ? '' : ` ${count}`}`
   })
 }

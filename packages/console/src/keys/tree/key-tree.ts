@@ -3,31 +3,30 @@ import { prefix } from '@etcd-ts/client/web'
 import { type Children, childOf, type FolderPart } from './children.ts'
 import { Folder } from './folder.ts'
 
-/** What the tree asks the cluster. */
+/** Where the tree loads its data from. */
 export interface TreeSource {
-  /** Reads children of a folder: up to `limit` from `from` on. */
   readonly children: (folder: string, part: FolderPart) => Promise<Children>
-  /** How many keys begin with each of the paths. Where that is not known, folders stay when their keys go. */
+  /** Counts the keys under each path. Without it, a folder is not removed when its last key is deleted. */
   readonly count?: (paths: readonly string[]) => Promise<readonly number[]>
 }
 
-/** A key that was put, or is gone. */
+/** A key that was created or deleted. */
 export interface KeyChange {
   readonly key: string
   readonly isGone: boolean
 }
 
-/** A line of the tree as it is shown. */
+/** A visible row of the tree. */
 export interface Row {
-  /** `more`: the rest of the folder `path`, which is read once somebody gets there. */
+  /** `more` is a placeholder for the next page of the folder `path`, which is loaded when the row scrolls into view. */
   readonly kind: 'folder' | 'key' | 'more'
   readonly path: string
-  /** How much of the path the lines above have said. */
-  readonly said: number
-  /** 1 for the outermost. */
+  /** The length of the path prefix that the parent rows already show. */
+  readonly prefixLength: number
+  /** The depth, starting at 1. */
   readonly level: number
   readonly isOpen: boolean
-  /** Keys in the folder; undefined until they are counted. */
+  /** The number of keys in the folder, or undefined until they have been counted. */
   readonly count: number | undefined
 }
 
@@ -35,13 +34,13 @@ const PAGE_CHILDREN = 100
 const RECOUNT_MS = 300
 
 /**
- * The keys that begin with a text, as a tree over `/`. It reads a folder when that is opened, a page at a time, and stays right
- * as long as it is told of changes.
+ * The keys with a prefix, as a tree. Folders are loaded page by page when they are opened, and `apply` keeps them up
+ * to date.
  */
 export class KeyTree {
-  /** All lines of the open folders. */
+  /** The rows of all open folders. */
   readonly rows = signal<readonly Row[]>([])
-  /** False until the first page of the outermost folder has come. */
+  /** False until the first page of the root has been loaded. */
   readonly isReady = signal(false)
   readonly #source: TreeSource
   readonly #root: string
@@ -58,7 +57,7 @@ export class KeyTree {
     this.#root = root
   }
 
-  /** Reads the outermost folder. */
+  /** Loads the first page of the root. */
   async start(): Promise<void> {
     await this.open(this.#root)
     this.isReady.value = true
@@ -75,7 +74,7 @@ export class KeyTree {
     this.#show()
   }
 
-  /** Opens the folders that a key lies in, or a folder, unless it is in sight. */
+  /** Opens the ancestors of a key or folder, unless it is visible already. */
   async reveal(path: string): Promise<void> {
     if (this.rows.peek().some((row) => row.path === path && row.kind !== 'more')) return
     for (let folder = this.#root; path.startsWith(folder);) {
@@ -86,7 +85,7 @@ export class KeyTree {
     }
   }
 
-  /** Reads the next children of a folder; calls while it does so wait for the same. */
+  /** Loads the next page of a folder. Concurrent calls share one request. */
   readMore(path: string): Promise<void> {
     let read = this.#reads.get(path)
     if (read === undefined) {
@@ -96,7 +95,7 @@ export class KeyTree {
     return read
   }
 
-  /** Reads a folder from its beginning again, unless nobody has opened it: for sources that do not tell which keys come and go. */
+  /** Reloads a folder if it has been loaded. For sources that do not report individual creations and deletions. */
   async readAgain(path: string): Promise<void> {
     if (!this.#folders.has(path)) return
     const { from } = prefix(path)
@@ -112,40 +111,40 @@ export class KeyTree {
     let folder = this.#folders.get(path)
     if (folder === undefined) this.#folders.set(path, (folder = new Folder(from)))
     folder.append(page)
-    // The page may be older than they are.
+    // Replay the events that arrived during the request, because the page may predate them.
     for (const change of this.#duringReads) this.#change(change)
     if (this.#reads.size === 1) this.#duringReads = []
     this.#show()
     await this.#count(page.children.filter(({ isFolder }) => isFolder).map(({ path }) => path))
   }
 
-  /** Takes over what has happened to keys. */
+  /** Updates the tree from watch events. */
   apply(changes: readonly KeyChange[]): void {
-    let isOther = false
-    for (const change of changes) if (this.#change(change)) isOther = true
+    let didChange = false
+    for (const change of changes) if (this.#change(change)) didChange = true
     if (this.#reads.size > 0) this.#duringReads.push(...changes)
-    if (isOther) this.#show()
+    if (didChange) this.#show()
     if (this.#uncounted.size > 0 && !this.#isCounting) void this.#countAgain()
   }
 
-  /** @returns whether a folder has other children now */
+  /** @returns whether the children of any folder changed */
   #change({ key, isGone }: KeyChange): boolean {
     if (!key.startsWith(this.#root)) return false
-    let isOther = false
+    let didChange = false
     for (let path = this.#root; ;) {
       const folder = this.#folders.get(path)
-      if (folder === undefined) return isOther
+      if (folder === undefined) return didChange
       const child = childOf(path, key)
-      // Whether a folder is empty, its count will tell.
+      // A deletion does not remove a folder here. The recount does, if it finds the folder empty.
       const isChanged = isGone ? !child.isFolder && folder.remove(child.path) : folder.add(child)
-      isOther ||= isChanged
-      if (!child.isFolder) return isOther
+      didChange ||= isChanged
+      if (!child.isFolder) return didChange
       this.#uncounted.add(child.path)
       path = child.path
     }
   }
 
-  /** Counts the folders with changes, all together, and not for every change. */
+  /** Recounts the changed folders in batches instead of once per event. */
   async #countAgain(): Promise<void> {
     this.#isCounting = true
     try {
@@ -156,7 +155,7 @@ export class KeyTree {
         await this.#count(paths)
       }
     } catch {
-      // No member answers, which the page says elsewhere. The next change counts again.
+      // The health banner reports the outage, and the next event triggers another count.
     }
     this.#isCounting = false
   }
@@ -173,18 +172,22 @@ export class KeyTree {
 
   #show(): void {
     const rows: Row[] = []
-    this.#addRows(rows, this.#root, { level: 1, said: 0 })
+    this.#addRows(rows, this.#root, { level: 1, prefixLength: 0 })
     this.rows.value = rows
   }
 
-  #addRows(rows: Row[], path: string, place: { readonly level: number; readonly said: number }): void {
+  #addRows(
+    rows: Row[],
+    path: string,
+    place: { readonly level: number; readonly prefixLength: number },
+  ): void {
     const folder = this.#folders.get(path)
     if (folder === undefined) return
     for (const child of folder.children) {
       const isOpen = child.isFolder && this.#open.has(child.path)
       const count = this.#counts.get(child.path)
       rows.push({ ...place, kind: child.isFolder ? 'folder' : 'key', path: child.path, isOpen, count })
-      if (isOpen) this.#addRows(rows, child.path, { level: place.level + 1, said: child.path.length })
+      if (isOpen) this.#addRows(rows, child.path, { level: place.level + 1, prefixLength: child.path.length })
     }
     if (folder.next !== undefined)
       rows.push({ ...place, kind: 'more', path, isOpen: false, count: undefined })

@@ -1,11 +1,10 @@
 import type { Row } from './key-tree.ts'
 
 /**
- * Where a key of the keyboard leads in a tree.
+ * Keyboard navigation: returns the row that a key press selects, if any.
  *
- * @param at index of the current row; -1: none
- * @param page rows that are seen at once
- * @returns undefined where it leads nowhere
+ * @param at the index of the current row, or -1
+ * @param page the number of visible rows
  */
 export function rowAfter(rows: readonly Row[], at: number, key: string, page: number): Row | undefined {
   const last = rows.findLastIndex(({ kind }) => kind !== 'more')

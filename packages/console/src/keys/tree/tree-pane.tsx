@@ -4,13 +4,13 @@ import { everything, prefix } from '@etcd-ts/client/web'
 import { listCommands } from '../../commands/key-commands.ts'
 import { type Live, live, mayWriteSome } from '../../feed/live.ts'
 import { Icon } from '../../parts/icon.tsx'
-import { tellFailure } from '../../parts/notices.ts'
-import { SameAs } from '../../parts/same-as.tsx'
+import { notifyError } from '../../parts/notices.ts'
+import { EquivalentCommands } from '../../parts/equivalent-commands.tsx'
 import { useShortcut } from '../../parts/shortcuts.ts'
-import { covers } from '../../rights/rights.ts'
+import { covers } from '../../access/access.ts'
 import { go, keysRoute, keysRouteTo } from '../../route/location.ts'
 import { addressOf } from '../../route/route.ts'
-import { commandTarget } from '../../session/command-target.ts'
+import { commandTarget } from '../../session/session.ts'
 import { words } from '../../words/words.ts'
 import { NewKeyLink } from '../new-key-link.tsx'
 import { SearchPane } from '../search/search-pane.tsx'
@@ -20,16 +20,16 @@ import { KeyTree } from './key-tree.ts'
 import { sourceWithin } from './tree-source.ts'
 import { TreeView } from './tree-view.tsx'
 
-/** All keys, or those that begin with what somebody looks for. @param children links to other keys */
+/** The key tree with its prefix filter. @param children extra links below the tree */
 export function TreePane({ children }: { readonly children: ComponentChildren }): VNode {
   const { find = '', key, folder } = keysRoute()
   const shown = key || folder
   const isAlone = key === undefined && folder === undefined
-  // A new key begins in the folder that one looks at.
+  // A new key starts in the current folder.
   const newKey = keysRouteTo({ key: '', folder: folder ?? key?.slice(0, key.lastIndexOf('/') + 1) })
   const search = useRef<HTMLInputElement>(null)
   const [isSearching, setSearching] = useState(false)
-  const tree = useTree(live.value, useSettled(find))
+  const tree = useTree(live.value, useDebounced(find))
   const isReady = tree?.isReady.value === true
   useEffect(() => {
     if (isReady) loadEditor()
@@ -37,7 +37,7 @@ export function TreePane({ children }: { readonly children: ComponentChildren })
   useShortcut('/', words.search, () => search.current?.select())
   useShortcut('f', words.searchMore, () => setSearching(!isSearching))
   useEffect(() => {
-    if (shown !== undefined) tree?.reveal(shown).catch(tellFailure)
+    if (shown !== undefined) tree?.reveal(shown).catch(notifyError)
   }, [tree, shown])
   const onInput = ({ currentTarget: { value } }: { readonly currentTarget: HTMLInputElement }): void =>
     go({ ...keysRoute(), find: value === '' ? undefined : value }, { replace: true })
@@ -74,9 +74,9 @@ export function TreePane({ children }: { readonly children: ComponentChildren })
         <TreeView tree={tree} selected={shown} unsaved={drafts.all.value} />
       )}
       {!isSearching && isEmpty && <Nothing find={find} />}
-      {!isSearching && <SameAs commands={listCommands(commandTarget(), find, prefix(find).to)} />}
+      {!isSearching && <EquivalentCommands commands={listCommands(commandTarget(), find, prefix(find).to)} />}
       <p class="more-keys">
-        {covers(live.value?.rights.read ?? [], everything) && (
+        {covers(live.value?.access.read ?? [], everything) && (
           <a href={addressOf(keysRouteTo({ folder: '' }))}>{words.everyKey}</a>
         )}
         {isReady && children}
@@ -85,28 +85,28 @@ export function TreePane({ children }: { readonly children: ComponentChildren })
   )
 }
 
-const SETTLED_MS = 120
+const DEBOUNCE_MS = 120
 
-/** What somebody types, once there is a pause. */
-function useSettled(text: string): string {
+/** Debounces typed text. */
+function useDebounced(text: string): string {
   const [settled, setSettled] = useState(text)
   useEffect(() => {
-    const timer = setTimeout(() => setSettled(text), SETTLED_MS)
+    const timer = setTimeout(() => setSettled(text), DEBOUNCE_MS)
     return () => clearTimeout(timer)
   }, [text])
   return settled
 }
 
-/** A tree that is kept right by what happens. */
+/** A tree that the event feed keeps up to date. */
 function useTree(store: Live | undefined, find: string): KeyTree | undefined {
   const [round, setRound] = useState(0)
   const tree = useMemo(
-    () => store && new KeyTree(sourceWithin(store.rights.read), find),
+    () => store && new KeyTree(sourceWithin(store.access.read), find),
     [store, find, round],
   )
   useEffect(() => {
     if (tree === undefined || store === undefined) return undefined
-    tree.start().catch(tellFailure)
+    tree.start().catch(notifyError)
     const { feed } = store
     const gaps = feed.gaps.subscribe((gaps) => setRound(gaps))
     const stop = feed.listen((changes) => {
@@ -125,10 +125,10 @@ function useTree(store: Live | undefined, find: string): KeyTree | undefined {
 }
 
 function Nothing({ find }: { readonly find: string }): VNode {
-  const isHidden = live.value?.rights.read.length === 0
+  const isHidden = live.value?.access.read.length === 0
   return (
     <div class="empty">
-      <p>{isHidden ? words.mayReadNothing : find === '' ? words.emptyStore : words.noneBeginsSo}</p>
+      <p>{isHidden ? words.mayReadNothing : find === '' ? words.emptyStore : words.noKeysWithPrefix}</p>
       {!isHidden && mayWriteSome(prefix(find)) && (
         <a class="button" href={addressOf(keysRouteTo({ key: find }))}>
           {find === '' ? words.firstKey : words.createIt}

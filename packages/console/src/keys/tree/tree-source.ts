@@ -1,19 +1,19 @@
 import { type Keys, prefix } from '@etcd-ts/client/web'
-import { type Reach, within } from '../../rights/rights.ts'
-import { ask } from '../../session/session.ts'
+import { type RangeSet, within } from '../../access/access.ts'
+import { request } from '../../session/session.ts'
 import { readChildren } from './children.ts'
 import type { TreeSource } from './key-tree.ts'
 
-/** Default of `--max-txn-ops`: 128. */
+/** Stays below the default `--max-txn-ops` of 128. */
 const COUNTS_MAX = 100
 
-/** What the user of the page may see of the cluster's keys. */
-export function sourceWithin(reach: Reach): Required<TreeSource> {
+/** A tree source that requests only the ranges that the user can read. */
+export function sourceWithin(ranges: RangeSet): Required<TreeSource> {
   const read = async (keys: Keys, limit: number): Promise<string[]> => {
     const found: string[] = []
-    for (const part of within(reach, keys)) {
+    for (const part of within(ranges, keys)) {
       const options = { keysOnly: true, limit: limit - found.length } as const
-      const entries = await ask((etcd) => etcd.list(part, options).all())
+      const entries = await request((etcd) => etcd.list(part, options).all())
       found.push(...entries.map(({ key }) => key))
       if (found.length === limit) break
     }
@@ -22,7 +22,7 @@ export function sourceWithin(reach: Reach): Required<TreeSource> {
   return {
     children: (folder, part) => readChildren(read, folder, part),
     count: async (paths) => {
-      const parts = paths.flatMap((path, i) => within(reach, prefix(path)).map((keys) => ({ i, keys })))
+      const parts = paths.flatMap((path, i) => within(ranges, prefix(path)).map((keys) => ({ i, keys })))
       const counts = paths.map(() => 0)
       for (let at = 0; at < parts.length; at += COUNTS_MAX) {
         const some = parts.slice(at, at + COUNTS_MAX)
@@ -34,8 +34,8 @@ export function sourceWithin(reach: Reach): Required<TreeSource> {
   }
 }
 
-/** How many keys each of the ranges has, in one call. */
+/** Counts the keys of several ranges in one transaction. */
 async function countAll(ranges: readonly Keys[]): Promise<readonly number[]> {
-  const { results } = await ask((etcd) => etcd.txn({ do: ranges.map((count) => ({ count })) }))
+  const { results } = await request((etcd) => etcd.txn({ do: ranges.map((count) => ({ count })) }))
   return results
 }

@@ -1,7 +1,7 @@
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import type { VNode } from 'preact'
 import { Icon } from '../../parts/icon.tsx'
-import { tellFailure } from '../../parts/notices.ts'
+import { notifyError } from '../../parts/notices.ts'
 import { PlainText } from '../../parts/plain-text.tsx'
 import { go, keysRouteTo } from '../../route/location.ts'
 import { addressOf, type KeysRoute, type Route } from '../../route/route.ts'
@@ -10,22 +10,22 @@ import { words } from '../../words/words.ts'
 import type { KeyTree, Row } from './key-tree.ts'
 import { rowAfter } from './tree-moves.ts'
 
-/** As the style has it. */
+/** Must match the row height in the stylesheet. */
 const ROW_PX = 32
-/** Rows above and below those that are seen. */
+/** Rows rendered above and below the viewport. */
 const SPARE_ROWS = 10
 
 export interface TreeViewProps {
-  /** A tree, or lines without folders. */
+  /** A tree, or a flat list of search results. */
   readonly tree: Pick<KeyTree, 'rows' | 'readMore'> & Partial<Pick<KeyTree, 'open' | 'close'>>
   readonly selected: string | undefined
-  /** Keys with a text that has not been saved. */
+  /** Keys with unsaved edits. */
   readonly unsaved: ReadonlyMap<string, unknown>
-  /** Whose keys these are: default: API 3. */
+  /** 2 for a tree of v2 keys. */
   readonly api?: KeysRoute['api']
 }
 
-/** A tree of any length: only the lines that are seen are in the page. */
+/** A virtualized tree: only the rows near the viewport are in the DOM. */
 export function TreeView({ tree, selected, unsaved, api }: TreeViewProps): VNode {
   const routeTo = ({ kind, path }: Row): Route =>
     keysRouteTo({ api, ...(kind === 'folder' ? { folder: path } : { key: path }) })
@@ -45,22 +45,22 @@ export function TreeView({ tree, selected, unsaved, api }: TreeViewProps): VNode
     return () => observer.disconnect()
   }, [])
   useEffect(() => {
-    for (const { kind, path } of seen) if (kind === 'more') tree.readMore(path).catch(tellFailure)
+    for (const { kind, path } of seen) if (kind === 'more') tree.readMore(path).catch(notifyError)
   })
   const at = rows.findIndex(({ kind, path }) => path === active && kind !== 'more')
   const isThere = at >= 0
   useEffect(() => setActive(selected), [selected])
   useEffect(() => {
     if (isThere) showRow(box.current!, at)
-    // Not when rows come and go above it.
+    // `at` is not a dependency, so that rows inserted or removed above do not cause a scroll.
   }, [active, isThere])
 
   const open = (row: Row): void => {
     if (row.kind === 'folder') {
       if (row.isOpen) tree.close?.(row.path)
-      else tree.open?.(row.path).catch(tellFailure)
+      else tree.open?.(row.path).catch(notifyError)
     }
-    // Where the tree is alone, one goes on through its folders.
+    // On a narrow screen, navigating would hide the tree, so a folder only expands.
     if (row.kind === 'key' || isBesidePage(box.current!)) go(routeTo(row))
   }
   const onKeyDown = (event: KeyboardEvent): void => {
@@ -110,7 +110,7 @@ export function TreeView({ tree, selected, unsaved, api }: TreeViewProps): VNode
   )
 }
 
-/** Whether the screen is wide enough for the tree and a page. */
+/** Whether the screen is wide enough to show the tree next to a page. */
 function isBesidePage(box: HTMLElement): boolean {
   return box.getBoundingClientRect().right < innerWidth - 100
 }
@@ -138,7 +138,7 @@ interface TreeRowProps {
 
 function TreeRow(props: TreeRowProps): VNode {
   const { row, id, top, isActive, isSelected, isUnsaved, address, onOpen } = props
-  const { kind, path, said, level, isOpen } = row
+  const { kind, path, prefixLength, level, isOpen } = row
   const isFolder = kind === 'folder'
   const style = { transform: `translateY(${top}px)`, paddingInlineStart: `${level * 16 - 8}px` }
   if (kind === 'more') {
@@ -149,7 +149,7 @@ function TreeRow(props: TreeRowProps): VNode {
     )
   }
   const onClick = (event: MouseEvent): void => {
-    // A key is a link, which can be opened in a window of its own.
+    // Let the browser handle modified clicks, which open the link in a new tab or window.
     if (event.ctrlKey || event.metaKey || event.shiftKey) return
     event.preventDefault()
     onOpen()
@@ -169,7 +169,7 @@ function TreeRow(props: TreeRowProps): VNode {
     >
       {isFolder && <Icon name="folder" />}
       <span class="row-name">
-        <PlainText text={path.slice(said) || path} />
+        <PlainText text={path.slice(prefixLength) || path} />
       </span>
       {isUnsaved && <span class="dot warn" title={words.unsaved} />}
       {row.count !== undefined && <span class="aside">{count(row.count)}</span>}

@@ -3,7 +3,7 @@ import { Icon } from '../../parts/icon.tsx'
 import { useShortcut } from '../../parts/shortcuts.ts'
 import { words } from '../../words/words.ts'
 
-/** What one can do with a value that one may write. */
+/** The Delete and Edit buttons, with their shortcuts. */
 export function ChangeButtons({
   onDelete,
   onEdit,

@@ -1,10 +1,10 @@
 import { useEffect, useRef, useState } from 'preact/hooks'
 import type { VNode } from 'preact'
-import { tell } from '../../parts/notices.ts'
+import { notify } from '../../parts/notices.ts'
 import { words } from '../../words/words.ts'
 import type { EditorOptions } from './code/code-mirror.ts'
 
-/** A text with the editor's colours. Shown plainly until the editor has been loaded. */
+/** Wraps the lazily loaded editor, and shows plain text until it is ready. */
 export function CodeEditor(options: EditorOptions & { readonly hasFocus?: boolean }): VNode {
   const { text, format, isReadOnly, original, hasFocus = false } = options
   const host = useRef<HTMLDivElement>(null)
@@ -13,11 +13,11 @@ export function CodeEditor(options: EditorOptions & { readonly hasFocus?: boolea
   newest.current = options
   const show = useRef<((text: string) => void) | undefined>(undefined)
   useEffect(() => {
-    let isOver = false
+    let isStale = false
     let end = (): void => undefined
     const load = async (): Promise<void> => {
       const { createEditor, showText } = await import('./code/code-mirror.ts')
-      if (isOver || host.current === null) return
+      if (isStale || host.current === null) return
       const view = createEditor(host.current, {
         ...newest.current,
         onChange: (...change) => newest.current.onChange?.(...change),
@@ -27,15 +27,15 @@ export function CodeEditor(options: EditorOptions & { readonly hasFocus?: boolea
       setLoaded(true)
       if (hasFocus) view.focus()
     }
-    load().catch(() => tell({ text: words.noEditor, isFailure: true }))
+    load().catch(() => notify({ text: words.noEditor, isFailure: true }))
     return () => {
-      isOver = true
+      isStale = true
       show.current = undefined
       end()
     }
   }, [format, isReadOnly, original])
   useEffect(() => {
-    // A text that is edited here is not given anew.
+    // While editing, the editor owns the text, so changes of the prop are ignored.
     if (isReadOnly) show.current?.(text)
   }, [isReadOnly, text])
   return (
@@ -46,9 +46,9 @@ export function CodeEditor(options: EditorOptions & { readonly hasFocus?: boolea
   )
 }
 
-/** Loads the editor ahead of the first value: the member that has it may end before somebody chooses a key. */
+/** Preloads the editor, because the member that serves it may go down before the user selects a key. */
 export function loadEditor(): void {
-  import('./code/code-mirror.ts').catch(() => undefined) // told when a value is shown
+  import('./code/code-mirror.ts').catch(() => undefined) // reported when a value is shown
 }
 
 const SHOWN_AT_FIRST = 4000

@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks'
 import type { VNode } from 'preact'
-import { notice, tell } from '../../parts/notices.ts'
-import { SameAs } from '../../parts/same-as.tsx'
+import { notice, notify } from '../../parts/notices.ts'
+import { EquivalentCommands } from '../../parts/equivalent-commands.tsx'
 import { failureText } from '../../words/failure.ts'
 import { words } from '../../words/words.ts'
 import { CodeEditor } from './code-editor.tsx'
@@ -10,7 +10,7 @@ import { type Format, HexError, writtenAs } from './format.ts'
 import { FormatChoice } from './format-choice.tsx'
 import { indentJson } from './indent-json.ts'
 
-/** Changes a value, or writes the first one of a new key. @param now the key as it is in the store, once that is known */
+/** Edits the value of an existing or new key. @param now the key's current state in the store, once loaded */
 export function DraftEditor<Base extends Version>({
   name,
   drafts,
@@ -39,14 +39,14 @@ export function DraftEditor<Base extends Version>({
     setSaving(true)
     await attempt(async () => {
       const revision = await drafts.save(name, draft)
-      if (revision !== undefined) tell({ text: words.saved(revision) })
+      if (revision !== undefined) notify({ text: words.saved(revision) })
     })
     setSaving(false)
   }
   const discard = (): void => {
     drafts.set(name, undefined)
     const undo = { text: words.undo, run: () => drafts.set(name, draft) }
-    if (isChanged(draft)) tell({ text: words.discarded, action: undo })
+    if (isChanged(draft)) notify({ text: words.discarded, action: undo })
     else notice.value = undefined
   }
   const choose = (format: Format): Promise<void> => attempt(() => drafts.set(name, reformat(draft, format)))
@@ -60,9 +60,9 @@ export function DraftEditor<Base extends Version>({
     <section aria-label={words.value} onKeyDown={onKeyDown}>
       {now !== undefined && now.revision !== base.revision && (
         <p class="note warn" role="alert">
-          {now.value === undefined ? words.deletedMeanwhile : words.changedMeanwhile}{' '}
-          <button type="button" onClick={() => void drafts.meet(name, draft, now)}>
-            {now.value === undefined ? words.createAnew : words.showBoth}
+          {now.value === undefined ? words.deletedConcurrently : words.modifiedConcurrently}{' '}
+          <button type="button" onClick={() => void drafts.rebase(name, draft, now)}>
+            {now.value === undefined ? words.recreate : words.resolveConflict}
           </button>
         </p>
       )}
@@ -109,12 +109,12 @@ export function DraftEditor<Base extends Version>({
           {failure}
         </p>
       )}
-      {!packed && <SameAs commands={drafts.store.commandsFor(name, valueOf(draft), base)} />}
+      {!packed && <EquivalentCommands commands={drafts.store.commandsFor(name, valueOf(draft), base)} />}
     </section>
   )
 }
 
-/** What the draft would save; as text while it is not valid. */
+/** The bytes that the draft would save, or its raw text while it is invalid. */
 function valueOf({ format, text }: Draft<Version>): Uint8Array | string {
   try {
     return writtenAs(format, text)

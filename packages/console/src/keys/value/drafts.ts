@@ -1,64 +1,62 @@
-/** Values that are being written. They stay while one looks at other keys, or signs in again; only the page ends them. */
+/** Unsaved edits. They survive navigation and signing in again, but not a page reload. */
 import { signal } from '@preact/signals'
 import { compareBytes } from '@etcd-ts/api'
 import type { Commands } from '../../commands/command-line.ts'
 import { type Format, formatOf, shownAs, writtenAs } from './format.ts'
 import { unpack, type Unpacked } from './unpacked.ts'
 
-/** What a store has for a key. */
+/** The stored state of a key. */
 export interface Version {
-  /** Undefined: there is no such key. */
+  /** Undefined if the key does not exist. */
   readonly value: Uint8Array | undefined
-  /** Of the newest change; 0: there is no such key. */
+  /** The mod revision, or 0 if the key does not exist. */
   readonly revision: number
 }
 
 export interface Draft<Base extends Version> {
   readonly text: string
   readonly format: Format
-  /** What it is to replace: saved only as long as nobody else has changed that. */
+  /** The version that the edit is based on. Saving is a compare-and-swap against it. */
   readonly base: Base
-  /** What is packed in `base`: that is what one writes, and it is packed again when it is saved. */
+  /** The decompressed content of `base`, if any. The user edits this, and it is compressed again on save. */
   readonly packed: Unpacked | undefined
-  /** Whether it is shown beside `base`, which somebody else has written meanwhile. */
+  /** Whether the editor shows a diff against `base`, after a conflicting write. */
   readonly isMerge: boolean
-  /** Grows when the text is replaced otherwise than by typing. */
+  /** Incremented when the text is replaced programmatically, to remount the editor. */
   readonly round: number
 }
 
-/** Where drafts are saved. */
 export interface ValueStore<Base extends Version> {
   /**
-   * Writes a value as long as the key is as it was.
+   * Writes a value if the key is still at `base`.
    *
-   * @returns the revision of the change, or what somebody else has written meanwhile
+   * @returns the new revision, or the conflicting version
    */
   readonly write: (
     key: string,
     value: Uint8Array,
     base: Base,
-  ) => Promise<{ readonly revision: number } | { readonly rival: Base }>
-  /** What to type for the same. */
+  ) => Promise<{ readonly revision: number } | { readonly conflict: Base }>
+  /** The equivalent commands. */
   readonly commandsFor: (key: string, value: Uint8Array | string, base: Base) => Commands
 }
 
-/** What a draft is to replace, as one reads it. */
+/** The text of the draft's base version. */
 export function originalOf({ format, base, packed }: Omit<Draft<Version>, 'text'>): string {
   return shownAs(format, packed?.content ?? base.value ?? new Uint8Array())
 }
 
-/** Whether something would be lost with it. */
 export function isChanged(draft: Draft<Version>): boolean {
   return draft.text !== originalOf(draft)
 }
 
-/** Writes the same value in another format. @throws HexError */
+/** Converts a draft to another format, keeping its bytes. @throws HexError */
 export function reformat<Base extends Version>(draft: Draft<Base>, format: Format): Draft<Base> {
   const text = shownAs(format, writtenAs(draft.format, draft.text))
   return { ...draft, format, text, round: draft.round + 1 }
 }
 
-/** The drafts for the keys of a store. */
+/** The drafts of one keyspace, by key. */
 export class Drafts<Base extends Version> {
   readonly all = signal<ReadonlyMap<string, Draft<Base>>>(new Map())
   readonly store: ValueStore<Base>
@@ -77,12 +75,12 @@ export class Drafts<Base extends Version> {
     this.all.value = next
   }
 
-  /** Begins to create a key. */
+  /** Starts a draft for a new key. */
   start(key: string, base: Base): void {
     this.#start(key, base, undefined)
   }
 
-  /** Begins to change what a key has. */
+  /** Starts a draft for an existing key. */
   async edit(key: string, base: Base): Promise<void> {
     this.#start(key, base, await packedIn(base))
   }
@@ -93,30 +91,30 @@ export class Drafts<Base extends Version> {
     this.set(key, { ...draft, text: originalOf(draft) })
   }
 
-  /** Shows a draft beside what somebody else has written meanwhile. */
-  async meet(key: string, draft: Draft<Base>, rival: Base): Promise<void> {
-    const packed = await packedIn(rival)
-    const isMerge = rival.value !== undefined
-    this.set(key, { ...draft, base: rival, packed, isMerge, round: draft.round + 1 })
+  /** Rebases a draft on a conflicting version and shows the diff between them. */
+  async rebase(key: string, draft: Draft<Base>, conflict: Base): Promise<void> {
+    const packed = await packedIn(conflict)
+    const isMerge = conflict.value !== undefined
+    this.set(key, { ...draft, base: conflict, packed, isMerge, round: draft.round + 1 })
   }
 
   /**
-   * Saves a draft, unless somebody else was faster: then both are shown.
+   * Saves a draft. On a conflict, switches it to the merge view instead.
    *
-   * @returns the revision of the change; undefined when nothing was changed
+   * @returns the new revision, or undefined on a conflict
    * @throws EtcdError, HexError
    */
   async save(key: string, draft: Draft<Base>): Promise<number | undefined> {
     const written = writtenAs(draft.format, draft.text)
     const value = (await draft.packed?.pack?.(written)) ?? written
-    const answer = await this.store.write(key, value, draft.base)
-    if ('rival' in answer && !isSame(answer.rival.value, value)) {
-      await this.meet(key, draft, answer.rival)
+    const response = await this.store.write(key, value, draft.base)
+    if ('conflict' in response && !isSame(response.conflict.value, value)) {
+      await this.rebase(key, draft, response.conflict)
       return undefined
     }
-    // Ours also after an attempt whose answer was lost; or somebody else has written the same.
+    // A conflict with an identical value counts as success: it may be our own write, whose response was lost.
     this.set(key, undefined)
-    return 'rival' in answer ? answer.rival.revision : answer.revision
+    return 'conflict' in response ? response.conflict.revision : response.revision
   }
 }
 
@@ -124,7 +122,7 @@ function isSame(a: Uint8Array | undefined, b: Uint8Array): boolean {
   return a !== undefined && compareBytes(a, b) === 0
 }
 
-/** What is packed in a value and can be packed again. */
+/** The decompressed content of a value, if it can be compressed back in place. */
 async function packedIn({ value }: Version): Promise<Unpacked | undefined> {
   const unpacked = value && (await unpack(value))
   return unpacked?.pack && unpacked

@@ -1,49 +1,49 @@
 import { useEffect, useState } from 'preact/hooks'
 import { bytes, type Entry, type Missing } from '@etcd-ts/client/web'
 import { live } from '../../feed/live.ts'
-import { paced } from '../../parts/paced.ts'
-import { ask } from '../../session/session.ts'
+import { throttled } from '../../parts/throttled.ts'
+import { request } from '../../session/session.ts'
 
-/** A key with its bytes, or the news that there is none: its revision is 0 then. */
+/** A key with its value, or a missing key with revision 0. */
 export type Found = Entry<Uint8Array> | Missing
 
-/** What is known of a key: nothing at first. */
+/** The loading state of a key. */
 export type Reading<Entry = Found> =
   | { readonly is: 'reading' }
   | { readonly is: 'read'; readonly entry: Entry }
   | { readonly is: 'failed'; readonly error: unknown }
 
-/** @param revision of the store; undefined: the newest */
+/** @param revision undefined for the current revision */
 export function readEntry(key: string, revision?: number): Promise<Found> {
-  return ask((etcd) => etcd.at('', bytes).get(key, { revision }))
+  return request((etcd) => etcd.at('', bytes).get(key, { revision }))
 }
 
 /**
- * Reads a key, and again whenever it changes.
+ * Reads a key. At the current revision, reads it again whenever it changes.
  *
- * @param revision of the store; undefined: the newest
+ * @param revision undefined for the current revision
  */
 export function useEntry(key: string, revision: number | undefined): Reading {
   const [reading, setReading] = useState<Reading & { readonly key?: string }>({ is: 'reading' })
   const feed = live.value?.feed
   useEffect(() => {
-    let isOver = false
-    const read = paced(async () => {
+    let isStale = false
+    const read = throttled(async () => {
       const next = await readEntry(key, revision).then(
         (entry) => ({ is: 'read', entry }) as const,
         (error: unknown) => ({ is: 'failed', error }) as const,
       )
-      if (!isOver) setReading({ ...next, key })
+      if (!isStale) setReading({ ...next, key })
     })
     read()
     const stop =
       revision === undefined &&
       feed?.listen((changes) => changes.some((change) => change.key === key) && read())
     return () => {
-      isOver = true
+      isStale = true
       if (stop) stop()
     }
   }, [key, revision, feed])
-  // What was read of another key says nothing of this one.
+  // Do not show the previous key's result while this one is loading.
   return reading.key === key ? reading : { is: 'reading' }
 }

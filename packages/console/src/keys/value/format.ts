@@ -1,13 +1,13 @@
-/** Values as one reads and writes them. */
+/** Converts values to and from the text that the editor shows. */
 import { bytesOf, textOf } from '@etcd-ts/api'
 
 export const formats = ['text', 'json', 'yaml', 'hex'] as const
 export type Format = (typeof formats)[number]
 
-/** Larger values are looked at as text: whatever they are, nobody edits them by hand. */
+/** Larger values are not parsed to detect JSON, since they are unlikely to be edited by hand. */
 const CHECKED_MAX = 1_000_000
 
-/** The format that a value is most likely in. */
+/** Guesses the format of a value. */
 export function formatOf(key: string, value: Uint8Array): Format {
   const text = textOf(value)
   if (!text.isWellFormed() || text.includes('\0')) return 'hex'
@@ -29,7 +29,7 @@ export function shownAs(format: Format, value: Uint8Array): string {
   return format === 'hex' ? hexOf(value) : textOf(value)
 }
 
-/** What was written in that format. @throws HexError */
+/** The inverse of `shownAs`. @throws HexError */
 export function writtenAs(format: Format, text: string): Uint8Array {
   return format === 'hex' ? bytesOfHex(text) : bytesOf(text)
 }
@@ -49,7 +49,7 @@ function hexOf(value: Uint8Array): string {
     .join('\n')
 }
 
-/** Bytes to look at: in hexadecimal, and beside them the letters that are among them, such as the names in a protobuf message. */
+/** A hex dump with an ASCII column, which reveals strings such as the names in a protobuf message. */
 export function dumpOf(value: Uint8Array): string {
   const letters = (line: Uint8Array): string => String.fromCharCode(...line).replaceAll(/[^ -~]/g, '.')
   return linesOf(value)
@@ -57,19 +57,19 @@ export function dumpOf(value: Uint8Array): string {
     .join('\n')
 }
 
-/** Where a line of bytes begins. @param line the first one is 1 */
+/** The byte offset of a line of the hex dump. @param line starts at 1 */
 export function offsetOf(line: number): string {
   return ((line - 1) * BYTES_A_LINE).toString(16).padStart(4, '0')
 }
 
-/** A text that should be bytes in hexadecimal. */
+/** The text is not valid hexadecimal. */
 export class HexError extends Error {
   override readonly name = 'HexError'
-  /** What is none. */
+  /** The offending character. */
   readonly found: string
 
   constructor(found: string) {
-    super(`${JSON.stringify(found)} is no byte in hexadecimal`)
+    super(`${JSON.stringify(found)} is not a hexadecimal byte`)
     this.found = found
   }
 }

@@ -1,9 +1,7 @@
-/** Strings, punctuation, and words such as numbers. */
+/** Matches a string, a punctuation character, or a literal such as a number. */
 const TOKEN = /"(?:[^"\\]|\\.)*"|[{}[\],:]|[^\s{}[\],:"]+/g
 
-/**
- * Puts each entry of valid JSON on a line of its own. Only white space changes, so that long numbers keep all their digits.
- */
+/** Pretty-prints valid JSON. Only whitespace changes; `JSON.parse` would round long numbers. */
 export function indentJson(text: string): string {
   let result = ''
   let depth = 0

@@ -1,4 +1,5 @@
 import type { VNode } from 'preact'
+import type { Missing } from '@etcd-ts/client/web'
 import { failureText } from '../../words/failure.ts'
 import { KeyHistory } from '../history/key-history.tsx'
 import { PastValue } from '../history/past-value.tsx'
@@ -6,10 +7,14 @@ import { PathTitle } from '../path-title.tsx'
 import { DraftEditor } from './draft-editor.tsx'
 import { useEntry } from './entry.ts'
 import { drafts } from './key-drafts.ts'
-import { MissingKey } from './missing-key.tsx'
 import { ValueView } from './value-view.tsx'
+import { putCommands } from '../../commands/key-commands.ts'
+import { mayWrite } from '../../feed/live.ts'
+import { EquivalentCommands } from '../../parts/equivalent-commands.tsx'
+import { commandTarget } from '../../session/session.ts'
+import { words } from '../../words/words.ts'
 
-/** A key: its value as it is now or as it was, and its history. */
+/** The page of a key: its current or an earlier value, and its history. */
 export function KeyPage({
   name,
   revision,
@@ -39,5 +44,21 @@ export function KeyPage({
       )}
       {now.is === 'read' && <KeyHistory name={name} now={now.entry} shown={revision} />}
     </article>
+  )
+}
+
+function MissingKey({ entry }: { readonly entry: Missing }): VNode {
+  return (
+    <section class="empty">
+      <p>{words.noSuchKey}</p>
+      {mayWrite(entry.key) && (
+        <>
+          <button type="button" class="primary" onClick={() => drafts.start(entry.key, entry)}>
+            {words.create}
+          </button>
+          <EquivalentCommands commands={putCommands(commandTarget(), entry.key, 'hello')} />
+        </>
+      )}
+    </section>
   )
 }

@@ -1,15 +1,18 @@
 /**
- * Kubernetes keeps its objects in protobuf, behind four bytes:
+ * Kubernetes stores an object as a protobuf message after a four-byte magic number:
  *
  *     6b 38 73 00 | message
  *
- * A field within it may be replaced without knowing the messages around it: only their lengths change.
+ * A nested field can be replaced without the schema, because only the lengths of the enclosing messages change.
  */
 import { joinBytes, sizeOfVarint, writeVarint } from '@etcd-ts/api'
 
 const MAGIC = Uint8Array.of(0x6b, 0x38, 0x73, 0)
 
-/** @returns the object with `content` in place of the field that is the bytes from `start` to `end`; undefined if no field is */
+/**
+ * Replaces the field that spans the bytes `[start, end)` with `content`. @returns undefined if no field spans exactly
+ * those
+ */
 export function withField(
   object: Uint8Array,
   start: number,
@@ -52,7 +55,7 @@ function withFieldOf(
 
 interface Varint {
   readonly value: number
-  /** Where it ends. */
+  /** The offset after the varint. */
   readonly end: number
 }
 
@@ -65,7 +68,7 @@ function varintAt(bytes: Uint8Array, at: number): Varint {
   }
 }
 
-/** Where the value of a field ends that begins at `start`; undefined for a type that is none. */
+/** The end offset of a field value that starts at `start`. Undefined for an unsupported wire type. */
 function endOf(type: number, start: number, { value, end }: Varint): number | undefined {
   if (type === 0) return end
   if (type === 1) return start + 8

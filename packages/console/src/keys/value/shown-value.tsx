@@ -8,13 +8,13 @@ import { FormatChoice } from './format-choice.tsx'
 import { indentJson } from './indent-json.ts'
 import { useUnpacked } from './unpacked.ts'
 
-/** A value to look at, in the format that it is most likely in, or that somebody chooses. @param children what one can do with it */
+/** A read-only value in the detected or the selected format. @param children extra toolbar buttons */
 export function ShownValue({
   name,
   value,
   children,
 }: {
-  /** Of the key. */
+  /** The key. */
   readonly name: string
   readonly value: Uint8Array
   readonly children?: ComponentChildren

@@ -1,6 +1,6 @@
 /**
- * Values that hold something packed with gzip: as it is, or as text in base64, alone or within a larger value. Helm keeps its releases
- * so in the secrets of Kubernetes.
+ * Finds gzip data in a value: raw or base64-encoded, and possibly embedded in a larger value. Helm stores its
+ * releases in Kubernetes secrets this way.
  */
 import { useEffect, useState } from 'preact/hooks'
 import { bytesOf, decodeBase64, joinBytes, textOf } from '@etcd-ts/api'
@@ -8,20 +8,22 @@ import { base64 } from '../../commands/base64.ts'
 import { formatOf } from './format.ts'
 import { withField } from './kubernetes-object.ts'
 
-/** More than that is nothing to look at, and may be made to fill the memory. */
+/** Limits the decompressed size in bytes, to guard against decompression bombs. */
 const UNPACKED_MAX = 20_000_000
 
-/** How gzip begins in base64, and how that begins when it is written in base64 once more. */
+/** The gzip magic number in base64, encoded once or twice. */
 const IN_BASE64 = /(?:H4sI|SDRzS)[A-Za-z0-9+/]{20,}={0,2}/
 
-/** What is packed in a value. */
 export interface Unpacked {
   readonly content: Uint8Array
-  /** Makes the value with another content. Undefined where nobody knows what else would have to change with it. */
+  /**
+   * Rebuilds the value with new content. Undefined if the enclosing format is unknown, so that a change could corrupt
+   * it.
+   */
   readonly pack: ((content: Uint8Array) => Promise<Uint8Array>) | undefined
 }
 
-/** @returns undefined when nothing is packed in the value */
+/** @returns undefined if the value contains no gzip data */
 export async function unpack(value: Uint8Array): Promise<Unpacked | undefined> {
   if (value[0] === 0x1f && value[1] === 0x8b) {
     const content = await gunzip(value)
@@ -29,7 +31,7 @@ export async function unpack(value: Uint8Array): Promise<Unpacked | undefined> {
   }
   const found = IN_BASE64.exec(new TextDecoder('latin1').decode(value))
   if (found === null) return undefined
-  // What is behind it may look like more of it.
+  // Cut to a multiple of four, because the bytes that follow may happen to be base64 characters.
   const text = found[0].slice(0, found[0].length & ~3)
   const unpacked = await unpack(decodeBase64(text))
   const { pack } = unpacked ?? {}
@@ -41,7 +43,7 @@ export async function unpack(value: Uint8Array): Promise<Unpacked | undefined> {
   }
 }
 
-/** How to put something else in the place of the text from `start` to `end`; undefined where that would break the value. */
+/** Returns a function that replaces the bytes `[start, end)`, or undefined if that could corrupt the value. */
 function replacing(
   value: Uint8Array,
   start: number,
@@ -63,7 +65,7 @@ async function gzip(content: Uint8Array): Promise<Uint8Array> {
   return bytesIn(await new Response(packed).blob())
 }
 
-/** @returns undefined when it is not gzip after all, or too much */
+/** @returns undefined if the data is not valid gzip or exceeds the size limit */
 async function gunzip(value: Uint8Array): Promise<Uint8Array | undefined> {
   const packed = new Blob([value.slice()]).stream()
   const reader = packed.pipeThrough(new DecompressionStream('gzip')).getReader()
@@ -79,23 +81,23 @@ async function gunzip(value: Uint8Array): Promise<Uint8Array | undefined> {
     }
     await reader.cancel()
   } catch {
-    // It only begins like gzip.
+    // The data only starts with the gzip magic number.
   }
   return undefined
 }
 
-/** What is packed in a value, once that is known. */
+/** Decompresses a value asynchronously. Returns undefined until that is done. */
 export function useUnpacked(value: Uint8Array | undefined): Unpacked | undefined {
   const [result, setResult] = useState<{ readonly of: Uint8Array; readonly is: Unpacked } | undefined>()
   useEffect(() => {
-    let isOver = false
+    let isStale = false
     const read = async (): Promise<void> => {
       const is = value && (await unpack(value))
-      if (!isOver && value !== undefined && is !== undefined) setResult({ of: value, is })
+      if (!isStale && value !== undefined && is !== undefined) setResult({ of: value, is })
     }
     void read()
     return () => {
-      isOver = true
+      isStale = true
     }
   }, [value])
   return result?.of === value ? result?.is : undefined

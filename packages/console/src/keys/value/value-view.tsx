@@ -1,18 +1,18 @@
 import { useState } from 'preact/hooks'
 import type { VNode } from 'preact'
-import type { Entry } from '@etcd-ts/client/web'
-import { getCommands } from '../../commands/key-commands.ts'
+import { type Entry, ConflictError } from '@etcd-ts/client/web'
+import { getCommands, deleteCommands } from '../../commands/key-commands.ts'
 import { mayWrite } from '../../feed/live.ts'
-import { SameAs } from '../../parts/same-as.tsx'
-import { commandTarget } from '../../session/command-target.ts'
+import { EquivalentCommands } from '../../parts/equivalent-commands.tsx'
+import { commandTarget, request } from '../../session/session.ts'
 import { words } from '../../words/words.ts'
 import { ChangeButtons } from './change-buttons.tsx'
-import { DeleteKey } from './delete-key.tsx'
 import { Facts } from './facts.tsx'
 import { drafts } from './key-drafts.ts'
 import { ShownValue } from './shown-value.tsx'
+import { DeleteDialog } from './delete-dialog.tsx'
 
-/** A key that is there. */
+/** The current value of an existing key. */
 export function ValueView({ entry }: { readonly entry: Entry<Uint8Array> }): VNode {
   const { key, value } = entry
   const [isDeleting, setDeleting] = useState(false)
@@ -24,8 +24,37 @@ export function ValueView({ entry }: { readonly entry: Entry<Uint8Array> }): VNo
           <ChangeButtons onDelete={() => setDeleting(true)} onEdit={() => void drafts.edit(key, entry)} />
         )}
       </ShownValue>
-      <SameAs commands={getCommands(commandTarget(), key)} />
+      <EquivalentCommands commands={getCommands(commandTarget(), key)} />
       {isDeleting && <DeleteKey entry={entry} onEnd={() => setDeleting(false)} />}
     </section>
+  )
+}
+
+/** Deletes a key, unless it was modified after the version that is shown. */
+function DeleteKey({
+  entry,
+  onEnd,
+}: {
+  readonly entry: Entry<Uint8Array>
+  readonly onEnd: () => void
+}): VNode {
+  const { key, value, revision } = entry
+  const remove = async (): Promise<void> => {
+    try {
+      await request((etcd) => etcd.delete(key, { ifRevision: revision }))
+    } catch (error) {
+      throw error instanceof ConflictError ? new Error(words.modifiedConcurrently) : error
+    }
+  }
+  return (
+    <DeleteDialog
+      path={key}
+      commands={deleteCommands(commandTarget(), key, revision)}
+      remove={remove}
+      restore={() => request((etcd) => etcd.put(key, value, { ifRevision: 0 }))}
+      onEnd={onEnd}
+    >
+      {words.canUndoDeletion}
+    </DeleteDialog>
   )
 }

@@ -1,19 +1,19 @@
-/** Why calls have failed, and what to do, by the reason of an EtcdError. */
+/** Error messages, by the `reason` of an EtcdError. */
 import type { failures as english } from '../english/failures.ts'
 
 export const failures: typeof english = {
-  unavailable: '没有成员响应，请稍后重试。',
-  contextDeadlineExceeded: '集群未及时响应。',
-  noLeader: '没有领导者，目前无法写入。',
+  unavailable: '无法连接集群，请稍后重试。',
+  contextDeadlineExceeded: '请求超时。',
+  noLeader: '集群没有 Leader，暂时无法写入。',
   permissionDenied: '您没有此操作的权限。',
-  compacted: '这部分历史已被压缩。',
+  compacted: '该修订版本已被压缩。',
   futureRevision: '该修订版本尚不存在。',
-  noSpace: '存储空间已满。请删除不需要的数据，进行压缩和碎片整理。',
-  requestTooLarge: '内容超出集群允许的大小。',
-  learnerNotReady: '该成员尚未赶上进度，请稍后重试。',
-  tooManyLearners: '集群不能再接受更多学习者。请为现有学习者授予投票权，或将其移除。',
-  peerUrlExist: '已有使用该地址的成员。',
-  memberNotEnoughStarted: '此操作之后响应的成员会太少。请先启动其他成员。',
+  noSpace: '已超出存储配额。请删除不需要的键，然后压缩历史并进行碎片整理。',
+  requestTooLarge: '请求大小超出集群的限制。',
+  learnerNotReady: '该 Learner 的日志尚未追上 Leader，请稍后重试。',
+  tooManyLearners: 'Learner 数量已达上限。请先提升或移除现有的 Learner。',
+  peerUrlExist: '已有成员使用该 Peer URL。',
+  memberNotEnoughStarted: '此变更会使在线成员少于法定人数。请先启动其他成员。',
   unhealthy: '成员之间保持连接的时间还不够长，请几秒钟后重试。',
   memberNotFound: '集群中已没有该成员。',
   userNotFound: '该用户不存在。',
@@ -22,5 +22,5 @@ export const failures: typeof english = {
   roleAlreadyExist: '该角色已存在。',
   roleNotGranted: '该用户已不再拥有该角色。',
   permissionNotGranted: '该角色已不再拥有此权限。',
-  invalidAuthManagement: '启用身份验证时，用户 root 及其角色 root 必须保留。',
+  invalidAuthManagement: '启用认证期间，必须保留 root 用户及其 root 角色。',
 }

@@ -1,4 +1,4 @@
-/** Texts around every page. */
+/** Texts shared by all pages. */
 import type { frame as english } from '../english/frame.ts'
 
 export const frame: typeof english = {
@@ -14,9 +14,9 @@ export const frame: typeof english = {
   },
   keys: '键',
   signIn: '登录',
-  whySignIn: '此集群已启用身份验证。',
-  whySignInAgain: '会话已结束。您输入的内容仍然保留。',
-  userName: '用户',
+  whySignIn: '此集群已启用认证。',
+  whySignInAgain: '会话已过期。未保存的内容仍然保留。',
+  userName: '用户名',
   password: '密码',
   wrongPassword: '用户名或密码不正确。',
   signOut: '退出登录',

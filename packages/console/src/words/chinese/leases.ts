@@ -4,15 +4,15 @@ import type { leases as english } from '../english/leases.ts'
 export const leases: typeof english = {
   leases: '租约',
   leasesAlive: (text) => `租约：${text}`,
-  noLeases: '还没有租约。租约是一种时限，程序在运行期间不断续期；租约结束时，关联的键会被删除。',
-  leasesAreHidden: '只有可以读取所有相关键的用户才能查看租约、锁和选举。您可以读取的键会显示其到期时间。',
+  noLeases: '还没有租约。租约带有 TTL，由客户端定期续约；租约过期后，绑定的键会被删除。',
+  leasesAreHidden: '查看租约、锁和选举需要拥有所有绑定键的读权限。键的详情页会显示其过期时间。',
   leftOf: (left, granted) => `剩余 ${left} 秒，共 ${granted} 秒`,
-  endLease: '结束',
-  endLeaseTitle: '结束该租约？',
-  whatEndingDoes: (keys) => `${keys} 个键将随之删除。`,
+  revokeLease: '撤销',
+  revokeLeaseTitle: '撤销该租约？',
+  revokeLeaseEffect: (keys) => `绑定的 ${keys} 个键将被删除。`,
   contests: '锁与选举',
   noContests:
-    '没有人持有锁或赢得选举。锁确保同一时间只有一个程序执行某项工作；选举决定多个程序中由哪一个领导。其余程序排队等候，队列会显示在这里。',
-  hasIt: '持有',
-  waits: (place) => `等待，第 ${place} 位`,
+    '当前没有锁或选举。分布式锁保证同一时刻只有一个客户端持有资源；选举从多个客户端中选出 Leader。持有者和等待者会显示在这里。',
+  holder: '持有者',
+  waits: (place) => `等待中（第 ${place} 位）`,
 }

@@ -1,130 +1,128 @@
-/** Texts about the cluster, its members and their store. */
-
-/** Who decides after a change of the members: see `votesAfter`. */
-export interface Votes {
-  readonly voters: number
-  readonly needed: number
-  readonly spare: number
-}
+/** Texts about the cluster, its members and its storage. */
 
 const members = (names: readonly string[]): string => new Intl.ListFormat('en').format(names)
 
 export const cluster = {
-  // ---- the cluster
+  // ---- health
   health: {
-    asking: 'Asking the cluster …',
+    connecting: 'Connecting to the cluster…',
     unreachable: {
-      title: 'No member answers.',
+      title: 'The cluster is unreachable.',
       advice:
-        'Check that the members run and that this machine reaches them. The page tries again by itself.',
+        'Check that the members are running and reachable from this machine. The page retries automatically.',
     },
-    well: (count: number) =>
+    healthy: (count: number) =>
       count === 1
         ? {
             title: 'The member is healthy.',
-            advice: 'It is the only one. A cluster of three goes on when one fails.',
+            advice: 'This is a single-member cluster. Three members would tolerate one failure.',
           }
-        : { title: `All ${count} members are healthy.`, advice: 'There is nothing to do.' },
+        : { title: `All ${count} members are healthy.`, advice: 'No action is needed.' },
     noLeader: ({ reached, needed, voters }: { reached: number; needed: number; voters: number }) => ({
-      title: 'No member leads: nothing can be written.',
+      title: 'The cluster has no leader and cannot accept writes.',
       advice:
         reached >= needed
-          ? 'The members are electing a leader, which takes a few seconds.'
-          : `${reached} of ${voters} members can be reached, and it takes ${needed}. Start the others.`,
+          ? 'A leader election is in progress. This takes a few seconds.'
+          : `${reached} of ${voters} members are reachable, but a quorum needs ${needed}. Start the others.`,
     }),
     corrupt: (names: readonly string[]) => ({
-      title: `The data of ${members(names)} differ from those of the other members.`,
-      advice: 'Remove that member, and add it again with an empty data directory.',
+      title: `Data corruption detected on ${members(names)}.`,
+      advice:
+        'Its data differs from that of the other members. Remove it, and add it again with an empty data directory.',
     }),
     full: {
-      title: 'The store is full: only reading and deleting work.',
-      advice:
-        'Delete what nobody needs, compact, defragment, and then clear the alarm: etcdctl alarm disarm.',
+      title: 'The storage quota is exceeded: only reads and deletes are allowed.',
+      advice: 'Delete unused keys, compact, defragment, and then clear the alarm: etcdctl alarm disarm.',
     },
-    away: (names: readonly string[], spare: number) => ({
-      title: `${members(names)} ${names.length === 1 ? 'does' : 'do'} not answer.`,
-      advice:
+    down: (names: readonly string[], spare: number) => {
+      const [is, it] = names.length === 1 ? ['is', 'it'] : ['are', 'them']
+      const tolerance =
         spare > 0
-          ? `The cluster goes on, also if ${spare === 1 ? 'another one fails' : `${spare} others fail`}. Start ${names.length === 1 ? 'it' : 'them'} again.`
-          : `The cluster goes on, but stops if another one fails. Start ${names.length === 1 ? 'it' : 'them'} again.`,
-    }),
+          ? `and can tolerate ${spare} more ${spare === 1 ? 'failure' : 'failures'}`
+          : 'but will lose its quorum if another member fails'
+      return {
+        title: `${members(names)} ${is} unreachable.`,
+        advice: `The cluster is still available ${tolerance}. Restart ${it}.`,
+      }
+    },
     notStarted: (names: readonly string[]) => ({
-      title: `The cluster waits for ${members(names)}.`,
-      advice: 'This new member has never been there. Start it, or remove it.',
+      title: `Waiting for ${members(names)} to join.`,
+      advice: 'This member was added but has never started. Start it or remove it.',
     }),
     nearlyFull: (percent: number) => ({
-      title: `The store has taken ${percent}% of its space.`,
+      title: `The database uses ${percent}% of its quota.`,
       advice:
-        'When it is full, nothing can be written. Delete what nobody needs, then compact and defragment.',
+        'Writes are rejected once the quota is reached. Delete unused keys, then compact and defragment.',
     }),
   },
   members: 'Members',
   memberStates: {
-    leads: 'leads',
-    follows: 'follows',
-    learns: 'learns, without a vote',
-    notStarted: 'has not started yet',
-    away: 'does not answer',
+    leader: 'Leader',
+    follower: 'Follower',
+    learner: 'Learner (non-voting)',
+    notStarted: 'Not started',
+    down: 'Unreachable',
   },
-  servesThisPage: 'serves this page',
-  space: 'Space',
-  spaceOf: (used: string, quota: string) => `${used} of ${quota} are taken.`,
-  spaceTaken: (used: string) => `${used} are taken.`,
-  spaceFree: (free: string) => `${free} of them are free again after: etcdctl defrag.`,
+  servesThisPage: 'serving this page',
+  storage: 'Storage',
+  usedOfQuota: (used: string, quota: string) => `${used} of ${quota} used.`,
+  storageUsed: (used: string) => `${used} used.`,
+  reclaimable: (free: string) => `${free} can be reclaimed with etcdctl defrag.`,
   revision: 'Revision',
-  writesASecond: 'Writes a second',
-  readsASecond: 'Reads a second',
-  behind: (entries: string) => `${entries} changes behind`,
-  newestChanges: 'Newest changes',
-  clearAlarm: 'Clear the alarm',
-  whatClearingDoes: 'The cluster takes writes again. If the cause is still there, the alarm comes back.',
+  writesPerSecond: 'Writes per second',
+  readsPerSecond: 'Reads per second',
+  behind: (entries: string) => `${entries} entries behind`,
+  recentChanges: 'Recent changes',
+  clearAlarm: 'Clear alarm',
+  clearAlarmEffect:
+    'The cluster will accept writes again. If the cause persists, the alarm will be raised again.',
 
-  // ---- members, and what is done with them
-  addMember: 'Add a member',
+  // ---- membership
+  addMember: 'Add member',
   add: 'Add',
-  peerUrl: 'Address for the other members',
-  asLearner: 'As a learner at first: it gets all data, and you give it its vote when it has caught up',
-  startMember: 'Now start the new member',
-  startMemberHow: 'The cluster waits for it. On its machine, type:',
-  noSuchMember: 'The cluster has no such member.',
-  joinedSince: 'It has joined since this page was loaded. To see how it is, load the page anew.',
-  loadAnew: 'Load anew',
-  memberId: 'Id',
+  peerUrl: 'Peer URL',
+  asLearner: 'Add as a learner, and promote it once it has caught up',
+  startMember: 'Start the new member',
+  startMemberHow: 'The cluster is waiting for it to join. Run this on its host:',
+  noSuchMember: 'Member not found.',
+  joinedSince: 'This member joined after the page was loaded. Reload to see its status.',
+  reload: 'Reload',
+  memberId: 'ID',
   version: 'Version',
-  toCatchUp: 'Changes to catch up with',
-  clientUrls: 'Addresses for clients',
-  peerUrls: 'Addresses for members',
-  memberActions: { promote: 'Give it its vote', lead: 'Let it lead', remove: 'Remove' },
-  whatMemberActionsDo: {
-    promote: 'The learner becomes a full member. It has to have caught up.',
-    lead: 'The leader hands over. Writes wait for a moment and are not lost.',
-    remove: 'It stops by itself, and its data are of no more use. It can only come back as a new member.',
+  lag: 'Lag (log entries)',
+  clientUrls: 'Client URLs',
+  peerUrls: 'Peer URLs',
+  memberActions: { promote: 'Promote', lead: 'Make leader', remove: 'Remove' },
+  memberActionEffects: {
+    promote: 'The learner becomes a voting member. It must have caught up with the leader.',
+    lead: 'Leadership is transferred to this member. Writes pause briefly, and none are lost.',
+    remove: 'The member shuts down, and its data cannot be reused. It can rejoin only as a new member.',
   },
-  votes: ({ voters, needed, spare }: Votes) => {
-    const rule = `The cluster then needs ${needed} of ${voters} ${voters === 1 ? 'vote' : 'votes'}.`
-    if (spare < 0) return `${rule} Too few members answer: it would stop.`
+  quorum: ({ voters, needed, spare }: { voters: number; needed: number; spare: number }) => {
+    const rule = `The quorum will be ${needed} of ${voters} voting ${voters === 1 ? 'member' : 'members'}.`
+    if (spare < 0) return `${rule} Too few are reachable, so the cluster would become unavailable.`
     return spare === 0
-      ? `${rule} It would stop if a member failed.`
-      : `${rule} It goes on if ${spare === 1 ? 'one of them fails' : `${spare} of them fail`}.`
+      ? `${rule} The cluster will not tolerate any failure.`
+      : `${rule} The cluster will tolerate ${spare} ${spare === 1 ? 'failure' : 'failures'}.`
   },
 
-  // ---- upkeep
-  saveBackup: 'Save a backup',
-  readingBackup: 'Reading the backup …',
-  backupSaved: (name: string) => `The backup is ${name}.`,
+  // ---- maintenance
+  downloadSnapshot: 'Download snapshot',
+  downloadingSnapshot: 'Downloading snapshot…',
+  snapshotSaved: (name: string) => `Snapshot saved as ${name}.`,
   compact: 'Compact',
-  compactTitle: 'Forget the history?',
-  whatCompactDoes:
-    'Old values up to this revision go, and with them the way back to them. What the keys are now stays.',
+  compactTitle: 'Compact the history?',
+  compactEffect:
+    'Old versions before this revision are discarded and cannot be restored. Current values are not affected.',
   upToRevision: 'Up to revision',
-  compacted: (revision: number) => `The history before revision ${revision} is gone.`,
+  compacted: (revision: number) => `History compacted up to revision ${revision}.`,
   defragment: 'Defragment',
-  defragmentTitle: 'Give free space back to the disk?',
-  whatDefragmentDoes:
-    'The member that serves this page rewrites its database, and goes on answering meanwhile.',
-  defragmented: 'The free space has gone back to the disk.',
-  changeTypes: { created: 'created', changed: 'changed', deleted: 'deleted' },
+  defragmentTitle: 'Defragment the database?',
+  defragmentEffect:
+    'The member serving this page rewrites its database to reclaim disk space. It keeps serving requests.',
+  defragmented: 'Defragmentation finished.',
+  changeTypes: { created: 'created', changed: 'updated', deleted: 'deleted' },
   nothingNew: 'Changes appear here as they happen.',
-  stopChanges: 'Stop the list',
-  goOnWithChanges: 'Go on with the newest ones',
+  pauseUpdates: 'Pause updates',
+  resumeUpdates: 'Resume updates',
 }

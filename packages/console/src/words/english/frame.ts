@@ -1,4 +1,4 @@
-/** Texts around every page. */
+/** Texts shared by all pages. */
 
 export const frame = {
   pages: 'Pages',
@@ -13,21 +13,21 @@ export const frame = {
   },
   keys: 'Keys',
   signIn: 'Sign in',
-  whySignIn: 'This cluster wants to know who you are.',
-  whySignInAgain: 'Your session has ended. What you have typed is still there.',
-  userName: 'User',
+  whySignIn: 'This cluster requires authentication.',
+  whySignInAgain: 'Your session has expired. Your unsaved input has been kept.',
+  userName: 'Username',
   password: 'Password',
-  wrongPassword: 'No user has this name and password.',
+  wrongPassword: 'Incorrect username or password.',
   signOut: 'Sign out',
-  shortcuts: 'Shortcuts',
-  listShortcuts: 'List the shortcuts',
-  moveInTree: 'Move in the tree, open and close folders',
+  shortcuts: 'Keyboard shortcuts',
+  listShortcuts: 'Show keyboard shortcuts',
+  moveInTree: 'Navigate the tree, expand and collapse folders',
   close: 'Close',
   cancel: 'Cancel',
   undo: 'Undo',
   copied: 'Copied',
-  copyKey: 'Copy the key',
-  copyCommand: (program: string) => `Copy the command for ${program}`,
-  asCommand: 'The same as a command',
-  whyToken: 'For curl, sign in first: this waits for your password, and keeps a token in the shell.',
+  copyKey: 'Copy key',
+  copyCommand: (program: string) => `Copy ${program} command`,
+  asCommand: 'Equivalent commands',
+  whyToken: 'For curl, authenticate first. This command reads your password and stores a token in the shell.',
 }

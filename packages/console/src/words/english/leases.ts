@@ -4,17 +4,16 @@ export const leases = {
   leases: 'Leases',
   leasesAlive: (text: string) => `Leases: ${text}`,
   noLeases:
-    'There are no leases. A lease is a time limit that a program renews for as long as it runs; when it ends, the keys that it has been given are deleted.',
+    'There are no leases. A lease has a TTL that its client keeps renewing. When it expires, the keys attached to it are deleted.',
   leasesAreHidden:
-    'Leases, locks and elections are shown to users who may read all of their keys. A key that you may read says itself when it ends.',
+    'Viewing leases, locks and elections requires read permission on all attached keys. The page of a key shows when it expires.',
   leftOf: (left: number, granted: number) => `${left} of ${granted} s left`,
-  endLease: 'End',
-  endLeaseTitle: 'End this lease?',
-  whatEndingDoes: (keys: number) =>
-    keys === 1 ? 'One key is deleted with it.' : `${keys} keys are deleted with it.`,
+  revokeLease: 'Revoke',
+  revokeLeaseTitle: 'Revoke this lease?',
+  revokeLeaseEffect: (keys: number) => `${keys} attached ${keys === 1 ? 'key' : 'keys'} will be deleted.`,
   contests: 'Locks and elections',
   noContests:
-    'Nobody holds a lock or leads an election. A lock lets one program at a time do something; an election says which of several leads. The others wait in a queue, which is shown here.',
-  hasIt: 'has it',
-  waits: (place: number) => `waits, number ${place}`,
+    'There are no locks or elections. A lock gives one client at a time exclusive access, and an election picks a leader among several clients. Holders and waiters appear here.',
+  holder: 'holder',
+  waits: (place: number) => `waiting (#${place})`,
 }

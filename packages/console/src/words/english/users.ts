@@ -8,79 +8,69 @@ const listed = (users: readonly string[]): string =>
 export const users = {
   // ---- users and roles
   users: 'Users',
-  whatUsersAre: 'There are no users. A user signs in with a password, and may do what its roles allow.',
+  whatUsersAre:
+    'There are no users. A user authenticates with a password and gets the permissions of its roles.',
   roles: 'Roles',
   role: 'Role',
   whatRolesAre:
-    'There are no roles. A role allows reading or writing some keys, and users get it: one for each program, say.',
-  noRole: 'no role',
+    'There are no roles. A role is a set of read and write permissions that you grant to users, such as one role per application.',
+  noRole: 'no roles',
   authenticationIsOff:
-    'Authentication is off: everybody may do everything. What is below counts once it is on.',
-  authenticationIsOn: 'Authentication is on: everybody has to sign in, and may do what their roles allow.',
-  whoMay: 'Who may read or write this key?',
+    'Authentication is disabled: every client has full access. The users and roles below apply once it is enabled.',
+  authenticationIsOn:
+    'Authentication is enabled: clients must authenticate, and their roles determine their permissions.',
+  checkAccess: 'Check access to a key',
   mayDo: (reads: boolean, writes: boolean): string =>
-    reads && writes
-      ? 'may read and write it'
-      : reads
-        ? 'may read it'
-        : writes
-          ? 'may write it'
-          : 'may do neither',
-  mayAll: 'may do everything',
-  accesses: { read: 'reads', write: 'writes', readwrite: 'reads and writes' },
+    reads && writes ? 'read and write' : reads ? 'read only' : writes ? 'write only' : 'no access',
+  fullAccess: 'full access',
+  accesses: { read: 'read', write: 'write', readwrite: 'read and write' },
   allKeys: 'all keys',
-  nothing: 'nothing',
-  whatYouMayDo: 'What you may do',
-  whoGivesRoles: 'Whoever looks after the cluster can give you more roles.',
+  nothing: 'none',
+  yourPermissions: 'Your permissions',
+  whoGivesRoles: 'An administrator can grant you more roles.',
 
-  // ---- users and roles are changed
+  // ---- changing users and roles
   newUser: 'New user',
-  withoutColon: 'A name without a colon: behind it, etcdctl expects the password',
-  showPassword: 'Show what I type',
-  byCertificate: 'Without a password: a client certificate with this name will do',
+  withoutColon: 'The name must not contain a colon, which etcdctl treats as the start of the password',
+  showPassword: 'Show password',
+  byCertificate: 'No password: authenticate with a client certificate that has this common name',
   newPassword: 'New password',
   change: 'Change',
-  whatNewPasswordDoes: 'Whoever uses the old one has to sign in again. Programs need the new one, too.',
-  whatDeletingUserDoes: 'Whoever is signed in as this user is refused at once. What he has written stays.',
-  needsRole: 'None yet: without a role it may do nothing.',
-  giveRole: 'Give a role',
-  give: 'Give',
-  takeAway: 'Take away',
-  whatTakingRoleDoes: (user: string) => `At once, ${user} may do only what the other roles allow.`,
-  rootMayAll:
-    'Whoever has this role may do everything: read and write all keys, and change users and members.',
-  whatItMayDo: 'What it may do',
+  newPasswordEffect: 'Clients that use the old password must authenticate again with the new one.',
+  deleteUserEffect: 'Requests from this user are rejected immediately. Keys that the user wrote are kept.',
+  needsRole: 'This user has no roles, and therefore no permissions.',
+  grantRole: 'Grant role',
+  grant: 'Grant',
+  revoke: 'Revoke',
+  revokeRoleEffect: (user: string) => `${user} immediately loses the permissions that only this role grants.`,
+  rootMayAll: 'This role grants full access: reading and writing all keys, and managing users and members.',
+  effectivePermissions: 'Effective permissions',
   newRole: 'New role',
-  whatItAllows: 'What it allows',
-  allowsNothing: 'nothing yet',
-  nobodyHasRole: 'Nobody has this role.',
-  allowMore: 'Allow more',
-  allow: 'Allow',
-  itMay: 'Users with this role may',
-  mayAccess: { read: 'read', write: 'write', readwrite: 'read and write' },
-  whichKeys: 'Which keys?',
-  kindsOfKeys: {
-    prefix: 'all that begin so',
-    one: 'a single one',
-    range: 'all from one to another',
-    all: 'all keys',
-  },
-  keyFields: { prefix: 'They begin with', one: 'Key', range: 'The first one' },
-  endOfRange: 'The first one behind them; empty: there is none',
-  noKeysBetween: 'No key lies between these two. They are in the order of their bytes.',
+  permissions: 'Permissions',
+  allowsNothing: 'no permissions',
+  nobodyHasRole: 'No user has this role.',
+  addPermission: 'Add permission',
+  allow: 'Grant',
+  accessType: 'Access',
+  mayAccess: { read: 'Read', write: 'Write', readwrite: 'Read and write' },
+  scope: 'Scope',
+  kindsOfKeys: { prefix: 'Keys with a prefix', one: 'Single key', range: 'Key range', all: 'All keys' },
+  keyFields: { prefix: 'Prefix', one: 'Key', range: 'Start key' },
+  endOfRange: 'End key (exclusive; empty for no upper bound)',
+  noKeysBetween: 'The range is empty. The end key must sort after the start key in byte order.',
   concerns: (users: readonly string[]) =>
-    users.length === 0 ? 'Nobody has this role yet.' : `This counts at once, for ${listed(users)}.`,
-  turnOn: 'Turn on',
-  turnOnTitle: 'Turn authentication on?',
-  whatTurningOnDoes:
-    'Everybody has to sign in from then on, programs too: whoever has no user is refused at once.',
+    users.length === 0 ? 'No user has this role yet.' : `This takes effect immediately for ${listed(users)}.`,
+  enable: 'Enable',
+  enableTitle: 'Enable authentication?',
+  enableEffect:
+    'All clients, including your applications, must then authenticate. Anonymous requests are rejected immediately.',
   rootSignsIn:
-    'You will sign in as root, who may do everything. If nobody knows its password, give it a new one first.',
+    'You will sign in as root, which has full access. If you do not know its password, set a new one first.',
   rootIsMissing:
-    'Somebody has to look after the cluster then: this creates the user root, who may do everything.',
-  passwordOfRoot: 'Password of root',
-  turnOff: 'Turn off',
-  turnOffTitle: 'Turn authentication off?',
-  whatTurningOffDoes:
-    'Whoever reaches a member may read and change everything then, without a password. Users and roles are kept until it is on again.',
+    'Authentication requires an administrator, so this also creates the root user, which has full access.',
+  passwordOfRoot: 'Root password',
+  disable: 'Disable',
+  disableTitle: 'Disable authentication?',
+  disableEffect:
+    'Any client that can reach a member will have full access without a password. Users and roles are kept.',
 }

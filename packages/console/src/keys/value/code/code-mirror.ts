@@ -1,4 +1,4 @@
-/** The editor, which is loaded when the first value is shown. */
+/** The CodeMirror setup. It is a separate bundle that is loaded on demand. */
 import { defaultKeymap, history, historyKeymap } from '@codemirror/commands'
 import { json } from '@codemirror/lang-json'
 import { yaml } from '@codemirror/lang-yaml'
@@ -15,23 +15,23 @@ export interface EditorOptions {
   readonly text: string
   readonly format: Format
   readonly isReadOnly: boolean
-  /** What the text is, for those who do not see it. */
+  /** The accessible name. */
   readonly label: string
-  /** Another text, whose differences are shown. */
+  /** If set, the editor shows a diff against this text. */
   readonly original?: string | undefined
-  /** Gets the whole text after each change, and the first line with a mistake, where its format shows one. */
+  /** Called after each edit with the whole text and the number of the first line with a syntax error, if any. */
   readonly onChange?: (text: string, wrongLine: number | undefined) => void
 }
 
 const languages = { json, yaml } as const
 const lineEnds = new Compartment()
 
-/** Shows a text within `parent`. @returns the editor, to be destroyed by its owner */
+/** Mounts an editor in `parent`. The caller must destroy it. */
 export function createEditor(parent: HTMLElement, options: EditorOptions): EditorView {
   const { text, format, isReadOnly, label, original, onChange } = options
-  // While somebody writes, a line may have any number of bytes.
+  // Byte offsets are shown only when read-only, because an edited line can have any number of bytes.
   const isDump = format === 'hex' && isReadOnly
-  // In a tree of its own, the editor may add its styles: the page allows none but those of its files.
+  // The Content Security Policy forbids inline styles, but in a shadow root the editor can add its own.
   const root = parent.shadowRoot ?? parent.attachShadow({ mode: 'open' })
   const extensions: Extension[] = [
     lineEnds.of(EditorState.lineSeparator.of(separatorOf(text))),
@@ -60,7 +60,7 @@ export function createEditor(parent: HTMLElement, options: EditorOptions): Edito
   return new EditorView({ parent: root, root, state: EditorState.create({ doc: text, extensions }) })
 }
 
-/** Shows another text, as a change of the one before: what somebody looks at stays where it is. */
+/** Replaces the text with a minimal change, which preserves the scroll position. */
 export function showText(view: EditorView, text: string): void {
   const separator = separatorOf(text)
   const before = view.state.doc.toString()
@@ -77,12 +77,12 @@ export function showText(view: EditorView, text: string): void {
   })
 }
 
-/** What ends the lines: only that, so that all other characters stay as they are. */
+/** Picks a single line separator, so that the editor does not normalize other line endings. */
 function separatorOf(text: string): string {
   return /\r\n/.test(text) && !/(?<!\r)\n/.test(text) ? '\r\n' : '\n'
 }
 
-/** The first line that the format does not allow. */
+/** The first line with a syntax error. */
 function wrongLineIn(state: EditorState): number | undefined {
   let at: number | undefined
   syntaxTree(state).iterate({
@@ -94,7 +94,7 @@ function wrongLineIn(state: EditorState): number | undefined {
   return at === undefined ? undefined : state.doc.lineAt(at).number
 }
 
-/** The buttons beside a difference: keep what is written here, or take what is there. */
+/** The buttons that resolve a conflict: keep the local text or take the stored one. */
 function mergeControl(type: 'accept' | 'reject', action: (event: MouseEvent) => void): HTMLElement {
   const button = document.createElement('button')
   button.textContent = words.mergeControls[type]

@@ -1,4 +1,4 @@
-/** The editor in the colours of the page, whose variables reach into it. */
+/** The editor theme. It uses the page's CSS variables, which are inherited into the shadow root. */
 import { HighlightStyle } from '@codemirror/language'
 import { EditorView } from '@codemirror/view'
 import { tags } from '@lezer/highlight'

@@ -2,8 +2,8 @@ import { useState } from 'preact/hooks'
 import type { VNode } from 'preact'
 import { Icon, type IconName } from './icon.tsx'
 
-/** A button that opens a question: with words, or with a picture alone. */
-export function AskButton({
+/** A button that opens a dialog. */
+export function DialogButton({
   text,
   icon,
   isQuiet = false,
@@ -13,24 +13,24 @@ export function AskButton({
   readonly text: string
   readonly icon?: IconName
   readonly isQuiet?: boolean
-  /** The text is read out, and shown by a mouse that rests. */
+  /** Use the text only as the tooltip and the accessible name. */
   readonly isIconOnly?: boolean
-  /** Makes the question. @param onEnd closes it */
+  /** Renders the dialog. @param onEnd closes it */
   readonly children: (onEnd: () => void) => VNode
 }): VNode {
-  const [isAsking, setAsking] = useState(false)
+  const [isOpen, setOpen] = useState(false)
   return (
     <>
       <button
         type="button"
         class={isIconOnly ? 'quiet icon-only' : isQuiet ? 'quiet' : ''}
         {...(isIconOnly && { title: text, 'aria-label': text })}
-        onClick={() => setAsking(true)}
+        onClick={() => setOpen(true)}
       >
         {icon && <Icon name={icon} />}
         {!isIconOnly && text}
       </button>
-      {isAsking && children(() => setAsking(false))}
+      {isOpen && children(() => setOpen(false))}
     </>
   )
 }

@@ -1,6 +1,32 @@
-import { useState } from 'preact/hooks'
 import type { VNode } from 'preact'
+import { useState } from 'preact/hooks'
 import { words } from '../words/words.ts'
+
+interface NameFieldProps {
+  readonly value: string
+  readonly onInput: (name: string) => void
+}
+
+/** The input for a user or role name. */
+export function NameField({ value, onInput }: NameFieldProps): VNode {
+  return (
+    <label>
+      {words.name}
+      <input
+        value={value}
+        required
+        // `etcdctl` treats the text after a colon as the password.
+        pattern="[^:]+"
+        title={words.withoutColon}
+        autofocus
+        autocomplete="off"
+        autocapitalize="none"
+        spellcheck={false}
+        onInput={({ currentTarget }) => onInput(currentTarget.value)}
+      />
+    </label>
+  )
+}
 
 interface PasswordFieldProps {
   readonly label: string
@@ -8,7 +34,7 @@ interface PasswordFieldProps {
   readonly onInput: (password: string) => void
 }
 
-/** Takes a new password, which one can look at instead of typing it twice. */
+/** The input for a new password. It can be revealed, so there is no confirmation field. */
 export function PasswordField({ label, value, onInput }: PasswordFieldProps): VNode {
   const [isShown, setShown] = useState(false)
   return (

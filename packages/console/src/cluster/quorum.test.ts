@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Member, Status } from '@etcd-ts/client/web'
-import { type MemberChange, type Votes, votesAfter } from './votes.ts'
+import { type MemberChange, type Quorum, quorumAfter } from './quorum.ts'
 
 const [a, b, c, learner] = [1n, 2n, 3n, 4n].map((id): Member => ({
   id,
@@ -11,7 +11,7 @@ const [a, b, c, learner] = [1n, 2n, 3n, 4n].map((id): Member => ({
   isLearner: id === 4n,
 })) as [Member, Member, Member, Member]
 
-const cases: readonly (readonly [string, MemberChange, readonly bigint[], Votes])[] = [
+const cases: readonly (readonly [string, MemberChange, readonly bigint[], Quorum])[] = [
   ['a fourth voter helps nobody', { adds: 'voter' }, [], { voters: 4, needed: 3, spare: 0 }],
   ['a learner changes nothing', { adds: 'learner' }, [], { voters: 3, needed: 2, spare: 1 }],
   ['of three, two remain', { removes: c }, [], { voters: 2, needed: 2, spare: 0 }],
@@ -33,6 +33,6 @@ for (const [name, change, away, votes] of cases) {
       peers,
       quotaBytes: undefined,
     }
-    assert.deepEqual(votesAfter(facts, change), votes)
+    assert.deepEqual(quorumAfter(facts, change), votes)
   })
 }

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { bytesOf, textOf } from '@etcd-ts/api'
 import { everything, type Keys, prefix, range } from '@etcd-ts/client/web'
 import { compareKeys, endOf } from './key-order.ts'
-import { joined, within } from './rights.ts'
+import { joined, within } from './access.ts'
 
 function shown(ranges: readonly Keys[]): string[] {
   return ranges.map(({ from, to }) => `${textOf(from)}..${to === undefined ? '' : textOf(to)}`)
@@ -15,10 +15,10 @@ test('permissions that overlap or touch are one range', () => {
 })
 
 test('of a folder one reads what one may', () => {
-  const reach = joined([prefix('/app/a/'), prefix('/app/c/'), prefix('/web/')])
-  assert.deepEqual(shown(within(reach, prefix('/app/'))), ['/app/a/../app/a0', '/app/c/../app/c0'])
-  assert.deepEqual(shown(within(reach, prefix('/app/c/deep/'))), ['/app/c/deep/../app/c/deep0'])
-  assert.deepEqual(shown(within(reach, prefix('/other/'))), [])
+  const ranges = joined([prefix('/app/a/'), prefix('/app/c/'), prefix('/web/')])
+  assert.deepEqual(shown(within(ranges, prefix('/app/'))), ['/app/a/../app/a0', '/app/c/../app/c0'])
+  assert.deepEqual(shown(within(ranges, prefix('/app/c/deep/'))), ['/app/c/deep/../app/c/deep0'])
+  assert.deepEqual(shown(within(ranges, prefix('/other/'))), [])
   assert.deepEqual(shown(within([everything], prefix('/x'))), ['/x../y'])
 })
 

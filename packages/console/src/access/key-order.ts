@@ -1,11 +1,11 @@
-/** The order of keys: that of their bytes, which differs from that of JavaScript's strings. */
+/** Compares keys by their bytes, as etcd does. JavaScript compares UTF-16 code units, which gives a different order. */
 import { bytesOf, compareBytes, joinBytes } from '@etcd-ts/api'
 
 export function compareKeys(a: string, b: string): number {
   return compareBytes(bytesOf(a), bytesOf(b))
 }
 
-/** The smallest key above `key`: the end of the range that holds it alone. */
+/** The successor of `key`, which is the end of the range that contains only `key`. */
 export function endOf(key: string | Uint8Array): Uint8Array {
   return joinBytes([typeof key === 'string' ? bytesOf(key) : key, Uint8Array.of(0)])
 }

@@ -1,12 +1,12 @@
 import type { VNode } from 'preact'
 import { tokenCommand } from '../commands/auth-commands.ts'
 import { type Commands, needsToken } from '../commands/command-line.ts'
-import { commandTarget } from '../session/command-target.ts'
+import { commandTarget } from '../session/session.ts'
 import { words } from '../words/words.ts'
 import { CopyButton } from './copy-button.tsx'
 
-/** What to type for the same as an action of the console. */
-export function SameAs({ commands }: { readonly commands: Commands }): VNode {
+/** Shows the `etcdctl` and `curl` equivalents of an action. */
+export function EquivalentCommands({ commands }: { readonly commands: Commands }): VNode {
   return (
     <details class="same-as">
       <summary>{words.asCommand}</summary>
@@ -22,12 +22,12 @@ export function SameAs({ commands }: { readonly commands: Commands }): VNode {
   )
 }
 
-/** A command to copy. @param name the program */
+/** A command line with a copy button. @param name the program, for the button's label */
 export function Command({ name, text }: { readonly name: string; readonly text: string }): VNode {
   return (
     <div class="command">
       <pre tabIndex={0}>{text}</pre>
-      <CopyButton text={text} says={words.copyCommand(name)} />
+      <CopyButton text={text} label={words.copyCommand(name)} />
     </div>
   )
 }

@@ -4,33 +4,33 @@ import type { Commands } from '../commands/command-line.ts'
 import { failureText } from '../words/failure.ts'
 import { words } from '../words/words.ts'
 import { Dialog } from './dialog.tsx'
-import { SameAs } from './same-as.tsx'
+import { EquivalentCommands } from './equivalent-commands.tsx'
 
-export interface QuestionProps {
+export interface ConfirmDialogProps {
   readonly title: string
-  /** What will happen. */
+  /** Describes the effect of the action. */
   readonly children: ComponentChildren
-  /** What the button says that does it. */
+  /** The label of the confirm button. */
   readonly action: string
-  /** Whether something is lost by it. */
-  readonly isLoss?: boolean
-  /** What to type for the same. */
+  /** Styles the confirm button as dangerous, and focuses Cancel. */
+  readonly isDestructive?: boolean
+  /** The equivalent commands. */
   readonly commands: Commands
-  /** Does it. What it throws is shown, and the question stays. */
+  /** Performs the action. If it throws, the dialog stays open and shows the error. */
   readonly run: () => Promise<void>
   readonly onEnd: () => void
 }
 
-/** Says what an action will do, and does it when somebody agrees. */
-export function Question({
+/** Asks the user to confirm an action, and then runs it. */
+export function ConfirmDialog({
   title,
   children,
   action,
-  isLoss = false,
+  isDestructive = false,
   commands,
   run,
   onEnd,
-}: QuestionProps): VNode {
+}: ConfirmDialogProps): VNode {
   const [failure, setFailure] = useState('')
   const [isBusy, setBusy] = useState(false)
   const go = async (): Promise<void> => {
@@ -57,12 +57,12 @@ export function Question({
             {failure}
           </p>
         )}
-        <SameAs commands={commands} />
+        <EquivalentCommands commands={commands} />
         <div class="actions">
-          <button type="button" autofocus={isLoss} onClick={onEnd}>
+          <button type="button" autofocus={isDestructive} onClick={onEnd}>
             {words.cancel}
           </button>
-          <button class={isLoss ? 'danger' : 'primary'} disabled={isBusy}>
+          <button class={isDestructive ? 'danger' : 'primary'} disabled={isBusy}>
             {action}
           </button>
         </div>

@@ -1,29 +1,27 @@
-/** What one does with users. */
+/** Dialogs that change users. */
 import { useState } from 'preact/hooks'
 import type { VNode } from 'preact'
 import {
   addUserCommands,
   deleteUserCommands,
-  giveRoleCommands,
+  grantRoleCommands,
   passwordCommands,
-  takeRoleCommands,
+  revokeRoleCommands,
 } from '../commands/auth-commands.ts'
-import { Question } from '../parts/question.tsx'
-import { ROOT } from '../rights/rights.ts'
+import { ConfirmDialog } from '../parts/confirm-dialog.tsx'
+import { ROOT } from '../access/access.ts'
 import { go } from '../route/location.ts'
-import { commandTarget } from '../session/command-target.ts'
-import { ask, session, signIn } from '../session/session.ts'
+import { commandTarget, request, session, signIn } from '../session/session.ts'
 import { words } from '../words/words.ts'
-import { NameField } from './name-field.tsx'
-import { PasswordField } from './password-field.tsx'
+import { NameField, PasswordField } from './fields.tsx'
 import { change, type Role, type User } from './users.ts'
 
-interface AskUserProps {
+interface UserDialogProps {
   readonly user: string
   readonly onEnd: () => void
 }
 
-/** Creates a user, and goes on to its page, where it gets its roles. */
+/** Creates a user and opens its page, where roles can be granted. */
 export function NewUser({ onEnd }: { readonly onEnd: () => void }): VNode {
   const [name, setName] = useState('')
   const [password, setPassword] = useState('')
@@ -33,7 +31,7 @@ export function NewUser({ onEnd }: { readonly onEnd: () => void }): VNode {
     go({ page: 'user', name })
   }
   return (
-    <Question
+    <ConfirmDialog
       title={words.newUser}
       action={words.create}
       commands={addUserCommands(commandTarget(), name || 'NAME', hasPassword)}
@@ -50,18 +48,18 @@ export function NewUser({ onEnd }: { readonly onEnd: () => void }): VNode {
         />
         {words.byCertificate}
       </label>
-    </Question>
+    </ConfirmDialog>
   )
 }
 
-export function NewPassword({ user, onEnd }: AskUserProps): VNode {
+export function NewPassword({ user, onEnd }: UserDialogProps): VNode {
   const [password, setPassword] = useState('')
   const run = async (): Promise<void> => {
-    await ask((etcd) => etcd.users.setPassword(user, password))
+    await request((etcd) => etcd.users.setPassword(user, password))
     if (user === session.peek().user) await signIn(user, password)
   }
   return (
-    <Question
+    <ConfirmDialog
       title={`${words.newPassword}: ${user}`}
       action={words.change}
       commands={passwordCommands(commandTarget(), user)}
@@ -69,32 +67,32 @@ export function NewPassword({ user, onEnd }: AskUserProps): VNode {
       onEnd={onEnd}
     >
       <PasswordField label={words.newPassword} value={password} onInput={setPassword} />
-      <p>{words.whatNewPasswordDoes}</p>
-    </Question>
+      <p>{words.newPasswordEffect}</p>
+    </ConfirmDialog>
   )
 }
 
-export function DeleteUser({ user, onEnd }: AskUserProps): VNode {
+export function DeleteUser({ user, onEnd }: UserDialogProps): VNode {
   const run = async (): Promise<void> => {
     await change((etcd) => etcd.users.remove(user))
     go({ page: 'users' }, { replace: true })
   }
   return (
-    <Question
+    <ConfirmDialog
       title={`${words.delete}: ${user}`}
       action={words.delete}
-      isLoss
+      isDestructive
       commands={deleteUserCommands(commandTarget(), user)}
       run={run}
       onEnd={onEnd}
     >
-      <p>{words.whatDeletingUserDoes}</p>
-    </Question>
+      <p>{words.deleteUserEffect}</p>
+    </ConfirmDialog>
   )
 }
 
-/** @param roles all that there are */
-export function GiveRole({
+/** @param roles all existing roles */
+export function GrantRole({
   user: { name, roles: had },
   roles,
   onEnd,
@@ -103,15 +101,15 @@ export function GiveRole({
   readonly roles: readonly Role[]
   readonly onEnd: () => void
 }): VNode {
-  // The role `root` need not exist for that.
+  // The root role can be granted without having been created.
   const names = [...roles.map(({ name }) => name).filter((role) => role !== ROOT), ROOT]
   const offered = names.filter((role) => !had.includes(role))
   const [chosen, choose] = useState(offered[0] ?? ROOT)
   return (
-    <Question
-      title={`${words.giveRole}: ${name}`}
-      action={words.give}
-      commands={giveRoleCommands(commandTarget(), name, chosen)}
+    <ConfirmDialog
+      title={`${words.grantRole}: ${name}`}
+      action={words.grant}
+      commands={grantRoleCommands(commandTarget(), name, chosen)}
       run={() => change((etcd) => etcd.users.grant(name, chosen))}
       onEnd={onEnd}
     >
@@ -124,20 +122,20 @@ export function GiveRole({
         </select>
       </label>
       {chosen === ROOT && <p class="note warn">{words.rootMayAll}</p>}
-    </Question>
+    </ConfirmDialog>
   )
 }
 
-export function TakeRole({ user, role, onEnd }: AskUserProps & { readonly role: string }): VNode {
+export function RevokeRole({ user, role, onEnd }: UserDialogProps & { readonly role: string }): VNode {
   return (
-    <Question
-      title={`${words.takeAway}: ${role}`}
-      action={words.takeAway}
-      commands={takeRoleCommands(commandTarget(), user, role)}
+    <ConfirmDialog
+      title={`${words.revoke}: ${role}`}
+      action={words.revoke}
+      commands={revokeRoleCommands(commandTarget(), user, role)}
       run={() => change((etcd) => etcd.users.revoke(user, role))}
       onEnd={onEnd}
     >
-      <p>{words.whatTakingRoleDoes(user)}</p>
-    </Question>
+      <p>{words.revokeRoleEffect(user)}</p>
+    </ConfirmDialog>
   )
 }

@@ -1,24 +1,25 @@
 import { useState } from 'preact/hooks'
 import type { VNode } from 'preact'
 import { compactCommands, defragmentCommands } from '../commands/cluster-commands.ts'
-import { AskButton } from '../parts/ask-button.tsx'
-import { tell, tellFailure } from '../parts/notices.ts'
-import { Question } from '../parts/question.tsx'
+import { DialogButton } from '../parts/dialog-button.tsx'
+import { notify, notifyError } from '../parts/notices.ts'
+import { ConfirmDialog } from '../parts/confirm-dialog.tsx'
 import { saveFile } from '../parts/save-file.ts'
-import { commandTarget } from '../session/command-target.ts'
-import { ask } from '../session/session.ts'
+import { commandTarget, request } from '../session/session.ts'
 import { words } from '../words/words.ts'
 import { readCluster } from './cluster.ts'
 
-/** What one does for the store now and then. */
-export function Upkeep({ revision }: { readonly revision: number }): VNode {
+/** Maintenance actions: snapshot, compaction and defragmentation. */
+export function Maintenance({ revision }: { readonly revision: number }): VNode {
   return (
     <div class="toolbar">
-      <button type="button" onClick={() => void saveBackup().catch(tellFailure)}>
-        {words.saveBackup}
+      <button type="button" onClick={() => void saveBackup().catch(notifyError)}>
+        {words.downloadSnapshot}
       </button>
-      <AskButton text={words.compact}>{(onEnd) => <Compact newest={revision} onEnd={onEnd} />}</AskButton>
-      <AskButton text={words.defragment}>{(onEnd) => <Defragment onEnd={onEnd} />}</AskButton>
+      <DialogButton text={words.compact}>
+        {(onEnd) => <Compact newest={revision} onEnd={onEnd} />}
+      </DialogButton>
+      <DialogButton text={words.defragment}>{(onEnd) => <Defragment onEnd={onEnd} />}</DialogButton>
     </div>
   )
 }
@@ -26,19 +27,19 @@ export function Upkeep({ revision }: { readonly revision: number }): VNode {
 function Compact({ newest, onEnd }: { readonly newest: number; readonly onEnd: () => void }): VNode {
   const [revision, setRevision] = useState(newest)
   const run = async (): Promise<void> => {
-    await ask((etcd) => etcd.compact(revision, { physical: true }))
-    tell({ text: words.compacted(revision) })
+    await request((etcd) => etcd.compact(revision, { physical: true }))
+    notify({ text: words.compacted(revision) })
   }
   return (
-    <Question
+    <ConfirmDialog
       title={words.compactTitle}
       action={words.compact}
-      isLoss
+      isDestructive
       commands={compactCommands(commandTarget(), revision)}
       run={run}
       onEnd={onEnd}
     >
-      <p>{words.whatCompactDoes}</p>
+      <p>{words.compactEffect}</p>
       <label>
         {words.upToRevision}
         <input
@@ -50,39 +51,39 @@ function Compact({ newest, onEnd }: { readonly newest: number; readonly onEnd: (
           onInput={({ currentTarget }) => setRevision(currentTarget.valueAsNumber || newest)}
         />
       </label>
-    </Question>
+    </ConfirmDialog>
   )
 }
 
 function Defragment({ onEnd }: { readonly onEnd: () => void }): VNode {
   const run = async (): Promise<void> => {
-    await ask((etcd, { core }) => etcd.maintenance.defragment(core.endpoint))
-    tell({ text: words.defragmented })
+    await request((etcd, { core }) => etcd.maintenance.defragment(core.endpoint))
+    notify({ text: words.defragmented })
     await readCluster()
   }
   return (
-    <Question
+    <ConfirmDialog
       title={words.defragmentTitle}
       action={words.defragment}
       commands={defragmentCommands(commandTarget())}
       run={run}
       onEnd={onEnd}
     >
-      <p>{words.whatDefragmentDoes}</p>
-    </Question>
+      <p>{words.defragmentEffect}</p>
+    </ConfirmDialog>
   )
 }
 
-/** Saves what `etcdctl snapshot save` does. */
+/** Downloads the same file as `etcdctl snapshot save`. */
 async function saveBackup(): Promise<void> {
-  tell({ text: words.readingBackup })
-  const parts = await ask(async (etcd, { core }) => {
+  notify({ text: words.downloadingSnapshot })
+  const parts = await request(async (etcd, { core }) => {
     const parts: Blob[] = []
-    // The browser keeps blobs on its disk when they grow.
+    // Browsers spill large blobs to disk, so the snapshot need not fit in memory.
     for await (const part of etcd.maintenance.snapshot(core.endpoint)) parts.push(new Blob([part.slice()]))
     return parts
   })
   const name = `etcd-${new Date().toISOString().slice(0, 16).replace(/\D/g, '-')}.db`
   saveFile(new Blob(parts), name)
-  tell({ text: words.backupSaved(name) })
+  notify({ text: words.snapshotSaved(name) })
 }

@@ -1,7 +1,7 @@
 import { textOf } from '@etcd-ts/api'
 import { everything, type Key, type Keys, prefix, range } from '@etcd-ts/client/web'
 
-/** Keys in the way in which people name them. */
+/** A key range in the form that users enter and read. */
 export type NamedKeys =
   | { readonly are: 'all' }
   | { readonly are: 'one' | 'prefix'; readonly text: string }
@@ -19,7 +19,7 @@ export function namedKeys(keys: Key | Keys): NamedKeys {
     : { are: 'range', from, to }
 }
 
-/** The keys that somebody has named. */
+/** The inverse of `namedKeys`. */
 export function keysOf(named: NamedKeys): Key | Keys {
   switch (named.are) {
     case 'all':

@@ -6,19 +6,19 @@ import { addressOf } from '../route/route.ts'
 import { ago } from '../words/amounts.ts'
 import { failureText } from '../words/failure.ts'
 import { words } from '../words/words.ts'
-import type { Happened } from './feed.ts'
+import type { KeyEvent } from './feed.ts'
 import { live, liveFailure } from './live.ts'
 
 const SHOWN = 15
 const PERIOD_MS = 5_000
 
-/** What has happened last to the keys that begin with `start`, as it happens, until somebody stops the list to read it. */
-export function NewestChanges({ start = '' }: { readonly start?: string }): VNode {
+/** A live list of the latest events under the prefix `start`, which the user can filter and pause. */
+export function RecentChanges({ start = '' }: { readonly start?: string }): VNode {
   const [part, setPart] = useState('')
   const newest = useChanges(start, part)
-  const [stopped, setStopped] = useState<readonly Happened[] | undefined>(undefined)
+  const [stopped, setStopped] = useState<readonly KeyEvent[] | undefined>(undefined)
   const changes = stopped ?? newest
-  const says = stopped ? words.goOnWithChanges : words.stopChanges
+  const label = stopped ? words.resumeUpdates : words.pauseUpdates
   const nowMs = useNow()
   if (liveFailure.value !== undefined) return <p class="failure">{failureText(liveFailure.value)}</p>
   if (changes.length === 0 && part === '') return <p class="aside">{words.nothingNew}</p>
@@ -33,8 +33,8 @@ export function NewestChanges({ start = '' }: { readonly start?: string }): VNod
           class="code-input"
           type="search"
           value={part}
-          placeholder={words.partOfKey}
-          aria-label={words.partOfKey}
+          placeholder={words.keyContains}
+          aria-label={words.keyContains}
           autocomplete="off"
           spellcheck={false}
           onInput={({ currentTarget }) => filter(currentTarget.value)}
@@ -43,8 +43,8 @@ export function NewestChanges({ start = '' }: { readonly start?: string }): VNod
           type="button"
           class="icon-only"
           aria-pressed={stopped !== undefined}
-          title={says}
-          aria-label={says}
+          title={label}
+          aria-label={label}
           onClick={() => setStopped(stopped ? undefined : newest)}
         >
           <Icon name={stopped ? 'play' : 'pause'} />
@@ -62,13 +62,16 @@ export function NewestChanges({ start = '' }: { readonly start?: string }): VNod
   )
 }
 
-/** The newest changes of some keys, however much happens to others. @param part of the key */
-function useChanges(start: string, part: string): readonly Happened[] {
+/**
+ * Keeps its own list of matching events, so that writes to other keys cannot evict them. @param part a substring of
+ * the key
+ */
+function useChanges(start: string, part: string): readonly KeyEvent[] {
   const feed = live.value?.feed
-  const [changes, setChanges] = useState<readonly Happened[]>([])
+  const [changes, setChanges] = useState<readonly KeyEvent[]>([])
   useEffect(() => {
     if (feed === undefined) return undefined
-    const isMeant = ({ key }: Happened): boolean => key.startsWith(start) && key.includes(part)
+    const isMeant = ({ key }: KeyEvent): boolean => key.startsWith(start) && key.includes(part)
     setChanges(feed.newest.peek().filter(isMeant).slice(0, SHOWN))
     return feed.listen((all) => {
       const next = all.filter(isMeant).slice(-SHOWN).toReversed()
@@ -78,9 +81,9 @@ function useChanges(start: string, part: string): readonly Happened[] {
   return changes
 }
 
-function ChangeLine({ change, nowMs }: { readonly change: Happened; readonly nowMs: number }): VNode {
+function ChangeLine({ change, nowMs }: { readonly change: KeyEvent; readonly nowMs: number }): VNode {
   const { key, revision, type, atMs } = change
-  // Of a deleted key, what it was before is of interest.
+  // For a deletion, link to the last value before it.
   const at = type === 'deleted' ? revision - 1 : revision
   return (
     <a class="change" href={addressOf({ page: 'keys', key, revision: at })}>
@@ -93,7 +96,7 @@ function ChangeLine({ change, nowMs }: { readonly change: Happened; readonly now
   )
 }
 
-/** The time, as often as the page has to say how long ago something was. */
+/** The current time, updated often enough for relative timestamps. */
 function useNow(): number {
   const [nowMs, setNow] = useState(Date.now())
   useEffect(() => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { contestNames } from './contest-names.ts'
+import { contestNames } from './contests.ts'
 
 test('locks and elections are known by their keys', () => {
   const leases = [

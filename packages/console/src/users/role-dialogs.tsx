@@ -1,32 +1,32 @@
-/** What one does with roles. */
+/** Dialogs that change roles. */
 import { useState } from 'preact/hooks'
 import type { VNode } from 'preact'
 import { compareBytes } from '@etcd-ts/api'
 import type { Permission } from '@etcd-ts/client/web'
 import {
   addRoleCommands,
-  allowCommands,
+  grantPermissionCommands,
   deleteRoleCommands,
-  disallowCommands,
+  revokePermissionCommands,
 } from '../commands/auth-commands.ts'
-import { Question } from '../parts/question.tsx'
+import { ConfirmDialog } from '../parts/confirm-dialog.tsx'
 import { go } from '../route/location.ts'
-import { commandTarget } from '../session/command-target.ts'
+import { commandTarget } from '../session/session.ts'
 import { words } from '../words/words.ts'
 import { KeysChoice } from './keys-choice.tsx'
-import { keysLabel } from './keys-text.tsx'
-import { NameField } from './name-field.tsx'
-import { keysOf, type NamedKeys } from '../rights/named-keys.ts'
+import { keysLabel } from './permissions.tsx'
+import { NameField } from './fields.tsx'
+import { keysOf, type NamedKeys } from '../access/named-keys.ts'
 import { change } from './users.ts'
 
-interface AskRoleProps {
+interface RoleDialogProps {
   readonly role: string
-  /** Who has it. */
+  /** The users that have the role. */
   readonly users: readonly string[]
   readonly onEnd: () => void
 }
 
-/** Creates a role, and goes on to its page, where it gets its permissions. */
+/** Creates a role and opens its page, where permissions can be granted. */
 export function NewRole({ onEnd }: { readonly onEnd: () => void }): VNode {
   const [name, setName] = useState('')
   const run = async (): Promise<void> => {
@@ -34,7 +34,7 @@ export function NewRole({ onEnd }: { readonly onEnd: () => void }): VNode {
     go({ page: 'role', name })
   }
   return (
-    <Question
+    <ConfirmDialog
       title={words.newRole}
       action={words.create}
       commands={addRoleCommands(commandTarget(), name || 'NAME')}
@@ -42,33 +42,32 @@ export function NewRole({ onEnd }: { readonly onEnd: () => void }): VNode {
       onEnd={onEnd}
     >
       <NameField value={name} onInput={setName} />
-    </Question>
+    </ConfirmDialog>
   )
 }
 
-export function DeleteRole({ role, users, onEnd }: AskRoleProps): VNode {
+export function DeleteRole({ role, users, onEnd }: RoleDialogProps): VNode {
   const run = async (): Promise<void> => {
     await change((etcd) => etcd.roles.remove(role))
     go({ page: 'users' }, { replace: true })
   }
   return (
-    <Question
+    <ConfirmDialog
       title={`${words.delete}: ${role}`}
       action={words.delete}
-      isLoss
+      isDestructive
       commands={deleteRoleCommands(commandTarget(), role)}
       run={run}
       onEnd={onEnd}
     >
       <p>{words.concerns(users)}</p>
-    </Question>
+    </ConfirmDialog>
   )
 }
 
 const accesses = ['read', 'write', 'readwrite'] as const satisfies Permission['access'][]
 
-/** Lets a role read or write keys. */
-export function Allow({ role, users, onEnd }: AskRoleProps): VNode {
+export function GrantPermission({ role, users, onEnd }: RoleDialogProps): VNode {
   const [access, setAccess] = useState<Permission['access']>('readwrite')
   const [named, setNamed] = useState<NamedKeys>({ are: 'prefix', text: '' })
   const permission = { keys: keysOf(named), access }
@@ -80,15 +79,15 @@ export function Allow({ role, users, onEnd }: AskRoleProps): VNode {
     await change((etcd) => etcd.roles.grant(role, permission))
   }
   return (
-    <Question
-      title={`${words.allowMore}: ${role}`}
+    <ConfirmDialog
+      title={`${words.addPermission}: ${role}`}
       action={words.allow}
-      commands={allowCommands(commandTarget(), role, permission)}
+      commands={grantPermissionCommands(commandTarget(), role, permission)}
       run={run}
       onEnd={onEnd}
     >
       <label>
-        {words.itMay}
+        {words.accessType}
         <select
           value={access}
           onChange={({ currentTarget }) => setAccess(accesses[currentTarget.selectedIndex]!)}
@@ -102,26 +101,26 @@ export function Allow({ role, users, onEnd }: AskRoleProps): VNode {
       </label>
       <KeysChoice named={named} onChoose={setNamed} />
       <p>{words.concerns(users)}</p>
-    </Question>
+    </ConfirmDialog>
   )
 }
 
-/** @param keys exactly as they were allowed */
-export function Disallow({
+/** @param keys must match the granted range exactly */
+export function RevokePermission({
   role,
   users,
   keys,
   onEnd,
-}: AskRoleProps & { readonly keys: Permission['keys'] }): VNode {
+}: RoleDialogProps & { readonly keys: Permission['keys'] }): VNode {
   return (
-    <Question
-      title={`${words.takeAway}: ${keysLabel(keys)}`}
-      action={words.takeAway}
-      commands={disallowCommands(commandTarget(), role, keys)}
+    <ConfirmDialog
+      title={`${words.revoke}: ${keysLabel(keys)}`}
+      action={words.revoke}
+      commands={revokePermissionCommands(commandTarget(), role, keys)}
       run={() => change((etcd) => etcd.roles.revoke(role, keys))}
       onEnd={onEnd}
     >
       <p>{words.concerns(users)}</p>
-    </Question>
+    </ConfirmDialog>
   )
 }

@@ -1,37 +1,36 @@
 import { useState } from 'preact/hooks'
 import type { VNode } from 'preact'
-import { timeLimitCommands } from '../commands/v2-commands.ts'
-import { tell } from '../parts/notices.ts'
-import { Question } from '../parts/question.tsx'
+import { ttlCommands } from '../commands/v2-commands.ts'
+import { notify } from '../parts/notices.ts'
+import { ConfirmDialog } from '../parts/confirm-dialog.tsx'
 import { words } from '../words/words.ts'
-import { writeNode } from './calls.ts'
-import { v2Target } from './command-target.ts'
-import { type NodeQuestionProps, unlessChanged } from './delete-node.tsx'
+import { writeNode, v2Target } from './calls.ts'
+import { type NodeDialogProps, unlessChanged } from './delete-node.tsx'
 
-/** Says when a key of API 2 is to end, or that it is to stay. */
-export function TimeLimit({ path, node, onEnd }: NodeQuestionProps): VNode {
+/** Sets or removes the TTL of a v2 key. */
+export function TtlDialog({ path, node, onEnd }: NodeDialogProps): VNode {
   const { value = '', ttl, modifiedIndex } = node
   const [seconds, setSeconds] = useState(ttl)
   const run = async (): Promise<void> => {
     const { modifiedIndex: index } = await unlessChanged(() =>
       writeNode(path, { value, ttl: seconds, prevIndex: modifiedIndex }),
     )
-    tell({ text: words.saved(index) })
+    notify({ text: words.saved(index) })
   }
   return (
-    <Question
-      title={words.v2.timeLimit}
+    <ConfirmDialog
+      title={words.v2.setTtl}
       action={words.save}
-      commands={timeLimitCommands(v2Target(), path, value, seconds)}
+      commands={ttlCommands(v2Target(), path, value, seconds)}
       run={run}
       onEnd={onEnd}
     >
       <SecondsInput seconds={seconds} onInput={setSeconds} />
-    </Question>
+    </ConfirmDialog>
   )
 }
 
-/** Seconds that something is to live, or nothing. */
+/** The input for an optional TTL in seconds. */
 export function SecondsInput({
   seconds,
   onInput,
@@ -41,12 +40,12 @@ export function SecondsInput({
 }): VNode {
   return (
     <label>
-      {words.v2.endsAfter}
+      {words.v2.ttlSeconds}
       <input
         type="number"
         min={1}
         value={seconds ?? ''}
-        placeholder={words.v2.stays}
+        placeholder={words.v2.noExpiry}
         onInput={({ currentTarget }) => onInput(currentTarget.valueAsNumber || undefined)}
       />
     </label>

@@ -1,13 +1,13 @@
 import type { VNode } from 'preact'
-import { Command } from './same-as.tsx'
+import { Command } from './equivalent-commands.tsx'
 
-/** Says what belongs in an empty place, and what to type for the first one. */
-export function Lesson({
+/** Explains an empty list and shows commands that create a first entry. */
+export function EmptyState({
   text,
   commands,
 }: {
   readonly text: string
-  /** For `etcdctl`. */
+  /** `etcdctl` command lines. */
   readonly commands: readonly string[]
 }): VNode {
   return (
