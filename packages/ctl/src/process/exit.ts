@@ -6,7 +6,6 @@ export const ExitCode = {
   InvalidInput: 3,
   BadFeature: 4,
   Interrupted: 5,
-  Io: 6,
   BadArguments: 128,
 } as const
 export type ExitCode = (typeof ExitCode)[keyof typeof ExitCode]

@@ -1,0 +1,85 @@
+import { root } from '../../packages/ctl/dist/commands/root.js'
+import { variableOf } from '../../packages/ctl/dist/connection/environment.js'
+import { ExitCode } from '../../packages/ctl/dist/process/exit.js'
+import { ExitCode as V2ExitCode } from '../../packages/ctl/dist/v2/failure.js'
+import { root as v2Root } from '../../packages/ctl/dist/v2/root.js'
+import { commandSections, exitCodeTable, flagTable } from '../command-reference.mjs'
+
+export const path = 'docs/reference/etcdctl.md'
+
+const EXIT_CODES = {
+  Success: 'Success.',
+  Error: 'A request failed or timed out, a check did not pass, or a command or flag is unknown.',
+  BadConnection:
+    'The client could not connect or authenticate, or `lease list`, `timetolive` or `keep-alive` failed.',
+  InvalidInput: 'The input of `txn` or `watch -i` is invalid, or the prefix of `check` is not empty.',
+  BadFeature: 'An output format, sort order, consistency level or workload is not supported.',
+  Interrupted: 'The server canceled a watch, or `snapshot save` failed.',
+  BadArguments: 'The arguments are invalid.',
+}
+
+const V2_EXIT_CODES = {
+  BadArguments:
+    'The arguments are invalid, or a `member`, `user`, `role`, `auth` or `backup` command failed.',
+  BadConnection: 'No endpoint is reachable.',
+  UnknownCommand: 'The command is unknown.',
+  ServerError: 'A request failed, for example because the key does not exist.',
+  ClusterNotHealthy: '`cluster-health` found an unhealthy member.',
+}
+
+export async function render() {
+  return `# etcdctl
+
+\`etcdctl\` is the command-line client. It accepts the commands and flags of etcd's \`etcdctl\` and adds \`audit\`, \`diff\`,
+\`history\`, \`undo\`, \`user can\` and continuous backup (\`snapshot save --every\`). It uses the v3 API unless
+\`ETCDCTL_API=2\` is set. For offline work on snapshots and data directories, see [etcdutl](etcdutl.md).
+
+[Global flags](#global-flags) · [Environment variables](#environment-variables) · [Exit codes](#exit-codes) ·
+[Commands](#commands) · [v2 API](#v2-api)
+
+## Global flags
+
+Flags can appear anywhere before \`--\`. A \`bool\` flag takes no separate value: turn it off with \`--flag=false\`. A
+\`duration\` is written like \`500ms\` or \`1h30m\`, and \`strings\` is a comma-separated list. An empty default means
+false, 0 or the empty string. Every command also accepts \`--help\`.
+
+${flagTable(root.sharedFlags, variableOf)}
+
+## Environment variables
+
+Each global flag can be set by the variable in the table above. Setting both the flag and its variable is an error. An
+invalid value is ignored, and an unknown \`ETCDCTL_\` variable causes a warning.
+
+| variable | meaning |
+| --- | --- |
+| \`ETCDCTL_API\` | \`3\` (the default) or \`2\` |
+| \`ETCDCTL_WATCH_KEY\`, \`ETCDCTL_WATCH_RANGE_END\` | the key and range end for [\`watch\`](#watch) |
+
+## Exit codes
+
+${exitCodeTable(ExitCode, EXIT_CODES)}
+
+\`lock\` with a command exits with that command's exit code.
+
+## Commands
+
+A command name can be abbreviated to any unique prefix. \`<key> [range_end]\` selects the keys from \`<key>\` up to, but
+not including, \`range_end\`.
+
+${await commandSections(root)}
+
+## v2 API
+
+With \`ETCDCTL_API=2\`, \`etcdctl\` has a different set of commands, flags and exit codes, and works on the separate v2
+keyspace. Global flags must precede the command.
+
+${flagTable(v2Root.flags)}
+
+These variables apply when the corresponding flag is not set: \`ETCDCTL_ENDPOINTS\`, \`ETCDCTL_ENDPOINT\`, \`ETCDCTL_PEERS\`,
+\`ETCDCTL_USERNAME\`, \`ETCDCTL_CA_FILE\`, \`ETCDCTL_CERT_FILE\`, \`ETCDCTL_KEY_FILE\`, \`ETCDCTL_DISCOVERY_SRV\` and
+\`ETCDCTL_INSECURE_DISCOVERY\`. \`ETCDCTL_DISCOVERY_SRV_NAME\` sets the suffix of the SRV service name.
+
+${exitCodeTable({ Success: 0, ...V2ExitCode }, { Success: 'Success.', ...V2_EXIT_CODES })}
+
+${await commandSections(v2Root, { program: 'ETCDCTL_API=2 etcdctl', headingPrefix: 'v2 ' })}`
+}
