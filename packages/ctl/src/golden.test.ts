@@ -1,6 +1,6 @@
 /**
- * Recorded calls of real etcdctl that fail before a member is asked: wrong flags, arguments, files, variables.
- * Those that need members are replayed by tests/src/ctl/golden.test.ts.
+ * Replays the recordings of real etcdctl that fail before any request: invalid flags, arguments, files and variables.
+ * tests/src/ctl/golden.test.ts replays those that need a cluster.
  */
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
@@ -46,7 +46,7 @@ interface Step {
 /** Flags of releases after the recorded one. */
 const NEWER = new Set(['kv-27-count-only'])
 const LOG_LINE = /^(stty: |\{"level":|\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d+ [A-Z] \| )/
-/** Said after a call has been made, or by the reference as it crashes. */
+/** Errors that occur only after a request, or in which the recorded etcdctl crashes. */
 const NEEDS_MEMBER =
   /"level":|not supported as output format|marshal unsupported|only for `--write-out|no leader endpoint|exit status|exec: |has keys|canceled by the server|watch request line|^panic|^Error: etcdserver:|Failed to/m
 

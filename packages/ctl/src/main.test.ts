@@ -10,7 +10,7 @@ import { startStub, type StubMethod } from './testing/stub-member.ts'
 
 const { ClusterService, KVService, MaintenanceService } = etcdserverpb
 
-/** A member that answers with fixed messages; gives its endpoint and the requests it gets. */
+/** Starts a stub member with fixed responses. Returns its endpoint and the requests that it receives. */
 async function startMember(
   t: TestContext,
   responses: readonly (readonly [path: string, response: Uint8Array])[],
@@ -53,7 +53,7 @@ for (const { format, stdout } of [
   },
   { format: 'protobuf', stdout: Buffer.from(rangeAnswer).toString('latin1') },
 ]) {
-  void test(`get shows its answer as ${format}`, async (t) => {
+  void test(`get prints its response as ${format}`, async (t) => {
     const { endpoint, requests } = await startMember(t, [[KVService.Range.path, rangeAnswer]])
     const io = new MemoryIo({ ETCDCTL_ENDPOINTS: endpoint })
     const args = ['get', 'a', '--prefix', '--order=descend', '--limit', '9007199254740993', '-w', format]
@@ -67,7 +67,7 @@ for (const { format, stdout } of [
   })
 }
 
-void test('a format that an answer does not have is refused after the call', async (t) => {
+void test('an unsupported format is rejected after the request', async (t) => {
   const { endpoint, requests } = await startMember(t, [[KVService.Range.path, rangeAnswer]])
   const io = new MemoryIo()
   assert.equal(await run(['--endpoints', endpoint, 'get', 'a', '-w', 'table'], io), 4)
@@ -75,7 +75,7 @@ void test('a format that an answer does not have is refused after the call', asy
   assert.equal(requests.length, 1)
 })
 
-void test('an unknown format is refused before the call', async (t) => {
+void test('an unknown format is rejected before the request', async (t) => {
   const { endpoint, requests } = await startMember(t, [[KVService.Range.path, rangeAnswer]])
   const io = new MemoryIo()
   assert.equal(await run(['--endpoints', endpoint, 'get', 'a', '-w', 'JSON'], io), 4)
@@ -209,7 +209,7 @@ for (const { name, args, stdout } of [
   })
 }
 
-void test('a learner is asked for, and bad URLs are not sent', async (t) => {
+void test('member add requests a learner, and does not send invalid URLs', async (t) => {
   const { MemberAdd } = ClusterService
   const response = MemberAdd.response.encode({ header, member: newMember, members })
   const { endpoint, requests } = await startMember(t, [[MemberAdd.path, response]])
@@ -249,7 +249,7 @@ for (const { args, request, stdout } of [
   })
 }
 
-void test('snapshot save without a user tells why there is no snapshot', async (t) => {
+void test('snapshot save without a user reports the authentication error', async (t) => {
   const { Snapshot, Status } = MaintenanceService
   const endpoint = await startStub(t, [
     [
@@ -276,7 +276,7 @@ for (const { args, stderr } of [
   { args: ['enable', '3.4', '3.5'], stderr: 'Error: too many arguments\n' },
   { args: ['enable', ''], stderr: 'Error: target version not provided\n' },
 ]) {
-  void test(`refused: downgrade ${JSON.stringify(args)}`, async () => {
+  void test(`rejected: downgrade ${JSON.stringify(args)}`, async () => {
     const io = new MemoryIo()
     assert.equal(await run(['downgrade', ...args], io), 128)
     assert.equal(io.stderr, stderr)
@@ -330,14 +330,14 @@ for (const { name, args, env, exit, stderr } of [
       /^Usage:\n {3}get \[options\] <key> \[range_end\] \[flags\]\n\nFlags:\n[^]*\nError: invalid txn request: get a --nope\n$/,
   },
 ]) {
-  void test(`refused: ${name}`, async () => {
+  void test(`rejected: ${name}`, async () => {
     const io = new MemoryIo(env, '\nget a --nope\n')
     assert.equal(await run(args, io), exit)
     assert.match(io.stderr, stderr)
   })
 }
 
-void test('help lists the flags that etcdctl 3.4 knows; the others stand in notes before them', async () => {
+void test('help lists the flags of etcdctl 3.4, and newer ones in the notes before them', async () => {
   const [afterError, help] = [new MemoryIo(), new MemoryIo()]
   assert.equal(await run(['get', '--nope'], afterError), 1)
   assert.equal(afterError.stderr, 'Error: unknown flag: --nope\n\nError: unknown flag: --nope\n')
@@ -349,7 +349,7 @@ void test('help lists the flags that etcdctl 3.4 knows; the others stand in note
   assert.match(notes, /^ {10}--count-only\[=false\]/m)
 })
 
-void test('member list needs no quorum unless it is asked for', async (t) => {
+void test('member list needs no quorum by default', async (t) => {
   const { MemberList } = ClusterService
   const response = MemberList.response.encode({ header, members })
   const { endpoint, requests } = await startMember(t, [[MemberList.path, response]])
@@ -363,7 +363,7 @@ void test('member list needs no quorum unless it is asked for', async (t) => {
 })
 
 for (const user of ['a:', ':b', ':', 'a']) {
-  void test(`nobody is authenticated with --user=${user} and no more`, async (t) => {
+  void test(`--user=${user} alone sends no credentials`, async (t) => {
     const { endpoint } = await startMember(t, [[KVService.Range.path, rangeAnswer]])
     const io = new MemoryIo({ ETCDCTL_ENDPOINTS: endpoint }, '\n')
     assert.equal(await run([`--user=${user}`, 'get', 'a'], io), 0)

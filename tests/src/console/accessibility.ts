@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import axe from 'axe-core'
 import type { Page } from 'playwright-core'
 
-/** Fails if axe finds anything that keeps somebody out, or if the page is wider than the window. */
+/** Fails if axe finds an accessibility violation, or if the page is wider than the window. */
 export async function assertReadable(page: Page): Promise<void> {
   await page.evaluate(axe.source)
   const { violations } = await page.evaluate<axe.AxeResults>('axe.run()')

@@ -1,4 +1,4 @@
-/** The client for browsers, in a world that has what browsers have and nothing of Node. */
+/** Runs the browser client in a VM context that has browser globals and none of Node's. */
 import { join } from 'node:path'
 import { createContext, runInContext } from 'node:vm'
 import type * as webClient from '@etcd-ts/client/web'
@@ -17,7 +17,7 @@ const { outputFiles } = buildSync({
   write: false,
 })
 
-/** The client as one script, as a build for browsers makes it. */
+/** The client, bundled for browsers into one script. */
 export const script = outputFiles[0]!.text
 
 const context = createContext({
@@ -26,7 +26,7 @@ const context = createContext({
   atob,
   btoa,
   clearTimeout,
-  // As Node's own `fetch` and WebSocket know them.
+  // Shared with the outer context, so that Node's `fetch` and WebSocket recognize them.
   ArrayBuffer,
   Uint8Array,
   fetch,

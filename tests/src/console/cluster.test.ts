@@ -1,4 +1,4 @@
-/** What the web console does with members and their store. */
+/** Membership and maintenance actions in the web console. */
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { test } from 'node:test'
@@ -10,7 +10,7 @@ import { openConsole, withoutBrowser } from './in-browser.ts'
 const skip = withoutBrowser
 
 test(
-  'members lead and leave, and what that does to the votes is said first',
+  'leadership transfer and membership changes, with a preview of the quorum',
   { skip: skip || skipLong },
   async (t) => {
     const cluster = await ClusterProcess.start(t)
@@ -44,7 +44,7 @@ test(
   },
 )
 
-test('a member that joins later says how it is once the page is loaded anew', { skip }, async (t) => {
+test('a member that joins later shows its status after a reload', { skip }, async (t) => {
   const cluster = await ClusterProcess.start(t, { size: 1 })
   const url = cluster.members[0]!.server.clientUrl
   const { page } = await openConsole(t, { url })
@@ -58,7 +58,7 @@ test('a member that joins later says how it is once the page is loaded anew', { 
   assert.equal(await anew.page.getByRole('button', { name: 'Reload' }).count(), 0)
 })
 
-test('the store is saved, and its history forgotten', { skip }, async (t) => {
+test('snapshot download, compaction and defragmentation', { skip }, async (t) => {
   const { clientUrl: url } = await ServerProcess.start(t)
   const etcd = new Etcd(url)
   freeAfter(t, () => etcd.close())

@@ -1,5 +1,5 @@
-// The commands that the console offers for copying, run in a shell with awkward names: each must do what the console does, and
-// nothing else.
+// Runs the console's equivalent commands in a shell, with names that need quoting. Each must do exactly what the
+// console does.
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
@@ -19,7 +19,7 @@ import { findProgram, freeAfter, makeTempDir, repositoryRoot, skipWithout } from
 const lacking = ['bash', 'curl', 'jq'].find((name) => findProgram(name) === undefined)
 const skip = skipWithout(lacking === undefined, lacking ?? '') ?? false
 
-/** etcd's own `etcdctl` starts several times faster than ours, and people paste the commands for both. */
+/** Prefer etcd's `etcdctl`: it starts several times faster than ours, and users paste the commands into both. */
 const ctlDirectory = dirname(findProgram('etcdctl') ?? join(repositoryRoot, 'bin', 'etcdctl'))
 
 const QUOTES = `a '"\\ $HOME \`id\` !* ?x=%41&#;=键`

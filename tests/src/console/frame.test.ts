@@ -1,4 +1,4 @@
-/** The first page of the web console, and what is around all pages. */
+/** The home page of the web console, navigation and signing in. */
 import { test } from 'node:test'
 import { Etcd } from '@etcd-ts/client'
 import { ClusterProcess, inCi, ServerProcess, skipLong } from '@etcd-ts/testkit'
@@ -14,7 +14,7 @@ const looks = [
   { language: 'zh-CN', dark: false, width: 360, title: '该成员运行正常。' },
 ]
 
-test('the first page says how the cluster is, on each screen and in each language', { skip }, async (t) => {
+test('the home page shows the health at each screen size and in each language', { skip }, async (t) => {
   const { clientUrl: url } = await ServerProcess.start(t)
   for (const { title, ...look } of looks.slice(0, inCi ? 4 : 2)) {
     const { page } = await openConsole(t, { url, ...look })
@@ -24,31 +24,27 @@ test('the first page says how the cluster is, on each screen and in each languag
   }
 })
 
-test(
-  'the member of the page ends: the page says so, and goes on with another',
-  { skip: skip || skipLong },
-  async (t) => {
-    const cluster = await ClusterProcess.start(t)
-    const others = cluster.members.map(({ server }) => server.clientUrl)
-    const opened = await openConsole(t, { url: others[0]!, others, path: '#/keys' })
-    const { page } = opened
-    await page.getByText('There are no keys yet.').waitFor()
-    await page.getByRole('link', { name: 'Cluster' }).click()
-    await page.getByRole('heading', { name: 'All 3 members are healthy.' }).waitFor()
-    opened.expect(/ERR_|WebSocket/)
-    await cluster.members[0]!.kill()
-    await page.getByText('will lose its quorum if another member fails').waitFor()
-    await page.getByRole('link', { name: 'Keys' }).click()
-    await page.getByRole('link', { name: 'Create the first key' }).click()
-    await page.getByLabel('Name', { exact: true }).fill('greeting')
-    await page.getByRole('button', { name: 'Continue' }).click()
-    await page.getByRole('textbox', { name: 'Value' }).fill('hello')
-    await page.getByRole('button', { name: 'Create' }).click()
-    await page.getByText(/^Saved at revision/).waitFor()
-  },
-)
+test('the page reports the failure of its member and fails over', { skip: skip || skipLong }, async (t) => {
+  const cluster = await ClusterProcess.start(t)
+  const others = cluster.members.map(({ server }) => server.clientUrl)
+  const opened = await openConsole(t, { url: others[0]!, others, path: '#/keys' })
+  const { page } = opened
+  await page.getByText('There are no keys yet.').waitFor()
+  await page.getByRole('link', { name: 'Cluster' }).click()
+  await page.getByRole('heading', { name: 'All 3 members are healthy.' }).waitFor()
+  opened.expect(/ERR_|WebSocket/)
+  await cluster.members[0]!.kill()
+  await page.getByText('will lose its quorum if another member fails').waitFor()
+  await page.getByRole('link', { name: 'Keys' }).click()
+  await page.getByRole('link', { name: 'Create the first key' }).click()
+  await page.getByLabel('Name', { exact: true }).fill('greeting')
+  await page.getByRole('button', { name: 'Continue' }).click()
+  await page.getByRole('textbox', { name: 'Value' }).fill('hello')
+  await page.getByRole('button', { name: 'Create' }).click()
+  await page.getByText(/^Saved at revision/).waitFor()
+})
 
-test('the first key of a store is created by keys alone', { skip }, async (t) => {
+test('the first key can be created with the keyboard alone', { skip }, async (t) => {
   const { page } = await openConsole(t)
   await page.getByRole('link', { name: 'Create the first key' }).press('Enter')
   await page.getByRole('button', { name: 'Create' }).press('Enter')
@@ -60,7 +56,7 @@ test('the first key of a store is created by keys alone', { skip }, async (t) =>
   await page.getByRole('link', { name: /created greeting/ }).waitFor()
 })
 
-test('the keys of the keyboard are listed', { skip }, async (t) => {
+test('? lists the keyboard shortcuts', { skip }, async (t) => {
   const { page } = await openConsole(t)
   await page.getByRole('heading', { name: 'The member is healthy.' }).waitFor()
   await page.keyboard.press('?')
@@ -68,14 +64,14 @@ test('the keys of the keyboard are listed', { skip }, async (t) => {
   await assertReadable(page)
   await page.keyboard.press('Escape')
   await page.getByRole('link', { name: 'Keys' }).click()
-  // Shown by what has come after the shortcuts.
+  // This text is rendered after the shortcuts have been registered.
   await page.getByText('There are no keys yet.').waitFor()
   await page.keyboard.press('/')
   await page.keyboard.type('/config')
   await page.waitForURL(/find=\/config$/)
 })
 
-test('one signs in, and what was typed outlives the session', { skip }, async (t) => {
+test('unsaved input survives session expiry and signing in again', { skip }, async (t) => {
   const server = await ServerProcess.start(t)
   const etcd = new Etcd(server.clientUrl)
   await etcd.put('/open', 'old')

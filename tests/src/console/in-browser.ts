@@ -1,19 +1,19 @@
 /**
- * The web console in a real Chromium.
+ * Runs the web console in a real Chromium.
  *
  *     test('a key is changed', { skip: withoutBrowser }, async (t) => {
  *       const { page, server } = await openConsole(t, { path: '#/keys', language: 'zh-CN' })
  *       await page.getByRole('button', { name: '新建' }).click()
  *     })
  *
- * `openConsole` starts a member (or takes a running one), and opens its console in a window of its own. The test fails at its end if
- * the page has logged an error or a warning, if a script has failed, or if the page wanted anything from another place than the
- * members; where the test causes errors itself, it names them: `console.expect(/Failed to load resource/)`. A picture helps to see
- * what is wrong: `await page.screenshot({ path: '/tmp/page.png' })`.
+ * `openConsole` starts a member, or uses a running one, and opens its console in a new browser context. The test
+ * fails at the end if the page logged an error or a warning, threw an exception, or sent a request to anything but
+ * the members. Declare errors that the test provokes with `expect(/Failed to load resource/)`. To debug, take a
+ * screenshot: `await page.screenshot({ path: '/tmp/page.png' })`.
  *
- * `page` is Playwright's (https://playwright.dev/docs/api/class-page), which waits by itself until what it is to click is there.
- * Chromium is that of the system: the one that CHROMIUM names, or Debian's `chromium-headless-shell`, or else the whole browser, which
- * takes more than a second of CPU time for the frame of each window. Without one, the tests are skipped.
+ * `page` is a Playwright page (https://playwright.dev/docs/api/class-page), which waits for elements automatically.
+ * The browser is the one in CHROMIUM, or Debian's `chromium-headless-shell`, or else a full Chromium, which needs
+ * over a second of extra CPU time per window. Without any, the tests are skipped.
  */
 import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'
@@ -31,22 +31,22 @@ import {
 import { type Browser, type BrowserContextOptions, chromium, type Locator, type Page } from 'playwright-core'
 
 export interface ConsoleOptions {
-  /** Default: a member of its own, started with `server`. */
+  /** By default, a new member is started with the options in `server`. */
   readonly url?: string
   readonly server?: ServerOptions
-  /** Members that the page may call beside the one that it comes from, as URLs. */
+  /** URLs of other members that the page may send requests to. */
   readonly others?: readonly string[]
-  /** What follows `/ui/`. */
+  /** The part of the URL after `/ui/`. */
   readonly path?: string
   /** Default: `en`. */
   readonly language?: string
   /** Default: light. */
   readonly dark?: boolean
-  /** Of the window. Default: 1280. */
+  /** The viewport width. Default: 1280. */
   readonly width?: number
   /** Default: 800. */
   readonly height?: number
-  /** What else Playwright knows of a window. */
+  /** Further Playwright options. */
   readonly context?: BrowserContextOptions
 }
 
@@ -54,7 +54,7 @@ export interface OpenConsole {
   readonly page: Page
   /** Undefined when the test has given a `url`. */
   readonly server: ServerProcess | undefined
-  /** Takes errors out that the test causes itself. */
+  /** Allows an error that the test provokes. */
   readonly expect: (error: RegExp) => void
 }
 
@@ -64,19 +64,19 @@ const program =
     .map(findProgram)
     .find((path) => path !== undefined)
 
-/** The option `skip` of tests that need the console's pages. */
+/** The `skip` option for tests that need the built console. */
 export const withoutPages = existsSync(join(repositoryRoot, 'dist', 'console'))
   ? false
   : 'built without the console'
 
-/** The option `skip` of tests that need the browser, too. */
+/** The `skip` option for tests that also need a browser. */
 export const withoutBrowser = withoutPages || (skipWithout(program, 'chromium') ?? false)
 
-/** One for the tests of a file. */
+/** Shared by the tests of a file. */
 let browser: Promise<Browser> | undefined
 after(async () => (await browser)?.close())
 
-/** For a busy machine. */
+/** Generous, because the machine may be busy. */
 const WAIT_MS = 90_000
 
 function launch(): Promise<Browser> {
@@ -84,7 +84,7 @@ function launch(): Promise<Browser> {
     executablePath: program!,
     timeout: WAIT_MS,
     args: [
-      // The browser itself has nothing to ask anybody, and names lead nowhere.
+      // Keep the browser off the network: no background requests, and no DNS.
       '--disable-background-networking',
       '--disable-component-update',
       '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE localhost, EXCLUDE 127.0.0.1',
@@ -93,8 +93,8 @@ function launch(): Promise<Browser> {
 }
 
 /**
- * Writes a text in the place of the editor's. Playwright's `fill` would have Chromium give it the colours of the old text, as
- * styles that the page refuses.
+ * Replaces the editor's text. With Playwright's `fill`, Chromium would copy the old text's colors into inline styles,
+ * which the Content Security Policy rejects.
  */
 export async function rewrite(editor: Locator, text: string): Promise<void> {
   await editor.press('ControlOrMeta+a')
@@ -117,7 +117,7 @@ export async function openConsole(scope: Scope, options: ConsoleOptions = {}): P
   })
   context.setDefaultTimeout(WAIT_MS)
   const faults: string[] = []
-  // Chromium always says so of a watch that is still being opened when the page no longer needs it.
+  // Chromium logs this whenever the page cancels a watch that is still connecting.
   const expected = [/WebSocket is closed before the connection is established/]
   freeAfter(scope, async () => {
     await context.close()

@@ -1,4 +1,4 @@
-/** The keys of API 2 in the web console. */
+/** The v2 keyspace in the web console. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { GrpcClient, type Scope, ServerProcess, freeAfter } from '@etcd-ts/testkit'
@@ -12,7 +12,7 @@ const skip = withoutBrowser
 interface World {
   readonly page: Page
   readonly expect: (error: RegExp) => void
-  /** Calls API 2. @returns its answer */
+  /** Sends a v2 request. @returns the response body */
   readonly call: (method: string, path: string, form?: string) => Promise<Answer>
 }
 
@@ -35,7 +35,7 @@ async function open(scope: Scope, options: ConsoleOptions = {}): Promise<World> 
   return { page, expect, call }
 }
 
-test('directories and keys are a tree of their own, which follows what happens', { skip }, async (t) => {
+test('v2 keys and directories form a separate tree that updates live', { skip }, async (t) => {
   const { page, expect, call } = await open(t)
   expect(/404/) // of a key that is gone
   await page.getByRole('link', { name: 'v2 keys' }).click()
@@ -57,7 +57,7 @@ test('directories and keys are a tree of their own, which follows what happens',
   await page.getByText('Key not found.').waitFor()
 })
 
-test('keys are created, changed and deleted, but never over what is newer', { skip }, async (t) => {
+test('v2 keys are created, updated and deleted without overwriting newer values', { skip }, async (t) => {
   const { page, expect, call } = await open(t, { path: '#/keys?api=2&key=/config/size' })
   expect(/Failed to load resource/) // a comparison that fails, and a key that is gone
   await page.getByText(/^expires in \d+ s$/).waitFor()
@@ -114,7 +114,7 @@ test('a directory is made, filled and deleted', { skip }, async (t) => {
   assert.equal((await call('GET', '/jobs')).errorCode, 100)
 })
 
-test('users of API 2 sign in where guests may see nothing', { skip }, async (t) => {
+test('a v2 user signs in if guests have no access', { skip }, async (t) => {
   const { page, expect, call } = await open(t, { path: '#/keys?api=2' })
   expect(/status of 401/)
   const { origin } = new URL(page.url())
@@ -151,7 +151,7 @@ test('users of API 2 sign in where guests may see nothing', { skip }, async (t) 
   assert.equal((await call('GET', '/config/color')).errorCode, 110)
 })
 
-test('a member without API 2 has no such keys', { skip }, async (t) => {
+test('there is no link to v2 keys if the v2 API is disabled', { skip }, async (t) => {
   const { page, expect } = await openConsole(t, { server: { flags: ['--enable-v2=false'] }, path: '#/keys' })
   expect(/404/)
   const asked = page.waitForResponse(/\/v2\/keys/)

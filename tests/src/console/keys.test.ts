@@ -1,4 +1,4 @@
-/** Keys in the web console: looking at them, and changing them beside others who do. */
+/** Viewing and editing keys in the web console, including concurrent writes. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Etcd, prefix } from '@etcd-ts/client'
@@ -15,7 +15,7 @@ interface World {
   readonly page: Page
 }
 
-/** A console beside a client of the same store. */
+/** Opens a console and a client on the same member. */
 async function open(
   scope: Scope,
   keys: Readonly<Record<string, string | Uint8Array>>,
@@ -29,7 +29,7 @@ async function open(
   return { etcd, url, page }
 }
 
-test('the tree opens by keys, and follows what happens', { skip }, async (t) => {
+test('the tree supports keyboard navigation and updates live', { skip }, async (t) => {
   const { page, etcd } = await open(t, { '/config/color': 'blue', '/config/size': '7', '/jobs/1': 'x' })
   const tree = page.getByRole('tree')
   await tree.getByRole('treeitem', { name: '/config/ 2' }).waitFor()
@@ -47,7 +47,7 @@ test('the tree opens by keys, and follows what happens', { skip }, async (t) => 
   await assertReadable(page)
 })
 
-test('two people change one key, and neither loses anything', { skip }, async (t) => {
+test('concurrent edits of one key are merged without loss', { skip }, async (t) => {
   const { page, etcd, url } = await open(t, { '/text': 'one\ntwo\nthree' }, { path: '#/keys?key=/text' })
   const { page: other } = await openConsole(t, { url, path: '#/keys?key=/text' })
   for (const [each, text] of [
@@ -66,7 +66,7 @@ test('two people change one key, and neither loses anything', { skip }, async (t
   assert.equal((await etcd.get('/text')).value, 'ONE\ntwo\nTHREE')
 })
 
-test('a key is deleted and put back; so is a folder', { skip }, async (t) => {
+test('the deletion of a key or a folder can be undone', { skip }, async (t) => {
   const { page, etcd } = await open(t, { '/a/1': 'x', '/a/2': 'y' }, { path: '#/keys?key=/a/1' })
   await page.getByRole('button', { name: 'Delete', exact: true }).click()
   await assertReadable(page)
@@ -85,7 +85,7 @@ test('a key is deleted and put back; so is a folder', { skip }, async (t) => {
   assert.deepEqual(await valuesOf(etcd), { '/a/1': 'x', '/a/2': 'y' })
 })
 
-test('history shows what a key was, and brings it back', { skip }, async (t) => {
+test('the history shows and restores an old value', { skip }, async (t) => {
   const { page, etcd } = await open(t, { '/k': 'old' })
   await etcd.put('/k', 'new')
   await page.getByRole('treeitem', { name: '/k' }).click()
@@ -97,7 +97,7 @@ test('history shows what a key was, and brings it back', { skip }, async (t) => 
   assert.deepEqual(await valuesOf(etcd), { '/k': 'old' })
 })
 
-test('a change of JSON in one line is shown by its entries', { skip }, async (t) => {
+test('single-line JSON is diffed entry by entry', { skip }, async (t) => {
   const { page, etcd } = await open(t, { '/k': '{"port":80,"tls":true}' })
   const { revision } = await etcd.put('/k', '{"port":81,"tls":true}')
   await page.goto(`${page.url()}?key=/k&revision=${revision}`)
@@ -105,13 +105,13 @@ test('a change of JSON in one line is shown by its entries', { skip }, async (t)
   assert.equal(await page.locator('.cm-changedLine').count(), 1)
 })
 
-test('changes are followed by a part of the key, and wait while somebody reads them', { skip }, async (t) => {
+test('recent changes can be filtered and paused', { skip }, async (t) => {
   const { page, etcd } = await open(t, { '/jobs/1': 'x', '/config/color': 'blue' }, { path: '' })
   const changes = page.getByRole('region', { name: 'Recent changes' })
   await changes.getByRole('link', { name: 'created /jobs/1' }).waitFor()
   await changes.getByLabel('Key contains').fill('color')
   await changes.getByRole('link', { name: '/jobs/1' }).waitFor({ state: 'detached' })
-  // More of them than the page keeps of all keys.
+  // More events than the page's global list keeps.
   await Promise.all(Array.from({ length: 300 }, (_, i) => etcd.put(`/jobs/${i}`, 'y')))
   await etcd.put('/config/color', 'red')
   await changes.getByRole('link', { name: 'updated /config/color' }).waitFor()
@@ -144,7 +144,7 @@ const strange = {
   'turn\u202egnp': '\u202e',
 }
 
-test('strange keys and values are shown as what they are, and stay so', { skip }, async (t) => {
+test('unusual keys and values are shown safely and saved unchanged', { skip }, async (t) => {
   const bytes = Uint8Array.of(0xff, 0, 0x61)
   const { page, etcd } = await open(t, { ...strange, '/bytes': bytes, '/long': 'x'.repeat(1_000_000) })
   for (const name of ['<img src=x onerror=alert(1)>', 'bell\\u{7}', 'turn\\u{202e}gnp']) {

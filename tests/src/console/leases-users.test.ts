@@ -8,7 +8,7 @@ import { openConsole, withoutBrowser } from './in-browser.ts'
 
 const skip = withoutBrowser
 
-test('a lock has its queue, and a lease that is ended lets the next one have it', { skip }, async (t) => {
+test('a lock shows its waiters, and revoking the lease hands it to the next one', { skip }, async (t) => {
   const { clientUrl: url } = await ServerProcess.start(t)
   const etcd = new Etcd(url)
   freeAfter(t, () => etcd.close())
@@ -42,7 +42,7 @@ test('a lock is found among any number of leases', { skip }, async (t) => {
   await page.getByRole('region', { name: '/jobs/nightly' }).getByText('holder').waitFor()
 })
 
-test('one sees who may do what, and each user only what he may', { skip }, async (t) => {
+test('the users page shows permissions, and a user sees only the permitted keys', { skip }, async (t) => {
   const { clientUrl: url } = await ServerProcess.start(t)
   const etcd = new Etcd(url)
   freeAfter(t, () => etcd.close())

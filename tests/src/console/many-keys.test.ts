@@ -1,4 +1,4 @@
-/** The web console beside many keys and many changes: how much it asks for, and how much it keeps, is bounded. */
+/** With many keys and a high write rate, the console's requests and memory use stay bounded. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Etcd, type Step } from '@etcd-ts/client'
@@ -12,7 +12,7 @@ const changes = count({ ci: 5000, local: 2000 })
 const KEYS_PER_TXN = 1000
 const skip = withoutBrowser
 
-/** Puts as many keys as `nameOf` is to name. */
+/** Puts `total` keys, named by `nameOf`. */
 async function fill(etcd: Etcd, total: number, nameOf: (i: number) => string): Promise<void> {
   let next = 0
   const work = async (): Promise<void> => {
@@ -41,7 +41,7 @@ async function start(scope: Scope): Promise<World> {
   return { etcd, url }
 }
 
-/** What the page has asked for, until it is asked anew. */
+/** Returns a function that yields the page's KV requests since its previous call. */
 function callsOf(page: Page): () => readonly string[] {
   let calls: string[] = []
   page.on('request', (request) => calls.push(request.url()))
@@ -52,7 +52,7 @@ function callsOf(page: Page): () => readonly string[] {
   }
 }
 
-/** Lines that the page knows of, and those of them that are in it. */
+/** The number of rows that the tree has loaded, and the number in the DOM. */
 async function linesOf(page: Page): Promise<{ readonly known: number; readonly drawn: number }> {
   const tree = page.getByRole('tree')
   const drawn = await tree.getByRole('treeitem').count()
@@ -70,12 +70,12 @@ test(`${keys} keys: a page reads what it shows`, { skip, timeout: 600_000 }, asy
   const tree = page.getByRole('tree')
   await page.getByRole('link', { name: 'Keys', exact: true }).click()
   await tree.getByRole('treeitem', { name: `/flat/ ${half.toLocaleString('en')}` }).waitFor()
-  // Who one is, what has changed last, and the tree.
+  // The session probe, the recent changes and the tree.
   assert(calls().length <= 12)
   await tree.getByRole('treeitem', { name: '/flat/' }).click()
   await tree.getByRole('treeitem', { name: '0000001' }).waitFor()
   assert(calls().length <= 12)
-  // Its folders are many and large: the page jumps over what is in them.
+  // This folder has many large subfolders, whose contents the page must skip.
   await tree.getByRole('treeitem', { name: '/deep/' }).click()
   await tree.getByRole('treeitem', { name: `0/ ${(half / 500).toLocaleString('en')}`, exact: true }).waitFor()
   assert(calls().length <= 40)
@@ -85,33 +85,29 @@ test(`${keys} keys: a page reads what it shows`, { skip, timeout: 600_000 }, asy
   await tree.getByRole('treeitem', { name: String(half - 1) }).waitFor()
 })
 
-test(
-  `${changes} changes as fast as they come: the page follows in a few steps`,
-  { skip, timeout: 600_000 },
-  async (t) => {
-    const { etcd, url } = await start(t)
-    await etcd.put('/jobs/first', 'x')
-    const { page } = await openConsole(t, { url, path: '#/keys?folder=/jobs/' })
-    const tree = page.getByRole('tree')
-    await tree.getByRole('treeitem', { name: '/jobs/ 1' }).waitFor()
-    await tree.getByRole('treeitem', { name: 'first' }).waitFor()
-    const calls = callsOf(page)
-    await fill(etcd, changes, (i) => `/jobs/${String(i).padStart(7, '0')}`)
-    await tree.getByRole('treeitem', { name: `/jobs/ ${(changes + 1).toLocaleString('en')}` }).waitFor()
-    await page.getByText(`${(changes + 1).toLocaleString('en')} keys`).waitFor()
-    const made = calls().length
-    assert(made <= changes / 20, `${made} calls`)
-    const { known } = await linesOf(page)
-    assert(known <= 1200, `${known} lines`)
-    // A key that changes all the time is read now and then.
-    await tree.getByRole('treeitem', { name: '0000000' }).click()
-    await page.getByRole('textbox', { name: 'Value' }).getByText('x').waitFor()
-    calls()
-    await Promise.all(Array.from({ length: changes }, () => etcd.put('/jobs/0000000', 'changing')))
-    await etcd.put('/jobs/0000000', 'changed')
-    await page.getByRole('textbox', { name: 'Value' }).getByText('changed').waitFor()
-    await page.getByText(`version ${(changes + 2).toLocaleString('en')}`).waitFor()
-    const read = calls().length
-    assert(read <= changes / 4, `${read} calls`)
-  },
-)
+test(`a burst of ${changes} writes causes few requests`, { skip, timeout: 600_000 }, async (t) => {
+  const { etcd, url } = await start(t)
+  await etcd.put('/jobs/first', 'x')
+  const { page } = await openConsole(t, { url, path: '#/keys?folder=/jobs/' })
+  const tree = page.getByRole('tree')
+  await tree.getByRole('treeitem', { name: '/jobs/ 1' }).waitFor()
+  await tree.getByRole('treeitem', { name: 'first' }).waitFor()
+  const calls = callsOf(page)
+  await fill(etcd, changes, (i) => `/jobs/${String(i).padStart(7, '0')}`)
+  await tree.getByRole('treeitem', { name: `/jobs/ ${(changes + 1).toLocaleString('en')}` }).waitFor()
+  await page.getByText(`${(changes + 1).toLocaleString('en')} keys`).waitFor()
+  const made = calls().length
+  assert(made <= changes / 20, `${made} calls`)
+  const { known } = await linesOf(page)
+  assert(known <= 1200, `${known} lines`)
+  // Reads of a constantly changing key are throttled.
+  await tree.getByRole('treeitem', { name: '0000000' }).click()
+  await page.getByRole('textbox', { name: 'Value' }).getByText('x').waitFor()
+  calls()
+  await Promise.all(Array.from({ length: changes }, () => etcd.put('/jobs/0000000', 'changing')))
+  await etcd.put('/jobs/0000000', 'changed')
+  await page.getByRole('textbox', { name: 'Value' }).getByText('changed').waitFor()
+  await page.getByText(`version ${(changes + 2).toLocaleString('en')}`).waitFor()
+  const read = calls().length
+  assert(read <= changes / 4, `${read} calls`)
+})

@@ -1,4 +1,4 @@
-/** What somebody is typing in the web console outlives the member, its restart and the session. */
+/** Unsaved input in the web console survives a member failure, a restart and session expiry. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Etcd } from '@etcd-ts/client'
@@ -8,7 +8,7 @@ import { openConsole, withoutBrowser } from './in-browser.ts'
 
 const skip = withoutBrowser
 
-/** Places where one types, by the page and the button that lead there. */
+/** The input fields to test, with the page and the button that lead to each. */
 const places = [
   { path: '', button: 'Add member', field: 'Name' },
   { path: '', button: 'Compact', field: 'Up to revision', text: '1' },
@@ -40,7 +40,7 @@ function textIn(input: Locator): Promise<string> {
   return input.evaluate(({ value, textContent }: Typed) => value ?? textContent)
 }
 
-/** Goes to the users by a page that knows all members: before that, the console cannot go on with another one. */
+/** Visits the cluster page before the users page, because the console can fail over only once it knows all members. */
 async function meetMembers(page: Page): Promise<void> {
   await page.getByRole('link', { name: 'Cluster' }).click()
   await page.getByRole('heading', { name: 'All 3 members are healthy.' }).waitFor()
@@ -48,7 +48,7 @@ async function meetMembers(page: Page): Promise<void> {
 }
 
 test(
-  'while the only member restarts, the page says so, and keeps what was typed',
+  'the page reports a restart of the only member and keeps unsaved input',
   { skip: skip || skipLong },
   async (t) => {
     const server = await ServerProcess.start(t)
@@ -69,57 +69,49 @@ test(
   },
 )
 
-test(
-  'the member of the page dies while one types: another one takes it',
-  { skip: skip || skipLong },
-  async (t) => {
-    const cluster = await ClusterProcess.start(t)
-    const others = cluster.members.map(({ server }) => server.clientUrl)
-    const { page, expect } = await openConsole(t, { url: others[0]!, others, path: '#/users' })
-    expect(/ERR_|WebSocket|status of 50/)
-    await meetMembers(page)
-    await page.getByRole('button', { name: 'New role' }).click()
-    await page.getByLabel('Name').fill('app')
-    await cluster.members[0]!.kill()
-    await page.getByText('m1 is unreachable.').waitFor()
-    await page.getByRole('button', { name: 'Create' }).click()
-    await page.getByRole('heading', { name: 'app' }).waitFor()
-    const etcd = new Etcd(others.slice(1))
-    freeAfter(t, () => etcd.close())
-    assert.deepEqual(await etcd.roles.list(), ['app'])
-  },
-)
+test('a form is submitted to another member after a failover', { skip: skip || skipLong }, async (t) => {
+  const cluster = await ClusterProcess.start(t)
+  const others = cluster.members.map(({ server }) => server.clientUrl)
+  const { page, expect } = await openConsole(t, { url: others[0]!, others, path: '#/users' })
+  expect(/ERR_|WebSocket|status of 50/)
+  await meetMembers(page)
+  await page.getByRole('button', { name: 'New role' }).click()
+  await page.getByLabel('Name').fill('app')
+  await cluster.members[0]!.kill()
+  await page.getByText('m1 is unreachable.').waitFor()
+  await page.getByRole('button', { name: 'Create' }).click()
+  await page.getByRole('heading', { name: 'app' }).waitFor()
+  const etcd = new Etcd(others.slice(1))
+  freeAfter(t, () => etcd.close())
+  assert.deepEqual(await etcd.roles.list(), ['app'])
+})
 
-test(
-  'the member of the page has died when a session ends: one signs in at another',
-  { skip: skip || skipLong },
-  async (t) => {
-    const cluster = await ClusterProcess.start(t, { flags: ['--bcrypt-cost=4'] })
-    const others = cluster.members.map(({ server }) => server.clientUrl)
-    const first = new Etcd(others)
-    await first.users.add('root', 'secret')
-    await first.users.grant('root', 'root')
-    await first.setAuthentication(true)
-    await first.close()
-    const { page, expect } = await openConsole(t, { url: others[0]!, others, path: '#/users' })
-    expect(/ERR_|WebSocket|status of [45]0/)
-    const signIn = async (password: string): Promise<void> => {
-      await page.getByLabel('Username', { exact: true }).fill('root')
-      await page.getByLabel('Password', { exact: true }).last().fill(password)
-      await page.getByRole('button', { name: 'Sign in' }).click()
-    }
-    await signIn('secret')
-    await meetMembers(page)
-    await page.getByRole('button', { name: 'New role' }).click()
-    await page.getByLabel('Name').fill('app')
-    await cluster.members[0]!.kill()
-    await page.getByText('m1 is unreachable.').waitFor()
-    const root = new Etcd({ endpoints: others.slice(1), credentials: { name: 'root', password: 'secret' } })
-    freeAfter(t, () => root.close())
-    await root.users.setPassword('root', 'other')
-    await page.getByText('Your unsaved input has been kept.').waitFor()
-    await signIn('other')
-    await page.getByRole('button', { name: 'Create' }).click()
-    await page.getByRole('heading', { name: 'app' }).waitFor()
-  },
-)
+test('signing in again works after a failover', { skip: skip || skipLong }, async (t) => {
+  const cluster = await ClusterProcess.start(t, { flags: ['--bcrypt-cost=4'] })
+  const others = cluster.members.map(({ server }) => server.clientUrl)
+  const first = new Etcd(others)
+  await first.users.add('root', 'secret')
+  await first.users.grant('root', 'root')
+  await first.setAuthentication(true)
+  await first.close()
+  const { page, expect } = await openConsole(t, { url: others[0]!, others, path: '#/users' })
+  expect(/ERR_|WebSocket|status of [45]0/)
+  const signIn = async (password: string): Promise<void> => {
+    await page.getByLabel('Username', { exact: true }).fill('root')
+    await page.getByLabel('Password', { exact: true }).last().fill(password)
+    await page.getByRole('button', { name: 'Sign in' }).click()
+  }
+  await signIn('secret')
+  await meetMembers(page)
+  await page.getByRole('button', { name: 'New role' }).click()
+  await page.getByLabel('Name').fill('app')
+  await cluster.members[0]!.kill()
+  await page.getByText('m1 is unreachable.').waitFor()
+  const root = new Etcd({ endpoints: others.slice(1), credentials: { name: 'root', password: 'secret' } })
+  freeAfter(t, () => root.close())
+  await root.users.setPassword('root', 'other')
+  await page.getByText('Your unsaved input has been kept.').waitFor()
+  await signIn('other')
+  await page.getByRole('button', { name: 'Create' }).click()
+  await page.getByRole('heading', { name: 'app' }).waitFor()
+})

@@ -27,7 +27,7 @@ before(async () => {
 })
 after(() => scope.end())
 
-/** The file of the page that has its script. */
+/** The file name of the page's script. */
 async function scriptName(): Promise<string> {
   const page = await (await fetch(`${server.clientUrl}/ui/`)).text()
   const [, script] = /<script[^>]* src="([^"/]+)"/.exec(page) ?? []
@@ -35,7 +35,7 @@ async function scriptName(): Promise<string> {
   return script
 }
 
-/** The body as it travels: `fetch` would unpack it. */
+/** The body as sent on the wire. `fetch` would decompress it. */
 async function bodyOf(
   url: string,
   encoding: string,
@@ -48,34 +48,30 @@ async function bodyOf(
   return { encoding: response.headers['content-encoding'], bytes: Buffer.concat(chunks) }
 }
 
-test(
-  'browsers keep files whose names change, and ask for the page again',
-  { skip: withoutPages },
-  async () => {
-    const page = await fetch(`${server.clientUrl}/ui/`)
-    assert.equal(page.headers.get('cache-control'), 'no-cache')
-    assert.equal(page.headers.get('x-frame-options'), 'DENY')
-    assert.equal(page.headers.get('referrer-policy'), 'no-referrer')
-    const policy = page.headers.get('content-security-policy') ?? ''
-    assert.match(policy, /script-src 'self';/)
-    assert.match(
-      policy,
-      new RegExp(`connect-src 'self' ${server.clientUrl} ${server.clientUrl.replace('http', 'ws')};`),
-    )
-    const name = await scriptName()
-    const script = await fetch(`${server.clientUrl}/ui/${name}`)
-    assert.equal(script.headers.get('cache-control'), 'public, max-age=31536000, immutable')
-    const whole = await bodyOf(`${server.clientUrl}/ui/${name}`, 'identity')
-    const gzip = await bodyOf(`${server.clientUrl}/ui/${name}`, 'deflate, gzip')
-    const brotli = await bodyOf(`${server.clientUrl}/ui/${name}`, 'gzip, deflate, br')
-    assert.deepEqual([whole.encoding, gzip.encoding, brotli.encoding], [undefined, 'gzip', 'br'])
-    assert(brotli.bytes.length < gzip.bytes.length && gzip.bytes.length < whole.bytes.length)
-    assert.deepEqual(gunzipSync(gzip.bytes), whole.bytes)
-    assert.deepEqual(brotliDecompressSync(brotli.bytes), whole.bytes)
-  },
-)
+test('hashed assets are cached, and the page is revalidated', { skip: withoutPages }, async () => {
+  const page = await fetch(`${server.clientUrl}/ui/`)
+  assert.equal(page.headers.get('cache-control'), 'no-cache')
+  assert.equal(page.headers.get('x-frame-options'), 'DENY')
+  assert.equal(page.headers.get('referrer-policy'), 'no-referrer')
+  const policy = page.headers.get('content-security-policy') ?? ''
+  assert.match(policy, /script-src 'self';/)
+  assert.match(
+    policy,
+    new RegExp(`connect-src 'self' ${server.clientUrl} ${server.clientUrl.replace('http', 'ws')};`),
+  )
+  const name = await scriptName()
+  const script = await fetch(`${server.clientUrl}/ui/${name}`)
+  assert.equal(script.headers.get('cache-control'), 'public, max-age=31536000, immutable')
+  const whole = await bodyOf(`${server.clientUrl}/ui/${name}`, 'identity')
+  const gzip = await bodyOf(`${server.clientUrl}/ui/${name}`, 'deflate, gzip')
+  const brotli = await bodyOf(`${server.clientUrl}/ui/${name}`, 'gzip, deflate, br')
+  assert.deepEqual([whole.encoding, gzip.encoding, brotli.encoding], [undefined, 'gzip', 'br'])
+  assert(brotli.bytes.length < gzip.bytes.length && gzip.bytes.length < whole.bytes.length)
+  assert.deepEqual(gunzipSync(gzip.bytes), whole.bytes)
+  assert.deepEqual(brotliDecompressSync(brotli.bytes), whole.bytes)
+})
 
-test('nothing but its files is there, and nothing can be changed', { skip: withoutPages }, async () => {
+test("only the console's files are served, and only for reading", { skip: withoutPages }, async () => {
   const { clientUrl } = server
   for (const path of [
     'none.js',
@@ -104,7 +100,7 @@ test('a flag turns it off', async (t) => {
 const curl = findProgram('curl')
 
 test(
-  'it is there over HTTP/2 and TLS',
+  'the console is served over HTTP/2 and TLS',
   { skip: withoutPages || (skipWithout(curl, 'curl') ?? false) },
   async (t) => {
     const secure = await ServerProcess.create(t)
@@ -121,7 +117,10 @@ test(
   },
 )
 
-/** A proxy that has a member below a path. @returns its URL, and the targets that it has been asked for */
+/**
+ * Starts a reverse proxy that serves a member under `path`. @returns its URL, and the request targets that it
+ * received
+ */
 async function proxyBelow(
   scope: Scope,
   path: string,
@@ -175,7 +174,7 @@ test('it works in a browser, and behind a proxy below a path', { skip: withoutBr
 })
 
 test(
-  'the page goes on with another member when its own dies',
+  'the page fails over when its member dies',
   { skip: withoutBrowser || skipLong, timeout: 600_000 },
   async (t) => {
     const cluster = await ClusterProcess.start(t)

@@ -1,4 +1,4 @@
-/** The pictures of the web console in the documentation. `ETCD_TS_REWRITE=1` takes them anew. */
+/** The screenshots of the web console in the docs. `ETCD_TS_REWRITE=1` retakes them. */
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { Etcd } from '@etcd-ts/client'

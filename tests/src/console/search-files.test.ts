@@ -1,4 +1,4 @@
-/** Looking through keys in the web console, and keys in files. */
+/** Search, import and export in the web console. */
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -25,7 +25,7 @@ async function open(
   return { etcd, page }
 }
 
-test('keys are found by what is in them, and by their lease', { skip }, async (t) => {
+test('keys are found by name, value, size and lease', { skip }, async (t) => {
   const many = Object.fromEntries(Array.from({ length: 300 }, (_, i) => [`/many/${i}`, `value ${i}`]))
   const { page, etcd } = await open(t, { ...many, '/config/Color': 'blue', '/large': 'x'.repeat(5000) })
   await etcd.put('/leased', 'x', { lease: await etcd.lease(600) })
@@ -46,17 +46,17 @@ test('keys are found by what is in them, and by their lease', { skip }, async (t
     await page.getByLabel(field, { exact: true }).fill('')
   }
   await assertReadable(page)
-  // All of them: as many as somebody looks at.
+  // Without filters, all keys match and are loaded on demand.
   await page.getByRole('button', { name: 'Search', exact: true }).click()
   await results.getByRole('treeitem', { name: '/config/Color' }).waitFor()
-  // More of them come whenever one is at the end.
+  // Scrolling to the end loads the next page.
   await eventually('the last one', 90_000, async () => {
     await results.press('End')
     return (await results.getByRole('treeitem', { name: '/many/99', exact: true }).isVisible()) || undefined
   })
 })
 
-test('a folder is saved in a file, and read again', { skip }, async (t) => {
+test('a folder is exported and imported again', { skip }, async (t) => {
   const folder = makeTempDir(t, 'files')
   const { page, etcd } = await open(
     t,
@@ -89,7 +89,7 @@ test('a folder is saved in a file, and read again', { skip }, async (t) => {
   assert.equal((await etcd.get('/config/bytes')).value, '\udcff\0')
 })
 
-test('a file that is none is refused, and changes nothing', { skip }, async (t) => {
+test('an invalid import file is rejected and changes nothing', { skip }, async (t) => {
   const path = join(makeTempDir(t, 'files'), 'colors.json')
   writeFileSync(path, '{"colors":{"sky":"blue"}}')
   const { page, etcd } = await open(t, { '/a': 'x' }, { path: '#/keys?folder=', width: 360 })
@@ -99,7 +99,7 @@ test('a file that is none is refused, and changes nothing', { skip }, async (t) 
   assert.equal(await etcd.count(), 1)
 })
 
-test('what is packed with gzip is shown and changed unpacked', { skip }, async (t) => {
+test('a gzip value is shown and edited decompressed', { skip }, async (t) => {
   const { page, etcd } = await open(
     t,
     { '/release': gzipSync('{"name":"web"}') },

@@ -1,4 +1,4 @@
-/** Users and roles in the web console: looking after them, and what each user gets to see. */
+/** Managing users and roles in the web console, and what each user can see. */
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
@@ -11,10 +11,10 @@ import { openConsole, withoutBrowser } from './in-browser.ts'
 
 const skip = withoutBrowser
 
-/** What a browser logs while the user of the page changes. */
+/** The browser logs these while the session changes. */
 const EXPECTED = /status of 40[013]/
 
-/** A member with authentication: `root` may do everything, and `ada` read what is below `/app/`. */
+/** Starts a member with authentication enabled. `root` has full access, and `ada` can read the prefix `/app/`. */
 async function startWithUsers(scope: Scope): Promise<{ readonly url: string; readonly root: Etcd }> {
   const { clientUrl: url } = await ServerProcess.start(scope, { flags: ['--bcrypt-cost=4'] })
   const etcd = new Etcd(url)
@@ -41,7 +41,7 @@ async function signIn(page: Page, name: string, password: string): Promise<void>
   await dialog.waitFor({ state: 'detached' })
 }
 
-/** Does in a shell what a dialog is about, and closes it. */
+/** Runs a dialog's equivalent command in a shell, and cancels the dialog. */
 async function runInstead(dialog: Locator, program: 'etcdctl' | 'curl', input = ''): Promise<void> {
   await dialog.getByText('Equivalent commands').click()
   const command = await dialog
@@ -53,7 +53,7 @@ async function runInstead(dialog: Locator, program: 'etcdctl' | 'curl', input = 
   await dialog.getByRole('button', { name: 'Cancel' }).click()
 }
 
-test('a role and a user are made, by clicks or by the commands beside them', { skip }, async (t) => {
+test('roles and users are created in dialogs or with the equivalent commands', { skip }, async (t) => {
   const { clientUrl: url } = await ServerProcess.start(t, { flags: ['--bcrypt-cost=4'] })
   const { page } = await openConsole(t, { url, path: '#/leases', width: 360 })
   const dialog = page.getByRole('dialog')
@@ -104,7 +104,7 @@ test('a role and a user are made, by clicks or by the commands beside them', { s
   await page.getByText('There are no users.').waitFor()
 })
 
-test('authentication is turned on with what it needs, and off again', { skip }, async (t) => {
+test('enabling authentication creates root, and it can be disabled again', { skip }, async (t) => {
   const { page, expect } = await openConsole(t, { path: '#/users', server: { flags: ['--bcrypt-cost=4'] } })
   expect(EXPECTED)
   const dialog = page.getByRole('dialog')
@@ -120,7 +120,7 @@ test('authentication is turned on with what it needs, and off again', { skip }, 
   await page.getByRole('button', { name: 'Sign out' }).waitFor({ state: 'detached' })
 })
 
-test('each user sees what he may do, and is offered no more', { skip }, async (t) => {
+test('a user sees their permissions and only the permitted actions', { skip }, async (t) => {
   const { url, root } = await startWithUsers(t)
   const lease = await root.lease(60)
   await root.put('/secret', '3', { lease })
@@ -158,7 +158,7 @@ test('curl does the same as the user of the page, once it has signed in', { skip
   assert.equal(JSON.parse(answer.toString()).kvs[0].value, Buffer.from('1').toString('base64'))
 })
 
-test('what was typed on the page of the users outlives the session', { skip }, async (t) => {
+test('input on the users page survives session expiry', { skip }, async (t) => {
   const { url, root } = await startWithUsers(t)
   const { page, expect } = await openConsole(t, { url, path: '#/users', width: 360 })
   expect(EXPECTED)

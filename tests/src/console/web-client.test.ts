@@ -16,7 +16,7 @@ test('a build for browsers has nothing of Node', () => {
   assert.deepEqual(script.match(/\b(?:Buffer|require|setImmediate|node:\w+)\b/g), null)
 })
 
-test('keys, changes, leases and locks are those of every client', async (t) => {
+test('the browser client supports keys, watches, leases and locks', async (t) => {
   const server = await ServerProcess.start(t)
   const etcd = connect(t, { endpoints: [server.clientUrl] })
   const put = await etcd.put('/a/1', 'one')
@@ -51,7 +51,7 @@ test('keys, changes, leases and locks are those of every client', async (t) => {
   assert(sizeBytes > 10_000)
 })
 
-test('a user signs in, and gets no more than his rights', async (t) => {
+test("the browser client authenticates and is limited to the user's permissions", async (t) => {
   const server = await ServerProcess.start(t, { flags: ['--bcrypt-cost=4'] })
   const endpoints = [server.clientUrl]
   const root = connect(t, { endpoints, credentials: { name: 'root', password: 'secret' } })
@@ -73,7 +73,7 @@ test('a user signs in, and gets no more than his rights', async (t) => {
   })
 })
 
-test('when a member dies, calls and watches go on with another', { timeout: 600_000 }, async (t) => {
+test('requests and watches fail over when a member dies', { timeout: 600_000 }, async (t) => {
   const cluster = await ClusterProcess.start(t)
   const moves: string[] = []
   const endpoints = cluster.members.map(({ server }) => server.clientUrl)

@@ -14,7 +14,7 @@ test('permissions that overlap or touch are one range', () => {
   assert.deepEqual(shown(joined(ranges)), ['a..e', 'm..'])
 })
 
-test('of a folder one reads what one may', () => {
+test('a folder is limited to the readable ranges', () => {
   const ranges = joined([prefix('/app/a/'), prefix('/app/c/'), prefix('/web/')])
   assert.deepEqual(shown(within(ranges, prefix('/app/'))), ['/app/a/../app/a0', '/app/c/../app/c0'])
   assert.deepEqual(shown(within(ranges, prefix('/app/c/deep/'))), ['/app/c/deep/../app/c/deep0'])

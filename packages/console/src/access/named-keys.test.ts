@@ -14,7 +14,7 @@ const cases: readonly (readonly [string, Key | Keys, NamedKeys])[] = [
 ]
 
 for (const [name, keys, named] of cases)
-  test(`${name} are named so`, () => {
+  test(`names a key range: ${name}`, () => {
     assert.deepEqual(namedKeys(keys), named)
     assert.deepEqual(namedKeys(keysOf(named)), named)
   })

@@ -84,7 +84,7 @@ for (const [name, facts, health] of [
   test(name, () => assert.deepEqual(healthOf(facts), health))
 }
 
-test('metrics are read from the text for Prometheus', () => {
+test('metrics are parsed from the Prometheus text format', () => {
   const metrics = parseMetrics(`# HELP etcd_mvcc_put_total Puts.
 etcd_mvcc_put_total 12
 etcd_network_active_peers{Local="a",Remote="b"} 0
@@ -102,6 +102,6 @@ etcd_network_active_peers{Local="a",Remote="c"} 2
     reads: 0,
     writes: 10,
   })
-  // All that was ever counted is no rate.
+  // Without a previous sample, the counter's total must not be reported as a rate.
   assert.equal(ratesBetween({ metrics: new Map(), atMs: 0 }, { metrics, atMs: 2000 }), undefined)
 })

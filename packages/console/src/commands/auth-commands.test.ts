@@ -10,14 +10,14 @@ import {
 
 const target = { member: 'http://localhost:2379', user: undefined }
 
-test('a password is asked for, and in no command', () => {
+test('passwords are prompted for and never appear in a command', () => {
   assert.deepEqual(addUserCommands(target, 'ada', true), {
     etcdctl: 'etcdctl user add ada',
     curl: String.raw`IFS= read -rs PASSWORD && curl -s http://localhost:2379/v3/auth/user/add -d '{"name":"ada","password":"'"$(printf %s "$PASSWORD" | sed 's/["\]/\\&/g')"'"}'`,
   })
 })
 
-test('a name is no part of the shell', () => {
+test('names are quoted for the shell', () => {
   const { etcdctl, curl } = grantRoleCommands(target, "'$(id)'", 'app')
   assert.equal(etcdctl, String.raw`etcdctl user grant-role ''\''$(id)'\''' app`)
   assert.match(curl, /-d '\{"user":"'\\''\$\(id\)'\\''","role":"app"\}'$/)
@@ -30,13 +30,13 @@ for (const { name, keys, words } of [
   { name: 'a range without an end', keys: range('a'), words: '--from-key app read a' },
   { name: 'all keys', keys: everything, words: "--prefix app read ''" },
 ]) {
-  test(`etcdctl is told of ${name}`, () => {
+  test(`etcdctl arguments for ${name}`, () => {
     const { etcdctl } = grantPermissionCommands(target, 'app', { keys, access: 'read' })
     assert.equal(etcdctl, `etcdctl role grant-permission ${words}`)
   })
 }
 
-test('what authentication needs is made first', () => {
+test('enabling authentication first creates the root user and grants its role', () => {
   assert.equal(enableAuthCommands(target, undefined).etcdctl, 'etcdctl auth enable')
   assert.equal(
     enableAuthCommands(target, 'user').etcdctl,

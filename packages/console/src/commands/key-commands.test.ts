@@ -8,7 +8,7 @@ const target = { member: 'http://localhost:2379', user: undefined }
 const skip =
   spawnSync('bash', ['--version']).error !== undefined && process.env['CI'] !== 'true' && 'bash is missing'
 
-test('a command says what it does', () => {
+test('a command matches its action', () => {
   assert.deepEqual(getCommands(target, '/config/color', 7), {
     etcdctl: 'etcdctl get --rev=7 /config/color',
     curl: `curl -s http://localhost:2379/v3/kv/range -d '{"key":"L2NvbmZpZy9jb2xvcg==","revision":"7"}'`,
@@ -17,7 +17,7 @@ test('a command says what it does', () => {
   assert.equal(listCommands(target, '', undefined).etcdctl, "etcdctl get --keys-only --prefix ''")
 })
 
-test('a change is made only to what was seen', () => {
+test('a write compares the mod revision', () => {
   assert.equal(
     changeCommands(target, 'a"b', 'x\ny', 7).etcdctl,
     `etcdctl txn <<'END'\nmod("a\\"b") = "7"\n\nput "a\\"b" "x\\ny"\n\n\nEND`,
@@ -28,7 +28,7 @@ test('a change is made only to what was seen', () => {
   )
 })
 
-test('a command goes to the member of the page, as its user', () => {
+test('a command uses the endpoint and user of the page', () => {
   const { etcdctl, curl } = getCommands({ member: 'https://etcd:2379/a', user: 'ada' }, 'k')
   assert.equal(etcdctl, 'etcdctl --endpoints=https://etcd:2379/a --user=ada get k')
   assert.equal(curl, `curl -s https://etcd:2379/a/v3/kv/range -H "Authorization: $TOKEN" -d '{"key":"aw=="}'`)

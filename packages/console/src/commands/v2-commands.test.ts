@@ -4,7 +4,7 @@ import { changeV2Commands, deleteV2Commands } from './v2-commands.ts'
 
 const target = { member: 'http://localhost:2379', user: undefined }
 
-test('a key of API 2 is changed and deleted only as it was seen', () => {
+test('v2 writes and deletes compare the modified index', () => {
   assert.deepEqual(changeV2Commands(target, '/a b', 'x&y', 7), {
     etcdctl: "ETCDCTL_API=2 etcdctl set --swap-with-index=7 '/a b' 'x&y'",
     curl: "curl -s -X PUT -d prevIndex=7 --data-urlencode 'value=x&y' http://localhost:2379/v2/keys/a%20b",

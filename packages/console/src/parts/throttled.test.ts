@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { throttled } from './throttled.ts'
 
-test('what is asked for often is read at once, and once more after the last time', async () => {
+test('repeated requests cause one immediate read and one trailing read', async () => {
   let asked = 0
   const seen: number[] = []
   await new Promise<void>((resolve) => {

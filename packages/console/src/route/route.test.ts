@@ -24,7 +24,7 @@ for (const [name, route, address] of [
   })
 }
 
-test('an address that a person has typed is understood', () => {
+test('a hand-typed URL is parsed', () => {
   assert.deepEqual(routeOf('#/keys?key=/配置/颜色?&revision=x'), { page: 'keys', key: '/配置/颜色?' })
   assert.deepEqual(routeOf(''), { page: 'cluster' })
   assert.deepEqual(routeOf('#/nowhere'), { page: 'cluster' })

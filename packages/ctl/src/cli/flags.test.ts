@@ -16,7 +16,7 @@ function flags(): FlagSet {
   return set
 }
 
-void test('values come from the next argument, from behind = or from behind the letter', () => {
+void test('a value is the next argument, or follows = or the shorthand', () => {
   const set = flags()
   assert.deepEqual(set.parse(['--limit', '3', 'a', '-wjson', '--timeout=1s', 'b']), ['a', 'b'])
   assert.equal(set.integer('limit'), 3n)
@@ -25,18 +25,18 @@ void test('values come from the next argument, from behind = or from behind the 
   flags().parse(['-w=json', '-w', 'json'])
 })
 
-void test('truth values take none from the next argument', () => {
+void test('a boolean flag does not consume the next argument', () => {
   const set = flags()
   assert.deepEqual(set.parse(['--prefix', 'true', '--hex=false', '-aw', 'json']), ['true'])
   assert.deepEqual([set.bool('prefix'), set.bool('hex'), set.bool('all')], [true, false, true])
   assert.equal(set.text('write-out'), 'json')
 })
 
-void test('-- ends the flags, and - is no flag', () => {
+void test('-- ends the flags, and - is not a flag', () => {
   assert.deepEqual(flags().parse(['-', '--', '--prefix', '-x']), ['-', '--prefix', '-x'])
 })
 
-void test('a list replaces the default and is added to afterwards', () => {
+void test('a list flag replaces the default, and repetitions append', () => {
   const set = flags()
   assert.deepEqual(set.texts('endpoints'), ['127.0.0.1:2379'])
   assert.equal(set.changed('endpoints'), false)
@@ -45,7 +45,7 @@ void test('a list replaces the default and is added to afterwards', () => {
   assert.equal(set.changed('endpoints'), true)
 })
 
-void test('an empty list is one without endpoints', () => {
+void test('an empty list has no endpoints', () => {
   const set = flags()
   set.parse(['--endpoints='])
   assert.deepEqual(set.texts('endpoints'), [])
@@ -79,4 +79,4 @@ for (const { args, error } of [
       'invalid argument "\\"a\\"b" for "--endpoints" flag: parse error on line 1, column 3: extraneous or missing " in quoted-field',
   },
 ])
-  void test(`refused: ${args.join(' ')}`, () => assert.throws(() => flags().parse(args), { message: error }))
+  void test(`rejected: ${args.join(' ')}`, () => assert.throws(() => flags().parse(args), { message: error }))

@@ -5,7 +5,7 @@ export const help: Command = {
   name: 'help',
   use: 'help [command]',
   short: 'Shows help about a command',
-  long: '"help COMMAND" is the same as "COMMAND --help".',
+  long: '`help COMMAND` is the same as `COMMAND --help`.',
   async run({ args, root, io }) {
     const found = await find(root, args).catch(() => undefined)
     if (!found) io.err(`Unknown help topic [${args.map((arg) => `\`${arg}\``).join(' ')}]\n`)

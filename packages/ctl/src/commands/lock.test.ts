@@ -1,4 +1,4 @@
-/** `lock` and `elect`, which stand in the same kind of queue. */
+/** Tests `lock` and `elect`, which use the same kind of queue. */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { type AddressInfo, createServer, type Socket } from 'node:net'
@@ -22,16 +22,19 @@ interface Codec<Request, Response> {
   readonly response: { encode(response: Response): Uint8Array }
 }
 
-/** A member whose queue has `ahead` in front of us, if anybody; nothing in it ever changes but by ourselves. */
+/**
+ * A stub member whose queue has `ahead`, if given, in front of the command. Only the command itself changes the
+ * queue.
+ */
 class QueueMember {
   endpoint = ''
-  /** What was asked to be granted, in seconds. */
+  /** The requested TTLs, in seconds. */
   readonly ttls: bigint[] = []
   readonly txns: etcdserverpb.TxnRequest[] = []
   readonly deleted: string[] = []
-  /** A lease is asked for. */
+  /** Called when a lease is requested. */
   onGrant: () => void = () => undefined
-  /** The lease is there. */
+  /** Whether the lease exists. */
   hasLease = true
   readonly watches = stubWatches([])
   readonly #renewals: StreamCall[] = []
@@ -40,7 +43,8 @@ class QueueMember {
 
   static async start(t: TestContext, ahead?: mvccpb.KeyValueInit): Promise<QueueMember> {
     const member = new QueueMember(ahead)
-    // The program itself ends with its command, but a client that is still to renew a lease would keep the tests alive.
+    // etcdctl exits with its command, but here a client that keeps renewing its lease would keep the test process
+    // alive.
     t.after(() => member.#refuseRenewals())
     member.endpoint = await startStub(t, member.#methods())
     return member
@@ -130,7 +134,7 @@ async function until(isSo: () => boolean): Promise<void> {
   while (!isSo()) await new Promise(setImmediate)
 }
 
-/** Sends a signal once `text` is shown. @returns the exit code */
+/** Sends a signal once `text` has been printed. @returns the exit code */
 async function interrupt({ io, exit }: Running, text: string, signal: 'SIGINT' | 'SIGTERM'): Promise<number> {
   await until(() => io.stdout.includes(text))
   process.emit(signal)
@@ -157,7 +161,7 @@ for (const { format, stdout } of [
   },
   { format: 'protobuf', stdout: Buffer.from(response).toString('latin1') },
 ]) {
-  void test(`lock shows its key as ${format}, and gives it back when it is interrupted`, async (t) => {
+  void test(`lock prints its key as ${format}, and unlocks when interrupted`, async (t) => {
     const member = await QueueMember.start(t)
     const lock = start(member, 'lock', 'q', '-w', format)
     await until(() => lock.io.stdout !== '')
@@ -173,7 +177,7 @@ for (const { args, ttl } of [
   { args: ['lock', 'q', '--ttl=3', 'true'], ttl: 3n },
   { args: ['lock', 'q', '--ttl=0', 'true'], ttl: 60n },
 ]) {
-  void test(`the lease of ${args.join(' ')} is to live ${ttl} seconds`, async (t) => {
+  void test(`the lease of ${args.join(' ')} has a TTL of ${ttl} seconds`, async (t) => {
     const member = await QueueMember.start(t)
     assert.equal(await start(member, ...args).exit, 0)
     assert.deepEqual(member.ttls, [ttl])
@@ -201,7 +205,7 @@ for (const { how, script, code, stderr } of [
     stderr: 'Error: signal: killed\n',
   },
 ]) {
-  void test(`the lock is given back after a program that ${how}`, async (t) => {
+  void test(`the lock is released after a program that ${how}`, async (t) => {
     const member = await QueueMember.start(t)
     const { io, exit } = start(member, 'lock', 'q', '--', process.execPath, '-e', script)
     assert.equal(await exit, code)
@@ -242,7 +246,7 @@ for (const args of [
   })
 }
 
-void test('lock can be interrupted while no member answers', async (t) => {
+void test('lock can be interrupted while no member responds', async (t) => {
   const silent = createServer().listen(0, '127.0.0.1')
   t.after(() => silent.close())
   const asked = new Promise<Socket>((resolve) => silent.once('connection', resolve))
@@ -281,7 +285,7 @@ void test('elect shows key and proposal, and resigns only what it was elected to
   assert.deepEqual(member.deleted, ['q/abc'])
 })
 
-void test('elect -l shows the leader without standing, until it is interrupted', async (t) => {
+void test('elect -l prints the leader without campaigning, until interrupted', async (t) => {
   const member = await QueueMember.start(t, { ...other, value: Buffer.from('they') })
   const elect = start(member, 'elect', '-l', 'q')
   await until(() => member.watches.creations.length > 0)

@@ -12,11 +12,11 @@ interface Outcome {
   readonly exit: number
   readonly ranges: etcdserverpb.RangeRequest[]
   readonly watched: etcdserverpb.WatchCreateRequest | undefined
-  /** Puts, and transactions between brackets, at the destination. */
+  /** The writes at the destination, with transactions in brackets. */
   readonly written: string[]
 }
 
-/** Mirrors from a source that has `pages` and then `responses` to an empty destination. */
+/** Mirrors to an empty destination from a source that returns `pages` and then the watch `responses`. */
 async function mirror(
   t: TestContext,
   flags: readonly string[],
@@ -86,7 +86,7 @@ const deleted = (key: string, modRevision: number): mvccpb.EventInit => {
 
 const COMPACTED = 'Error: etcdserver: mvcc: required revision has been compacted\n'
 
-void test('a mirror copies page by page, at one revision, and follows what comes after that', async (t) => {
+void test('a mirror copies in pages at one revision, and then watches from the next', async (t) => {
   const pages = [
     { header: { revision: 7 }, more: true, kvs: [pair('a'), pair('b')] },
     { header: { revision: 9 }, kvs: [pair('c')] },
@@ -119,7 +119,7 @@ for (const { flags, keys } of [
   })
 }
 
-void test('a mirror from a revision copies nothing first, and parts what is too much for a transaction', async (t) => {
+void test('a mirror with --rev skips the copy, and splits revisions that exceed --max-txn-ops', async (t) => {
   const events = [1, 2, 3, 4, 5].map((i) => ({ kv: pair(`k${i}`, i < 4 ? 4 : 5) }))
   const { ranges, watched, written } = await mirror(t, ['--rev=4', '--max-txn-ops=2'], [], [{ events }])
   assert.deepEqual([ranges.length, watched!.startRevision], [0, 4n])

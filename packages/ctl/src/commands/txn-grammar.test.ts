@@ -91,7 +91,7 @@ for (const { line, words } of [
 ])
   void test(`words of ${line}`, () => assert.deepEqual(splitWords(line), words))
 
-void test('a quoted word with a bad escape is refused', () => {
+void test('a quoted word with an invalid escape is rejected', () => {
   assert.throws(() => splitWords('get "a\\q"'), { message: 'invalid syntax', code: 3 })
 })
 

@@ -7,7 +7,7 @@ import { startStub, stubWatches, type StubWatches } from '../testing/stub-member
 
 const { Watch } = etcdserverpb.WatchService
 
-/** A member that creates every watcher, gives it `responses`, and notes what it was asked for. */
+/** A stub member that accepts every watcher, sends it `responses`, and records the requests. */
 async function startMember(
   t: TestContext,
   responses: readonly etcdserverpb.WatchResponseInit[],
@@ -93,7 +93,7 @@ for (const { format, stdout } of [
   })
 }
 
-void test('a watch that is refused has no header to show', async (t) => {
+void test('a rejected watch prints no header', async (t) => {
   const cancelReason = 'rpc error: code = PermissionDenied desc = etcdserver: permission denied'
   const { endpoint } = await startMember(t, [{ canceled: true, cancelReason }])
   const io = new MemoryIo()
@@ -102,7 +102,7 @@ void test('a watch that is refused has no header to show', async (t) => {
   assert.equal(io.stderr, `watch was canceled (${cancelReason})\nError: watch is canceled by the server\n`)
 })
 
-void test('a format that changes do not have ends a watch at the first', async (t) => {
+void test('an unsupported format fails a watch at the first event', async (t) => {
   const { endpoint } = await startMember(t, [changed])
   const io = new MemoryIo()
   assert.equal(await run(['--endpoints', endpoint, 'watch', 'a', '-w', 'table'], io), 4)
@@ -130,7 +130,7 @@ for (const program of ['sh', process.execPath]) {
   })
 }
 
-void test('lines that are typed are watched, each with its own flags', async (t) => {
+void test('each interactive line starts a watch with its own flags', async (t) => {
   const { endpoint, creations } = await startMember(t, [])
   const lines = [
     'watch a --rev 5 --prefix',

@@ -35,11 +35,11 @@ for (const { name, certificate = CERTIFICATE, key = KEY, text } of [
     text: 'found a certificate rather than a key in the PEM for the private key',
   },
 ]) {
-  void test(`refused: ${name}`, () =>
+  void test(`rejected: ${name}`, () =>
     assert.throws(() => readKeyPair(certificate, key), { message: `tls: ${text}` }))
 }
 
-void test('refused: files that are no PEM', (t) => {
+void test('rejected: files that are no PEM', (t) => {
   const other = writeTemp(t, 'text\n')
   assert.throws(() => readKeyPair(other, KEY), {
     message: 'tls: failed to find any PEM data in certificate input',
@@ -49,7 +49,7 @@ void test('refused: files that are no PEM', (t) => {
   })
 })
 
-void test('refused: the key of another certificate', (t) => {
+void test('rejected: the key of another certificate', (t) => {
   const { privateKey } = generateKeyPairSync('ec', {
     namedCurve: 'P-256',
     privateKeyEncoding: { type: 'pkcs8', format: 'pem' },
@@ -61,7 +61,7 @@ void test('refused: the key of another certificate', (t) => {
   })
 })
 
-void test('authorities are certificates, and nothing else', (t) => {
+void test('a CA bundle must contain only certificates', (t) => {
   const certificate = readFileSync(CERTIFICATE, 'utf8')
   assert.equal(readCaBundle(CERTIFICATE).toString(), certificate)
   const withKey = writeTemp(t, `${certificate}${readFileSync(KEY, 'utf8')}`)
@@ -71,7 +71,7 @@ void test('authorities are certificates, and nothing else', (t) => {
   assert.throws(() => readKeyPair(cut, KEY), { message: 'x509: malformed certificate' })
 })
 
-void test('authorities may have a key beside them where that is allowed', (t) => {
+void test('a CA bundle may contain a key with mayHoldKeys', (t) => {
   const certificate = readFileSync(CERTIFICATE, 'utf8')
   const both = writeTemp(t, `${readFileSync(KEY, 'utf8')}${certificate}`)
   assert.equal(readCaBundle(both, { mayHoldKeys: true }).toString(), certificate)
@@ -79,7 +79,7 @@ void test('authorities may have a key beside them where that is allowed', (t) =>
   assert.throws(() => readCaBundle(KEY, { mayHoldKeys: true }), text)
 })
 
-void test('refused: authorities without a certificate', (t) => {
+void test('rejected: a CA bundle without a certificate', (t) => {
   const other = writeTemp(t, 'text\n')
   assert.throws(() => readCaBundle(other), { message: `found no certificate in ${other}` })
 })

@@ -19,7 +19,7 @@ void test('zero values are left out, 64-bit numbers are whole, bytes are base64'
   )
 })
 
-void test('members of a oneof stand in two objects', () => {
+void test('a oneof member is nested in two objects', () => {
   const response = TxnResponse.create({
     succeeded: true,
     responses: [
@@ -50,6 +50,6 @@ void test('ids may be hexadecimal', () => {
   )
 })
 
-void test('text escapes what HTML would read', () => {
+void test('strings escape HTML characters', () => {
   assert.equal(textJson('a<b>&"\u2028é'), '"a\\u003cb\\u003e\\u0026\\"\\u2028é"')
 })

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { humanSize } from './size.ts'
 import { table } from './table.ts'
 
-void test('headings are centred, cells stand to the right', () => {
+void test('headings are centered and cells are right-aligned', () => {
   const lines = table(
     ['ID', 'status', 'name'],
     [
@@ -22,7 +22,7 @@ void test('headings are centred, cells stand to the right', () => {
   ])
 })
 
-void test('long cells are broken at blanks, evenly', () => {
+void test('long cells are wrapped evenly at spaces', () => {
   const lines = table(['error'], [['memberID:15356309308807699820 alarm:NOSPACE ']]).split('\n')
   assert.deepEqual(lines.slice(3, -2), [
     '| memberID:15356309308807699820 |',

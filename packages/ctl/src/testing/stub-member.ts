@@ -5,7 +5,7 @@ import { GrpcServer, type Method } from '@etcd-ts/grpc'
 
 const { Watch } = etcdserverpb.WatchService
 
-/** A method of a member in tests: its path and what it does. */
+/** The path and handler of a stub member's method. */
 export type StubMethod = readonly [path: string, method: Method]
 
 /** Starts a member with the methods of a test. @returns its endpoint */
@@ -30,7 +30,7 @@ export interface StubWatches {
   readonly leaders: (string | undefined)[]
 }
 
-/** Creates every watcher, at revision 7, and gives it `responses`; progress is 7, too. */
+/** Accepts every watcher at revision 7 and sends it `responses`. Progress notifications report revision 7, too. */
 export function stubWatches(responses: readonly etcdserverpb.WatchResponseInit[]): StubWatches {
   const creations: etcdserverpb.WatchCreateRequest[] = []
   const leaders: (string | undefined)[] = []

@@ -13,13 +13,13 @@ export interface StubRequest {
 export interface StubAnswer {
   readonly status?: number
   readonly headers?: Readonly<Record<string, string>>
-  /** Text, or what is sent as JSON. */
+  /** A string is sent as is, anything else as JSON. */
   readonly body?: unknown
 }
 
 export interface StubMember {
   readonly url: string
-  /** All that were asked, in order. */
+  /** The received requests, in order. */
   readonly requests: readonly StubRequest[]
 }
 

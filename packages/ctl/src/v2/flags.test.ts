@@ -10,7 +10,7 @@ const SPECS: readonly FlagSpec[] = [
   { names: ['with'], type: 'strings', usage: 'more' },
 ]
 
-void test('flags stand before the first argument that is none', () => {
+void test('flags end at the first positional argument', () => {
   const flags = new Flags(SPECS)
   assert.deepEqual(flags.parse(['-recursive', '--o=json', '-ttl', '0x10', 'a', '-r']), ['a', '-r'])
   assert.equal(flags.bool('recursive'), true)
@@ -24,14 +24,14 @@ void test('a lone - is an argument, -- only ends the flags', () => {
   assert.deepEqual(new Flags(SPECS).parse(['--', '-r']), ['-r'])
 })
 
-void test('a flag that may stand several times keeps all that was given', () => {
+void test('a repeatable flag keeps all values', () => {
   const flags = new Flags(SPECS)
   assert.deepEqual(flags.texts('with'), [])
   flags.parse(['--with', 'b,c', '-with=a', '--with', ''])
   assert.deepEqual(flags.texts('with'), ['b,c', 'a', ''])
 })
 
-void test('a truth value is never the next argument', () => {
+void test('a boolean flag does not consume the next argument', () => {
   const flags = new Flags(SPECS)
   assert.deepEqual(flags.parse(['-r', 'false']), ['false'])
   assert.equal(flags.bool('r'), true)
@@ -53,12 +53,12 @@ for (const { args, text } of [
   { args: ['--timeout', '5'], text: 'invalid value "5" for flag -timeout: parse error' },
   { args: ['-r=y'], text: 'invalid boolean value "y" for -r: parse error' },
 ]) {
-  void test(`refused: ${args.join(' ')}`, () => {
+  void test(`rejected: ${args.join(' ')}`, () => {
     assert.throws(() => new Flags(SPECS).parse(args), { message: text })
   })
 }
 
-void test('a flag is refused in two of its forms', () => {
+void test('a flag is rejected if given under two names', () => {
   const flags = new Flags(SPECS)
   flags.parse(['-r', '--recursive'])
   assert.throws(() => flags.checkAliases(), {
@@ -80,7 +80,7 @@ for (const { args, front } of [
   })
 }
 
-void test('the help shows all forms, what the value is called, and defaults but those that are empty', () => {
+void test('the help shows all names, the value placeholder and non-empty defaults', () => {
   assert.deepEqual(SPECS.map(flagRow), [
     ['--recursive, -r', 'everything'],
     ['--output format, -o format', 'a (format) of `three` (default: "simple")'],

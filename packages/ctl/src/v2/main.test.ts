@@ -20,7 +20,7 @@ const deleted: StubAnswer = {
   body: { action: 'delete', node: { key: '/k', modifiedIndex: 8, createdIndex: 5 }, prevNode: PREVIOUS },
 }
 
-/** Runs a command line with API 2. */
+/** Runs a command line with `ETCDCTL_API=2`. */
 async function call(
   args: readonly string[],
   { env = {}, input = '' }: { env?: Record<string, string>; input?: string } = {},
@@ -52,7 +52,7 @@ for (const { format, set, rm } of [
       '"prevNode":{"key":"/k","value":"old","nodes":null,"createdIndex":5,"modifiedIndex":5}}\n',
   },
 ]) {
-  void test(`answers as ${format}`, async (t) => {
+  void test(`responses as ${format}`, async (t) => {
     const { url } = await startStubMember(t, ({ method }) => (method === 'DELETE' ? deleted : written))
     const globals = ['--no-sync', '--endpoints', url, '-o', format]
     assert.deepEqual(await call([...globals, 'set', '/k', 'v']), printed(set))
@@ -60,7 +60,7 @@ for (const { format, set, rm } of [
   })
 }
 
-void test('an unknown format is said after the call, which counts as done', async (t) => {
+void test('an unknown format is reported after the request, which still succeeds', async (t) => {
   const { url, requests } = await startStubMember(t, () => written)
   const { exit, stderr } = await call(['--no-sync', '--endpoints', url, '-o', 'xml', 'set', 'k', 'v'])
   assert.deepEqual([exit, stderr, requests.length], [0, 'Unsupported output format: xml\n', 1])
@@ -138,7 +138,7 @@ void test('ls shows what is in a directory, parents first', async (t) => {
   )
 })
 
-void test('watch goes on behind the change it has shown, passes by directories, and waits again after nothing', async (t) => {
+void test('watch resumes after the last event, skips directories, and retries after an empty response', async (t) => {
   const changes: StubAnswer[] = [
     { body: { action: 'set', node: { key: '/d', dir: true, modifiedIndex: 4 } } },
     { body: '' },
@@ -185,7 +185,7 @@ for (const { status, text } of [
   { status: 500, text: 'has no leader' },
   { status: 502, text: 'returns server error [Bad Gateway]' },
 ]) {
-  void test(`an endpoint that answers ${status} is no endpoint to read from`, async (t) => {
+  void test(`an endpoint that responds with ${status} counts as failed`, async (t) => {
     const { url } = await startStubMember(t, () => ({ status, body: refused }))
     const line = `error #0: client: etcd member ${url} ${text}\n`
     assert.deepEqual(await call(['--no-sync', '--endpoints', url, 'get', '/k']), {
@@ -196,11 +196,11 @@ for (const { status, text } of [
   })
 }
 
-void test('the next endpoint is asked, unless what is asked must not be done twice', async (t) => {
+void test('a request fails over to the next endpoint unless it is not idempotent', async (t) => {
   const down = await startStubMember(t, () => ({ status: 503 }))
   const up = await startStubMember(t, () => written)
   const globals = ['--no-sync', '--endpoints', `${down.url},${up.url}`]
-  // The order is drawn anew each time.
+  // Endpoints are shuffled on each run, so repeat until the failing one comes first.
   while (down.requests.length === 0)
     assert.deepEqual(await call([...globals, 'get', '/k']), printed('a<b\n\n'))
   const before = down.requests.length
@@ -211,7 +211,7 @@ void test('the next endpoint is asked, unless what is asked must not be done twi
   }
 })
 
-void test('the cluster is asked for its endpoints first', async (t) => {
+void test('the endpoints are synced from the cluster first', async (t) => {
   const member = await startStubMember(t, () => written)
   const first = await startStubMember(t, () => ({
     body: { members: [{ id: '1', clientURLs: [member.url] }] },
@@ -244,7 +244,7 @@ void test('members without client URLs', async (t) => {
   })
 })
 
-void test('endpoints that cannot be asked for members stay', async (t) => {
+void test('the configured endpoints are kept if the member list fails', async (t) => {
   const { url } = await startStubMember(t, ({ target }) =>
     target === '/v2/members' ? { status: 401 } : written,
   )
@@ -264,7 +264,7 @@ void test('a redirect is followed', async (t) => {
   )
 })
 
-void test('redirects without end', async (t) => {
+void test('a redirect loop', async (t) => {
   const { url, requests } = await startStubMember(t, () => ({ status: 307, headers: { Location: url } }))
   const { exit, stderr } = await call(['--no-sync', '--endpoints', url, 'get', '/k'])
   assert.equal(exit, 4)
@@ -284,7 +284,7 @@ void test('user and password go with every request', async (t) => {
   assert.deepEqual(sent, [basic('root:a:b'), basic('root:a:b'), basic('eve:'), basic('eve:'), basic('a@b:c')])
 })
 
-void test('a member that does not answer', async (t) => {
+void test('a member that does not respond', async (t) => {
   const { url } = await startStubMember(t, () => 'silence')
   const late = `error #0: client: endpoint ${url} exceeded header timeout\n`
   assert.deepEqual(await call(['--endpoints', url, '--timeout', '50ms', 'get', '/k']), {
@@ -298,21 +298,21 @@ void test('a member that does not answer', async (t) => {
   assert.deepEqual(await call(['--no-sync', ...total]), { exit: 4, ...over })
 })
 
-void test('a connection that is closed in place of an answer', async (t) => {
+void test('a connection that is closed without a response', async (t) => {
   const { url } = await startStubMember(t, () => 'hang up')
   const { exit, stderr } = await call(['--endpoints', url, 'get', '/k'])
   assert.equal(exit, 4)
   assert.match(stderr, /; error #0: EOF\n/)
 })
 
-void test('a connection that is lost within an answer', async (t) => {
+void test('a connection that is lost during a response', async (t) => {
   const { url } = await startStubMember(t, () => 'head alone')
   const { exit, stderr } = await call(['--no-sync', '--endpoints', url, 'watch', '/k'])
   assert.equal(exit, 4)
   assert.match(stderr, /; error #0: unexpected EOF\n/)
 })
 
-void test('a new password for a user that there was not', async (t) => {
+void test('a new password for a user that did not exist', async (t) => {
   const { url, requests } = await startStubMember(t, () => ({
     status: 201,
     body: { user: 'u', roles: null },
@@ -339,7 +339,7 @@ for (const { command, stderr } of [
   { command: 'user', stderr: 'Insufficient credentials\n' },
   { command: 'role', stderr: 'unexpected status code 401\n' },
 ]) {
-  void test(`${command} list without the right to`, async (t) => {
+  void test(`${command} list without permission`, async (t) => {
     const { url } = await startStubMember(t, () => ({
       status: 401,
       body: { message: 'Insufficient credentials' },
@@ -393,14 +393,14 @@ for (const { endpoint, exit = 4, text } of [
   { endpoint: '/only/a/path', text: 'http: no Host in request URL' },
   { endpoint: 'http://a:65536', exit: 2, text: 'dial tcp: address 65536: invalid port' },
 ]) {
-  void test(`an endpoint that cannot be asked: ${endpoint}`, async () => {
+  void test(`an invalid endpoint: ${endpoint}`, async () => {
     const { exit: actual, stderr } = await call(['--endpoints', endpoint, 'ls'])
     assert.equal(actual, exit)
     assert.ok(stderr.includes(`; error #0: ${text}\n`), stderr)
   })
 }
 
-void test('cluster-health knows no limit for the whole command', async (t) => {
+void test('cluster-health has no total timeout', async (t) => {
   const { url } = await startStubMember(t, ({ target }) => ({
     body: target === '/health' ? { health: 'true' } : { members: [{ id: '1', clientURLs: [url] }] },
   }))

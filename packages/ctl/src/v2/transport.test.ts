@@ -14,7 +14,7 @@ function testdata(name: string): Buffer {
 const CERTIFICATE = testdata('server.crt')
 const KEY = testdata('server.key')
 
-/** A member with TLS that tells whether it was shown a certificate. */
+/** Starts a TLS stub member that reports whether the client presented a certificate. */
 async function startMember(t: TestContext, options: ServerOptions = {}): Promise<number> {
   const server = createServer({ cert: CERTIFICATE, key: KEY, ...options }, (request, response) => {
     const { authorized } = request.socket as { authorized?: boolean }
@@ -31,14 +31,14 @@ async function ask(url: string, options: Partial<TransportOptions> = {}): Promis
   return body.toString()
 }
 
-void test('a member that asks for a certificate is shown it', async (t) => {
+void test('the client certificate is presented on request', async (t) => {
   const port = await startMember(t, { requestCert: true, rejectUnauthorized: false, ca: CERTIFICATE })
   const url = `https://127.0.0.1:${port}`
   assert.equal(await ask(url, { authorities: CERTIFICATE }), 'false')
   assert.equal(await ask(url, { authorities: CERTIFICATE, certificate: CERTIFICATE, key: KEY }), 'true')
 })
 
-void test('a member that insists on a certificate says so by an alert', async (t) => {
+void test('a member that requires a certificate sends an alert', async (t) => {
   const port = await startMember(t, { requestCert: true, ca: CERTIFICATE, maxVersion: 'TLSv1.2' })
   await assert.rejects(ask(`https://127.0.0.1:${port}`, { authorities: CERTIFICATE }), {
     message: 'remote error: tls: handshake failure',
@@ -46,7 +46,7 @@ void test('a member that insists on a certificate says so by an alert', async (t
   })
 })
 
-void test('a certificate of an authority that is not known', async (t) => {
+void test('a certificate from an unknown CA', async (t) => {
   const port = await startMember(t)
   await assert.rejects(ask(`https://127.0.0.1:${port}`, { authorities: testdata('stranger.crt') }), {
     message: 'x509: certificate signed by unknown authority',
@@ -54,7 +54,7 @@ void test('a certificate of an authority that is not known', async (t) => {
   })
 })
 
-void test('a variable of Node does not make every certificate good', async (t) => {
+void test('NODE_TLS_REJECT_UNAUTHORIZED does not disable verification', async (t) => {
   const port = await startMember(t)
   const name = 'NODE_TLS_REJECT_UNAUTHORIZED'
   process.env[name] = '0'
@@ -73,7 +73,7 @@ void test('a certificate of another name', async (t) => {
   })
 })
 
-void test('a connection that is reset is told with its ends', async (t) => {
+void test('a connection reset is reported with both addresses', async (t) => {
   const server = createPlainServer((socket) => socket.on('data', () => socket.resetAndDestroy()))
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
   t.after(() => server.close())
@@ -108,13 +108,13 @@ for (const { name, error, text, isConnection = true } of [
     isConnection: false,
   },
 ]) {
-  void test(`the words for ${name}`, () => {
+  void test(`the message for ${name}`, () => {
     const logged = transportError(Object.assign(new Error('in the words of Node'), error), undefined)
     assert.deepEqual([logged.message, logged.isConnection], [text, isConnection])
   })
 }
 
-void test('of several addresses the first is told', () => {
+void test('the first of several addresses is reported', () => {
   const errors = ['::1', '127.0.0.1'].map((address) =>
     Object.assign(new Error('no'), { syscall: 'connect', code: 'ECONNREFUSED', address, port: 1 }),
   )

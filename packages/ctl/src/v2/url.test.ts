@@ -41,7 +41,7 @@ for (const { base, path, shown } of [
   void test(`${path} below ${base}`, () => assert.equal(urlText(below(parseUrl(base), path)), shown))
 }
 
-void test('a form is in the order of its names, with what is no letter escaped', () => {
+void test('a form is sorted by name and percent-encoded', () => {
   assert.equal(encodeForm({ value: 'x y&"~*', ttl: '4' }), 'ttl=4&value=x+y%26%22~%2A')
 })
 

@@ -19,7 +19,7 @@ for (const [name, criteria, found] of [
   ['any lease', { lease: '*' }, [1, 2]],
   ['all at once', { inKey: 'config', lease: '1' }, []],
 ] satisfies [string, Partial<Criteria>, number[]][]) {
-  test(`somebody who looks for ${name} finds it`, () => {
+  test(`search finds ${name}`, () => {
     const matches = matcherOf({ ...NO_CRITERIA, ...criteria })
     assert.deepEqual(
       pairs.flatMap((pair, i) => (matches(pair) ? [i] : [])),

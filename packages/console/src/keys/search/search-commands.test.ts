@@ -5,7 +5,7 @@ import { searchCommands } from './search-commands.ts'
 
 const target = { member: 'http://localhost:2379', user: undefined }
 
-test('a search is a command, too', () => {
+test('a search has equivalent commands', () => {
   const { etcdctl, curl } = searchCommands(target, '/a/', undefined, { ...NO_CRITERIA, inKey: `It's "X"` })
   const choose = String.raw`jq -r '.kvs[]? | select((.key | @base64d | ascii_downcase | contains("it'\''s \"x\""))) | .key | @base64d'`
   assert.equal(etcdctl, `etcdctl get -w json --prefix /a/ | ${choose}`)
@@ -15,7 +15,7 @@ test('a search is a command, too', () => {
   )
 })
 
-test('a command looks for all that somebody looks for', () => {
+test('the search command includes every filter', () => {
   const { etcdctl } = searchCommands(target, '', undefined, {
     inKey: '',
     inValue: 'b',

@@ -33,7 +33,7 @@ test('a file has the form that etcdctl prints', () => {
   )
 })
 
-test('a file is read again, however people save it', async () => {
+test('an export can be imported in any encoding and layout', async () => {
   const written = pairs.map(pairText)
   assert.deepEqual(await read(text), written)
   assert.deepEqual(await read('\ufeff', text.replace(/([{,])/g, '$1\r\n  ')), written)
@@ -42,11 +42,11 @@ test('a file is read again, however people save it', async () => {
   )
   assert.deepEqual(await read(utf16), written)
   assert.deepEqual(await read(written.join('\n')), written)
-  // As the JSON gateway answers.
+  // The JSON gateway encodes 64-bit integers as strings.
   assert.deepEqual(await read(text.replace(/:(\d+)/g, ':"$1"')), written)
 })
 
-test('what is no such file is refused, and so is half a file', async () => {
+test('malformed and truncated files are rejected', async () => {
   await assert.rejects(read('{"colors":{"a":1}}'), PairsFileError)
   await assert.rejects(read('{"key":"%%"}'), PairsFileError)
   await assert.rejects(read(text.slice(0, -60)), PairsFileError)

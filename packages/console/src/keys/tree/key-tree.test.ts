@@ -6,7 +6,7 @@ import { compareKeys } from '../../access/key-order.ts'
 import { type Children, type FolderPart, readChildren } from './children.ts'
 import { KeyTree } from './key-tree.ts'
 
-/** Keys in order, and how often they were asked for. */
+/** A sorted keyspace that counts its reads. */
 class Keyspace {
   readonly keys: string[]
   reads = 0
@@ -51,13 +51,13 @@ test('keys are a tree over slashes, with and without one at the beginning', asyn
   assert.deepEqual(shown(tree), ['/a', '/a/ 2', '/b', 'c/ 2', 'g'])
 })
 
-test('a search shows the keys that begin so, as folders where they are many', async () => {
+test('a prefix filter groups its keys into folders', async () => {
   const tree = new KeyTree(new Keyspace(['/conf/a', '/config/a', '/config/b', '/other']), '/conf')
   await tree.start()
   assert.deepEqual(shown(tree), ['/conf/ 1', '/config/ 2'])
 })
 
-test('a folder with many keys is jumped over', async () => {
+test('the contents of a large subfolder are skipped', async () => {
   const many = Array.from({ length: 1000 }, (_, i) => `/many/${i}`)
   const keyspace = new Keyspace([...many, '/a/b', '/z/y', '/~'])
   const { children } = await readChildren(keyspace.read, '', { limit: 100 })
@@ -89,7 +89,7 @@ test('a folder is read a page at a time', async () => {
   assert.equal(shown(tree).at(-1), 'k1249')
 })
 
-test('what happens to keys happens in the tree', async () => {
+test('watch events update the tree', async () => {
   const keyspace = new Keyspace(['/a/1', '/b/1', '/c'])
   const tree = new KeyTree(keyspace, '')
   await tree.start()
@@ -113,7 +113,7 @@ test('what happens to keys happens in the tree', async () => {
   assert.deepEqual(shown(tree), ['/a/ 2', '  0', '  1', '/d/ 1'])
 })
 
-test('an open folder keeps a part of what is created in it, and reads the rest when somebody gets there', async () => {
+test('an open folder takes a bounded number of new keys and loads the rest on demand', async () => {
   const keyspace = new Keyspace(['/jobs/first'])
   const tree = new KeyTree(keyspace, '/jobs/')
   await tree.start()

@@ -36,7 +36,7 @@ test('bytes are written in hexadecimal, sixteen a line', () => {
   assert.throws(() => writtenAs('hex', '123'), HexError)
 })
 
-test('JSON gets lines and keeps its words', () => {
+test('pretty-printing JSON changes only whitespace', () => {
   const text = '{"id":12345678901234567890,"none":{},"list":[1,{"a":"x, {\\"y\\"}"}],"empty":[]}'
   assert.equal(
     indentJson(text),

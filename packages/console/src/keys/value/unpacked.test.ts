@@ -8,7 +8,7 @@ const release = JSON.stringify({ name: 'web', version: 3, manifest: 'kind: Servi
 const packed = gzipSync(release)
 const asText = packed.toString('base64')
 
-/** A field of a message in protobuf. */
+/** Encodes a length-delimited protobuf field. */
 function field(number: number, content: Uint8Array): Uint8Array {
   const head = new Uint8Array(1 + sizeOfVarint(content.length))
   head[0] = (number << 3) | 2
@@ -16,7 +16,7 @@ function field(number: number, content: Uint8Array): Uint8Array {
   return joinBytes([head, content])
 }
 
-/** What Kubernetes stores for a secret of Helm. */
+/** A Helm release secret as Kubernetes stores it. */
 function secret(data: string): Uint8Array {
   const type = joinBytes([field(1, bytesOf('v1')), field(2, bytesOf('Secret'))])
   const entry = joinBytes([field(1, bytesOf('release')), field(2, bytesOf(data))])

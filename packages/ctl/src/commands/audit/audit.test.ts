@@ -68,7 +68,7 @@ void describe('etcdctl audit', () => {
       assert.deepEqual([io.stdout, io.stderr], [expected, ''])
     })
 
-  void test('lines for people', async () => {
+  void test('the simple format', async () => {
     const io = new MemoryIo()
     assert.equal(await run(['audit', path, 'b'], io), 0)
     assert.equal(
@@ -89,7 +89,7 @@ void describe('etcdctl audit', () => {
     assert.equal(io.stdout, `2026-01-31T10:00:08.000Z ${call}: nothing to change\n`)
   })
 
-  void test('a line that was cut off, and one with another end', async () => {
+  void test('a truncated line, and one with a different line ending', async () => {
     const damaged = join(folder, 'damaged')
     writeFileSync(
       damaged,

@@ -32,7 +32,7 @@ for (const command of ['perf', 'datascale']) {
   })
 }
 
-void test('a load is never faster than it is meant to be', async (t) => {
+void test('a load never exceeds its target rate', async (t) => {
   const endpoint = await startStub(t, [
     [Put.path, { kind: 'unary', handle: (call) => call.respond(Put.response.encode({})) }],
   ])
