@@ -1,4 +1,4 @@
-/** The screenshots of the web console in the docs. `ETCD_TS_REWRITE=1` retakes them. */
+/** The screenshots of the web console in the docs. `ETCD_TS_REWRITE=1` retakes them, which needs a CJK font. */
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { Etcd } from '@etcd-ts/client'
