@@ -75,7 +75,7 @@ void test('the rows are those of etcd', () => {
   assert.deepEqual(world.rows('authRoles'), ['r 0a0172120312016b'])
 })
 
-void test('a member that starts again, or gets a snapshot, has the same users and rights', () => {
+void test('users and permissions survive a restart and a snapshot', () => {
   const world = new World()
   world.addRole('r', [['a-c', READ]])
   world.addUser('alice', 'r')
@@ -97,7 +97,7 @@ void test('a member that starts again, or gets a snapshot, has the same users an
   )
 })
 
-void test('each change counts once, and what changes nothing does not count', () => {
+void test('each change increments the auth revision once, and a no-op does not', () => {
   const { store } = new World()
   const steps: [run: () => void, counts: number][] = [
     [() => store.addUser('root', bytes('h'), WITH_PASSWORD), 1],
@@ -124,7 +124,7 @@ void test('each change counts once, and what changes nothing does not count', ()
   }
 })
 
-void test('while authentication is on, nobody can lock out user root', () => {
+void test('the root user cannot be locked out while authentication is enabled', () => {
   const { store } = new World()
   assert.equal(
     outcome(() => store.enable()),
@@ -180,7 +180,7 @@ for (const { permissions, may, mayNot } of [
     )
   })
 
-void test('reading and writing are rights of their own', () => {
+void test('read and write permissions are independent', () => {
   const world = new World()
   world.addRole('r', [
     ['r', READ],
@@ -201,7 +201,7 @@ void test('reading and writing are rights of their own', () => {
   )
 })
 
-void test('who asks must say so, exist, and know of the last change', () => {
+void test('a request needs a user that exists and a current auth revision', () => {
   const world = new World()
   world.addUser('alice')
   world.enable()
@@ -270,7 +270,7 @@ void test('a deleted role leaves its users', () => {
   assert.deepEqual(world.store.rolesOf('alice'), [])
 })
 
-void test('a name that no row can have is refused', () => {
+void test('a name that exceeds the key size limit is rejected', () => {
   const { store } = new World()
   assert.equal(
     outcome(() => store.addUser('u'.repeat(1025), bytes('h'), WITH_PASSWORD)),

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { FairQueue } from './fair-queue.ts'
 
-void test('many addresses cannot make the queues grow without bound, and all get their turn afterwards', async () => {
+void test('the queues stay bounded with many addresses, and accept jobs again afterwards', async () => {
   const fairQueue = new FairQueue()
   const run = (address: string, work: () => unknown = () => true): Promise<unknown> =>
     fairQueue.run({ address, isWaiting: () => true }, work).catch(() => false)

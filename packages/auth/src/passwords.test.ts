@@ -14,7 +14,7 @@ void test('a password fits its hash, and no other one', async () => {
   assert.equal(await passwords.check('', hash), false)
 })
 
-void test("one that was right is known at once, for as long as its hash is the user's", async () => {
+void test('a verified password is cached until the hash changes', async () => {
   const passwords = new Passwords()
   const [hash, next] = [await passwords.hash('secret'), await passwords.hash('other')]
   await passwords.check('secret', hash)
@@ -23,13 +23,13 @@ void test("one that was right is known at once, for as long as its hash is the u
   assert.equal(await passwords.check('secret', next), false)
 })
 
-void test('a user that there is not is refused after the same work', async () => {
+void test('an unknown user is rejected after the same amount of work', async () => {
   const checked = new Passwords().check('secret', undefined)
   assert.ok(checked instanceof Promise)
   assert.equal(await checked, false)
 })
 
-void test('what is no hash fits nothing', async () => {
+void test('a malformed hash matches no password', async () => {
   assert.equal(await new Passwords().check('secret', 'no hash'), false)
 })
 
@@ -52,14 +52,14 @@ void test('a hash with a cost that bcrypt does not have matches nothing', async 
     )
 })
 
-void test('many clients that sign in with the same password at once need one check', async () => {
+void test('concurrent requests with the same password share one check', async () => {
   const passwords = new Passwords(4)
   const hash = await passwords.hash('secret')
   const checks = Array.from({ length: 1000 }, () => Promise.resolve(passwords.check('secret', hash)))
   assert.deepEqual(new Set(await Promise.all(checks)), new Set([true]))
 })
 
-void test('many that wait are refused', async () => {
+void test('requests are rejected when the queue is full', async () => {
   const passwords = new Passwords()
   const checks = Array.from({ length: 300 }, (_, i) =>
     Promise.resolve(passwords.check(`secret ${i}`, 'no hash')),
@@ -71,7 +71,7 @@ void test('many that wait are refused', async () => {
   assert.equal(refused.length, 300 - 256 - 1)
 })
 
-void test('who leaves loses his place, and a check that others wait for goes on', async () => {
+void test('a disconnected client is dropped from the queue, but a shared check continues', async () => {
   const passwords = new Passwords(4)
   const hash = await passwords.hash('secret')
   let haveLeft = false

@@ -73,7 +73,7 @@ void test('a grant is a row in the form of etcd, and is there after a restart', 
   assert.deepEqual([again.find(0x2362a20655c01808n)?.ttl, again.find(-1n)?.ttl, again.size], [60, 300, 2])
 })
 
-void test('what may not be granted leaves nothing behind', () => {
+void test('a rejected grant has no effect', () => {
   const { lessor, rows } = new World()
   refuses('leaseNotFound', () => lessor.grant(0n, 10n))
   refuses('leaseTtlTooLarge', () => lessor.grant(1n, BigInt(LEASE_TTL_MAX) + 1n))
@@ -89,7 +89,7 @@ for (const { asked, ttl } of [
   { asked: -5n, ttl: 2 },
   { asked: 3n, ttl: 3 },
 ]) {
-  void test(`a life of ${asked} s becomes one of ${ttl} s`, () => {
+  void test(`a requested TTL of ${asked} s becomes ${ttl} s`, () => {
     assert.equal(new World().lessor.grant(1n, asked).ttl, ttl)
   })
 }
@@ -106,7 +106,7 @@ for (const { ticks, tickMs, seconds } of [
   })
 }
 
-void test('a member with longer elections raises the lives that it finds', () => {
+void test('a longer election timeout raises the TTL of loaded leases', () => {
   const { lessor, backend } = new World()
   lessor.grant(1n, 2n)
   assert.equal(new World({ minTtlSeconds: 8 }, backend).lessor.find(1n)?.ttl, 8)
@@ -124,7 +124,7 @@ void test('keys hang on leases, each once, and come in the order of their bytes'
   lessor.detach(7n, bytes('a'))
 })
 
-void test('a range of keys is detached at once', () => {
+void test('a range of keys is detached in one call', () => {
   const world = new World()
   const { lessor } = world
   for (const id of [1n, 2n]) lessor.grant(id, 10n)
@@ -159,7 +159,7 @@ void test('one key comes and goes', () => {
   assert.deepEqual(world.keys(1n), [])
 })
 
-void test('a revoked lease is gone, with its row', () => {
+void test('revoking a lease deletes its row', () => {
   const { lessor, rows } = new World()
   lessor.grant(1n, 10n)
   lessor.revoke(1n)
@@ -169,7 +169,7 @@ void test('a revoked lease is gone, with its row', () => {
   refuses('leaseNotFound', () => lessor.keysOf(1n))
 })
 
-void test('only a leader has clocks', async () => {
+void test('only the primary tracks expiry', async () => {
   const world = new World()
   const { lessor, clock } = world
   const lease = lessor.grant(1n, 10n)
@@ -197,7 +197,7 @@ void test('wall time means nothing', async () => {
   assert.equal(lessor.takeExpired({ countMax: 1, retryMs: 0 }).length, 1)
 })
 
-void test('leases end in the order of their time, so many at once, and again when nobody revoked them', async () => {
+void test('expired leases are returned in order, in bounded batches, and again if they are not revoked', async () => {
   const world = World.leading({ 1: 4, 2: 3, 3: 5, 4: 10 })
   await world.clock.advance(5000)
   assert.deepEqual(world.expired(2), [2n, 1n])
@@ -208,7 +208,7 @@ void test('leases end in the order of their time, so many at once, and again whe
   assert.deepEqual(sorted(world.expired()), [1n, 3n, 4n])
 })
 
-void test('a renewed lease lives for its whole life from then on', async () => {
+void test('a renewal restarts the full TTL', async () => {
   const world = World.leading({ 1: 10, 2: 10 })
   await world.clock.advance(9000)
   assert.equal(world.lessor.renew(1n), world.lessor.find(1n))
@@ -220,7 +220,7 @@ void test('a renewed lease lives for its whole life from then on', async () => {
   assert.deepEqual(world.expired(), [1n])
 })
 
-void test('a lease whose time is over is not renewed, and who asked hears of its end', async () => {
+void test('an expired lease is not renewed, and its waiter is notified of the revocation', async () => {
   const world = World.leading({ 1: 10 })
   const { lessor } = world
   await world.clock.advance(10_000)
@@ -234,7 +234,7 @@ void test('a lease whose time is over is not renewed, and who asked hears of its
   assert.equal(lessor.renew(1n), 'unknown')
 })
 
-void test('who waits for the end of a lease hears of the end of the clocks', async () => {
+void test('demotion wakes the waiters of a lease', async () => {
   const world = World.leading({ 1: 10 })
   await world.clock.advance(10_000)
   let told = 0
@@ -244,14 +244,14 @@ void test('who waits for the end of a lease hears of the end of the clocks', asy
   assert.ok(world.lessor.has(1n))
 })
 
-void test('the longest life does not end at once', async () => {
+void test('the maximum TTL does not expire immediately', async () => {
   const world = World.leading({ 1: LEASE_TTL_MAX })
   await world.clock.advance(86_400_000)
   assert.deepEqual(world.expired(), [])
   assert.equal(world.lessor.remainingMs(world.lessor.find(1n)!), LEASE_TTL_MAX * 1000 - 86_400_000)
 })
 
-void test('leases are listed by what is left of them on the leader', async () => {
+void test('the primary lists leases by remaining TTL', async () => {
   const world = World.leading({ 1: 30, 2: 10, 3: 20 })
   const listed = (): bigint[] => world.lessor.list().map(({ id }) => id)
   assert.deepEqual(listed(), [2n, 3n, 1n])
@@ -263,7 +263,7 @@ void test('leases are listed by what is left of them on the leader', async () =>
   assert.deepEqual(sorted(listed()), [1n, 2n, 3n])
 })
 
-void test('a new leader does not let thousands of leases end together', () => {
+void test('promotion spreads out the expiry of thousands of leases', () => {
   const world = new World()
   for (let id = 1n; id <= 4000n; id++) world.lessor.grant(id, id <= 3000n ? 10n : 12n)
   world.lessor.promote(EXTEND_MS)
@@ -280,7 +280,7 @@ void test('a new leader does not let thousands of leases end together', () => {
   assert.equal(Math.max(...bySecond.keys()), 16)
 })
 
-void test('a new leader renews, lists and ends leases before it has started all clocks', async () => {
+void test('a new primary renews, lists and revokes leases before promotion completes', async () => {
   const { lessor, clock } = new World({ rowsPerStep: 1 })
   for (let id = 1n; id <= 5n; id++) lessor.grant(id, 10n)
   const steps = lessor.promoteInSteps(EXTEND_MS)
@@ -302,7 +302,7 @@ void test('a new leader renews, lists and ends leases before it has started all 
   ])
 })
 
-void test('a leader that is deposed while it starts the clocks starts no more of them', async () => {
+void test('demotion aborts a promotion in progress', async () => {
   const world = new World({ rowsPerStep: 1 })
   const { lessor, clock } = world
   for (let id = 1n; id <= 5n; id++) lessor.grant(id, 10n)
@@ -327,7 +327,7 @@ void test('fewer leases than can be revoked in a second are left alone', () => {
 const INTERVAL_MS = 300_000
 const checkpointing = { checkpointIntervalMs: INTERVAL_MS }
 
-void test('what is left of long lives comes up once in an interval', async () => {
+void test('long leases are checkpointed once per interval', async () => {
   const { clock, lessor } = World.leading({ 1: 600, 2: 300, 3: 3000, 4: 601 }, checkpointing)
   await clock.advance(INTERVAL_MS - 1)
   assert.deepEqual(lessor.takeCheckpoints(1000), [])
@@ -400,7 +400,7 @@ void test('a member that does not persist checkpoints passes over those that it 
   assert.equal(new World({}, backend).lessor.find(1n)?.restartTtl, 3000)
 })
 
-void test('after the state was replaced there are the leases of the new one, without keys or clocks', () => {
+void test('reloading yields the new leases, without keys or timers', () => {
   const world = World.leading({ 1: 10, 2: 10 })
   const { lessor, backend } = world
   lessor.attach(1n, bytes('a'))
@@ -420,7 +420,7 @@ class Model {
 
 const MODEL_SEEDS = 30
 
-void test(`a lessor does what a simple model does (${MODEL_SEEDS} seeds)`, async () => {
+void test(`the lessor matches the reference model (${MODEL_SEEDS} seeds)`, async () => {
   for (let seed = 1; seed <= MODEL_SEEDS; seed++) await compareWithModel(seed)
 })
 

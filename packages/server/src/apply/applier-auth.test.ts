@@ -83,7 +83,7 @@ void test('a password that members of 3.4 leave in the log is hashed by each mem
   assert.equal(await world.auth.passwords.check('secret', hash), true)
 })
 
-void test('a sign-in in the log makes a token, until the password changes', async (context) => {
+void test('an Authenticate entry creates a token that is valid until the password changes', async (context) => {
   const world = await open(context)
   const { tokens } = world.auth
   const signIn = { authenticate: { name: 'alice', simpleToken: 'letters' } }

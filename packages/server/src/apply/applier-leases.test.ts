@@ -49,7 +49,7 @@ void test('a grant makes no revision', async (context) => {
   assert.equal(world.metrics.lease.granted, 1)
 })
 
-void test('what a grant may not be is refused', async (context) => {
+void test('an invalid grant is rejected', async (context) => {
   const world = await open(context)
   assert.equal(await grant(world, 1n), 'leaseExist')
   assert.equal(await grant(world, 0n), 'leaseNotFound')
@@ -81,14 +81,14 @@ void test('a revocation of a lease without keys makes no revision', async (conte
   assert.equal(await revoke(world, 1n), 'leaseNotFound')
 })
 
-void test('a put with a lease that is revoked before it is refused', async (context) => {
+void test('a put is rejected if its lease was revoked before it', async (context) => {
   const world = await open(context)
   await revoke(world, 1n)
   assert.equal(await put(world, 'a', 1n), 'leaseNotFound')
   assert.equal(world.store.revision, 1)
 })
 
-void test('checkpoints say what is left, of those leases that there are', async (context) => {
+void test('checkpoints set the remaining TTL of leases that exist', async (context) => {
   const world = await open(context)
   await world.attempt({
     leaseCheckpoint: {
@@ -120,7 +120,7 @@ void test('a grant that outgrows the quota succeeds, and raises the alarm', asyn
   assert.deepEqual(world.notifications, ['out of space'])
 })
 
-void test('while a member is out of space leases may end but not begin', async (context) => {
+void test('under NOSPACE, leases can be revoked but not granted', async (context) => {
   const world = await open(context)
   await put(world, 'a', 1n)
   world.propose({ alarm: { action: ACTIVATE, memberID: 2n, alarm: NOSPACE } })

@@ -81,15 +81,15 @@ const refusals: {
     reason: 'memberNotLearner',
   },
   {
-    name: 'the promotion of nobody',
+    name: 'promoting an unknown member',
     type: ConfChangeAddNode,
     id: 9n,
     context: promotionJson(9n),
     reason: 'memberNotFound',
   },
-  { name: 'the removal of nobody', type: ConfChangeRemoveNode, id: 9n, reason: 'memberNotFound' },
+  { name: 'removing an unknown member', type: ConfChangeRemoveNode, id: 9n, reason: 'memberNotFound' },
   {
-    name: 'the update of nobody',
+    name: 'updating an unknown member',
     type: ConfChangeUpdateNode,
     id: 9n,
     context: added(9n),
@@ -98,7 +98,7 @@ const refusals: {
 ]
 
 for (const { name, type, id, context: change, reason } of refusals) {
-  void test(`${name} is refused, and changes nothing`, async (context) => {
+  void test(`${name} is rejected and has no effect`, async (context) => {
     const world = await World.open(context)
     three(world)
     const before = [treeOf(world), world.applier.confState, world.notifications.length]
@@ -118,7 +118,7 @@ void test('a committed removal of the last voter is rejected, and the member kee
   assert.deepEqual(world.notifications.slice(2), ['removed 171', 'removed 205'])
 })
 
-void test('who proposed a change gets the members after it', async (context) => {
+void test('the proposer of a change receives the resulting membership', async (context) => {
   const world = await World.open(context)
   three(world)
   assert.deepEqual(await world.ownConfChange(ConfChangeRemoveNode, 0xabn), world.cluster.members())
@@ -155,7 +155,7 @@ void test('attributes and version are taken from the requests of 3.5 and of 3.6 
   assert.deepEqual(world.notifications.slice(-2), ['version 3.4.0', 'version 3.5.0'])
 })
 
-void test('the attributes of a removed member are ignored, those of a stranger stop the member', async (context) => {
+void test('attributes of a removed member are ignored, and those of an unknown member are fatal', async (context) => {
   const world = await World.open(context)
   three(world)
   world.confChange(ConfChangeRemoveNode, 0xabn)
@@ -173,7 +173,7 @@ void test('a cluster version above this release stops the member', async (contex
   assert.throws(() => world.put('/0/version', 'new'), /new is not a version/)
 })
 
-void test('a single member goes on where a newer release has stopped', async (context) => {
+void test('a single member takes over the data of a newer release', async (context) => {
   const world = await World.open(context, { serverVersion: '3.5.33' })
   world.confChange(ConfChangeAddNode, 0xabn, added(0xabn))
   world.put('/0/version', '3.7.0')
@@ -221,7 +221,7 @@ void test('entries that the backend holds already change the memory alone', asyn
   assert.deepEqual(world.notifications, ['added 171', 'added 205', 'version 3.5.0'])
 })
 
-void test('an installed snapshot replaces membership, alarms and configuration, and repairs what the rows lack', async (context) => {
+void test('an installed snapshot replaces membership, alarms and configuration, and repairs stale rows', async (context) => {
   const sender = await World.open(context)
   three(sender)
   sender.put('/0/members/ab/attributes', '{"name":"b","clientURLs":["http://b:2379"]}')
@@ -254,7 +254,7 @@ void test('an installed snapshot replaces membership, alarms and configuration, 
   assert.deepEqual(treeOf(world), treeOf(sender))
 })
 
-void test('a CORRUPT alarm refuses what writes, and a disarmed one does not', async (context) => {
+void test('a CORRUPT alarm rejects writes until it is disarmed', async (context) => {
   const world = await World.open(context)
   const put = etcdserverpb.PutRequest.create({ key: Buffer.from('k'), value: Buffer.from('v') })
   const alarm = (action: etcdserverpb.AlarmAction): void => {
@@ -303,7 +303,7 @@ void test('the time that each operation takes to apply is counted by its name an
   ])
 })
 
-void test("another member's entry with the id of a waiting caller is applied as it is, and answers nobody", async (context) => {
+void test("a peer's entry with the id of a pending proposal is applied as written and does not complete it", async (context) => {
   const world = await World.open(context)
   const requestId = 2 ** 40
   const header = { ID: world.requestIds.full(requestId) }

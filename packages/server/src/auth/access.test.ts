@@ -10,16 +10,16 @@ const many = ['a', 'c'].flatMap((prefix) => Array.from({ length: 300 }, (_, i) =
 
 for (const { name, keys, isAllowed } of [
   { name: 'no keys', keys: [], isAllowed: true },
-  { name: 'one key that he may write', keys: ['a1'], isAllowed: true },
-  { name: 'one key that he may not write', keys: ['b1'], isAllowed: false },
-  { name: 'keys in one of his ranges', keys: ['a3', 'a1', 'a\xff'], isAllowed: true },
-  { name: 'keys in two of his ranges', keys: ['c1', 'a1', 'c0'], isAllowed: true },
-  { name: 'a key between his ranges', keys: ['a1', 'c1', 'b1'], isAllowed: false },
-  { name: 'many keys in two of his ranges', keys: many, isAllowed: true },
-  { name: 'many keys, and one between his ranges', keys: [...many, 'b1'], isAllowed: false },
-  { name: 'a key behind his ranges', keys: ['a1', 'd'], isAllowed: false },
+  { name: 'one permitted key', keys: ['a1'], isAllowed: true },
+  { name: 'one forbidden key', keys: ['b1'], isAllowed: false },
+  { name: 'keys in one permitted range', keys: ['a3', 'a1', 'a\xff'], isAllowed: true },
+  { name: 'keys in two permitted ranges', keys: ['c1', 'a1', 'c0'], isAllowed: true },
+  { name: 'a key between the permitted ranges', keys: ['a1', 'c1', 'b1'], isAllowed: false },
+  { name: 'many keys in two permitted ranges', keys: many, isAllowed: true },
+  { name: 'many keys, one of them between the permitted ranges', keys: [...many, 'b1'], isAllowed: false },
+  { name: 'a key after the permitted ranges', keys: ['a1', 'd'], isAllowed: false },
 ]) {
-  void test(`a user ${isAllowed ? 'may' : 'may not'} end a lease with ${name}`, () => {
+  void test(`a user ${isAllowed ? 'may' : 'may not'} revoke a lease with ${name}`, () => {
     const clock = new SimClock()
     const backend = new SimBackendFile().open({ clock, onWriteFailed: (error) => assert.fail(String(error)) })
     const lessor = new Lessor({ backend, clock, minTtlSeconds: 2, persistsCheckpoints: false })

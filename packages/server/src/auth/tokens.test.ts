@@ -23,7 +23,7 @@ function newStore(): AuthStore {
   return store
 }
 
-void test('who was signed in is known again after a restart, unless the password is another', async () => {
+void test('simple tokens survive a restart unless the password has changed', async () => {
   const authStore = newStore()
   const disk = new SimDisk()
   disk.makeDirectory('/member')
@@ -123,7 +123,7 @@ for (const method of [...sizedMethods, 'EdDSA'])
     assert.throws(() => other.issue(ALICE), /verify-only key/)
   })
 
-void test('a token that is forged, expired or without a claim is good for nobody', async (t) => {
+void test('a forged, expired or incomplete token is invalid', async (t) => {
   const publicKey = rsa.publicKey.export({ type: 'spki', format: 'pem' })
   const tokens = signed(t, 'RS256', { 'priv-key': rsa.privateKey.export(pem) })
   const claims = { username: 'alice', revision: 3, exp: Math.floor(Date.now() / 1000) + 60 }
@@ -153,7 +153,7 @@ void test('a token that is forged, expired or without a claim is good for nobody
   for (const [what, token] of Object.entries(bad)) assert.equal(await holder(tokens, token), undefined, what)
 })
 
-void test('a signed token ends with the password, too, also at a member that starts later', async (t) => {
+void test('a password change invalidates a JWT, also on a member that starts later', async (t) => {
   const authStore = newStore()
   const start = (): Tokens =>
     signed(t, 'ES256', { 'priv-key': curves.ES256.privateKey.export(pem) }, authStore)

@@ -91,7 +91,7 @@ void test('a compaction that failed is tried again with the next sample; a follo
   assert.deepEqual(follower.state.compactions, [])
 })
 
-void test('revision mode keeps the last revisions, looking every five minutes', async () => {
+void test('revision mode retains the last revisions, checking every five minutes', async () => {
   const { state, partsUntil } = record()
   await runRevisionCompaction(7, partsUntil(15 * MINUTE_MS), signal)
   assert.deepEqual(state.compactions, [

@@ -129,7 +129,7 @@ void test('an observer that does not read holds the watch up, and misses nothing
   assert.deepEqual(warnings, [])
 })
 
-void test('an observer that goes while it does not read ends the watch', async () => {
+void test('cancelling a blocked observer closes its watch', async () => {
   const world = new World()
   world.takesMore = false
   world.ask()
@@ -142,7 +142,7 @@ void test('an observer that goes while it does not read ends the watch', async (
   assert.equal(world.ended, undefined)
 })
 
-void test('an observer that asks for nothing is answered so', () => {
+void test('an observer that sends no request gets an error', () => {
   const world = new World()
   world.call.halfClose()
   assert.equal(world.ended, '2 EOF')

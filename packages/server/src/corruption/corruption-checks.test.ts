@@ -156,7 +156,7 @@ void test('members with the same data pass every check', async (context) => {
   assert.ok(lines.includes('successfully checked hash on whole cluster'))
 })
 
-void test('a member whose data differs gets the alarm, under its own id', async (context) => {
+void test('a diverged member gets the alarm under its own id', async (context) => {
   const { checks, alarms, nodes } = await start(context, 3)
   for (const [i, node] of nodes.entries()) node.put('c', i === 2 ? 'other' : 'same')
   await checks.periodicCheck()
@@ -164,7 +164,7 @@ void test('a member whose data differs gets the alarm, under its own id', async 
   await assert.rejects(checks.initialCheck(), { message: '1 found data inconsistency with peers' })
 })
 
-void test('a leader gets the alarm if a majority agrees without it, and so does a member that agrees with nobody', async (context) => {
+void test('the alarm goes to a leader that the majority disagrees with, and to a member that matches no other', async (context) => {
   const { checks, alarms, nodes } = await start(context, 5)
   for (const [i, node] of nodes.entries()) node.put('c', ['own', 'odd', 'same', 'same', 'same'][i]!)
   assert.deepEqual(await checks.majority(), [3n, 4n, 5n])
@@ -172,14 +172,14 @@ void test('a leader gets the alarm if a majority agrees without it, and so does 
   assert.deepEqual(new Set(alarms), new Set([1n, 2n]))
 })
 
-void test('a leader that lacks what the others have gets the alarm', async (context) => {
+void test('a leader that is missing data gets the alarm', async (context) => {
   const { checks, alarms, nodes } = await start(context, 3)
   for (const node of nodes.slice(1)) node.put('c', 'more')
   await checks.periodicCheck()
   assert.deepEqual(alarms, [1n])
 })
 
-void test('nobody can tell whose data is right without a majority', async (context) => {
+void test('without a majority, the correct state cannot be determined', async (context) => {
   const { checks, nodes, cluster } = await start(context, 2)
   assert.deepEqual(await checks.majority(), [1n, 2n])
   for (const [i, node] of nodes.entries()) node.put('c', String(i))
@@ -214,7 +214,7 @@ void test('a follower that is late, or has not compacted yet, is no reason for a
   assert.deepEqual(alarms, [])
 })
 
-void test('a leader that catches up while it asks is no reason for an alarm', async (context) => {
+void test('a leader that catches up during the check raises no alarm', async (context) => {
   const late = { isLeader: true, catchUp: (): Promise<void> => Promise.resolve() }
   const { checks, alarms, nodes } = await start(context, 2, late)
   nodes[1]?.put('c', 'new')
@@ -241,7 +241,7 @@ void test('a leader that finds its own data changed gets the alarm', async (cont
   assert.deepEqual(alarms, [1n])
 })
 
-void test('a member that does not answer is passed over', async (context) => {
+void test('a member that does not respond is skipped', async (context) => {
   const { checks, alarms, cluster, lines } = await start(context, 1)
   cluster.apply({ kind: 'add', member: sampleMember(2n, { peerUrls: ['http://127.0.0.1:1'] }) })
   await checks.periodicCheck()
@@ -250,7 +250,7 @@ void test('a member that does not answer is passed over', async (context) => {
   assert.ok(lines.includes('failed hash kv request'))
 })
 
-void test('a member of another cluster at the same address is passed over, and told of', async (context) => {
+void test('a member of another cluster at the same address is skipped and logged', async (context) => {
   const { checks, alarms, cluster, lines } = await start(context, 1)
   const stranger = await Node.start(context, 2n, new Cluster(0xdefn))
   cluster.apply({ kind: 'add', member: stranger.member })
@@ -272,7 +272,7 @@ void test('at a compaction the minority gets the alarm, even if it is the leader
   }
 })
 
-void test('at a compaction without a majority nobody in particular gets the alarm', async (context) => {
+void test('a compaction hash mismatch without a majority raises the alarm for member 0', async (context) => {
   const { checks, alarms, nodes } = await start(context, 2)
   for (const [i, node] of nodes.entries()) {
     node.put('c', String(i))
@@ -282,7 +282,7 @@ void test('at a compaction without a majority nobody in particular gets the alar
   assert.deepEqual(alarms, [0n])
 })
 
-void test('a compaction that some member has not done is passed over for an older one, and looked at again', async (context) => {
+void test('a compaction that a member lacks is skipped for an older one, and checked again later', async (context) => {
   const { checks, alarms, nodes, lines } = await start(context, 2)
   const [leader, follower] = nodes as [Node, Node]
   for (const revision of [2, 3]) await leader.compact(revision)
@@ -297,7 +297,7 @@ void test('a compaction that some member has not done is passed over for an olde
   assert.deepEqual(alarms, [])
 })
 
-void test('a member that has not replayed its log asks those that its backend knows', async (context) => {
+void test('before WAL replay, the initial check uses the members in the backend', async (context) => {
   const { nodes, checks } = await start(context, 2)
   nodes[1]?.put('c', 'more')
   nodes[0]?.put('c', 'less')
@@ -322,7 +322,7 @@ void test('a member that has not replayed its log asks those that its backend kn
   await assert.rejects(checks.initialCheck(), /found data inconsistency/)
 })
 
-void test('only the leader checks, every so often, until it is told to stop', async (context) => {
+void test('only the leader runs the periodic check, until it is aborted', async (context) => {
   const loop = { isLeader: false, catchUp: () => Promise.resolve() }
   const { checks, nodes, clock, alarms } = await start(context, 2, loop)
   nodes[1]?.put('c', 'more')

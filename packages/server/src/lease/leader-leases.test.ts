@@ -64,7 +64,7 @@ void test('a large entry holds up only the renewals of leases that an entry behi
   assert.ok(passes(2n, 8))
 })
 
-void test('many leases are renewed at once, except those that something has to be done for', async () => {
+void test('a batch renews all leases except those that need individual handling', async () => {
   const { world, leases } = open()
   for (const leaseId of [2n, 3n, 4n]) world.lessor.grant(leaseId, 20n)
   await world.clock.advance(10_000)
@@ -115,7 +115,7 @@ void test('a follower renews nothing', () => {
 for (const { name, happen } of [
   { name: 'was deposed', happen: (world: LeaseWorld) => world.depose() },
   {
-    name: 'leads again, in another term',
+    name: 'is re-elected in a later term',
     happen: (world: LeaseWorld) => {
       world.term = 3
       world.lessor.promote(0)
@@ -123,7 +123,7 @@ for (const { name, happen } of [
   },
   { name: 'has not applied its term yet', happen: (world: LeaseWorld) => world.lessor.demote() },
 ]) {
-  void test(`a leader that ${name} meanwhile renews nothing`, () => {
+  void test(`a leader that ${name} during the round renews nothing`, () => {
     const { world, renew } = open()
     const waiter = renew()
     happen(world)
@@ -132,7 +132,7 @@ for (const { name, happen } of [
   })
 }
 
-void test('a lease whose time is over gets none, but not before it is gone', async () => {
+void test('an expired lease gets TTL 0, but only after it is revoked', async () => {
   const { world, renew } = open()
   await world.clock.advance(10_000)
   const waiter = renew()
@@ -154,7 +154,7 @@ void test('a renewal does not wait beyond its deadline for a revocation that nev
   assert.equal(waiter.outcome, 'etcdserver: request timed out')
 })
 
-void test('whether a lease is gone whose time was over is not known to a deposed leader', async () => {
+void test('a deposed leader cannot confirm that an expired lease was revoked', async () => {
   const { world, renew } = open()
   await world.clock.advance(10_000)
   const waiter = renew()
@@ -174,7 +174,7 @@ void test('before a lease is renewed its checkpoint is forgotten by all', async 
   assert.equal(waiter.outcome, 10)
 })
 
-void test('a lease whose checkpoint stays is not renewed', async () => {
+void test('a lease is not renewed if its checkpoint cannot be cleared', async () => {
   const { world, renew } = open()
   world.lessor.checkpoint({ id: 1n, remainingSeconds: 3 })
   world.clearing = () => Promise.reject(new ApiError('leaderChanged'))
@@ -185,7 +185,7 @@ void test('a lease whose checkpoint stays is not renewed', async () => {
   assert.equal(world.lessor.remainingMs(world.lessor.find(1n)!), 10_000)
 })
 
-void test('the leader says how long a lease lives, in whole seconds, and which keys it has', async () => {
+void test('the leader reports the remaining TTL in whole seconds, and the attached keys', async () => {
   const { world, leases } = open()
   world.lessor.attach(1n, Buffer.from('b'))
   world.lessor.attach(1n, Buffer.from('a'))
@@ -208,7 +208,7 @@ void test('a lease that is about to be revoked has no time left, never less', as
   assert.equal((await life)?.TTL, 0n)
 })
 
-void test('a deposed leader does not say how long a lease lives', async () => {
+void test('a deposed leader does not serve TimeToLive', async () => {
   const { world, leases } = open()
   const life = leases.timeToLive({ ID: 1n, keys: false }, Infinity)
   world.depose()
@@ -217,7 +217,7 @@ void test('a deposed leader does not say how long a lease lives', async () => {
   await assert.rejects(leases.timeToLive({ ID: 1n, keys: false }, Infinity), { message: NOT_PRIMARY })
 })
 
-void test("a former leader does not look for the new leader's entries, which its log may lack", async () => {
+void test("a deposed leader does not read the new leader's entries, which its log may lack", async () => {
   const { world, leases, renew } = open()
   const waiter = renew()
   const many = leases.renewMany([1n], 0)

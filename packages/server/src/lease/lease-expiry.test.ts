@@ -62,7 +62,7 @@ class Leader extends LeaseWorld {
 const many = (count: number, ttl: number): Record<number, number> =>
   Object.fromEntries(Array.from({ length: count }, (_, i) => [i + 1, ttl]))
 
-void test('the leader revokes leases whose time is over, at the next of its rounds', async () => {
+void test('the leader revokes expired leases in its next round', async () => {
   const world = new Leader({ 1: 10, 2: 11 })
   await world.clock.advance(9999)
   assert.deepEqual(world.ids, [])
@@ -82,7 +82,7 @@ function appendRevoke(world: Leader, ID: bigint): void {
   world.ahead.push({ type: EntryType.EntryNormal, term: 1, index: world.lastIndex + 1, data })
 }
 
-void test('an expiry does not end a new lease with the same id', async () => {
+void test('an expiry does not revoke a new lease with the same id', async () => {
   const world = new Leader(many(18, 10))
   appendRevoke(world, 1n)
   await world.clock.advance(10_000)
@@ -125,7 +125,7 @@ void test('sixteen leases are being revoked at a time, five hundred in a round',
   assert.equal(world.proposed.length, 16)
 })
 
-void test('what could not be revoked is tried again after the request timeout', async () => {
+void test('a failed revocation is retried after the request timeout', async () => {
   const world = new Leader({ 1: 10 })
   await world.clock.advance(10_000)
   world.proposed.pop()?.refused('timeout')
@@ -155,7 +155,7 @@ void test('a leader that was deposed revokes nothing', async () => {
   assert.deepEqual(world.ids, [])
 })
 
-void test('a leader starts the clocks with its own term, not with older entries', async () => {
+void test('the lessor is promoted by an entry of the current term, not by older ones', async () => {
   const world = new Leader({ 1: 10 })
   world.depose()
   world.expiry.termStarted(world.term)
@@ -167,7 +167,7 @@ void test('a leader starts the clocks with its own term, not with older entries'
   assert.equal(world.lessor.remainingMs(world.lessor.find(1n)!), 11_000)
 })
 
-void test('the leader tells the others what is left of long lives, a thousand in an entry', async () => {
+void test('the leader checkpoints long leases, a thousand per entry', async () => {
   const world = new Leader(many(1500, 3000), 300_000)
   await world.clock.advance(300_000)
   const sizes: (number | undefined)[] = []

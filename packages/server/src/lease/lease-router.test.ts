@@ -67,7 +67,7 @@ class Follower extends LeaseWorld {
   }
 }
 
-void test('a follower asks the leader, in the bytes of etcd', async () => {
+void test("a follower forwards to the leader in etcd's wire format", async () => {
   const world = new Follower()
   const waiter = world.renew()
   await settled()
@@ -89,7 +89,7 @@ void test('a lease that the leader does not have gets no time', async () => {
   assert.equal(world.requests.length, 1)
 })
 
-void test('the leader is asked at each of its URLs, again and again', async () => {
+void test("all of the leader's URLs are retried", async () => {
   const world = new Follower()
   const answers = [
     () => Promise.reject(new Error('connection refused')),
@@ -109,7 +109,7 @@ void test('the leader is asked at each of its URLs, again and again', async () =
   assert.equal(waiter.outcome, 10)
 })
 
-void test('a leader that never answers is given up after the request timeout', async () => {
+void test('a request to an unresponsive leader fails after the request timeout', async () => {
   const world = new Follower()
   world.answer = () => refused(400)
   const waiter = world.renew()
@@ -119,7 +119,7 @@ void test('a leader that never answers is given up after the request timeout', a
   assert.equal(waiter.outcome, 'etcdserver: request timed out')
 })
 
-void test('without a leader there is no answer', async () => {
+void test('a renewal fails without a leader', async () => {
   const world = new Follower()
   world.leader = 0n
   const waiter = world.renew()
@@ -128,7 +128,7 @@ void test('without a leader there is no answer', async () => {
   assert.equal(world.requests.length, 0)
 })
 
-void test('who comes to lead meanwhile answers itself', async () => {
+void test('a follower that becomes the leader serves a pending renewal itself', async () => {
   const world = new Follower()
   world.answer = () => refused(400)
   world.lessor.grant(LEASE, 20n)
@@ -141,7 +141,7 @@ void test('who comes to lead meanwhile answers itself', async () => {
   assert.equal(waiter.outcome, 20)
 })
 
-void test('who ceases to lead meanwhile asks the new leader', async () => {
+void test('a leader that is deposed forwards a pending renewal', async () => {
   const world = new Follower()
   world.lessor.grant(LEASE, 20n)
   world.elect()
@@ -154,7 +154,7 @@ void test('who ceases to lead meanwhile asks the new leader', async () => {
   assert.equal(world.requests[0]?.url, 'http://m3:2380/leases')
 })
 
-void test('a leader whom nobody confirms says that it may be none', async () => {
+void test('a leader without a quorum reports that it is not the primary', async () => {
   const world = new Follower()
   world.elect()
   const waiter = world.renew()
@@ -173,7 +173,7 @@ void test('a member that stops says so', async () => {
   assert.equal(waiter.outcome, 'etcdserver: server stopped')
 })
 
-void test('nobody is asked on behalf of somebody who is gone', async () => {
+void test('a cancelled request is not forwarded', async () => {
   const world = new Follower()
   world.answer = () => refused(400)
   const waiter = world.renew()
@@ -207,7 +207,7 @@ void test('one request takes all renewals that have come during the last one', a
   assert.equal(world.requests.length, 0)
 })
 
-void test('what a batch leaves open is asked for by itself', async () => {
+void test('renewals that a batch leaves undecided are retried individually', async () => {
   const world = new Follower()
   world.answerBatch = (request) => decided(request, (leaseId) => (leaseId === LEASE ? -1n : 20n))
   const waiters = [world.renew(), world.renew(1n)]
@@ -228,7 +228,7 @@ void test('what a batch leaves open is asked for by itself', async () => {
   )
 })
 
-void test('a leader that knows no batches is asked for none in its term', async () => {
+void test('a leader without batch support gets no further batches in its term', async () => {
   const world = new Follower()
   for (const batches of [1, 1, 2]) {
     if (batches === 2) world.term++
@@ -256,7 +256,7 @@ void test('renewals do not wait for a leader that has been replaced', async () =
   )
 })
 
-void test('how long a lease lives is asked of the leader, too', async () => {
+void test('TimeToLive is forwarded to the leader', async () => {
   const world = new Follower()
   const life = { ID: LEASE, TTL: 5n, grantedTTL: 10n, keys: [Buffer.from('a')] }
   world.answer = () => ({

@@ -5,7 +5,7 @@ import { silentLogger } from '../log/index.ts'
 import { becomeVoter } from './become-voter.ts'
 import { SteppingClock } from './testing/stepping-clock.ts'
 
-void test('a learner asks until it has its vote, and a voter does not ask', async () => {
+void test('a learner retries until it is promoted, and a voter requests nothing', async () => {
   let asked = 0
   const parts = {
     memberId: 1n,

@@ -77,7 +77,7 @@ void test('removing a member takes two indexes, an update one, and leaves the no
   )
 })
 
-void test('what clients of the v2 API stored in a received snapshot is in the next one', () => {
+void test('v2 keys from a received snapshot are included in the next one', () => {
   const cluster = fresh()
   cluster.v2.set('/1/a <&>', { value: 'x\u2028' })
   cluster.v2.set('/2/enabled', { value: 'false' })
@@ -95,7 +95,7 @@ void test('what clients of the v2 API stored in a received snapshot is in the ne
   assert.deepEqual(counted(after), { ...counted(cluster), getsSuccess: 2, getsFail: 2 })
 })
 
-void test('a store whose members cannot be understood is refused', () => {
+void test('a snapshot with malformed members is rejected', () => {
   const json = fresh().v2.format()
   const cluster = new Cluster(1n)
   assert.throws(

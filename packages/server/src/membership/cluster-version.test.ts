@@ -68,13 +68,13 @@ for (const { name, proposed, ...options } of [
   { name: 'alone it is the own release', others: [], current: undefined, proposed: ['3.5.0'] },
   { name: 'the oldest member decides', others: ['3.4.23', '3.6.1'], current: undefined, proposed: ['3.4.0'] },
   {
-    name: 'while a member cannot be asked, it is the oldest there is',
+    name: 'it starts at the minimum while a member is unreachable',
     others: ['3.5.1', undefined],
     current: undefined,
     proposed: ['3.0.0'],
   },
   {
-    name: 'while a member cannot be asked, a known one stays',
+    name: 'it is unchanged while a member is unreachable',
     others: ['3.5.1', undefined],
     current: '3.0.0',
     proposed: [],
@@ -85,7 +85,12 @@ for (const { name, proposed, ...options } of [
     current: '3.4.0',
     proposed: ['3.5.0'],
   },
-  { name: 'it stays when it is right', others: ['3.5.1', '3.5.40'], current: '3.5.0', proposed: [] },
+  {
+    name: 'it is unchanged if it is already correct',
+    others: ['3.5.1', '3.5.40'],
+    current: '3.5.0',
+    proposed: [],
+  },
   {
     name: 'it goes down by one minor release',
     others: ['3.4.40', '3.5.40'],
@@ -130,7 +135,7 @@ for (const { name, proposed, ...options } of [
   })
 }
 
-void test('cluster version: what failed is tried again with the next round', async () => {
+void test('cluster version: a failed update is retried in the next round', async () => {
   const fails = new ApiError('timeout')
   assert.deepEqual((await watch({ others: [], current: undefined, rounds: 3, fails })).proposed, [
     '3.5.0',
@@ -139,7 +144,7 @@ void test('cluster version: what failed is tried again with the next round', asy
   ])
 })
 
-void test('cluster version: a new term is looked at without waiting', async () => {
+void test('cluster version: a new term triggers an immediate check', async () => {
   const cluster = sampleCluster(sampleMember(1n))
   const controller = new AbortController()
   const clock = new SteppingClock()

@@ -39,9 +39,9 @@ const cases: { name: string; change: MembershipChange; rejected: RejectedChange 
   },
   { name: 'a learner is promoted', change: { kind: 'promote', id: 3n }, rejected: undefined },
   { name: 'a voter is not promoted', change: { kind: 'promote', id: 1n }, rejected: 'notLearner' },
-  { name: 'nobody is not promoted', change: { kind: 'promote', id: 7n }, rejected: 'idNotFound' },
+  { name: 'an unknown member is not promoted', change: { kind: 'promote', id: 7n }, rejected: 'idNotFound' },
   { name: 'a member is removed', change: { kind: 'remove', id: 2n }, rejected: undefined },
-  { name: 'nobody is not removed', change: { kind: 'remove', id: 7n }, rejected: 'idNotFound' },
+  { name: 'an unknown member is not removed', change: { kind: 'remove', id: 7n }, rejected: 'idNotFound' },
   {
     name: 'a member keeps its own URL in an update',
     change: { kind: 'update', id: 1n, peerUrls: ['http://m1:2380'] },
@@ -67,7 +67,7 @@ void test('an update leaves the learner flag alone', () => {
   )
 })
 
-void test('what a removed member publishes is ignored; what a stranger publishes is a contradiction', () => {
+void test('attributes of a removed member are ignored, and those of an unknown member throw', () => {
   const cluster = clusterOfThree()
   assert.equal(cluster.applyAttributes(9n, { name: 'ghost', clientUrls: [] }), undefined)
   assert.throws(

@@ -92,7 +92,7 @@ const validations: {
     refused: 'downgradeInProcess',
   },
   {
-    name: 'in a cluster whose older members would not bear the entry',
+    name: 'in a cluster whose older members cannot apply the entry',
     cluster: clusterOf('3.4.0'),
     target: '3.3',
     refused: 'invalidDowngradeTargetVersion',
@@ -108,7 +108,7 @@ for (const { name, cluster, target, refused } of validations) {
   })
 }
 
-void test('a downgrade is begun once, and ended once', async () => {
+void test('a downgrade can be enabled once and cancelled once', async () => {
   const cluster = clusterOf('3.5.0')
   const [downgrades] = downgradesOf(cluster)
   await assert.rejects(downgrades.cancel(), new ApiError('noInflightDowngrade'))
@@ -119,7 +119,7 @@ void test('a downgrade is begun once, and ended once', async () => {
   assert.equal(cluster.downgrade.enabled, false)
 })
 
-void test('a downgrade ends by itself when all members say that the cluster is there', async () => {
+void test('a downgrade completes when all members report the target version', async () => {
   const cluster = clusterOf('3.4.0', '3.4.0')
   const [downgrades, clock] = downgradesOf(cluster, ['3.5.0', '3.4.0'])
   const controller = new AbortController()

@@ -68,14 +68,14 @@ function world(): World {
 
 const patient = { remainingMs: () => undefined, ended: false }
 
-void test('leadership goes to the member that was named, and the call ends when it leads', async () => {
+void test('a transfer resolves once the transferee is the leader', async () => {
   const self = world()
   await self.transfer.move(2n, patient)
   assert.deepEqual(self.asked, [2n])
   assert.equal(self.leader, 2n)
 })
 
-void test('a member that does not lead has nothing to hand over', async () => {
+void test('a follower cannot transfer leadership', async () => {
   const self = world()
   self.leader = 3n
   await assert.rejects(self.transfer.move(2n, patient), new ApiError('notLeader'))
@@ -86,20 +86,20 @@ for (const [who, id] of [
   ['a stranger', 9n],
   ['nobody', 0n],
 ] as const) {
-  void test(`leadership does not go to ${who}`, async () => {
+  void test(`leadership is not transferred to ${who}`, async () => {
     const self = world()
     await assert.rejects(self.transfer.move(id, patient), new ApiError('badLeaderTransferee'))
     assert.deepEqual(self.asked, [])
   })
 }
 
-void test('handing over to oneself is done at once', async () => {
+void test('a transfer to the current leader completes immediately', async () => {
   const self = world()
   await self.transfer.move(1n, patient)
   assert.equal(self.clock.nowMs, 1_000_000)
 })
 
-void test('a transfer that does not happen ends with the time of the caller, or of any request', async () => {
+void test("a stalled transfer fails at the caller's deadline or the request timeout", async () => {
   for (const [remainingMs, tookMs] of [
     [2500, 2500],
     [undefined, 7000],
@@ -126,14 +126,14 @@ void test('a follower that stops hands over nothing', async () => {
   assert.deepEqual(self.asked, [])
 })
 
-void test('a stop goes on when nobody takes over', async () => {
+void test('shutdown continues if the transfer fails', async () => {
   const self = world()
   self.isWilling = false
   await self.transfer.onStop()
   assert.deepEqual(self.asked, [3n])
 })
 
-void test('when all members stop, the last leader waits for none that is gone', async () => {
+void test('when all members stop, the last leader does not wait for a disconnected transferee', async () => {
   const self = world()
   self.isLeaving = true
   self.isWilling = false

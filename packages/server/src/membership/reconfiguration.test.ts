@@ -102,7 +102,7 @@ const additions: {
     refused: undefined,
   },
   {
-    name: 'a third member is refused while the second has not started',
+    name: 'a third member is rejected until the second has started',
     members: [sampleMember(1n), sampleMember(2n, unstarted)],
     refused: 'memberNotEnoughStarted',
   },
@@ -119,7 +119,7 @@ const additions: {
     refused: undefined,
   },
   {
-    name: 'a learner is refused while too few members are connected',
+    name: 'a learner is rejected while too few members are connected',
     members: three(),
     active: [2n],
     isLearner: true,
@@ -138,14 +138,19 @@ const additions: {
     active: [2n, 3n, 4n],
     refused: undefined,
   },
-  { name: 'a member without URLs is refused', members: three(), urls: [], refused: 'memberBadUrls' },
+  { name: 'a member without URLs is rejected', members: three(), urls: [], refused: 'memberBadUrls' },
   {
-    name: 'a URL with a path is refused, before anything about the cluster',
+    name: 'a URL with a path is rejected before the cluster is checked',
     members: [sampleMember(1n), sampleMember(2n, unstarted)],
     urls: ['http://a:1/path'],
     refused: 'memberBadUrls',
   },
-  { name: 'a URL without a port is refused', members: three(), urls: ['http://a'], refused: 'memberBadUrls' },
+  {
+    name: 'a URL without a port is rejected',
+    members: three(),
+    urls: ['http://a'],
+    refused: 'memberBadUrls',
+  },
 ]
 
 for (const { name, members, active, isLearner = false, urls = URLS, isStrict = true, refused } of additions) {
@@ -202,7 +207,7 @@ const removals: {
     refused: undefined,
   },
   {
-    name: 'a stranger is left to apply',
+    name: 'an unknown member is left for apply to reject',
     members: three(),
     id: 9n,
     refused: undefined,
@@ -257,7 +262,7 @@ for (const { name, members, id, active, refused } of removals) {
   })
 }
 
-void test('an update is proposed as it is when it can harm nobody, else only with URLs', async () => {
+void test('an update needs valid URLs unless the cluster has a single member', async () => {
   const alone = world(sampleCluster(sampleMember(1n)))
   await alone.reconfiguration.update(1n, [])
   assert.equal(Buffer.from(alone.proposed[0]?.context ?? []).toString(), '{"id":1,"peerURLs":null}')
@@ -405,12 +410,12 @@ for (const reason of ['learnerNotReady', 'memberNotLearner', 'memberNotFound'] a
   })
 }
 
-void test('a follower whose leader fails for another reason gives up when its time is up', async (context) => {
+void test('a follower retries other leader failures until its deadline', async (context) => {
   const reconfiguration = await follower(context, new ApiError('memberNotEnoughStarted'))
   await assert.rejects(reconfiguration.promote(4n), new ApiError('timeout'))
 })
 
-void test('a follower says at once that a leader of etcd has to be asked itself, with authentication on', async (context) => {
+void test('with authentication enabled, a follower fails immediately if an etcd leader rejects its request', async (context) => {
   // etcd's error for a request without a user.
   const reconfiguration = await follower(context, new ApiError('userEmpty'), true)
   await assert.rejects(reconfiguration.promote(4n), new ApiError('notLeader'))

@@ -87,7 +87,7 @@ void test('forwarded lease renewals back off together', async (t) => {
   })
 })
 
-void test('a member that comes back after a long outage is dialled at once', async (t) => {
+void test('a peer that returns after a long outage is dialed immediately', async (t) => {
   const attempts = new Attempts()
   const a = await TestMember.start(t, 1n, { clock: attempts.clock, dialled: attempts.dialled })
   const b = await TestMember.start(t, 2n)

@@ -93,14 +93,14 @@ void test('/members lists the members, ids to the last digit', async (context) =
   assert.deepEqual([refused.status, refused.body], [405, 'Method Not Allowed\n'])
 })
 
-void test('/version is that of the client listener, and other paths are not answered here', async (context) => {
+void test('/version matches the client listener, and unknown paths are not handled', async (context) => {
   const ask = await serve(context)
   assert.equal((await ask('/version')).body, '{"etcdserver":"3.5.33","etcdcluster":"3.5.0"}')
   for (const path of ['/members/', '/members/hashkv/', '/leases/', '/downgrade', '/'])
     assert.equal((await ask(path)).body, 'other', path)
 })
 
-void test('/members/hashkv answers in the form of Go, for the newest revision and others', async (context) => {
+void test("/members/hashkv responds in Go's JSON format, for current and past revisions", async (context) => {
   const asked: bigint[] = []
   const store = {
     revision: 7,
@@ -119,13 +119,13 @@ void test('/members/hashkv answers in the form of Go, for the newest revision an
   assert.deepEqual(asked, [5n, 0n, -(2n ** 63n)])
 })
 
-void test('/members/hashkv leaves out what is zero', async (context) => {
+void test('/members/hashkv omits zero values', async (context) => {
   const store = { revision: 7, hashKv: () => Promise.resolve({ hash: 0, revision: 7, compactRevision: 0 }) }
   const ask = await serve(context, { store })
   assert.equal((await ask('/members/hashkv', { body: '{}' })).body, '{"header":{"revision":7}}')
 })
 
-void test('/members/hashkv refuses in the words of etcd', async (context) => {
+void test("/members/hashkv fails with etcd's error texts", async (context) => {
   let reason: 'compacted' | 'futureRevision' = 'compacted'
   const store = { revision: 7, hashKv: () => Promise.reject(new ApiError(reason)) }
   const ask = await serve(context, { store })
@@ -161,7 +161,7 @@ void test('/members/hashkv refuses in the words of etcd', async (context) => {
   assert.equal((await refusal({ method: 'POST', body: '{}' }))[0], 405)
 })
 
-void test('/downgrade/enabled answers once this member has caught up', async (context) => {
+void test('/downgrade/enabled responds after a linearizable read', async (context) => {
   const ask = await serve(context)
   assert.deepEqual(await ask('/downgrade/enabled'), {
     status: 200,
@@ -176,7 +176,7 @@ void test('/downgrade/enabled answers once this member has caught up', async (co
   assert.deepEqual([status, body], [500, 'failed linearized read: etcdserver: request timed out\n'])
 })
 
-void test('/members/promote/ID answers the members', async (context) => {
+void test('/members/promote/ID returns the membership', async (context) => {
   const ask = await serve(context)
   assert.deepEqual(await ask('/members/promote/9223372036854775809', { method: 'POST' }), {
     status: 200,
@@ -191,7 +191,7 @@ void test('/members/promote/ID answers the members', async (context) => {
   }
 })
 
-void test('/members/state/ID sends the state to another member, and tells whether it has arrived', async (context) => {
+void test('/members/state/ID sends a snapshot to a peer and reports the outcome', async (context) => {
   const sentTo: bigint[] = []
   const deliver = (to: bigint): Promise<boolean> => Promise.resolve(sentTo.push(to) === 1)
   const ask = await serve(context, { snapshots: { deliver } })

@@ -39,7 +39,7 @@ void test('appends go by one stream and everything else by the other, each in or
   assert.equal(a.transport.activeSinceMs(3n), undefined)
 })
 
-void test('an acknowledgement that says nothing new leaves with the next message, or a moment later', async (context) => {
+void test('a redundant acknowledgement is sent with the next message, or after a short delay', async (context) => {
   /** The transport's timers that are due within a few milliseconds. */
   const soon: (() => void)[] = []
   const clock: Clock = {
@@ -80,7 +80,7 @@ void test('an acknowledgement that says nothing new leaves with the next message
   await b.changed.until(() => b.received.length === 5)
 })
 
-void test('what is addressed to nobody, or to somebody unknown, goes nowhere', async (context) => {
+void test('a message to id 0 or an unknown member is dropped', async (context) => {
   const [a, b] = await startPair(context)
   a.transport.send([
     messageFrom(1n, 0n, MessageType.MsgApp),
@@ -94,7 +94,7 @@ void test('what is addressed to nobody, or to somebody unknown, goes nowhere', a
   )
 })
 
-void test('a member that is not known yet is answered by the pipeline', async (context) => {
+void test('a member that is not a peer yet is reached through the pipeline', async (context) => {
   const a = await TestMember.start(context, 1n)
   const b = await TestMember.start(context, 2n)
   // b knows a, but a does not know b. a learns b's URL from b's stream request.
@@ -120,7 +120,7 @@ void test('very many heartbeats leave room for a proposal', async (context) => {
   await b.changed.until(() => b.received.some(({ type }) => type === MessageType.MsgProp))
 })
 
-void test('a removed peer is gone with its connections, and comes back when it is added', async (context) => {
+void test('removing a peer closes its connections, and adding it again reopens them', async (context) => {
   const [a, b] = await startPair(context)
   a.transport.removePeer(2n)
   await b.untilLogged('lost TCP streaming connection', 4)
@@ -135,7 +135,7 @@ void test('a removed peer is gone with its connections, and comes back when it i
   assert.equal(b.received[0]?.index, 9)
 })
 
-void test('a member that was removed from the cluster is told so by streams and by posts', async (context) => {
+void test('a removed member learns of its removal from streams and from POSTs', async (context) => {
   const a = await TestMember.start(context, 1n)
   a.removedIds.add(2n)
   const b = await TestMember.start(context, 2n)
@@ -178,7 +178,7 @@ void test('connections that break are made again', async (context) => {
   assert.ok(a.metrics.network.peer('2').disconnects > 0)
 })
 
-void test('a member is gone when nobody listens at its address, not when its connections break', async (context) => {
+void test('a peer is reported gone when dials are refused, not when connections break', async (context) => {
   const [a, b] = await startPair(context)
   for (const socket of [...a.sockets, ...b.sockets]) socket.destroy()
   await a.untilLogged('established TCP streaming connection', 8)
@@ -188,7 +188,7 @@ void test('a member is gone when nobody listens at its address, not when its con
   assert.equal(a.gone[0], 2n)
 })
 
-void test('messages of strangers, to strangers and of the member itself end the stream and change nothing', async (context) => {
+void test('a message with an invalid sender or recipient closes the stream and has no effect', async (context) => {
   const [a, b] = await startPair(context)
   let times = b.logged.filter((line) => line.includes('lost TCP')).length
   for (const message of [
@@ -205,7 +205,7 @@ void test('messages of strangers, to strangers and of the member itself end the 
   assert.ok(b.metrics.network.peer('1').receivedFailures >= 4)
 })
 
-void test('a member that has become the leader takes back what it had sent to the one before', async (context) => {
+void test('a new leader accepts its own message forwarded back by the previous leader', async (context) => {
   const [a, b] = await startPair(context)
   const forwarded = [MessageType.MsgProp, MessageType.MsgReadIndex, MessageType.MsgTransferLeader]
   a.transport.send(forwarded.map((type) => messageFrom(2n, 2n, type)))
@@ -235,7 +235,7 @@ async function stall(context: TestContext, { url }: TestMember): Promise<Socket>
   return socket
 }
 
-void test('a stream whose other end does not read is given up after five seconds', async (context) => {
+void test('a stream that is not read is closed after five seconds', async (context) => {
   const a = await TestMember.start(context, 1n, { clock: new FastClock() })
   a.transport.addPeer(2n, ['http://127.0.0.1:1'])
   await stall(context, a)
@@ -279,7 +279,7 @@ function asMember(id: string, headers: Readonly<Record<string, string>> = {}): R
 
 const http = systemPeerHttp(undefined)
 
-void test('a stream that says nothing, and one that is not read, end after five seconds', async (context) => {
+void test('an idle stream and an unread stream both time out after five seconds', async (context) => {
   const clock = new FastClock()
   const a = await TestMember.start(context, 1n, { clock })
   const asked: string[] = []
@@ -301,7 +301,7 @@ void test('a stream that says nothing, and one that is not read, end after five 
 
 for (const { name, answer, log } of [
   { name: 'something that is not HTTP', answer: 'SSH-2.0-OpenSSH_9.2\r\n', log: 'Parse Error' },
-  { name: 'an answer without a version', answer: head('200 OK', {}), log: 'unsupported stream type' },
+  { name: 'a response without a version', answer: head('200 OK', {}), log: 'unsupported stream type' },
   {
     name: 'a malformed version',
     answer: head('200 OK', { 'X-Server-Version': '3.5' }),
@@ -361,7 +361,7 @@ for (const { name, answer, log } of [
     log: 'unexpected upgrade',
   },
 ]) {
-  void test(`a peer URL that answers with ${name} ends neither the member nor its attempts`, async (context) => {
+  void test(`a peer URL that returns ${name} stops neither the member nor its redials`, async (context) => {
     const a = await TestMember.start(context, 1n)
     let attempts = 0
     const url = await serveRaw(context, (socket) => {
@@ -403,7 +403,7 @@ for (const { name, answer } of [
   })
 }
 
-void test('a post to a member that has gone without a word fails, and so do those that wait too long behind it', async (context) => {
+void test('a POST to an unresponsive peer fails, as do those queued too long behind it', async (context) => {
   const a = await TestMember.start(context, 1n, { clock: new FastClock() })
   const url = await serveRaw(context, (socket) => void socket.resume())
   a.transport.addRemote(2n, [url])
@@ -515,7 +515,7 @@ void test('requests are checked in the order and with the words of etcd', async 
   assert.equal(await ask('/raft/other', {}), '404 - - 404 page not found\n')
 })
 
-void test('a probe measures the way and compares the clocks', async (context) => {
+void test('a probe measures round-trip time and clock drift', async (context) => {
   const clock = new FastClock()
   const a = await TestMember.start(context, 1n, { clock })
   const behind = await serveRaw(context, (socket) => {

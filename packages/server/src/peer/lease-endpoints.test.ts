@@ -59,7 +59,7 @@ async function serve(
 const TEXT = 'text/plain; charset=utf-8'
 const PROTOBUF = 'application/protobuf'
 
-void test('a renewal is answered with the time that the lease has', async (context) => {
+void test('a renewal returns the TTL', async (context) => {
   const renewed: bigint[] = []
   const ask = await serve(context, {
     renew: (leaseId, waiter) => {
@@ -71,7 +71,7 @@ void test('a renewal is answered with the time that the lease has', async (conte
   assert.deepEqual(renewed, [LEASE])
 })
 
-void test('many renewals are answered in their order', async (context) => {
+void test('a batch of renewals returns the TTLs in order', async (context) => {
   const ask = await serve(context, {
     renewMany: (leaseIds) => Promise.resolve(leaseIds.map((leaseId) => Number(leaseId) - 2)),
   })
@@ -93,7 +93,7 @@ void test('an unknown lease is not found', async (context) => {
   assert.deepEqual(await ask('/leases/internal', question), notFound)
 })
 
-void test('the life of a lease comes with the revision in its header', async (context) => {
+void test('a TimeToLive response has the revision in its header', async (context) => {
   const asked: etcdserverpb.LeaseTimeToLiveRequest[] = []
   const ask = await serve(context, {
     timeToLive: (request) => {
@@ -107,7 +107,7 @@ void test('the life of a lease comes with the revision in its header', async (co
   assert.deepEqual(asked, [{ ID: LEASE, keys: true }])
 })
 
-void test('a lease may have more keys than fit into one turn', async (context) => {
+void test('a lease with very many keys is sent in several chunks', async (context) => {
   const keys = Array.from({ length: 12_000 }, (_, i) => `key ${i}`)
   const life = { ID: LEASE, TTL: 59n, grantedTTL: 60n, keys, revision: 7 }
   const ask = await serve(context, { timeToLive: () => Promise.resolve(life) })
@@ -129,7 +129,7 @@ void test('a lease may have more keys than fit into one turn', async (context) =
   )
 })
 
-void test('what is no request is refused', async (context) => {
+void test('a malformed request is rejected', async (context) => {
   const ask = await serve(context, {})
   const wrong: Answer = [400, TEXT, 'error unmarshalling request\n']
   assert.deepEqual(await ask('/leases', question), wrong)
@@ -158,7 +158,7 @@ for (const { reason, renewing, asking } of [
     asking: [400, 'etcdserver: leader changed\n'],
   },
 ] as const) {
-  void test(`${reason} is told in the words of etcd`, async (context) => {
+  void test(`${reason} is reported with etcd's text`, async (context) => {
     const ask = await serve(context, {
       renew: (_, waiter) => waiter.failed(new ApiError(reason)),
       timeToLive: () => Promise.reject(new ApiError(reason)),

@@ -46,7 +46,7 @@ for (const { name, dataBytes } of [
   { name: 'a small v2 store', dataBytes: 100 },
   { name: 'a large v2 store', dataBytes: 3_000_000 },
 ]) {
-  void test(`a snapshot with ${name} arrives whole`, async (context) => {
+  void test(`a snapshot with ${name} arrives intact`, async (context) => {
     const [a, b] = await startPair(context)
     const body = new TestBody(50 * 100_000, () => pieces(50, 100_000))
     const message = snapshotMessage(1n, 2n, dataBytes)
@@ -71,7 +71,7 @@ for (const { name, body } of [
   { name: 'whose database is shorter than announced', body: () => new TestBody(2001, () => pieces(20, 100)) },
   { name: 'whose database is longer than announced', body: () => new TestBody(1999, () => pieces(20, 100)) },
   {
-    name: 'whose database is not to be read',
+    name: 'whose database cannot be read',
     body: () => new TestBody(2000, () => pieces(20, 100, () => Promise.reject(new Error('EIO')))),
   },
 ]) {
@@ -102,7 +102,7 @@ for (const { name, body } of [
   })
 }
 
-void test('a receiver that cannot save it says so at once, and the sender stops sending', async (context) => {
+void test('a receiver that cannot save responds immediately, and the sender aborts', async (context) => {
   const [a, b] = await startPair(context)
   b.takeSnapshot = async (database) => {
     for await (const _ of database) throw new Error('no space left on device')
@@ -124,7 +124,7 @@ void test('a receiver that cannot save it says so at once, and the sender stops 
   assert.ok(a.logged.some((line) => line.includes('failed to send database snapshot')))
 })
 
-void test('a second snapshot of the same member is refused while the first is being received', async (context) => {
+void test('a second snapshot from the same member is rejected while the first is in progress', async (context) => {
   const [a, b] = await startPair(context)
   let finish = (): void => undefined
   const finished = new Promise<void>((resolve) => (finish = resolve))
@@ -170,7 +170,7 @@ void test('a transport stops in the middle of a snapshot', async (context) => {
   assert.deepEqual(a.snapshotReports, [[2n, false]])
 })
 
-void test('a snapshot for a member without connection, or for nobody, is reported as failed', async (context) => {
+void test('a snapshot for an unreachable or unknown member is reported as failed', async (context) => {
   const a = await TestMember.start(context, 1n)
   a.transport.addPeer(2n, ['http://127.0.0.1:1'])
   for (const id of [2n, 3n]) {
@@ -222,7 +222,7 @@ function framed(message: Message): Buffer {
   return Buffer.concat([size, body])
 }
 
-void test('a body that does not begin with a snapshot is refused with the words of etcd', async (context) => {
+void test("a body that does not start with a MsgSnap is rejected with etcd's text", async (context) => {
   const b = await TestMember.start(context, 1n)
   b.removedIds.add(2n)
   const other = await TestMember.start(context, 1n)

@@ -81,7 +81,7 @@ const summary = ({ type, to, from, term, logTerm, index, entries, commit }: Mess
   entries: entries.map((entry) => [entry.term, entry.index]),
 })
 
-void test('the recorded stream of appends says what it said to the other member', () => {
+void test('the recorded append stream decodes to the expected messages', () => {
   const common = { type: MessageType.MsgApp, to: FOLLOWER, from: LEADER, term: 2 }
   const expected = [
     { ...common, logTerm: 1, index: 2, commit: 2, entries: [[2, 3]] },
@@ -108,7 +108,7 @@ void test('the recorded appends are encoded to the recorded bytes', () => {
   assert.equal(tail, '\r\n')
 })
 
-void test('the recorded stream of messages says what it said to the other member', () => {
+void test('the recorded message stream decodes to the expected messages', () => {
   const common = { to: FOLLOWER, from: LEADER, term: 2, entries: [] }
   const heartbeat = { ...common, type: MessageType.MsgHeartbeat, logTerm: 0, index: 0, commit: 6 }
   const vote = { ...common, type: MessageType.MsgVote, logTerm: 1, index: 2, commit: 0 }
@@ -133,7 +133,7 @@ void test('the recorded messages are encoded to the recorded bytes', () => {
   assert.equal(take(buffer).frames.toString('hex'), recordedMessages.toString('hex'))
 })
 
-void test('a link heartbeat of a newer version, without snapshot and with a vote of nobody, is one', () => {
+void test('a link heartbeat from a newer version, with no snapshot and a zero vote, is recognized', () => {
   const body = '08081000180020002800300040005000580068 00'.replaceAll(' ', '')
   const size = (body.length / 2).toString(16).padStart(16, '0')
   assert.deepEqual(decodeMessages(Buffer.from(size + body, 'hex')), [])
@@ -235,7 +235,7 @@ for (const { name, bytes } of [
   })
 }
 
-void test('a stream of messages refuses what members do not send to each other', () => {
+void test('the message stream rejects messages that no correct peer sends', () => {
   const refused = [0, 1, 7, 10, 11, 12, 19, 20, 21, 22, 23]
   for (const type of Object.values(MessageType)) {
     const bytes = frame({ type }).subarray(1)
@@ -247,7 +247,7 @@ void test('a stream of messages refuses what members do not send to each other',
   assert.throws(() => decodeMessages(Buffer.from('0000000020000001', 'hex')), ProtocolError)
 })
 
-void test('random bytes never do more than end the stream', () => {
+void test('random bytes at worst close the stream', () => {
   const random = new SeededRandom(11)
   for (let round = 0; round < 3000; round++) {
     const bytes = Buffer.from(recordedAppends)

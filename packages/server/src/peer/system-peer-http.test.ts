@@ -23,7 +23,7 @@ function urlOf(server: Server): string {
 
 const http = systemPeerHttp(undefined)
 
-void test('a request carries method, headers and body, and its answer comes back whole', async (context) => {
+void test('a request carries method, headers and body, and returns the complete response', async (context) => {
   const url = await serve(context, (request, response) => {
     request.setEncoding('utf8')
     let body = ''
@@ -49,7 +49,7 @@ void test('a request carries method, headers and body, and its answer comes back
   assert.equal(post.body.toString(), 'POST /members/promote/1 undefined 0 ')
 })
 
-void test('a connection is kept for requests that ask for it, and made anew when it broke', async (context) => {
+void test('a pooled connection is reused, and redialed after it breaks', async (context) => {
   const ports: (number | undefined)[] = []
   const url = await serve(context, (request, response) => {
     ports.push(request.socket.remotePort)
@@ -82,7 +82,7 @@ void test('a redirect is not followed', async (context) => {
   assert.equal((await http.request({ url: `${url}/members`, timeoutMs: 60_000 })).status, 302)
 })
 
-void test('an answer without end fails', async (context) => {
+void test('an unbounded response fails', async (context) => {
   const url = await serve(context, (_, response) => {
     const more = (): void => {
       while (response.write(Buffer.alloc(1 << 20)));
@@ -93,7 +93,7 @@ void test('an answer without end fails', async (context) => {
   await assert.rejects(http.request({ url: `${url}/`, timeoutMs: 10_000 }), /too large/)
 })
 
-void test('an answer that breaks off fails', async (context) => {
+void test('a truncated response fails', async (context) => {
   const url = await serve(context, (_, response) => {
     response.writeHead(200, { 'Content-Length': 10 })
     response.write('12345', () => response.destroy())

@@ -139,7 +139,7 @@ void test(
 const run = promisify(execFile)
 
 void test(
-  'our answers are those of a real member, to the header',
+  "responses match etcd's, including the headers",
   { skip: skip ?? skipWithout(etcdctl, 'etcdctl') },
   async (context) => {
     assert.ok(program !== undefined && etcdctl !== undefined)

@@ -6,8 +6,7 @@ import { Quota, putCost, txnCost } from './quota.ts'
 const put = etcdserverpb.PutRequest.create({ key: Buffer.from('abc'), value: Buffer.from('de') })
 const putOp: etcdserverpb.RequestOp = { request: { case: 'requestPut', value: put } }
 
-void test('a put costs its key, its value and what comes with them', () =>
-  assert.equal(putCost(put), 256 + 5))
+void test('a put costs its key, its value and a fixed overhead', () => assert.equal(putCost(put), 256 + 5))
 
 void test('a txn costs its dearer branch, nested ones included', () => {
   const nested = etcdserverpb.TxnRequest.create({ success: [putOp, putOp] })
@@ -18,7 +17,7 @@ void test('a txn costs its dearer branch, nested ones included', () => {
   assert.equal(txnCost(txn), 3 * 261)
 })
 
-void test('what would reach the limit is refused, what costs nothing never is', () => {
+void test('a write that would reach the quota is rejected, and one without cost never is', () => {
   let size = 1000
   const quota = new Quota(2000, { sizeProjected: () => size, capacity: () => Infinity })
   assert.equal(quota.allows(999), true)

@@ -19,7 +19,7 @@ function decodePutEntry(bytes: Uint8Array, ids: RequestIds): unknown {
 }
 
 for (const memberId of [0x8e9e05c52164694dn, 0x1n, 0x10000n, 0xffffn]) {
-  void test(`a put entry of member ${memberId.toString(16)} is what the codec reads and writes`, () => {
+  void test(`a put entry of member ${memberId.toString(16)} matches the generated codec`, () => {
     const ids = new RequestIds(memberId, 1_795_500_000_123)
     const requestId = ids.next()
     const bytes = encodeProposal(ids, requestId, ProposalField.put, etcdserverpb.PutRequest, put)
@@ -83,7 +83,7 @@ const txn = etcdserverpb.TxnRequest.create({
 for (const { name, bytes, isPlain } of [
   { name: 'as our codec does', bytes: etcdserverpb.TxnRequest.encode(txn), isPlain: true },
   {
-    name: 'with a field that nobody knows',
+    name: 'with an unknown field',
     bytes: Buffer.concat([etcdserverpb.TxnRequest.encode(txn), Buffer.of(0x78, 1)]),
     isPlain: false,
   },

@@ -36,7 +36,7 @@ void test('the proposals that wait are bounded in bytes, and room comes back', (
   assert.equal(forwarded.take().length, 1)
 })
 
-void test('what a dead leader took along fails with the first entry of the next one, and nothing else does', () => {
+void test('only proposals lost with the old leader fail at the first entry of the next term', () => {
   const proposals = new Proposals()
   const outcomes = new Map<number, unknown>()
   const register = (id: number): void =>

@@ -28,7 +28,7 @@ void test('a waiter hears of its entry once', () => {
   assert.equal(proposals.size, 0)
 })
 
-void test('expiry takes those whose time is up and leaves the others', () => {
+void test('expiry fails only the proposals whose deadline has passed', () => {
   const proposals = new Proposals()
   const calls = [waiter(10), waiter(11), waiter(12)] as const
   for (const [id, call] of calls.entries()) proposals.register(id, call, BYTE)
@@ -39,7 +39,7 @@ void test('expiry takes those whose time is up and leaves the others', () => {
   )
 })
 
-void test('what waits is bounded in number and in bytes, and room comes back', () => {
+void test('pending proposals are bounded in number and size, and completing them frees capacity', () => {
   const proposals = new Proposals()
   const half = new Uint8Array(128 * 1024 * 1024)
   proposals.register(1, waiter(10), half)

@@ -53,7 +53,7 @@ void test('a confirmed read waits until its index is applied', () => {
   assert.equal(read.outcome, 'ready')
 })
 
-void test('a slow round is asked again under another id, and any of its responses confirms only its own reads', () => {
+void test('a slow round is retried under a new id, and a response confirms only the reads of its round', () => {
   const reads = newReads()
   const read = new Read()
   reads.add(read)
@@ -95,7 +95,7 @@ void test('reads fail when their time is up, wherever they wait', () => {
   assert.equal(patient.outcome, 'waiting')
 })
 
-void test('what was asked of a leader that is gone is asked of the next one at once', () => {
+void test('a round in flight is retried immediately after a leader change', () => {
   const reads = newReads()
   const [asked, queued] = [new Read(), new Read()]
   reads.add(asked)
