@@ -1,5 +1,5 @@
-// Finds what a page names and the checkout lacks: links of Markdown files, paths in their text, and the pages that sources refer
-// to. A file that moves takes its mentions with it, or the lint fails.
+// Checks that the docs match the checkout: links and anchors, the paths, tests and npm scripts that a page names, and the pages
+// that source files refer to must exist, and the index must list every page.
 // Usage: node scripts/check-docs.mjs [ROOT]
 import { existsSync, readFileSync, readdirSync } from 'node:fs'
 import { dirname, join, posix, resolve } from 'node:path'
@@ -8,39 +8,39 @@ import { root as ownRoot } from './setup.mjs'
 const root = resolve(process.argv[2] ?? ownRoot)
 const IGNORED = /^(?:node_modules|dist|\.git|.*\.etcd)$/
 
-/** All files and folders below a folder, as paths from the root. */
-function pathsIn(folder) {
-  return readdirSync(join(root, folder), { withFileTypes: true }).flatMap((entry) => {
+/** All files and directories under `directory`, relative to the root. */
+function pathsIn(directory) {
+  return readdirSync(join(root, directory), { withFileTypes: true }).flatMap((entry) => {
     if (IGNORED.test(entry.name)) return []
-    const path = posix.join(folder, entry.name)
+    const path = posix.join(directory, entry.name)
     return entry.isDirectory() ? [path, ...pathsIn(path)] : [path]
   })
 }
 
 const paths = pathsIn('')
 const LINK = /\]\(([^)\s]+)\)/g
-/** A path from the root, wherever it stands in the text. */
+/** A path relative to the root, anywhere in the text. */
 const PATH = /(?<![\w./:@-])(?:packages|tests|docs|scripts|benchmarks|examples|bin|\.ci)\/[\w./*-]*[\w/*]/g
-/** The end of a path, in backticks: `rpc/kv.ts`. */
+/** A path suffix in backticks: `rpc/kv.ts`. */
 const FILE = /`([\w./*-]+\.(?:ts|mjs|md|sh|proto))`/g
-/** What follows names test files by a part of their path. */
-const TEST = /\bnpm test -- ([\w./-]+)/g
+/** The argument selects test files by a substring of their path. */
+const TEST = /\bnpm test -- (\w[\w./-]*)/g
 const SCRIPT = /\bnpm run (\w[\w:-]*)/g
 const PAGE = /\bdocs\/[\w./-]+\.md\b/g
 
 const { scripts = {} } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
 
-/** Built files stand for their sources. */
+/** Maps a compiled file to its source. */
 const sourceOf = (name) => name.replace(/\/dist\//, '/src/').replace(/(?<=\/src\/.*)\.js$/, '.ts')
 
-/** Whether a path, or its end, is there. `*` stands for any part of a name. */
-function isThere(name, { isWhole }) {
+/** Whether a path, or a path with this suffix, exists. `*` matches any part of a name. */
+function exists(name, { isWhole }) {
   const pattern = sourceOf(name).replace(/\/$/, '').replaceAll('.', '\\.').replaceAll('*', '[^/]*')
   const whole = new RegExp(`${isWhole ? '^' : '(?:^|/)'}${pattern}$`)
   return paths.some((path) => whole.test(path))
 }
 
-/** The anchors that a page's headings have on the common hosts. */
+/** The anchors of a page's headings, as GitHub derives them. */
 function anchorsOf(text) {
   const headings = text.replace(/^```[\s\S]*?^```/gm, '').matchAll(/^#+ (.*)$/gm)
   return [...headings].map(([, heading]) =>
@@ -61,18 +61,18 @@ function isLinkGood(link, page) {
   )
 }
 
-function faultsOf(path) {
+function brokenReferences(path) {
   const text = readFileSync(join(root, path), 'utf8')
   const all = (pattern) => [...text.matchAll(pattern)].map((match) => match[1] ?? match[0])
-  if (!path.endsWith('.md')) return all(PAGE).filter((name) => !isThere(name, { isWhole: true }))
+  if (!path.endsWith('.md')) return all(PAGE).filter((name) => !exists(name, { isWhole: true }))
   return [
     ...all(LINK).filter((link) => !isLinkGood(link, path)),
-    ...all(PATH).filter((name) => !isThere(name, { isWhole: true })),
+    ...all(PATH).filter((name) => !exists(name, { isWhole: true })),
     ...all(TEST).filter(
       (part) => !paths.some((file) => file.endsWith('.test.ts') && file.includes(sourceOf(part))),
     ),
     ...all(SCRIPT).filter((name) => !Object.hasOwn(scripts, name)),
-    ...all(FILE).filter((name) => !isThere(name.replace(/^(?:\.\.?\/)+/, ''), { isWhole: false })),
+    ...all(FILE).filter((name) => !exists(name.replace(/^(?:\.\.?\/)+/, ''), { isWhole: false })),
   ]
 }
 
@@ -89,13 +89,13 @@ function unlistedPages() {
   return pages.filter((page) => !listed.has(page))
 }
 
-const faults = [
+const problems = [
   ...paths
     .filter((path) => /\.(?:md|ts|mjs|js)$|^bin\/\w+$/.test(path) && !path.endsWith('check-docs.test.ts'))
     .flatMap((path) =>
-      [...new Set(faultsOf(path))].map((name) => `${path} names ${name}, which is not there`),
+      [...new Set(brokenReferences(path))].map((name) => `${path} names ${name}, which is not there`),
     ),
   ...unlistedPages().map((page) => `${page} is missing from docs/README.md`),
 ]
-for (const fault of faults) process.stderr.write(`${fault}\n`)
-process.exit(faults.length > 0 ? 1 : 0)
+for (const problem of problems) process.stderr.write(`${problem}\n`)
+process.exit(problems.length > 0 ? 1 : 0)
