@@ -127,7 +127,7 @@ void test('the proposer of a change receives the resulting membership', async (c
 void test('a change that describes another member than it names stops the member', async (context) => {
   const world = await World.open(context)
   assert.throws(() => world.confChange(ConfChangeAddNode, 2n, added(3n)), /has the context of member 3/)
-  assert.throws(() => world.confChange(9 as raftpb.ConfChangeType, 2n), /unknown type 9/)
+  assert.throws(() => world.confChange(9 as raftpb.ConfChangeType, 2n), /unknown configuration change type 9/)
 })
 
 void test('attributes and version are taken from the requests of 3.5 and of 3.6 alike', async (context) => {
