@@ -59,10 +59,10 @@ void test('a late wake-up neither repeats a sync nor answers one that has not ru
   }
 })
 
-void test('an answer that belongs to no request ends all syncs', async (context) => {
+void test('an unexpected reply fails all syncs', async (context) => {
   const { log } = openLog(context)
   const syncs = probedSyncThread({ synced: new Int32Array(2), repeatsAnswers: true })
   await syncs.datasync(log)
-  await assert.rejects(syncs.datasync(log), /answered a request that is not under way/)
-  await assert.rejects(syncs.datasync(log), /answered a request that is not under way/)
+  await assert.rejects(syncs.datasync(log), /replied to a request that is not pending/)
+  await assert.rejects(syncs.datasync(log), /replied to a request that is not pending/)
 })

@@ -39,7 +39,7 @@ export class SyncThread {
     })
     worker.on('message', (reply: Reply) => this.#onReply(reply))
     worker.on('error', (error) => this.#died(error))
-    worker.on('exit', () => this.#died(new Error('the thread for disk syncs has ended')))
+    worker.on('exit', () => this.#died(new Error('the disk sync thread has exited')))
     worker.unref()
     this.#worker = worker
   }
@@ -55,7 +55,7 @@ export class SyncThread {
   /** Stops the thread permanently. */
   async stop(): Promise<void> {
     await this.#worker?.terminate()
-    this.#died(new Error('the thread for disk syncs has been stopped'))
+    this.#died(new Error('the disk sync thread has been stopped'))
   }
 
   #submit(request: number): Promise<void> {
@@ -63,7 +63,7 @@ export class SyncThread {
     return new Promise((resolve, reject) => {
       const worker = this.#worker
       if (worker === undefined || this.#failure !== undefined) {
-        reject(this.#failure ?? new Error('no thread for disk syncs'))
+        reject(this.#failure ?? new Error('no disk sync thread'))
         return
       }
       // Keep the process alive while a sync is pending.
@@ -82,7 +82,7 @@ export class SyncThread {
     const [number, message, code] = typeof reply === 'number' ? [reply] : reply
     // Invariant: exactly one request is outstanding. Accepting any other reply could report unsynced data as durable.
     if (this.#waiters.length === 0 || number !== Atomics.load(this.#shared, NUMBER)) {
-      this.#died(new Error('the thread for disk syncs has answered a request that is not under way'))
+      this.#died(new Error('the disk sync thread replied to a request that is not pending'))
       return
     }
     const waiter = this.#waiters.shift()

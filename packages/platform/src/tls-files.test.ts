@@ -54,12 +54,12 @@ for (const { file, certificate: forCertificate, key: forKey } of [
   },
   {
     file: pem.replace(/MII.{20}/, 'MII'),
-    certificate: 'the certificate is damaged, or neither in PEM nor in DER',
+    certificate: 'the certificate is malformed, or is neither PEM nor DER',
   },
   { file: String(encrypted), key: 'the key has a passphrase: remove it with `openssl pkey`' },
   {
     file: '-----BEGIN PRIVATE KEY-----\nMIIB\n-----END PRIVATE KEY-----',
-    key: 'the private key is damaged, or neither in PEM nor in DER',
+    key: 'the private key is malformed, or is neither PEM nor DER',
   },
 ]) {
   void test(`a file that begins ${JSON.stringify(file.slice(0, 40))} is refused`, () => {

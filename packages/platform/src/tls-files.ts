@@ -16,7 +16,7 @@ export function certificatesIn(file: Uint8Array): readonly X509Certificate[] {
     return derIn(file, 'certificate').map((der) => new X509Certificate(der))
   } catch (error) {
     if (error instanceof TlsFileError) throw error
-    throw new TlsFileError('the certificate is damaged, or neither in PEM nor in DER', { cause: error })
+    throw new TlsFileError('the certificate is malformed, or is neither PEM nor DER', { cause: error })
   }
 }
 
@@ -30,7 +30,7 @@ export function privateKeyIn(file: Uint8Array): KeyObject {
       // Try the next key format.
     }
   }
-  throw new TlsFileError('the private key is damaged, or neither in PEM nor in DER')
+  throw new TlsFileError('the private key is malformed, or is neither PEM nor DER')
 }
 
 /**

@@ -99,7 +99,7 @@ async function runMember(config: ServerConfig, logger: RootLogger, options: RunS
   process.on('SIGINT', stop)
   process.on('SIGTERM', stop)
   const refresh = (signal: NodeJS.Signals): void => {
-    logger.info('received signal; looking for changed certificates', { signal })
+    logger.info('received signal; checking the TLS files for changes', { signal })
     member.refreshCertificates()
   }
   onHangup(refresh, stop)

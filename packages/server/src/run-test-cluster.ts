@@ -40,7 +40,7 @@ function readArguments(argv: readonly string[]): { readonly members: number; rea
     },
   })
   if (!/^[1-9]\d*$/.test(values.members))
-    throw new RangeError(`--members takes a number from 1 on, not "${values.members}"`)
+    throw new RangeError(`--members must be a positive integer, not "${values.members}"`)
   return { members: Number(values.members), help: values.help }
 }
 

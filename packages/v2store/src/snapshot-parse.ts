@@ -64,7 +64,7 @@ export function* parseSnapshot(json: Uint8Array): Task<ParsedSnapshot> {
     }
   } else cursor.value()
   cursor.end()
-  if (root?.children === undefined) throw new Error('the snapshot holds no tree')
+  if (root?.children === undefined) throw new Error('the snapshot contains no tree')
   const { CurrentIndex: index, Stats: stats } = fields
   const counts = fieldsOf(stats)
   const parsedStats = newStats()
@@ -111,7 +111,7 @@ function* parseTree(cursor: JsonCursor, expirations: Expirations): Task<TreeNode
       const file = cursor.value(1)
       if (file !== undefined) add(top, name, fieldsOf(file))
       else if (cursor.enter()) open.push(openNode(name, childPath(top.path, name)))
-      else throw new Error('the snapshot holds an array where a node belongs')
+      else throw new Error('the snapshot contains an array where a node belongs')
     } else if (name === 'Children' && cursor.enter()) {
       top.children = new Children()
       top.isInChildren = true
@@ -179,7 +179,7 @@ function* newestEvents(ring: readonly Buffer[], queue: Fields): Task<V2Event[]> 
   for (let i = Math.min(numberOf(queue['Size']), room) - 1; i >= 0 && bytes <= HISTORY_BYTES_MAX; i--) {
     const json = ring[(front + i) % room]?.toString() ?? 'null'
     const fields: unknown = JSON.parse(json)
-    if (fields === null) throw new Error('the snapshot holds fewer events than it says')
+    if (fields === null) throw new Error('the snapshot contains fewer events than it says')
     const event = parseEvent(fieldsOf(fields))
     events.push(event)
     bytes += eventBytes(event)
@@ -214,7 +214,7 @@ function parseEventNode(fields: Fields): V2Node {
 
 function timeOf(text: string): bigint {
   const ns = parseTime(text)
-  if (ns === undefined) throw new Error(`the snapshot holds a time in no known form: ${text}`)
+  if (ns === undefined) throw new Error(`the snapshot contains an invalid time: ${text}`)
   return ns
 }
 
@@ -225,6 +225,6 @@ function fieldsOf(value: unknown): Fields {
 function numberOf(value: unknown): number {
   if (value === undefined || value === null) return 0
   if (typeof value !== 'number' || !Number.isSafeInteger(value))
-    throw new Error(`the snapshot holds ${JSON.stringify(value)} where a number belongs`)
+    throw new Error(`the snapshot contains ${JSON.stringify(value)} where a number belongs`)
   return value
 }

@@ -53,7 +53,7 @@ void test('etcd-test-cluster explains itself and refuses wrong arguments', () =>
   const none = run('--members', '0')
   assert.deepEqual(
     [none.status, none.stderr],
-    [1, 'etcd-test-cluster: --members takes a number from 1 on, not "0"\n'],
+    [1, 'etcd-test-cluster: --members must be a positive integer, not "0"\n'],
   )
   assert.match(run('--memberz', '3').stderr, /^etcd-test-cluster: Unknown option '--memberz'/)
 })

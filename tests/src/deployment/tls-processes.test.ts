@@ -75,7 +75,7 @@ void describe('members with TLS processes', () => {
       encoding: 'utf8',
     })
     for (const pid of children.trim().split('\n')) process.kill(Number(pid), 'SIGKILL')
-    await server.log.waitFor(/a TLS process has ended/)
+    await server.log.waitFor(/a TLS process has exited/)
     assert.equal((await client.get('alive')).value, 'yes')
   })
 

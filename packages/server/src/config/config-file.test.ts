@@ -138,19 +138,19 @@ for (const { yaml, error } of [
     error: '1: a backslash between double quotes begins an escape: use single quotes',
   },
   { yaml: 'log-outputs: &a [*a]', error: '1: a value contains itself' },
-  { yaml: 'name: {{ name }}', error: '1: name must be text, not a map' },
+  { yaml: 'name: {{ name }}', error: '1: name must be a string, not a map' },
   {
     yaml: 'max-wals: 3\nname:\u00a0m1\nmax-snapshots: 3',
     error: '2: this line contains a special space character: type the space again',
   },
   { yaml: '```yaml\nname: m1\n```', error: '1: this line belongs to Markdown: delete it' },
-  { yaml: 'name: [1]', error: '1: name must be text, not a list' },
+  { yaml: 'name: [1]', error: '1: name must be a string, not a list' },
   { yaml: 'name: “m1”', error: '1: name has curly quotes, which would become part of its value' },
-  { yaml: '\nsnapshot-count: x', error: '2: snapshot-count must be a whole number, 0 or more, not "x"' },
-  { yaml: 'snapshot-count: -1', error: '1: snapshot-count must be a whole number, 0 or more, not "-1"' },
-  { yaml: 'snapshot-count: 1.5', error: '1: snapshot-count must be a whole number, 0 or more, not "1.5"' },
-  { yaml: 'snapshot-count: [1]', error: '1: snapshot-count must be a whole number, 0 or more, not a list' },
-  { yaml: 'quota-backend-bytes: 8GB', error: '1: quota-backend-bytes must be a whole number, not "8GB"' },
+  { yaml: '\nsnapshot-count: x', error: '2: snapshot-count must be a non-negative integer, not "x"' },
+  { yaml: 'snapshot-count: -1', error: '1: snapshot-count must be a non-negative integer, not "-1"' },
+  { yaml: 'snapshot-count: 1.5', error: '1: snapshot-count must be a non-negative integer, not "1.5"' },
+  { yaml: 'snapshot-count: [1]', error: '1: snapshot-count must be a non-negative integer, not a list' },
+  { yaml: 'quota-backend-bytes: 8GB', error: '1: quota-backend-bytes must be an integer, not "8GB"' },
   {
     yaml: 'quota-backend-bytes: 99999999999999999999',
     error: '1: quota-backend-bytes is out of range: 99999999999999999999',
@@ -166,7 +166,7 @@ for (const { yaml, error } of [
   },
   {
     yaml: 'log-outputs: [a, {b: c}]',
-    error: '1: log-outputs must be a list of text, not a list that holds more than text',
+    error: '1: log-outputs must be a list of strings, not a list with non-string items',
   },
   {
     yaml: 'client-transport-security:\n  client-cert-auth: 5',
@@ -174,7 +174,7 @@ for (const { yaml, error } of [
   },
   {
     yaml: 'client-transport-security: 5',
-    error: '1: client-transport-security must have keys of its own, not "5"',
+    error: '1: client-transport-security must be a map, not "5"',
   },
   {
     yaml: 'listen-client-urls: bad',
@@ -228,16 +228,16 @@ for (const { yaml, line = 1, key, meant } of [
 for (const { yaml, message, fields } of [
   {
     yaml: 'name: m1\nmax-wals: 5\nname: m2',
-    message: 'a key stands twice in the configuration file, the later one counts',
+    message: 'duplicate key in the configuration file, using the last value',
     fields: { line: 3, key: 'name', before: 1 },
   },
   {
     yaml: 'grpc-keepalive-interval: 7200',
-    message: 'a duration without a unit counts nanoseconds',
+    message: 'a duration without a unit is read as nanoseconds',
     fields: { line: 1, key: 'grpc-keepalive-interval', value: '7200' },
   },
-  { yaml: '# name: m1\n', message: 'the configuration file sets nothing', fields: {} },
-  { yaml: '', message: 'the configuration file sets nothing', fields: {} },
+  { yaml: '# name: m1\n', message: 'the configuration file is empty', fields: {} },
+  { yaml: '', message: 'the configuration file is empty', fields: {} },
 ]) {
   void test(`${JSON.stringify(yaml)} is warned about`, () =>
     assert.deepEqual(readConfigFile('c.yml', yaml).notes, [

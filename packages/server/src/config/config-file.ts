@@ -32,7 +32,7 @@ export function readConfigFile(path: string, text: string): ConfigFile {
   const reader = new Reader(path)
   try {
     const root = readYamlMap(text.replace(/\r\n?/g, '\n'))
-    if (root === null) reader.notes.push(note('warn', 'the configuration file sets nothing', { path }))
+    if (root === null) reader.notes.push(note('warn', 'the configuration file is empty', { path }))
     else reader.readMap(root, '')
   } catch (error) {
     if (!(error instanceof YamlError)) throw error
@@ -57,7 +57,7 @@ class Reader implements ConfigFile {
       const key = section + written.toLowerCase()
       const before = this.#linesByKey.get(key)
       if (before !== undefined)
-        this.#warn('a key stands twice in the configuration file, the later one counts', line, {
+        this.#warn('duplicate key in the configuration file, using the last value', line, {
           key,
           before,
         })
@@ -69,7 +69,7 @@ class Reader implements ConfigFile {
         if (read !== undefined) this.values.setValue(row, read)
         // A bare number below one million is under a millisecond, so the author probably meant seconds.
         if (row.kind === 'duration' && typeof value === 'string' && /^[1-9]\d{0,5}$/.test(value))
-          this.#warn('a duration without a unit counts nanoseconds', line, { key, value })
+          this.#warn('a duration without a unit is read as nanoseconds', line, { key, value })
       } else if (sections.has(key)) {
         const inner = this.#expect(line, key, () => mapOf(value))
         this.readMap(inner, `${key}.`)
@@ -99,7 +99,7 @@ class Reader implements ConfigFile {
 
 function mapOf(value: YamlValue): YamlMap {
   if (isYamlMap(value)) return value
-  throw new ConfigError(`must have keys of its own, not ${describe(value)}`)
+  throw new ConfigError(`must be a map, not ${describe(value)}`)
 }
 
 const listKinds: ReadonlySet<FlagKind> = new Set(['urls', 'origins', 'strings', 'set'])
@@ -161,14 +161,14 @@ function expectation({ kind, choices = [] }: FlagRow): string {
   if (kind === 'duration') return 'a duration such as 5s'
   if (kind === 'choice') return choices.join(' or ')
   const integer = integerType(kind)
-  if (integer !== undefined) return integer.signed ? 'a whole number' : 'a whole number, 0 or more'
-  return listKinds.has(kind) ? 'a list of text' : 'text'
+  if (integer !== undefined) return integer.signed ? 'an integer' : 'a non-negative integer'
+  return listKinds.has(kind) ? 'a list of strings' : 'a string'
 }
 
 function describe(value: YamlValue): string {
   if (value === null || typeof value === 'string') return quote(value ?? '')
   if (isYamlMap(value)) return 'a map'
-  return value.every((item) => typeof item === 'string') ? 'a list' : 'a list that holds more than text'
+  return value.every((item) => typeof item === 'string') ? 'a list' : 'a list with non-string items'
 }
 
 const keysByFlag = new Map<string, string>([...rowsByKey].map(([key, row]) => [row.name, key]))

@@ -136,11 +136,11 @@ function textOfOption(kind: FlagKind, value: unknown): string | undefined {
 }
 
 function expectation(kind: FlagKind): string {
-  if (kind === 'string' || kind === 'choice') return 'text'
+  if (kind === 'string' || kind === 'choice') return 'a string'
   if (kind === 'bool') return 'true or false'
   if (kind === 'duration') return "a duration such as '5s', or milliseconds"
   if (kind === 'gates') return 'an object with a boolean for each feature'
-  return integerType(kind) === undefined ? 'an array of text' : 'a number'
+  return integerType(kind) === undefined ? 'an array of strings' : 'a number'
 }
 
 function camelCase(flag: string): string {

@@ -158,7 +158,7 @@ for (const { name, options, error } of [
   {
     name: 'a value of another type',
     options: { listenPeerUrls: 'http://127.0.0.1:2380' },
-    error: /^invalid value for option listenPeerUrls: must be an array of text$/,
+    error: /^invalid value for option listenPeerUrls: must be an array of strings$/,
   },
   {
     name: 'a slip in a name',

@@ -118,7 +118,7 @@ export class Frontend {
     const member = this.#member
     const { config, logger, scheduler } = member.parts
     const onError = (error: unknown): void =>
-      logger.error('failed to answer an HTTP request', { error: String(error) })
+      logger.error('failed to serve an HTTP request', { error: String(error) })
     if (config.enableGrpcGateway) {
       this.#gateway = new JsonGateway(member.services, {
         maxConcurrentCalls: config.maxConcurrentStreams,

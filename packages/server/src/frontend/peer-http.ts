@@ -29,7 +29,7 @@ export function peerHttpHandler(
     const route = routeOf(peerRoutes, targetOf(request).pathname)
     if (route === undefined) sendNotFound(response)
     else if (request.headers.origin !== undefined)
-      sendError(response, 403, 'web pages may not call a peer URL')
+      sendError(response, 403, 'browser requests are not allowed on a peer URL')
     else if (route.needs === 'peerPort' || !parts.authStore.isEnabled || namesMember(member, request))
       serve(request, response)
     else void serveRoot(request, response)

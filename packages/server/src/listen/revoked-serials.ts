@@ -22,7 +22,7 @@ export function revokedSerials(file: Uint8Array): ReadonlySet<bigint> {
   try {
     return new Set(lists.flatMap(serialsOf))
   } catch (error) {
-    throw new Error('the revocation list is damaged, or neither in PEM nor in DER', { cause: error })
+    throw new Error('the revocation list is malformed, or is neither PEM nor DER', { cause: error })
   }
 }
 

@@ -165,7 +165,7 @@ void test('revoked certificates are refused', async (context) => {
 
   assert.deepEqual(revokedSerials(readFileSync(crlFile)), new Set([BigInt(bad.serial), 99n]))
   assert.deepEqual(revokedSerials(readFileSync(authority.revoke([]))), new Set())
-  const damaged = 'the revocation list is damaged, or neither in PEM nor in DER'
+  const damaged = 'the revocation list is malformed, or is neither PEM nor DER'
   for (const [wrong, message] of [
     ['', 'the file is empty'],
     ['nonsense', 'found no revocation list'],

@@ -33,7 +33,7 @@ export async function pageOfMember(
       })
       const body = await text(response)
       if (response.statusCode === 200) return { contentType: response.headers['content-type'] ?? '', body }
-      lastError = new Error(`${address} answers ${response.statusCode}`)
+      lastError = new Error(`${address} responded with status ${response.statusCode}`)
     } catch (error) {
       lastError = error
     }

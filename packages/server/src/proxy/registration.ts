@@ -33,7 +33,7 @@ export async function stayRegistered(options: RegistrationOptions): Promise<neve
       await client.kv.put({ key, value: bytes, lease: session.leaseId })
       logger.info('registered the proxy', { address, 'lease-ttl': ttlSeconds })
       const error = await session.done
-      logger.warn('the registration of the proxy has ended; registering again', { address, error })
+      logger.warn('lost the proxy registration; registering again', { address, error })
     } catch (error) {
       logger.warn('failed to register the proxy', { address, error })
       await systemClock.sleep(RETRY_MS)

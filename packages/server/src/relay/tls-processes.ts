@@ -63,7 +63,7 @@ export class TlsProcesses implements TlsHelpers {
   #start(slot: number): TlsProcess {
     const process = new TlsProcess(this.#gates, (reason) => {
       this.#processes[slot] = undefined
-      this.#logger.warn('a TLS process has ended; the next connection starts another', { reason })
+      this.#logger.warn('a TLS process has exited; the next connection starts another', { reason })
     })
     this.#processes[slot] = process
     return process

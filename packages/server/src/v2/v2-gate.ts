@@ -29,7 +29,7 @@ export type V2State = 'closed' | 'unprotected' | 'protected'
 
 const CLOSED =
   'the v2 API is closed while v3 authentication is on; to use it, start the members with --enable-v2'
-const ROOT_ONLY = 'v3 authentication is on: changing members needs a v3 user with the role root'
+const ROOT_ONLY = 'v3 authentication is on: membership changes require a v3 user with the role root'
 
 /**
  * Prevents the v2 API, which is served by default and has its own users, from bypassing v3 authentication.

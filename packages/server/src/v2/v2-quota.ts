@@ -72,8 +72,8 @@ export class V2Quota implements Pick<Proposer, 'v2'> {
 
   #full(): V2Error {
     const cause =
-      `this write would take it beyond ${Math.floor(this.#limitBytes / MIB)} MiB, a quarter of the member's heap; ` +
-      'delete v2 keys, or give all members more with NODE_OPTIONS=--max-old-space-size=MIB'
+      `this write would grow it beyond ${Math.floor(this.#limitBytes / MIB)} MiB, a quarter of the member's heap; ` +
+      'delete v2 keys, or raise the heap limit of all members with NODE_OPTIONS=--max-old-space-size=MIB'
     return new V2Error(V2Code.storeFull, cause, this.#store.index)
   }
 }
