@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { AscendingMap } from './ascending-map.ts'
 
-/** The same numbers in each run. */
+/** A deterministic pseudorandom sequence. */
 function numbers(): (below: number) => number {
   let state = 1
   return (below) => (state = (state * 48_271) % 0x7fff_ffff) % below
@@ -18,7 +18,7 @@ for (const { name, nextId } of [
     const model = new Map<number, string>()
     let last = 0
     for (let step = 0; step < 5000; step++) {
-      // By turns it fills and empties.
+      // The map alternates between growing and shrinking.
       const grows = random(100) < (Math.floor(step / 250) % 2 === 0 ? 65 : 35)
       if (grows) {
         last = nextId(last, random(3))

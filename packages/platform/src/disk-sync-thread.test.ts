@@ -11,10 +11,10 @@ const SYNCS = 1000
 /** Longer than the thread needs to serve a request and fall asleep. */
 const LATE_MS = 5
 
-/** A thread for disk syncs that runs `testing/sync-thread-preload.ts` first. */
+/** A sync thread that preloads `testing/sync-thread-preload.ts`. */
 function probedSyncThread(probe: SyncThreadProbe): SyncThread {
   setEnvironmentData('syncThreadProbe', probe)
-  // Unlike options of the command line, the thread takes those of the environment, as it is when the thread starts.
+  // A worker ignores our command-line options, but reads NODE_OPTIONS when it starts.
   const preload = new URL('./testing/sync-thread-preload.js', import.meta.url)
   process.env['NODE_OPTIONS'] = `--import ${preload.href}`
   const syncs = new SyncThread()
@@ -41,7 +41,7 @@ void test('a late wake-up neither repeats a sync nor answers one that has not ru
   const { notify } = Atomics
   context.after(() => Object.assign(Atomics, { notify }))
   Object.assign(Atomics, {
-    /** Wakes the thread only when it has served the request already and is asleep again. */
+    /** Delays the wakeup until the thread has served the request and is waiting again. */
     notify(cells: Int32Array, index: number): number {
       const untilMs = performance.now() + LATE_MS
       for (;;) {

@@ -32,7 +32,7 @@ void test('a folder is made with those above it; where none can be made, that is
     () => disk.makeDirectory(join(folder, 'file')),
     (error) => errorCode(error) === 'EEXIST',
   )
-  // In a process of its own, which can be ended should it never come back.
+  // Run in a child process, which can be killed if the call hangs.
   const script = `import { SystemDisk } from ${moduleUrl}; new SystemDisk().makeDirectory('/proc/nothing/here')`
   const made = runFile(process.execPath, ['--input-type=module', '--eval', script], { timeout: 120_000 })
   await assert.rejects(made, (error: Error & { stderr?: string }) => /ENOENT/.test(error.stderr ?? ''))
@@ -97,7 +97,7 @@ void test(
     const folder = tempDir(context)
     const file = new SystemDisk().open(join(folder, 'file'), 'create')
     await file.datasync()
-    // Who opens a pipe to read waits until somebody writes.
+    // Opening a FIFO for reading blocks until a writer opens it.
     const pipes = Array.from({ length: 4 }, (_, i) => join(folder, `pipe ${i}`))
     await runFile('mkfifo', pipes)
     const reads = pipes.map((pipe) => readFile(pipe, 'utf8'))

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { SortedMap } from './sorted-map.ts'
 
 const evens = Array.from({ length: 700 }, (_, i) => 2 * i)
-/** Before, at and behind the ends of the map and of its leaves. */
+/** Keys before, on and after the boundaries of the map and its leaves. */
 const bounds = [-1, 0, 1, 253, 254, 255, 256, 257, 512, 700, 1397, 1398, 1399]
 
 for (const { name, order } of [

@@ -5,7 +5,7 @@ import { Expirations } from './expirations.ts'
 void test('what ends first is first, whatever was set, changed and taken back', () => {
   const expirations = new Expirations()
   const expected = new Map<string, bigint>()
-  // A fixed sequence that looks like chance.
+  // A deterministic pseudorandom sequence.
   let state = 12_345
   const next = (below: number): number => {
     state = (state * 1_103_515_245 + 12_345) % 2_147_483_648

@@ -1,4 +1,4 @@
-// What clients can make the store keep is bounded in bytes.
+// Everything that clients can make the store retain is bounded in bytes.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { HISTORY_BYTES_MAX } from './event-history.ts'
@@ -12,7 +12,7 @@ const MIB = 1024 * 1024
 const LARGE = 'v'.repeat(MIB)
 const openStore = (): V2Store => new V2Store({ nowNs: () => 0n })
 
-/** How many events a wait can still get. */
+/** The number of events that a watch can still reach. */
 function historyLength(store: V2Store): number {
   for (let sinceIndex = store.index; sinceIndex > 0; sinceIndex--) {
     try {

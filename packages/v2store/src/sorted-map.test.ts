@@ -4,8 +4,8 @@ import { bytesOf } from '@etcd-ts/api'
 import { SortedMap } from '@etcd-ts/platform'
 import { compareUtf8, pathsBelow } from './path.ts'
 
-/** Numbers in a fixed order that looks like chance. */
-function chance(): (below: number) => number {
+/** A deterministic pseudorandom sequence. */
+function pseudorandom(): (below: number) => number {
   let state = 12_345
   return (below) => {
     state = (state * 1_103_515_245 + 12_345) % 2_147_483_648
@@ -23,11 +23,11 @@ for (const { name, nameOf } of [
   { name: 'other scripts', nameOf: (i) => `${['a', 'é', '\uffff', '\u{10000}', '\udcff'][i % 5]}${i}` },
 ] satisfies { name: string; nameOf: (i: number) => string }[])
   void test(`it holds what a map holds, by the bytes of the names, and so does a copy: ${name}`, () => {
-    const next = chance()
+    const next = pseudorandom()
     const map = new SortedMap<string, number>(compareUtf8)
     const expected = new Map<string, number>()
     const copies: { copy: SortedMap<string, number>; expected: [string, number][] }[] = []
-    // It grows to several leaves, and then gets empty again.
+    // The map grows to several leaves, and then empties again.
     for (let i = 0; i < 20_000; i++) {
       const key = nameOf(next(2000))
       if (next(10) < (i < 10_000 ? 8 : 1)) {

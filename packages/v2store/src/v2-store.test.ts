@@ -91,13 +91,13 @@ void test('directories that are not sorted are listed by age, also after a snaps
   store.update('/1/a', file('changed'))
   store.set('/1/c', file('replaced'))
   assert.deepEqual(listed(), ['a', '10', 'b', '9', 'c'])
-  // A snapshot does not tell the age.
+  // A snapshot does not record insertion order.
   store.restore(store.format())
   store.set('/1/0', file(''))
   assert.deepEqual(listed(), ['9', '10', 'a', 'b', 'c', '0'])
 })
 
-// A row is a refused call on a store whose index is 3: /1/file, and /1/dir with a file in it.
+// Each row is a failing call on a store at index 3, which holds /1/file and /1/dir with one file.
 for (const { name, call, expected } of [
   { name: 'get of nothing', call: (s) => s.get('/1/no/more', FLAT), expected: [V2Code.keyNotFound, '/1/no'] },
   {
@@ -251,7 +251,7 @@ void test('what was written is read back: tree, history, lives and counts', () =
   const treeOf = (text: string): string => text.slice(0, text.indexOf(',"WatcherHub"'))
   assert.equal(treeOf(copy.format()), treeOf(store.format()))
   assert.deepEqual(copy.stats, store.stats)
-  // The oldest event comes first in what is read; once written again it stays there.
+  // A restored history starts with its oldest event, and keeps that order when it is saved again.
   const again = openStore()
   again.restore(copy.format())
   assert.ok(again.format() === copy.format())

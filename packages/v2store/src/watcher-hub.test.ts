@@ -14,7 +14,7 @@ function set(store: V2Store, path: string): void {
 const ONE: V2WatchOptions = { recursive: false, stream: false, sinceIndex: 0 }
 const ALL: V2WatchOptions = { recursive: true, stream: true, sinceIndex: 0 }
 
-// A row is a watcher, and the key of the change that it is told of or not.
+// Each row: a watcher, a changed key, and whether the watcher is notified.
 for (const { name, path, options, changed, isTold } of [
   { name: 'the key itself', path: '/1/a', options: ONE, changed: '/1/a', isTold: true },
   { name: 'a key below, asked for', path: '/1/a', options: ALL, changed: '/1/a/b/c', isTold: true },

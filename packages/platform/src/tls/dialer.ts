@@ -37,18 +37,21 @@ export interface DialerOptions extends ClientTlsOptions, TlsProtocol {
   readonly allowedNames?: AllowedNames | undefined
 }
 
-/** A host and port, a unix socket, or a connection that leads to `host`. The host of a unix socket is `localhost`. */
+/** A host and port, a Unix socket, or an existing connection to `host`. A Unix socket is verified as `localhost`. */
 export type TlsTarget =
   | { readonly host: string; readonly port: number }
   | { readonly path: string }
   | { readonly host: string; readonly socket: Socket }
 
-/** Opens TLS connections. Every program of this project does so here. */
+/**
+ * Opens outgoing TLS connections for the server, the client and the tools, so that all verify certificates the same
+ * way.
+ */
 export class TlsDialer {
   readonly #options: DialerOptions
   readonly #contextOptions: SecureContextOptions
   #context: SecureContext
-  /** Those of the system are loaded when a connection needs them. */
+  /** The system CAs are loaded lazily, by the first connection that needs them. */
   #cas: TrustedCas | undefined
 
   /** @throws Error that names the option, if a certificate or key cannot be used */
@@ -66,17 +69,20 @@ export class TlsDialer {
     this.#context = this.#newContext()
   }
 
-  /** OpenSSL needs the CAs as well: `verifyHandshake` sees a chain that was sent out of order only if OpenSSL accepts it. */
+  /**
+   * OpenSSL gets the CAs too, because `verifyHandshake` can recover an out-of-order chain only if OpenSSL has
+   * accepted it.
+   */
   #newContext(): SecureContext {
-    // Without `ca`, Node would load its own list.
+    // Without `ca`, Node would load its bundled roots.
     return createSecureContext({ ...this.#contextOptions, ca: this.#cas?.forOpenSsl() ?? [] })
   }
 
   /**
-   * Data may be written to the socket at once. None of it leaves unless the server's certificate is accepted; otherwise the socket
-   * fails with a `CertificateError`.
+   * The caller may write to the socket immediately. Nothing is sent until the server's certificate has been verified;
+   * if verification fails, the socket is destroyed with a `CertificateError`.
    *
-   * @param protocols for ALPN
+   * @param protocols the ALPN protocols to offer
    */
   connect(target: TlsTarget, protocols?: string[]): TLSSocket {
     const { serverName, allowedNames, skipVerify } = this.#options
@@ -89,14 +95,14 @@ export class TlsDialer {
       ...target,
       secureContext: this.#context,
       ...(protocols && { ALPNProtocols: protocols }),
-      // A server name is never an IP address, and has no trailing dot (RFC 6066 section 3): Go rejects that.
+      // SNI must not be an IP address or end in a dot (RFC 6066 section 3). Go servers reject a trailing dot.
       ...(isIP(name) === 0 && { servername: name.replace(/\.$/, '') }),
-      // Replaced by the verification below.
+      // Our own verification below replaces Node's.
       rejectUnauthorized: false,
       checkServerIdentity: () => undefined,
     })
     if (skipVerify === true) return socket
-    // Node flushes waiting data after this event, so the verification must not wait for anything.
+    // Node flushes buffered writes after this event, so verification must be synchronous.
     return socket.once('secureConnect', () => {
       try {
         const [leaf] = verifyHandshake(socket, { cas: this.#cas!, role: 'server' })
@@ -108,7 +114,7 @@ export class TlsDialer {
     })
   }
 
-  /** The options with which a request of `node:https` uses a connection of its own to `target`. It must have no `agent`. */
+  /** Options that make a `node:https` request use a new connection to `target`. The request must not set `agent`. */
   requestOptions(target: TlsTarget): RequestOptions {
     return { defaultPort: 443, createConnection: () => this.connect(target) }
   }
@@ -121,7 +127,8 @@ const dialers = new WeakMap<
 const DEFAULTS: ClientTlsOptions = {}
 
 /**
- * The same dialer for one object of options, until they change: loading a bundle of CAs takes longer than a handshake.
+ * Returns a dialer that is cached per options object until its values change, because loading a CA bundle takes
+ * longer than a handshake.
  *
  * @throws Error if a certificate or key cannot be used
  */

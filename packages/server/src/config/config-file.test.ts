@@ -6,7 +6,7 @@ import type { FlagValues } from './flag-values.ts'
 
 const read = (text: string): FlagValues => readConfigFile('c.yml', text).values
 
-// ------------------------------------------------------------------------------------------------ values
+// ---- values
 
 void test('every spelling of a value arrives', () => {
   const values = read(`
@@ -85,7 +85,7 @@ void test('JSON, line ends of Windows and of old Macs, and a second document cha
   }
 })
 
-// Templates write an empty text where a variable is unset.
+// Templates expand an unset variable to an empty string.
 const needValues = new Set(['bool', 'int', 'int64', 'uint', 'uint32', 'uint64', 'duration'])
 for (const row of flagTable) {
   if (row.yaml === null) continue
@@ -101,7 +101,7 @@ for (const row of flagTable) {
   })
 }
 
-// ------------------------------------------------------------------------------------------------ refusals
+// ---- errors
 
 for (const { yaml, error } of [
   { yaml: '\tname: x', error: '1: a line may not begin with a tab: indent it with spaces' },
@@ -186,7 +186,7 @@ for (const { yaml, error } of [
     assert.throws(() => read(yaml), { name: 'ConfigError', message: `c.yml:${error}` }))
 }
 
-// ------------------------------------------------------------------------------------------------ warnings
+// ---- warnings
 
 for (const { yaml, line = 1, key, meant } of [
   { yaml: 'listen-client-url: x', key: 'listen-client-url', meant: 'listen-client-urls' },

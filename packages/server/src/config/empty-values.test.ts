@@ -6,8 +6,9 @@ import type { FlagKind } from './flag-types.ts'
 import { parseServerArguments, type ServerArguments } from './server-arguments.ts'
 import type { ServerConfig } from './server-config.ts'
 
-// Scripts and templates write an empty value where one of their variables is unset. What is expected here was observed of etcd
-// 3.4.23 with `--FLAG=`, with the empty variable, and with `KEY: ""` in the file; for newer flags it follows from their kind.
+// Scripts and templates expand an unset variable to an empty value. The expectations were observed on etcd 3.4.23
+// with `--FLAG=`, with an empty variable, and with `KEY: ""` in the file. For newer flags they follow from the flag's
+// kind.
 
 const noRoute = (): string => {
   throw new Error('could not find default route')
@@ -22,7 +23,7 @@ function configOf(result: ServerArguments): ServerConfig {
   return result.config
 }
 
-/** The line that names the fault: the first on stderr, or the error of the last log line. */
+/** The error message: the first line of stderr, or the `error` field of the last log line. */
 function refusalOf(result: ServerArguments): string {
   assert.ok(result.kind === 'exit', 'it starts')
   return result.code === 2
@@ -52,13 +53,13 @@ const refusedFlags: Readonly<Partial<Record<FlagName, string>>> = {
   'log-outputs': 'open sink "": open : no such file or directory',
   logger: 'unknown logger option ""',
 }
-/** Flags whose empty value means something else than their default. */
+/** Flags for which an empty value differs from the default. */
 const differing: Readonly<Partial<Record<FlagName, Partial<ServerConfig>>>> = {
-  // This name is not in the list of members, which the start refuses.
+  // Startup fails later, because this name is not in the initial cluster.
   name: { name: '', dataDir: '.etcd' },
   'initial-cluster': { initialCluster: '' },
   'initial-cluster-token': { initialClusterToken: '' },
-  // Requests by any name are refused.
+  // Every hostname is rejected.
   'host-whitelist': { hostWhitelist: [''] },
   'auth-token': { authToken: { kind: 'none' } },
   'backend-bbolt-freelist-type': { backendFreelistType: '' },

@@ -23,7 +23,7 @@ function load<Shape>(path: string): Shape {
   return JSON.parse(readFileSync(join(shared, path), 'utf8')) as Shape
 }
 
-/** The flags of 3.4 and later. */
+/** Whether the flag exists in etcd 3.4 or later. */
 function isHere(flag: FlagFacts): boolean {
   return ['3.4', '3.5', '3.6', '3.7'].some((version) => version in flag.in)
 }
@@ -42,7 +42,7 @@ const kindsOf: readonly (readonly [RegExp, readonly FlagRow['kind'][]])[] = [
   [/^duration/, ['duration']],
 ]
 
-/** A default as the facts write it, with their remarks taken off. */
+/** The recorded default, without its annotations. */
 function plainDefault(flag: FlagFacts): string {
   const text = flag.default_by_version?.['3.5'] ?? flag.default
   return flag.name === 'log-rotation-config-json' ? text : text.replace(/ \(.*\)$/, '').replace('""', '')
@@ -105,7 +105,7 @@ interface Recorded {
   readonly server_setup?: { readonly members: number }
 }
 
-/** Cases that end only once a server has been started. */
+/** Cases that need a running server. */
 const needServer = new Set(['etcd-09-initial-cluster'])
 
 void describe('recorded calls of etcd 3.5.9 that end without a server', { skip }, () => {
@@ -127,7 +127,7 @@ void describe('recorded calls of etcd 3.5.9 that end without a server', { skip }
   }
 })
 
-/** Text without what differs by right: versions, and the prose of help texts. */
+/** Strips what legitimately differs: versions and the wording of help texts. */
 function outline(text: string, recorded: Recorded, stream: string): readonly string[] {
   const lines = text
     .split('\n')

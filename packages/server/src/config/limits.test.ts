@@ -4,7 +4,8 @@ import type { FlagName } from './flag-table.ts'
 import { parseServerArguments } from './server-arguments.ts'
 import type { ServerConfig } from './server-config.ts'
 
-// Limits and durations for which 0, or a negative number, does not mean its size. Where etcd has such a meaning, it is etcd's.
+// Limits and durations for which 0 or a negative value has a special meaning. Where etcd defines one, ours is the
+// same.
 
 const noRoute = (): string => {
   throw new Error('could not find default route')

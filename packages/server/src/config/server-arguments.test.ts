@@ -40,7 +40,7 @@ const CLIENTS = [
   'http://127.0.0.1:1',
 ]
 
-// ------------------------------------------------------------------------------------------------ flags as such
+// ---- flag syntax
 
 for (const { args, error } of [
   { args: ['--nope'], error: 'flag provided but not defined: -nope' },
@@ -206,7 +206,7 @@ void test('a command line of 3.4 is accepted', () => {
   assert.deepEqual([result.config.log.level, result.config.log.outputs], ['debug', ['stdout']])
 })
 
-// ------------------------------------------------------------------------------------------------ precedence
+// ---- precedence
 
 void test('a variable counts where no flag is given, else the default', () => {
   const config = run({
@@ -351,9 +351,9 @@ void test('a file may set where to listen and leave what to advertise at its def
   assert.equal(config.advertiseClientUrls[0]?.text, 'http://localhost:2379')
 })
 
-// ------------------------------------------------------------------------------------------------ rules
+// ---- validation
 
-/** Cases refused before the start (`warn`, exit 1). */
+/** Rejected during flag validation (`warn`, exit 1). */
 for (const { args = [], env, file, error } of [
   {
     env: { ETCD_LISTEN_CLIENT_URLS: 'bad' },
@@ -540,7 +540,7 @@ for (const { args = [], env, file, error } of [
   })
 }
 
-/** Cases that etcd notices when it starts (`fatal`, exit 1). */
+/** Rejected by etcd only at startup (`fatal`, exit 1). */
 for (const { args, error } of [
   {
     args: ['--auto-compaction-retention', 'x'],
@@ -634,7 +634,7 @@ void test('a log level that is none ends with code 2', () => {
   assert.equal(result.notes.at(-1)?.fields['error'], 'unrecognized level: "loud"')
 })
 
-// ------------------------------------------------------------------------------------------------ what comes out
+// ---- resulting configuration
 
 void test('without arguments everything has its default', () => {
   const result = parse({})
@@ -815,7 +815,7 @@ void test('log settings', () => {
   })
 })
 
-// ------------------------------------------------------------------------------------------------ addresses
+// ---- addresses
 
 void test('a name of its own puts the member into the list under it', () => {
   assert.equal(run({ args: ['--name', 'm1'] }).initialCluster, 'm1=http://localhost:2380')

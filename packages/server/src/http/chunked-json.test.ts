@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { type AnyCodec, etcdserverpb, formatJson } from '@etcd-ts/api'
 import { ChunkedJson } from './chunked-json.ts'
 
-/** Where fields begin, also those of inner messages. All tags and lengths here are single bytes. */
+/** The offsets of all field boundaries, including nested ones. Assumes single-byte tags and lengths. */
 function* cuts(codec: AnyCodec, bytes: Uint8Array, at: number, end: number): Generator<number> {
   while (at < end) {
     yield at

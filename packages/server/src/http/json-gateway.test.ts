@@ -23,7 +23,7 @@ interface Answer {
   readonly body: string
 }
 
-/** What the services of these tests do, for each test to set. */
+/** The service handlers, which each test replaces. */
 let put: (call: UnaryCall, request: etcdserverpb.PutRequest) => void
 let snapshot: (call: StreamCall) => void
 let keepAlive: (call: StreamCall) => void
@@ -95,7 +95,7 @@ async function ask(
 }
 
 void test('other work has a turn between the pieces of a large answer, however fast its client is', async (context) => {
-  // Node asks for a pause after each of them, although the system takes them at once.
+  // Each of these makes `write` return false, although the kernel accepts it immediately.
   const kvs = [{ key: Buffer.from('k'), value: Buffer.alloc(60_000) }]
   const pieces = Array.from({ length: 10 }, () => etcdserverpb.RangeResponse.encode({ kvs }))
   let turns = 0
@@ -197,7 +197,7 @@ void describe('one request, one answer', () => {
   })
 })
 
-/** The same with plain arrays in place of views, so that the two sides compare. */
+/** Converts views to plain arrays, so that deep equality works. */
 function plain(request: etcdserverpb.PutRequest): etcdserverpb.PutRequest {
   return { ...request, key: Uint8Array.from(request.key), value: Uint8Array.from(request.value) }
 }

@@ -12,7 +12,7 @@ import { JsonGateway } from './json-gateway.ts'
 const { KVService, LeaseService, MaintenanceService } = etcdserverpb
 const STALL_TIMEOUT_MS = 300
 
-/** What the services of these tests do, for each test to set. */
+/** The service handlers, which each test replaces. */
 let keepAlive: (call: StreamCall) => void
 let snapshot: (call: StreamCall) => void
 let seen: Metadata | undefined
@@ -75,7 +75,7 @@ after(() => {
   server.close()
 })
 
-/** A WebSocket, and what it is told. */
+/** A WebSocket client that records what it receives. */
 class Client {
   readonly webSocket: WebSocket
   readonly told: string[] = []
@@ -281,7 +281,10 @@ void describe('a stream', () => {
 void describe('a client that does not read', () => {
   const large = etcdserverpb.SnapshotResponse.encode({ blob: Buffer.alloc(50_000) })
 
-  /** Has the service send until it is asked not to. @returns whether it was, and what becomes of the call */
+  /**
+   * Makes the service send until it meets backpressure. @returns promises for the backpressure and for the
+   * cancellation
+   */
   function sendAll(): { full: Promise<StreamCall>; gone: Promise<CancelReason> } {
     let onGone: (reason: CancelReason) => void
     const gone = new Promise<CancelReason>((resolve) => (onGone = resolve))
@@ -292,7 +295,7 @@ void describe('a client that does not read', () => {
           while (call.write(large));
           resolve(call)
         }
-        // A full socket of a client that reads is none.
+        // Backpressure is only temporary while the client reads, so keep sending.
         call.onDrain = send
         send()
       }
@@ -308,7 +311,7 @@ void describe('a client that does not read', () => {
     return socket
   }
 
-  /** A masked message of a WebSocket (RFC 6455, 5.2), whose mask is 0. */
+  /** A WebSocket frame with an all-zero mask (RFC 6455, 5.2). */
   const frame = '\x81\x82\0\0\0\0{}'
 
   for (const [name, head] of [
@@ -340,7 +343,7 @@ void describe('a client that does not read', () => {
     await client.send('{"ID":1}')
     await client.count(1)
     const silent = new Client('/v3/lease/keepalive')
-    // That one has not asked for anything.
+    // This client never sent a request.
     assert.equal(await silent.closed, 1006)
     assert.equal(call?.ended, false)
     await client.send('{"ID":2}')
@@ -370,7 +373,7 @@ void describe('other requests for another protocol', () => {
       `Content-Length: ${body.length + 2}`,
       '',
       body,
-      // and one more on the same connection
+      // A second request on the same connection.
       'GET /version HTTP/1.1',
       'Host: 127.0.0.1',
       'Connection: close',

@@ -17,7 +17,7 @@ interface World {
   open(): Promise<Client>
 }
 
-/** Answers below `/plain` by `handle`; node:http says of the rest that it was there. */
+/** Serves `/plain` with `handle`. All other paths reach node:http, which identifies itself in the response. */
 async function openWorld(t: TestContext, handle: Handler, idleTimeoutMs = IDLE_MS): Promise<World> {
   const fallback: HttpServer = createHttpServer((request, response) => {
     const chunks: Buffer[] = []
@@ -45,7 +45,7 @@ async function openWorld(t: TestContext, handle: Handler, idleTimeoutMs = IDLE_M
   }
 }
 
-/** A connection that shows what came on it. */
+/** A raw connection that records what it receives. */
 class Client {
   readonly socket: Socket
   received = ''
@@ -70,7 +70,7 @@ class Client {
     this.socket.write(text)
   }
 
-  /** Waits until `isDone`, of what has come. */
+  /** Waits until the received text satisfies `isDone`. */
   async until(isDone: (received: string) => boolean): Promise<string> {
     while (!isDone(this.received) && !this.isEnded)
       await new Promise<void>((resolve) => (this.#onChange = resolve))
@@ -87,7 +87,7 @@ function request(path: string, { method = 'GET', fields = '', body = '' } = {}):
   return `${method} ${path} HTTP/1.1\r\nHost: a\r\n${fields}${length}\r\n${body}`
 }
 
-/** Keeps what it is to answer, for a test that waits for it. */
+/** Holds responses open, so that a test can complete them later. */
 class Asked {
   readonly #responses: HttpResponse[] = []
   #onAsked: () => void = () => undefined
@@ -101,14 +101,14 @@ class Asked {
     return this.#responses.length
   }
 
-  /** The response number `number`, from 1 on, once it is asked for. */
+  /** Waits for request `number` (1-based), and returns its response. */
   async response(number: number): Promise<HttpResponse> {
     while (this.#responses.length < number) await new Promise<void>((resolve) => (this.#onAsked = resolve))
     return this.#responses[number - 1]!
   }
 }
 
-/** Answers with what was asked. */
+/** Echoes the request. */
 const echo: Handler = (asked, response) => {
   collectBody(asked, 1000, (body) => {
     response.setHeader('X-Method', asked.method ?? '')

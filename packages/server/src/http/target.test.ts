@@ -20,7 +20,7 @@ for (const target of ['/%', '/%zz', '/a%4', '/%4%20']) {
   void test(`bad target ${target}`, () => assert.equal(parseTarget(target), undefined))
 }
 
-/** Where a request is sent to, and what it is told. */
+/** The redirect that a request receives. */
 function redirected(
   target: string,
   method = 'GET',

@@ -12,14 +12,14 @@ import { peerTlsOf } from './tls.ts'
 
 const DAY_MS = 24 * 3600 * 1000
 
-/** A log that keeps its warnings. */
+/** A logger that records its warnings. */
 function warningsOf(): { readonly logger: Logger; readonly warnings: { text: string; fields: LogFields }[] } {
   const warnings: { text: string; fields: LogFields }[] = []
   const warn = (text: string, fields: LogFields = {}): void => void warnings.push({ text, fields })
   return { logger: { ...silentLogger, warn }, warnings }
 }
 
-/** The common name of the certificate that a new connection gets. */
+/** The common name of the certificate presented to a new connection. */
 function servedName(url: string): Promise<unknown> {
   const { hostname: host, port } = new URL(url)
   return new Promise((resolve, reject) => {

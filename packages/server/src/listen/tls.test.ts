@@ -45,7 +45,7 @@ for (const { where, processes } of [
     const theirs = new Authority(context, 'theirs')
     const member = configWith({ ...ours.issue('a', ['127.0.0.1']), trustedCaFile: ours.caFile })
     const { url, rejected } = await serve(context, member, undefined, undefined, processes)
-    // Another process tells the reason while the client reads its answer.
+    // A TLS process reports the reason asynchronously, possibly after the client has read its response.
     const toldOf = (reason: string): Promise<string> =>
       eventually(reason, 10_000, () => Promise.resolve(rejected.find((text) => text.startsWith(reason))))
     assert.equal(await ask(url, member), '200 served')

@@ -69,7 +69,7 @@ export function peerTlsOf(config: ServerConfig, source: TlsSource, serverName?: 
         tlsMaxVersion: config.tlsMaxVersion,
         tlsCiphers: config.tlsCiphers,
         ...(certFile.path !== '' && keyFile.path !== '' && files.keyPair(certFile, keyFile)),
-        authorities: files.ca({ flag: 'peer-trusted-ca-file', path: tls.trustedCaFile }),
+        ca: files.ca({ flag: 'peer-trusted-ca-file', path: tls.trustedCaFile }),
         serverName: tls.trustedCaFile === '' ? serverName : undefined,
         // The allowed names apply to outgoing connections as well as incoming ones.
         allowedNames: tls,

@@ -27,7 +27,7 @@ function memoryLog(settings: { level?: LogLevel; format?: 'json' | 'console' } =
   return { logger: loggerOf(sink, { ...defaultLogSettings, ...settings }, noon, 'etcd/main'), lines, events }
 }
 
-/** The offset of this machine's zone makes no difference to the minute and below. */
+/** The local time zone does not affect seconds and milliseconds. */
 const TS = /^\d{4}-\d\d-\d\dT\d\d:\d\d:00\.123(?:Z|[+-]\d{4})$/
 
 void test('a line is JSON: level, ts, caller, msg, then the fields as given', () => {

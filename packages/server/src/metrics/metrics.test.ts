@@ -8,7 +8,7 @@ async function bodyOf(metrics: ServerMetrics): Promise<string> {
   return (await metrics.render()).body
 }
 
-/** The value of a sample line, by all that stands before it. */
+/** The value of the sample with this name and labels. */
 async function valueOf(metrics: ServerMetrics, sample: string): Promise<number | undefined> {
   const line = (await bodyOf(metrics)).split('\n').find((each) => each.startsWith(`${sample} `))
   return line === undefined ? undefined : Number(line.slice(sample.length + 1))

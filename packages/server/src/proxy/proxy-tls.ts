@@ -27,7 +27,7 @@ export function memberTls(flags: ProxyValues): TlsOptions {
   const pair = hasPair ? files.keyPair(certificate, key) : undefined
   if (pair !== undefined) rejectCommonName(pair.certificate, certificate.path)
   return {
-    authorities: files.ca(ca),
+    ca: files.ca(ca),
     ...pair,
     skipVerify: flags.isOn('insecure-skip-tls-verify'),
     onlyOnRequest: !hasPair && ca.path === '',

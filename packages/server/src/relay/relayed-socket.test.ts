@@ -1,4 +1,4 @@
-// A connection is the same to its server, whether this process does the TLS or another one.
+// A connection must behave the same whether TLS is terminated in this process or in a TLS process.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
@@ -16,10 +16,10 @@ import { peerListenerTls } from '../listen/tls.ts'
 import { silentLogger } from '../log/index.ts'
 import { TlsProcesses } from './tls-processes.ts'
 
-/** More than both ends and the system hold for a reader that waits. */
+/** More than the buffers of both ends and the kernel can hold. */
 const MUCH = Buffer.alloc(8 * 1024 * 1024, 'much')
 
-/** Reads a socket up to the end of its other side, and leaves its own side open. */
+/** Reads until the remote side half-closes, and leaves the local side open. */
 async function readAll(socket: Socket): Promise<Buffer> {
   const chunks: Buffer[] = []
   socket.on('data', (chunk: Buffer) => chunks.push(chunk))

@@ -11,7 +11,7 @@ interface Event {
   readonly node: { readonly key: string; readonly value?: string; readonly modifiedIndex: number }
 }
 
-/** The events of a stream, one after the other. */
+/** Returns a function that reads the next event of a stream. */
 function eventsOf(stream: IncomingMessage): () => Promise<Event> {
   const lines = createInterface({ input: stream })[Symbol.asyncIterator]()
   return async () => JSON.parse((await lines.next()).value as string) as Event
@@ -41,7 +41,7 @@ void test('a wait for what is in the past is answered at once', async (t) => {
   for (const value of ['1', '2', '3']) world.store.set('/1/a', { value })
   const past = await world.ask('GET', '/v2/keys/a?wait=true&waitIndex=2')
   assert.match(past.body, /"value":"2"/)
-  // As in etcd a stream from the past gets that one event, and goes on without any.
+  // As in etcd, a stream that starts in the history gets that one event, and then stays open without more.
   const stream = await world.start('GET', '/v2/keys/?wait=true&waitIndex=1&recursive=true&stream=true')
   assert.equal((await eventsOf(stream)()).node.value, '1')
   await world.ask('PUT', '/v2/keys/a', { form: 'value=4' })
@@ -107,11 +107,11 @@ void test('who does not read is dropped after a hundred unread events, and delay
     assert.ok(written < 1000, 'the slow watcher is dropped')
   }
   assert.ok(written > 100)
-  // What it had unread it still gets, and then the end of the answer.
+  // The client still receives the buffered events, and then the end of the response.
   const chunks: Buffer[] = []
   slow.on('data', (chunk: Buffer) => chunks.push(chunk))
   slow.resume()
-  // The end may come in two pieces.
+  // The terminator may be split across two chunks.
   while (!Buffer.concat(chunks.slice(-2)).toString('latin1').endsWith('0\r\n\r\n')) await once(slow, 'data')
   const events =
     Buffer.concat(chunks)

@@ -25,7 +25,7 @@ void test('an answer has the headers of etcd', async (t) => {
   assert.deepEqual([missing.status, missing.headers['x-raft-index']], [404, undefined])
 })
 
-// A row is a step in one world: what is asked, and what is answered.
+// The rows run in order against one store. Each is a request and its expected response.
 void test('every code that requests of keys can get', async (t) => {
   const refused = new Set<string>()
   const guard = { allowsKeys: (_: unknown, path: string) => !refused.has(path), allowsMembers: () => true }

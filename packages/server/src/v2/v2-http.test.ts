@@ -8,7 +8,7 @@ const url = 'http://127.0.0.1:2380'
 const body = JSON.stringify({ peerURLs: [url] })
 const fail = (error: Error) => (): Promise<never> => Promise.reject(error)
 
-/** Changes of the membership that are refused, unless told otherwise. */
+/** Membership changes that fail unless overridden. */
 function changes(overrides: object): never {
   const refused = fail(new ApiError('unhealthy'))
   return { add: refused, remove: refused, update: refused, ...overrides } as never

@@ -10,17 +10,17 @@ function write(path: string, text: string | Buffer): void {
   systemDisk.writeFile(path, Buffer.from(text))
 }
 
-/** An authority, and what it has signed, as files. */
+/** A test CA that writes its certificates to files. */
 export class Authority {
   readonly #key = generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey
   readonly #folder: string
   readonly #name: string
   readonly caFile: string
-  /** Of its own certificate. */
+  /** The serial number of the CA's own certificate. */
   readonly serial: number
   #serial = 1
 
-  /** @param parent signs its certificate; default: itself */
+  /** @param parent the issuing CA; default: self-signed */
   constructor(scope: Scope, name: string, parent?: Authority) {
     this.#folder = makeTempDir(scope, 'certs')
     this.#name = name
@@ -30,7 +30,7 @@ export class Authority {
     this.serial = signer.#serial
   }
 
-  /** Files of a certificate for `hosts`. */
+  /** Issues a certificate for `hosts`. */
   issue(
     commonName: string,
     hosts: readonly string[],
@@ -45,7 +45,7 @@ export class Authority {
     return { certFile, keyFile, serial: this.#serial }
   }
 
-  /** A revocation list with these serial numbers. */
+  /** Writes a CRL with these serial numbers. */
   revoke(serials: readonly number[]): string {
     const time = der(0x17, Buffer.from('200101000000Z'))
     const entries = serials.map((serial) => der(0x30, der(0x02, Buffer.from([serial])), time))

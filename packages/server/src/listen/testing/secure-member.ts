@@ -18,7 +18,7 @@ import { Listener } from '../listener.ts'
 import { peerListenerTls, peerTlsOf } from '../tls.ts'
 import { TlsSource } from '../tls-source.ts'
 
-/** The settings of a member with `peerTls`. */
+/** A member configuration with the given peer TLS settings. */
 export function configWith(peerTls: Partial<TlsConfig>, dataDir = 'unused'): ServerConfig {
   const parsed = parseServerArguments([`--data-dir=${dataDir}`], {}, () => '')
   assert.ok(parsed.kind !== 'exit')
@@ -29,7 +29,7 @@ export function sourceOf(logger: Logger = silentLogger): TlsSource {
   return new TlsSource(systemDisk, logger)
 }
 
-/** A peer listener with HTTP behind it. @param tlsProcesses the number of those that do its TLS; 0: this process does */
+/** Starts a peer listener that serves HTTP. @param tlsProcesses 0 terminates TLS in this process */
 export async function serve(
   context: TestContext,
   config: ServerConfig,
@@ -53,7 +53,7 @@ export async function serve(
   return { url: `https://${listener.address}`, rejected, listener }
 }
 
-/** Asks as a member with this configuration. @returns status and text, or why the connection failed */
+/** Sends a request as a peer with this configuration. @returns the status and body, or the connection error */
 export async function ask(url: string, config: ServerConfig | undefined): Promise<string> {
   const http = systemPeerHttp(config === undefined ? undefined : peerTlsOf(config, sourceOf()))
   try {

@@ -5,7 +5,7 @@ import { changePermissions, mayAccess, rootRole } from './role.ts'
 
 const READ = { write: false, recursive: false }
 
-// A row is a path that a role may read, a key, and whether reading it is allowed, alone and with all below it.
+// Each row: a readable pattern, a key, and whether a plain and a recursive read are allowed.
 for (const [path, key, alone, withAll] of [
   ['/*', '/a', true, true],
   ['/*', '', false, false],
