@@ -98,7 +98,7 @@ export interface RowSlot {
 }
 
 /** Makes the next few thousand rows of a change, with the function that it is given. @returns whether there are more */
-export type LateRows = (reserve: Backend['reserve']) => boolean
+export type DeferredTombstones = (reserve: Backend['reserve']) => boolean
 
 /** The steps of a defragmentation, in order. A crash after any of them leaves a complete data file. */
 export type DefragmentStep = 'copied' | 'synced' | 'opened' | 'renamed' | 'finished'
@@ -132,7 +132,7 @@ export interface Backend extends RowReader {
    * @param late makes rows that are still missing. It is called whenever some of them can be committed, before everything that is
    * written after this call. Reads see each row once it is made
    */
-  endChange(late?: LateRows): void
+  endChange(late?: DeferredTombstones): void
   /** Does the same as `get`, but returns a view that is valid until the next call of the backend. */
   peek(bucket: Bucket, key: Uint8Array): Uint8Array | undefined
 

@@ -7,7 +7,7 @@ import {
   type DefragmentStep,
   type ExportOptions,
   KEY_BYTES_MAX,
-  type LateRows,
+  type DeferredTombstones,
   type Row,
   type RowCursor,
   type RowSlot,
@@ -59,9 +59,9 @@ interface Waiter {
 class OpenBatch extends RowBatch {
   readonly waiters: Waiter[] = []
   /** Set in an empty batch that stands for rows which are made when its turn comes. */
-  readonly late: LateRows | undefined
+  readonly late: DeferredTombstones | undefined
 
-  constructor(late?: LateRows) {
+  constructor(late?: DeferredTombstones) {
     super()
     this.late = late
   }
@@ -158,7 +158,7 @@ export class BufferedBackend implements Backend {
     writeBeginning(this, { bucket, from })
   }
 
-  endChange(late?: LateRows): void {
+  endChange(late?: DeferredTombstones): void {
     if (late !== undefined) {
       this.#closeBatch()
       this.#waiting.push(new OpenBatch(late))

@@ -5,7 +5,7 @@ export {
   type BboltExport,
   type DefragmentStep,
   KEY_BYTES_MAX,
-  type LateRows,
+  type DeferredTombstones,
   type Row,
   type RowCursor,
   type RowEditor,

@@ -1,6 +1,3 @@
-// Databases that etcd itself wrote, as a test of what this package makes of their rows: the index, and the hashes that etcd
-// gives of them.
-import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
@@ -9,6 +6,10 @@ import { importBbolt } from '@etcd-ts/backend'
 import { etcdDatabases } from '@etcd-ts/backend/suite'
 import { makeTempDir } from '@etcd-ts/testkit'
 import { TestStore, allKeys } from './testing/test-store.ts'
+
+// Databases that etcd itself wrote, as a test of what this package makes of their rows: the index, and the hashes that etcd
+// gives of them.
+import assert from 'node:assert/strict'
 
 /** What etcd said of each. 3.4 leaves fewer rows of the bucket meta out of the hash of everything than this release. */
 const answers = new Map([

@@ -1,20 +1,20 @@
-export { checkDeleteRange, checkPut, checkRange, checkTxn } from './checks.ts'
-export { hasFilter, isInKeyOrder } from './range-steps.ts'
+export { checkDeleteRange, checkPut, checkRange, checkTxn } from './write/checks.ts'
+export { hasFilter, isInKeyOrder } from './read/range.ts'
 export type { LeaseIndex } from './lease-index.ts'
-export { PackedPairs } from './packed-pairs.ts'
+export { PackedPairs } from './rows/packed-pairs.ts'
 export type {
   Change,
   DeleteRangeResult,
   HashKvResult,
-  LateRead,
+  DeferredRead,
   OperationResult,
   Pairs,
   PutResult,
   RangeResult,
   TxnResult,
 } from './results.ts'
-export { DamagedRowsError } from './restore.ts'
-export type { ChangeLimits, ChangeListener } from './changes.ts'
+export { DamagedRowsError } from './maintenance/restore.ts'
+export type { ChangeLimits, ChangeListener } from './read/changes.ts'
 export { MvccStore } from './store.ts'
 export {
   COMPACTION_BATCH_ROWS,
@@ -30,9 +30,9 @@ export {
   rowOfChange,
   skipTo,
   storeRevision,
-} from './stored-history.ts'
-export { isReadOnlyTxn } from './txn.ts'
-export { needsNesting, nestRanges, unnestRanges } from './txn-nesting.ts'
+} from './maintenance/stored-history.ts'
+export { isReadOnlyTxn } from './write/txn.ts'
+export { needsNesting, nestRanges, unnestRanges } from './write/txn-nesting.ts'
 export { BATCH_HEAD_BYTES, type WatchBatch, Wants } from './watch/event.ts'
 export { WatchHub, type WatchHubOptions } from './watch/watch-hub.ts'
 export { WatchReceiver, Watcher } from './watch/watcher.ts'

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
+import { EventEmitter, once } from 'node:events'
 import { writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { describe, test } from 'node:test'
 import { type Backend, importBbolt } from '@etcd-ts/backend'
-import { type Clock, type Timer, systemClock } from '@etcd-ts/platform'
-import { CompactionStopped } from './compaction.ts'
+import { Scheduler, systemClock } from '@etcd-ts/platform'
 import type { LeaseIndex } from './lease-index.ts'
-import { DamagedRowsError } from './restore.ts'
+import { DamagedRowsError } from './maintenance/restore.ts'
 import type { MvccStore } from './store.ts'
 import {
   TestStore,
@@ -39,38 +39,6 @@ const valueOf = (store: MvccStore, key: string, revision = 0n): string | undefin
 
 const pairsOf = (store: MvccStore): string[] =>
   store.range(allKeys).kvs.map((kv) => Buffer.from(kv).toString('latin1'))
-
-/** A clock on which nothing that asks for a pause goes on until it is told. */
-class HeldClock implements Clock {
-  readonly #waiting: (() => void)[] = []
-  isHeld = false
-
-  wallMs(): number {
-    return systemClock.wallMs()
-  }
-
-  monotonicMs(): number {
-    return systemClock.monotonicMs()
-  }
-
-  setTimer(delayMs: number, run: () => void): Timer {
-    return systemClock.setTimer(delayMs, run)
-  }
-
-  async sleep(delayMs: number, signal?: AbortSignal): Promise<boolean> {
-    if (this.isHeld) await new Promise<void>((resolve) => this.soon(resolve))
-    return systemClock.sleep(delayMs, signal)
-  }
-
-  soon(run: () => void): void {
-    if (this.isHeld) this.#waiting.push(run)
-    else systemClock.soon(run)
-  }
-
-  release(): void {
-    for (const run of this.#waiting.splice(0)) systemClock.soon(run)
-  }
-}
 
 /** A store with `count` keys of its own, beside one that has gone further. */
 async function twoStores(
@@ -146,7 +114,7 @@ void describe('rows that replace all others', () => {
     await systemClock.sleep(0)
     assert.equal(isDone, false)
     await store.close()
-    assert.ok((await settled) instanceof CompactionStopped)
+    refused('stopped')(await settled)
     await old.backend.close()
     const again = await TestStore.openAt(context, old.path)
     while (again.backend.get('meta', bytes('finishedCompactRev')) === undefined) await systemClock.sleep(1)
@@ -167,16 +135,19 @@ void describe('rows that replace all others', () => {
   })
 
   void test('a hash that is being taken is taken of the new rows', async (context) => {
-    const clock = new HeldClock()
-    const { old, next } = await twoStores(context, 5000, { clock })
+    // Each step takes a millisecond, and the rest after a background slice lasts until the test ends it.
+    let nowMs = 0
+    const rests = new EventEmitter()
+    const sleep = (): Promise<boolean> => new Promise((end) => rests.emit('rest', end))
+    const scheduler = new Scheduler({ ...systemClock, monotonicMs: () => nowMs++, sleep })
+    const { old, next } = await twoStores(context, 5000, { scheduler })
     const path = await carry(next.backend, old)
-    clock.isHeld = true
+    scheduler.beforeSlice('raft', () => undefined)
     const hashing = old.store.hashKv(0n)
     const compacted = old.store.hashKv(100n)
-    await systemClock.sleep(1) // the first slice is done
-    clock.isHeld = false
+    const [endRest] = (await once(rests, 'rest')) as [() => void]
     await old.store.install(path)
-    clock.release()
+    endRest()
     assert.deepEqual(await hashing, await next.store.hashKv(0n))
     assert.deepEqual(await compacted, await next.store.hashKv(100n))
   })

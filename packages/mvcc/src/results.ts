@@ -4,7 +4,7 @@
  */
 import type { etcdserverpb } from '@etcd-ts/api'
 import type { Task } from '@etcd-ts/platform'
-import type { PackedPairs } from './packed-pairs.ts'
+import type { PackedPairs } from './rows/packed-pairs.ts'
 
 /** Pairs in the order of the answer; very many of them are packed. */
 export type Pairs = readonly Uint8Array[] | PackedPairs
@@ -27,14 +27,16 @@ export interface PutResult {
 }
 
 /**
- * Reads pairs for the answer to a write, which are so many that the next write should not wait for them. The caller takes the first
- * step in the turn in which the write ends. That step only keeps compactions away, until the last step or `return`.
- *
- * @throws ApiError `stopped`
+ * The large part of a write's response. It is read from the history after the write, so later writes do not wait for it, and
+ * members without a waiting client skip it.
  */
-export interface LateRead<Result> extends Task<Result> {
-  /** What it reads, so that the caller can estimate the size. */
+export interface DeferredRead<Result> {
+  /** The oldest revision that it reads. Pin it (`MvccStore.pin`) before the next write, and release the pin after the task. */
+  readonly revision: number
+  /** The ranges that it reads, for estimating the size of the response. */
   readonly ranges: readonly etcdserverpb.RangeRequest[]
+  /** Throws ApiError `stopped` if the store has closed or its rows were replaced. */
+  readonly task: Task<Result>
 }
 
 export interface DeleteRangeResult {
@@ -43,7 +45,7 @@ export interface DeleteRangeResult {
   readonly deleted: number
   readonly prevKvs: Pairs
   /** Reads `prevKvs`, if they are missing in this result. */
-  readonly unread?: LateRead<PackedPairs>
+  readonly unread?: DeferredRead<PackedPairs>
 }
 
 export interface TxnResult {
@@ -54,7 +56,7 @@ export interface TxnResult {
   /** Of the branch that ran, one for each operation. */
   readonly responses: readonly OperationResult[]
   /** Reads the whole result if pairs are missing in this one. */
-  readonly unread?: LateRead<TxnResult>
+  readonly unread?: DeferredRead<TxnResult>
 }
 
 export type OperationResult = RangeResult<Pairs> | PutResult | DeleteRangeResult | TxnResult

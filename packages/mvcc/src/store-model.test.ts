@@ -17,12 +17,12 @@ import {
   underSeed,
   withoutOpenChoices,
 } from '@etcd-ts/testkit'
-import { checkDeleteRange, checkPut, checkRange, checkTxn } from './checks.ts'
+import type { LeaseIndex } from './lease-index.ts'
 import type { Change, OperationResult } from './results.ts'
 import type { MvccStore } from './store.ts'
 import { TestStore, allKeys, unpacked } from './testing/test-store.ts'
-import type { LeaseIndex } from './lease-index.ts'
-import { nestRanges, unnestRanges } from './txn-nesting.ts'
+import { checkDeleteRange, checkPut, checkRange, checkTxn } from './write/checks.ts'
+import { nestRanges, unnestRanges } from './write/txn-nesting.ts'
 
 const TXN_OPS_MAX = 128
 

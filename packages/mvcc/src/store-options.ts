@@ -1,12 +1,14 @@
 import type { Backend } from '@etcd-ts/backend'
-import type { Clock, Random } from '@etcd-ts/platform'
+import type { Clock, Random, Scheduler } from '@etcd-ts/platform'
 import type { LeaseIndex } from './lease-index.ts'
-import type { OperationCounts } from './operation-counts.ts'
+import type { OperationCounts } from './write/operation-counts.ts'
 
 export interface MvccStoreOptions {
   /** Holds the rows. The store does not close it. */
   readonly backend: Backend
   readonly clock: Clock
+  /** Runs compactions, hashes and restores, and sets the size of every step. Default: a scheduler of the store's own. */
+  readonly scheduler?: Scheduler
   /** Provides the secret of the key table. It has no effect that others can see. */
   readonly random: Random
   /** The lessor. Without it there are no leases. */
@@ -14,8 +16,6 @@ export interface MvccStoreOptions {
   /** How many rows a compaction reads between two pauses. */
   readonly compactionBatchRows?: number
   readonly compactionPauseMs?: number
-  /** How many rows a long read reads in one step. */
-  readonly rowsPerStep?: number
   /** Memory for rows that were written or read recently. */
   readonly cacheBytes?: number
   /** Where the store counts its operations. */

@@ -1,13 +1,12 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import { etcdserverpb, mvccpb } from '@etcd-ts/api'
-import { runToCompletion, crc32c, systemClock } from '@etcd-ts/platform'
+import { type ApiError, etcdserverpb, mvccpb } from '@etcd-ts/api'
+import { crc32c, runToCompletion, systemClock } from '@etcd-ts/platform'
 import { type Scope, SeededRandom } from '@etcd-ts/testkit'
-import { checkTxn } from './checks.ts'
 import type { LeaseIndex } from './lease-index.ts'
-import { DamagedRowsError } from './restore.ts'
+import { DamagedRowsError } from './maintenance/restore.ts'
 import type { Change } from './results.ts'
-import { revisionKey } from './revision-key.ts'
+import { revisionKey } from './rows/revision-key.ts'
 import { MvccStore } from './store.ts'
 import {
   TestStore,
@@ -25,7 +24,8 @@ import {
   txnOp,
   txnRequest,
 } from './testing/test-store.ts'
-import { nestRanges } from './txn-nesting.ts'
+import { checkTxn } from './write/checks.ts'
+import { nestRanges } from './write/txn-nesting.ts'
 
 const text = (part: Uint8Array): string => Buffer.from(part).toString('latin1')
 const unlimited = { rowsMax: Infinity, changesMax: Infinity, bytesMax: Infinity }
@@ -597,17 +597,17 @@ void describe('compaction', () => {
             }
           }),
       }
-      const opened = await TestStore.open(context, { clock, compactionBatchRows: 7 })
+      const opened = await TestStore.open(context, { clock, compactionBatchRows: 7, compactionPauseMs: 1 })
       fill(opened.store)
       const compaction = opened.store.compact(target).then(
         () => 'done',
-        (error: Error) => error.name,
+        (error: ApiError) => error.reason,
       )
       while (pausing === undefined && opened.backend.get('meta', FINISHED) === undefined)
         await systemClock.sleep(0)
       const isStopped = pausing !== undefined
       await opened.close()
-      assert.equal(await compaction, isStopped ? 'CompactionStopped' : 'done')
+      assert.equal(await compaction, isStopped ? 'stopped' : 'done')
 
       const again = await TestStore.openAt(context, opened.path)
       assert.equal(again.store.revision, Number(target), 'the newest row may be gone')

@@ -1,34 +1,46 @@
 import { ApiError, type etcdserverpb } from '@etcd-ts/api'
 import type { Backend, RowReader } from '@etcd-ts/backend'
-import { type Clock, ROWS_PER_STEP, type Task, runToCompletion } from '@etcd-ts/platform'
+import { type Clock, type Limits, Scheduler, type Task, runToCompletion } from '@etcd-ts/platform'
+import { KeyIndex } from './index/key-index.ts'
+import { type KeyRange, estimateBytes, hasChanged, hasMore, isLarge } from './index/leaf-ranges.ts'
+import { type LeaseIndex, noLeases } from './lease-index.ts'
+import { Compactions } from './maintenance/compaction.ts'
+import { hashBackend, hashHistory } from './maintenance/hash.ts'
+import { Mutex } from './maintenance/mutex.ts'
+import { type Restored, attachLeases, restoreRows } from './maintenance/restore.ts'
 import {
   type ChangeLimits,
   type ChangeListener,
   ChangeReading,
   type ManyChangesListener,
   type PartsListener,
-} from './changes.ts'
-import { Compactions } from './compactions.ts'
-import { hashBackend, hashHistory } from './hash.ts'
-import { KeyIndex } from './key-index.ts'
-import { KeyValueReader } from './key-value.ts'
-import { type KeyRange, deletedRange, lateRead, readDeletedPairs } from './late-reads.ts'
-import { estimateBytes, hasChanged, hasMore, isLarge } from './leaf-ranges.ts'
-import { type LeaseIndex, noLeases } from './lease-index.ts'
-import { type HistoryHold, LongReads } from './long-reads.ts'
-import { type OperationCounts, countDelete, countPut, noOperations } from './operation-counts.ts'
-import type { PackedPairs } from './packed-pairs.ts'
-import { askedRevision, readPacked, readRange, readSmallRange } from './range.ts'
-import { limitOf } from './range-steps.ts'
-import { type Restored, attachLeases, restoreRows } from './restore.ts'
-import type { Change, DeleteRangeResult, HashKvResult, PutResult, RangeResult, TxnResult } from './results.ts'
-import { Rows } from './rows.ts'
-import { ScanStopped } from './scan.ts'
+} from './read/changes.ts'
+import { type MovingPin, type Pin, RevisionPins, untilAborted } from './read/pins.ts'
+import {
+  askedRevision,
+  deletedRange,
+  limitOf,
+  readDeletedPairs,
+  readPacked,
+  readRange,
+  readSmallRange,
+} from './read/range.ts'
+import type {
+  Change,
+  DeferredRead,
+  DeleteRangeResult,
+  HashKvResult,
+  PutResult,
+  RangeResult,
+  TxnResult,
+} from './results.ts'
+import { KeyValueReader } from './rows/key-value.ts'
+import type { PackedPairs } from './rows/packed-pairs.ts'
+import { Rows } from './rows/rows.ts'
 import type { MvccStoreOptions } from './store-options.ts'
-import { Turns, inTurns } from './turns.ts'
-import { isReadOnlyTxn, readTxn, writeTxn } from './txn.ts'
-import type { TxnView } from './txn-run.ts'
-import { WriteTxn } from './write-txn.ts'
+import { type OperationCounts, countDelete, countPut, noOperations } from './write/operation-counts.ts'
+import { type TxnView, isReadOnlyTxn, readTxn, writeTxn } from './write/txn.ts'
+import { WriteTxn } from './write/write-txn.ts'
 
 const CACHE_BYTES = 32 * 1024 * 1024
 
@@ -49,14 +61,15 @@ export class MvccStore {
   readonly #clock: Clock
   readonly #leases: LeaseIndex
   readonly #options: MvccStoreOptions
-  readonly #rowsPerStep: number
+  readonly #scheduler: Scheduler
+  readonly #limits: Limits
   readonly #counts: OperationCounts
-  readonly #turns = new Turns()
-  readonly #longReads = new LongReads()
+  readonly #mutex = new Mutex()
+  readonly #pins = new RevisionPins()
   readonly #compactions: Compactions
   #rows!: Rows
   #txn!: WriteTxn
-  /** Ends what works on the present rows in the background: when they are replaced, or the store closes. */
+  /** Aborts the tasks that use the current rows, with ApiError `stopped`, when the rows are replaced or the store closes. */
   #present = new AbortController()
   #isClosing = false
   #revision = 0
@@ -70,21 +83,26 @@ export class MvccStore {
    * @throws DamagedRowsError when the rows in the backend are not those of a store
    */
   static async open(options: MvccStoreOptions): Promise<MvccStore> {
-    const { backend, clock, random, leases = noLeases } = options
+    const { backend, clock, random, leases = noLeases, scheduler = new Scheduler(clock) } = options
+    const { limits } = scheduler
     const index = new KeyIndex(random.bytes(8))
-    const restored = await restoreRows(backend, index, clock, new AbortController().signal)
-    runToCompletion(attachLeases(index, leases))
-    return new MvccStore(index, options, restored)
+    const restored = await scheduler.run(restoreRows(backend, index, limits), {
+      priority: 'raft',
+      inline: true,
+    })
+    runToCompletion(attachLeases(index, leases, limits))
+    return new MvccStore(index, options, scheduler, restored)
   }
 
-  private constructor(index: KeyIndex, options: MvccStoreOptions, restored: Restored) {
+  private constructor(index: KeyIndex, options: MvccStoreOptions, scheduler: Scheduler, restored: Restored) {
     this.#backend = options.backend
     this.#clock = options.clock
     this.#leases = options.leases ?? noLeases
     this.#options = options
-    this.#rowsPerStep = options.rowsPerStep ?? ROWS_PER_STEP
+    this.#scheduler = scheduler
+    this.#limits = scheduler.limits
     this.#counts = options.counts ?? noOperations()
-    this.#compactions = new Compactions(options, this.#turns, this.#longReads)
+    this.#compactions = new Compactions(options, scheduler, this.#mutex, this.#pins)
     this.#adopt(index, restored)
     this.#compactions.resume()
   }
@@ -119,34 +137,34 @@ export class MvccStore {
     swapped: () => void,
     readLeases?: (rows: RowReader) => Task<LeaseIndex>,
   ): Promise<void> {
-    const { signal } = this.#present
+    const options = { priority: 'raft', signal: this.#present.signal, inline: true } as const
     const index = new KeyIndex(this.#options.random.bytes(8))
     const replacement = this.#backend.openReplacement(path)
     try {
-      const restored = await restoreRows(replacement, index, this.#clock, signal)
+      const restored = await this.#scheduler.run(restoreRows(replacement, index, this.#limits), options)
       if (readLeases !== undefined) {
-        const leases = await inTurns(readLeases(replacement), this.#clock)
-        await inTurns(attachLeases(index, leases), this.#clock)
+        const leases = await this.#scheduler.run(readLeases(replacement), options)
+        await this.#scheduler.run(attachLeases(index, leases, this.#limits), options)
       }
-      if (this.#isClosing) throw new ScanStopped()
+      if (this.#isClosing) throw new ApiError('stopped')
       await this.#backend.install(replacement, () => {
-        this.#present.abort()
+        this.#present.abort(new ApiError('stopped'))
         this.#present = new AbortController()
-        if (this.#isClosing) this.#present.abort()
+        if (this.#isClosing) this.#present.abort(new ApiError('stopped'))
         this.#adopt(index, restored)
         swapped()
-        if (readLeases === undefined) runToCompletion(attachLeases(index, this.#leases))
+        if (readLeases === undefined) runToCompletion(attachLeases(index, this.#leases, this.#limits))
         this.#compactions.resume()
       })
     } catch (error) {
       await replacement.close()
-      throw error instanceof ScanStopped ? new ApiError('stopped') : error
+      throw error
     }
   }
 
   #adopt(index: KeyIndex, restored: Restored): void {
     this.#rows = new Rows(this.#backend, index, this.#options.cacheBytes ?? CACHE_BYTES)
-    this.#txn = new WriteTxn(this.#rows, this.#leases, this.#rowsPerStep, this.#clock, this.#counts, {
+    this.#txn = new WriteTxn(this.#rows, this.#leases, this.#scheduler, this.#counts, {
       ended: this.#end,
       written: () => this.#manyChanges?.readable(),
     })
@@ -203,7 +221,7 @@ export class MvccStore {
   /**
    * Calls `listener` with the changes of each revision from now on. With undefined it calls nobody.
    *
-   * @param manyChanges is told instead of a revision with thousands of changes
+   * @param manyChanges notified in place of `listener` when a revision is too large for its changes to be listed
    */
   setChangeListener(listener: ChangeListener | undefined, manyChanges?: ManyChangesListener): void {
     this.#listener = listener
@@ -227,7 +245,7 @@ export class MvccStore {
 
   /** Whether a range has too many keys, or bytes, to be read in one turn of the event loop. */
   isLarge(range: KeyRange): boolean {
-    return isLarge(this.#rows.index, range, this.#rowsPerStep)
+    return isLarge(this.#rows.index, range, this.#limits)
   }
 
   /** Estimates the size of a range's answer in bytes. */
@@ -248,9 +266,9 @@ export class MvccStore {
     return this.#withPresentRows(() => {
       const revision = this.#revision
       const main = askedRevision(request.revision, revision, this.compactedRevision)
-      const options = { countsAll, rowsPerStep: this.#rowsPerStep }
+      const options = { countsAll, rowsPerStep: this.#limits.rowsPerStep }
       const steps = readPacked(request, this.#rows, revision, main, options)
-      return this.#longReads.run(steps, main, this.#present.signal)
+      return this.#pins.read(steps, main, this.#present.signal)
     })
   }
 
@@ -265,7 +283,7 @@ export class MvccStore {
 
   deleteRange(request: etcdserverpb.DeleteRangeRequest): DeleteRangeResult {
     const { unread, ...result } = runToCompletion(this.deleteRangeInSteps(request))
-    return unread === undefined ? result : { ...result, prevKvs: runToCompletion(unread) }
+    return unread === undefined ? result : { ...result, prevKvs: runToCompletion(unread.task) }
   }
 
   /**
@@ -279,11 +297,8 @@ export class MvccStore {
     const before = this.#revision
     const result = yield* txn.run(txn.deleteRange({ ...request, prevKv: false }))
     const range = deletedRange(request)
-    const steps = readDeletedPairs(range, before, this.#rows, this.#rowsPerStep)
-    return {
-      ...result,
-      unread: lateRead({ ranges: [range], steps }, before, this.#longReads, this.#present.signal),
-    }
+    const task = readDeletedPairs(range, before, this.#rows, this.#limits.rowsPerStep)
+    return { ...result, unread: this.#defer({ revision: before, ranges: [range], task }) }
   }
 
   /** Deletes those of `keys` that exist, in the given order and as one revision. */
@@ -314,18 +329,28 @@ export class MvccStore {
   /**
    * Runs a txn that `checkTxn` has accepted.
    *
-   * @param readsLater whether a txn that writes may leave large reads to `unread` of its result
+   * @param defersReads whether a txn that writes may leave large reads to `unread` of its result
    * @throws ApiError `keyNotFound`, `leaseNotFound`, `futureRevision`, `compacted`. Nothing has been written then, with
    * one exception, which `nestRanges` excludes: a range at the top level of a txn that also writes
    */
-  *txnInSteps(request: etcdserverpb.TxnRequest, readsLater = false): Task<TxnResult> {
+  *txnInSteps(request: etcdserverpb.TxnRequest, defersReads = false): Task<TxnResult> {
     if (isReadOnlyTxn(request)) return yield* this.#read((view) => readTxn(request, view))
     const txn = this.#begin()
     const view = this.#view()
-    const { result, rangeError, unread } = yield* txn.run(writeTxn(request, txn, view, readsLater))
+    const { result, rangeError, unread } = yield* txn.run(writeTxn(request, txn, view, defersReads))
     if (rangeError !== undefined) throw rangeError
     if (unread === undefined) return result
-    return { ...result, unread: lateRead(unread, view.compacted, this.#longReads, this.#present.signal) }
+    return { ...result, unread: this.#defer({ ...unread, revision: view.compacted }) }
+  }
+
+  /** Binds a deferred read to the current rows. */
+  #defer<Result>(read: DeferredRead<Result>): DeferredRead<Result> {
+    const { signal } = this.#present
+    function* task(): Task<Result> {
+      signal.throwIfAborted()
+      return yield* untilAborted(read.task, signal)
+    }
+    return { ...read, task: task() }
   }
 
   #view(): TxnView {
@@ -334,7 +359,7 @@ export class MvccStore {
       leases: this.#leases,
       current: this.#revision,
       compacted: this.compactedRevision,
-      rowsPerStep: this.#rowsPerStep,
+      limits: this.#limits,
       counts: this.#counts,
     }
   }
@@ -342,25 +367,24 @@ export class MvccStore {
   /** Does a read that may look at all revisions which are there when it begins. */
   #read<Result>(begin: (view: TxnView) => Task<Result>): Task<Result> {
     return this.#withPresentRows(() =>
-      this.#longReads.run(begin(this.#view()), this.compactedRevision, this.#present.signal),
+      this.#pins.read(begin(this.#view()), this.compactedRevision, this.#present.signal),
     )
   }
 
   /** Begins a read anew when all rows were replaced meanwhile. @throws ApiError `stopped` */
   *#withPresentRows<Result>(begin: () => Task<Result>): Task<Result> {
     for (;;) {
+      const { signal } = this.#present
       try {
         return yield* begin()
       } catch (error) {
-        if (!(error instanceof ScanStopped)) throw error
-        if (this.#isClosing) throw new ApiError('stopped')
+        if (error !== signal.reason || this.#isClosing) throw error
       }
     }
   }
 
   #begin(): WriteTxn {
-    const isWanted = this.#listener !== undefined
-    this.#txn.begin(this.#revision, this.compactedRevision, isWanted, this.#manyChanges === undefined)
+    this.#txn.begin(this.#revision, this.compactedRevision, this.#listener !== undefined)
     return this.#txn
   }
 
@@ -392,11 +416,11 @@ export class MvccStore {
     const remembered = this.#compactions.hashes.find((hash) => BigInt(hash.revision) === revision)
     if (remembered !== undefined && revision !== 0n) return remembered
     for (;;) {
+      const { signal } = this.#present
       try {
-        return await this.#turns.run(() => this.#hashHistory(revision))
+        return await this.#mutex.run(() => this.#hashHistory(revision, signal))
       } catch (error) {
-        if (!(error instanceof ScanStopped)) throw error
-        if (this.#isClosing) throw new ApiError('stopped')
+        if (error !== signal.reason || this.#isClosing) throw error
       }
     }
   }
@@ -409,16 +433,15 @@ export class MvccStore {
     return this.#compactions.hashes
   }
 
-  #hashHistory(asked: bigint): Promise<HashKvResult> {
+  #hashHistory(asked: bigint, signal: AbortSignal): Promise<HashKvResult> {
+    signal.throwIfAborted() // the rows were replaced while it waited for the mutex
     const view = { current: this.#revision, compacted: this.compactedRevision }
-    return this.#timed('history', () =>
-      hashHistory(this.#rows, asked, view, this.#clock, this.#present.signal),
-    )
+    return this.#timed('history', () => hashHistory(this.#rows, asked, view, this.#scheduler, signal))
   }
 
   /** Computes the hash of everything in the backend. Members with the same keys may have different ones. */
   hash(): Promise<number> {
-    return this.#timed('backend', () => hashBackend(this.#backend, this.#clock))
+    return this.#timed('backend', () => hashBackend(this.#backend, this.#scheduler))
   }
 
   async #timed<Hash>(of: 'backend' | 'history', compute: () => Promise<Hash>): Promise<Hash> {
@@ -428,9 +451,14 @@ export class MvccStore {
     return hash
   }
 
-  /** Keeps compactions from removing the history that `hold` needs, until the returned function is called. */
-  holdHistory(hold: HistoryHold): () => void {
-    return this.#longReads.hold(hold)
+  /** Delays compactions above `revision` until the pin is released. */
+  pin(revision: number): Pin {
+    return this.#pins.pin(revision)
+  }
+
+  /** Delays each compaction for as long as `readsBelow` is true of its revision. */
+  pinMoving(readsBelow: (revision: number) => boolean): MovingPin {
+    return this.#pins.pinMoving(readsBelow)
   }
 
   /** Whether revision `since` or a later one has changed a key of a range, or a compaction hides that. It reads no rows. */
@@ -457,8 +485,8 @@ export class MvccStore {
   ): Task<number> {
     if (from < this.retainedRevision) throw new ApiError('compacted')
     const reading = new ChangeReading(this.#rows, limits, isWanted, parts)
-    const steps = reading.read(from, this.readableUntil(from), CHANGES_A_ROW * this.#rowsPerStep)
-    const next = yield* this.#longReads.run(steps, from, this.#present.signal)
+    const steps = reading.read(from, this.readableUntil(from), CHANGES_A_ROW * this.#limits.rowsPerStep)
+    const next = yield* this.#pins.read(steps, from, this.#present.signal)
     // Not from within the scan: who looks at changes may read the store.
     for (const { revision, changes } of reading.found) visit(revision, changes)
     return next
@@ -484,9 +512,9 @@ export class MvccStore {
   /** Stops the work in the background. A compaction continues when the store is opened again. */
   async close(): Promise<void> {
     this.#isClosing = true
-    this.#present.abort()
+    this.#present.abort(new ApiError('stopped'))
     await this.#installing
     await this.#compactions.close()
-    await this.#turns.run(() => undefined)
+    await this.#mutex.run(() => undefined)
   }
 }

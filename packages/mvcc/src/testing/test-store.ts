@@ -3,31 +3,33 @@ import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { ApiError, type ErrorReason, etcdserverpb } from '@etcd-ts/api'
 import { type Backend, bucketNames, openLmdbBackend } from '@etcd-ts/backend'
-import { systemClock } from '@etcd-ts/platform'
+import { Scheduler, type SchedulerOptions, systemClock } from '@etcd-ts/platform'
 import { type Scope, SeededRandom, freeAfter, makeTempDir } from '@etcd-ts/testkit'
-import { PackedPairs } from '../packed-pairs.ts'
 import type { Pairs } from '../results.ts'
-import { MvccStore } from '../store.ts'
+import { PackedPairs } from '../rows/packed-pairs.ts'
 import type { MvccStoreOptions } from '../store-options.ts'
+import { MvccStore } from '../store.ts'
 
 const rethrow = (error: unknown): never => {
   throw error
 }
 
+type TestStoreOptions = Partial<MvccStoreOptions> & SchedulerOptions
+
 /** Opens and closes a store in one directory, again and again. */
 export class TestStore {
   readonly path: string
-  readonly #options: Partial<MvccStoreOptions>
+  readonly #options: TestStoreOptions
   backend: Backend
   store!: MvccStore
 
-  private constructor(path: string, options: Partial<MvccStoreOptions>) {
+  private constructor(path: string, options: TestStoreOptions) {
     this.path = path
     this.#options = options
     this.backend = openBackend(path)
   }
 
-  static async open(scope: Scope, options: Partial<MvccStoreOptions> = {}): Promise<TestStore> {
+  static async open(scope: Scope, options: TestStoreOptions = {}): Promise<TestStore> {
     const test = new TestStore(join(makeTempDir(scope, 'mvcc'), 'db'), options)
     freeAfter(scope, () => test.close())
     await test.#openStore()
@@ -47,6 +49,7 @@ export class TestStore {
       backend: this.backend,
       clock: systemClock,
       random: new SeededRandom(1),
+      scheduler: new Scheduler(this.#options.clock ?? systemClock, this.#options),
       compactionPauseMs: 0,
       onFailed: rethrow,
       ...this.#options,

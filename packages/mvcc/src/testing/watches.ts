@@ -6,15 +6,26 @@ import { BATCH_HEAD_BYTES, type WatchBatch } from '../watch/event.ts'
 /** A clock whose time passes by being looked at, and whose turns a test runs. */
 export class TurnClock implements Clock {
   readonly wallMs = (): number => systemClock.wallMs()
-  readonly setTimer = (delayMs: number, run: () => void): Timer => systemClock.setTimer(delayMs, run)
   readonly sleep = (delayMs: number): Promise<boolean> => systemClock.sleep(delayMs)
   #soon: (() => void)[] = []
+  readonly #timers = new Map<() => void, number>()
   nowMs = 0
   /** So long does it take to look. */
   lookMs = 0
 
   monotonicMs(): number {
     return (this.nowMs += this.lookMs)
+  }
+
+  setTimer(delayMs: number, run: () => void): Timer {
+    this.#timers.set(run, this.nowMs + delayMs)
+    return { cancel: () => void this.#timers.delete(run) }
+  }
+
+  /** Moves the time forward and fires the timers that are due. */
+  advance(deltaMs: number): void {
+    this.nowMs += deltaMs
+    for (const [run, dueMs] of this.#timers) if (dueMs <= this.nowMs && this.#timers.delete(run)) run()
   }
 
   soon(run: () => void): void {

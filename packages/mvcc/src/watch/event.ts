@@ -6,9 +6,8 @@
  */
 import { sizeOfPayload, writeVarint } from '@etcd-ts/api'
 import { type Task, runToCompletion } from '@etcd-ts/platform'
-import { KeyValueReader } from '../key-value.ts'
-import { latin1 } from '../latin1.ts'
 import type { Change } from '../results.ts'
+import { KeyValueReader, latin1 } from '../rows/key-value.ts'
 
 const EVENTS_TAG = 0x5a
 const TYPE_TAG = 0x08
@@ -149,4 +148,10 @@ function writePair(out: Uint8Array, at: number, tag: number, kv: Uint8Array): nu
   at = writeVarint(out, at, kv.length)
   out.set(kv, at)
   return at + kv.length
+}
+
+/** Events that the watchers of a group are told of together, and how they are sent, by `Watcher.batchKind`. */
+export interface Round {
+  readonly events: WatchEvent[]
+  readonly batches: ((WatchBatch | undefined)[] | undefined)[]
 }

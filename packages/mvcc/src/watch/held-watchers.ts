@@ -43,14 +43,14 @@ export class HeldWatchers {
     return held.watchers
   }
 
-  /** The oldest revision that a watcher within its grace period needs next, or Infinity. */
-  oldestInGrace(): number {
-    let oldest = Infinity
+  /** The grace period that is left to one of the watchers whose next revision is at most `revision`, or 0 if none has any. */
+  graceLeftMs(revision: number): number {
     for (const held of this.#byReceiver.values()) {
       const heldMs = this.#heldMs(held)
-      for (const { graceMs, next } of held.watchers) if (graceMs > heldMs) oldest = Math.min(oldest, next)
+      for (const { graceMs, next } of held.watchers)
+        if (graceMs > heldMs && next <= revision) return graceMs - heldMs
     }
-    return oldest
+    return 0
   }
 
   /** A whole number, which V8 stores in a watcher without an allocation. */

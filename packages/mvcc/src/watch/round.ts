@@ -1,18 +1,14 @@
 import type { Task } from '@etcd-ts/platform'
 import {
+  BATCH_HEAD_BYTES,
   EVENTS_PER_STEP,
+  MESSAGE_BYTES_MAX,
   type PrevKvReader,
+  type Round,
   type WatchBatch,
-  type WatchEvent,
   encodeBatchInSteps,
 } from './event.ts'
-import type { Watcher } from './watcher.ts'
-
-/** Events that the watchers of a group are told of together, and how they are sent, by `Watcher.batchKind`. */
-export interface Round {
-  readonly events: WatchEvent[]
-  readonly batches: ((WatchBatch | undefined)[] | undefined)[]
-}
+import type { WatchGroup, Watcher } from './watcher.ts'
 
 /**
  * Encodes the first batch that a watcher gets of a round with many events. Its receiver may be full after that one.
@@ -32,4 +28,96 @@ export function* encodeFirstBatch(
   const from = isShared ? 0 : events.findIndex((event) => event.revision >= next)
   if (from >= 0) encoded[0] ??= yield* encodeBatchInSteps(events, from, wants, revision, readPrevKv)
   return encoded
+}
+
+/** Bound on the encoded events of a revision, beside those for the first watcher. Overlapping ranges each have a copy. */
+const OTHER_BATCHES_BYTES_MAX = 64 * 1024 * 1024
+
+/** The events of a large revision for the watchers of a group that want the same. */
+export class LargeBatch implements WatchBatch {
+  readonly revision: number
+  /** Bits of `Wants`. */
+  readonly wants: number
+  readonly pieces: Uint8Array[] = []
+  readonly to = Infinity
+  count = 0
+  /** Of the pieces. */
+  sizeBytes = 0
+  /** Set if no message can hold the events. It has no pieces then. */
+  isTooLarge = false
+  /** Set once a receiver has the pieces. Further ones share them. */
+  isSent = false
+
+  constructor(revision: number, wants: number) {
+    this.revision = revision
+    this.wants = wants
+  }
+
+  get bytes(): Uint8Array {
+    return Buffer.concat([new Uint8Array(BATCH_HEAD_BYTES), ...this.pieces])
+  }
+
+  /** @param part undefined if that alone is too large to be sent */
+  add(part: WatchBatch | undefined): void {
+    if (part === undefined || this.sizeBytes + part.bytes.length > MESSAGE_BYTES_MAX) {
+      this.isTooLarge = true
+      this.pieces.length = 0
+      this.sizeBytes = 0
+    } else if (part.count > 0) {
+      this.pieces.push(part.bytes.subarray(BATCH_HEAD_BYTES))
+      this.count += part.count
+      this.sizeBytes += part.bytes.length - BATCH_HEAD_BYTES
+    }
+  }
+}
+
+/**
+ * One revision with very many events, which are encoded as they are read. Objects for a million of them would take ten times the
+ * memory, and hold everybody up when garbage is collected.
+ */
+export class LargeRound {
+  readonly revision: number
+  /** By group and `Watcher.batchKind`. A batch for which there is no memory is taken out. */
+  readonly #batches = new Map<WatchGroup, Map<number, LargeBatch>>()
+  /** It is never taken out, so each reading of the revision serves somebody. */
+  readonly #first: LargeBatch | undefined
+  #otherBytes = 0
+
+  /** @param newest revision of the store, for the headers */
+  constructor(revision: number, newest: number, watchers: readonly Watcher[]) {
+    this.revision = revision
+    for (const watcher of watchers) {
+      const { group, wants, batchKind, next } = watcher
+      if (group === undefined || next > revision) continue
+      const batches = this.#batches.get(group) ?? new Map<number, LargeBatch>()
+      if (!batches.has(batchKind))
+        batches.set(batchKind, new LargeBatch(watcher.headerRevision(newest) ?? revision, wants))
+      this.#first ??= batches.get(batchKind)
+      this.#batches.set(group, batches)
+    }
+  }
+
+  /** Encodes the next events of each group. */
+  *add(rounds: ReadonlyMap<WatchGroup, Round>, readPrevKv: PrevKvReader): Task<void> {
+    for (const [group, { events }] of rounds) {
+      const batches = this.#batches.get(group)
+      if (batches === undefined) continue
+      for (const [kind, batch] of batches) {
+        if (batch.isTooLarge) continue
+        const bytesBefore = batch.sizeBytes
+        batch.add(yield* encodeBatchInSteps(events, 0, batch.wants, undefined, readPrevKv))
+        if (batch !== this.#first) this.#otherBytes += batch.sizeBytes - bytesBefore
+        if (this.#otherBytes > OTHER_BATCHES_BYTES_MAX) {
+          this.#otherBytes -= batch.sizeBytes
+          batches.delete(kind)
+        }
+        yield
+      }
+    }
+  }
+
+  /** @returns the events for one of the watchers that wait for this revision; undefined if it has to read the revision again */
+  batchOf(group: WatchGroup, { batchKind }: Watcher): LargeBatch | undefined {
+    return this.#batches.get(group)?.get(batchKind)
+  }
 }

@@ -3,11 +3,11 @@ import { describe, test } from 'node:test'
 import { mvccpb } from '@etcd-ts/api'
 import { systemClock } from '@etcd-ts/platform'
 import { type Scope, eventually } from '@etcd-ts/testkit'
+import { WATCHER_WAIT_MS_MAX } from '../maintenance/compaction.ts'
 import type { MvccStore } from '../store.ts'
 import { TestStore, bytes, deleteRequest, putOp, putRequest, txnRequest } from '../testing/test-store.ts'
-import { WATCHER_WAIT_MS_MAX } from '../compactions.ts'
-import { type WatchBatch, Wants } from './event.ts'
 import { TurnClock, eventsOf } from '../testing/watches.ts'
+import { Wants, type WatchBatch } from './event.ts'
 import { GRACE_MS, WatchHub } from './watch-hub.ts'
 import { WatchReceiver, Watcher } from './watcher.ts'
 
@@ -61,7 +61,9 @@ interface Fixture {
 
 async function open(scope: Scope): Promise<Fixture> {
   const clock = new TurnClock()
-  const { store } = await TestStore.open(scope, { clock: { ...systemClock, monotonicMs: () => clock.nowMs } })
+  const { store } = await TestStore.open(scope, {
+    clock: { ...systemClock, monotonicMs: () => clock.nowMs, setTimer: clock.setTimer.bind(clock) },
+  })
   const onFailed = (error: unknown): never => {
     throw error
   }
@@ -288,7 +290,7 @@ void describe('watchers that are behind', () => {
     assert.deepEqual(receiver.got.sort(), ['a@3 a@4 a@5', 'compacted 3'])
     put('a', 'a')
     clock.turn()
-    clock.nowMs += GRACE_MS
+    clock.advance(GRACE_MS)
     await store.compact(6n)
     hub.resume(held)
     held.room = Infinity
@@ -299,7 +301,7 @@ void describe('watchers that are behind', () => {
     clock.turn()
     put('a')
     clock.turn()
-    clock.nowMs += GRACE_MS
+    clock.advance(GRACE_MS)
     await store.compact(9n)
     hub.resume(held)
     clock.turn()
@@ -336,7 +338,7 @@ void describe('a compaction', () => {
 
   void test('waits for a client that reads again within the grace period, and for no new watcher', async (context) => {
     const { store, hub, clock, receiver, watch } = await held(context)
-    clock.nowMs += GRACE_MS - 1
+    clock.advance(GRACE_MS - 1)
     const compacted = store.compact(4n)
     await store.hashKv(0n)
     const late = new Receiver()
@@ -352,7 +354,7 @@ void describe('a compaction', () => {
     const { store, hub, clock, receiver } = await held(context)
     const compacted = store.compact(4n)
     for (let i = 0; i < 2; i++) {
-      clock.nowMs += GRACE_MS / 2
+      clock.advance(GRACE_MS / 2)
       receiver.resumed = () => (receiver.isFull = true) // another watcher has filled it
       hub.resume(receiver)
       while (clock.turn());
@@ -377,7 +379,7 @@ void describe('a compaction', () => {
     const compacted = store.compact(BigInt(revision))
     await store.hashKv(0n)
     assert.equal(store.retainedRevision, -1)
-    clock.nowMs += WATCHER_WAIT_MS_MAX
+    clock.advance(WATCHER_WAIT_MS_MAX)
     await eventually(
       'the end of the wait',
       10_000,

@@ -1,18 +1,17 @@
-import { type Clock, Scheduler, type Task } from '@etcd-ts/platform'
+import { type Clock, Scheduler, type Task, type Timer, runToCompletion } from '@etcd-ts/platform'
+import type { MovingPin } from '../read/pins.ts'
 import type { Change } from '../results.ts'
 import type { MvccStore } from '../store.ts'
-import { EVENTS_PER_STEP, type WatchBatch, WatchEvent, encodeBatch } from './event.ts'
+import { EVENTS_PER_STEP, type Round, type WatchBatch, WatchEvent, encodeBatch } from './event.ts'
 import { HeldWatchers } from './held-watchers.ts'
-import { LargeRound } from './large-round.ts'
-import { type Round, encodeFirstBatch } from './round.ts'
-import { TurnTime } from './turn-time.ts'
-import { type WatchGroup, WatchIndex } from './watch-index.ts'
-import type { WatchReceiver, Watcher, WatcherState } from './watcher.ts'
+import { LargeRound, encodeFirstBatch } from './round.ts'
+import { WatchIndex } from './watch-index.ts'
+import type { WatchGroup, WatchReceiver, Watcher, WatcherState } from './watcher.ts'
 
 export interface WatchHubOptions {
   readonly store: MvccStore
   readonly clock: Clock
-  /** Reads history for watchers that are behind. Default: one of their own */
+  /** Default: a scheduler of the hub's own. */
   readonly scheduler?: Scheduler
   /** Is called when the history cannot be read. The member must stop. */
   onFailed(error: unknown): void
@@ -20,9 +19,7 @@ export interface WatchHubOptions {
 
 /** A step through history ends with the revision that reaches one of these. */
 const STEP_LIMITS = { rowsMax: 3000, changesMax: 1000, bytesMax: 256 * 1024 }
-/** A revision is large if watchers want more of its changes than this, times the rows of a step. */
-const LARGE_REVISION_STEPS = 8
-/** Watchers that get a piece of history in one step. */
+/** The most watchers that are served in one step. */
 const WATCHERS_PER_STEP = 16
 /** An event takes memory in each range that it belongs to. These bound the ranges of a piece of history, and the matches of a turn. */
 const RANGES_PER_PIECE_MAX = 2048
@@ -51,7 +48,7 @@ export class WatchHub {
   readonly #store: MvccStore
   readonly #clock: Clock
   readonly #scheduler: Scheduler
-  readonly #turnTime: TurnTime
+  readonly #watchersPerStep: number
   readonly #onFailed: (error: unknown) => void
   readonly #index = new WatchIndex()
   /** What was looked for last in the index. */
@@ -69,7 +66,11 @@ export class WatchHub {
   /** In the order of their turns. */
   readonly #waiting = new Set<Watcher>()
   readonly #held: HeldWatchers
-  readonly #releaseHistory: () => void
+  readonly #pin: MovingPin
+  /** Wakes a waiting compaction when a grace period ends. */
+  #graceTimer: Timer | undefined
+  /** Set when the current delivery to synced watchers has used up its slice. */
+  #isOutOfTime = false
   #resumed: WatchReceiver[] = []
   #scheduled = false
   #stopped = false
@@ -85,13 +86,11 @@ export class WatchHub {
     this.#store = options.store
     this.#clock = options.clock
     this.#scheduler = options.scheduler ?? new Scheduler(options.clock)
-    this.#turnTime = new TurnTime(options.clock)
+    // At least two, so that even the finest slicing serves a synced watcher directly.
+    this.#watchersPerStep = Math.min(WATCHERS_PER_STEP, 2 * this.#scheduler.limits.rowsPerStep)
     this.#onFailed = (error) => options.onFailed(error)
     this.#held = new HeldWatchers(options.clock)
-    // `prev_kv` is one revision older than its event.
-    this.#releaseHistory = options.store.holdHistory(() =>
-      Math.max(this.#oldestOwed() - 1, options.store.retainedRevision),
-    )
+    this.#pin = options.store.pinMoving((revision) => this.#readsBelow(revision))
   }
 
   /**
@@ -111,7 +110,11 @@ export class WatchHub {
     const group = this.#index.join(key, rangeEnd)
     watcher.group = group
     this.keyBytes += bytesOf(group)
-    if (watcher.start === 0 || watcher.start > revision || this.#skipsLateRows(watcher.start, group)) {
+    if (
+      watcher.start === 0 ||
+      watcher.start > revision ||
+      this.#skipsDeferredTombstones(watcher.start, group)
+    ) {
       watcher.next = Math.max(watcher.start, revision + 1)
       this.#addSynced(watcher)
     } else {
@@ -122,7 +125,7 @@ export class WatchHub {
   }
 
   /** Whether a new watcher would wait for the rows of a large deletion, only to find that nothing has happened to its keys. */
-  #skipsLateRows(start: number, group: WatchGroup): boolean {
+  #skipsDeferredTombstones(start: number, group: WatchGroup): boolean {
     const store = this.#store
     if (store.readableUntil(start) === store.revision || start < store.compactedRevision) return false
     return !store.mayHaveChanged(group.range, start)
@@ -141,6 +144,7 @@ export class WatchHub {
     if (--this.watchers > 0) return
     this.#store.setChangeListener(undefined)
     this.#changes = []
+    this.#pin.moved()
   }
 
   /** Continues with a receiver that was full and now accepts batches again. */
@@ -180,14 +184,22 @@ export class WatchHub {
     this.#stopped = true
     this.#history?.abort()
     this.#store.setChangeListener(undefined)
-    this.#releaseHistory()
+    this.#graceTimer?.cancel()
+    this.#pin.release()
   }
 
-  /** The oldest revision whose events are still owed to a watcher that is synced or within its grace period, or Infinity. */
-  #oldestOwed(): number {
-    let oldest = Math.min(this.#changes[0]?.revision ?? Infinity, this.#held.oldestInGrace())
-    for (const { graceMs, next } of this.#waiting) if (graceMs > 0) oldest = Math.min(oldest, next)
-    return oldest
+  /**
+   * Whether a watcher that is synced or within its grace period still needs history below `revision`. The event at `revision`
+   * itself counts, because its `prev_kv` is older.
+   */
+  #readsBelow(revision: number): boolean {
+    if (revision <= this.#store.retainedRevision) return false
+    if ((this.#changes[0]?.revision ?? Infinity) <= revision) return true
+    for (const { graceMs, next } of this.#waiting) if (graceMs > 0 && next <= revision) return true
+    const graceMs = this.#held.graceLeftMs(revision)
+    this.#graceTimer?.cancel()
+    if (graceMs > 0) this.#graceTimer = this.#clock.setTimer(graceMs, () => this.#pin.moved())
+    return graceMs > 0
   }
 
   readonly #changed = (revision: number, changes: readonly Change[]): void => {
@@ -199,7 +211,7 @@ export class WatchHub {
   #schedule(): void {
     if (this.#scheduled || this.#stopped) return
     this.#scheduled = true
-    this.#clock.soon(() => {
+    this.#scheduler.beforeSlice('watch', () => {
       this.#scheduled = false
       this.#guarded(() => {
         this.#tellChanges()
@@ -211,7 +223,6 @@ export class WatchHub {
 
   #guarded(work: () => void): void {
     if (this.#stopped) return
-    this.#turnTime.begin()
     try {
       work()
     } catch (error) {
@@ -226,11 +237,23 @@ export class WatchHub {
 
   // ---- synced watchers
 
+  /** Delivers the pending changes for at most one slice. The watchers that are left then read them from the history. */
   #tellChanges(): void {
     const changes = this.#changes
     if (changes.length === 0) return
     this.#changes = []
+    this.#pin.moved()
+    this.#isOutOfTime = false
+    const delivery = this.#deliver(changes)
+    if (this.#scheduler.runSlice(delivery) !== undefined) return
+    this.#isOutOfTime = true
+    runToCompletion(delivery)
+  }
+
+  /** Nothing else runs between its steps: a yield only lets the scheduler check the time. */
+  *#deliver(changes: readonly WatchEvent[]): Task<void> {
     const last = changes[changes.length - 1]!.revision
+    let served = 0
     const touched = this.#match(changes)
     if (touched === undefined) {
       this.#unsyncChanged(changes[0]!.revision)
@@ -243,7 +266,8 @@ export class WatchHub {
         const watcher = this.#toTell
         this.#toTell = watcher.older
         if (watcher.next > last) continue
-        if (this.#turnTime.isOver()) {
+        if (!this.#isOutOfTime && ++served % this.#watchersPerStep === 0) yield
+        if (this.#isOutOfTime) {
           this.#unsync(watcher, Math.max(watcher.next, first))
           this.#addWaiting(watcher)
           continue
@@ -317,7 +341,7 @@ export class WatchHub {
     let large: LargeRound | undefined
     const visit = (at: number, made: readonly Change[]): unknown => found.push({ at, made })
     const to = yield* this.#store.readChanges(from, STEP_LIMITS, this.#isReadFor, visit, {
-      changesMax: LARGE_REVISION_STEPS * this.#scheduler.limits.rowsPerStep,
+      changesMax: this.#scheduler.limits.largeRows / 2, // an event may carry two key-value pairs
       take: (at, made) => this.#addPart(made, (large ??= new LargeRound(at, revision, readers))),
     })
     const rounds = new Map<WatchGroup, Round>()
@@ -326,7 +350,7 @@ export class WatchHub {
     for (const watcher of readers) {
       const { group, next } = watcher
       if (watcher.state !== 'waiting' || group === undefined || next >= to) continue
-      if (++served % WATCHERS_PER_STEP === 0) yield
+      if (++served % this.#watchersPerStep === 0) yield
       const round = rounds.get(group)
       const header = watcher.headerRevision(revision)
       const batches =
@@ -524,6 +548,7 @@ export class WatchHub {
     if (state === 'waiting') this.#removeWaiting(watcher)
     else if (state === 'held') this.#held.delete(watcher)
     watcher.graceMs = 0
+    this.#pin.moved()
     this.behind--
     if (--receiver.behind === 0) receiver.caughtUp?.()
   }
@@ -549,6 +574,7 @@ export class WatchHub {
   #removeWaiting(watcher: Watcher): void {
     watcher.state = 'moving'
     this.#waiting.delete(watcher)
+    this.#pin.moved()
   }
 
   #hold(watcher: Watcher): void {

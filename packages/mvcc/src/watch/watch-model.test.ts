@@ -9,6 +9,10 @@
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { test } from 'node:test'
+import { mvccpb } from '@etcd-ts/api'
+import { importBbolt } from '@etcd-ts/backend'
+import { Scheduler, type Task, runToCompletion } from '@etcd-ts/platform'
 import {
   type Scope,
   SeededRandom,
@@ -18,10 +22,6 @@ import {
   seeds,
   underSeed,
 } from '@etcd-ts/testkit'
-import { mvccpb } from '@etcd-ts/api'
-import { importBbolt } from '@etcd-ts/backend'
-import { Scheduler, type Task, runToCompletion } from '@etcd-ts/platform'
-import { test } from 'node:test'
 import type { MvccStore } from '../store.ts'
 import {
   TestStore,
@@ -32,8 +32,8 @@ import {
   putRequest,
   txnRequest,
 } from '../testing/test-store.ts'
-import { type WatchBatch, Wants } from './event.ts'
 import { TurnClock, eventsOf } from '../testing/watches.ts'
+import { Wants, type WatchBatch } from './event.ts'
 import { GRACE_MS, WatchHub } from './watch-hub.ts'
 import { WatchReceiver, Watcher } from './watcher.ts'
 
@@ -341,7 +341,7 @@ class Run {
         return
       case 13:
         clock.lookMs = random.chance(0.5) ? 0 : random.below(5)
-        if (random.chance(0.03)) clock.nowMs += random.below(2 * GRACE_MS)
+        if (random.chance(0.03)) clock.advance(random.below(2 * GRACE_MS))
         return
       case 14:
         if (random.chance(0.08)) this.#largeChange = history.writeMany(store, random)
@@ -463,7 +463,7 @@ class Run {
     await this.#opened.backend.commit() // the rows of large deletions
     await eventually('the end of the compactions', 60_000, () => {
       while (this.clock.turn());
-      this.clock.nowMs += GRACE_MS
+      this.clock.advance(GRACE_MS)
       return Promise.resolve(this.#compacting === 0 || undefined)
     })
     for (let isBusy = true; isBusy;) {

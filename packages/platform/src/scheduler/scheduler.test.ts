@@ -71,7 +71,7 @@ void test('background tasks rest only while the member is serving requests', asy
 
   const { scheduler, log, run } = setUp()
   const done = run('b', 6, 'background')
-  scheduler.soon('raft', () => log.push('R'))
+  scheduler.beforeSlice('raft', () => log.push('R'))
   await done
   assert.equal(log.join(' '), 'R b b rest2 b b b b')
 })
@@ -81,7 +81,7 @@ void test('work outside the scheduler rests once after each request, and not on 
   await scheduler.rest(5)
   // The request arrives while the work is paused, so a slice runs before the next call of `rest`.
   const paused = scheduler.rest(5)
-  scheduler.soon('raft', () => log.push('R'))
+  scheduler.beforeSlice('raft', () => log.push('R'))
   await paused
   await scheduler.rest(0.4)
   await scheduler.rest(5)
@@ -91,7 +91,7 @@ void test('work outside the scheduler rests once after each request, and not on 
 void test('other priorities run while background tasks rest', async () => {
   const { scheduler, log, run } = setUp()
   const done = run('b', 4, 'background')
-  scheduler.soon('raft', () => undefined)
+  scheduler.beforeSlice('raft', () => undefined)
   await nextIteration()
   await Promise.all([done, run('q', 1)])
   assert.equal(log.join(' '), 'b b rest2 q b b')
@@ -103,21 +103,21 @@ void test('Raft and watch callbacks precede the slice, but cannot postpone it fo
   const done = run('a', 3).then(() => (isDone = true))
   const raft = (): void => {
     log.push('R')
-    if (!isDone) scheduler.soon('raft', raft)
+    if (!isDone) scheduler.beforeSlice('raft', raft)
   }
-  scheduler.soon('watch', () => log.push('W'))
-  scheduler.soon('raft', raft)
+  scheduler.beforeSlice('watch', () => log.push('W'))
+  scheduler.beforeSlice('raft', raft)
   await done
   assert.match(log.join(''), /^WRa(R{1,2}a){2}$/)
 })
 
-void test('a step may call `soon` and queue tasks', async () => {
+void test('a step may call `beforeSlice` and queue tasks', async () => {
   const { scheduler, log, run } = setUp({ sliceMs: 0 })
   let inner: Promise<string> | undefined
   function* task(): Task<void> {
     yield
     inner = run('a', 2)
-    scheduler.soon('raft', () => log.push('R'))
+    scheduler.beforeSlice('raft', () => log.push('R'))
   }
   await scheduler.run(task(), { priority: 'raft' })
   await inner

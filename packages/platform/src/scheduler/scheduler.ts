@@ -23,7 +23,7 @@ export interface RunOptions {
   /** Starts with `runInline`, and queues only what is left. */
   readonly inline?: boolean
   /** Called with the duration of each slice of the task. */
-  readonly onSlice?: (tookMs: number) => void
+  readonly onSlice?: ((tookMs: number) => void) | undefined
 }
 
 interface Job {
@@ -54,11 +54,11 @@ export class Scheduler {
   /** Identifies the latest scheduled slice, or is 0 if there is none. The callback of a superseded slice does nothing. */
   #scheduled = 0
   #lastId = 0
-  /** The highest priority for which `soon` has already postponed the scheduled slice. */
+  /** The highest priority for which `beforeSlice` has already postponed the scheduled slice. */
   #postponedFor: number = PRIORITIES.length
   #expectsMore = false
   #iterationsSkipped = 0
-  /** Whether `soon` was called since background work last rested. */
+  /** Whether `beforeSlice` was called since background work last rested. */
   #isServing = false
   #isResting = false
 
@@ -119,7 +119,7 @@ export class Scheduler {
   }
 
   /** Calls `run` after the events that have already arrived, and ahead of the next slice. `run` must be short. */
-  soon(priority: 'raft' | 'watch', run: () => void): void {
+  beforeSlice(priority: 'raft' | 'watch', run: () => void): void {
     this.#clock.soon(run)
     this.#isServing = true
     if (this.#scheduled === 0) return

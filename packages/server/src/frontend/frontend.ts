@@ -127,7 +127,7 @@ export class Frontend {
         metrics: this.#metrics.grpc,
       })
     }
-    const render = (): ReturnType<ServerMetrics['render']> => this.#metrics.render()
+    const render = (): ReturnType<ServerMetrics['render']> => this.#metrics.render(scheduler)
     const v2 = config.enableV2 ? V2Http.of(member.parts, config.clientTls.clientCertAuth) : undefined
     if (v2 !== undefined) this.#watchV2(v2.gate)
     const parts: ClientHttpParts = {

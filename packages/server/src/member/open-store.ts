@@ -26,7 +26,7 @@ export function openStore(config: ServerConfig, parts: StoreParts): Promise<Mvcc
     leases: lessor,
     clock,
     random,
-    rowsPerStep: scheduler.limits.rowsPerStep,
+    scheduler,
     compactionBatchRows: config.compactionBatchLimit,
     compactionPauseMs: config.compactionSleepIntervalMs,
     counts: metrics.mvcc,

@@ -1,7 +1,7 @@
 import type { Member } from '@etcd-ts/data-dir'
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { systemClock } from '@etcd-ts/platform'
+import { runToCompletion } from '@etcd-ts/platform'
 import { Cluster, type MembershipChange, type RejectedChange } from './cluster.ts'
 import { encodeV2Snapshot, restoreV2Snapshot } from './v2-snapshot.ts'
 
@@ -80,7 +80,7 @@ void test('a snapshot carries members, removed ids and the version', async () =>
   const before = clusterOfThree()
   before.applyAttributes(2n, { name: '<b>', clientUrls: ['http://m2:2379'] })
   const after = new Cluster(before.id)
-  restoreV2Snapshot(after, await encodeV2Snapshot(before.v2.image(), systemClock))
+  restoreV2Snapshot(after, runToCompletion(encodeV2Snapshot(before.v2.image())))
   assert.deepEqual(after.members(), before.members())
   assert.deepEqual(after.removedIds(), [9n])
   assert.equal(after.version, '3.5.0')

@@ -9,25 +9,24 @@
  *
  * The same document holds the keys of the v2 API.
  */
-import { type Clock, runToCompletion } from '@etcd-ts/platform'
+import { type Task, runToCompletion } from '@etcd-ts/platform'
 import { type V2Image, parseSnapshot } from '@etcd-ts/v2store'
 import type { Cluster } from './cluster.ts'
 
-/** Writes the v2 store as it was when `image` was taken, in steps: other work goes on between them. */
-export async function encodeV2Snapshot(image: V2Image, clock: Clock): Promise<Uint8Array> {
-  const nextTurn = (): Promise<void> => new Promise((resolve) => clock.soon(resolve))
-  const parts: Uint8Array[] = []
+/** Encodes the v2 store as it was when `image` was taken. */
+export function* encodeV2Snapshot(image: V2Image): Task<Uint8Array> {
+  const chunks: Uint8Array[] = []
   for (const chunk of image.chunks()) {
-    if (parts.length > 0) await nextTurn()
-    parts.push(Buffer.from(chunk))
+    chunks.push(Buffer.from(chunk))
+    yield
   }
-  // Even a copy takes long: the system has to find a page for every 4 KiB.
-  const json = Buffer.allocUnsafe(parts.reduce((sum, { length }) => sum + length, 0))
+  // Even the copy needs steps, because it causes a page fault for every 4 KiB.
+  const json = Buffer.allocUnsafe(chunks.reduce((sum, { length }) => sum + length, 0))
   let at = 0
-  for (const part of parts) {
-    if (at > 0) await nextTurn()
-    json.set(part, at)
-    at += part.length
+  for (const chunk of chunks) {
+    json.set(chunk, at)
+    at += chunk.length
+    yield
   }
   return json
 }

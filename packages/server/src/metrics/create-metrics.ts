@@ -1,9 +1,12 @@
-import { setImmediate as nextTurn } from 'node:timers/promises'
+import { Scheduler, systemClock } from '@etcd-ts/platform'
 import { type Metric, Registry } from 'prom-client'
 import { familyGroups, proxyFamilies } from './families.ts'
 import type { Family, Sample } from './family.ts'
 import { processMetrics } from './process-metrics.ts'
 import { Counters } from './counters.ts'
+
+/** About a hundred lines of the page. */
+const CHARS_PER_STEP = 8 * 1024
 
 /** Metrics in Prometheus' text format. */
 export interface MetricsPage {
@@ -13,8 +16,8 @@ export interface MetricsPage {
 
 /** The counters, and the means to render them. */
 export interface ServerMetrics extends Counters {
-  /** Renders the body of `GET /metrics`. */
-  render(): Promise<MetricsPage>
+  /** Renders the body of `GET /metrics`. @param scheduler the member's; a proxy has none */
+  render(scheduler?: Scheduler): Promise<MetricsPage>
 }
 
 /**
@@ -35,15 +38,17 @@ export function createProxyMetrics(): ServerMetrics {
 function withPage(metrics: Counters, families: readonly Family[]): ServerMetrics {
   const registry = new Registry()
   for (const family of families) register(registry, family, metrics)
-  return Object.assign(metrics, { render: () => render(metrics, registry) })
+  return Object.assign(metrics, {
+    render: (scheduler = new Scheduler(systemClock)) => render(metrics, registry, scheduler),
+  })
 }
 
-async function render(metrics: Counters, registry: Registry): Promise<MetricsPage> {
+async function render(metrics: Counters, registry: Registry, scheduler: Scheduler): Promise<MetricsPage> {
   for (const metric of processMetrics()) registry.registerMetric(metric)
   metrics.beforeRender()
   metrics.scrapes.inFlight++
   try {
-    const body = await textOf(registry)
+    const body = await textOf(registry, scheduler)
     metrics.scrapes.total.add(1, '200')
     return { contentType: registry.contentType, body }
   } catch (error) {
@@ -54,12 +59,17 @@ async function render(metrics: Counters, registry: Registry): Promise<MetricsPag
   }
 }
 
-/** The page has more than a thousand lines, and takes 10 ms, so other work has a turn after each family. */
-async function textOf(registry: Registry): Promise<string> {
+/** The page has over a thousand lines and takes 10 ms to format. The registry's API is asynchronous, so this cannot be a `Task`. */
+async function textOf(registry: Registry, scheduler: Scheduler): Promise<string> {
   const families: string[] = []
+  let chars = 0
   for (const { name } of registry.getMetricsAsArray()) {
-    families.push(await registry.getSingleMetricAsString(name))
-    await nextTurn()
+    const text = await registry.getSingleMetricAsString(name)
+    families.push(text)
+    chars += text.length
+    if (chars < CHARS_PER_STEP) continue
+    chars = 0
+    await scheduler.pause({ priority: 'background' })
   }
   return `${families.join('\n\n')}\n`
 }

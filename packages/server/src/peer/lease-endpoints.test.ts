@@ -3,7 +3,7 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { type TestContext, test } from 'node:test'
 import { ApiError, type etcdserverpb, leasepb } from '@etcd-ts/api'
-import { runToCompletion, systemClock } from '@etcd-ts/platform'
+import { Scheduler, runToCompletion, systemClock } from '@etcd-ts/platform'
 import { freeAfter } from '@etcd-ts/testkit'
 import type { TimeToLive } from '../lease/leader-leases.ts'
 import { decodeTimeToLive } from '../lease/time-to-live-codec.ts'
@@ -30,6 +30,7 @@ async function serve(
       ...leases,
     },
     clock: systemClock,
+    scheduler: new Scheduler(systemClock),
   }
   const server = createServer((request, response) => {
     void serveLease(parts, request.url ?? '', request, response)

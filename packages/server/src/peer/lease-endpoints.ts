@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { ApiError, DecodeError, etcdserverpb, leasepb } from '@etcd-ts/api'
-import type { Clock } from '@etcd-ts/platform'
+import type { Clock, Scheduler, Task } from '@etcd-ts/platform'
 import { sendError } from '../http/responses.ts'
 import { BodyTooLargeError, readBody } from '../http/whole-body.ts'
 import { type LeaderLeases, RENEW_MANY_PATH, RENEW_PATH, TIME_TO_LIVE_PATH } from '../lease/leader-leases.ts'
@@ -9,6 +9,7 @@ import { encodeTimeToLive } from '../lease/time-to-live-codec.ts'
 export interface LeaseEndpointsParts {
   readonly leaderLeases: Pick<LeaderLeases, 'renew' | 'renewMany' | 'timeToLive'>
   readonly clock: Clock
+  readonly scheduler: Scheduler
 }
 
 /** Time allowed for the leader to confirm its leadership and apply all committed entries. */
@@ -59,17 +60,19 @@ export async function serveLease(
     }
     response.setHeader('Content-Type', 'application/protobuf')
     if (answer instanceof Uint8Array) response.end(answer)
-    else {
-      for (const piece of answer) {
-        if (response.destroyed) return
-        response.write(piece)
-        await new Promise<void>((resolve) => parts.clock.soon(resolve))
-      }
-      response.end()
-    }
+    else await parts.scheduler.run(writeChunks(response, answer), { priority: 'request' })
   } catch (error) {
     respondWithError(response, error, pathname)
   }
+}
+
+function* writeChunks(response: ServerResponse, chunks: Iterable<Uint8Array>): Task<void> {
+  for (const chunk of chunks) {
+    if (response.destroyed) return
+    response.write(chunk)
+    yield
+  }
+  response.end()
 }
 
 async function renew(

@@ -310,7 +310,7 @@ export class RaftLoop {
   wake(): void {
     if (this.#isScheduled || !this.#isStarted || this.#isStopped) return
     this.#isScheduled = true
-    this.#options.scheduler.soon('raft', this.#runBatch)
+    this.#options.scheduler.beforeSlice('raft', this.#runBatch)
   }
 
   readonly #runBatch = (): void => {

@@ -2,6 +2,7 @@
 import { ApiError, type etcdserverpb } from '@etcd-ts/api'
 import type { UnaryCall } from '@etcd-ts/grpc'
 import {
+  type DeferredRead,
   type DeleteRangeResult,
   type MvccStore,
   type PutResult,
@@ -16,31 +17,31 @@ import type { Counters } from '../metrics/index.ts'
 import type { Waiter } from '../raft/proposals.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import type { PendingRead } from '../raft/read-index.ts'
-import type { RangeAnswers } from './range-answers.ts'
-import { CALLER_GONE, finish, statusOf } from './respond.ts'
+import type { RangeResponder } from './range-responder.ts'
+import { CALLER_GONE, finish, onBehalfOf, statusOf } from './respond.ts'
 import type { ResponseWriter } from './response-writer.ts'
 
 /** The parts that a call needs until it is answered. */
-export interface Answering {
+export interface CallParts {
   readonly store: MvccStore
   readonly access: Access
   readonly requesters: Requesters
   readonly loop: RaftLoop
   readonly scheduler: Scheduler
   readonly writer: ResponseWriter
-  readonly ranges: RangeAnswers
+  readonly ranges: RangeResponder
   readonly clock: Clock
   readonly metrics: Counters
   readonly requestTimeoutMs: number
 }
 
-abstract class LateCall<Request> {
+abstract class PendingCall<Request> {
   readonly deadlineMs: number
   readonly request: Request
   protected readonly call: UnaryCall
-  protected readonly parts: Answering
+  protected readonly parts: CallParts
 
-  constructor(call: UnaryCall, parts: Answering, request: Request) {
+  constructor(call: UnaryCall, parts: CallParts, request: Request) {
     this.call = call
     this.parts = parts
     this.request = request
@@ -57,10 +58,25 @@ abstract class LateCall<Request> {
 }
 
 /** A call that waits for its proposal to be applied. Its request is that of `Waiter`. */
-abstract class WriteCall<Result, Request = unknown> extends LateCall<Request> implements Waiter<Result> {
+abstract class WriteCall<Result, Request = unknown> extends PendingCall<Request> implements Waiter<Result> {
   entry: Uint8Array | undefined
 
   abstract applied(result: Result): void
+
+  /** Responds after the deferred read of the write. `applied` must call this synchronously, before a compaction can start. */
+  protected respondAfter<Read>(
+    { revision, ranges, task }: DeferredRead<Read>,
+    write: (read: Read) => void,
+  ): void {
+    const { call, parts } = this
+    const pin = parts.store.pin(revision)
+    // The pin ends with the read, so that a slow client does not delay compactions.
+    const read = (): Promise<Read> => parts.scheduler.run(task, onBehalfOf(call)).finally(() => pin.release())
+    parts.ranges
+      .respondLarge(call, { ranges, isWrite: true, read, write })
+      .catch((error: unknown) => this.failed(error))
+      .finally(() => pin.release())
+  }
 }
 
 export class PutCall extends WriteCall<PutResult> {
@@ -73,24 +89,22 @@ export class PutCall extends WriteCall<PutResult> {
 
 export class DeleteRangeCall extends WriteCall<DeleteRangeResult> {
   override applied(result: DeleteRangeResult): void {
-    const { writer, loop, ranges } = this.parts
+    const { writer, loop } = this.parts
     if (result.unread === undefined) {
       writer.deleteRange(result, loop.term)
       void writer.respondTo(this.call)
     } else
-      ranges.answerWrite(this.call, result.unread, (prevKvs) =>
-        writer.deleteRange({ ...result, prevKvs }, loop.term),
-      )
+      this.respondAfter(result.unread, (prevKvs) => writer.deleteRange({ ...result, prevKvs }, loop.term))
   }
 }
 
 export class TxnCall extends WriteCall<TxnResult> {
   override applied(result: TxnResult): void {
-    const { writer, ranges } = this.parts
+    const { writer } = this.parts
     if (result.unread === undefined) {
       this.write(result)
       void writer.respondTo(this.call)
-    } else ranges.answerWrite(this.call, result.unread, (whole) => this.write(whole))
+    } else this.respondAfter(result.unread, (whole) => this.write(whole))
   }
 
   protected write(result: TxnResult): void {
@@ -102,7 +116,7 @@ export class TxnCall extends WriteCall<TxnResult> {
 export class NestedTxnCall extends TxnCall {
   readonly #original: etcdserverpb.TxnRequest
 
-  constructor(call: UnaryCall, parts: Answering, kept: unknown, original: etcdserverpb.TxnRequest) {
+  constructor(call: UnaryCall, parts: CallParts, kept: unknown, original: etcdserverpb.TxnRequest) {
     super(call, parts, kept)
     this.#original = original
   }
@@ -133,13 +147,13 @@ export class CompactionCall extends WriteCall<CompactionResult, etcdserverpb.Com
 }
 
 /** A range or read-only txn that waits for its read index. */
-abstract class ReadCall<Request> extends LateCall<Request> implements PendingRead {
-  protected abstract answer(): void
+abstract class ReadCall<Request> extends PendingCall<Request> implements PendingRead {
+  protected abstract respond(): void
 
   ready(): void {
     try {
       if (this.ended) this.failed(CALLER_GONE)
-      else this.answer()
+      else this.respond()
     } catch (error) {
       this.failed(error)
     }
@@ -147,14 +161,14 @@ abstract class ReadCall<Request> extends LateCall<Request> implements PendingRea
 }
 
 export class RangeCall extends ReadCall<etcdserverpb.RangeRequest> {
-  protected override answer(): void {
+  protected override respond(): void {
     const { ranges } = this.parts
     const { call, request, arrivedMs } = this
-    if (!ranges.answerAtOnce(call, request, arrivedMs)) ranges.answerInSteps(call, request, arrivedMs)
+    if (!ranges.tryRange(call, request, arrivedMs)) ranges.largeRange(call, request, arrivedMs)
   }
 
   override failed(error: unknown): void {
-    this.parts.ranges.fail(this.call, error, this.arrivedMs)
+    this.parts.ranges.failRange(this.call, error, this.arrivedMs)
   }
 
   private get arrivedMs(): number {
@@ -163,20 +177,21 @@ export class RangeCall extends ReadCall<etcdserverpb.RangeRequest> {
 }
 
 export class ReadTxnCall extends ReadCall<etcdserverpb.TxnRequest> {
-  protected override answer(): void {
+  protected override respond(): void {
     const { writer, loop, scheduler, ranges } = this.parts
     const { call } = this
     const asked = rangesOf(this.request)
     const write = (result: TxnResult): void => writer.txn(result, loop.term)
     const beganMs = this.parts.clock.monotonicMs()
     try {
-      this.#checkRights()
+      this.#checkPermissions()
     } catch (error) {
       this.#count(false, beganMs)
       throw error
     }
     if (!ranges.areSmall(call, asked)) {
-      ranges.answerLater(call, asked, this.#read(beganMs, true), write)
+      const read = (): Promise<TxnResult> => scheduler.run(this.#read(beganMs, true), onBehalfOf(call))
+      ranges.respondLarge(call, { ranges: asked, read, write }).catch((error: unknown) => this.failed(error))
       return
     }
     finish(call, scheduler, this.#read(beganMs, false), (result) => {
@@ -188,7 +203,7 @@ export class ReadTxnCall extends ReadCall<etcdserverpb.TxnRequest> {
   *#read(beganMs: number, hasWaited: boolean): Task<TxnResult> {
     let success = false
     try {
-      if (hasWaited) this.#checkRights() // they may have changed meanwhile
+      if (hasWaited) this.#checkPermissions() // they may have changed meanwhile
       const result = yield* this.parts.store.txnInSteps(this.request)
       success = true
       return result
@@ -203,7 +218,7 @@ export class ReadTxnCall extends ReadCall<etcdserverpb.TxnRequest> {
     metrics.requests.ofType('ReadonlyTxn').observe(success, clock.monotonicMs() - beganMs)
   }
 
-  #checkRights(): void {
+  #checkPermissions(): void {
     const { access, requesters } = this.parts
     access.txn(requesters.of(this.call), this.request)
   }

@@ -20,7 +20,7 @@ import { ProposalField, type SentRequest } from '../raft/entry-codec.ts'
 import type { Proposer } from '../raft/proposer.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import {
-  type Answering,
+  type CallParts,
   CompactionCall,
   DeleteRangeCall,
   NestedTxnCall,
@@ -29,7 +29,7 @@ import {
   ReadTxnCall,
   TxnCall,
 } from './kv-calls.ts'
-import { RangeAnswers, type RangeParts } from './range-answers.ts'
+import { RangeResponder, type RangeParts } from './range-responder.ts'
 import { rangeStream } from './range-stream.ts'
 import { ResponseWriter } from './response-writer.ts'
 import { statusOf, unary } from './respond.ts'
@@ -59,8 +59,8 @@ export function kvService(parts: KvParts): [path: string, method: Method][] {
   const { memberId, cluster, store, access, requesters, loop, scheduler } = parts
   const { proposer, alarms, spaceAlarm, config, clock, metrics, requestTimeoutMs } = parts
   const writer = new ResponseWriter(cluster.id, memberId)
-  const ranges = new RangeAnswers(parts, writer)
-  const answering: Answering = {
+  const ranges = new RangeResponder(parts, writer)
+  const callParts: CallParts = {
     store,
     access,
     requesters,
@@ -76,11 +76,11 @@ export function kvService(parts: KvParts): [path: string, method: Method][] {
   const range = unary((call, bytes) => {
     const request = etcdserverpb.RangeRequest.decode(bytes)
     checkRange(request)
-    if (request.serializable && ranges.answerAtOnce(call, request)) return
+    if (request.serializable && ranges.tryRange(call, request)) return
     // The request's bytes are gone when it is answered later.
     const kept = etcdserverpb.RangeRequest.decode(Buffer.from(bytes))
-    if (request.serializable) ranges.answerInSteps(call, kept)
-    else loop.read(new RangeCall(call, answering, kept))
+    if (request.serializable) ranges.largeRange(call, kept)
+    else loop.read(new RangeCall(call, callParts, kept))
   })
 
   const put = unary((call, bytes) => {
@@ -89,13 +89,13 @@ export function kvService(parts: KvParts): [path: string, method: Method][] {
     checkPut(request)
     const requester = requesters.of(call)
     spaceAlarm.checkRoom(putCost(request))
-    proposer.propose(sent, new PutCall(call, answering, sent.kept), requester)
+    proposer.propose(sent, new PutCall(call, callParts, sent.kept), requester)
   })
 
   const deleteRange = unary((call, bytes) => {
     const sent = proposer.decode(ProposalField.deleteRange, etcdserverpb.DeleteRangeRequest, bytes)
     checkDeleteRange(sent.request)
-    proposer.propose(sent, new DeleteRangeCall(call, answering, sent.kept), requesters.of(call))
+    proposer.propose(sent, new DeleteRangeCall(call, callParts, sent.kept), requesters.of(call))
   })
 
   const proposeTxn = (call: UnaryCall, sent: SentRequest<etcdserverpb.TxnRequest>): void => {
@@ -104,11 +104,11 @@ export function kvService(parts: KvParts): [path: string, method: Method][] {
     access.proposedTxn(requester, request)
     spaceAlarm.checkRoom(txnCost(request))
     if (!needsNesting(request)) {
-      proposer.propose(sent, new TxnCall(call, answering, sent.kept), requester)
+      proposer.propose(sent, new TxnCall(call, callParts, sent.kept), requester)
       return
     }
     const nested = proposer.decode(sent.field, sent.codec, sent.codec.encode(nestRanges(request)))
-    proposer.propose(nested, new NestedTxnCall(call, answering, nested.kept, request), requester)
+    proposer.propose(nested, new NestedTxnCall(call, callParts, nested.kept, request), requester)
   }
 
   const txn = unary((call, bytes) => {
@@ -116,7 +116,7 @@ export function kvService(parts: KvParts): [path: string, method: Method][] {
     const { request } = sent
     checkTxn(request, config.maxTxnOps)
     if (isReadOnlyTxn(request)) {
-      const read = new ReadTxnCall(call, answering, request)
+      const read = new ReadTxnCall(call, callParts, request)
       if (isSerializable(request)) read.ready()
       else loop.read(read)
     } else if (alarms.noSpace && hasOnlyNestedPuts(request)) {
@@ -134,7 +134,7 @@ export function kvService(parts: KvParts): [path: string, method: Method][] {
 
   const compact = unary((call, bytes) => {
     const sent = proposer.decode(ProposalField.compaction, etcdserverpb.CompactionRequest, bytes)
-    const waiter = new CompactionCall(call, answering, sent.request)
+    const waiter = new CompactionCall(call, callParts, sent.request)
     proposer.propose(sent, waiter, requesters.of(call))
   })
 

@@ -4,7 +4,7 @@ import { type PackedPairs, type RangeResult, checkRange, hasFilter, isInKeyOrder
 import type { Task } from '@etcd-ts/platform'
 import type { ServerConfig } from '../config/index.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
-import { type RangeParts, checkRights } from './range-answers.ts'
+import { type RangeParts, checkPermission } from './range-responder.ts'
 import { onBehalfOf, statusOf } from './respond.ts'
 import type { ResponseWriter } from './response-writer.ts'
 
@@ -56,7 +56,7 @@ async function answer(
   /** The store's revision at the first read. The header names it, and the data is of it unless the request names another. */
   let revision: number | undefined
   function* read(part: Partial<etcdserverpb.RangeRequest>): Task<RangeResult<PackedPairs>> {
-    checkRights(call, request, parts)
+    checkPermission(call, request, parts)
     revision ??= store.revision
     const pinned = request.revision > 0n ? request.revision : BigInt(revision)
     const beganMs = clock.monotonicMs()

@@ -19,7 +19,7 @@ import {
   type RangeResult,
   type TxnResult,
 } from '@etcd-ts/mvcc'
-import { HeaderWriter } from './header-writer.ts'
+import { HeaderWriter } from './header.ts'
 
 const TAG_1_BYTES = 0x0a
 const TAG_2_BYTES = 0x12

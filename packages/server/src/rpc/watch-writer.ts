@@ -1,8 +1,7 @@
 import { etcdserverpb, sizeOfVarint, sizeOfVarint64, writeVarint, writeVarint64 } from '@etcd-ts/api'
 import { type StreamCall, writeChunked } from '@etcd-ts/grpc'
 import { BATCH_HEAD_BYTES, type WatchBatch } from '@etcd-ts/mvcc'
-import { HeaderWriter } from './header-writer.ts'
-import { type HeaderSource, memberHeader } from './header.ts'
+import { type HeaderSource, HeaderWriter, memberHeader } from './header.ts'
 
 const { WatchResponse } = etcdserverpb
 

@@ -105,7 +105,9 @@ export class Snapshots implements SnapshotKeeper {
     // Raft ignores a received snapshot if the log has caught up meanwhile, and its database stays behind.
     removeReceivedDatabases(this.#parts.disk, this.#parts.snapshotFolder, (other) => other > index)
     const beganMs = clock.monotonicMs()
-    const data = await encodeV2Snapshot(cluster.v2.image(), clock)
+    const data = await this.#parts.scheduler.run(encodeV2Snapshot(cluster.v2.image()), {
+      priority: 'background',
+    })
     const encodingMs = clock.monotonicMs() - beganMs
     // The snapshot refers to the backend's state, which must therefore be on the disk first.
     await backend.commit()
@@ -164,12 +166,12 @@ export class Snapshots implements SnapshotKeeper {
   }
 
   async #sendState(message: Message): Promise<boolean> {
-    const { applier, cluster, clock, logger, transport } = this.#parts
+    const { applier, cluster, logger, scheduler, transport } = this.#parts
     const { confState, consistentIndex: index, consistentTerm: term } = applier
     try {
       // Both show the state of this moment, although writing them takes a while.
       const [data, database] = await Promise.all([
-        encodeV2Snapshot(cluster.v2.image(), clock),
+        scheduler.run(encodeV2Snapshot(cluster.v2.image()), { priority: 'raft' }),
         measuredExport(this.#parts, { lendsChunks: true }),
       ])
       const snapshot: Snapshot = { data, metadata: { confState, index, term } }

@@ -1,11 +1,15 @@
+import type { Task } from '@etcd-ts/platform'
 import { type V2Event, type V2Watcher, eventText } from '@etcd-ts/v2store'
 import type { HttpResponse } from '../http/messages.ts'
 import { setStoreHeaders } from './responses.ts'
 import { KEYS_ROOT, type KeysRequest } from './keys-request.ts'
 import type { V2Parts } from './v2-parts.ts'
 
-/** How many clients get their events in one turn. The others follow in the next, after other requests. */
-const WRITTEN_PER_TURN = 500
+/**
+ * A task writes to this many steps' worth of clients. The system calls happen after its slice, where the scheduler cannot measure
+ * them, so time alone would not bound them.
+ */
+const WRITE_STEPS_MAX = 4
 
 /** A client that waits for events of a key, and the response that carries them. */
 interface KeyWatch {
@@ -45,25 +49,24 @@ export class KeyWatches {
 
   #schedule(watch: KeyWatch): void {
     this.#ready.add(watch)
-    this.#scheduleWrites()
+    if (!this.#isScheduled) void this.#writeAll()
   }
 
-  #scheduleWrites(): void {
-    if (this.#isScheduled) return
+  async #writeAll(): Promise<void> {
     this.#isScheduled = true
-    this.#parts.clock.soon(() => {
-      this.#isScheduled = false
-      this.#writeAll()
-    })
+    while (this.#ready.size > 0) await this.#parts.scheduler.run(this.#writeSome(), { priority: 'watch' })
+    this.#isScheduled = false
   }
 
-  #writeAll(): void {
+  *#writeSome(): Task<void> {
+    const { rowsPerStep } = this.#parts.scheduler.limits
     const lines = new Map<V2Event, string>()
-    let left = WRITTEN_PER_TURN
+    let written = 0
     for (const watch of this.#ready) {
-      if (left-- === 0) return this.#scheduleWrites()
       this.#ready.delete(watch)
       this.#write(watch, lines)
+      if (++written === WRITE_STEPS_MAX * rowsPerStep) return
+      if (written % rowsPerStep === 0) yield
     }
   }
 

@@ -1,15 +1,19 @@
 import assert from 'node:assert/strict'
-import { systemClock } from '@etcd-ts/platform'
+import { Scheduler, systemClock } from '@etcd-ts/platform'
 import type { PeerEndpointsParts } from '../endpoints.ts'
 
 /** Stubs for tests that use neither the lease endpoints nor the snapshot request endpoint. */
-export const unusedParts: Pick<PeerEndpointsParts, 'leaderLeases' | 'clock' | 'memberId' | 'snapshots'> = {
+export const unusedParts: Pick<
+  PeerEndpointsParts,
+  'leaderLeases' | 'clock' | 'scheduler' | 'memberId' | 'snapshots'
+> = {
   leaderLeases: {
     renew: () => assert.fail('no lease is to be renewed'),
     renewMany: () => assert.fail('no leases are to be renewed'),
     timeToLive: () => assert.fail('no lease is to be asked about'),
   },
   clock: systemClock,
+  scheduler: new Scheduler(systemClock),
   memberId: 1n,
   snapshots: { deliver: () => assert.fail('nobody needs the state') },
 }

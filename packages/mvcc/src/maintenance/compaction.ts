@@ -1,0 +1,246 @@
+import { ApiError } from '@etcd-ts/api'
+import type { Limits, Scheduler, Task } from '@etcd-ts/platform'
+import type { KeyIndex } from '../index/key-index.ts'
+import type { RevisionPins } from '../read/pins.ts'
+import type { HashKvResult } from '../results.ts'
+import { KeyValueReader } from '../rows/key-value.ts'
+import { isTombstoneKey, readMain, readSub, revisionKey } from '../rows/revision-key.ts'
+import type { Rows } from '../rows/rows.ts'
+import { scanRows } from '../rows/scan.ts'
+import { COMPACTION_BATCH_ROWS, COMPACTION_PAUSE_MS, type MvccStoreOptions } from '../store-options.ts'
+import { HistoryHash, leftBy } from './hash.ts'
+import type { Mutex } from './mutex.ts'
+import { FINISHED, type Restored, SCHEDULED } from './restore.ts'
+
+/** So many hashes taken by compactions are remembered. */
+const REMEMBERED_HASHES_MAX = 10
+/** The backend hands all rows of a commit to LMDB in one event-loop iteration, so a compaction commits after this many. */
+const COMMIT_ROWS = 2000
+/**
+ * A compaction waits for watchers for this long after its request at most. If they cannot keep up with the writes, each
+ * compaction would otherwise wait longer than the last, until the database is full.
+ */
+export const WATCHER_WAIT_MS_MAX = 60_000
+
+/** The compactions of a store, which run in the background, one after the other. */
+export class Compactions {
+  readonly #options: MvccStoreOptions
+  readonly #scheduler: Scheduler
+  /** Keeps a compaction from changing rows or the index while a hash reads them. */
+  readonly #mutex: Mutex
+  readonly #pins: RevisionPins
+  #rows!: Rows
+  /** Aborts when the rows are not those of the store any more, or it is closing. */
+  #signal!: AbortSignal
+  #isClosing = false
+  #scheduled = -1
+  #finished = -1
+  #last: Promise<void> = Promise.resolve()
+  /** In the order of their revisions. */
+  #hashes: HashKvResult[] = []
+  /** Revisions below this one cannot be read; -1 before the first compaction. */
+  revision = -1
+  /** No read of the history may begin below this revision, or -1. It is below `revision` while compactions wait for readers. */
+  retainedRevision = -1
+
+  constructor(options: MvccStoreOptions, scheduler: Scheduler, mutex: Mutex, pins: RevisionPins) {
+    this.#options = options
+    this.#scheduler = scheduler
+    this.#mutex = mutex
+    this.#pins = pins
+  }
+
+  /** Works on `rows` from now on. @param signal aborts when others take their place, or the store is closing */
+  adopt(rows: Rows, { scheduled, finished }: Restored, signal: AbortSignal): void {
+    this.#rows = rows
+    this.#signal = signal
+    this.revision = Math.max(scheduled, finished)
+    this.retainedRevision = this.revision
+    this.#scheduled = scheduled
+    this.#finished = finished
+    this.#hashes = []
+  }
+
+  /** Continues a compaction that was interrupted. */
+  resume(): void {
+    if (!this.isDone) void this.#runLater(this.#scheduled, this.#finished, false)
+  }
+
+  /** Whether the last compaction has finished. */
+  get isDone(): boolean {
+    return this.#scheduled <= this.#finished
+  }
+
+  /** The hashes of the last ten compactions since the start, oldest first. */
+  get hashes(): readonly HashKvResult[] {
+    return this.#hashes
+  }
+
+  /**
+   * Makes revisions below `revision` unreadable at once, and removes their rows in the background.
+   *
+   * @returns a promise that resolves when the rows are removed durably, unless the program ends before that
+   * @throws ApiError `compacted`
+   */
+  compact(revision: bigint): Promise<void> {
+    if (revision <= this.revision) throw new ApiError('compacted')
+    const target = Number(revision)
+    const previous = this.revision
+    const previousIsDone = this.#scheduled === this.#finished
+    this.revision = target
+    this.#scheduled = target
+    this.#rows.backend.put('meta', SCHEDULED, revisionKey(target))
+    const signal = this.#signal
+    const done = this.#runLater(target, previous, previousIsDone).catch(async (error: unknown) => {
+      // Rows that replaced those that it was asked for were asked to be compacted, too.
+      if (error !== signal.reason || this.#isClosing) throw error
+      await this.#last
+      if (this.#isClosing) throw error
+    })
+    done.catch(() => undefined) // who asked need not wait
+    return done
+  }
+
+  /** @param remember the hash stands for the whole history since `previous` */
+  #runLater(revision: number, previous: number, remember: boolean): Promise<void> {
+    const { clock } = this.#options
+    const signal = this.#signal
+    const rows = this.#rows
+    const overdueMs = clock.monotonicMs() + WATCHER_WAIT_MS_MAX
+    const done = this.#last.then(async () => {
+      await this.#waitForReaders(revision, overdueMs, signal)
+      const startedMs = clock.monotonicMs()
+      await rows.index.deletions.written(revision, signal)
+      const kept = await this.#run(leftBy(rows.index, revision), signal)
+      const hash = new HistoryHash(rows.index, revision, previous, kept)
+      const removedRows = await this.#removeRows(rows, revision, hash, signal)
+      let indexPauseMs = 0
+      await this.#run(compactIndex(rows.index, revision, this.#scheduler.limits), signal, (tookMs) => {
+        indexPauseMs = Math.max(indexPauseMs, tookMs)
+      })
+      signal.throwIfAborted()
+      rows.backend.put('meta', FINISHED, revisionKey(revision))
+      await rows.backend.commit()
+      if (rows !== this.#rows) throw signal.reason
+      this.#finished = revision
+      if (remember) this.#remember({ hash: hash.value, revision, compactRevision: previous })
+      const tookMs = clock.monotonicMs() - startedMs
+      this.#options.onCompacted?.({ revision, tookMs, removedRows, indexPauseMs })
+    })
+    this.#last = done.catch((error: unknown) => {
+      if (error !== signal.reason) this.#options.onFailed(error)
+    })
+    return done
+  }
+
+  /**
+   * Waits until no pin is below `revision`. At `overdueMs` it raises `retainedRevision` regardless, which ends the watchers' pin.
+   * The remaining pins belong to reads, which end by themselves.
+   */
+  async #waitForReaders(revision: number, overdueMs: number, signal: AbortSignal): Promise<void> {
+    const { clock } = this.#options
+    const pins = this.#pins
+    signal.throwIfAborted()
+    const timer = clock.setTimer(overdueMs - clock.monotonicMs(), () => {
+      if (!signal.aborted) this.retainedRevision = revision
+      pins.changed.notify()
+    })
+    try {
+      while (pins.hasAnyBelow(revision)) await pins.changed.wait(signal)
+      signal.throwIfAborted()
+      this.retainedRevision = revision
+    } finally {
+      timer.cancel()
+    }
+  }
+
+  /** Removes the unreadable rows, with the configured pause after each batch. @returns their number */
+  async #removeRows(rows: Rows, revision: number, hash: HistoryHash, signal: AbortSignal): Promise<number> {
+    const options = this.#options
+    const { compactionBatchRows = COMPACTION_BATCH_ROWS, compactionPauseMs = COMPACTION_PAUSE_MS } = options
+    const batchRows = compactionBatchRows > 0 ? compactionBatchRows : Infinity
+    const removal = new RowRemoval(rows, revision, hash, this.#scheduler.limits)
+    let committedRows = 0
+    for (let left = batchRows; ;) {
+      const rowsMax = Math.min(left, COMMIT_ROWS)
+      const hasMore = await this.#run(removal.next(rowsMax), signal, (ms) => options.onCompactionStep?.(ms))
+      if (!hasMore) return removal.removedRows
+      const isCommitDue = removal.removedRows - committedRows >= COMMIT_ROWS
+      if (isCommitDue) committedRows = removal.removedRows
+      const isPauseDue = rowsMax === left && compactionPauseMs > 0
+      left = rowsMax === left ? batchRows : left - rowsMax
+      await Promise.all([
+        isCommitDue && rows.backend.commit(),
+        // oxlint-disable-next-line no-restricted-properties -- the pause that --compaction-sleep-interval asks for
+        isPauseDue && options.clock.sleep(compactionPauseMs, signal),
+      ])
+    }
+  }
+
+  #run<Result>(task: Task<Result>, signal: AbortSignal, onSlice?: (tookMs: number) => void): Promise<Result> {
+    return this.#mutex.run(() => this.#scheduler.run(task, { priority: 'background', signal, onSlice }))
+  }
+
+  #remember(hash: HashKvResult): void {
+    this.#hashes.push(hash)
+    if (this.#hashes.length > REMEMBERED_HASHES_MAX) this.#hashes.shift()
+  }
+
+  /** Resolves when the compaction under way has stopped; the signal must have aborted. It continues when the store is opened again. */
+  async close(): Promise<void> {
+    this.#isClosing = true
+    await this.#last
+  }
+}
+
+/** Removes the rows that a compaction makes unreadable, and adds every row that it scans to the compaction's hash. */
+class RowRemoval {
+  readonly #rows: Rows
+  readonly #revision: number
+  readonly #hash: HistoryHash
+  readonly #limits: Limits
+  readonly #reader = new KeyValueReader()
+  #from: Uint8Array = new Uint8Array(0)
+  removedRows = 0
+
+  constructor(rows: Rows, revision: number, hash: HistoryHash, limits: Limits) {
+    this.#rows = rows
+    this.#revision = revision
+    this.#hash = hash
+    this.#limits = limits
+  }
+
+  /** Scans the next `rowsMax` rows. @returns whether rows are left */
+  *next(rowsMax: number): Task<boolean> {
+    const { backend } = this.#rows
+    const range = { bucket: 'key', from: this.#from, to: revisionKey(this.#revision + 1), rowsMax } as const
+    const unreadable: Uint8Array[] = []
+    const next = yield* scanRows(backend, range, this.#limits, (key, value) => {
+      this.#hash.add(key, value)
+      if (this.#isUnreadable(key, value)) unreadable.push(new Uint8Array(key))
+    })
+    for (const key of unreadable) {
+      backend.delete('key', key)
+      if (++this.removedRows % this.#limits.rowsPerStep === 0) yield
+    }
+    if (next !== undefined) this.#from = next
+    return next !== undefined
+  }
+
+  #isUnreadable(key: Uint8Array, value: Uint8Array): boolean {
+    const { index } = this.#rows
+    const reader = this.#reader
+    reader.readKey(value)
+    const id = index.find(value, reader.keyAt, reader.keyLength)
+    const main = readMain(key)
+    // A tombstone below the compaction revision is removed together with the generation that it ended.
+    if (id === 0 || (isTombstoneKey(key) && main < this.#revision)) return true
+    return !index.survives(id, main, readSub(key), this.#revision)
+  }
+}
+
+/** Drops compacted revisions and deleted keys from the index, then merges the nodes that this has left sparse. */
+function* compactIndex(index: KeyIndex, revision: number, { rowsPerStep }: Limits): Task<void> {
+  for (let id = 1; id !== 0; id = index.compact(id, rowsPerStep, revision)) yield
+  for (let place = index.tidy(0); place !== undefined; place = index.tidy(place)) yield
+}

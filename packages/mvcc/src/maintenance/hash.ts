@@ -1,0 +1,133 @@
+import { ApiError } from '@etcd-ts/api'
+import { type Backend, type RowReader, bucketNames } from '@etcd-ts/backend'
+import { type Limits, type Scheduler, type Task, crc32c } from '@etcd-ts/platform'
+import type { KeyIndex } from '../index/key-index.ts'
+import { TOMBSTONE_BIT } from '../index/revision-history.ts'
+import { toBound } from '../read/range.ts'
+import type { HashKvResult } from '../results.ts'
+import { KeyValueReader } from '../rows/key-value.ts'
+import { isTombstoneKey, readMain, readSub, revisionKey } from '../rows/revision-key.ts'
+import { scanRows } from '../rows/scan.ts'
+
+const NAME = Buffer.from('key')
+/** Rows of `meta` that differ between members with the same data. */
+const UNHASHED_META = new Set(['consistent_index', 'term', 'stateInDoubt'])
+
+/** Which rows below the compaction revision a hash covers. */
+export interface KeepRule {
+  /** Nothing is kept; then the hash covers what the compaction left, whether it can be read or not. */
+  readonly isEmpty: boolean
+  keeps(id: number, main: number, sub: number): boolean
+}
+
+/** The rows that a reader at `revision` sees. */
+function* visibleAt(index: KeyIndex, revision: number): Task<KeepRule> {
+  return {
+    isEmpty: !(yield* index.hasAnyAt(revision, false)),
+    keeps: (id, main, sub) => index.isVisible(id, main, sub, revision),
+  }
+}
+
+/** The rows that a compaction at `revision` leaves. */
+export function* leftBy(index: KeyIndex, revision: number): Task<KeepRule> {
+  return {
+    isEmpty: !(yield* index.hasAnyAt(revision, true)),
+    keeps: (id, main, sub) => index.survives(id, main, sub % TOMBSTONE_BIT, revision),
+  }
+}
+
+/**
+ * Computes the CRC-32C of the history up to a revision. Members with the same history get the same hash. A compaction removes
+ * rows at a different time on each member, so below the compaction revision only the rows count that the compaction keeps.
+ *
+ * The hash is etcd's: it covers the same rows in the same order.
+ */
+export class HistoryHash {
+  readonly #index: KeyIndex
+  readonly #revision: number
+  readonly #compacted: number
+  readonly #kept: KeepRule
+  readonly #reader = new KeyValueReader()
+  #crc = crc32c(NAME)
+
+  constructor(index: KeyIndex, revision: number, compacted: number, kept: KeepRule) {
+    this.#index = index
+    this.#revision = revision
+    this.#compacted = compacted
+    this.#kept = kept
+  }
+
+  /** Takes a row of the bucket `key`; rows come in the order of their keys. */
+  add(key: Uint8Array, value: Uint8Array): void {
+    const main = readMain(key)
+    if (main > this.#revision) return
+    if (main <= this.#compacted) {
+      const isTombstone = isTombstoneKey(key)
+      if (isTombstone && main === this.#compacted) return
+      if (!this.#isKept(main, isTombstone, key, value)) return
+    }
+    this.#crc = crc32c(value, 0, value.length, crc32c(key, 0, key.length, this.#crc))
+  }
+
+  #isKept(main: number, isTombstone: boolean, key: Uint8Array, value: Uint8Array): boolean {
+    const reader = this.#reader
+    reader.readKey(value)
+    const id = this.#index.find(value, reader.keyAt, reader.keyLength)
+    if (id === 0) return false
+    // With nothing to keep etcd takes every row that is there: those that the compaction has left, once it is done.
+    if (this.#kept.isEmpty) return this.#index.survives(id, main, readSub(key), this.#compacted)
+    return this.#kept.keeps(id, main, isTombstone ? readSub(key) + TOMBSTONE_BIT : readSub(key))
+  }
+
+  get value(): number {
+    return this.#crc
+  }
+}
+
+/** Computes the CRC-32C of the whole backend, the answer of the Maintenance service's Hash. */
+export async function hashBackend(backend: Backend, scheduler: Scheduler): Promise<number> {
+  const view = await backend.snapshot()
+  try {
+    return await scheduler.run(hashBuckets(view, scheduler.limits), { priority: 'background' })
+  } finally {
+    view.close()
+  }
+}
+
+function* hashBuckets(reader: RowReader, limits: Limits): Task<number> {
+  let crc = 0
+  for (const bucket of bucketNames) {
+    crc = crc32c(Buffer.from(bucket), 0, bucket.length, crc)
+    yield* scanRows(reader, { bucket }, limits, (key, value) => {
+      if (bucket === 'meta' && UNHASHED_META.has(Buffer.from(key).toString('latin1'))) return
+      crc = crc32c(value, 0, value.length, crc32c(key, 0, key.length, crc))
+    })
+  }
+  return crc
+}
+
+/**
+ * Computes the hash of the history up to a revision; 0 means the newest one.
+ *
+ * @throws ApiError `futureRevision`, `compacted`; the signal's reason
+ */
+export async function hashHistory(
+  { backend, index }: { readonly backend: RowReader; readonly index: KeyIndex },
+  asked: bigint,
+  { current, compacted }: { readonly current: number; readonly compacted: number },
+  scheduler: Scheduler,
+  signal: AbortSignal,
+): Promise<HashKvResult> {
+  if (asked > 0n && asked < compacted) throw new ApiError('compacted')
+  if (asked > current) throw new ApiError('futureRevision')
+  const revision = asked === 0n ? current : toBound(asked)
+  function* compute(): Task<HashKvResult> {
+    const hash = new HistoryHash(index, revision, compacted, yield* visibleAt(index, revision))
+    // A negative revision has no rows, so its hash is that of the empty history.
+    const to = revisionKey(Math.max(0, revision + 1))
+    yield* scanRows(backend, { bucket: 'key', to }, scheduler.limits, (key, value) => hash.add(key, value))
+    return { hash: hash.value, revision, compactRevision: compacted }
+  }
+  await index.deletions.written(revision, signal)
+  return scheduler.run(compute(), { priority: 'background', signal })
+}

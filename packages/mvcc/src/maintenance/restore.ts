@@ -1,0 +1,104 @@
+import type { RowCursor, RowReader } from '@etcd-ts/backend'
+import { BYTES_PER_ROW, type Limits, type Task } from '@etcd-ts/platform'
+import type { KeyIndex } from '../index/key-index.ts'
+import { ROW_LENGTH } from '../index/key-table.ts'
+import type { LeaseIndex } from '../lease-index.ts'
+import { KeyValueReader } from '../rows/key-value.ts'
+import { TOMBSTONE_BYTES, checkRevisionKey, readMain, readSub } from '../rows/revision-key.ts'
+
+/** Rows of the bucket `meta`: the revision of the newest compaction that was asked for, and of the newest done. */
+export const SCHEDULED = Buffer.from('scheduledCompactRev')
+export const FINISHED = Buffer.from('finishedCompactRev')
+
+/** The facts about a store that its backend records. */
+export interface Restored {
+  readonly revision: number
+  /** Revision of the newest compaction that was asked for, -1 for none. */
+  readonly scheduled: number
+  /** Revision of the newest compaction that was done, -1 for none. */
+  readonly finished: number
+}
+
+/** The rows of a backend contradict each other or cannot be read, so the store cannot be opened. */
+export class DamagedRowsError extends Error {
+  override readonly name = 'DamagedRowsError'
+}
+
+export function compactionRevision(reader: RowReader, name: Uint8Array): number {
+  const row = reader.get('meta', name)
+  if (row === undefined) return -1
+  checkRevisionKey(row)
+  return readMain(row)
+}
+
+/**
+ * Builds `index`, which is empty, from the rows of a backend.
+ *
+ * @throws DamagedRowsError
+ */
+export function* restoreRows(reader: RowReader, index: KeyIndex, limits: Limits): Task<Restored> {
+  try {
+    const newest = yield* restoreIndex(reader, index, limits)
+    const scheduled = compactionRevision(reader, SCHEDULED)
+    const finished = compactionRevision(reader, FINISHED)
+    // A compaction may have removed the newest row, a deletion; and one that was not finished may be at the newest.
+    return { revision: Math.max(1, newest, scheduled, finished), scheduled, finished }
+  } catch (cause) {
+    const reason = cause instanceof Error ? cause.message : String(cause)
+    throw new DamagedRowsError(`cannot read the stored keys: ${reason}`, { cause })
+  }
+}
+
+/** @returns the newest revision */
+function* restoreIndex(rows: RowReader, index: KeyIndex, { rowsPerStep }: Limits): Task<number> {
+  const reader = new KeyValueReader()
+  const row = rows.allRows('key')
+  let main = 0
+  try {
+    // A large row counts as several rows: it takes longer to read.
+    for (let work = 0; row.next();) {
+      main = restoreRow(row, reader, index)
+      work += Math.max(1, (row.end - row.valueAt) / BYTES_PER_ROW)
+      if (work < rowsPerStep) continue
+      work = 0
+      yield
+    }
+    return main
+  } finally {
+    row.close()
+  }
+}
+
+/** @returns the revision that the row belongs to */
+function restoreRow(
+  { bytes, keyAt, valueAt, end }: RowCursor,
+  reader: KeyValueReader,
+  index: KeyIndex,
+): number {
+  checkRevisionKey(bytes, keyAt, valueAt)
+  const main = readMain(bytes, keyAt)
+  const sub = readSub(bytes, keyAt)
+  reader.read(bytes, valueAt, end) // a row without a value stands for a revision that a restored backup skipped
+  const id = index.findOrAdd(bytes, reader.keyAt, reader.keyLength)
+  if (valueAt - keyAt === TOMBSTONE_BYTES) {
+    index.tombstone(id, main, sub)
+    if (index.table.hasLease(id)) index.setLease(id, 0n)
+  } else {
+    index.put(id, main, sub, reader.createRevision, reader.version)
+    index.table.setWord(id, ROW_LENGTH, end - valueAt)
+    if (reader.lease !== 0n || index.table.hasLease(id)) index.setLease(id, reader.lease)
+  }
+  return main
+}
+
+/** Tells the lessor which keys hang on its leases. */
+export function* attachLeases(index: KeyIndex, leases: LeaseIndex, { rowsPerStep }: Limits): Task<void> {
+  const { table } = index
+  for (let id = 1; id < table.idEnd; id++) {
+    if (id % rowsPerStep === 0) yield
+    if (!table.hasLease(id)) continue
+    const lease = table.lease(id)
+    if (leases.has(lease)) leases.attach(lease, index.keyOf(id))
+    else index.setLease(id, 0n)
+  }
+}

@@ -1,0 +1,108 @@
+/** Work on the rows of a store that no member has open. */
+import { mvccpb } from '@etcd-ts/api'
+import type { Row, RowReader } from '@etcd-ts/backend'
+import { type Clock, type Random, Scheduler } from '@etcd-ts/platform'
+import { KeyIndex } from '../index/key-index.ts'
+import type { HashKvResult } from '../results.ts'
+import { keyValueSize, tombstoneSize, writeKeyValue, writeTombstone } from '../rows/key-value.ts'
+import {
+  TOMBSTONE_BYTES,
+  checkRevisionKey,
+  isTombstoneKey,
+  readMain,
+  revisionKey,
+  writeTombstoneKey,
+} from '../rows/revision-key.ts'
+import { hashHistory } from './hash.ts'
+import { FINISHED, SCHEDULED, compactionRevision, restoreRows } from './restore.ts'
+
+/**
+ * Computes what the member with these rows would answer to HashKV. Nothing is changed.
+ *
+ * @param revision 0 for the newest
+ * @param compacted the newest compaction of that member, if it is newer than that of the rows
+ * @throws ApiError `compacted`, `futureRevision`; DamagedRowsError
+ */
+export async function hashStoredHistory(
+  rows: RowReader,
+  revision: bigint,
+  { clock, random }: { readonly clock: Clock; readonly random: Random },
+  compacted = -1,
+): Promise<HashKvResult> {
+  const index = new KeyIndex(random.bytes(8))
+  const { signal } = new AbortController()
+  const scheduler = new Scheduler(clock)
+  const found = await scheduler.run(restoreRows(rows, index, scheduler.limits), { priority: 'request' })
+  const view = { current: found.revision, compacted: Math.max(found.scheduled, found.finished, compacted) }
+  return hashHistory({ backend: rows, index }, revision, view, scheduler, signal)
+}
+
+/** The newest revision that a row of `rows` has; 0 for none. */
+export function newestRevision(rows: RowReader): number {
+  let low = 0
+  let high = Number.MAX_SAFE_INTEGER
+  while (low < high) {
+    const middle = high - Math.floor((high - low) / 2)
+    const found = firstRevisionFrom(rows, middle)
+    if (found === undefined) high = middle - 1
+    else low = found
+  }
+  return low
+}
+
+/** The revision of a store that is opened on `rows`, where a compaction may have removed the newest one. */
+export function storeRevision(rows: RowReader): number {
+  const compacted = [SCHEDULED, FINISHED].map((name) => compactionRevision(rows, name))
+  return Math.max(1, newestRevision(rows), ...compacted)
+}
+
+function firstRevisionFrom(rows: RowReader, revision: number): number | undefined {
+  let found: number | undefined
+  rows.scan('key', revisionKey(revision), undefined, (key) => {
+    found = readMain(key)
+    return false
+  })
+  return found
+}
+
+/** The revision that a row of the bucket `key` belongs to. @throws RevisionKeyError */
+export function revisionOf(key: Uint8Array): number {
+  checkRevisionKey(key)
+  return readMain(key)
+}
+
+/** Whether a row of the bucket `key` is a deletion. @throws RevisionKeyError */
+export function isDeletion(key: Uint8Array): boolean {
+  checkRevisionKey(key)
+  return isTombstoneKey(key)
+}
+
+/**
+ * Makes the rows with which `revision` becomes the newest revision, and all before it count as compacted. Clients of a state that
+ * a backup has replaced then learn that the history they know is gone, and never see a revision twice.
+ *
+ * @returns a row for the bucket `key`, after all others there, and one for `meta`
+ */
+export function skipTo(revision: number): { readonly key: Row; readonly meta: Row } {
+  if (!Number.isSafeInteger(revision)) throw new Error(`revision ${revision} is too high`)
+  return { key: [revisionKey(revision), new Uint8Array(0)], meta: [SCHEDULED, revisionKey(revision)] }
+}
+
+/**
+ * Makes the row that a change has in the bucket `key` of every member.
+ *
+ * @param place of the change among those of its revision, from 0 on
+ */
+export function rowOfChange(type: mvccpb.EventType, kv: mvccpb.KeyValue, place: number): Row {
+  const { key, value, createRevision, modRevision, version, lease } = kv
+  if (type === mvccpb.EventType.DELETE) {
+    const row: Row = [new Uint8Array(TOMBSTONE_BYTES), new Uint8Array(tombstoneSize(key.length))]
+    writeTombstoneKey(row[0], 0, modRevision, place)
+    writeTombstone(row[1], 0, key)
+    return row
+  }
+  const size = keyValueSize(key.length, createRevision, modRevision, version, value.length, lease)
+  const bytes = new Uint8Array(size)
+  writeKeyValue(bytes, 0, key, createRevision, modRevision, version, value, lease)
+  return [revisionKey(modRevision, place), bytes]
+}

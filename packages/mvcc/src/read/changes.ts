@@ -1,0 +1,142 @@
+import type { Task } from '@etcd-ts/platform'
+import type { Change } from '../results.ts'
+import { KeyValueReader, deletedKeyValue, latin1 } from '../rows/key-value.ts'
+import { isTombstoneKey, readMain, revisionKey } from '../rows/revision-key.ts'
+import type { Rows } from '../rows/rows.ts'
+
+/** Limits how much history a call reads. */
+export interface ChangeLimits {
+  /** Number of changes that are read. */
+  readonly rowsMax: number
+  /** Number and bytes of the changes that are wanted. */
+  readonly changesMax: number
+  readonly bytesMax: number
+}
+
+/** Receives the changes of a revision, in the order in which they were made, after the transaction has ended. */
+export type ChangeListener = (revision: number, changes: readonly Change[]) => void
+
+/** Is told of revisions that have too many changes for a list. `readChanges` reads them in steps. */
+export interface ManyChangesListener {
+  made(): void
+  /** The changes can be read now, which may be later. */
+  readable(): void
+}
+
+/** Takes a revision with very many wanted changes in parts, so that nobody has an object for each of them at once. */
+export interface PartsListener {
+  /** A revision is large if it has more wanted changes than this. It is the only one that its call reads. */
+  readonly changesMax: number
+  /** Receives the next changes of the revision. */
+  take(revision: number, changes: readonly Change[]): Task<void>
+}
+
+const reader = new KeyValueReader()
+
+/** Changes of a revision that somebody wants. */
+interface Found {
+  readonly revision: number
+  readonly changes: Change[]
+}
+
+/** Reads a piece of history. It always consists of whole revisions. */
+export class ChangeReading {
+  readonly #rows: Rows
+  readonly #limits: ChangeLimits
+  readonly #isWanted: (key: string) => boolean
+  readonly #parts: PartsListener | undefined
+  readonly #copies = new RowCopies()
+  readonly found: Found[] = []
+  /** The revision that is being read, and whether the piece ends with it. */
+  #main = 0
+  #isFull = false
+  /** Whether that revision is handed over in parts. */
+  #isLarge = false
+  #seen = 0
+  #count = 0
+  #bytes = 0
+
+  constructor(rows: Rows, limits: ChangeLimits, isWanted: (key: string) => boolean, parts?: PartsListener) {
+    this.#rows = rows
+    this.#limits = limits
+    this.#isWanted = isWanted
+    this.#parts = parts
+  }
+
+  /**
+   * Reads the revisions `from` to `to`, oldest first.
+   *
+   * @returns the revision to continue from
+   */
+  *read(from: number, to: number, rowsPerStep: number): Task<number> {
+    const end = revisionKey(to + 1)
+    for (let start: Uint8Array | undefined = revisionKey(from); start !== undefined;) {
+      const first: Uint8Array = start
+      let rows = 0
+      start = undefined
+      this.#rows.backend.scan('key', first, end, (key, value) => {
+        if (rows++ >= rowsPerStep) start = new Uint8Array(key)
+        return start === undefined && this.#add(key, value)
+      })
+      const last = this.found.at(-1)
+      const parts = this.#parts
+      if (last !== undefined && parts !== undefined) {
+        this.#isLarge ||= last.revision === this.#main && last.changes.length > parts.changesMax
+        if (this.#isLarge) {
+          this.found.pop()
+          if (this.found.length > 0) return last.revision
+          yield* parts.take(last.revision, last.changes)
+        }
+      }
+      if (this.#isFull) return this.#main
+      if (start !== undefined) yield
+    }
+    return to + 1
+  }
+
+  /** @returns false when the piece is large enough, and a row is the first of a new revision */
+  #add(key: Uint8Array, value: Uint8Array): boolean {
+    if (value.length === 0) return true // a revision that a restored backup skipped
+    const revision = readMain(key)
+    if (revision !== this.#main) {
+      const { rowsMax, changesMax, bytesMax } = this.#limits
+      this.#main = revision
+      this.#isFull =
+        this.#isLarge || this.#seen >= rowsMax || this.#count >= changesMax || this.#bytes >= bytesMax
+      if (this.#isFull) return false
+    }
+    this.#seen++
+    reader.readKey(value)
+    const { keyAt, keyLength } = reader
+    if (!this.#isWanted(latin1(value, keyAt, keyAt + keyLength))) return true
+    this.#count++
+    this.#bytes += value.length
+    let last = this.found.at(-1)
+    if (last?.revision !== revision) this.found.push((last = { revision, changes: [] }))
+    last.changes.push(
+      isTombstoneKey(key)
+        ? { deleted: true, kv: deletedKeyValue(value.subarray(keyAt, keyAt + keyLength), revision) }
+        : { deleted: false, kv: this.#copies.copy(value) },
+    )
+    return true
+  }
+}
+
+const CHUNK_BYTES = 64 * 1024
+
+/** Copies of rows, side by side in chunks: a buffer for each would cost more than the copying. */
+class RowCopies {
+  #chunk: Buffer | undefined
+  #at = 0
+
+  copy(row: Uint8Array): Uint8Array {
+    const { length } = row
+    if (length > CHUNK_BYTES / 4) return new Uint8Array(row)
+    if (this.#chunk === undefined || this.#at + length > CHUNK_BYTES) {
+      this.#chunk = Buffer.allocUnsafeSlow(CHUNK_BYTES)
+      this.#at = 0
+    }
+    this.#chunk.set(row, this.#at)
+    return this.#chunk.subarray(this.#at, (this.#at += length))
+  }
+}

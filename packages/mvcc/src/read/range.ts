@@ -1,0 +1,364 @@
+import { ApiError, etcdserverpb } from '@etcd-ts/api'
+import { BYTES_PER_ROW, ROWS_PER_STEP, SortedRuns, type Task } from '@etcd-ts/platform'
+import type { Pairs, RangeResult } from '../results.ts'
+import type { KeyRange } from '../index/leaf-ranges.ts'
+import { KeyValueReader } from '../rows/key-value.ts'
+import { KVS_TAG, PREV_KVS_TAG, PackedPairs } from '../rows/packed-pairs.ts'
+import { CACHED_RANGE_ROWS_MAX, type Rows } from '../rows/rows.ts'
+
+const NONE: readonly Uint8Array[] = []
+const reader = new KeyValueReader()
+
+/**
+ * The revision that a range asks for.
+ *
+ * @throws ApiError `futureRevision`, `compacted`
+ */
+export function askedRevision(asked: bigint, current: number, compacted: number): number {
+  if (asked <= 0n) return current
+  if (asked > current) throw new ApiError('futureRevision')
+  const revision = Number(asked)
+  if (revision < compacted) throw new ApiError('compacted')
+  return revision
+}
+
+/**
+ * Reads a range of keys at one revision. It finds the keys of the range, filters them by revision, sorts them, cuts them to the
+ * limit and drops their values, in this order.
+ *
+ * @param current revision of the store
+ * @param compacted its compaction revision, -1 for none
+ * @throws ApiError `futureRevision`, `compacted`
+ */
+export function readRange(
+  request: etcdserverpb.RangeRequest,
+  rows: Rows,
+  current: number,
+  compacted: number,
+): RangeResult {
+  return readSmallRange(request, rows, current, compacted, Infinity)!
+}
+
+/**
+ * Does the same as `readRange`, unless that takes long.
+ *
+ * @param rowsMax gives up when the range has many more rows than this, or large ones
+ * @returns undefined when it has given up
+ */
+export function readSmallRange(
+  request: etcdserverpb.RangeRequest,
+  rows: Rows,
+  current: number,
+  compacted: number,
+  rowsMax: number,
+): RangeResult | undefined {
+  const main = request.revision === 0n ? current : askedRevision(request.revision, current, compacted)
+  const { index } = rows
+  const { key, rangeEnd, keysOnly } = request
+  if (rangeEnd.length === 0 && !hasFilter(request)) {
+    const id = index.find(key)
+    if (id === 0 || !index.findLiveAt(id, main)) return result(current, 0, false, NONE)
+    if (request.countOnly) return result(current, 1, false, NONE)
+    const row = rows.at(id, index.main, index.sub, true)
+    return result(current, 1, false, [keysOnly ? withoutValue(row) : row])
+  }
+  if (!isInKeyOrder(request) || hasFilter(request)) return siftedRange(request, rows, main, current, rowsMax)
+  const limit = request.countOnly ? 0 : limitOf(request)
+  const count = index.collect(key, rangeEnd, main, limit, rowsMax)
+  if (count < 0) return undefined
+  const { ids, mains, subs } = index
+  let bytes = rowsMax * BYTES_PER_ROW
+  for (let i = 0; i < ids.length; i++) bytes -= index.rowLengthOf(ids[i]!)
+  if (bytes < 0) return undefined
+  const keep = ids.length <= CACHED_RANGE_ROWS_MAX
+  const kvs: Uint8Array[] = []
+  for (let i = 0; i < ids.length; i++) {
+    const row = rows.at(ids[i]!, mains[i]!, subs[i]!, keep)
+    kvs.push(keysOnly ? withoutValue(row) : row)
+  }
+  return result(current, count, count > limit && !request.countOnly, kvs)
+}
+
+function siftedRange(
+  request: etcdserverpb.RangeRequest,
+  rows: Rows,
+  main: number,
+  current: number,
+  rowsMax: number,
+): RangeResult | undefined {
+  const { key, rangeEnd } = request
+  if (rangeEnd.length > 0 && rows.index.collect(key, rangeEnd, main, Infinity, rowsMax) < 0) return undefined
+  const kvs: Uint8Array[] = []
+  const take: TakeRow = (id, at, sub) => {
+    const row = rows.at(id, at, sub, kvs.length < CACHED_RANGE_ROWS_MAX)
+    kvs.push(request.keysOnly ? withoutValue(row) : row)
+    return row.length
+  }
+  const steps = readInSteps(request, rows, main, take)
+  for (let rowsRead = 0; rowsRead <= rowsMax; rowsRead += ROWS_PER_STEP) {
+    const next = steps.next()
+    if (next.done === true) return result(current, next.value.count, next.value.more, kvs)
+  }
+  return undefined
+}
+
+/** Does the same as `readRange`, in steps. Compactions have to wait until it ends. */
+export function* readRangeInSteps(
+  request: etcdserverpb.RangeRequest,
+  rows: Rows,
+  current: number,
+  compacted: number,
+  rowsPerStep: number,
+): Task<RangeResult<Pairs>> {
+  const small = readSmallRange(request, rows, current, compacted, rowsPerStep)
+  if (small !== undefined) return small
+  const main = askedRevision(request.revision, current, compacted)
+  return yield* readPacked(request, rows, current, main, { rowsPerStep })
+}
+
+/**
+ * Reads a range of any size in steps.
+ *
+ * @param current revision of the store
+ * @param main revision of the range
+ */
+export function* readPacked(
+  request: etcdserverpb.RangeRequest,
+  rows: Rows,
+  current: number,
+  main: number,
+  options: StepOptions,
+): Task<RangeResult<PackedPairs>> {
+  const kvs = new PackedPairs(KVS_TAG)
+  const take: TakeRow = (id, at, sub) => {
+    if (!request.keysOnly) return rows.pack(id, at, sub, kvs)
+    const row = rows.peek(id, at, sub)
+    kvs.push(withoutValue(row))
+    return row.length
+  }
+  const { count, more } = yield* readInSteps(request, rows, main, take, options)
+  return { kind: 'range', revision: current, count, more, kvs }
+}
+
+function result(revision: number, count: number, more: boolean, kvs: readonly Uint8Array[]): RangeResult {
+  return { kind: 'range', revision, count, more, kvs }
+}
+
+function withoutValue(row: Uint8Array): Uint8Array {
+  reader.read(row)
+  return reader.withoutValue()
+}
+
+const { SortOrder, SortTarget } = etcdserverpb
+
+/** A step ends at the latest when the rows taken come to so many bytes. */
+const STEP_BYTES = 256 * 1024
+
+/** Takes the next row of an answer: the revision (main, sub) of a key. @returns its size in bytes */
+export type TakeRow = (id: number, main: number, sub: number) => number
+
+/** What an answer says beside its rows. */
+export interface RangeEnding {
+  /** Keys in the range, whatever limit and filters say. */
+  readonly count: number
+  /** Whether the limit has cut off rows. */
+  readonly more: boolean
+}
+
+/** A client's int64 where only its order among revisions matters: beyond all of them it is infinite. */
+export function toBound(value: bigint): number {
+  if (value > Number.MAX_SAFE_INTEGER) return Infinity
+  return value < -Number.MAX_SAFE_INTEGER ? -Infinity : Number(value)
+}
+
+export function limitOf({ limit }: etcdserverpb.RangeRequest): number {
+  return limit > 0n ? toBound(limit) : Infinity
+}
+
+export function hasFilter(request: etcdserverpb.RangeRequest): boolean {
+  return (
+    request.minModRevision !== 0n ||
+    request.maxModRevision !== 0n ||
+    request.minCreateRevision !== 0n ||
+    request.maxCreateRevision !== 0n
+  )
+}
+
+export function isInKeyOrder({ sortOrder, sortTarget }: etcdserverpb.RangeRequest): boolean {
+  return sortTarget === SortTarget.KEY && sortOrder !== SortOrder.DESCEND
+}
+
+export interface StepOptions {
+  /** Otherwise keys behind the limit are not counted, which takes a while if they are many. Default: true. */
+  readonly countsAll?: boolean
+  readonly rowsPerStep?: number | undefined
+}
+
+/**
+ * Finds the rows of a range at one revision, in steps: filters them by revision, sorts them, cuts them to the
+ * limit, and hands them to `take` in this order.
+ *
+ * Writes may come in between, but no compaction above `main`.
+ *
+ * @param main the revision
+ */
+export function* readInSteps(
+  request: etcdserverpb.RangeRequest,
+  rows: Rows,
+  main: number,
+  take: TakeRow,
+  { countsAll = true, rowsPerStep = ROWS_PER_STEP }: StepOptions = {},
+): Task<RangeEnding> {
+  const { index } = rows
+  const { rangeEnd } = request
+  const limit = limitOf(request)
+  const bytesPerRow = STEP_BYTES / rowsPerStep
+  const passes = filterOf(request, rows)
+  const sorting = isInKeyOrder(request) ? undefined : new Sorting(request, rows, limit)
+  let unread = keysToRead(request, limit)
+  let count = 0
+  let passed = 0
+  let bytes = 0
+  for (let from: Uint8Array | undefined = request.key; from !== undefined;) {
+    const next: Uint8Array | undefined =
+      rangeEnd.length === 0 ? undefined : index.partEnd(from, rangeEnd, rowsPerStep)
+    count +=
+      rangeEnd.length === 0
+        ? index.collectKey(from, main, unread)
+        : index.collect(from, next ?? rangeEnd, main, unread)
+    const { ids, mains, subs } = index
+    unread -= ids.length
+    for (let i = 0; i < ids.length; i++) {
+      const id = ids[i]!
+      if (!passes(id, mains[i]!, subs[i]!)) continue
+      passed++
+      if (sorting !== undefined) bytes += sorting.consider(id, mains[i]!, subs[i]!)
+      else if (passed <= limit) bytes += take(id, mains[i]!, subs[i]!) + bytesPerRow
+      if (bytes < STEP_BYTES) continue
+      bytes = 0
+      yield
+    }
+    if (sorting !== undefined) yield* sorting.sortBatch()
+    yield
+    from = countsAll || unread > 0 ? next : undefined
+  }
+  if (sorting !== undefined) {
+    for (const { id, main: at, sub } of yield* sorting.sorted()) {
+      bytes += take(id, at, sub) + bytesPerRow
+      if (bytes < STEP_BYTES) continue
+      bytes = 0
+      yield
+    }
+  }
+  return { count, more: passed > limit }
+}
+
+/** Without filters, and with no order but that of the keys, etcd reads no more keys than it has to, and sorts only these. */
+function keysToRead(request: etcdserverpb.RangeRequest, limit: number): number {
+  if (request.countOnly) return 0
+  const isCut = request.sortOrder === SortOrder.NONE || isInKeyOrder(request)
+  return isCut && !hasFilter(request) ? limit + 1 : Infinity
+}
+
+function filterOf(
+  request: etcdserverpb.RangeRequest,
+  rows: Rows,
+): (id: number, main: number, sub: number) => boolean {
+  if (!hasFilter(request)) return () => true
+  const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = request
+  const minMod = minModRevision === 0n ? -Infinity : toBound(minModRevision)
+  const maxMod = maxModRevision === 0n ? Infinity : toBound(maxModRevision)
+  const minCreate = minCreateRevision === 0n ? -Infinity : toBound(minCreateRevision)
+  const maxCreate = maxCreateRevision === 0n ? Infinity : toBound(maxCreateRevision)
+  const readsCreated = minCreateRevision !== 0n || maxCreateRevision !== 0n
+  return (id, main, sub) => {
+    if (main < minMod || main > maxMod) return false
+    if (!readsCreated) return true
+    const created = rows.createdOf(id, main, sub)
+    return created >= minCreate && created <= maxCreate
+  }
+}
+
+/** A row of the answer, and what it is sorted by: a number, or its value. */
+interface Place {
+  readonly id: number
+  readonly main: number
+  readonly sub: number
+  readonly number: number
+  value: Uint8Array
+}
+
+const NO_VALUE: Uint8Array = new Uint8Array(0)
+
+/** The sorting of an answer. What is equal stays in the order of the keys, as in etcd (whose sort keeps it so for short lists). */
+class Sorting {
+  readonly #target: etcdserverpb.SortTarget
+  readonly #rows: Rows
+  readonly #runs: SortedRuns<Place>
+  #batch: Place[] = []
+  #considered = 0
+
+  constructor({ sortTarget, sortOrder }: etcdserverpb.RangeRequest, rows: Rows, limit: number) {
+    const sign = sortOrder === SortOrder.DESCEND ? -1 : 1
+    this.#target = sortTarget
+    this.#rows = rows
+    this.#runs = new SortedRuns<Place>(
+      sortTarget === SortTarget.VALUE
+        ? (a, b) => sign * Buffer.compare(a.value, b.value)
+        : (a, b) => sign * (a.number - b.number),
+      limit,
+    )
+  }
+
+  /** @returns the bytes that it had to read */
+  consider(id: number, main: number, sub: number): number {
+    const place = { id, main, sub, number: this.#numberOf(id, main, sub), value: NO_VALUE }
+    if (this.#target === SortTarget.VALUE) place.value = this.#rows.peekValue(id, main, sub)
+    const { length } = place.value
+    if (this.#runs.isBeyond(place)) return length
+    if (length > 0) place.value = new Uint8Array(place.value)
+    this.#batch.push(place)
+    return length
+  }
+
+  #numberOf(id: number, main: number, sub: number): number {
+    switch (this.#target) {
+      case SortTarget.MOD:
+        return main
+      case SortTarget.CREATE:
+        return this.#rows.createdOf(id, main, sub)
+      case SortTarget.VERSION:
+        return this.#rows.versionOf(id, main, sub)
+      default:
+        return this.#considered++ // keys come in their order
+    }
+  }
+
+  *sortBatch(): Task<void> {
+    const batch = this.#batch
+    this.#batch = []
+    yield* this.#runs.add(batch)
+  }
+
+  sorted(): Task<readonly Place[]> {
+    return this.#runs.all()
+  }
+}
+
+/** The range that has the pairs of a deletion, at the revision before it. */
+export function deletedRange({ key, rangeEnd }: KeyRange): etcdserverpb.RangeRequest {
+  return etcdserverpb.RangeRequest.create({ key, rangeEnd })
+}
+
+/** Reads the pairs that a deletion has removed. @param before the revision before the deletion */
+export function* readDeletedPairs(
+  range: etcdserverpb.RangeRequest,
+  before: number,
+  rows: Rows,
+  rowsPerStep: number,
+): Task<PackedPairs> {
+  const pairs = new PackedPairs(PREV_KVS_TAG)
+  const take = (id: number, main: number, sub: number): number => rows.pack(id, main, sub, pairs)
+  yield* readInSteps(range, rows, before, take, { rowsPerStep })
+  return pairs
+}

@@ -1,0 +1,182 @@
+import type { Backend, DeferredTombstones, RowSlot } from '@etcd-ts/backend'
+import type { Scheduler, Task } from '@etcd-ts/platform'
+import type { KeyIndex } from '../index/key-index.ts'
+import { ROW, ROW_LENGTH } from '../index/key-table.ts'
+import { KeyValueReader, keyValueSize, tombstoneSize, writeKeyValue, writeTombstone } from './key-value.ts'
+import type { PackedPairs } from './packed-pairs.ts'
+import { REVISION_BYTES, TOMBSTONE_BYTES, writeRevisionKey, writeTombstoneKey } from './revision-key.ts'
+import { RowCache } from './row-cache.ts'
+
+const BUCKET = 'key'
+/** A range of more rows than this leaves the cache as it is. */
+export const CACHED_RANGE_ROWS_MAX = 1000
+
+const reader = new KeyValueReader()
+
+/** Reads and writes the bucket `key` together with its index, so that the two always agree. */
+export class Rows {
+  readonly backend: Backend
+  readonly index: KeyIndex
+  readonly #cache: RowCache
+  readonly #key = new Uint8Array(REVISION_BYTES)
+
+  constructor(backend: Backend, index: KeyIndex, cacheBytes: number) {
+    this.backend = backend
+    this.index = index
+    this.#cache = new RowCache(cacheBytes)
+  }
+
+  /**
+   * The encoded pair of the revision (main, sub) of a key.
+   *
+   * @param keep remember it for the next read
+   */
+  at(id: number, main: number, sub: number, keep: boolean): Uint8Array {
+    const cached = this.#cached(id, main, sub)
+    if (cached !== undefined) return cached
+    const row = this.#stored(main, sub)
+    if (keep && this.#isNewest(id, main, sub)) {
+      const { table } = this.index
+      this.#cache.forget(table.float(id, ROW))
+      const place = this.#cache.copy(row)
+      table.setFloat(id, ROW, place)
+      const copy = this.#cache.view(place, row.length)
+      if (copy !== undefined) return copy
+    }
+    return new Uint8Array(row)
+  }
+
+  /** The same as `at`, without a copy: the bytes are valid until the next call of the backend. */
+  peek(id: number, main: number, sub: number): Uint8Array {
+    return this.#cached(id, main, sub) ?? this.#stored(main, sub)
+  }
+
+  /** Copies a row to `pairs`. No object is made for one that is in memory. @returns its size in bytes */
+  pack(id: number, main: number, sub: number, pairs: PackedPairs): number {
+    if (this.#isNewest(id, main, sub) && this.#cache.find(this.index.table.float(id, ROW))) {
+      const { chunk, at } = this.#cache
+      const length = this.index.rowLengthOf(id)
+      pairs.push(chunk, at, at + length)
+      return length
+    }
+    const row = this.#stored(main, sub)
+    pairs.push(row)
+    return row.length
+  }
+
+  /** The value in a revision of a key, valid as long as what `peek` returns. */
+  peekValue(id: number, main: number, sub: number): Uint8Array {
+    const row = this.peek(id, main, sub)
+    reader.read(row)
+    return row.subarray(reader.valueAt, reader.valueAt + reader.valueLength)
+  }
+
+  /** The revision that created a key, of the generation that (main, sub) is in. */
+  createdOf(id: number, main: number, sub: number): number {
+    if (this.#isNewest(id, main, sub)) return this.index.createdOf(id)
+    reader.read(this.peek(id, main, sub))
+    return reader.createRevision
+  }
+
+  /** The version that a key had with (main, sub). */
+  versionOf(id: number, main: number, sub: number): number {
+    if (this.#isNewest(id, main, sub)) return this.index.versionOf(id)
+    reader.read(this.peek(id, main, sub))
+    return reader.version
+  }
+
+  #isNewest(id: number, main: number, sub: number): boolean {
+    return this.index.mainOf(id) === main && this.index.subOf(id) === sub
+  }
+
+  #cached(id: number, main: number, sub: number): Uint8Array | undefined {
+    if (!this.#isNewest(id, main, sub)) return undefined
+    const { table } = this.index
+    return this.#cache.view(table.float(id, ROW), table.word(id, ROW_LENGTH))
+  }
+
+  #stored(main: number, sub: number): Uint8Array {
+    writeRevisionKey(this.#key, 0, main, sub)
+    const row = this.backend.peek(BUCKET, this.#key)
+    if (row === undefined) throw new Error(`the row of revision ${main}/${sub} is missing`)
+    return row
+  }
+
+  /** The encoded pair of a key that can be read now. */
+  newest(id: number): Uint8Array {
+    return this.at(id, this.index.mainOf(id), this.index.subOf(id), true)
+  }
+
+  /** Writes a revision of a key. @returns the slot of its row */
+  put(
+    id: number,
+    key: Uint8Array,
+    main: number,
+    sub: number,
+    created: number,
+    version: number,
+    value: Uint8Array,
+    lease: bigint,
+  ): RowSlot {
+    const length = keyValueSize(key.length, created, main, version, value.length, lease)
+    const slot = this.backend.reserve(BUCKET, REVISION_BYTES, length)
+    writeRevisionKey(slot.bytes, slot.keyAt, main, sub)
+    writeKeyValue(slot.bytes, slot.valueAt, key, created, main, version, value, lease)
+    const { index } = this
+    this.#cache.forget(index.table.float(id, ROW))
+    index.put(id, main, sub, created, version)
+    index.table.setFloat(id, ROW, this.#cache.note(slot.bytes, slot.valueAt))
+    index.table.setWord(id, ROW_LENGTH, length)
+    return slot
+  }
+
+  /** Writes the deletion of a key. */
+  tombstone(id: number, key: Uint8Array, main: number, sub: number): void {
+    const slot = this.backend.reserve(BUCKET, TOMBSTONE_BYTES, tombstoneSize(key.length))
+    writeDeletion(slot, key, main, sub)
+    this.#cache.forget(this.index.table.float(id, ROW))
+    this.index.tombstone(id, main, sub)
+  }
+
+  /**
+   * Creates the tombstone rows for the leaves that revision `main` deleted as a whole. The backend asks for one batch at a time and
+   * commits it in the same event-loop iteration, which takes several times as long. A batch therefore ends after one slice.
+   *
+   * @param written called when the last row has been created
+   */
+  tombstonesOf(main: number, scheduler: Scheduler, written: () => void): DeferredTombstones {
+    return (reserve) => {
+      scheduler.runSlice(this.#writeTombstones(main, scheduler.limits.largeRows, reserve))
+      const hasMore = this.index.deletions.firstUnwritten(main) !== undefined
+      if (!hasMore) written()
+      return hasMore
+    }
+  }
+
+  /** Writes one leaf per step, and stops after the leaf that reaches `rowsMax`. */
+  *#writeTombstones(main: number, rowsMax: number, reserve: Backend['reserve']): Task<void> {
+    const { index } = this
+    for (let rows = 0; rows < rowsMax;) {
+      const deletion = index.deletions.firstUnwritten(main)
+      if (deletion === undefined) return
+      const ids = index.deletedBy(deletion)
+      for (let i = 0; i < ids.length; i++) {
+        const key = index.keyOf(ids[i]!)
+        writeDeletion(
+          reserve(BUCKET, TOMBSTONE_BYTES, tombstoneSize(key.length)),
+          key,
+          main,
+          deletion.sub + i,
+        )
+      }
+      rows += ids.length
+      index.deletions.finish(deletion)
+      yield
+    }
+  }
+}
+
+function writeDeletion(slot: RowSlot, key: Uint8Array, main: number, sub: number): void {
+  writeTombstoneKey(slot.bytes, slot.keyAt, main, sub)
+  writeTombstone(slot.bytes, slot.valueAt, key)
+}

@@ -1,0 +1,196 @@
+import { etcdserverpb } from '@etcd-ts/api'
+import type { Limits, Task } from '@etcd-ts/platform'
+import { CREATED, MAIN, VERSION } from '../index/key-table.ts'
+import type { NumberField } from '../index/leaf-numbers.ts'
+import { checkNumbers } from '../index/leaf-ranges.ts'
+import { toBound } from '../read/range.ts'
+import { KeyValueReader } from '../rows/key-value.ts'
+import type { Rows } from '../rows/rows.ts'
+
+const { CompareResult, CompareTarget } = etcdserverpb
+/** To check a number that the index has takes so much less time than other work on a row. */
+const NUMBERS_A_ROW = 16
+const EMPTY = new Uint8Array(0)
+const reader = new KeyValueReader()
+
+/** The state that compares are evaluated against. */
+export interface CompareView {
+  readonly rows: Rows
+  readonly current: number
+  readonly limits: Limits
+}
+
+/** Which branch of a txn runs, and of each txn nested in that branch, in order. */
+export interface Path {
+  readonly succeeded: boolean
+  /** How many of its own compares were evaluated. */
+  readonly compares: number
+  readonly operations: readonly etcdserverpb.RequestOp[]
+  readonly nested: readonly Path[]
+}
+
+/** Evaluates all compares on the way through `request`; nested ones too see the state before the txn. */
+export function* choosePath(request: etcdserverpb.TxnRequest, view: CompareView): Task<Path> {
+  let succeeded = true
+  let compares = 0
+  for (const compare of request.compare) {
+    compares++
+    succeeded =
+      compare.rangeEnd.length === 0 ? holdsForKey(compare, view) : yield* holdsForRange(compare, view)
+    if (!succeeded) break
+  }
+  const operations = succeeded ? request.success : request.failure
+  const nested: Path[] = []
+  for (let i = 0; i < operations.length; i++) {
+    const inner = operations[i]!.request
+    if (inner?.case === 'requestTxn') nested.push(yield* choosePath(inner.value, view))
+  }
+  return { succeeded, compares, operations, nested }
+}
+
+/** Whether a compare of a single key holds. */
+function holdsForKey(compare: etcdserverpb.Compare, { rows, current }: CompareView): boolean {
+  const { index } = rows
+  const id = index.find(compare.key)
+  if (id === 0 || !index.findLiveAt(id, current)) return holdsWithoutKeys(compare)
+  return holdsFor(compare, givenNumber(compare), rows, id, index.main, index.sub, true)
+}
+
+/** Whether a compare holds for all keys of its range. */
+function* holdsForRange(
+  compare: etcdserverpb.Compare,
+  { rows, current, limits: { rowsPerStep } }: CompareView,
+): Task<boolean> {
+  const { index } = rows
+  const { result, rangeEnd } = compare
+  const given = givenNumber(compare)
+  const field = fieldOf(compare.target)
+  const test = testOf(result)
+  let isEmpty = true
+  for (let from: Uint8Array | undefined = compare.key; from !== undefined;) {
+    if (field !== undefined) {
+      const checked = checkNumbers(
+        index,
+        from,
+        rangeEnd,
+        current,
+        field,
+        given,
+        test,
+        NUMBERS_A_ROW * rowsPerStep,
+      )
+      if (!checked.havePassed) return false
+      isEmpty &&= checked.isEmpty
+      if (checked.next !== from) {
+        from = checked.next
+        yield
+        continue
+      }
+    }
+    from = index.collectPart(from, rangeEnd, current, rowsPerStep)
+    const { ids, mains, subs } = index
+    for (let i = 0; i < ids.length; i++)
+      if (!holdsFor(compare, given, rows, ids[i]!, mains[i]!, subs[i]!, false)) return false
+    isEmpty &&= ids.length === 0
+    if (from !== undefined) yield
+  }
+  return isEmpty ? holdsWithoutKeys(compare) : true
+}
+
+/** The number of a key that is compared, if the index has it. */
+function fieldOf(target: etcdserverpb.CompareTarget): NumberField | undefined {
+  switch (target) {
+    case CompareTarget.VERSION:
+      return VERSION
+    case CompareTarget.CREATE:
+      return CREATED
+    case CompareTarget.MOD:
+      return MAIN
+    default:
+      return undefined
+  }
+}
+
+function holdsWithoutKeys(compare: etcdserverpb.Compare): boolean {
+  if (compare.target === CompareTarget.VALUE) return false
+  return testOf(compare.result)(-sign(givenNumber(compare)))
+}
+
+/**
+ * @param given what `givenNumber` says
+ * @param main with `sub`, the revision of the key that is compared
+ * @param keep remember its row, which is likely to be compared again
+ */
+function holdsFor(
+  compare: etcdserverpb.Compare,
+  given: number,
+  rows: Rows,
+  id: number,
+  main: number,
+  sub: number,
+  keep: boolean,
+): boolean {
+  let difference = 0
+  switch (compare.target) {
+    case CompareTarget.VERSION:
+      difference = sign(rows.versionOf(id, main, sub) - given)
+      break
+    case CompareTarget.CREATE:
+      difference = sign(rows.createdOf(id, main, sub) - given)
+      break
+    case CompareTarget.MOD:
+      difference = sign(main - given)
+      break
+    case CompareTarget.VALUE: {
+      const value = compare.targetUnion?.case === 'value' ? compare.targetUnion.value : EMPTY
+      const row = keep ? rows.at(id, main, sub, true) : rows.peek(id, main, sub)
+      reader.read(row)
+      difference = Buffer.compare(row.subarray(reader.valueAt, reader.valueAt + reader.valueLength), value)
+      break
+    }
+    case CompareTarget.LEASE: {
+      reader.read(keep ? rows.at(id, main, sub, true) : rows.peek(id, main, sub))
+      const { lease } = reader
+      const other = compare.targetUnion?.case === 'lease' ? compare.targetUnion.value : 0n
+      difference = lease < other ? -1 : lease > other ? 1 : 0
+      break
+    }
+  }
+  return testOf(compare.result)(difference)
+}
+
+function sign(difference: number): number {
+  return difference < 0 ? -1 : difference > 0 ? 1 : 0
+}
+
+/** The number that a compare gives for its target; 0 when it gives one for another target. */
+function givenNumber({ target, targetUnion }: etcdserverpb.Compare): number {
+  switch (target) {
+    case CompareTarget.VERSION:
+      return targetUnion?.case === 'version' ? toBound(targetUnion.value) : 0
+    case CompareTarget.CREATE:
+      return targetUnion?.case === 'createRevision' ? toBound(targetUnion.value) : 0
+    case CompareTarget.MOD:
+      return targetUnion?.case === 'modRevision' ? toBound(targetUnion.value) : 0
+    case CompareTarget.LEASE:
+      return targetUnion?.case === 'lease' ? toBound(targetUnion.value) : 0
+    default:
+      return 0
+  }
+}
+
+/** Tells by the difference of what is stored and what is given whether a compare holds. */
+function testOf(result: etcdserverpb.CompareResult): (difference: number) => boolean {
+  switch (result) {
+    case CompareResult.EQUAL:
+      return (difference) => difference === 0
+    case CompareResult.NOT_EQUAL:
+      return (difference) => difference !== 0
+    case CompareResult.GREATER:
+      return (difference) => difference > 0
+    case CompareResult.LESS:
+      return (difference) => difference < 0
+    default:
+      return () => true
+  }
+}

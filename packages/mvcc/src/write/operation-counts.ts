@@ -1,0 +1,76 @@
+import type { etcdserverpb } from '@etcd-ts/api'
+import type { Path } from './compares.ts'
+
+/**
+ * What writes and txns have done to a store, counted as etcd does: each compare, and each read of a previous pair, is a range.
+ * The store only adds to the fields. Whoever reads a range by itself counts that, because it may take several attempts.
+ */
+export interface OperationCounts {
+  ranges: number
+  puts: number
+  deletes: number
+  /** Groups of more than one operation. The checks of a txn that writes are one group, and its operations another. */
+  txns: number
+  /** Of the keys and values that were put. */
+  putBytes: number
+}
+
+export function noOperations(): OperationCounts {
+  return { ranges: 0, puts: 0, deletes: 0, txns: 0, putBytes: 0 }
+}
+
+/** Counts a put outside a txn. */
+export function countPut(counts: OperationCounts, request: etcdserverpb.PutRequest): void {
+  counts.puts++
+  if (!readsPrevious(request)) return
+  counts.ranges++
+  counts.txns++
+}
+
+/** Counts a deletion outside a txn. */
+export function countDelete(counts: OperationCounts, request: etcdserverpb.DeleteRangeRequest): void {
+  counts.deletes++
+  if (!request.prevKv) return
+  counts.ranges++
+  counts.txns++
+}
+
+/** Counts a group of ranges. */
+export function countRanges(counts: OperationCounts, ranges: number): void {
+  counts.ranges += ranges
+  if (ranges > 1) counts.txns++
+}
+
+/** The ranges that a txn reads before it writes. */
+export function checksOf({ compares, operations, nested }: Path): number {
+  let ranges = compares
+  for (const { request } of operations)
+    if (request?.case === 'requestPut' && readsPrevious(request.value)) ranges++
+  for (const path of nested) ranges += checksOf(path)
+  return ranges
+}
+
+/** Counts the operations of a txn that has passed its checks. */
+export function countOperations(counts: OperationCounts, path: Path): void {
+  const before = counts.ranges + counts.puts + counts.deletes
+  addOperations(counts, path)
+  if (counts.ranges + counts.puts + counts.deletes - before > 1) counts.txns++
+}
+
+function addOperations(counts: OperationCounts, { operations, nested }: Path): void {
+  for (const { request } of operations) {
+    if (request?.case === 'requestRange') counts.ranges++
+    else if (request?.case === 'requestPut') {
+      counts.puts++
+      if (readsPrevious(request.value)) counts.ranges++
+    } else if (request?.case === 'requestDeleteRange') {
+      counts.deletes++
+      if (request.value.prevKv) counts.ranges++
+    }
+  }
+  for (const path of nested) addOperations(counts, path)
+}
+
+function readsPrevious({ prevKv, ignoreValue, ignoreLease }: etcdserverpb.PutRequest): boolean {
+  return prevKv || ignoreValue || ignoreLease
+}

@@ -1,0 +1,197 @@
+import { ApiError, etcdserverpb } from '@etcd-ts/api'
+import type { AuthStore } from '@etcd-ts/auth'
+import { type ResponseBudget, type CallContext, Code, type Status, type UnaryCall } from '@etcd-ts/grpc'
+import type { MvccStore } from '@etcd-ts/mvcc'
+import type { Clock, Scheduler, Task } from '@etcd-ts/platform'
+import type { SlowApplies } from '../apply/slow-applies.ts'
+import type { Requesters } from '../auth/requesters.ts'
+import type { Counters } from '../metrics/index.ts'
+import type { RaftLoop } from '../raft/raft-loop.ts'
+import { CALLER_GONE, onBehalfOf, statusOf } from './respond.ts'
+import type { ResponseWriter } from './response-writer.ts'
+import { SharedWork } from './shared-work.ts'
+
+const NOT_READING: Status = {
+  code: Code.ResourceExhausted,
+  message: 'the client does not read, and there is no memory for another answer that waits for it',
+}
+
+/** The client of a write must not conclude from the error that nothing happened. */
+const WRITTEN_BUT_NOT_READING: Status = {
+  ...NOT_READING,
+  message: `${NOT_READING.message}; the write has been applied`,
+}
+
+export interface RangeParts {
+  readonly store: MvccStore
+  readonly authStore: Pick<AuthStore, 'checkRead'>
+  readonly requesters: Requesters
+  readonly loop: Pick<RaftLoop, 'term'>
+  readonly scheduler: Scheduler
+  readonly responseBudget: ResponseBudget
+  readonly slowApplies: Pick<SlowApplies, 'read'>
+  readonly clock: Clock
+  readonly metrics: Counters
+}
+
+/** @throws ApiError when the caller may not read the range */
+export function checkPermission(
+  call: CallContext,
+  { key, rangeEnd }: etcdserverpb.RangeRequest,
+  { authStore, requesters }: RangeParts,
+): void {
+  authStore.checkRead(requesters.of(call), key, rangeEnd)
+}
+
+/** A response that is built by the slow path. */
+interface LargeResponse<Result> {
+  /** The ranges whose key-value pairs it contains. */
+  readonly ranges: readonly etcdserverpb.RangeRequest[]
+  /** Calls with the same name share the work of estimating the size. */
+  readonly name?: string
+  /** Set if the request has changed the store. */
+  readonly isWrite?: boolean
+  /** Called once memory has been reserved. */
+  read(): Promise<Result>
+  /** Encodes the result with the `ResponseWriter`. */
+  write(result: Result): void
+}
+
+/**
+ * Builds the responses that contain key-value pairs.
+ *
+ * The fast path (`tryRange`) reads and responds synchronously. The slow path (`respondLarge`) estimates the size of the response,
+ * reserves that much of the `ResponseBudget`, reads in scheduler slices and sends the response in chunks. Large ranges, large
+ * read-only transactions and the deferred reads of writes all take it.
+ */
+export class RangeResponder {
+  readonly #parts: RangeParts
+  readonly #writer: ResponseWriter
+  readonly #estimates: SharedWork
+  readonly #reads: SharedWork
+
+  constructor(parts: RangeParts, writer: ResponseWriter) {
+    this.#parts = parts
+    this.#estimates = new SharedWork(parts.scheduler)
+    this.#reads = new SharedWork(parts.scheduler)
+    this.#writer = writer
+  }
+
+  /**
+   * The fast path: ends a Range call with its response or its error.
+   *
+   * @param arrivedMs monotonic time at which the request arrived; default: now
+   * @returns false if the call has not been ended and needs `largeRange`
+   */
+  tryRange(call: UnaryCall, request: etcdserverpb.RangeRequest, arrivedMs?: number): boolean {
+    const { store, loop, scheduler, responseBudget, clock } = this.#parts
+    const startMs = clock.monotonicMs()
+    try {
+      checkPermission(call, request, this.#parts)
+      if (!responseBudget.allowsMore(call.reader)) return false
+      const result = store.smallRange(request, scheduler.limits.inlineRows)
+      if (result === undefined) return false
+      const writer = this.#writer
+      writer.range(result, loop.term)
+      call.respond(writer.bytes, 0, writer.length)
+      this.#count(true, arrivedMs ?? startMs, startMs)
+    } catch (error) {
+      this.failRange(call, error, arrivedMs ?? startMs, startMs)
+    }
+    return true
+  }
+
+  /** Serves a Range call by the slow path. @param request must stay valid until the call ends */
+  largeRange(call: UnaryCall, request: etcdserverpb.RangeRequest, arrivedMs?: number): void {
+    const { store, loop, slowApplies, clock } = this.#parts
+    const startMs = clock.monotonicMs()
+    const name = Buffer.from(etcdserverpb.RangeRequest.encode(request)).toString('latin1')
+    this.respondLarge(call, {
+      ranges: [request],
+      name,
+      read: () => {
+        checkPermission(call, request, this.#parts)
+        return this.#reads.run(name, () => store.rangeInSteps(request), call)
+      },
+      write: (result) => {
+        // The read started in a later iteration, so it may show what was written after the permission was revoked.
+        checkPermission(call, request, this.#parts)
+        slowApplies.read(startMs, request, result)
+        this.#writer.range(result, loop.term)
+      },
+    }).then(
+      (hasResponded) => this.#count(hasResponded, arrivedMs ?? startMs, startMs),
+      (error: unknown) => this.failRange(call, error, arrivedMs ?? startMs, startMs),
+    )
+  }
+
+  /** Ends a Range call with an error. @param startMs when its wait for the read index ended, if it has */
+  failRange(call: UnaryCall, error: unknown, arrivedMs: number, startMs?: number): void {
+    const isFromStore =
+      error instanceof ApiError && (error.reason === 'compacted' || error.reason === 'futureRevision')
+    this.#count(false, arrivedMs, isFromStore ? startMs : undefined)
+    call.fail(statusOf(error))
+  }
+
+  /** Whether a response with these ranges may bypass the slow path. */
+  areSmall(call: UnaryCall, ranges: readonly etcdserverpb.RangeRequest[]): boolean {
+    const { store, scheduler, responseBudget } = this.#parts
+    let bytes = 0
+    for (const range of ranges) {
+      if (store.isLarge(range)) return false
+      bytes += store.rangeBytes(range)
+      if (bytes > scheduler.limits.largeBytes) return false
+    }
+    return responseBudget.allowsMore(call.reader)
+  }
+
+  /**
+   * The slow path. If `read` or `write` throws, it rejects and leaves it to the caller to fail the call.
+   *
+   * @returns false if the client has gone, or if the call was failed because no memory became available
+   */
+  async respondLarge<Result>(call: UnaryCall, response: LargeResponse<Result>): Promise<boolean> {
+    const { scheduler, responseBudget } = this.#parts
+    const { ranges, name } = response
+    try {
+      const bytes = await (name === undefined
+        ? scheduler.run(this.#estimate(ranges), onBehalfOf(call))
+        : this.#estimates.run(name, () => this.#estimate(ranges), call))
+      if (!(await responseBudget.reserve(call.reader, bytes, () => !call.ended))) {
+        call.fail(response.isWrite === true ? WRITTEN_BUT_NOT_READING : NOT_READING)
+        return false
+      }
+      try {
+        const result = await response.read()
+        if (call.ended) return false
+        response.write(result)
+        await this.#writer.respondTo(call)
+        return true
+      } finally {
+        responseBudget.release(call.reader, bytes)
+      }
+    } catch (error) {
+      if (error === CALLER_GONE) return false
+      throw error
+    }
+  }
+
+  *#estimate(ranges: readonly etcdserverpb.RangeRequest[]): Task<number> {
+    let bytes = 0
+    for (const range of ranges) {
+      yield
+      bytes += this.#parts.store.rangeBytes(range)
+    }
+    return bytes
+  }
+
+  /** @param readMs when the store started to read; undefined if the request never reached it */
+  #count(success: boolean, arrivedMs: number, readMs: number | undefined): void {
+    const { clock, metrics } = this.#parts
+    const nowMs = clock.monotonicMs()
+    metrics.requests.ranges.observe(success, nowMs - arrivedMs)
+    if (readMs === undefined) return
+    metrics.mvcc.ranges++
+    metrics.requests.rangeReads.observe(success, nowMs - readMs)
+  }
+}
