@@ -36,7 +36,7 @@ function openLog(context: TestContext): { folder: string; log: number } {
 void test('a late wake-up neither repeats a sync nor answers one that has not run', async (context) => {
   const { folder, log } = openLog(context)
   const synced = new Int32Array(new SharedArrayBuffer(8))
-  const syncs = probedSyncThread({ synced, repeatsAnswers: false })
+  const syncs = probedSyncThread({ synced, repeatsReplies: false })
 
   const { notify } = Atomics
   context.after(() => Object.assign(Atomics, { notify }))
@@ -61,7 +61,7 @@ void test('a late wake-up neither repeats a sync nor answers one that has not ru
 
 void test('an unexpected reply fails all syncs', async (context) => {
   const { log } = openLog(context)
-  const syncs = probedSyncThread({ synced: new Int32Array(2), repeatsAnswers: true })
+  const syncs = probedSyncThread({ synced: new Int32Array(2), repeatsReplies: true })
   await syncs.datasync(log)
   await assert.rejects(syncs.datasync(log), /replied to a request that is not pending/)
   await assert.rejects(syncs.datasync(log), /replied to a request that is not pending/)

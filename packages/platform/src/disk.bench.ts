@@ -12,18 +12,18 @@ import { SyncThread } from './disk-sync-thread.ts'
 const ROUNDS = 2000
 const FILE_BYTES = 32 << 20
 
-const folder = mkdtempSync(join(process.argv[2] ?? tmpdir(), 'etcd-ts-disk-'))
-const descriptor = openSync(join(folder, 'file'), 'w+')
+const directory = mkdtempSync(join(process.argv[2] ?? tmpdir(), 'etcd-ts-disk-'))
+const descriptor = openSync(join(directory, 'file'), 'w+')
 writeSync(descriptor, new Uint8Array(FILE_BYTES), 0, FILE_BYTES, 0)
 fdatasyncSync(descriptor)
 const syncs = new SyncThread()
 await syncs.datasync(descriptor)
 
 for (const size of [512, 16_384]) {
-  const piece = new Uint8Array(size).fill(7)
+  const chunk = new Uint8Array(size).fill(7)
   let position = 0
   const write = (): void => {
-    writeSync(descriptor, piece, 0, size, position)
+    writeSync(descriptor, chunk, 0, size, position)
     position = (position + size) % FILE_BYTES
   }
   await measure(`here    ${size}`, () => {
@@ -36,7 +36,7 @@ for (const size of [512, 16_384]) {
   })
 }
 await measure('nothing', () => syncs.datasync(descriptor))
-rmSync(folder, { recursive: true })
+rmSync(directory, { recursive: true })
 
 async function measure(name: string, run: () => void | Promise<void>): Promise<void> {
   const micros = new Float64Array(ROUNDS)

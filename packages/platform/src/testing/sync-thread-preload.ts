@@ -10,12 +10,12 @@ import { getEnvironmentData, parentPort } from 'node:worker_threads'
 export interface SyncThreadProbe {
   /** The number of completed syncs, and the descriptor of the last one. */
   readonly synced: Int32Array
-  readonly repeatsAnswers: boolean
+  readonly repeatsReplies: boolean
 }
 
 const AWAKE_MS = 0.5
 
-const { synced, repeatsAnswers } = getEnvironmentData('syncThreadProbe') as SyncThreadProbe
+const { synced, repeatsReplies } = getEnvironmentData('syncThreadProbe') as SyncThreadProbe
 
 const { wait } = Atomics
 Object.assign(Atomics, {
@@ -35,10 +35,10 @@ fs.fdatasyncSync = (descriptor) => {
 syncBuiltinESMExports()
 
 const port = parentPort
-if (repeatsAnswers && port !== null) {
+if (repeatsReplies && port !== null) {
   const post = port.postMessage.bind(port)
-  port.postMessage = (answer) => {
-    post(answer)
-    post(answer)
+  port.postMessage = (reply) => {
+    post(reply)
+    post(reply)
   }
 }

@@ -205,7 +205,7 @@ function settleAddresses(
     DEFAULT_PEER_URL,
     values.get('listen-peer-urls')[0],
   )
-  const name = values.get('name') || 'default' // so that an empty name is refused, like in etcd
+  const name = values.get('name') || 'default' // as in etcd, so that an empty name is rejected at startup
   const named = values.get('name') !== 'default' && given.initialCluster === DEFAULT_CLUSTER
   return {
     advertisePeerUrls,

@@ -30,7 +30,7 @@ export class GatewayCall implements LocalCaller {
    * order.
    */
   #sending: Promise<unknown> | undefined
-  /** Wakes `#sendPieces` when it is waiting for the client to read. */
+  /** Wakes `#sendChunks` when it is waiting for the client to read. */
   #resumeSending = (): void => undefined
   #isGone = false
 
@@ -81,18 +81,18 @@ export class GatewayCall implements LocalCaller {
     return false
   }
 
-  async onPieces(pieces: readonly Uint8Array[]): Promise<void> {
+  async onPieces(chunks: readonly Uint8Array[]): Promise<void> {
     try {
-      const body = await this.#sendPieces('', pieces)
+      const body = await this.#sendChunks('', chunks)
       if (body !== undefined) this.#exchange.end({ status: 200, body, trailers: this.call.trailers })
     } finally {
       this.onDone?.()
     }
   }
 
-  onMessageInPieces(pieces: readonly Uint8Array[]): void {
+  onMessageInPieces(chunks: readonly Uint8Array[]): void {
     this.#sendLater(async () => {
-      const rest = await this.#sendPieces('{"result":', pieces)
+      const rest = await this.#sendChunks('{"result":', chunks)
       if (rest !== undefined) this.#exchange.write(`${rest}}`, this.call.headers)
     })
   }
@@ -116,10 +116,10 @@ export class GatewayCall implements LocalCaller {
    * @param opening text that precedes the message
    * @returns the unsent tail of the message; undefined if the client has disconnected
    */
-  async #sendPieces(opening: string, pieces: readonly Uint8Array[]): Promise<string | undefined> {
+  async #sendChunks(opening: string, chunks: readonly Uint8Array[]): Promise<string | undefined> {
     const json = new ChunkedJson(this.#method.response)
-    for (const piece of pieces) {
-      const text = await this.#scheduler.run(textOf(piece, json), { priority: 'request' })
+    for (const chunk of chunks) {
+      const text = await this.#scheduler.run(textOf(chunk, json), { priority: 'request' })
       if (this.#isGone) return undefined
       const isTaken = this.#exchange.writePart(opening + text, this.call.headers)
       if (!isTaken) await new Promise<void>((resolve) => (this.#resumeSending = resolve))
@@ -157,6 +157,6 @@ export class GatewayCall implements LocalCaller {
 }
 
 // oxlint-disable-next-line require-yield -- a single step: the client may have to read before the next one
-function* textOf(piece: Uint8Array, json: ChunkedJson): Task<string> {
-  return json.add(piece)
+function* textOf(chunk: Uint8Array, json: ChunkedJson): Task<string> {
+  return json.add(chunk)
 }

@@ -64,7 +64,7 @@ export function canonicalHeader(name: string): string {
 
 /** A header that cannot be converted to metadata. Carries the status that a gRPC client would report. */
 export class InvalidHeaderError extends Error {
-  override readonly name = 'RefusedHeaderError'
+  override readonly name = 'InvalidHeaderError'
   readonly code: number
 
   constructor(code: number, message: string) {

@@ -18,10 +18,10 @@ interface KeyWatch {
 }
 
 /**
- * The requests that wait for events: each gets its headers at once, then one event, or with `stream` a line for every event.
+ * Serves v2 watch requests. Each gets its headers immediately, then one event, or one line per event with `stream`.
  *
- * The events of one turn are written after it, and encoded once for all clients. The events of a client that does not read
- * stay in its watcher, which holds a bounded number of them, and ends when there are more.
+ * Events are written after the change that caused them, and encoded once for all clients in a batch. The events of a
+ * slow client stay in its watcher, whose buffer is bounded: on overflow the watch ends.
  */
 export class KeyWatches {
   readonly #parts: V2Parts
@@ -32,7 +32,7 @@ export class KeyWatches {
     this.#parts = parts
   }
 
-  /** @throws V2Error when the history does not reach back to the requested index */
+  /** @throws V2Error if the history no longer includes the requested index */
   serve(response: HttpResponse, { path, recursive, stream, waitIndex }: KeysRequest): void {
     const { cluster, loop } = this.#parts
     const watcher = cluster.v2.watch(path, { recursive, stream, sinceIndex: waitIndex })

@@ -13,7 +13,7 @@ function write(path: string, text: string | Buffer): void {
 /** A test CA that writes its certificates to files. */
 export class Authority {
   readonly #key = generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey
-  readonly #folder: string
+  readonly #directory: string
   readonly #name: string
   readonly caFile: string
   /** The serial number of the CA's own certificate. */
@@ -22,9 +22,9 @@ export class Authority {
 
   /** @param parent the issuing CA; default: self-signed */
   constructor(scope: Scope, name: string, parent?: Authority) {
-    this.#folder = makeTempDir(scope, 'certs')
+    this.#directory = makeTempDir(scope, 'certs')
     this.#name = name
-    this.caFile = join(this.#folder, 'ca.pem')
+    this.caFile = join(this.#directory, 'ca.pem')
     const signer = parent ?? this
     write(this.caFile, signer.#certificate(name, this.#key, [], true))
     this.serial = signer.#serial
@@ -38,8 +38,8 @@ export class Authority {
     validFromMs?: number,
   ): { certFile: string; keyFile: string; serial: number } {
     const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
-    const certFile = join(this.#folder, `cert-${this.#serial + 1}.pem`)
-    const keyFile = join(this.#folder, `key-${this.#serial + 1}.pem`)
+    const certFile = join(this.#directory, `cert-${this.#serial + 1}.pem`)
+    const keyFile = join(this.#directory, `key-${this.#serial + 1}.pem`)
     write(certFile, this.#certificate(commonName, privateKey, hosts, false, validForMs, validFromMs))
     write(keyFile, privateKey.export({ type: 'pkcs8', format: 'pem' }))
     return { certFile, keyFile, serial: this.#serial }
@@ -54,7 +54,7 @@ export class Authority {
     const list = serials.length === 0 ? [] : [der(0x30, ...entries)]
     const fields = der(0x30, der(0x02, Buffer.from([1])), algorithm, name, time, time, ...list)
     const signature = der(0x03, Buffer.alloc(1), sign('sha256', fields, this.#key))
-    const file = join(this.#folder, 'crl.pem')
+    const file = join(this.#directory, 'crl.pem')
     write(file, pem('X509 CRL', der(0x30, fields, algorithm, signature)))
     return file
   }

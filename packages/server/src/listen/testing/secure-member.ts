@@ -57,8 +57,8 @@ export async function serve(
 export async function ask(url: string, config: ServerConfig | undefined): Promise<string> {
   const http = systemPeerHttp(config === undefined ? undefined : peerTlsOf(config, sourceOf()))
   try {
-    const answer = await http.request({ url: `${url}/`, timeoutMs: 5000 })
-    return `${answer.status} ${answer.headers['x-etcd-tls-alert'] ?? answer.body.toString()}`
+    const response = await http.request({ url: `${url}/`, timeoutMs: 5000 })
+    return `${response.status} ${response.headers['x-etcd-tls-alert'] ?? response.body.toString()}`
   } catch (error) {
     return peerErrorText(error)
   }
