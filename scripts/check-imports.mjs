@@ -1,5 +1,5 @@
-// The arrows of ARCHITECTURE.md, enforced: a package imports only the siblings that its package.json names and that lie below
-// it, and a folder of a package imports only from the folders below it. `tsc -b` alone lets both through.
+// Enforces the dependency rules of ARCHITECTURE.md, which `tsc -b` does not check: a package imports only lower packages that
+// its package.json declares, a directory imports only from lower layers, and no files import each other in a cycle.
 // Usage: node scripts/check-imports.mjs [ROOT]
 import { existsSync, readFileSync, readdirSync } from 'node:fs'
 import { basename, dirname, join, relative, resolve, sep } from 'node:path'
@@ -36,8 +36,8 @@ const allowed = {
   ],
 }
 
-/** The folders of a package, top floor first. Where none are named, the folders must only be free of loops. */
-const floors = {
+/** The directories of a package, highest layer first. In a package that is not listed, they only have to be acyclic. */
+const layers = {
   server: [
     'embedded',
     'proxy',
@@ -77,13 +77,13 @@ function sourcesIn(folder) {
 
 /** The last line of an import or re-export. */
 const IMPORT = /^(?:import|export|\}).*\bfrom '([^']+)'$/gm
-/** Tests and their helpers put parts together from any floor. */
+/** Tests and their helpers may import from any layer. */
 const isForTests = (path) => /\.(?:test|bench)\.ts$/.test(path) || path.split(sep).includes('testing')
 
-/** Faults between packages. `imports`: [file, specifier], ... */
-function packageFaults(name, manifest, imports) {
+/** Violations between packages. `imports`: [file, specifier], ... */
+function packageViolations(name, manifest, imports) {
   const declared = { ...manifest.dependencies, ...manifest.devDependencies }
-  const faults = Object.keys(manifest.dependencies ?? {}).flatMap((dependency) => {
+  const violations = Object.keys(manifest.dependencies ?? {}).flatMap((dependency) => {
     const sibling = /^@etcd-ts\/(.*)$/.exec(dependency)?.[1]
     const isAbove = sibling && allowed[name] && !allowed[name].includes(sibling)
     return isAbove ? [`${name} may not depend on ${sibling}`] : []
@@ -95,65 +95,68 @@ function packageFaults(name, manifest, imports) {
       .slice(0, specifier.startsWith('@') ? 2 : 1)
       .join('/')
     if (!(dependency in declared))
-      faults.push(`${file} imports ${dependency}, which ${name}/package.json does not name`)
+      violations.push(`${file} imports ${dependency}, which ${name}/package.json does not declare`)
   }
-  return faults
+  return violations
 }
 
-/** Faults between the folders of the package whose sources are in `src`. Files beside the folders may import each other. */
-function folderFaults(name, root, src, imports) {
-  const folderOf = (path) => relative(src, path).split(sep)[0]
-  const arrows = imports
+/** Violations between the directories of `src`. Its top-level files are left to the cycle check. */
+function layerViolations(name, root, src, imports) {
+  const directoryOf = (path) => relative(src, path).split(sep)[0]
+  const edges = imports
     .filter(([file, specifier]) => specifier.startsWith('.') && !isForTests(file))
     .map(([file, specifier]) => [file, resolve(root, dirname(file), specifier)])
-    .map(([file, target]) => ({ file, target, from: folderOf(join(root, file)), to: folderOf(target) }))
+    .map(([file, target]) => ({ file, target, from: directoryOf(join(root, file)), to: directoryOf(target) }))
     .filter(({ from, to }) => from !== to)
-  const order = floors[name]
+  const order = layers[name]
   if (order !== undefined) {
     const unknown = readdirSync(src, { withFileTypes: true })
       .filter((entry) => entry.isDirectory() && !order.includes(entry.name))
-      .map((entry) => `${name}/src/${entry.name} has no floor in scripts/check-imports.mjs`)
-    // Files beside the folders start the program: they are above all of them.
-    const upward = arrows.filter(({ from, to }) => order.indexOf(to) < order.indexOf(from))
+      .map((entry) => `${name}/src/${entry.name} has no layer in scripts/check-imports.mjs`)
+    // Top-level files are entry points, above every layer.
+    const upward = edges.filter(({ from, to }) => order.indexOf(to) < order.indexOf(from))
     return [
       ...unknown,
-      ...upward.map(({ file, target }) => `${file} imports ${relative(src, target)}, which lies above it`),
+      ...upward.map(
+        ({ file, target }) => `${file} imports ${relative(src, target)}, which is in a higher layer`,
+      ),
     ]
   }
   const reaches = (from, to, seen = new Set()) =>
     from === to ||
-    arrows.some(
-      (arrow) => arrow.from === from && !seen.has(arrow.to) && reaches(arrow.to, to, seen.add(from)),
+    edges.some((edge) => edge.from === from && !seen.has(edge.to) && reaches(edge.to, to, seen.add(from)))
+  const isDirectory = (place) => !/\.tsx?$/.test(place)
+  return edges
+    .filter(({ from, to }) => (isDirectory(from) || isDirectory(to)) && reaches(to, from))
+    .map(
+      ({ file, target }) =>
+        `${file} imports ${relative(src, target)}, which creates a cycle between directories`,
     )
-  const isFolder = (place) => !/\.tsx?$/.test(place)
-  return arrows
-    .filter(({ from, to }) => (isFolder(from) || isFolder(to)) && reaches(to, from))
-    .map(({ file, target }) => `${file} imports ${relative(src, target)}, which imports from there in turn`)
 }
 
-/** One fault for each import that closes a cycle of files. Type-only imports count: they tie files together for a reader, too. */
-function cycleFaults(imports) {
+/** Reports each import that closes a cycle. Type-only imports count, because they couple files just the same. */
+function cycleViolations(imports) {
   const targets = new Map()
   for (const [file, specifier] of imports) {
     if (!specifier.startsWith('.')) continue
     targets.set(file, (targets.get(file) ?? new Set()).add(join(dirname(file), specifier)))
   }
-  const faults = []
+  const violations = []
   const visited = new Set()
   const visit = (file, path) => {
     if (path.includes(file)) {
-      faults.push(`import cycle: ${[...path.slice(path.indexOf(file)), file].join(' -> ')}`)
+      violations.push(`import cycle: ${[...path.slice(path.indexOf(file)), file].join(' -> ')}`)
     } else if (!visited.has(file)) {
       visited.add(file)
       for (const target of targets.get(file) ?? []) visit(target, [...path, file])
     }
   }
   for (const file of targets.keys()) visit(file, [])
-  return faults
+  return violations
 }
 
 const root = resolve(process.argv[2] ?? ownRoot)
-const faults = workspaceFolders(root).flatMap((folder) => {
+const violations = workspaceFolders(root).flatMap((folder) => {
   const name = basename(folder)
   const manifest = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'))
   const src = join(folder, 'src')
@@ -164,10 +167,10 @@ const faults = workspaceFolders(root).flatMap((folder) => {
     ]),
   )
   return [
-    ...packageFaults(name, manifest, imports),
-    ...folderFaults(name, root, src, imports),
-    ...(process.env.CYCLES ? cycleFaults(imports) : []),
+    ...packageViolations(name, manifest, imports),
+    ...layerViolations(name, root, src, imports),
+    ...cycleViolations(imports),
   ]
 })
-for (const fault of faults) process.stderr.write(`${fault}\n`)
-process.exit(faults.length > 0 ? 1 : 0)
+for (const violation of violations) process.stderr.write(`${violation}\n`)
+process.exit(violations.length > 0 ? 1 : 0)

@@ -29,12 +29,12 @@ for (const { name, files, faults } of [
   {
     name: 'a folder of server may not import from above',
     files: { 'server/src/raft/a.ts': "import {\n  type b,\n} from '../rpc/b.ts'\n" },
-    faults: ['packages/server/src/raft/a.ts imports rpc/b.ts, which lies above it'],
+    faults: ['packages/server/src/raft/a.ts imports rpc/b.ts, which is in a higher layer'],
   },
   {
-    name: 'a new folder of server needs a floor',
+    name: 'a new folder of server needs a layer',
     files: { 'server/src/attic/a.ts': '' },
-    faults: ['server/src/attic has no floor in scripts/check-imports.mjs'],
+    faults: ['server/src/attic has no layer in scripts/check-imports.mjs'],
   },
   {
     name: 'folders of a package may not import each other in a loop',
@@ -43,9 +43,20 @@ for (const { name, files, faults } of [
       'mvcc/src/b.ts': "export * from './watch/a.ts'\n",
     },
     faults: [
-      'packages/mvcc/src/b.ts imports watch/a.ts, which imports from there in turn',
-      'packages/mvcc/src/watch/a.ts imports b.ts, which imports from there in turn',
+      'import cycle: packages/mvcc/src/b.ts -> packages/mvcc/src/watch/a.ts -> packages/mvcc/src/b.ts',
+      'packages/mvcc/src/b.ts imports watch/a.ts, which creates a cycle between directories',
+      'packages/mvcc/src/watch/a.ts imports b.ts, which creates a cycle between directories',
     ],
+  },
+  {
+    name: 'a type-only import can close a cycle, but a shared dependency is none',
+    files: {
+      'wal/src/a.ts': "import { b } from './b.ts'\nimport { d } from './d.ts'\n",
+      'wal/src/b.ts': "import { c } from './c.ts'\nimport { d } from './d.ts'\n",
+      'wal/src/c.ts': "import type { B } from './b.ts'\n",
+      'wal/src/d.ts': '',
+    },
+    faults: ['import cycle: packages/wal/src/b.ts -> packages/wal/src/c.ts -> packages/wal/src/b.ts'],
   },
   {
     name: 'a package may not depend on one above it',
