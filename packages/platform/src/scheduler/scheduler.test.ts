@@ -76,16 +76,14 @@ void test('background tasks rest only while the member is serving requests', asy
   assert.equal(log.join(' '), 'R b b rest2 b b b b')
 })
 
-void test('work outside the scheduler rests once after each request, and not on an idle member', async () => {
+void test('work outside the scheduler rests in proportion to the load, and not on an idle member', async () => {
   const { scheduler, log } = setUp()
-  await scheduler.rest(5)
-  // The request arrives while the work is paused, so a slice runs before the next call of `rest`.
-  const paused = scheduler.rest(5)
-  scheduler.beforeSlice('raft', () => log.push('R'))
-  await paused
-  await scheduler.rest(0.4)
-  await scheduler.rest(5)
-  assert.equal(log.join(' '), 'R rest1')
+  for (const batches of [0, 1, 0, 3, 9]) {
+    for (let i = 0; i < batches; i++) scheduler.beforeSlice('raft', () => undefined)
+    await scheduler.pause({ priority: 'background' })
+    await scheduler.rest(4.2)
+  }
+  assert.equal(log.join(' '), 'rest1 rest3 rest5')
 })
 
 void test('other priorities run while background tasks rest', async () => {

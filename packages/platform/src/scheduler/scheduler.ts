@@ -58,8 +58,8 @@ export class Scheduler {
   #postponedFor: number = PRIORITIES.length
   #expectsMore = false
   #iterationsSkipped = 0
-  /** Whether `beforeSlice` was called since background work last rested. */
-  #isServing = false
+  /** The number of calls of `beforeSlice` since background work last rested. */
+  #batchesServed = 0
   #isResting = false
 
   constructor(clock: Clock, options: SchedulerOptions = {}) {
@@ -110,18 +110,18 @@ export class Scheduler {
   }
 
   /**
-   * Like `pause`, for background work that runs outside the scheduler or on another thread. If the member has served a request since
-   * background work last rested, all of it first rests for `durationMs`, up to `REST_MS_MAX`.
+   * Like `pause`, for background work that runs outside the scheduler or on another thread. Background work first rests for
+   * `durationMs`, but for at most a millisecond per Raft or watch batch since its last rest, so a light load hardly slows it down.
    */
   rest(durationMs: number): Promise<void> {
-    this.#rest(Math.ceil(durationMs))
+    this.#rest(Math.min(Math.ceil(durationMs), this.#batchesServed))
     return this.pause({ priority: 'background' })
   }
 
   /** Calls `run` after the events that have already arrived, and ahead of the next slice. `run` must be short. */
   beforeSlice(priority: 'raft' | 'watch', run: () => void): void {
     this.#clock.soon(run)
-    this.#isServing = true
+    this.#batchesServed++
     if (this.#scheduled === 0) return
     // A slice is postponed at most once for each priority. Otherwise a busy Raft loop would starve all tasks.
     const rank = PRIORITIES.indexOf(priority)
@@ -211,9 +211,9 @@ export class Scheduler {
 
   /** All members compact and hash at the same time and may share a machine, so a rest also frees the CPU for the others. */
   #rest(workedMs: number): void {
-    const restMs = this.#isServing ? Math.min(Math.round(workedMs), REST_MS_MAX) : 0
+    const restMs = this.#batchesServed > 0 ? Math.min(Math.round(workedMs), REST_MS_MAX) : 0
     if (restMs === 0) return
-    this.#isServing = false
+    this.#batchesServed = 0
     this.#isResting = true
     void this.#clock.sleep(restMs).then(() => {
       this.#isResting = false
