@@ -1,7 +1,7 @@
 import { isBbolt } from '@etcd-ts/backend'
 import type { Disk } from '@etcd-ts/platform'
 
-/** Whether there is a database in etcd's format at `path`. */
+/** Whether `path` is a bbolt database. */
 export function isOfEtcd(disk: Disk, path: string): boolean {
   if (!disk.exists(path)) return false
   const file = disk.open(path, 'read')

@@ -1,10 +1,10 @@
 /**
- * One data directory, one process. There are three locks:
+ * Only one process may use a data directory. Three locks enforce that:
  *
- * - the directory `member` and a `--wal-dir`, against this project's members and tools;
- * - the newest segments of the log, against etcd, and whoever reaches the log by way of another data directory;
- * - a database in etcd's format, which is all that etcd's own tools lock, and all that shows etcd before it has a log, or to a
- *   tool that does not know its `--wal-dir`. etcd cannot open a database of this project.
+ * - The `member` directory and any `--wal-dir` exclude other etcd-ts members and tools.
+ * - The newest WAL segments exclude etcd, and any process that reaches the WAL through another data directory.
+ * - A bbolt database is the only thing that etcd's tools lock. Its lock also reveals an etcd that has no WAL yet, or
+ *   whose `--wal-dir` is unknown. etcd cannot open an LMDB database, so that needs no lock.
  */
 import { join, resolve } from 'node:path'
 import {
@@ -23,15 +23,15 @@ import type { DataPaths } from './paths.ts'
 export interface MemberLock extends DirectoryLock {
   /** For `WalOptions`. */
   readonly log: WalLock
-  /** Unlocks the database of etcd once it has been replaced. Its space on the disk cannot be freed before. */
+  /** Unlocks etcd's database after it has been replaced. Its disk space cannot be freed until then. */
   releaseDatabase(): void
 }
 
 /**
- * Locks the data directory and the log of a member.
+ * Locks a member's data directory and WAL.
  *
- * @param options `isShared` is for a process that does not write to the log. Default: false
- * @throws DirectoryInUseError; a file system error if there is no directory `member`
+ * @param options `isShared` is for a process that only reads the WAL. Default: false
+ * @throws DirectoryInUseError; a file system error if the `member` directory does not exist
  */
 export function lockDataDirectory(
   disk: Disk,
@@ -61,8 +61,8 @@ function hasOwnWalDir({ member, wal }: DataPaths): boolean {
 }
 
 /**
- * Locks the database if it has etcd's format. A shared lock is enough: the file is only read and replaced, and those who write to
- * it lock it exclusively.
+ * Locks the database if it is a bbolt file. A shared lock suffices, because etcd-ts only reads and replaces the file,
+ * and its writers lock it exclusively.
  *
  * @throws DirectoryInUseError
  */
@@ -74,9 +74,9 @@ export function lockDatabase(disk: Disk, { member, db }: DataPaths): DirectoryLo
 }
 
 /**
- * Reserves the data directory of a stopped member, so that no member starts on it while a tool works there.
+ * Locks a stopped member's data directory, so that no member starts while a tool works on it.
  *
- * @throws Error if a member is running on it, or if it is no data directory
+ * @throws Error if a member is running on it, or if it is not a data directory
  */
 export function lockMember(paths: DataPaths): DirectoryLock {
   try {
@@ -88,7 +88,7 @@ export function lockMember(paths: DataPaths): DirectoryLock {
   }
 }
 
-/** Whether a member is running on a data directory, which stays as it is. */
+/** Whether a member is running on a data directory. Modifies nothing. */
 export function isMemberRunning(paths: DataPaths): boolean {
   if (!systemDisk.exists(paths.member)) return false
   if (directoryHolder(paths.member) !== undefined) return true
@@ -97,12 +97,12 @@ export function isMemberRunning(paths: DataPaths): boolean {
     new WalLock(systemDisk, paths.wal, { isShared: true }).release()
     return false
   } catch (error) {
-    // What cannot be read is reported by the work that needs it.
+    // Other errors are left to the operation that needs the file.
     return error instanceof DirectoryInUseError
   }
 }
 
-/** Checks that no member is running on a data directory, and leaves it as it is. @throws Error if one is */
+/** @throws Error if a member is running on the data directory */
 export function checkStopped(paths: DataPaths): void {
   if (isMemberRunning(paths)) throw inUse(paths.member)
 }

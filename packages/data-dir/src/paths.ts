@@ -1,17 +1,17 @@
 import { join } from 'node:path'
 
-/** Where everything is, with etcd's layout. */
+/** The paths in a data directory, in etcd's layout. */
 export interface DataPaths {
   readonly dataDir: string
-  /** The folder that a running member holds. */
+  /** The directory that a running member locks. */
   readonly member: string
   readonly wal: string
-  /** The folder of the `.snap` files and the databases. */
+  /** The directory of the `.snap` files and the databases. */
   readonly snap: string
   readonly db: string
 }
 
-/** @param walDir the log's own directory; empty if it is inside the data directory */
+/** @param walDir a separate WAL directory; empty for the default location */
 export function dataPaths(dataDir: string, walDir = ''): DataPaths {
   const member = join(dataDir, 'member')
   const snap = join(member, 'snap')

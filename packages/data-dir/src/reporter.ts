@@ -1,4 +1,4 @@
-/** Where long work reports what it does, such as a log. */
+/** The logger to which long operations report their progress. */
 export interface Reporter {
   info(message: string, fields?: Readonly<Record<string, unknown>>): void
   warn(message: string, fields?: Readonly<Record<string, unknown>>): void

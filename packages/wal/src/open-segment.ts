@@ -6,8 +6,8 @@ import type { SegmentName } from './segment.ts'
 import type { WalLock } from './wal-lock.ts'
 
 /**
- * A segment grows by zeros in steps of this size, ahead of what is written: fdatasync then has no new length and no new
- * blocks to record in the file system's journal, which saves a third of its time (benchmarks/README.md has the figures).
+ * A segment is extended with zeros in steps of this size, ahead of the writes. fdatasync then has no size change or
+ * block allocation to journal, which saves a third of its latency (see benchmarks/README.md).
  */
 const ZEROS = new Uint8Array(256 << 10)
 /** The name of a segment that does not have its final one yet, here and in etcd. */

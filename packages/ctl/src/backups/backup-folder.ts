@@ -1,4 +1,7 @@
-/** What `snapshot restore` and `snapshot status` do with a folder of `snapshot save --every`. */
+/**
+ * `snapshot restore` and `snapshot status` for a continuous backup, the directory that `snapshot save --every`
+ * writes.
+ */
 import { statSync } from 'node:fs'
 import { quote } from '@etcd-ts/api'
 import {
@@ -18,7 +21,7 @@ import type { Io } from '../process/io.ts'
 const RESTORE_ATTEMPTS_MAX = 10
 const RFC_3339 = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)$/i
 
-/** The flags of `snapshot restore` that choose a state in a folder. */
+/** The flags of `snapshot restore` for point-in-time recovery. */
 export const momentFlags: readonly FlagSpec[] = [
   {
     name: 'rev',
@@ -41,10 +44,10 @@ function isFolder(path: string): boolean {
 type Source = Pick<RestoreOptions, 'snapshot' | 'prepare'>
 
 /**
- * Calls `restore` with what to restore from a file, or from a folder as the flags say.
+ * Calls `restore` with a snapshot file, or with the point of a continuous backup that the flags select.
  *
- * @param restore must leave nothing behind if it fails, because it may be called again
- * @throws ExitError for flags that do not fit; Error if the folder does not have that state
+ * @param restore may be retried, so it must leave nothing behind on failure
+ * @throws ExitError for invalid flags; Error if the backup does not cover that point
  */
 export async function withSource(
   path: string,
@@ -65,7 +68,7 @@ export async function withSource(
     try {
       return await restore(await findSource(backups, { revision, timeMs }, logger))
     } catch (error) {
-      // A running backup removes old files at any time, snapshots before the changes that follow them.
+      // A running backup may remove old files at any time. It removes snapshots before their change files.
       const present = await backups.store.list()
       const removed = backups.snapshots.map(({ name }) => name).filter((name) => !present.includes(name))
       if (removed.length === 0 || attempt === RESTORE_ATTEMPTS_MAX) throw error
@@ -101,7 +104,10 @@ function parseTime(text: string): number {
   return timeMs
 }
 
-/** Prints what can be restored from a folder, and how much would be missing. @throws Error if nothing can */
+/**
+ * Prints the restorable range of a continuous backup and the age of its recovery point. @throws Error if nothing is
+ * restorable
+ */
 export async function printFolderStatus(path: string, format: Format, io: Io): Promise<void> {
   const backups = await Backups.open(folderStore(path))
   const { revision, timeMs } = await backups.find()

@@ -2,13 +2,16 @@ import type { PolledCompaction } from '@etcd-ts/data-dir'
 import { type Keeping, isCompacted } from './keeping.ts'
 
 interface Polled {
-  /** The oldest revision that could be read. */
+  /** The oldest readable revision. */
   readonly oldest: number
-  /** The cluster's revision just before. */
+  /** The cluster's revision just before the poll. */
   readonly newest: number
 }
 
-/** Follows the compactions of a cluster. No cheap request reports them, but a read of a compacted revision fails. */
+/**
+ * Tracks a cluster's compaction revision. No cheap request reports it, so it is found by a binary search for the
+ * oldest readable revision.
+ */
 export class CompactionPoll {
   readonly #keeping: Keeping
   #saved: Polled
@@ -20,7 +23,7 @@ export class CompactionPoll {
   }
 
   /**
-   * Returns the newest compaction, unless it is saved.
+   * Returns the latest compaction, unless it is already saved.
    *
    * @param newest the revision that the cluster has just reported
    * @throws ApiError, RpcError
@@ -31,7 +34,7 @@ export class CompactionPoll {
     return oldest > this.#saved.oldest ? { revision: oldest, notBefore: this.#saved.newest } : undefined
   }
 
-  /** The result of the last poll is in the backups. */
+  /** Marks the result of the last poll as saved. */
   saved(): void {
     this.#saved = this.#polled
   }

@@ -1,6 +1,6 @@
 /**
- * Finds out whether a cluster still has the history that the backups have. A restored cluster may have the same id, a higher
- * revision, and even the same last change. Only the hash of the history tells.
+ * Determines whether a cluster's history is still that of the backups. A restored cluster can have the same id, a
+ * higher revision and even the same last change, so only the hash of the history is conclusive.
  */
 import { rm } from 'node:fs/promises'
 import { ApiError, type mvccpb } from '@etcd-ts/api'
@@ -12,22 +12,22 @@ import { type KeepOptions, isCompacted, newest, watchAfter } from './keeping.ts'
 import { hashOfMember } from './member-hash.ts'
 
 export type History =
-  /** The backups restore what the cluster had at that revision. */
+  /** The backups restore the state that the cluster had at that revision. */
   | 'same'
-  /** It is another cluster, or it was restored. */
+  /** The cluster was replaced or restored. */
   | 'different'
-  /** The cluster has compacted too much to tell. */
+  /** The revisions needed for the comparison are compacted. */
   | 'compacted'
   /** The backups cannot be restored, so there is nothing to compare. */
   | 'unreadable'
 
-/** Whether the cluster cannot be the one that was at `saved` before it was asked. */
+/** Whether `now` cannot be a later position of the cluster that was at `saved`. */
 export function contradicts(now: Position, saved: Position): boolean {
   return now.clusterId !== saved.clusterId || now.revision < saved.revision
 }
 
 /**
- * @param saved the newest state that the backups restore
+ * @param saved the latest position that the backups can restore
  * @throws ApiError, RpcError if no member responds
  */
 export async function compareHistory(
@@ -35,28 +35,28 @@ export async function compareHistory(
   backups: Backups,
   saved: Position,
 ): Promise<History> {
-  // The member that responds has applied all compactions. Others may lag, so one with the same hash is enough.
+  // The member that serves this read has applied all compactions. Others may lag, so one matching hash suffices.
   const now = await newest(options)
   if (contradicts(now, saved)) return 'different'
   const compareAt = (revision: number, unsaved: readonly mvccpb.Event[]): Promise<History> =>
     compareMembers(options, backups, { revision, newestRevision: now.revision, unsaved })
   const history = await compareAt(saved.revision, [])
   if (history !== 'compacted' || now.revision === saved.revision) return history
-  // A compaction exactly at the saved revision hides its hash but none of the later changes, so the next revision can tell.
+  // A compaction at exactly the saved revision hides its hash but no later change, so compare at the next revision.
   const next = await changesAfter(options, saved.revision)
   return next === undefined ? 'compacted' : compareAt(saved.revision + 1, next)
 }
 
-/** What is compared. */
+/** The revision at which to compare. */
 interface Point {
   readonly revision: number
-  /** That of the cluster. */
+  /** The cluster's current revision. */
   readonly newestRevision: number
-  /** The changes that lead from the backups to `revision`. */
+  /** The changes between the end of the backups and `revision`. */
   readonly unsaved: readonly mvccpb.Event[]
 }
 
-/** The first changes after `revision`, in whole revisions. The cluster must have some. @returns undefined if they are compacted */
+/** Returns the first complete revisions after `revision`, which must exist. @returns undefined if they are compacted */
 async function changesAfter(
   options: KeepOptions,
   revision: number,
@@ -96,7 +96,7 @@ async function compareMember(
   endpoint: string,
   { revision, newestRevision, unsaved }: Point,
 ): Promise<History> {
-  // At the revision of a compaction, etcd 3.4 responds only if it is asked for the newest.
+  // etcd 3.4 serves the hash at the compaction revision only if the request is for the latest revision.
   let member = newestRevision === revision ? await hashOfMember(options, endpoint, 0) : undefined
   const isNewest = member?.revision === revision
   try {
@@ -108,7 +108,7 @@ async function compareMember(
   const hash = await hashOfBackups(options, backups, member, unsaved)
   if (hash === undefined) return 'unreadable'
   if (hash === member.hash) return 'same'
-  // For the revision of a compaction, members return the hash that the compaction took, which covers other rows.
+  // At the compaction revision, members return the hash computed by the compaction, which covers different rows.
   return !isNewest && revision > 1 && (await isCompacted(options, revision - 1)) ? 'compacted' : 'different'
 }
 

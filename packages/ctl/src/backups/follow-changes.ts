@@ -1,4 +1,4 @@
-/** Saves what happens in a cluster while one watch stream lasts. */
+/** Backs up a cluster for the lifetime of one watch stream. */
 import type { Watcher } from '@etcd-ts/client'
 import type { PolledState } from '@etcd-ts/data-dir'
 import { systemClock } from '@etcd-ts/platform'
@@ -15,9 +15,9 @@ import { saveSnapshots } from './save-snapshots.ts'
 const POLL_EVERY_MS = 1000
 
 /**
- * Saves changes and snapshots until the stream of `watcher` breaks, the revision goes back, or the signal aborts.
+ * Saves changes and snapshots until the watch stream breaks, the revision decreases, or the signal aborts.
  *
- * @throws CompactedError when some changes are gone; OtherClusterError; a file system error
+ * @throws CompactedError if changes were lost to a compaction; OtherClusterError; a file system error
  */
 export async function followCluster(outer: Keeping, watcher: Watcher): Promise<void> {
   const end = new AbortController()
@@ -51,7 +51,7 @@ async function followChanges(keeping: Keeping, watcher: Watcher, leases: LeasePo
   }
 }
 
-/** Polls for what no watch reports, makes the changes durable, and notes up to which moment they are complete. */
+/** Periodically polls for leases and compactions, syncs the changes, and advances the recovery point. */
 async function settleChanges(keeping: Keeping, leases: LeasePoll): Promise<void> {
   const { clusterId, writer, backups, metricsFile, pollEveryMs = POLL_EVERY_MS, io, signal } = keeping
   const compactions = new CompactionPoll(keeping)
@@ -64,7 +64,7 @@ async function settleChanges(keeping: Keeping, leases: LeasePoll): Promise<void>
       checkCluster(keeping, before)
       if (contradicts(before, saved)) return
       polled = { ...(await leases.poll()), compaction: await compactions.poll(before.revision) }
-      // What was polled belongs behind all revisions that the cluster had by then.
+      // The poll's result must be written after every revision that the cluster had reached by then.
       const after = await newest(keeping)
       checkCluster(keeping, after)
       await writer.reached(after.revision)

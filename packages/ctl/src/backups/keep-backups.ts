@@ -9,27 +9,28 @@ import { followCluster } from './follow-changes.ts'
 import { type KeepOptions, RETRY_MS, newest, watchAfter, whenRoom } from './keeping.ts'
 import { OtherClusterError, severalClusters, untilOneCluster } from './one-cluster.ts'
 
-/** Where a watch begins. */
+/** The position from which a watch starts. */
 interface Start extends Position {
-  /** Whether the backups restore the state at that revision. */
+  /** Whether the backups can restore that revision. */
   readonly isComplete: boolean
 }
 
-/** Why the changes after a position cannot be saved. */
+/** Why the backup cannot continue from a position. */
 interface Break {
-  /** `doubtful`: another cluster has responded, which may or may not have replaced this one. */
+  /** `doubtful`: a different cluster responded, which may or may not have replaced this one. */
   readonly history: Exclude<History, 'same'> | 'doubtful'
-  /** Up to where they are. */
+  /** The last saved position. */
   readonly saved: Start
 }
 
 /**
- * Keeps backups of a cluster in a folder until `signal` aborts: a snapshot now and then, and all changes as they come. It needs
- * nothing but calls that every member of etcd answers, and goes on where an earlier run has ended.
+ * Runs a continuous backup until `signal` aborts: periodic snapshots, and every change as it happens. It uses only
+ * etcd's standard API, and resumes where an earlier run stopped.
  *
- * If the cluster is restored or replaced meanwhile, the backups of its old history move to a directory of their own.
+ * If the cluster is restored or replaced while it runs, the backups of the old history are moved to a subdirectory.
  *
- * @throws Error if, from the start, the folder has backups of another history or several clusters respond; a file system error
+ * @throws Error if, at startup, the directory holds backups of another history or several clusters respond; a file
+ *   system error
  */
 export async function keepBackups(options: KeepOptions): Promise<void> {
   const { folder, signal } = options
@@ -67,7 +68,7 @@ async function keepIn(backups: Backups, options: KeepOptions): Promise<void> {
         (await severalClusters(options)) ?? `${folder} has backups ${others}: choose an empty folder`,
       )
     }
-    // What another cluster has said is no reason to give up the history of this one.
+    // A response from another cluster is no reason to abandon this cluster's history.
     if ((await untilOneCluster(options)) || end.history === 'doubtful') {
       start = end.saved
       continue
@@ -92,7 +93,7 @@ async function keepIn(backups: Backups, options: KeepOptions): Promise<void> {
   }
 }
 
-/** Returns where an earlier run has ended, or else where the cluster is `now`. */
+/** Returns where an earlier run stopped, or `now` if there was none. */
 async function firstStart(backups: Backups, now: Position): Promise<Start> {
   const last = await backups.lastChange()
   if (backups.snapshots.length === 0) return { ...(last ?? now), isComplete: false }
@@ -101,12 +102,14 @@ async function firstStart(backups: Backups, now: Position): Promise<Start> {
   return { clusterId: (last ?? now).clusterId, revision: isComplete ? revision : last!.revision, isComplete }
 }
 
-/** Saves the changes after `start` for as long as one watch stream lasts. @returns where the next one begins, or why none can */
+/**
+ * Saves the changes after `start` until the watch stream breaks. @returns where to resume, or why that is impossible
+ */
 async function keepDuringWatch(backups: Backups, start: Start, options: KeepOptions): Promise<Start | Break> {
   const { clusterId } = start
   const watcher = watchAfter(options, start.revision)
   try {
-    // The stream comes first, so that it cannot lead to a cluster that was restored after the comparison.
+    // Open the stream first, so that it cannot reach a cluster that was restored after the comparison.
     await watcher.created
     const history = await untilResponse(options, async () => {
       if (start.isComplete) return compareHistory(options, backups, start)
@@ -130,7 +133,7 @@ async function keepDuringWatch(backups: Backups, start: Start, options: KeepOpti
   }
 }
 
-/** Repeats requests until they succeed. @throws when the signal aborts */
+/** Retries `request` until it succeeds. @throws if the signal aborts */
 async function untilResponse<Result>(
   { io, signal }: KeepOptions,
   request: () => Promise<Result>,

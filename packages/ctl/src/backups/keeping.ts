@@ -1,4 +1,4 @@
-/** What the tasks of a continuous backup share. */
+/** The state and helpers that the tasks of a continuous backup share. */
 import { ApiError } from '@etcd-ts/api'
 import type { CallOptions, Client, Watcher } from '@etcd-ts/client'
 import type { BackupWriter, Backups, Position } from '@etcd-ts/data-dir'
@@ -8,57 +8,60 @@ import { fileErrorText } from '../process/file-error.ts'
 import type { Io } from '../process/io.ts'
 
 export const RETRY_MS = 1000
-/** As a key: the first possible one. As the end of a range: no end. */
+/** The lowest possible key. As a range end, it means no upper bound. */
 const ZERO = Buffer.of(0)
-/** Any key will do to learn about revisions. */
+/** A minimal read, used only for its revision. */
 const ANY_KEY = { key: ZERO, countOnly: true }
 
 export interface KeepOptions {
   readonly client: Client
-  /** Limit for one short call. */
+  /** The timeout of a short request. */
   readonly timeoutMs: number
   readonly folder: string
-  /** The time from one snapshot to the next. */
+  /** The interval between snapshots. */
   readonly everyMs: number
-  /** For how long one can go back to any moment. */
+  /** The retention period for point-in-time recovery. */
   readonly keepMs: number
-  /** The time between two polls for leases and compactions, after each of which the changes are synced. Default: 1 s */
+  /** The interval at which leases and compactions are polled and the changes are synced. Default: 1 s */
   readonly pollEveryMs?: number
-  /** Where to write the metrics; empty for nowhere. */
+  /** Empty to write no metrics. */
   readonly metricsFile: string
   readonly io: Io
   readonly signal: AbortSignal
 }
 
-/** The same while one watch stream lasts. */
+/** The context of one watch stream. */
 export interface Keeping extends KeepOptions {
-  /** Of the cluster whose history the backups have. */
+  /** The cluster that the backups belong to. */
   readonly clusterId: bigint
   readonly backups: Backups
   readonly writer: BackupWriter
 }
 
-/** For a short request to any member. One without a leader rejects it at once, so that it goes to the next. */
+/**
+ * Options for a short request. A member without a leader rejects it immediately, so the client fails over to the
+ * next.
+ */
 export function callOptions({ timeoutMs, signal }: KeepOptions): CallOptions {
   return { timeoutMs, signal, requireLeader: true }
 }
 
-/** Returns where the cluster is now, by a linearizable read. */
+/** Returns the cluster's current position, using a linearizable read. */
 export async function newest(options: KeepOptions): Promise<Position> {
   const { header } = await options.client.kv.range(ANY_KEY, callOptions(options))
   return { clusterId: header?.clusterId ?? 0n, revision: header?.revision ?? 0 }
 }
 
 /**
- * Watches all changes after `revision`, for as long as one stream lasts. A watcher that resumes by itself would not notice that
- * another history has taken the place of the old one.
+ * Watches all changes after `revision` on a single stream. A watcher that resumed automatically would not notice that
+ * the cluster had been restored in between.
  */
 export function watchAfter({ client, signal }: KeepOptions, revision: number): Watcher {
   const request = { key: ZERO, rangeEnd: ZERO, startRevision: BigInt(revision + 1) }
   return client.watch(request, { noGap: true, resume: false, requireLeader: true, signal })
 }
 
-/** Whether the cluster has compacted at a revision after `revision`, which is at least 1. */
+/** Whether `revision`, which must be at least 1, is below the compaction revision. */
 export async function isCompacted(options: KeepOptions, revision: number): Promise<boolean> {
   try {
     await options.client.kv.range({ ...ANY_KEY, revision: BigInt(revision) }, callOptions(options))
@@ -70,10 +73,10 @@ export async function isCompacted(options: KeepOptions, revision: number): Promi
 }
 
 /**
- * Repeats a write while it fails because the disk is full; the member keeps the next changes meanwhile. What a failed sync has left
- * on the disk is unknown, so that one ends the program.
+ * Retries a write while the disk is full; the cluster's history holds later changes in the meantime. A failed sync is
+ * not retried, because it leaves the file in an unknown state.
  *
- * @throws a file system error; the reason of the signal
+ * @throws a file system error; the signal's reason
  */
 export async function whenRoom<Result>(
   { io, signal }: KeepOptions,

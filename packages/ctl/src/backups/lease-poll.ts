@@ -4,19 +4,19 @@ import { type Keeping, callOptions } from './keeping.ts'
 import { checkCluster } from './one-cluster.ts'
 
 const CONCURRENT_REQUESTS = 100
-/** With more leases than this, only some polls list them, so that the member sends about this many ids a poll. */
+/** With more leases than this, some polls skip the listing, to average about this many ids per poll. */
 const LISTED_PER_POLL = 10_000
 
-/** Follows the leases of a cluster. A watch reports neither grants nor revocations, and of a key's lease only the id. */
+/** Tracks a cluster's leases. A watch reports neither grants nor revocations, and only the id of a key's lease. */
 export class LeasePoll {
   readonly #keeping: Keeping
-  /** Leases of changed keys that were requested, since the watch stream began, and have not ended. */
+  /** The live leases of changed keys whose TTL has been fetched during this watch stream. */
   readonly #requested = new Set<bigint>()
-  /** Leases of the keys that have changed since the last poll. Their ids may have been granted again, with other TTLs. */
+  /** The leases of keys changed since the last poll. An id may have been granted again with a different TTL. */
   readonly #used = new Set<bigint>()
-  /** Those of earlier polls whose results are not saved. */
+  /** The `#used` leases of earlier polls whose results are not saved yet. */
   readonly #polled = new Set<bigint>()
-  /** While the cluster does not respond, the changes that it has sent must not wait for it. */
+  /** While the cluster is unresponsive, events already received are saved without waiting for their leases. */
   #isFailing = false
   #pollsToSkip = 0
 
@@ -24,7 +24,7 @@ export class LeasePoll {
     this.#keeping = keeping
   }
 
-  /** Returns the leases that `events` are the first to mention, as far as the cluster still knows them. Does not throw. */
+  /** Fetches the leases that `events` mention for the first time, omitting those that no longer exist. Never throws. */
   async newOnes(events: readonly mvccpb.Event[]): Promise<PolledLease[]> {
     const ids = new Set<bigint>()
     for (const { kv } of events) {
@@ -36,14 +36,17 @@ export class LeasePoll {
       for (const { id } of leases) this.#requested.add(id)
       return leases
     } catch {
-      // The next poll repeats the request, and reports its failure.
+      // The next poll retries the request and reports any failure.
       this.#isFailing = true
       for (const id of ids) this.#used.add(id)
       return []
     }
   }
 
-  /** Returns how the leases of the cluster differ from those of the backups. @throws ApiError, RpcError, OtherClusterError */
+  /**
+   * Returns the differences between the cluster's leases and the saved ones. @throws ApiError, RpcError,
+   * OtherClusterError
+   */
   async poll(): Promise<Pick<PolledState, 'leases' | 'endedLeases'>> {
     for (const id of this.#used) this.#polled.add(id)
     this.#used.clear()
@@ -54,7 +57,7 @@ export class LeasePoll {
     return { leases, endedLeases }
   }
 
-  /** The result of the last poll is in the backups. */
+  /** Marks the result of the last poll as saved. */
   saved(): void {
     this.#polled.clear()
   }
@@ -62,19 +65,19 @@ export class LeasePoll {
   async #list(): Promise<{ granted: bigint[]; endedLeases: bigint[] }> {
     const { client, writer } = this.#keeping
     if (this.#pollsToSkip-- > 0) return { granted: [], endedLeases: [] }
-    // Those that are saved during the request may be newer than its response.
+    // Copy first: leases saved during the request may be newer than its response.
     const saved = new Set(writer.leases)
     const { header, leases } = await client.lease.list(callOptions(this.#keeping))
     checkCluster(this.#keeping, header)
     this.#pollsToSkip = Math.floor(leases.length / LISTED_PER_POLL)
     const granted = leases.map(({ ID }) => ID).filter((id) => !saved.delete(id))
-    // A member that lags lists too few. The leader knows.
+    // A lagging member may omit leases, so confirm each missing one with the leader.
     for (const { id } of await this.#request([...saved])) saved.delete(id)
-    // A snapshot that is still to come has the leases.
+    // If a snapshot is still to come, it will include the leases.
     return { granted: writer.isComplete ? granted : [], endedLeases: [...saved] }
   }
 
-  /** Returns those of the leases that exist. */
+  /** Fetches the TTLs of those leases that exist. */
   async #request(ids: readonly bigint[]): Promise<PolledLease[]> {
     const { client } = this.#keeping
     const leases: PolledLease[] = []

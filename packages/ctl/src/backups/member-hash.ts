@@ -3,10 +3,10 @@ import { systemClock } from '@etcd-ts/platform'
 import { type KeepOptions, RETRY_MS } from './keeping.ts'
 
 /**
- * Requests the hash of a member's history. That takes as long as the database is large, so there is no time limit while the member
- * responds to other requests.
+ * Requests a member's HashKV. Its duration grows with the database, so there is no timeout as long as the member
+ * responds to status requests.
  *
- * @param revision 0 for the newest
+ * @param revision 0 for the latest
  * @throws ApiError, RpcError
  */
 export async function hashOfMember(

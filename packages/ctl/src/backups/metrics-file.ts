@@ -3,13 +3,13 @@ import { renameSync, writeFileSync } from 'node:fs'
 export interface BackupMetrics {
   /** All changes up to this time can be restored. */
   readonly restorableMs: number
-  /** Time of the newest snapshot that was tried and found good. */
+  /** The time of the newest verified snapshot. */
   readonly snapshotMs: number
 }
 
 /**
- * Writes a file for the textfile collector of Prometheus' node exporter. It has times instead of ages, so that the ages go on
- * growing when nobody writes it any more.
+ * Writes a file for the textfile collector of Prometheus' node exporter. It holds timestamps rather than ages, so
+ * alerts still fire if the backup stops updating it.
  */
 export function writeMetrics(path: string, { restorableMs, snapshotMs }: BackupMetrics): void {
   const text =

@@ -1,9 +1,9 @@
-/** The endpoints of a backup may lead to several clusters, as when the old one still runs after a restore. */
+/** A backup's endpoints may belong to several clusters, for example if the old one is still running after a restore. */
 import { systemClock } from '@etcd-ts/platform'
 import { logLine } from '../connection/environment.ts'
 import { type KeepOptions, type Keeping, RETRY_MS } from './keeping.ts'
 
-/** A response came from another cluster than the one whose history the backups have. */
+/** A response came from a cluster other than the one being backed up. */
 export class OtherClusterError extends Error {
   override readonly name = 'OtherClusterError'
 }
@@ -13,7 +13,7 @@ export function checkCluster({ clusterId }: Keeping, from: { readonly clusterId:
   if (from?.clusterId !== clusterId) throw new OtherClusterError()
 }
 
-/** Describes the clusters behind the endpoints, if more than one of them has a leader. */
+/** Returns an error message if the endpoints belong to more than one cluster that has a leader. */
 export async function severalClusters({
   client,
   timeoutMs,
@@ -33,7 +33,10 @@ export async function severalClusters({
   return `the endpoints belong to several clusters (${clusters.join('; ')}): stop all but one, or correct --endpoints`
 }
 
-/** Waits while several clusters respond: only an operator knows which one counts. @returns whether it had to wait */
+/**
+ * Waits while several clusters respond, because only an operator knows which is the right one. @returns whether it
+ * waited
+ */
 export async function untilOneCluster(options: KeepOptions): Promise<boolean> {
   for (let hasWaited = false; ; hasWaited = true) {
     const error = await severalClusters(options)

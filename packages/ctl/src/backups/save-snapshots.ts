@@ -9,12 +9,12 @@ import { fileErrorText } from '../process/file-error.ts'
 import type { Keeping } from './keeping.ts'
 import { hashOfMember } from './member-hash.ts'
 
-/** The longest pause after all members have failed. */
+/** The longest delay before a retry, after all members have failed. */
 const RETRY_MS_MAX = 60_000
-/** The longest time that a timer accepts. */
+/** The longest delay that a timer accepts. */
 const TIMER_MS_MAX = 2 ** 31 - 1
 
-/** Saves a snapshot whenever one is due, and removes old ones. After a failure, another member is asked. */
+/** Saves snapshots when they are due, and removes expired ones. After a failure it tries the next member. */
 export async function saveSnapshots(keeping: Keeping): Promise<void> {
   const { client, backups, writer, everyMs, keepMs, io, signal } = keeping
   for (let attempt = 0; !signal.aborted;) {
@@ -43,9 +43,10 @@ export async function saveSnapshots(keeping: Keeping): Promise<void> {
 async function saveSnapshot(keeping: Keeping, endpoint: string): Promise<string> {
   const { client, backups, writer, timeoutMs, signal } = keeping
   const { store } = backups
-  // A stream would wait for a member that does not answer. A learner does not tell the hash that proves a snapshot.
+  // Check first: a stream would hang on an unresponsive member, and a learner does not serve the hash needed for
+  // verification.
   const { header, isLearner } = await client.maintenance.status(endpoint, { timeoutMs, signal })
-  // After a restore, a member of the old cluster may still run.
+  // After a restore, a member of the old cluster may still be running.
   if (header?.clusterId !== keeping.clusterId) throw new Error('the member belongs to another cluster')
   if (isLearner) throw new ApiError('notSupportedForLearner')
   try {

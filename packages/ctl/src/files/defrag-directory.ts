@@ -5,9 +5,9 @@ import { ExitCode, ExitError } from '../process/exit.ts'
 import { fileErrorText } from '../process/file-error.ts'
 
 /**
- * Defragments the database in the data directory of a stopped member.
+ * Defragments the database of a stopped member.
  *
- * @throws ExitError if there is none, or if it cannot be read
+ * @throws ExitError if it is missing or unreadable
  */
 export async function defragDirectory(directory: string): Promise<void> {
   const paths = dataPaths(directory)

@@ -2,7 +2,10 @@ import { entriesBeyond } from '@etcd-ts/data-dir'
 import { logLine } from '../connection/environment.ts'
 import type { Io } from '../process/io.ts'
 
-/** Like etcd's, the commands that take a database file read only that. Warns if it lies in a data directory that has more. */
+/**
+ * As in etcd, commands that take a database file read only that file. Warns if the WAL of its data directory has
+ * later entries.
+ */
 export async function warnOfLaterEntries(path: string, io: Io): Promise<void> {
   const beyond = await entriesBeyond(path)
   if (beyond === undefined) return

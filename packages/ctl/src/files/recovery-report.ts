@@ -5,7 +5,7 @@ import { fieldLine } from '../output/fields.ts'
 import { table } from '../output/table.ts'
 import type { Io } from '../process/io.ts'
 
-/** The cluster that is created: its first member, and those that join it without a vote. */
+/** The cluster to create: its first member, and those that join as learners. */
 export interface NewCluster {
   readonly dataDir: string
   readonly name: string
@@ -30,7 +30,7 @@ const HEADINGS = [
   'members',
 ]
 
-/** Prints what data directories hold, and how a cluster comes back from them. @throws ExitError */
+/** Prints the state of each data directory and the recovery steps. @throws ExitError */
 export function displayRecovery(io: Io, format: Format, recovery: Recovery): void {
   const { surveys } = recovery
   display(io, format, {
@@ -41,7 +41,7 @@ export function displayRecovery(io: Io, format: Format, recovery: Recovery): voi
   })
 }
 
-/** What `HEADINGS` name. What is not known is a dash. */
+/** Returns the columns of `HEADINGS`, with a dash for unknown values. */
 function factsOf({ paths, log, database }: Survey): (string | number | bigint)[] {
   const names = database?.members.map(nameOf).sort()
   return [
@@ -97,7 +97,7 @@ function certaintyOf(plan: RecoveryPlan): string {
     : `Acknowledged writes may be missing: ${found}, and it takes ${needed} to be sure.`
 }
 
-/** What is to be done; the first step is the program's. */
+/** `etcdutl` performs the first step, and the operator the rest. */
 function stepsOf(cluster: NewCluster): string[] {
   const { dataDir, name, peerUrls, clientUrls, others } = cluster
   const steps = [
@@ -123,7 +123,7 @@ function stepsOf(cluster: NewCluster): string[] {
   ]
 }
 
-/** A member's usual flags need not have these: with a data directory it starts without them. */
+/** A member with a data directory starts without these flags, so its usual command line may lack them. */
 function identityFlags(name: string, peerUrls: readonly string[]): string {
   return `--name=${shellWord(name)} --initial-advertise-peer-urls=${shellWord(peerUrls.join(','))}`
 }

@@ -19,7 +19,7 @@ import type { Io } from '../process/io.ts'
 import { warnOfLaterEntries } from './later-entries.ts'
 import { loggerOf } from './logger.ts'
 
-/** The flags of `snapshot restore` in both programs. */
+/** The flags of `snapshot restore` in both etcdctl and etcdutl. */
 export const restoreFlags: readonly FlagSpec[] = [
   ...momentFlags,
   { name: 'data-dir', type: 'string', usage: 'data directory to create' },
@@ -69,7 +69,7 @@ export const restoreFlags: readonly FlagSpec[] = [
 ]
 
 /**
- * Creates the data directory of a member from a snapshot: `snapshot restore` of both programs.
+ * Implements `snapshot restore` for both etcdctl and etcdutl.
  *
  * @throws ExitError
  */
@@ -103,7 +103,7 @@ export async function restoreFromFile({ args, flags, io }: Invocation): Promise<
   }
 }
 
-/** Like etcd's tools, names only the fault, and not the flag that has it. */
+/** As in etcd's tools, the error does not name the flag. */
 function clusterOf(text: string): InitialCluster {
   try {
     return parseInitialCluster(text)
@@ -112,7 +112,7 @@ function clusterOf(text: string): InitialCluster {
   }
 }
 
-/** The members of the new cluster, once the flags have passed the checks of a new member. */
+/** Validates the bootstrap flags and returns the members of the new cluster. */
 async function membersOf(flags: FlagSet, io: Io): Promise<readonly Member[]> {
   const name = flags.text('name')
   const advertisePeerUrls = parseUrlList(flags.text('initial-advertise-peer-urls'))

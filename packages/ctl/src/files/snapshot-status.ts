@@ -15,7 +15,7 @@ import { warnOfLaterEntries } from './later-entries.ts'
 
 const REPORT_EVERY_MS = 1000
 
-/** Prints the facts of a snapshot or database file: `snapshot status` of both programs. @throws ExitError */
+/** Implements `snapshot status` for both etcdctl and etcdutl. @throws ExitError */
 export async function printSnapshotStatus({ args, flags, io }: Invocation): Promise<void> {
   const [path] = args
   if (path === undefined || args.length > 1) {

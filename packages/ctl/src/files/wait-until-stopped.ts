@@ -5,7 +5,10 @@ import type { FlagSet } from '../cli/flags.ts'
 
 const LOOK_EVERY_MS = 200
 
-/** Waits for members that still run on data directories, if `--timeout` asks for it. The work that follows refuses those that go on. */
+/**
+ * With `--timeout`, waits for the members on these data directories to stop. The command that follows rejects any
+ * that are still running.
+ */
 export async function waitUntilStopped(flags: FlagSet, ...dataDirs: readonly string[]): Promise<void> {
   if (!flags.changed('timeout')) return
   const limitMs = milliseconds(flags.integer('timeout'))

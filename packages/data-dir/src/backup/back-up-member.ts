@@ -14,22 +14,21 @@ import { backupLog } from './backup-log.ts'
 
 const READ_ATTEMPTS_MAX = 5
 
-/** The buckets with the membership. */
 const MEMBERSHIP = ['members', 'members_removed', 'cluster'] as const
 
 export interface BackupOptions {
   readonly from: DataPaths
   readonly to: DataPaths
-  /** Also copies the keys of API 3. The member must then be stopped. */
+  /** Also copies the v3 keyspace. The member must then be stopped. */
   readonly withV3: boolean
   readonly logger: Reporter
 }
 
 /**
- * Copies a data directory without the membership of its cluster. A member that starts on the copy with `--force-new-cluster` is
- * a cluster of its own. The database of the copy has the format of the original.
+ * Copies a data directory without its cluster membership. A member started on the copy with `--force-new-cluster`
+ * forms a new cluster. The database keeps the format of the original.
  *
- * After a failure, nothing of the copy is left.
+ * On failure, the partial copy is removed.
  */
 export async function backUpMember({ from, to, withV3, logger }: BackupOptions): Promise<void> {
   const folders = [to.dataDir, to.member, to.wal]
@@ -56,7 +55,7 @@ async function copy({ from, to, withV3, logger }: BackupOptions): Promise<void> 
   const { term: snapshotTerm = 0, confState } = snapshot?.metadata ?? {}
   const log = backupLog(entries, { withV3, note: (text) => logger.info(text) })
   const { term = snapshotTerm, vote = 0n } = hardState ?? {}
-  // All entries count as committed: their writes may have been acknowledged before the log recorded that.
+  // Treat all entries as committed: a write may have been acknowledged before the WAL recorded its commit.
   const last = log.entries.at(-1) ?? { index: snapshotIndex, term: snapshotTerm }
   if (snapshot !== undefined) await new SnapshotStore(systemDisk, to.snap).save(snapshot)
   const source = withV3 ? await memberDatabase(from) : undefined
@@ -78,12 +77,12 @@ async function copy({ from, to, withV3, logger }: BackupOptions): Promise<void> 
   await wal.close()
 }
 
-/** Removes all rows about members and versions. */
+/** Removes the members and the cluster version. */
 export function removeMembership(rows: RowEditor): void {
   for (const bucket of MEMBERSHIP) for (const [key] of rows.range(bucket)) rows.delete(bucket, key)
 }
 
-/** What `read` makes of a log to which a member may be writing: what it finds half written is whole the next time. */
+/** Retries `read` on a corruption error, because a running member may be in the middle of a write. */
 function reread(read: () => StoredLog): StoredLog {
   for (let attempt = 1; ; attempt++) {
     try {
@@ -104,7 +103,7 @@ function refuseOldFiles({ snap }: DataPaths): void {
   )
 }
 
-/** @throws Error with etcd's text if there is no such folder */
+/** @throws Error with etcd's text if the directory does not exist */
 function listFolder(path: string): void {
   try {
     systemDisk.list(path)

@@ -1,4 +1,4 @@
-/** The log of a backup: the log of a member without the entries about its cluster. */
+/** Filters a member's log for a backup, removing the entries that describe its cluster. */
 import { decodeProposal, raftpb } from '@etcd-ts/api'
 import type { Entry } from '@etcd-ts/wal'
 
@@ -7,13 +7,13 @@ const ATTRIBUTES = /^\/0\/members\/[0-9a-fA-F]{1,16}\/attributes/
 
 export interface BackupLog {
   readonly entries: readonly Entry[]
-  /** Converts an index of the member's log. For an omitted entry, it is the index of the entry before. */
+  /** Maps an index of the original log to the filtered one. An omitted entry maps to its predecessor. */
   readonly indexOf: (index: number) => number
 }
 
 /**
- * Omits changes of the membership, the attributes of members and, unless `withV3`, requests of API 3. The other entries are
- * renumbered without gaps.
+ * Omits configuration changes, member attributes and, unless `withV3`, v3 requests. The remaining entries are
+ * renumbered consecutively.
  *
  * @param note called with etcd's log line for each omitted entry
  */

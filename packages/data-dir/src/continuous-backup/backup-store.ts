@@ -2,34 +2,32 @@ import { rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type DiskFile, makeDurableDirectory, systemDisk } from '@etcd-ts/platform'
 
-/** A file that grows, and whose last bytes may be replaced. `datasync` also makes its name durable. */
+/** An append-only file, except that its tail may be overwritten. `datasync` also makes its name durable. */
 export type GrowingFile = Pick<DiskFile, 'writeAt' | 'datasync' | 'close'>
 
-/** A place for backups: a folder, or whatever else can keep files by their names. */
+/** Storage for backups: a directory, or anything else that stores files by name. */
 export interface BackupStore {
-  /** Names the place in messages. */
+  /** The location, for messages. */
   readonly place: string
-  /** A folder of this machine for work that is not complete. Whatever is left in it may be removed. */
+  /** A local scratch directory, whose content may be removed at any time. */
   readonly drafts: string
-  /** The names of all files. */
   list(): Promise<readonly string[]>
-  /** Begins a file that is there from now on, in place of an old one with the name. */
+  /** Creates a file that is visible immediately, replacing any with the same name. */
   create(name: string): GrowingFile
-  /** Takes over a complete file of this machine, which has the name only when it is durable. */
+  /** Moves a complete local file into the store. It appears under `name` only once it is durable. */
   add(path: string, name: string): Promise<void>
-  /** Returns a path under which a file can be read on this machine. */
+  /** Returns a local path from which the file can be read. */
   fetch(name: string): Promise<string>
   remove(name: string): Promise<void>
   /**
-   * Moves files, in this order, to a place of their own, which `list` then returns as `target`. If it is interrupted, `list` returns
-   * `SETTING_ASIDE`, and the next call adds to the files that were moved.
+   * Archives files, in the given order, under the name `target`, which `list` then includes. After an interruption
+   * `list` includes `SETTING_ASIDE` instead, and the next call continues that archive.
    */
   setAside(names: readonly string[], target: string): Promise<void>
 }
 
 export const SETTING_ASIDE = 'history.unfinished'
 
-/** Keeps backups in a folder. */
 export function folderStore(folder: string): BackupStore {
   return {
     place: folder,

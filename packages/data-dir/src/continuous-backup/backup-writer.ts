@@ -10,20 +10,20 @@ interface Awaited {
   readonly reject: (error: Error) => void
 }
 
-/** Adds to the backups of a running cluster: its changes as they come, and snapshots. */
+/** Appends a running cluster's changes and snapshots to its backups. */
 export class BackupWriter {
   readonly #backups: Backups
   readonly #clusterId: bigint
   readonly #begin: number
   #revision: number
   #file!: ChangeWriter
-  /** Resolves when the file before is durable. */
+  /** Resolves when the previous change file is durable. */
   #retired: Promise<void> = Promise.resolve()
   #isSynced = true
   #isComplete = false
   #restorableMs = 0
   #leases = new Set<bigint>()
-  /** Undefined once nobody writes changes any more. */
+  /** The callers waiting in `reached`; undefined after `stopWaiting`. */
   #awaited: Awaited[] | undefined = []
 
   private constructor(backups: Backups, { clusterId, revision }: Position) {
@@ -34,7 +34,7 @@ export class BackupWriter {
   }
 
   /**
-   * Begins to save the changes after the revision of `position`.
+   * Starts a change file for the revisions after `position`.
    *
    * @param isComplete whether the backups are known to restore the cluster's state at that revision
    */
@@ -52,22 +52,22 @@ export class BackupWriter {
     this.#isComplete = true
   }
 
-  /** The leases that a restore of the newest state would have. */
+  /** The leases that a restore of the latest state would have. */
   get leases(): ReadonlySet<bigint> {
     return this.#leases
   }
 
-  /** Everything up to this revision has been written. */
+  /** All changes through this revision have been written. */
   get revision(): number {
     return this.#revision
   }
 
-  /** Whether there is a snapshot from which the changes lead here. */
+  /** Whether a snapshot and the changes after it reach `revision` without a gap. */
   get isComplete(): boolean {
     return this.#isComplete
   }
 
-  /** All changes up to this time can be restored; 0 if there is no snapshot. */
+  /** The recovery point: all changes up to this time can be restored. 0 if there is no snapshot. */
   get restorableMs(): number {
     return this.#restorableMs
   }
@@ -81,20 +81,20 @@ export class BackupWriter {
     try {
       this.#file = new ChangeWriter(file, this.#clusterId)
     } catch (error) {
-      // Nobody must look for changes there, because the file before goes on.
+      // Changes continue in the previous file, so a reader must not find this one.
       file.close()
       void store.remove(name)
       throw error
     }
-    // A file with the same name had no changes, and has been replaced.
+    // A file with the same name had no changes and has just been replaced.
     if (changes.at(-1)?.name !== name) changes.push({ name, timeMs, revision })
   }
 
   /**
-   * Writes changes: whole revisions, in their order.
+   * Appends events, which must be complete revisions in order.
    *
-   * @param leases those of the changed keys, as far as they may be missing in the backups
-   * @throws a file system error; the same call can be repeated then
+   * @param leases the leases of the changed keys that the backups may not have yet
+   * @throws a file system error, after which the call can be retried
    */
   write(events: readonly mvccpb.Event[], leases: readonly PolledLease[]): void {
     const revision = events.at(-1)?.kv?.modRevision ?? 0
@@ -109,9 +109,10 @@ export class BackupWriter {
   }
 
   /**
-   * Writes what has changed without a revision. The cluster must not have had a later revision than the writer when it was asked.
+   * Appends the changes that create no revision. The writer must have reached the revision that the cluster had when
+   * it was polled.
    *
-   * @throws a file system error; the same call can be repeated then
+   * @throws a file system error, after which the call can be retried
    */
   writePolled(state: PolledState): void {
     const rows = rowsOfPoll(state)
@@ -125,7 +126,7 @@ export class BackupWriter {
     this.#isSynced = false
   }
 
-  /** Resolves when everything up to `revision` has been written. */
+  /** Resolves when all changes through `revision` have been written. */
   reached(revision: number): Promise<void> {
     if (revision <= this.#revision) return Promise.resolve()
     if (this.#awaited === undefined) return Promise.reject(notFollowed())
@@ -133,7 +134,7 @@ export class BackupWriter {
     return new Promise((resolve, reject) => awaited.push({ revision, resolve, reject }))
   }
 
-  /** Makes the changes durable, and notes that those up to `timeMs` are among them. */
+  /** Syncs the changes, and records that they are complete up to `timeMs`. */
   async settle(timeMs: number): Promise<void> {
     await this.#retired
     if (!this.#isSynced) {
@@ -145,14 +146,14 @@ export class BackupWriter {
   }
 
   /**
-   * Tries a snapshot, and adds it to the backups if it is good: restores it aside, with the changes that followed, and compares the
-   * result with the member that it comes from.
+   * Verifies a snapshot and adds it to the backups. Verification restores it to a scratch file, applies the later
+   * changes, and compares the hash with that of the member it came from.
    *
-   * @param snapshot its file, in the folder for drafts
-   * @throws Error if it differs from the member
+   * @param snapshot its path in the scratch directory
+   * @throws Error if the hashes differ
    */
   async add(snapshot: string, member: MemberHash): Promise<BackupFile> {
-    // Its state is older.
+    // The snapshot's state is no later than this.
     const timeMs = Date.now()
     await this.reached(member.revision)
     const { store, snapshots } = this.#backups
@@ -170,16 +171,16 @@ export class BackupWriter {
     return file
   }
 
-  /** Begins another file, so that the one before can be removed when it is too old. */
+  /** Rotates the change file, so that the previous one can be removed when it expires. */
   #nextFile(): void {
     const old = this.#file
     this.#beginFile()
     this.#retired = old.sync().finally(() => old.close())
-    // `settle` reports it.
+    // `settle` reports the failure.
     this.#retired.catch(() => undefined)
   }
 
-  /** Removes what is not needed to go back to any moment of the last `keepMs` milliseconds. */
+  /** Removes the files that are not needed for point-in-time recovery within the last `keepMs`. */
   async thin(keepMs: number): Promise<void> {
     const { store, snapshots, changes } = this.#backups
     const limitMs = Date.now() - keepMs
@@ -190,13 +191,13 @@ export class BackupWriter {
     for (const { name } of old) await store.remove(name)
   }
 
-  /** Ends the waiting for changes: nobody writes them any more. */
+  /** Rejects all pending and future waits in `reached`. */
   stopWaiting(): void {
     for (const { reject } of this.#awaited ?? []) reject(notFollowed())
     this.#awaited = undefined
   }
 
-  /** Makes the changes durable, and closes the file. Nothing else may be called after that. */
+  /** Syncs and closes the change file. The writer must not be used afterwards. */
   async close(): Promise<void> {
     try {
       await this.#retired

@@ -11,20 +11,20 @@ import { type BackupStore, SETTING_ASIDE } from './backup-store.ts'
 import { type ChangeRecord, clusterOf, recordsOf } from './change-file.ts'
 
 const EARLIER_HISTORY = 'history-until-'
-/** Older names have whole seconds. */
+/** Older versions wrote whole seconds. */
 const NAME = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d(?:\.\d{3})?)Z-(\d+)\.(db|changes)$/
 
-/** The longest time from the end of one file to the beginning of the next one while changes are followed. */
+/** The longest gap between two change files during which the backup is assumed to have kept running. */
 const PAUSE_MS_MAX = 5000
 
 export interface BackupFile {
   readonly name: string
-  /** When it was complete or began. */
+  /** When the snapshot was complete, or the change file was started. */
   readonly timeMs: number
   readonly revision: number
 }
 
-/** What to go back to: the newest state without either. */
+/** The point to restore. With neither field, it is the latest state. */
 export interface RestoreTarget {
   readonly revision?: number | undefined
   readonly timeMs?: number | undefined
@@ -33,23 +33,22 @@ export interface RestoreTarget {
 /** A state that can be restored. */
 export interface RestorePoint {
   readonly revision: number
-  /** Until then the cluster had this state. */
+  /** The cluster had this state until this time. */
   readonly timeMs: number
-  /** The snapshot before it. */
+  /** The latest snapshot at or before it. */
   readonly snapshot: BackupFile
-  /** Whether changes have to be added to the snapshot. */
+  /** Whether changes must be replayed on top of the snapshot. */
   readonly hasChanges: boolean
-  /** Records that arrived after this time are not part of it. */
+  /** Records that arrived after this time are excluded. */
   readonly untilMs: number
 }
 
-/** A cluster, and a revision of it. */
+/** A revision of a particular cluster. */
 export interface Position {
   readonly clusterId: bigint
   readonly revision: number
 }
 
-/** The name of a file that is complete, or begins, at a time and a revision. */
 export function backupName(kind: 'db' | 'changes', timeMs: number, revision: number): string {
   return `${timeInName(timeMs)}-${revision}.${kind}`
 }
@@ -61,12 +60,12 @@ function timeInName(timeMs: number): string {
 /** The backups of a cluster. */
 export class Backups {
   readonly store: BackupStore
-  /** Oldest first, like the changes. */
+  /** Oldest first, as are `changes`. */
   readonly snapshots: BackupFile[] = []
   readonly changes: BackupFile[] = []
-  /** Whether `setAside` was interrupted. The files that are left belong to the earlier history. */
+  /** Whether `setAside` was interrupted. The remaining files then belong to the earlier history. */
   readonly isSettingAside: boolean
-  /** The names of the histories that were set aside, oldest first. */
+  /** The names of the archived histories, oldest first. */
   readonly #earlier: string[]
 
   private constructor(store: BackupStore, names: readonly string[]) {
@@ -87,9 +86,9 @@ export class Backups {
   }
 
   /**
-   * Finds the state to restore.
+   * Resolves a target to a restore point.
    *
-   * @throws Error if the backups do not have it
+   * @throws Error if the backups do not cover it
    */
   async find(target: RestoreTarget = {}): Promise<RestorePoint> {
     const { revision: wanted = Infinity, timeMs: untilMs = Infinity } = target
@@ -104,7 +103,7 @@ export class Backups {
     for await (const record of this.recordsAfter(snapshot.revision)) {
       if (revision === wanted && record.revision > wanted) break
       if (record.timeMs > untilMs) {
-        // Changes of the time in which nobody followed them have come later, and nobody knows when they were made.
+        // Changes made while the backup was not running were fetched later, so their times are unknown.
         const isKnown = record.begins !== true || record.timeMs - timeMs < PAUSE_MS_MAX
         if (isKnown) timeMs = untilMs
         break
@@ -125,7 +124,7 @@ export class Backups {
     return new Error(`${text}; backups from before the cluster was restored are in ${places}`)
   }
 
-  /** Returns where the changes end, whether or not a snapshot leads there; undefined if there are none. */
+  /** Returns the position of the last saved change, even if it cannot be restored; undefined if there is none. */
   async lastChange(): Promise<Position | undefined> {
     for (const { name, revision: begin } of this.changes.toReversed()) {
       const file = systemDisk.open(await this.store.fetch(name), 'read')
@@ -143,20 +142,24 @@ export class Backups {
   }
 
   /**
-   * Moves all backups to a place of their own, so that those of another history can follow. Nobody may be writing.
+   * Archives all backups, so that those of another history can follow. No writer may be open.
    *
-   * @returns that place
+   * @returns the location of the archive
    */
   async setAside(): Promise<string> {
     const target = EARLIER_HISTORY + timeInName(Date.now())
-    // Oldest first and snapshots first: whatever is left at any time can be restored, or is no backup.
+    // Snapshots first, oldest first, so that after an interruption the remainder is either restorable or has no
+    // snapshot.
     const names = [...this.snapshots.splice(0), ...this.changes.splice(0)].map(({ name }) => name)
     await this.store.setAside(names, target)
     this.#earlier.push(target)
     return `${this.store.place}/${target}`
   }
 
-  /** The records that reach a revision or a later one, until there is a gap. Each file begins with one that has no rows. */
+  /**
+   * Yields the records at or after `revision`, up to the first gap. A synthetic record without rows marks the start
+   * of each file.
+   */
   async *recordsAfter(revision: number): AsyncGenerator<ChangeRecord & { readonly begins?: true }> {
     let reached = revision
     for (const [i, { name, timeMs, revision: begin }] of this.changes.entries()) {
@@ -164,7 +167,7 @@ export class Backups {
       if (next !== undefined && next.revision < reached) continue
       if (begin > reached) return
       const path = await this.store.fetch(name)
-      // Whoever writes the backups may have removed it just now.
+      // A running backup may have just removed it.
       if (!systemDisk.exists(path)) continue
       yield { timeMs, revision: reached, rows: [], begins: true }
       const file = systemDisk.open(path, 'read')

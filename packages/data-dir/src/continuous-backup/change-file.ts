@@ -33,7 +33,7 @@ const SUMMED_FROM = 8
 const ROW_HEAD_BYTES = 9
 const READ_BYTES = 1024 * 1024
 
-/** A row of a database. Its bytes are views that are valid until the next record is read. */
+/** A database row. Its bytes are views that are valid until the next record is read. */
 export interface ChangeRow {
   readonly bucket: (typeof BUCKETS)[number]
   readonly key: Uint8Array
@@ -47,7 +47,7 @@ export interface ChangeRecord {
   readonly rows: readonly ChangeRow[]
 }
 
-/** Writes a new file. */
+/** Writes a new change file. */
 export class ChangeWriter {
   readonly #file: GrowingFile
   #end = FILE_HEAD_BYTES
@@ -60,7 +60,7 @@ export class ChangeWriter {
     file.writeAt(head, 0)
   }
 
-  /** Writes a record. After an error it can be written again, and nothing of the first attempt remains. */
+  /** A failed write can be retried, and the retry overwrites the partial record. */
   write(record: ChangeRecord): void {
     const bytes = encode(record)
     this.#file.writeAt(bytes, this.#end)
@@ -97,14 +97,14 @@ function encode({ timeMs, revision, rows }: ChangeRecord): Buffer {
   return bytes
 }
 
-/** The cluster whose changes a file has; undefined if it has no head. */
+/** Returns the cluster id of a change file, or undefined if it has no valid header. */
 export function clusterOf(file: DiskFile): bigint | undefined {
   const head = Buffer.alloc(FILE_HEAD_BYTES)
   const isWhole = file.readAt(head, 0) === head.length && head.subarray(0, MAGIC.length).equals(MAGIC)
   return isWhole ? head.readBigUInt64LE(MAGIC.length) : undefined
 }
 
-/** Reads the records of a file, up to the first one that is incomplete or damaged. */
+/** Yields the records of a file, up to the first that is incomplete or corrupt. */
 export function* recordsOf(file: DiskFile): Generator<ChangeRecord, void> {
   const sizeBytes = file.size()
   let held = Buffer.alloc(0)

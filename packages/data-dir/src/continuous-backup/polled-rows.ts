@@ -12,13 +12,13 @@ import type { ChangeRow } from './change-file.ts'
 
 export interface PolledLease {
   readonly id: bigint
-  /** Seconds granted. */
+  /** The granted TTL, in seconds. */
   readonly ttl: bigint
 }
 
 export interface PolledCompaction {
   readonly revision: number
-  /** The cluster had this revision, or a later one, when it compacted. */
+  /** A lower bound on the cluster's revision at the time of the compaction. */
   readonly notBefore: number
 }
 
@@ -46,7 +46,7 @@ export function rowOfLease({ id, ttl }: PolledLease): ChangeRow {
   }
 }
 
-/** @returns undefined if the row does not say what the TTL was */
+/** @returns undefined if the row records an unknown TTL */
 export function leaseOfRow({ value }: Pick<ChangeRow, 'value'>): PolledLease | undefined {
   const { ID: id, TTL: ttl, RemainingTTL } = leasepb.Lease.decode(value)
   return ttl === 1n && RemainingTTL === 0n ? undefined : { id, ttl }
@@ -57,7 +57,7 @@ export function compactionOfRow({ key, value }: ChangeRow): PolledCompaction {
   return { revision: numberOf(key), notBefore: numberOf(value) }
 }
 
-/** 8 bytes, big-endian: also the key of a lease in a member's database. */
+/** Encodes 8 bytes, big-endian, which is also how a member's database keys a lease. */
 export function int64(value: bigint): Buffer {
   const bytes = Buffer.alloc(8)
   bytes.writeBigInt64BE(value)

@@ -1,4 +1,4 @@
-/** Adds the saved changes to a copy of a snapshot. */
+/** Replays saved changes on a copy of a snapshot. */
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { leasepb, type mvccpb } from '@etcd-ts/api'
@@ -12,18 +12,18 @@ import type { BackupFile, Backups, RestorePoint } from './backups.ts'
 import type { ChangeRow } from './change-file.ts'
 import { LEASE_ENDED, compactionOfRow, int64, leaseOfRow } from './polled-rows.ts'
 
-/** Polls report late what was true at a restore point, so records are read for this long after it. */
+/** Polls lag behind the state that they report, so records are read this far beyond the restore point. */
 const LOOK_AHEAD_MS = 60_000
-/** For a lease whose TTL no backup has: long enough for an operator to save its keys, or to revoke it. */
+/** For a lease whose TTL was never saved: long enough for an operator to rescue its keys or revoke it. */
 const UNKNOWN_TTL_SECONDS = 3600n
 
 /** A member's response to HashKV. */
 export type MemberHash = HashKvResult
 
 /**
- * Turns a copy of the snapshot of `point` into the state at that point: keys, leases and compaction.
+ * Rolls a copy of `point.snapshot` forward to `point`: keys, leases and compaction.
  *
- * @param logger is told of leases whose TTL is unknown
+ * @param logger warned about leases whose TTL is unknown
  * @throws BackendError, DamagedRowsError, a file system error
  */
 export async function replayChanges(
@@ -54,11 +54,11 @@ export async function replayChanges(
       },
     )
   }
-  // The cluster has accepted writes since the snapshot.
+  // The cluster accepted writes after the snapshot, so its alarms had been cleared.
   if (point.revision > from) removeAlarms(copy)
 }
 
-/** The rows of the bucket `key` for events: whole revisions, in their order. */
+/** Converts events, which must be complete revisions in order, to rows of the `key` bucket. */
 export function rowsOfEvents(events: readonly mvccpb.Event[]): ChangeRow[] {
   const rows: ChangeRow[] = []
   let revision = 0
@@ -73,7 +73,7 @@ export function rowsOfEvents(events: readonly mvccpb.Event[]): ChangeRow[] {
   return rows
 }
 
-/** Adds the changes of keys after revision `from`, up to revision `to`. */
+/** Adds the key changes with revisions in `(from, to]`. */
 async function addKeys(copy: Backend, rows: readonly ChangeRow[], from: number, to: number): Promise<void> {
   for (const { bucket, key, value } of rows) {
     if (bucket !== 'key') continue
@@ -83,14 +83,14 @@ async function addKeys(copy: Backend, rows: readonly ChangeRow[], from: number, 
   await copy.drained()
 }
 
-/** What the polls say about leases and compactions at a revision. */
+/** Reconstructs the leases and the compaction at a revision from the polls. */
 class Polls {
   /** 0 for none. */
   compacted = 0
   readonly #revision: number
-  /** The newest TTL of each lease up to the revision. */
+  /** The last TTL of each lease polled before the restore point. */
   readonly #ttls = new Map<bigint, bigint>()
-  /** The first TTL of each lease after it. */
+  /** The first TTL of each lease polled after the restore point. */
   readonly #laterTtls = new Map<bigint, bigint>()
   readonly #ended = new Set<bigint>()
 
@@ -102,7 +102,8 @@ class Polls {
   add(row: ChangeRow, isLater: boolean): void {
     if (row.bucket === 'compaction') {
       const { revision, notBefore } = compactionOfRow(row)
-      // One that may have come first counts: with more history than the cluster had, the copy could exceed its quota.
+      // Include a compaction that may have preceded the point. With more history than the cluster had, the copy could
+      // exceed its quota.
       if (isLater && notBefore >= this.#revision) return
       this.compacted = Math.max(this.compacted, Math.min(revision, this.#revision))
     }
@@ -120,8 +121,9 @@ class Polls {
   }
 
   /**
-   * @param attached leases with keys. They exist, whatever a poll has said: revoking a lease deletes its keys
-   * @returns those whose TTL is unknown
+   * @param attached the leases with attached keys. They exist whatever the polls say, because revoking a lease
+   *   deletes its keys
+   * @returns the leases whose TTL is unknown
    */
   writeLeases(copy: Backend, attached: ReadonlySet<bigint>): bigint[] {
     const put = (ID: bigint, TTL: bigint): void =>
@@ -139,7 +141,7 @@ class Polls {
   }
 }
 
-/** The ids of the leases in a snapshot, with what all polls since have added and removed. */
+/** Returns the lease ids of a snapshot, updated by all later polls. */
 export async function restoredLeases(backups: Backups, snapshot: BackupFile): Promise<Set<bigint>> {
   const ids = new Set<bigint>()
   const file = systemDisk.open(await backups.store.fetch(snapshot.name), 'read')
@@ -163,10 +165,11 @@ export async function restoredLeases(backups: Backups, snapshot: BackupFile): Pr
 }
 
 /**
- * Restores a snapshot and the changes since among the drafts, and computes the hash that `member` has if its history is the same.
+ * Restores a snapshot and the later changes to a scratch file, and computes the hash that `member` must have if its
+ * history is the same.
  *
  * @param snapshot its path
- * @param unsaved the changes that follow those in the backups, in whole revisions
+ * @param unsaved complete revisions that follow those in the backups
  * @throws ApiError `futureRevision`, `compacted`; BackendError, DamagedRowsError, a file system error
  */
 export async function hashRestored(

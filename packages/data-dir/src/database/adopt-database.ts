@@ -17,19 +17,19 @@ export interface AdoptionPorts {
 }
 
 /**
- * Converts the database of etcd if the data directory belongs to a member of etcd. The new database takes its place, and
- * etcd's is kept as `db.etcd`. Until the conversion is complete, etcd's database keeps its name, so that etcd can continue
- * after an interrupted start.
+ * Converts etcd's database in place if there is one, and keeps the original as `db.etcd`. The original keeps its name
+ * until the conversion is complete, so etcd can still start after an interrupted one.
  *
  * @param paths the database may already be converted, or missing
- * @throws BackendError if the database is damaged, as `readLog` if the log is. The directory then stays unchanged.
+ * @throws BackendError if the database is corrupt, or as `readLog` if the WAL is. The directory is then unchanged
  */
 export async function adoptDatabase(paths: DataPaths, ports: AdoptionPorts): Promise<void> {
   const { disk } = ports
   const path = paths.db
   const converted = convertedOf(path)
   if (isOfEtcd(disk, path)) {
-    // etcd starts on some logs that are rejected here, but not on a converted database.
+    // Check the WAL first. etcd accepts some WALs that etcd-ts rejects, but could not start once the database is
+    // converted.
     readLog(disk, paths)
     await convert(path, converted, ports)
     disk.rename(path, originalOf(path))
@@ -41,10 +41,10 @@ export async function adoptDatabase(paths: DataPaths, ports: AdoptionPorts): Pro
 }
 
 /**
- * Removes the empty database that etcd leaves if its first start fails before it has a log.
+ * Removes the empty database that etcd leaves if its first start fails before it creates a WAL.
  *
- * @returns false if there is a database of etcd with data, which stays
- * @throws DirectoryInUseError if etcd has created it since the directory was locked, for example during a discovery
+ * @returns false if etcd's database has data, in which case it is kept
+ * @throws DirectoryInUseError if etcd has opened it since the directory was locked, for example during discovery
  */
 export function removeUnusedDatabase(paths: DataPaths, disk: Disk): boolean {
   const lock = lockDatabase(disk, paths)
@@ -68,13 +68,13 @@ function hasData(path: string, disk: Disk): boolean {
   }
 }
 
-/** Removes the database that `adoptDatabase` has kept, where it was only a copy of a snapshot. */
+/** Removes the original that `adoptDatabase` kept, for when it was only a copy of a snapshot. */
 export function removeAdopted(path: string, disk: Disk): void {
   const original = originalOf(path)
   if (disk.exists(original)) disk.unlink(original)
 }
 
-/** The path of a database that is converted, but does not have its name yet. */
+/** The path of a converted database before its final rename. */
 export function convertedOf(path: string): string {
   return `${path}.converted`
 }

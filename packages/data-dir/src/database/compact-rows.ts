@@ -2,14 +2,14 @@ import type { Backend, RowEditor } from '@etcd-ts/backend'
 import { MvccStore, type MvccStoreOptions, revisionOf } from '@etcd-ts/mvcc'
 import { systemClock, systemRandom } from '@etcd-ts/platform'
 
-/** The row of `meta` with the newest compaction that is complete. */
+/** The key in `meta` of the last finished compaction. */
 const FINISHED_ROW = Buffer.from('finishedCompactRev')
 
 /**
- * Compacts the history in a copy of a database, as a member would, and resolves when the rows are removed.
+ * Compacts a copy of a database as a member would, and resolves when the rows have been removed.
  *
- * @param revision at most the newest. If a compaction that far has begun, it is completed
- * @returns the leases that keys are attached to, whether the database has them or not
+ * @param revision at most the current revision. An unfinished compaction at or beyond it is completed instead
+ * @returns the ids of all leases with attached keys, whether or not the database has those leases
  * @throws DamagedRowsError, BackendError
  */
 export async function compactRows(backend: Backend, revision: number): Promise<ReadonlySet<bigint>> {
@@ -36,7 +36,7 @@ export async function compactRows(backend: Backend, revision: number): Promise<R
   return attached
 }
 
-/** Removes the alarms of another cluster. Members raise them again if the cause is still there. */
+/** Removes the old cluster's alarms. Members raise them again if the cause persists. */
 export function removeAlarms(rows: RowEditor): void {
   for (const [key] of rows.range('alarm')) rows.delete('alarm', key)
 }

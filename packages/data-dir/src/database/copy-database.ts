@@ -15,10 +15,10 @@ import { revisionOf, skipTo, storeRevision } from '@etcd-ts/mvcc'
 import { systemClock, systemDisk } from '@etcd-ts/platform'
 import { writeFileFrom } from './write-file.ts'
 
-/** Whose server can open a database: etcd's (bbolt) or this project's (LMDB). */
+/** `etcd` is bbolt, and `etcd-ts` is LMDB. */
 export type DatabaseFormat = 'etcd' | 'etcd-ts'
 
-/** @throws a file system error when there is no such file */
+/** @throws a file system error if the file does not exist */
 export function formatOf(path: string): DatabaseFormat {
   const file = systemDisk.open(path, 'read')
   try {
@@ -28,30 +28,30 @@ export function formatOf(path: string): DatabaseFormat {
   }
 }
 
-/** A copy that is not complete yet. */
+/** A copy in progress. */
 export interface DatabaseCopy extends RowEditor {
-  /** Raises the newest revision by `count`, and marks all before it as compacted. @returns the new one */
+  /** Bumps the current revision by `count` and marks all earlier ones as compacted. @returns the new revision */
   skipRevisions(count: number): number
 }
 
 export interface CopyOptions {
-  /** A database of a stopped member, or a snapshot file. With undefined, the copy begins empty. */
+  /** A stopped member's database or a snapshot file; undefined for an empty database. */
   readonly source: string | undefined
   /** Must not exist yet. */
   readonly target: string
-  /** Of the target. Default: that of the source, or `etcd-ts`. */
+  /** The format of the target. Default: that of the source, or `etcd-ts`. */
   readonly format?: DatabaseFormat
-  /** Leaves out the free pages of the source, for which every row has to be written anew. Default: false */
+  /** Omits the source's free pages, which requires rewriting every row. Default: false */
   readonly isCompact?: boolean
-  /** Works on the copy as a backend, before `change`. Every row has to be written anew for that. Default: nothing */
+  /** Runs on the copy, opened as a backend, before `change`. This requires rewriting every row of a bbolt source. */
   readonly prepare?: ((copy: Backend) => Promise<void>) | undefined
-  /** Changes rows of the copy before it is complete. */
+  /** Edits the copy before it is finalized. */
   readonly change?: (copy: DatabaseCopy) => void
   readonly onProgress?: (progress: ImportProgress) => void
 }
 
 /**
- * Copies a database, with changes. The copy is durable when this resolves; after a failure nothing of it is left.
+ * Copies and optionally edits a database. The copy is durable when this resolves, and is removed on failure.
  *
  * @throws BackendError or a file system error
  */
@@ -89,13 +89,13 @@ function canEdit(path: string): boolean {
   }
 }
 
-/** A copy gets the mode of its source, which may be read-only, or readable by everybody. */
+/** `copyFile` preserves the mode of the source, which may be read-only or world-readable. */
 async function copyPrivately(source: string, target: string): Promise<void> {
   await copyFile(source, target, constants.COPYFILE_FICLONE)
   await chmod(target, 0o600)
 }
 
-/** Copies a bbolt file as it is, and then changes the copy. */
+/** Copies a bbolt file byte for byte, then edits the copy. */
 async function copyBbolt(source: string, { target, change }: CopyOptions): Promise<void> {
   await copyPrivately(source, target)
   const file = systemDisk.open(target, 'write')
@@ -112,7 +112,7 @@ async function copyBbolt(source: string, { target, change }: CopyOptions): Promi
   }
 }
 
-/** @param append adds a row after all others of the bucket `key` */
+/** @param append adds a row at the end of the `key` bucket */
 function editable(
   rows: RowEditor,
   newest: () => number,
@@ -133,7 +133,7 @@ function editable(
   }
 }
 
-/** Copies the rows into an LMDB file. @param use gets the copy when it is complete and durable */
+/** Copies the rows into an LMDB file. @param use called with the copy once it is complete and durable */
 async function copyRows(
   sourceFormat: DatabaseFormat | undefined,
   options: CopyOptions,
@@ -162,7 +162,7 @@ async function copyRows(
   }
 }
 
-/** Copies the rows into a bbolt file, by way of an LMDB file beside it. */
+/** Copies the rows into a bbolt file, through a temporary LMDB file. */
 async function exportCopy(sourceFormat: DatabaseFormat | undefined, options: CopyOptions): Promise<void> {
   const { target } = options
   const work = `${target}.tmp.rows`
@@ -177,16 +177,15 @@ async function exportCopy(sourceFormat: DatabaseFormat | undefined, options: Cop
 }
 
 /**
- * Replaces the database at `path` by a copy with changes or in another format. The old file stays in place until the new one is
- * complete.
+ * Atomically replaces the database at `path` with an edited or converted copy.
  *
- * @param options `source` is `path` by default
+ * @param options `source` defaults to `path`
  */
 export async function rewriteDatabase(
   path: string,
   options: Partial<Omit<CopyOptions, 'target'>>,
 ): Promise<void> {
-  // The servers of both projects remove files with such a name when they start.
+  // Both etcd and etcd-ts remove files with this prefix at startup.
   const target = `${path}.tmp.copy`
   await rm(target, { force: true })
   await copyDatabase({ source: path, ...options, target })

@@ -2,7 +2,7 @@ import { openLmdbBackend } from '@etcd-ts/backend'
 import { systemClock } from '@etcd-ts/platform'
 import { formatOf, rewriteDatabase } from './copy-database.ts'
 
-/** Returns the unused space in the database of a stopped member to the file system. @throws BackendError, a file system error */
+/** Defragments the database of a stopped member. @throws BackendError, a file system error */
 export async function defragmentDatabase(path: string): Promise<void> {
   if (formatOf(path) === 'etcd') return rewriteDatabase(path, { isCompact: true })
   const backend = openLmdbBackend({

@@ -7,10 +7,10 @@ import { systemClock, systemRandom } from '@etcd-ts/platform'
 import { formatOf } from './copy-database.ts'
 
 /**
- * Computes what a member with this database or snapshot file would answer to HashKV, and leaves the file as it is.
+ * Computes the HashKV response of a member with this database or snapshot file, without modifying the file.
  *
- * @param revision 0 for the newest
- * @param compacted the member's newest compaction, if the file has an older one
+ * @param revision 0 for the latest
+ * @param compacted the member's compaction revision, if it is later than the file's
  * @throws BackendError; ApiError `compacted`, `futureRevision`; DamagedRowsError
  */
 export async function hashKvOf(

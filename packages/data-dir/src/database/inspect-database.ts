@@ -10,24 +10,23 @@ import { crc32c, systemDisk } from '@etcd-ts/platform'
 import { formatOf } from './copy-database.ts'
 import { VERSION_ROW } from './migrate-database.ts'
 
-/** What `snapshot status` tells of a database. */
+/** What `snapshot status` reports. */
 export interface DatabaseFacts {
-  /** CRC-32C over all names of buckets, keys and values. */
+  /** CRC-32C over all bucket names, keys and values. */
   readonly hash: number
-  /** The newest revision. */
   readonly revision: number
-  /** Rows of all buckets. */
+  /** The number of rows in all buckets. */
   readonly rows: number
   readonly sizeBytes: number
-  /** The version of the storage, such as `3.6.0`. Releases before 3.6 have none. */
+  /** The storage version, such as `3.6.0`. Releases before 3.6 record none. */
   readonly version: string | undefined
 }
 
 /**
- * Reads a whole database or snapshot file of either format, and thereby checks its structure.
+ * Reads a whole database or snapshot file of either format, verifying its structure.
  *
- * @param onRows is called now and then with the number of rows so far
- * @throws Error with etcd's text if the file is no database, or damaged; a file system error
+ * @param onRows called periodically with the number of rows read
+ * @throws Error with etcd's text if the file is not a database or is corrupt; a file system error
  */
 export async function inspectDatabase(
   path: string,

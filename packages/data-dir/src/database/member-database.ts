@@ -1,4 +1,7 @@
-/** Finds the database that a member would use when it starts, which after a crash need not be the file `db`. Changes nothing. */
+/**
+ * Locates, without modifying anything, the database that a member would start from. After a crash it is not always
+ * `db`.
+ */
 import { dirname, join, resolve } from 'node:path'
 import { decodeProposal, raftpb } from '@etcd-ts/api'
 import { readConsistentIndex } from '@etcd-ts/backend'
@@ -10,19 +13,19 @@ import { convertedOf } from './adopt-database.ts'
 import { formatOf } from './copy-database.ts'
 import { withBboltFile, withDataFile } from './read-database.ts'
 
-/** The file name of a received database, until it replaces the one in use. @param index of its snapshot */
+/** The file name of a received database until it is installed. @param index the index of its snapshot */
 export function receivedDatabaseName(index: number): string {
   return `${index.toString(16).padStart(16, '0')}.snap.db`
 }
 
-/** The path of `db`, or of the file that gets this name when an interrupted conversion is completed. */
+/** Returns the path of `db`, or of the converted file if a conversion was interrupted before its final rename. */
 export function ownDatabase({ db }: DataPaths): string {
   return !systemDisk.exists(db) && systemDisk.exists(convertedOf(db)) ? convertedOf(db) : db
 }
 
 /**
- * The path of the database of a stopped member: its own, or a received one whose snapshot is in the log and that is not installed
- * yet. The file may be missing or damaged.
+ * Returns the path of a stopped member's database: its own, or a received one that the WAL records but that was not
+ * yet installed. The file may be missing or corrupt.
  */
 export async function memberDatabase(paths: DataPaths): Promise<string> {
   const own = ownDatabase(paths)
@@ -43,9 +46,10 @@ export async function memberDatabase(paths: DataPaths): Promise<string> {
 }
 
 /**
- * Compares a database file with the log of the data directory that it lies in.
+ * Checks whether the WAL of a data directory has requests that its database does not include yet.
  *
- * @returns the last entry of each; undefined unless the file is the `db` of a stopped member whose log can be read and is ahead
+ * @returns the last index of each; undefined unless `path` is the `db` of a stopped member whose WAL is readable and
+ *   ahead
  */
 export async function entriesBeyond(
   path: string,
@@ -56,7 +60,7 @@ export async function entriesBeyond(
     if (isMemberRunning(paths)) return undefined
     const applied = await consistentIndexOf(path)
     const log = readLog(systemDisk, paths)
-    // Etcd's consistent index passes over entries that change no row: those of new leaders and of the membership.
+    // etcd does not advance its consistent index for a new leader's empty entry or for membership entries.
     const hasMore =
       log.snapshotIndex > applied || log.entries.some((entry) => entry.index > applied && isRequest(entry))
     return hasMore ? { applied, last: lastEntryOf(log).index } : undefined

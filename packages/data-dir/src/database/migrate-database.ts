@@ -8,26 +8,27 @@ import type { Reporter } from '../reporter.ts'
 import { rewriteDatabase } from './copy-database.ts'
 import { memberDatabase } from './member-database.ts'
 
-/** Newest release whose storage is known. */
+/** The latest etcd 3.N whose storage format is known. */
 const MINOR_MAX = 7
-/** The first release that records the version of its storage. */
+/** The first etcd 3.N that records a storage version. */
 const MINOR_WITH_VERSION = 6
-/** The row of the bucket `meta` with that version. */
+/** The key of the storage version in `meta`. */
 export const VERSION_ROW = Buffer.from('storageVersion')
 
 export interface MigrationOptions {
-  /** N of the release 3.N. */
+  /** The N of the target release 3.N. */
   readonly minor: number
-  /** Migrates in spite of reasons against it. */
+  /** Migrates even if the checks fail. */
   readonly force: boolean
   readonly logger: Reporter
 }
 
 /**
- * Makes the data directory of a stopped member one for etcd 3.N: its database becomes a bbolt file with the version of that
- * release. Log and snapshots have etcd's format already. The servers of this project also start on the result.
+ * Converts a stopped member's data directory for etcd 3.N: the database becomes a bbolt file with that storage
+ * version. The WAL and snapshots are already in etcd's format. etcd-ts can also start on the result.
  *
- * @throws Error if a member is running on the directory, or if the release could not read it; nothing has changed then
+ * @throws Error if a member is running on the directory, or if that release could not read it. Nothing is changed
+ *   then
  */
 export async function migrateDatabase(
   paths: DataPaths,
@@ -60,7 +61,7 @@ export async function migrateDatabase(
   }
 }
 
-/** Etcd's reason against a migration, or undefined. */
+/** Returns the error with which etcd would reject the migration, if any. */
 function faultOf(minor: number, entries: readonly raftpb.Entry[]): string | undefined {
   if (minor > MINOR_MAX) return `cannot create migration plan: version "3.${minor}.0" is not supported`
   return minor < MINOR_WITH_VERSION && entries.some(needsVersion)
@@ -68,14 +69,14 @@ function faultOf(minor: number, entries: readonly raftpb.Entry[]): string | unde
     : undefined
 }
 
-/** Whether only releases with a storage version understand the entry. */
+/** Whether the entry requires etcd 3.6 or later. */
 function needsVersion({ type, data }: raftpb.Entry): boolean {
   if (type !== raftpb.EntryType.EntryNormal || data === undefined || data.length === 0) return false
   const proposal = decodeProposal(data)
   return proposal.kind === 'v3' && proposal.request.downgradeVersionTest !== undefined
 }
 
-/** No member starts on a database that ends before the snapshot of its log. */
+/** A member cannot start on a database that is older than its WAL's snapshot. */
 function checkComplete(copy: RowEditor, snapshotIndex: number): void {
   const { index } = readConsistentIndex(copy)
   if (index >= snapshotIndex) return

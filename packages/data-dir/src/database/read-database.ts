@@ -1,8 +1,8 @@
-/** Opens the database of a stopped member for as long as a function reads it. */
+/** Opens a stopped member's database for the duration of a callback. */
 import { BboltEditor, type DataFile, checkDataFile, checkPages, openDataFile } from '@etcd-ts/backend'
 import { systemDisk } from '@etcd-ts/platform'
 
-/** For etcd's format. @throws BackendError, a file system error */
+/** @throws BackendError, a file system error */
 export function withBboltFile<Result>(path: string, read: (rows: BboltEditor) => Result): Result {
   const file = systemDisk.open(path, 'read')
   try {
@@ -12,7 +12,7 @@ export function withBboltFile<Result>(path: string, read: (rows: BboltEditor) =>
   }
 }
 
-/** For our own format. The pages are checked first, because LMDB crashes on damaged ones. @throws BackendError, a file system error */
+/** Verifies all pages first, because LMDB crashes on corrupt ones. @throws BackendError, a file system error */
 export async function withDataFile<Result>(
   path: string,
   read: (rows: DataFile) => Result | Promise<Result>,

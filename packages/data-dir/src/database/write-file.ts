@@ -1,10 +1,10 @@
 import type { Disk } from '@etcd-ts/platform'
 
 const PERMISSIONS = 0o600
-/** Bytes between two syncs. Whoever else uses the disk waits for one of them, and the last one is short. */
+/** Syncing incrementally bounds how long other syncs on the same disk are delayed, and keeps the final sync short. */
 const SYNC_EVERY_BYTES = 4 * 1024 * 1024
 
-/** Writes a file as its content arrives, and makes that durable. @returns its size */
+/** Streams chunks into a file and syncs it. @returns its size in bytes */
 export async function writeFileFrom(
   disk: Disk,
   path: string,

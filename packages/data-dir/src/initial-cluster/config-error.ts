@@ -1,4 +1,4 @@
-/** An invalid value. Where etcd has a text for it, that is the message, without the flag's name. */
+/** An invalid configuration value. The message is etcd's where etcd has one, and does not name the flag. */
 export class ConfigError extends Error {
   override readonly name = 'ConfigError'
 }

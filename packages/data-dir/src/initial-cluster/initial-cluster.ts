@@ -2,11 +2,11 @@ import { messageOf } from '@etcd-ts/platform'
 import { ConfigError } from './config-error.ts'
 import { parseUrl, type EndpointUrl } from './urls.ts'
 
-/** The members of a new cluster, with the URLs of each name. */
+/** The peer URLs of each member of a new cluster, by name. */
 export type InitialCluster = ReadonlyMap<string, readonly EndpointUrl[]>
 
 /**
- * Reads NAME=URL,NAME=URL. A name with several URLs has an entry for each.
+ * Parses NAME=URL,NAME=URL. A name is repeated for each of its URLs.
  *
  * @throws ConfigError
  */

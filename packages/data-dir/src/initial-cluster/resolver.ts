@@ -3,7 +3,7 @@ import { isIP } from 'node:net'
 
 /** A server from an SRV record. */
 export interface ServiceRecord {
-  /** A host name, possibly with a dot at its end. */
+  /** A host name, possibly with a trailing dot. */
   readonly target: string
   readonly port: number
 }
@@ -18,7 +18,6 @@ export interface Resolver {
 
 const QUERY = { timeout: 3_000, tries: 2 } as const
 
-/** The system's resolver. */
 export const systemResolver: Resolver = {
   async address(hostname) {
     if (isIP(hostname) !== 0) return hostname
@@ -45,7 +44,7 @@ export async function queryServices(resolver: DnsResolver, name: string): Promis
   }
 }
 
-/** Go's text for an error of the system's resolver. */
+/** Returns Go's text for a resolver error. */
 function reasonOf(error: unknown): string {
   const code = error instanceof Error && 'code' in error ? String(error.code) : ''
   if (code === 'ENOTFOUND' || code === 'ENODATA' || code === 'NOTFOUND') return 'no such host'

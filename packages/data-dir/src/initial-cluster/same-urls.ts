@@ -5,7 +5,6 @@ import type { Reporter } from '../reporter.ts'
 import type { Resolver } from './resolver.ts'
 import { type EndpointUrl, isUnix, withHost } from './urls.ts'
 
-/** Access to the outside world for the comparison. */
 export interface ResolvePorts {
   readonly clock: Clock
   readonly logger: Reporter
@@ -16,8 +15,8 @@ const RESOLVE_MS_MAX = 30_000
 const RETRY_MS = 1_000
 
 /**
- * Compares lists of URLs, first as text and then by the addresses of their hosts. If a host has no address, the query is
- * repeated until 30 seconds after this object was created.
+ * Compares lists of URLs, first as text and then by resolved address. Failed lookups are retried until 30 seconds
+ * after construction.
  */
 export class UrlComparer {
   readonly #ports: ResolvePorts
@@ -90,7 +89,7 @@ export class UrlComparer {
   }
 }
 
-/** Settles with `promise`, or fails after `limitMs`, because queries of the system's resolver cannot be cancelled. */
+/** Settles with `promise`, or rejects after `limitMs`. Lookups by the system resolver cannot be cancelled. */
 async function within<T>(clock: Clock, limitMs: number, promise: Promise<T>): Promise<T> {
   const stop = new AbortController()
   try {

@@ -1,6 +1,6 @@
 /**
- * Checks `--initial-cluster`. A member with a log ignores the list, so the checks run when a member is created and not when its
- * flags are read.
+ * Validates `--initial-cluster`. A member with a WAL ignores that flag, so the checks run at bootstrap and not when
+ * flags are parsed.
  */
 import { quote } from '@etcd-ts/api'
 import { ConfigError } from './config-error.ts'

@@ -5,20 +5,19 @@ import { type Member, memberJson } from '../members/member.ts'
 
 const { ConfChangeAddLearnerNode, ConfChangeAddNode } = raftpb.ConfChangeType
 
-/** Whose log it is, and how it begins. */
 export interface NewLog {
   readonly memberId: bigint
   readonly clusterId: bigint
-  /** The members of a new cluster, by ascending id. None for a member that joins a cluster, whose leader fills its log. */
+  /** The members of a new cluster, by ascending id. Empty for a joining member, which gets its log from the leader. */
   readonly members: readonly Member[]
-  /** A snapshot that covers the entries for the members. */
+  /** A snapshot that covers the bootstrap entries. */
   readonly snapshot?: SnapshotRecord
 }
 
 /**
- * Creates the log of a member. In a new cluster it begins with an entry for each member, which counts as committed.
+ * Creates a member's WAL. In a new cluster it starts with one committed bootstrap entry per member.
  *
- * A crash leaves the whole log or none, because a cluster without these entries has no voter and no leader.
+ * Creation is atomic, because a cluster without those entries has no voters and can never elect a leader.
  */
 export async function createLog(
   disk: Disk,

@@ -10,7 +10,7 @@ import {
 } from '@etcd-ts/raft'
 import { memberJson } from '../members/member.ts'
 
-/** The log of a member that lost its cluster. */
+/** The log of a member whose cluster is lost. */
 export interface LostCluster {
   readonly memberId: bigint
   readonly hardState: HardState
@@ -22,30 +22,30 @@ export interface LostCluster {
   readonly lastIndex: number
 }
 
-/** The changes to the log that create a cluster with one member. */
+/** The log changes that produce a single-member cluster. */
 export interface ForcedLog {
-  /** New entries. They replace the log from the first one's index on. */
+  /** Entries that overwrite the log from their first index on. */
   readonly append: readonly Entry[]
-  /** Counts all entries as committed, old and new. */
+  /** Commits all entries, old and new. */
   readonly hardState: HardState
 }
 
-/** Peer URL of a member that is added to its own log; etcd's default. */
+/** etcd's default peer URL, used if the member has to be added to its own configuration. */
 const PEER_URL = 'http://localhost:2380'
 
 type Role = 'voter' | 'learner'
 
 /**
- * Computes the changes for `--force-new-cluster`: membership changes remove all other members. If necessary, this member is
- * added first, because a cluster must always have a voter.
+ * Implements `--force-new-cluster` by appending configuration changes that remove all other members. If necessary
+ * this member is added first, because a cluster must always have a voter.
  *
- * All entries of the log are kept. Those after the recorded commit index may have been committed and acknowledged, because the
- * index reaches the disk later than the entries. (etcd drops them, and with them acknowledged writes.) Only a removal of this
- * very member loses its effect there, because a removed member can never come back.
+ * All entries are kept. Those after the recorded commit index may have been acknowledged, because the commit index
+ * reaches the disk later than the entries. (etcd drops them, and can lose acknowledged writes.) The one exception is
+ * a removal of this member among them, which is neutralized because a removed member can never return.
  *
  * A learner is promoted. (etcd adds it again, which has no effect, and the member cannot start.)
  *
- * @throws ConfChangeDecodeError if an entry cannot be read
+ * @throws ConfChangeDecodeError if an entry cannot be decoded
  */
 export function forceNewCluster(lost: LostCluster): ForcedLog {
   const { memberId, hardState, confState, entries, lastIndex } = lost
@@ -78,7 +78,6 @@ export function forceNewCluster(lost: LostCluster): ForcedLog {
   return { append, hardState: { ...hardState, commit: index } }
 }
 
-/** Whether the entry removes a member. */
 function removes(entry: Entry, memberId: bigint): boolean {
   const change = confChangeOf(entry)
   return (

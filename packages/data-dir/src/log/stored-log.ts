@@ -3,11 +3,11 @@ import type { Disk } from '@etcd-ts/platform'
 import { type HardState, type OpenedWal, SnapshotStore, Wal, type WalOptions } from '@etcd-ts/wal'
 import type { DataPaths } from '../paths.ts'
 
-/** The log of a member, from its newest snapshot on. */
+/** A member's log from its newest snapshot onward. */
 export interface StoredLog {
   readonly memberId: bigint
   readonly clusterId: bigint
-  /** The newest snapshot that the log confirms; undefined if there is none. */
+  /** The newest snapshot that the WAL confirms, if any. */
   readonly snapshot: raftpb.Snapshot | undefined
   /** Index of the snapshot, or 0. */
   readonly snapshotIndex: number
@@ -18,9 +18,9 @@ export interface StoredLog {
 }
 
 /**
- * Opens the log of a member that is about to run. Snapshots that cannot be read are renamed.
+ * Opens the WAL of a starting member. Unreadable snapshot files are renamed.
  *
- * @throws WalError; Error if the log has lost committed entries
+ * @throws WalError; Error if the WAL has lost committed entries
  */
 export function openLog(
   disk: Disk,
@@ -32,25 +32,25 @@ export function openLog(
   return { wal: opened.wal, ...describe(opened, snapshot, paths) }
 }
 
-/** Reads the log of a member and changes nothing. @throws as `openLog` */
+/** Reads a member's WAL without modifying anything. @throws as `openLog` */
 export function readLog(disk: Disk, paths: DataPaths): StoredLog {
   const snapshot = new SnapshotStore(disk, paths.snap).readNewest(confirmedBy(disk, paths))
   return describe(Wal.read(disk, paths.wal, pointOf(snapshot)), snapshot, paths)
 }
 
-/** A log that may be damaged. */
+/** A log that may be incomplete because of corruption. */
 export interface SalvagedLog extends StoredLog {
-  /** Whether it has all of its entries. */
+  /** Whether no entries were lost. */
   readonly isWhole: boolean
 }
 
 /**
- * Reads as much of a log as can be used, and changes nothing. It ends before the first damage, unless that lies before the
- * snapshot, where no member reads any more.
+ * Reads as much of a WAL as is usable, without modifying it. The result ends at the first corruption after the
+ * snapshot; earlier corruption is irrelevant.
  *
- * @param applied index of the last entry in the database with which the log is used, or 0: no later snapshot is taken
- * @param onFault is told what is wrong, with the file and the place in it
- * @throws Error if nothing can be used
+ * @param applied the consistent index of the database that will be used, or 0. Later snapshots are ignored
+ * @param onFault receives each problem, with its file and offset
+ * @throws Error if nothing is usable
  */
 export function salvageLog(
   disk: Disk,
@@ -65,7 +65,7 @@ export function salvageLog(
     const known = Wal.snapshotsIn(disk, paths.wal)
     isConfirmed = (point) => isAmong(known, point)
   } catch {
-    // What is wrong is told below, unless it does not matter.
+    // The problem is reported below if it matters.
   }
   let best: SalvagedLog | undefined
   let failure: unknown
@@ -96,13 +96,13 @@ export function lastEntryOf({ entries, snapshot }: StoredLog): LogPlace {
   return last === undefined ? pointOf(snapshot) : { index: last.index, term: last.term }
 }
 
-/** An entry of the log. Of two logs, that with the later last entry is ahead: by its term, then by its index. */
+/** Identifies a log entry. Logs are ordered by the term of their last entry, then by its index. */
 export interface LogPlace {
   readonly index: number
   readonly term: number
 }
 
-/** A `.snap` file counts only if the log says that its point was committed. What is before that point need not be read. */
+/** A `.snap` file is valid only if the WAL records it as committed. Earlier segments need not be read. */
 function confirmedBy(disk: Disk, paths: DataPaths): (point: LogPlace) => boolean {
   return (point) => isAmong(Wal.snapshotsIn(disk, paths.wal, point.index), point)
 }
@@ -111,7 +111,7 @@ function isAmong(points: readonly LogPlace[], { index, term }: LogPlace): boolea
   return points.some((point) => point.index === index && point.term === term)
 }
 
-/** The last entry that a snapshot contains; index and term are 0 without one. */
+/** Returns the last entry that a snapshot includes, or index and term 0 without one. */
 export function pointOf(snapshot: raftpb.Snapshot | undefined): LogPlace {
   const { index = 0, term = 0 } = snapshot?.metadata ?? {}
   return { index, term }
@@ -126,7 +126,7 @@ function describe(
   const snapshotIndex = pointOf(snapshot).index
   const log = { memberId, clusterId, snapshot, snapshotIndex, entries }
   if (hardState === undefined) return { ...log, hardState }
-  // A snapshot contains only committed entries, even if the log did not record the commit before a crash.
+  // A snapshot includes only committed entries, even if a crash kept the WAL from recording the commit.
   const commit = Math.max(hardState.commit, snapshotIndex)
   const lastIndex = entries.at(-1)?.index ?? snapshotIndex
   if (commit > lastIndex) {

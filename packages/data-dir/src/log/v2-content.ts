@@ -6,16 +6,16 @@ import { readLog } from './stored-log.ts'
 
 /** The cluster's own directory in the v2 store. */
 const CLUSTER = '/0'
-/** What members write there themselves: their names and URLs, and the version of the cluster. */
+/** The keys that members write there themselves: their attributes and the cluster version. */
 const OWN_KEYS = /^\/0\/(members\/[0-9a-fA-F]{1,16}\/attributes|version$)/
 
-/** Where a data directory has keys of API 2, which etcd 3.6 refuses. */
+/** Where a data directory has v2 keys, which etcd 3.6 rejects. */
 export interface V2Content {
   readonly inStore: boolean
   readonly inLog: boolean
 }
 
-/** Looks for keys of API 2, and changes nothing. @throws WalError, a file system error */
+/** Searches for v2 keys without modifying anything. @throws WalError, a file system error */
 export function findV2Content(paths: DataPaths): V2Content {
   const { snapshot, entries } = readLog(systemDisk, paths)
   return { inStore: holdsKeys(snapshot), inLog: entries.some(writesKeys) }

@@ -1,14 +1,14 @@
 import { type ConfState, emptyConfState } from '@etcd-ts/raft'
 import type { Member } from './member.ts'
 
-/** Who votes among `members`. */
+/** Splits `members` into voters and learners. */
 export function confStateOf(members: readonly Member[]): ConfState {
   const idsOf = (isLearner: boolean): bigint[] =>
     members.filter((member) => member.isLearner === isLearner).map(({ id }) => id)
   return { ...emptyConfState(), voters: idsOf(false), learners: idsOf(true) }
 }
 
-/** The row `confState` of the bucket `meta`, with the member ids as decimal numbers. */
+/** Encodes the value of `confState` in `meta`, with member ids as decimal numbers. */
 export function confStateJson(state: ConfState): string {
   const ids = (list: readonly bigint[]): string => `[${list.join(',')}]`
   const parts = [`"voters":${ids(state.voters)}`]

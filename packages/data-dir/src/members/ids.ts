@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 
-/** The first eight bytes of SHA-1 over `parts`, big-endian: etcd makes all member and cluster ids like this. */
+/** The first eight bytes of the SHA-1 of `parts`, big-endian. etcd derives all member and cluster ids this way. */
 function sha1Id(parts: readonly (string | Uint8Array)[]): bigint {
   const hash = createHash('sha1')
   for (const part of parts) hash.update(part)
@@ -17,14 +17,14 @@ export function bootstrapMemberId(peerUrls: readonly string[], token: string): b
 }
 
 /**
- * The id of a member that is added to a running cluster.
- * @param wallSeconds time of the addition: a later one with the same URLs is another member
+ * The id of a member added to a running cluster.
+ * @param wallSeconds the time of the addition, so that re-adding the same URLs gives a new id
  */
 export function addedMemberId(peerUrls: readonly string[], wallSeconds: number): bigint {
   return sha1Id([...[...peerUrls].sort(), String(wallSeconds)])
 }
 
-/** The id of a new cluster, which keeps it for ever. */
+/** The id of a new cluster. It never changes afterwards. */
 export function clusterIdOf(memberIds: readonly bigint[]): bigint {
   const bytes = [...memberIds]
     .sort((a, b) => (a < b ? -1 : 1))

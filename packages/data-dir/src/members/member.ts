@@ -1,24 +1,24 @@
 import { JsonNumber, type JsonValue, formatJson, parseJson } from '@etcd-ts/api'
 import { jsonFields } from './json-fields.ts'
 
-/** A member of the cluster, as all members know it. */
+/** A member as recorded in the replicated membership. */
 export interface Member {
   readonly id: bigint
   /** In the given order, which is sorted unless an update has changed it. */
   readonly peerUrls: readonly string[]
   readonly isLearner: boolean
-  /** Empty until the member has started and published itself. */
+  /** Empty until the member has started and published its attributes. */
   readonly name: string
   readonly clientUrls: readonly string[]
 }
 
-/** What a member publishes of itself when it starts. */
+/** What a member publishes at startup. */
 export interface MemberAttributes {
   readonly name: string
   readonly clientUrls: readonly string[]
 }
 
-/** A list in the form of Go's encoder: null when it is empty. */
+/** Encodes an empty list as null, as Go does. */
 function urlsJson(urls: readonly string[]): string {
   return urls.length === 0 ? 'null' : formatJson(urls)
 }
@@ -31,12 +31,12 @@ export function memberJson(member: Member): string {
   return `{"id":${member.id},"peerURLs":${urlsJson(member.peerUrls)}${learner}${name}${client}}`
 }
 
-/** The answer of `/members`: a list of `memberJson`. */
+/** The body of a `/members` response. */
 export function membersJson(members: readonly Member[]): string {
   return `[${members.map(memberJson).join(',')}]`
 }
 
-/** The ConfChange context that asks for the promotion of a learner. */
+/** The ConfChange context that promotes a learner. */
 export function promotionJson(id: bigint): string {
   return `{"id":${id},"peerURLs":null,"isPromote":true}`
 }
@@ -100,7 +100,7 @@ export function parseRaftAttributes(text: string): { peerUrls: string[]; isLearn
   return { peerUrls: asStrings(fields['peerURLs']), isLearner: fields['isLearner'] === true }
 }
 
-/** Whether a ConfChange context asks for a promotion, which etcd marks inside the member JSON. @throws JsonError */
+/** Whether a ConfChange context is a promotion, which etcd marks inside the member JSON. @throws JsonError */
 export function isPromotion(contextText: string): boolean {
   return jsonFields(parseJson(contextText))['isPromote'] === true
 }

@@ -5,11 +5,11 @@ import { HashGroups } from '../members/hash-groups.ts'
 import type { Survey } from './survey.ts'
 
 /**
- * Compares the data in several directories at the newest revision that all of them have: databases have no checksums of their own,
- * so that a changed value shows only there.
+ * Compares the hashes of several databases at their latest common revision. Databases have no checksums, so this is
+ * the only way to detect a corrupted value.
  *
- * @returns the same surveys, with a fault in those whose data differs. If a majority of the members has the same data, the other
- * databases count as damaged; if not, nobody can tell which is right.
+ * @returns the surveys, with a fault added to each that differs. If a majority of the members agrees, the other
+ *   databases are treated as corrupt; otherwise all are kept
  */
 export async function compareData(surveys: readonly Survey[]): Promise<readonly Survey[]> {
   const databases = surveys.flatMap(({ database }) => database ?? [])
@@ -34,7 +34,10 @@ export async function compareData(surveys: readonly Survey[]): Promise<readonly 
   })
 }
 
-/** Hashes are comparable only after the same compaction. @returns undefined if one directory has compacted the revision */
+/**
+ * Hashes are comparable only at the same compaction revision. @returns undefined if a database has compacted
+ * `revision`
+ */
 async function comparableHashes(
   surveys: readonly Survey[],
   revision: number,

@@ -2,17 +2,17 @@ import { raftpb } from '@etcd-ts/api'
 import { type Member, isPromotion, parseMember } from '../members/member.ts'
 import type { Survey } from './survey.ts'
 
-/** The members of a cluster between two changes. */
+/** The members of a cluster between two configuration changes. */
 export type Membership = readonly Member[]
 
-/** The term of the entries with which a cluster is founded. No write is acknowledged between them. */
+/** The term of the bootstrap entries. No write is acknowledged between them. */
 const FOUNDING_TERM = 1
 
 /**
- * The memberships that a cluster had from the newest database on, oldest first. There is at least one, which is empty if no
- * directory tells.
+ * Returns each membership from the newest database onward, oldest first. There is at least one, which is empty if no
+ * directory records any members.
  *
- * @param used the directory whose log has the later changes
+ * @param used the directory whose WAL supplies the later configuration changes
  */
 export function membershipsOf(surveys: readonly Survey[], used: Survey | undefined): readonly Membership[] {
   const databases = surveys.flatMap(({ database }) => database ?? [])
@@ -27,7 +27,7 @@ export function membershipsOf(surveys: readonly Survey[], used: Survey | undefin
   return [...memberships, [...members.values()]]
 }
 
-/** Like a member, ignores changes that do not fit. */
+/** Ignores invalid changes, as a member does. */
 function change(members: Map<bigint, Member>, { type, nodeId, context }: raftpb.ConfChange): void {
   const known = members.get(nodeId)
   const text = Buffer.from(context ?? []).toString('utf8')

@@ -3,39 +3,40 @@ import type { LogPlace } from '../log/stored-log.ts'
 import { type Membership, membershipsOf } from './memberships.ts'
 import type { Survey, SurveyedDatabase, SurveyedLog } from './survey.ts'
 
-/** The newest state that can be had from some data directories of a cluster that has lost its quorum. */
+/** The latest state that can be recovered from some data directories of a cluster that has lost its quorum. */
 export interface RecoveryPlan {
-  /** The directory that is ahead of the others. */
+  /** The most advanced directory. */
   readonly from: Survey
-  /** The directory whose log is used; undefined if none goes on from `database`. */
+  /** The directory whose WAL is used; undefined if no WAL continues from `database`. */
   readonly log: Survey | undefined
-  /** The directory whose database is used; undefined if the log begins with the first entry. */
+  /** The directory whose database is used; undefined if the WAL starts at the first entry. */
   readonly database: Survey | undefined
-  /** The last entry of the state. */
+  /** The last entry of the recovered state. */
   readonly last: LogPlace
-  /** The members of the old cluster, as the state knows them. */
+  /** The members of the old cluster, as of the recovered state. */
   readonly members: readonly Member[]
-  /** The one that goes on; undefined if no directory tells. */
+  /** The member whose name and URLs the new cluster starts with; undefined if unknown. */
   readonly survivor: Member | undefined
   readonly certainty: Certainty
 }
 
-/** Whether all writes that were acknowledged are there: each of them is in the logs of a majority. */
+/** Whether the state includes every acknowledged write. Each such write is in the WALs of a quorum. */
 export interface Certainty {
-  /** Members with a vote; 0 if they are not known. */
+  /** 0 if the membership is unknown. */
   readonly voters: number
-  /** How many of their logs must be whole, so that each majority has one of them. */
+  /** The number of intact voter WALs needed to intersect every quorum. */
   readonly needed: number
-  /** Logs that are whole, and that the state has caught up with. */
+  /** The number of intact voter WALs that are not ahead of the state. */
   readonly whole: number
-  /** The directory with the newest log that is ahead of the state, for lack of a database from which it goes on. */
+  /** The most advanced directory whose WAL is ahead of the state but unusable, because no database precedes it. */
   readonly unused: Survey | undefined
 }
 
 /**
- * Finds the newest state. A damaged database is replaced by that of another member, from which the log goes on.
+ * Finds the latest recoverable state. A corrupt database is replaced by another member's if the WAL continues from
+ * it.
  *
- * @throws Error if the directories are of different clusters, or nothing in them can be used
+ * @throws Error if the directories belong to different clusters, or none is usable
  */
 export function planRecovery(surveys: readonly Survey[]): RecoveryPlan {
   refuseStrangers(surveys)
@@ -48,7 +49,7 @@ export function planRecovery(surveys: readonly Survey[]): RecoveryPlan {
   }
   const memberships = membershipsOf(surveys, best.log)
   const members = memberships.at(-1)!.toSorted((a, b) => (a.name < b.name ? -1 : 1))
-  // Each of them may have acknowledged writes. The least certain one counts.
+  // Any of these memberships may have acknowledged writes, so report the least certain.
   const certainties = memberships.map((membership) => certaintyOf(surveys, membership, best.last))
   const { log } = best.from
   return {
@@ -61,7 +62,7 @@ export function planRecovery(surveys: readonly Survey[]): RecoveryPlan {
 
 type State = Pick<RecoveryPlan, 'from' | 'log' | 'database' | 'last'>
 
-/** The states that a directory can provide, the simplest first. */
+/** Returns the states that a directory can provide, simplest first. */
 function statesOf(survey: Survey, all: readonly Survey[]): State[] {
   const { log, database } = survey
   const states: State[] = []
@@ -72,7 +73,7 @@ function statesOf(survey: Survey, all: readonly Survey[]): State[] {
   }
   if (database !== undefined) {
     const { index, term } = database.applied
-    // Etcd 3.4 does not record the term.
+    // etcd 3.4 does not record the term.
     const terms = all.map((other) => (other.log === undefined ? 0 : termAt(other.log, index)))
     const last = { index, term: term === 0 ? Math.max(...terms) : term }
     states.push({ from: survey, log: undefined, database: survey, last })
@@ -80,7 +81,7 @@ function statesOf(survey: Survey, all: readonly Survey[]): State[] {
   return states
 }
 
-/** Whether the log goes on from the last entry of the database. */
+/** Whether the WAL continues from the database's last applied entry. */
 function goesOn(log: SurveyedLog, database: SurveyedDatabase | undefined): boolean {
   if (database === undefined) return false
   const { index, term } = database.applied
@@ -88,13 +89,13 @@ function goesOn(log: SurveyedLog, database: SurveyedDatabase | undefined): boole
   return term === 0 || term === termAt(log, index)
 }
 
-/** The term of an entry, or of the last one if the log ends before it; 0 if the log begins after it. */
+/** Returns the term at `index`: that of the last entry if the log ends earlier, and 0 if it starts later. */
 function termAt({ snapshot, terms }: SurveyedLog, index: number): number {
   if (index < snapshot.index) return 0
   return (terms.findLast((first) => first.index <= index) ?? snapshot).term
 }
 
-/** The later of two states; the first if they are equal. */
+/** Prefers `a` if neither is ahead. */
 function newer(a: State | undefined, b: State): State {
   return a === undefined || isAhead(b.last, a.last) ? b : a
 }
@@ -121,6 +122,6 @@ function certaintyOf(surveys: readonly Survey[], members: Membership, last: LogP
     if (isAhead(log.last, unused?.log?.last ?? last)) unused = survey
     if (log.isWhole && voters.has(log.memberId) && !isAhead(log.last, last)) whole.add(log.memberId)
   }
-  // A majority has floor(n / 2) + 1 members, so that at most the others can lack a write.
+  // A quorum has floor(n / 2) + 1 voters, so any ceil(n / 2) voters include one of them.
   return { voters: voters.size, needed: Math.ceil(voters.size / 2), whole: whole.size, unused }
 }

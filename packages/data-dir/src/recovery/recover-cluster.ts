@@ -16,40 +16,41 @@ import { RECOVERY_DRAFT, fillNewDirectory } from '../snapshot/new-directory.ts'
 import { restoreMember } from '../snapshot/restore-snapshot.ts'
 import type { RecoveryPlan } from './plan.ts'
 
-/** More than any cluster has written since a client last heard of it. */
+/** The revision bump. It must exceed the number of revisions that the recovery can have lost. */
 export const SKIPPED_REVISIONS = 1_000_000_000
 
 export interface RecoveryOptions {
   readonly plan: RecoveryPlan
   /** Must be missing or empty. */
   readonly dataDir: string
-  /** The member that has the state, and the only one with a vote. */
+  /** The member that holds the state and is the only voter. */
   readonly name: string
   readonly peerUrls: readonly string[]
-  /** Those that get the state from it, once they start with empty data directories. They are learners. */
+  /** The members that join as learners, with empty data directories. */
   readonly others: readonly Member[]
   /**
-   * Applies the whole log of a member that has lost its cluster to its database, as the member itself would do.
+   * Applies a member's entire WAL to its database, as the member itself would.
    *
-   * @returns the store of API 2 as JSON
+   * @returns the v2 store as JSON
    */
   readonly applyLog: (dataDir: string) => Promise<string>
   readonly logger: Reporter
 }
 
 /**
- * Creates the data directory for the first member of a new cluster, with the state that `plan` has found. Clients learn that their
- * history is gone, and never see a revision twice. The directories of the old cluster stay as they are.
+ * Creates the data directory of the first member of a new cluster, with the state of `plan`. The revision is bumped
+ * and the history compacted, so clients notice the recovery and never see a revision reused. The old directories are
+ * not modified.
  *
- * After a failure, nothing is left.
+ * On failure, nothing is left behind.
  */
 export async function recoverCluster(options: RecoveryOptions): Promise<void> {
   const { plan, dataDir, name, peerUrls, others, applyLog, logger } = options
-  // Another token than before gives the members other ids, so that the old ones cannot take them for their own.
+  // A new token gives the members new ids, so surviving old members cannot mistake them for their peers.
   const token = randomUUID()
   const id = bootstrapMemberId(peerUrls, token)
   const learners = others.map((other): Member => {
-    // A member with a name counts as started, and could not join with an empty directory.
+    // A named member counts as started, and could not join with an empty data directory.
     return {
       ...other,
       id: bootstrapMemberId(other.peerUrls, token),
@@ -65,14 +66,14 @@ export async function recoverCluster(options: RecoveryOptions): Promise<void> {
     const { path, applied } = database?.database ?? {}
     if (path !== undefined) await copyDatabase({ source: path, target: draft.db })
     if (log !== undefined) await copyLog(log.paths, applied?.index ?? 0, draft)
-    // What a member writes while it is copied would be half of something.
+    // If a member started during the copy, the copy may be inconsistent.
     for (const used of [log, database]) if (used !== undefined) checkStopped(used.paths)
     const v2Store = log === undefined ? newestV2Store(plan.from.paths) : await applyLog(draft.dataDir)
     await restoreMember({
       snapshot: draft.db,
       v2Store,
       format: formatOf(path ?? draft.db),
-      // A log that is applied in one go leaves history and free pages that the old cluster never had at the same time.
+      // Applying the whole WAL at once accumulates more history and free pages than the old cluster ever had.
       isCompact: true,
       async prepare(copy) {
         await compactRows(copy, storeRevision(copy))
@@ -89,13 +90,13 @@ export async function recoverCluster(options: RecoveryOptions): Promise<void> {
   })
 }
 
-/** The keys of API 2 as of the newest snapshot, where the log after it cannot be used. */
+/** Returns the v2 store of the newest snapshot, for when the WAL is unusable. */
 function newestV2Store({ snap }: DataPaths): string | undefined {
   const data = new SnapshotStore(systemDisk, snap).readNewest(() => true)?.data
   return data && Buffer.from(data).toString('utf8')
 }
 
-/** Copies what can be used of a log, for a database that contains the entries up to `applied`. */
+/** Copies the usable part of a WAL, for a database that has applied the entries through `applied`. */
 async function copyLog(from: DataPaths, applied: number, to: DataPaths): Promise<void> {
   const log = salvageLog(systemDisk, from, applied, () => undefined)
   const { memberId, clusterId, snapshot, entries } = log

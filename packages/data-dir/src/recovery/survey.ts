@@ -12,46 +12,45 @@ import { type LogPlace, type SalvagedLog, lastEntryOf, pointOf, salvageLog } fro
 import { type Member, parseMember } from '../members/member.ts'
 import type { DataPaths } from '../paths.ts'
 
-/** What can be used of the log in a data directory. */
+/** The usable part of a data directory's WAL. */
 export interface SurveyedLog {
   readonly memberId: bigint
   readonly clusterId: bigint
-  /** The snapshot that it begins with; index and term are 0 if there is none. */
+  /** The snapshot from which it starts; index and term are 0 if there is none. */
   readonly snapshot: LogPlace
   readonly last: LogPlace
   /** The first entry of each term after the snapshot. */
   readonly terms: readonly LogPlace[]
-  /** Its entries that change the membership. */
+  /** Its configuration changes. */
   readonly memberChanges: readonly raftpb.Entry[]
-  /** Whether nothing at its end is damaged. */
+  /** Whether no entries are lost at its end. */
   readonly isWhole: boolean
 }
 
-/** The state of a member, which may be behind its log. */
+/** A member's database, which may lag behind its WAL. */
 export interface SurveyedDatabase {
-  /** That of `db`, unless the member ended while it replaced that file. */
+  /** The path of `db`, unless the member crashed while replacing it. */
   readonly path: string
-  /** The last entry that it contains. */
   readonly applied: LogPlace
   readonly revision: number
   readonly members: readonly Member[]
 }
 
-/** What a data directory holds. */
+/** The result of inspecting one data directory. */
 export interface Survey {
   readonly paths: DataPaths
-  /** Undefined if nothing of it can be used. */
+  /** Undefined if it is unusable. */
   readonly log: SurveyedLog | undefined
-  /** Undefined if it is missing or damaged. */
+  /** Undefined if it is missing or corrupt. */
   readonly database: SurveyedDatabase | undefined
-  /** What is damaged or missing, with the file and, where it is known, the place in it. */
+  /** What is corrupt or missing, with the file and, if known, the offset. */
   readonly faults: readonly string[]
 }
 
 /**
- * Reads the whole data directory of a stopped member, of this project or of etcd, and leaves it as it is.
+ * Reads and verifies the data directory of a stopped etcd or etcd-ts member, without modifying it.
  *
- * @throws Error if it is none, or a member is running on it
+ * @throws Error if it is not a data directory, or a member is running on it
  */
 export async function surveyDirectory(paths: DataPaths): Promise<Survey> {
   if (!systemDisk.exists(paths.member)) {
@@ -86,7 +85,7 @@ function surveyLog(
   const terms: LogPlace[] = []
   for (const { index, term } of entries) if (terms.at(-1)?.term !== term) terms.push({ index, term })
   const last = lastEntryOf(log)
-  // Entries are applied after they are durable in the log.
+  // Entries are applied only after they are durable, so a WAL that ends before the database has lost some.
   const isCut = applied > last.index
   if (isCut && log.isWhole)
     onFault(`the log in ${paths.wal} ends at entry ${last.index}, but the database contains entry ${applied}`)
@@ -102,7 +101,10 @@ function surveyLog(
   }
 }
 
-/** The log from the member's own database on, or else from as early as possible, for the database of another member. */
+/**
+ * Reads the WAL from the member's own database onward or, failing that, from as early as possible, to suit another
+ * member's database.
+ */
 function longestLog(paths: DataPaths, applied: number, onFault: (fault: string) => void): SalvagedLog {
   const attempt = (limit: number, tell: (fault: string) => void): SalvagedLog | undefined => {
     try {
@@ -123,14 +125,14 @@ function longestLog(paths: DataPaths, applied: number, onFault: (fault: string) 
 }
 
 /**
- * The snapshot from which the cluster was restored, if it was. It covers the entries for the first members alone, and has keys
- * that no entry has.
+ * Returns the snapshot from which the cluster was restored, if any. It covers only the bootstrap entries, but stands
+ * for keys that are in no entry.
  */
 function restoredAt(paths: DataPaths, { entries, isWhole }: SalvagedLog): LogPlace | undefined {
   const end = entries.find(({ type }) => type !== raftpb.EntryType.EntryConfChange)?.index ?? Infinity
   const isFirst = ({ index }: LogPlace): boolean => index > 0 && index < end
   if (isWhole) return Wal.snapshotsIn(systemDisk, paths.wal).find(isFirst)
-  // A damaged log does not tell its snapshots, but their files may still be there.
+  // A corrupt WAL cannot list its snapshots, but their files may still exist.
   return pointOf(new SnapshotStore(systemDisk, paths.snap).readNewest(isFirst))
 }
 
@@ -143,7 +145,7 @@ async function surveyDatabase(path: string): Promise<SurveyedDatabase> {
   })
   if (formatOf(path) === 'etcd') {
     const { revision } = await inspectDatabase(path).catch((error: unknown) => {
-      // The cause says where.
+      // The cause names the location.
       throw error instanceof Error && error.cause !== undefined ? error.cause : error
     })
     return withBboltFile(path, (rows) => describe(rows, revision))

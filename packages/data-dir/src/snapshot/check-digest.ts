@@ -1,15 +1,15 @@
 import { createHash } from 'node:crypto'
 import { systemDisk } from '@etcd-ts/platform'
 
-/** A snapshot file is a database followed by its SHA-256, and databases consist of sectors. */
+/** A snapshot file is a database, whose size is a multiple of the sector size, followed by its SHA-256. */
 const SECTOR_BYTES = 512
 const DIGEST_BYTES = 32
 const PIECE_BYTES = 1024 * 1024
 
 /**
- * Checks that a snapshot file is what its member has sent.
+ * Verifies the SHA-256 at the end of a snapshot file.
  *
- * @throws Error with etcd's text if it has changed, or has no digest, as a database that was copied from a data directory
+ * @throws Error with etcd's text if it does not match or is absent, as in a database copied from a data directory
  */
 export function checkDigest(path: string): void {
   const file = systemDisk.open(path, 'read')

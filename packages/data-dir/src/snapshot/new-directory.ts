@@ -1,15 +1,15 @@
 /**
- * Creates a data directory. Its drafts lie inside, because it may be a mount point whose parent is read-only. After a failure
- * nothing is left, and after a sudden end only drafts, which the next attempt removes.
+ * Creates a data directory. Staging directories go inside it, because it may be a mount point with a read-only
+ * parent. A failure leaves nothing behind. A crash leaves only staging directories, which the next attempt removes.
  */
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { quote } from '@etcd-ts/api'
 import { isLockFileName, makeDurableDirectory, systemDisk } from '@etcd-ts/platform'
 
-/** Becomes `member` when it is complete. */
+/** Renamed to `member` when complete. */
 export const MEMBER_DRAFT = 'member.restoring'
-/** A data directory for a member that only applies a log. */
+/** A temporary data directory in which a WAL is applied. */
 export const RECOVERY_DRAFT = 'member.recovering'
 const DRAFTS = [MEMBER_DRAFT, RECOVERY_DRAFT]
 
@@ -22,7 +22,7 @@ function refuseUsed(dataDir: string): void {
   throw new Error(`data-dir ${quote(dataDir)} not empty or could not be read`)
 }
 
-/** Runs `fill` while no other tool can write to `dataDir`. @throws as `refuseUsed`, DirectoryInUseError */
+/** Runs `fill` while holding the lock on `dataDir`. @throws as `requireUnused`, DirectoryInUseError */
 export async function fillNewDirectory(dataDir: string, fill: () => Promise<void>): Promise<void> {
   refuseUsed(dataDir)
   const isNew = !systemDisk.exists(dataDir)
@@ -33,7 +33,7 @@ export async function fillNewDirectory(dataDir: string, fill: () => Promise<void
     await fill()
   } finally {
     await removeDrafts(dataDir).finally(() => lock.release())
-    // After a failure, what is there belongs to a member that has started in the meantime.
+    // After a failure, any remaining content belongs to a member that started concurrently.
     if (isNew && systemDisk.list(dataDir).length === 0) systemDisk.removeDirectory(dataDir)
   }
 }

@@ -17,38 +17,40 @@ import { checkDigest } from './check-digest.ts'
 import { MEMBER_DRAFT, fillNewDirectory } from './new-directory.ts'
 
 export interface RestoreOptions {
-  /** A file of `snapshot save`, or a database from a data directory. */
+  /** A file from `snapshot save`, or a database from a data directory. */
   readonly snapshot: string
   /** Must be missing or empty. */
   readonly dataDir: string
-  /** The log's own directory, which must be missing; empty if it belongs into the data directory. */
+  /** A separate WAL directory, which must not exist; empty for the default location. */
   readonly walDir: string
   /** The member to create, one of `members`. */
   readonly memberId: bigint
   /** All members of the new cluster. Each is restored from the same snapshot. */
   readonly members: readonly Member[]
-  /** For a database that was copied from a data directory. */
+  /** Needed for a database copied from a data directory, which has no hash. */
   readonly skipHashCheck: boolean
-  /** Raises the newest revision and marks all before as compacted, so that clients notice the restore. 0 changes nothing. */
+  /**
+   * Added to the current revision, with all earlier ones marked as compacted, so that clients notice the restore. 0
+   * for no bump.
+   */
   readonly bumpRevision: number
-  /** Works on the rows of the snapshot, to add what has changed since, for example. Default: nothing */
+  /** Edits the snapshot's rows, for example to replay later changes. */
   readonly prepare?: CopyOptions['prepare']
-  /** The keys of API 2, in a store as JSON, which snapshots do not contain. Default: none */
+  /** The v2 store as JSON, which snapshot files do not include. Default: empty */
   readonly v2Store?: string | undefined
-  /** Of the new database. Default: `etcd`, which the servers of both projects accept */
+  /** The format of the new database. Default: `etcd`, which both etcd and etcd-ts accept */
   readonly format?: DatabaseFormat
-  /** Leaves out the free pages of the snapshot. Default: false */
+  /** Omits the snapshot's free pages. Default: false */
   readonly isCompact?: boolean
   readonly logger: Reporter
 }
 
-/** The term of the first entries of a log. */
+/** The term of the bootstrap entries. */
 const TERM = 1
 const REPORT_EVERY_MS = 1000
 
 /**
- * Creates the data directory of a member of a new cluster, with the keys of a snapshot. The servers of this project and of etcd
- * can start on it.
+ * Creates the data directory of one member of a new cluster from a snapshot. Both etcd and etcd-ts can start on it.
  *
  * @throws Error with etcd's text, BackendError
  */
@@ -56,7 +58,7 @@ export async function restoreSnapshot(options: RestoreOptions): Promise<void> {
   await fillNewDirectory(options.dataDir, () => restoreMember(options))
 }
 
-/** Does the work of `restoreSnapshot`, within `fillNewDirectory`. */
+/** The body of `restoreSnapshot`. Must run inside `fillNewDirectory`. */
 export async function restoreMember(options: RestoreOptions): Promise<void> {
   const { snapshot, dataDir, walDir, skipHashCheck, logger } = options
   const target = dataPaths(dataDir, walDir)
@@ -91,7 +93,7 @@ export async function restoreMember(options: RestoreOptions): Promise<void> {
   logger.info('restored snapshot', places)
 }
 
-/** Copies the keys, and replaces the members of the old cluster by those of the new one. */
+/** Copies the database, replacing the old cluster's members with the new ones. */
 async function fill(draft: DataPaths, options: RestoreOptions): Promise<void> {
   const { snapshot, members, bumpRevision, format = 'etcd', isCompact = false, logger } = options
   let reportedMs = Date.now()
@@ -124,14 +126,14 @@ function replaceMembers(rows: RowEditor, members: readonly Member[]): void {
   writeConsistentIndex(rows, { index: members.length, term: TERM })
 }
 
-/** Creates a log with an entry for each member, and the snapshot that covers them. */
+/** Creates a WAL with one bootstrap entry per member, and a snapshot that covers them. */
 async function createMemberLog({ wal, snap }: DataPaths, options: RestoreOptions): Promise<void> {
   const { memberId, members, v2Store } = options
   const point = { index: members.length, term: TERM, confState: confStateOf(members) }
   const store = new V2Store({ nowNs: () => 0n })
   if (v2Store !== undefined) {
     store.restore(v2Store)
-    // What the old cluster kept there of itself.
+    // Drop the old cluster's membership and version.
     for (const name of store.namesIn('/0')) store.delete(`/0/${name}`, { dir: true, recursive: true })
   }
   for (const member of members) {

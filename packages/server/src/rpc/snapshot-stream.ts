@@ -5,7 +5,7 @@ import type { Scheduler } from '@etcd-ts/platform'
 import { type ExportParts, measuredExport } from '../metrics/index.ts'
 import { statusOf } from './respond.ts'
 
-/** While the member serves requests, a backup rests this many times as long as it works, so it takes a tenth of the main thread. */
+/** On a busy member, a backup rests this many times as long as it works, so it takes a tenth of the main thread. */
 const REST_PER_WORK = 9
 
 type Dependencies = ExportParts & { readonly scheduler: Scheduler }

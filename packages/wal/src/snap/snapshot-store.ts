@@ -41,7 +41,7 @@ export class SnapshotStore {
 
   /**
    * @param dir must exist
-   * @param scheduler lets other work go on while a large file is written
+   * @param scheduler paces the writing of a large file
    */
   constructor(disk: Disk, dir: string, scheduler?: Scheduler) {
     this.#disk = disk
