@@ -1,53 +1,54 @@
 import type { Bucket } from './buckets.ts'
 
-/** Longest key of a row. It is about half of LMDB's own limit with pages of 4 KiB, the smallest size in use. */
+/** The maximum key length: about half of LMDB's own limit with 4 KiB pages, the smallest page size in use. */
 export const KEY_BYTES_MAX = 1024
 
-/** A key and its value. The receiver owns both. */
+/** A key and its value, both owned by the caller. */
 export type Row = readonly [key: Uint8Array, value: Uint8Array]
 
 /**
- * Receives one row of a scan. Key and value are views: they are valid until the call returns or calls the backend. Nobody may
- * write to the backend before the scan has ended.
+ * Receives one row of a scan. The key and value are views, valid until the visitor returns or calls the backend. The
+ * backend must not be written to during a scan.
  *
- * @returns false to end the scan
+ * @returns false to stop the scan
  */
 export type RowVisitor = (key: Uint8Array, value: Uint8Array) => boolean
 
 /**
- * Goes through rows in the order of their keys, and makes no object for each. After `next`, the key of the row is
- * `bytes[keyAt, valueAt)`, and its value is `bytes[valueAt, end)`. Both are valid until the next call.
+ * Iterates over rows in key order without allocating per row. After `next`, the key is `bytes[keyAt, valueAt)` and
+ * the value is `bytes[valueAt, end)`. Both are valid until the next call.
  */
 export interface RowCursor {
   readonly bytes: Uint8Array
   readonly keyAt: number
   readonly valueAt: number
   readonly end: number
-  /** Goes to the next row. @returns false when there is none */
+  /** Advances to the next row. @returns false at the end */
   next(): boolean
   close(): void
 }
 
-/** Reads rows. Keys are ordered by their unsigned bytes, and a prefix comes before longer keys. */
+/** Keys are ordered by unsigned byte value, and a prefix sorts before its extensions. */
 export interface RowReader {
-  /** Returns the value of `key`, which the caller owns, or undefined. */
+  /** Returns a copy of the value, or undefined if the key is absent. */
   get(bucket: Bucket, key: Uint8Array): Uint8Array | undefined
   /**
-   * Calls `visit` for each row of `[from, to)`, in the order of their keys, until it returns false.
+   * Calls `visit` for each row in `[from, to)`, in key order, until it returns false.
    *
-   * @param to exclusive; undefined for no end
+   * @param to undefined for no upper bound
    */
   scan(bucket: Bucket, from: Uint8Array, to: Uint8Array | undefined, visit: RowVisitor): void
   /**
-   * Returns a cursor before the first row, the fastest way to read a whole bucket. The caller closes it, and may do other work in
-   * between. Of rows that change meanwhile, it shows the old or the new state.
+   * Returns a cursor positioned before the first row. This is the fastest way to read a whole bucket. The caller may
+   * yield between rows and must close the cursor. A row that is modified concurrently appears in either its old or
+   * its new state.
    */
   allRows(bucket: Bucket): RowCursor
-  /** Returns all rows of `[from, to)` at once, for buckets that are known to be small. */
+  /** Returns copies of all rows in `[from, to)`. Only for buckets that are known to be small. */
   range(bucket: Bucket, from?: Uint8Array, to?: Uint8Array): Row[]
 }
 
-/** Changes rows one by one, in a backend or in a file. */
+/** Row-level writes, implemented by both a backend and a bbolt file. */
 export interface RowEditor extends Pick<RowReader, 'get'> {
   /** Returns all rows of a bucket that is known to be small. */
   range(bucket: Bucket): Row[]
@@ -55,36 +56,36 @@ export interface RowEditor extends Pick<RowReader, 'get'> {
   delete(bucket: Bucket, key: Uint8Array): void
 }
 
-/** A view that later writes do not change. The data file keeps its old pages until the view is closed. */
+/** A read view that is isolated from later writes. The data file cannot reuse its pages until it is closed. */
 export interface BackendSnapshot extends RowReader {
   close(): void
 }
 
 export interface ExportOptions {
   /**
-   * Whether a piece is valid only until the next one is asked for, so that its memory is used again. The garbage of a large file would
-   * hold the reader up. Default: false
+   * Reuses the memory of chunks, so each is valid only until the next is requested. Otherwise a large export produces
+   * enough garbage to stall the consumer. Default: false
    */
   readonly lendsChunks?: boolean
 }
 
-/** All rows of a backend at one moment, as a bbolt file, the format that members and tools of etcd exchange. */
+/** A point-in-time copy of a backend as a bbolt file, the format in which etcd's members and tools exchange state. */
 export interface BboltExport {
   readonly sizeBytes: number
   /**
-   * Returns the file from its first byte to its last, in pieces of at most 128 KiB that the receiver owns, unless they are lent.
-   * Call it once. Only a few pieces are made ahead of the reader, and a reader that stops early closes the export.
+   * Streams the file in chunks of at most 128 KiB, which the consumer owns unless `lendsChunks` is set. May be called
+   * once. Encoding runs only a few chunks ahead of the consumer. Ending the iteration early closes the export.
    *
-   * @throws BackendError `transferFailed` or `closed`, during the iteration: the file is then incomplete
+   * @throws BackendError `transferFailed` or `closed` during iteration; the file is then incomplete
    */
   chunks(): AsyncIterable<Uint8Array>
-  /** Releases the rows, whether they were read or not. */
+  /** Releases the pinned rows, whether or not they were read. */
   close(): void
 }
 
-/** A data file that is open beside the live one, to replace it. */
+/** A second open data file, which `Backend.install` can make the live one. */
 export interface BackendReplacement extends RowReader {
-  /** Closes the file and leaves it where it is. Does nothing once it is installed. */
+  /** Closes the file without removing it. A no-op once it is installed. */
   close(): Promise<void>
 }
 
@@ -97,116 +98,116 @@ export interface RowSlot {
   readonly valueLength: number
 }
 
-/** Makes the next few thousand rows of a change, with the function that it is given. @returns whether there are more */
+/** Writes the next few thousand rows of a change through `reserve`. @returns whether more remain */
 export type DeferredTombstones = (reserve: Backend['reserve']) => boolean
 
 /** The steps of a defragmentation, in order. A crash after any of them leaves a complete data file. */
 export type DefragmentStep = 'copied' | 'synced' | 'opened' | 'renamed' | 'finished'
 
 /**
- * Stores rows in ordered buckets, with one writer and many readers.
+ * Ordered buckets of rows, with one writer and many readers.
  *
- * Writes are buffered and reach the disk in batches, but every read sees them at once. A batch is committed as a whole: after a
- * crash the file holds all batches up to some moment, and never a part of one. Just before a batch is closed, the commit hook
- * can add rows that describe it, such as the consistent index. So these rows always fit the others.
+ * Writes are buffered and committed in batches, but are visible to reads immediately. Batches commit atomically and
+ * in order, so after a crash the file holds a prefix of them. The commit hook runs just before a batch is closed and
+ * can add rows that describe it, such as the consistent index, which therefore always matches the data.
  */
 export interface Backend extends RowReader {
-  /** Stores a copy of `value` under a copy of `key`. */
+  /** Copies both `key` and `value`. */
   put(bucket: Bucket, key: Uint8Array, value: Uint8Array): void
   /**
-   * Does the same as `put`, without copies. The caller writes key and value into the slot before it calls the backend again,
-   * and never changes them after that. The slot's bytes stay valid for as long as anything refers to them.
+   * A zero-copy `put`. The caller must fill the slot with the key and value before its next call to the backend, and
+   * must not modify them afterwards. The slot's memory is never reused.
    */
   reserve(bucket: Bucket, keyLength: number, valueLength: number): RowSlot
-  /** Removes `key`, whether it exists or not. */
+  /** Deleting an absent key is not an error. */
   delete(bucket: Bucket, key: Uint8Array): void
   /**
-   * Begins a change that is too large for one batch: it writes new rows of `bucket`, all of them from the key `from` on. Until
-   * `endChange`, views and exports leave them out. If the program ends before that, the rows are gone when the backend is opened
-   * again. Other writes count at once.
+   * Starts an atomic change that spans several batches. It may only add rows to `bucket`, with keys at or above
+   * `from`. Snapshots and exports hide those rows until `endChange`, and after a crash they are removed when the
+   * backend is reopened. Other writes take effect immediately.
    */
   beginChange(bucket: Bucket, from: Uint8Array): void
   /**
-   * Ends the change. The rows that are written in the same turn of the event loop count from the same moment on.
+   * Completes the change, atomically with the other writes of this event-loop iteration.
    *
-   * @param late makes rows that are still missing. It is called whenever some of them can be committed, before everything that is
-   * written after this call. Reads see each row once it is made
+   * @param late produces the remaining rows. It is called once per batch, and its rows are committed before any write
+   *   that follows this call. Each row becomes readable when it is produced
    */
   endChange(late?: DeferredTombstones): void
-  /** Does the same as `get`, but returns a view that is valid until the next call of the backend. */
+  /** Like `get`, but returns a view that is valid until the next call to the backend. */
   peek(bucket: Bucket, key: Uint8Array): Uint8Array | undefined
 
-  /** Sets the function that is called just before each batch is closed. The rows that it writes belong to that batch. */
+  /** The hook runs just before each batch is closed, and its writes join that batch. */
   setCommitHook(hook: () => void): void
   /**
-   * Closes the batch and resolves once everything written so far is durable.
-   *
-   * @returns a promise that rejects with a BackendError `writeFailed` once a commit has failed
+   * Closes the current batch and resolves once all earlier writes are durable. After any commit has failed, it
+   * rejects with BackendError `writeFailed`.
    */
   commit(): Promise<void>
-  /** Returns a view of everything written so far. */
+  /** Returns a view that includes all earlier writes. */
   snapshot(): Promise<BackendSnapshot>
 
-  /** Returns the size of the data file in bytes, up to the last page that was ever used. */
+  /** Returns the size of the data file in bytes, up to its high-water mark. */
   size(): number
-  /** Estimates `size` after a defragmentation: without the free pages, and with the rows in full pages. */
+  /** Estimates what `size` would be after a defragmentation. */
   sizeInUse(): number
   /**
-   * Estimates `size` after everything written so far is committed; rather a little too much than too little.
+   * Estimates what `size` will be once all buffered writes are committed, erring on the high side.
    *
-   * @param limit a rough estimate will do if it is below this, and takes less time
+   * @param limit below this size, a cheaper and rougher estimate is returned
    */
   sizeProjected(limit?: number): number
   /**
-   * Returns the `size` up to which the backend should get new data, given the address space of the process. Some way beyond it,
-   * commits fail. A defragmentation or an installation may change it.
+   * Returns the `size` beyond which the backend should not be given new data, because of the process's address space.
+   * Commits fail somewhat above it. It may change with a defragmentation or an `install`.
    */
   capacity(): number
-  /** Returns how many written bytes are not durable yet. */
+  /** Returns the number of written bytes that are not yet durable. */
   pendingBytes(): number
-  /** Resolves when `pendingBytes` is within the limit that the backend was opened with. */
+  /** Backpressure: resolves when `pendingBytes` is at most `pendingBytesMax`. */
   drained(): Promise<void>
 
   /**
-   * Rewrites all rows into the full pages of a new data file. Reads and writes continue meanwhile; commits wait until the end.
+   * Rewrites all rows into a new, densely packed data file. Reads and buffered writes continue, but commits wait
+   * until it is done.
    *
-   * @throws BackendError `writeFailed` when nobody knows which file a crash would leave; after any other error, such as a full
-   * disk, the old file stays in use
+   * @throws BackendError `writeFailed` if it is unknown which file would survive a crash. After any other error, such
+   *   as a full disk, the old file stays in use
    */
   defragment(onStep?: (step: DefragmentStep) => void): Promise<void>
   /**
-   * Exports the current rows as a bbolt file. The commit hook runs before this returns, so everything that the caller reads in
-   * the same turn of the event loop fits the exported rows. Later writes are not among them. A few commits may have to wait
-   * until the rows are pinned, and the data file keeps its old pages until the export is closed.
+   * Exports the current rows as a bbolt file. The commit hook runs before this call returns, so the export is
+   * consistent with any state that the caller reads synchronously. Later writes are excluded. Commits are held back
+   * until the rows are pinned, and the data file cannot reuse their pages until the export is closed.
    *
-   * @returns a promise that rejects with a BackendError `transferFailed`, `writeFailed`, `replaced` or `closed`
+   * @throws BackendError `transferFailed`, `writeFailed`, `replaced` or `closed`
    * @see docs/internals/formats/bbolt.md
    */
   exportBbolt(options?: ExportOptions): Promise<BboltExport>
 
   /**
-   * Opens another data file, which an import has made on the same file system. The live one stays in use.
+   * Opens an imported data file on the same file system, without affecting the live one.
    *
-   * @throws BackendError when there is no such file, or it cannot be opened
+   * @throws BackendError if the file is missing or cannot be opened
    */
   openReplacement(path: string): BackendReplacement
   /**
-   * Replaces the live data file. Until `swapped` is called, reads see the old rows; from then on they see the new ones.
-   * Uncommitted writes belonged to the old rows and are dropped; `commit` calls that wait for them resolve when the new rows
-   * are durable. Nobody may write between this call and `swapped`. Views and exports of the old rows stay valid.
+   * Replaces the live data file. Reads see the old rows until `swapped` is called, and the new rows from then on. The
+   * caller must not write in between. Uncommitted writes are discarded, and pending `commit` calls resolve when the
+   * new file is durable. Existing snapshots and exports stay valid.
    *
-   * A crash at any moment leaves one of the two files, complete, under the live name. Until the new file is durable there, it
-   * can still be found under its own name, unless it has the live name already.
+   * The swap is an atomic rename. After a crash, the live name refers to one complete file; if that is the old one,
+   * the new file is still under its own name.
    *
-   * @param replacement a result of `openReplacement`, or the path of the data file
-   * @param swapped runs in the turn in which the rows change, so that the caller can exchange copies that it keeps in memory
-   * @throws BackendError `writeFailed` when nobody knows which file a crash would leave; any other error means that nothing
-   * has changed
+   * @param replacement a result of `openReplacement`, or the path of a data file
+   * @param swapped runs synchronously with the swap, so that the caller can replace its in-memory state atomically
+   * @throws BackendError `writeFailed` if it is unknown which file would survive a crash. After any other error
+   *   nothing has changed
    */
   install(replacement: BackendReplacement | string, swapped?: () => void): Promise<void>
 
   /** Commits everything and closes the data file. */
   close(): Promise<void>
-  /** Closes the data file without committing buffered writes, for when they may contain half of a change. */
+  /** Closes the data file and discards buffered writes. Use it when they may contain a partial change. */
   abandon(): Promise<void>
 }

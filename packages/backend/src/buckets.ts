@@ -1,4 +1,4 @@
-/** The buckets of every backend, in the byte order of their names. */
+/** In byte order, which is also their order in a bbolt file. */
 export const bucketNames = [
   'alarm',
   'auth',
@@ -12,10 +12,9 @@ export const bucketNames = [
   'meta',
 ] as const
 
-/** The name of a bucket. */
 export type Bucket = (typeof bucketNames)[number]
 
-/** The place of each bucket in `bucketNames`. */
+/** Maps a bucket to its index in `bucketNames`. */
 export const bucketIndex = Object.fromEntries(bucketNames.map((name, index) => [name, index])) as Readonly<
   Record<Bucket, number>
 >

@@ -22,43 +22,41 @@ import { ScannedRows, getFrom, rangeOf, readerOf } from './reading.ts'
 import type { RowStore, StoreReplacement } from './row-store.ts'
 import { removeBeginning, removeUnfinished, withoutUnfinished, writeBeginning } from './unfinished-change.ts'
 
-/** Decides when rows are committed, and how much may wait for the disk. */
 export interface BufferedBackendOptions {
   readonly clock: Clock
   /** Paces the commits of deferred rows. Default: a scheduler of its own, which never rests. */
   readonly scheduler?: Scheduler
   /** A batch is closed this long after its first write. Default: 100. */
   readonly batchIntervalMs?: number
-  /** A batch with this many writes is closed at the end of the current turn of the event loop. Default: 10,000. */
+  /** A batch with this many writes is closed at the end of the current event-loop iteration. Default: 10,000. */
   readonly batchLimit?: number
   /** `drained` waits while more bytes than this are not durable. Default: 64 MiB. */
   readonly pendingBytesMax?: number
-  /** Is called after each commit, with the time that it took. */
+  /** Called after each commit with its latency. */
   onCommitted?(durationMs: number): void
-  /** Is called once, when a commit has failed. No later write will be durable. */
+  /** Called once, on the first failed commit. No later write will become durable. */
   onWriteFailed(error: BackendError): void
 }
 
 export const BATCH_INTERVAL_MS = 100
 export const BATCH_LIMIT = 10_000
 const PENDING_BYTES_MAX = 64 * 1024 * 1024
-/** Rows take this many times their own length in pages, because of node headers, offsets and unused space. */
+/** Ratio of page bytes to row bytes, allowing for node headers, offsets and unused space. */
 const PAGE_OVERHEAD = 1.4
-/** Every commit needs about this much for new copies of the pages between the root and the changed rows. */
+/** Approximate copy-on-write cost of any commit: the pages between the root and the modified leaves. */
 const COMMIT_BYTES = 16 * 1024
 
-/** A caller that waits until what was written before its call is durable. */
+/** A caller waiting for its earlier writes to become durable. */
 interface Waiter {
   resolve(): void
   reject(error: BackendError): void
-  /** Is called when the awaited rows have been replaced, and the new ones are durable. */
+  /** Called instead of `resolve` if `install` has discarded the writes, once the new file is durable. */
   replaced(): void
 }
 
-/** A batch, and the callers that wait for its commit. */
 class OpenBatch extends RowBatch {
   readonly waiters: Waiter[] = []
-  /** Set in an empty batch that stands for rows which are made when its turn comes. */
+  /** Marks an empty placeholder batch, whose rows are produced when it reaches the head of the queue. */
   readonly late: DeferredTombstones | undefined
 
   constructor(late?: DeferredTombstones) {
@@ -68,12 +66,11 @@ class OpenBatch extends RowBatch {
 }
 
 /**
- * Keeps writes in memory until a store has committed them.
+ * Buffers writes in memory until a `RowStore` has committed them.
  *
- *     write -> current batch -> closed by interval, limit or commit, after the hook -> waiting batches
- *           -> the store, one batch at a time -> durable: dropped from memory
- *
- * A read looks into the current batch, then into the waiting ones from new to old, and then into the store.
+ * Writes go to the current batch. The interval, the size limit or `commit` closes it, after running the hook. Closed
+ * batches queue for the store, which commits one at a time, and are dropped once durable. A read checks the current
+ * batch, then the closed ones from newest to oldest, then the store.
  */
 export class BufferedBackend implements Backend {
   readonly #store: RowStore
@@ -90,9 +87,9 @@ export class BufferedBackend implements Backend {
   #busy = false
   /** The batch that the store is writing. */
   #committing: OpenBatch | undefined
-  /** Set while disk and processors are left to others, between two batches of late rows. */
+  /** Set during the rest between two batches of deferred rows. */
   #isResting = false
-  /** Tasks for the store during which it does nothing else. */
+  /** Queued operations that need exclusive use of the store. They go ahead of batches. */
   readonly #tasks: (() => Promise<void>)[] = []
   #order = 0
   #waitingBytes = 0
@@ -102,7 +99,7 @@ export class BufferedBackend implements Backend {
   #drainWaiters: Waiter[] = []
   #failure: BackendError | undefined
   #closed = false
-  /** How often all rows have been replaced. */
+  /** Counts completed calls of `install`. */
   #installed = 0
   readonly #replacements = new WeakMap<BackendReplacement, StoreReplacement>()
 
@@ -225,12 +222,12 @@ export class BufferedBackend implements Backend {
     })
   }
 
-  /** @param installed `#installed` as it was when the rows were asked for */
+  /** @param installed the value of `#installed` when the export was requested */
   async #pinExport(installed: number, options: ExportOptions): Promise<BboltExport> {
     const store = this.#store
     if (store.pinExport === undefined) return exportSnapshot(store.snapshot())
     let measured: Promise<BboltExport> | undefined
-    // No batch can be committed before this runs, but the rows may be replaced.
+    // No batch can be committed before this runs, but an `install` may have been queued first.
     await this.#alone(async () => {
       if (this.#installed !== installed) throw replaced()
       measured = (await store.pinExport!(options)).measured
@@ -269,7 +266,7 @@ export class BufferedBackend implements Backend {
     for (const waiter of superseded) waiter.replaced()
   }
 
-  /** Drops every batch that the store is not writing yet. @returns the callers that waited for them */
+  /** Discards every batch that the store is not writing yet. @returns their waiters */
   #forget(): Waiter[] {
     this.#timer?.cancel()
     this.#current = new OpenBatch()
@@ -343,7 +340,7 @@ export class BufferedBackend implements Backend {
     await this.#alone(() => this.#store.close())
   }
 
-  /** Runs `work` while the store does nothing else. */
+  /** Runs `work` with exclusive use of the store. */
   #alone(work: () => Promise<void>): Promise<void> {
     return new Promise((resolve, reject) => {
       this.#tasks.push(() => work().then(resolve, reject))
@@ -355,7 +352,10 @@ export class BufferedBackend implements Backend {
     this.#timer = this.#options.clock.setTimer(this.#batchIntervalMs, () => this.#closeBatch())
   }
 
-  /** Closes the batch at the end of the turn. In the middle of a turn the hook might describe half of a change. */
+  /**
+   * Closing is deferred to the end of the event-loop iteration, because the hook could otherwise describe a partly
+   * applied entry.
+   */
   #closeSoon(): void {
     this.#limitReached = true
     const batch = this.#current
@@ -411,7 +411,7 @@ export class BufferedBackend implements Backend {
     )
   }
 
-  /** Commits nothing for a while. Late rows are very many, and hardly anybody waits for them. */
+  /** Suspends commits to leave disk and CPU time to requests. Deferred rows are numerous and rarely awaited. */
   async #rest(durationMs: number): Promise<void> {
     if (this.#closed) return
     this.#isResting = true
@@ -420,7 +420,7 @@ export class BufferedBackend implements Backend {
     this.#next()
   }
 
-  /** The batch that is committed next. Of late rows it makes some. */
+  /** Returns the next batch to commit. If a placeholder is at the head of the queue, produces one batch of its rows. */
   #oldest(): OpenBatch {
     const first = this.#waiting[0]!
     if (first.late === undefined) return first

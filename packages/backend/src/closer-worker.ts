@@ -1,6 +1,4 @@
-/**
- * This thread keeps an LMDB file open until a message tells it to close the file. `closer-thread.ts` starts it and says why.
- */
+/** Worker thread that holds an LMDB file open until it receives a message. See `openCloser`. */
 import { once } from 'node:events'
 import { parentPort } from 'node:worker_threads'
 import { LmdbFile, SHARED_MAP } from './lmdb-open.ts'

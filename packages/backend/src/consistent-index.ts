@@ -1,6 +1,9 @@
 import type { RowEditor } from './backend.ts'
 
-/** The last log entry that a backend contains: rows `consistent_index` and `term` of `meta`, each 8 bytes, big-endian. */
+/**
+ * The last log entry applied to a backend. Stored as `consistent_index` and `term` in `meta`, each 8 bytes,
+ * big-endian.
+ */
 export interface ConsistentIndex {
   readonly index: number
   readonly term: number
@@ -9,14 +12,14 @@ export interface ConsistentIndex {
 export const INDEX_ROW = 'consistent_index'
 export const TERM_ROW = 'term'
 
-/** Reads the consistent index; both numbers are 0 if no entry was applied yet. */
+/** Both numbers are 0 if no entry has been applied. */
 export function readConsistentIndex(backend: Pick<RowEditor, 'get'>): ConsistentIndex {
   return { index: counter(backend, INDEX_ROW), term: counter(backend, TERM_ROW) }
 }
 
 /**
- * Writes the consistent index. Call it in the commit hook: then each batch says what it contains, and a restart applies no
- * entry twice.
+ * Must be called from the commit hook, so that the index commits atomically with the data and no entry is applied
+ * twice after a restart.
  */
 export function writeConsistentIndex(
   backend: Pick<RowEditor, 'put'>,

@@ -1,15 +1,14 @@
 /**
- * The kind of error, for the caller:
- * - `bboltFile`: etcd itself made the data file (bbolt); it has to be imported, not opened
- * - `foreignFile`: the file has another format, or another version of it
- * - `damagedFile`: the file has the right format, but is incomplete or contradicts itself
- * - `openFailed`: the data file could not be opened for another reason, which is the `cause`
+ * - `bboltFile`: the data file was written by etcd and must be imported
+ * - `foreignFile`: the file has an unknown format or version
+ * - `damagedFile`: the file has the right format, but is truncated or corrupt
+ * - `openFailed`: the data file could not be opened for another reason; see `cause`
  * - `noAddressSpace`: the process has too little address space to map the data file
- * - `keyTooLong`, `emptyKey`: a backend does not accept a row with this key
- * - `writeFailed`: a commit failed; no later write will ever be durable, and the member has to stop
- * - `transferFailed`: an export or import failed for another reason, which is the `cause`
- * - `replaced`: the rows have been replaced before they could be exported
- * - `closed`: the backend was closed
+ * - `keyTooLong`, `emptyKey`: the key is invalid
+ * - `writeFailed`: a commit failed, no later write will become durable, and the member must stop
+ * - `transferFailed`: an export or import failed for another reason; see `cause`
+ * - `replaced`: `install` replaced the rows before they could be exported
+ * - `closed`: the backend or the export was closed
  */
 export type BackendErrorReason =
   | 'bboltFile'
@@ -24,7 +23,6 @@ export type BackendErrorReason =
   | 'replaced'
   | 'closed'
 
-/** The backend could not do what it was asked to. `reason` says why. */
 export class BackendError extends Error {
   override readonly name = 'BackendError'
   readonly reason: BackendErrorReason

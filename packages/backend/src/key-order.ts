@@ -1,4 +1,4 @@
-/** Compares two byte strings, each a part of a larger buffer: negative, zero or positive. */
+/** Compares two byte ranges lexicographically, without creating views of them. */
 export function compareBytes(
   a: Uint8Array,
   aAt: number,

@@ -1,22 +1,23 @@
 /**
- * Estimates how many of the leaves of a table its rows would need after a defragmentation. LMDB merges a leaf with its neighbor
- * only when it is less than a quarter full, so after a compaction most of the unused space can be inside the pages in use.
+ * Estimates how densely a table's leaves are filled. LMDB merges a leaf with its neighbor only when it is less than a
+ * quarter full, so after a compaction most of the reclaimable space can be inside pages that are still in use.
  */
 import type { Bucket } from './buckets.ts'
 import { Flag, HEADER_BYTES, NODE_HEADER_BYTES } from './lmdb-pages.ts'
 import { PLACES_END_AT, PageFile, uint16 } from './lmdb-rows.ts'
 
-/** About this many leaves are read, however large the table is. */
+/** Approximate sample size, independent of the size of the table. */
 const SAMPLED_LEAVES = 128
-/** In a leaf: the place of a node, and the reference to a value that has pages of its own. */
+/** Sizes of a node's offset, and of the reference to a value on overflow pages. */
 const PLACE_BYTES = 2
 const LONG_VALUE_BYTES = 24
 
 /**
- * Packs the rows of evenly spaced leaves into full pages, as a defragmentation would. An LMDB transaction has to pin the pages.
+ * Simulates a defragmentation on a sample of evenly spaced leaves. The caller must pin the pages with a read
+ * transaction.
  *
- * @returns full pages for each present leaf, between 0 and 1
- * @throws BackendError `damagedFile`, a file system error
+ * @returns the ratio of leaves after a defragmentation to leaves now, from 0 to 1
+ * @throws BackendError `damagedFile`, or a file system error
  */
 export function leafDensity(path: string, bucket: Bucket): number {
   const pages = new PageFile(path)
@@ -44,7 +45,7 @@ export function leafDensity(path: string, bucket: Bucket): number {
   }
 }
 
-/** Returns the bytes that each row takes in a leaf, in the order of the keys. */
+/** Returns the space that each row occupies in a leaf, in key order. */
 function nodeSizes(leaf: Uint8Array): number[] {
   const sizes: number[] = []
   for (let at = 0; at < uint16(leaf, PLACES_END_AT); at += PLACE_BYTES) {

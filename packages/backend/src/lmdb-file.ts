@@ -47,20 +47,19 @@ const HEAD_BYTES = 160
 const NO_PAGE = 0xffff_ffff_ffff_ffffn
 const PAGE_BYTES_MIN = 512
 const PAGE_BYTES_MAX = 65_536
-/** Somewhat more than LMDB would make it. */
+/** Slightly larger than the lock file that LMDB would create. */
 const LOCK_BYTES = 16_384
 export const FILE_MODE = 0o600
-/** Rows take less than this many times their length in pages. */
+/** Upper bound on the ratio of page bytes to row bytes. */
 export const PAGE_OVERHEAD_MAX = 3
 
-/** Returns the path of LMDB's lock file for the data file at `path`. */
 export function lockFileOf(path: string): string {
   return `${path}-lock`
 }
 
 /**
- * Makes the lock file for the data file at `path`, if there is none. LMDB would make one without blocks on the disk and map it, and
- * a full disk would end the process.
+ * Creates and allocates the lock file for the data file at `path`, unless it exists. LMDB would map a sparse file,
+ * and touching that on a full disk would crash the process.
  *
  * @throws a file system error if the disk is full
  */
@@ -76,25 +75,25 @@ export function reserveLockFile(path: string): void {
 }
 
 /**
- * Checks that the data file at `path` can grow by `bytes`. A copy that filled the disk would stop the member beside it.
+ * Checks that the file at `path` can grow by `bytes`. A copy that filled the disk would take the running member down.
  *
  * @throws an error with the code `ENOSPC`
  */
 export function checkRoom(path: string, bytes: number): void {
   const { blocks, bfree, bavail, bsize } = statfsSync(dirname(path))
   const freeBytes = (process.getuid?.() === 0 ? bfree : bavail) * bsize
-  // Some file systems do not know their size.
+  // Some file systems report no size.
   if (blocks === 0 || freeBytes >= bytes) return
   const message = `ENOSPC: no space left on device for ${path}; a copy of the database needs room beside the original`
   throw Object.assign(new Error(message), { code: 'ENOSPC' })
 }
 
-/** Returns the path of the file that a defragmentation writes next to the data file at `path`. */
+/** Returns the path that a defragmentation of `path` writes to. */
 export function temporaryFileOf(path: string): string {
   return `${path}.tmp.defragment`
 }
 
-/** Removes the files that interrupted defragmentations have left next to the data file at `path`. The folder must exist. */
+/** Removes the leftovers of interrupted defragmentations of `path`. Its directory must exist. */
 export function removeTemporaryFiles(path: string): void {
   const folder = dirname(path)
   const prefix = `${basename(path)}.tmp.`
@@ -103,7 +102,7 @@ export function removeTemporaryFiles(path: string): void {
   }
 }
 
-/** Removes lock files without a data file. A process leaves them if it ends while it installs or deletes the data file. */
+/** Removes orphaned lock files, which a crash during the installation or deletion of a data file leaves behind. */
 export function removeStrayLocks(path: string): void {
   const folder = dirname(path)
   const names = readdirSync(folder)
@@ -176,7 +175,7 @@ export function checkDataFile(path: string): void {
   }
 }
 
-/** Makes the content of a file, or the names in a folder, durable. */
+/** Calls fsync on a file or directory. */
 export async function syncPath(path: string): Promise<void> {
   // Not with a FileHandle: Yarn's Plug'n'Play replaces that class with one that cannot sync.
   const file = openSync(path, 'r')
@@ -187,7 +186,7 @@ export async function syncPath(path: string): Promise<void> {
   }
 }
 
-/** Does the same as `syncPath`, but blocks. */
+/** The blocking form of `syncPath`. */
 export function syncPathNow(path: string): void {
   const file = openSync(path, 'r')
   try {

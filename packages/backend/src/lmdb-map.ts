@@ -1,6 +1,6 @@
 /**
- * Chooses how much address space an LMDB file gets. The map costs no memory, but the file must never outgrow it: the library would
- * map it again under the feet of other threads, and it ends the process with a segmentation fault when a mapping fails.
+ * Sizes the memory map of an LMDB file. A map costs address space, not memory. The file must never outgrow it:
+ * lmdb-js would remap it while other threads are reading, and it segfaults if a mapping fails.
  */
 // oxlint-disable-next-line no-restricted-imports -- these files describe the process, not a disk
 import { readFileSync } from 'node:fs'
@@ -9,22 +9,28 @@ import { BackendError } from './error.ts'
 
 const MIB = 1024 * 1024
 const MAP_BYTES_MAX = 2 ** 40
-/** Left to Node, if possible, for its heap, its buffers and the threads that start later. */
+/** Address space left to Node, if possible, for its heap, buffers and threads that start later. */
 const RESERVED_BYTES = 1024 * MIB
-/** Always left to Node. It is enough beside a copy: Node has grown by then, and the original is unmapped soon. */
+/**
+ * Address space that is always left to Node. It suffices while a copy is mapped, because Node has reached its working
+ * size by then and the original is unmapped soon.
+ */
 const RESERVED_BYTES_MIN = 384 * MIB
-/** A file gets this part of the free address space without needing it. */
+/** The share of free address space that a file gets even if it does not need it. */
 const SPARE_SHARE = 1 / 8
-/** A file beyond its capacity still needs pages: for writes in flight, and for the deletions and compactions that shrink it. */
+/**
+ * A file at its capacity still needs pages for in-flight writes, and for the deletions and compactions that shrink
+ * it.
+ */
 const HEADROOM_BYTES = 64 * MIB
 const CAPACITY_SHARE = 0.75
 
 export interface MapNeeds {
   /** The current size of the file. */
   readonly fileBytes: number
-  /** The size that it should be able to reach. */
+  /** The size to which the file should be able to grow. */
   readonly wantedBytes: number
-  /** Whether a copy of the file must fit beside it later. False for the copy itself, and for what is only read. */
+  /** Whether there must be room to map a copy of the file later. False for the copy itself and for read-only files. */
   readonly leavesRoomForCopy: boolean
 }
 
@@ -45,12 +51,11 @@ export function chooseMapBytes(path: string, needs: MapNeeds, freeBytes = freeAd
   return Math.ceil(Math.max(bytes, leastBytes) / MIB) * MIB
 }
 
-/** Returns the size up to which a file with such a map should accept new data. */
+/** Returns the file size up to which a map of `mapBytes` should accept new data. */
 export function capacityOf(mapBytes: number): number {
   return Math.floor((mapBytes - HEADROOM_BYTES) * CAPACITY_SHARE)
 }
 
-/** Makes the error for something that needs at least `missingBytes` more address space. */
 export function noAddressSpace(purpose: string, missingBytes: number): BackendError {
   return new BackendError(
     'noAddressSpace',
@@ -60,8 +65,9 @@ export function noAddressSpace(purpose: string, missingBytes: number): BackendEr
 }
 
 /**
- * Returns the size in bytes of the largest mapping that this process can make now. It is limited by `ulimit -v` and by the width
- * of the kernel's addresses, which is 39 bits on many ARM boards. Infinity where the system does not tell: only Linux does.
+ * Returns the size in bytes of the largest mapping that this process could create now. It is limited by `ulimit -v`
+ * and by the kernel's virtual address width, which is 39 bits on many ARM boards. Infinity on systems other than
+ * Linux.
  */
 export function freeAddressSpace(): number {
   try {
@@ -78,7 +84,7 @@ function belowLimit(): number {
   return limit - Number(usedKib) * 1024
 }
 
-/** @param maps the text of /proc/PID/maps. The stack is at the top of the addresses that a process can use. */
+/** @param maps the content of /proc/PID/maps, in which the stack marks the top of the usable address range */
 export function largestGap(maps: string): number {
   let largest = 0
   let previousEnd = 0

@@ -9,17 +9,16 @@ import { PagedRows } from './lmdb-rows.ts'
 import { type Table, keyEncoder } from './lmdb-writing.ts'
 import type { StoreReader, StoreSnapshot } from './row-store.ts'
 
-/** Number of pages that describe the file itself. */
 const META_PAGES = 2
 
-/** The library accepts the options of `get` here, although its type declaration lacks them. */
+/** lmdb-js accepts the options of `get` here, although its type declarations omit them. */
 interface ReadableTable extends Table {
   getBinaryFast(key: Uint8Array, options?: { transaction: Transaction }): Buffer | undefined
 }
 
 const encoder = {
   encode: (value: Uint8Array): Uint8Array => value,
-  /** `bytes` is a large buffer that the library reuses. The value is its first `length` bytes. */
+  /** `bytes` is a large buffer that lmdb-js reuses. The value is its first `length` bytes. */
   decode: (bytes: Uint8Array, length: number): Uint8Array =>
     new Uint8Array(bytes.buffer, bytes.byteOffset, length),
 }
@@ -27,7 +26,8 @@ const encoder = {
 const rootOptions = {
   noSubdir: true,
   maxDbs: bucketNames.length + 1,
-  // Without it a commit's promise means that it is durable, and a start after a crash finds the newest durable commit.
+  // With overlapping sync off, a resolved commit is durable, and reopening after a crash finds the latest durable
+  // commit.
   overlappingSync: false,
   permissionsMode: FILE_MODE,
   encoding: 'binary' as const,
@@ -53,35 +53,35 @@ interface FileStats extends Stats {
 
 /** Makes `transactionSync` commit before it returns, but not sync. */
 const COMMIT_UNSYNCED = 0x10002
-/** The key of a row that exists only within a transaction. */
+/** A key that is written and removed within one transaction. */
 const PASSING_KEY = Uint8Array.of(0)
 
 function pagesOf(stats: Stats): number {
   return stats.treeBranchPageCount + stats.treeLeafPageCount + stats.overflowPages
 }
 
-/** For a file that another thread of this process has open. LMDB then uses that thread's map. */
+/** The map size for a file that another thread of this process has open. LMDB then shares that thread's map. */
 export const SHARED_MAP = 0
 
 export interface LmdbFileOptions {
   /** A result of `chooseMapBytes`, or SHARED_MAP. */
   readonly mapBytes: number
-  /** Commits do not wait for the disk. */
+  /** Skips the sync after each commit. */
   readonly noSync?: boolean
-  /** The file must exist, and can only be read. */
+  /** The file must exist. */
   readonly readOnly?: boolean
 }
 
-/** An LMDB data file that is open. */
+/** An open LMDB data file, with one table per bucket. */
 export class LmdbFile implements StoreReader {
   readonly root: RootDatabase<Uint8Array, Uint8Array>
   readonly tables: readonly Table[]
   readonly mapBytes: number
-  /** Where the file is. Who renames it sets the new path. */
+  /** Must be updated when the file is renamed. */
   path: string
-  /** How many snapshots still read from it. */
+  /** The number of open snapshots. */
   #snapshots = 0
-  /** Set when a newer file has replaced this one, which closes with its last snapshot then. */
+  /** Set once the file has been replaced. It is then closed with its last snapshot. */
   #closer: Closer | undefined
 
   /** @param options with `noSync` the caller has to sync the file */
@@ -94,17 +94,17 @@ export class LmdbFile implements StoreReader {
   }
 
   /**
-   * Rewrites a few pages so that the list of free pages is not empty. With an empty list the library (3.5.9) crashes in a
-   * commit that frees more pages than fit into one entry of the list: it looks for free pages in the very entry that it is
-   * about to write. Only new files, and copies that earlier versions made, have an empty list.
+   * Dirties a few pages so that the free list is not empty. With an empty free list, lmdb-js 3.5.9 crashes in a
+   * commit that frees more pages than one free-list entry holds: it searches for free pages in the entry that it is
+   * about to write. Only new files, and copies made by earlier versions, have an empty free list.
    *
-   * @returns whether it has written anything, which is not synced
+   * @returns whether it wrote anything; the write is not synced
    */
   seedFreeList(): boolean {
     const { free } = this.root.getStats() as FileStats
     if (free.entryCount > 0) return false
     const table = this.tables[bucketIndex.meta]!
-    // The library accepts flags for the commit, although its type declaration lacks them.
+    // lmdb-js accepts commit flags here, although its type declarations omit them.
     const root = this.root as unknown as { transactionSync(write: () => void, flags: number): void }
     root.transactionSync(() => {
       table.putSync(PASSING_KEY, PASSING_KEY)
@@ -151,7 +151,7 @@ export class LmdbFile implements StoreReader {
     return (lastPageNumber + 1) * pageSize
   }
 
-  /** Takes ten times as long as `size`: the library looks at each table. */
+  /** Ten times as expensive as `size`, because it reads the statistics of every table. */
   sizeInUse(): number {
     const { root, free, pageSize } = this.root.getStats() as FileStats
     let pages = META_PAGES + pagesOf(root) + pagesOf(free)
@@ -171,7 +171,7 @@ export class LmdbFile implements StoreReader {
         bytes += Math.floor(pages * (1 - leafDensity(this.path, bucket))) * stats.pageSize
       }
     } catch {
-      // Status and metrics must work without a free file descriptor, too. They then count whole pages.
+      // Status and metrics must still work when file descriptors are exhausted. They then count whole pages.
     } finally {
       pinned.done()
     }
@@ -183,7 +183,7 @@ export class LmdbFile implements StoreReader {
     return this.tables.reduce((sum, table) => sum + (table.getStats() as FileStats).entryCount, 0)
   }
 
-  /** Closes the file when no snapshot needs it any more, and then `closer`. */
+  /** Closes the file after its last snapshot is closed, and then closes `closer`. */
   retire(closer: Closer): void {
     this.#closer = closer
     this.#closeIfDone()
@@ -192,7 +192,7 @@ export class LmdbFile implements StoreReader {
   #closeIfDone(): void {
     const closer = this.#closer
     if (closer === undefined || this.#snapshots > 0) return
-    // Nobody has written to the file since it was replaced, so there is nothing that could fail.
+    // The file has not been written since it was replaced, so closing cannot fail.
     void this.root.close().then(() => closer.close())
   }
 }

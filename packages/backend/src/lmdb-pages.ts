@@ -25,14 +25,14 @@ export const Kind = { branch: 1, leaf: 2, long: 4 } as const
 export const KINDS = 7
 export const Flag = { long: 1, table: 2 } as const
 
-/** In the two first pages. */
+/** Offsets in a meta page. */
 const PAGE_SIZE_AT = 48
 const FREE_TABLE_AT = 48
 export const MAIN_TABLE_AT = 96
 const TRANSACTION_AT = 152
 const HEAD_BYTES = 160
 
-/** Returns the newer one of the two pages that describe an open data file, up to what is known of it. */
+/** Reads the start of the newer of the two meta pages. */
 export function newestHead(file: number): { readonly head: Buffer; readonly pageSize: number } {
   const first = readPart(file, 0, HEAD_BYTES)
   const pageSize = first.readUInt32LE(PAGE_SIZE_AT)
@@ -47,7 +47,11 @@ function readPart(file: number, position: number, length: number): Buffer {
   return bytes
 }
 
-/** Checks the data file at `path`, whose first two pages are in order. @throws BackendError `damagedFile` with the place */
+/**
+ * Verifies every reachable page of a file that has passed `checkDataFile`.
+ *
+ * @throws BackendError `damagedFile`, naming the page and its offset
+ */
 export function checkPages(path: string): void {
   const file = openSync(path, 'r')
   try {
@@ -63,7 +67,7 @@ class PageCheck {
   readonly #head: Buffer
   readonly #pageSize: number
   readonly #pageCount: number
-  /** One bit for each page that was read. */
+  /** A bitmap of the pages visited. */
   readonly #met: Uint8Array
 
   constructor(file: number, path: string) {
@@ -81,7 +85,7 @@ class PageCheck {
     this.#checkTable(this.#head.subarray(MAIN_TABLE_AT, MAIN_TABLE_AT + TABLE_BYTES), false)
   }
 
-  /** @param isSorted whether the keys are in the order of their bytes, as in the tables of a backend */
+  /** @param isSorted whether the keys must be in byte order, as they are in the table of a bucket */
   #checkTable(table: Buffer, isSorted: boolean): void {
     const root = table.readBigUInt64LE(ROOT_AT)
     if (root !== NO_PAGE) this.#checkTree(Number(root), isSorted, 0)
@@ -105,7 +109,7 @@ class PageCheck {
       const valueAt = keyAt + page.readUInt16LE(node + 6)
       if (valueAt > page.length) throw this.#damaged(number, 'has a key that is cut off')
       const key = page.subarray(keyAt, valueAt)
-      // The first key of a branch stands for everything before the second one.
+      // The first key of a branch is empty: it covers everything below the second key.
       const isCompared = isSorted && before !== undefined && !(kind === Kind.branch && before.length === 0)
       if (isCompared && compareBytes(before!, 0, before!.length, key, 0, key.length) >= 0)
         throw this.#damaged(number, 'has keys that do not ascend')
@@ -132,7 +136,7 @@ class PageCheck {
     }
   }
 
-  /** Reads the first of `pages` pages that belong together. No page belongs to two. */
+  /** Marks a run of `pages` pages as visited and reads the first. No page may be reached twice. */
   #take(number: number, pages: number): Buffer {
     if (!(number > 1 && number + pages <= this.#pageCount))
       throw this.#damaged(number, `is not among the ${this.#pageCount} pages of the file`)

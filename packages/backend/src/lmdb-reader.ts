@@ -10,29 +10,32 @@ import { LmdbFile } from './lmdb-open.ts'
 import { readerOf } from './reading.ts'
 import { withoutUnfinished } from './unfinished-change.ts'
 
-/** A data file that is open only to be read. */
+/** A data file opened read-only. */
 export interface DataFile extends RowReader {
   readonly sizeBytes: number
   close(): Promise<void>
 }
 
 export interface DataFileOptions {
-  /** No process has the file open, nor will open it before `close`. Then not even LMDB's lock file is touched. Default: false */
+  /**
+   * The caller guarantees that no other process opens the file before `close`. LMDB's lock file is then left
+   * untouched as well. Default: false
+   */
   readonly isUnused?: boolean
 }
 
 /**
- * Opens the data file at `path`, and leaves it and its folder as they are.
+ * Opens a data file without modifying it or its directory.
  *
  * @throws BackendError `bboltFile`, `foreignFile`, `damagedFile`, `noAddressSpace`, `openFailed`
  */
 export function openDataFile(path: string, { isUnused = false }: DataFileOptions = {}): DataFile {
   checkDataFile(path)
   const fileBytes = statSync(path).size
-  // LMDB would crash, because it cannot write the pages that a new file begins with.
+  // LMDB would crash when it tries to initialize the meta pages of a read-only file.
   if (fileBytes === 0) throw new BackendError('damagedFile', `${path} is empty`)
   const mapBytes = chooseMapBytes(path, { fileBytes, wantedBytes: 0, leavesRoomForCopy: false })
-  // LMDB writes a lock file beside the name by which it knows the file.
+  // LMDB creates its lock file next to the path that it is given, so give it a symlink elsewhere.
   const folder = isUnused ? mkdtempSync(join(tmpdir(), 'etcd-ts-')) : undefined
   const name = folder === undefined ? path : join(folder, 'db')
   if (folder !== undefined) symlinkSync(resolve(path), name)

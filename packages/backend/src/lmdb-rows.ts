@@ -1,6 +1,6 @@
 /**
- * Reads all rows of a table of a data file from its pages, whose layout lmdb-pages.ts has. LMDB's own cursor takes a call of the
- * library and several objects for each row, which is most of the time that reading a million rows takes.
+ * Reads a table directly from the pages of a data file; lmdb-pages.ts has their layout. The cursor of lmdb-js costs a
+ * native call and several allocations per row, which dominate the time to read a million rows.
  */
 // oxlint-disable-next-line no-restricted-imports -- LMDB does its own I/O, past any Disk that could be given to it
 import { closeSync, openSync, readSync } from 'node:fs'
@@ -20,36 +20,36 @@ import {
   newestHead,
 } from './lmdb-pages.ts'
 
-/** In the description of a table. */
+/** Offset in a table record. */
 const DEPTH_AT = 6
-/** In the header of a page. */
+/** Offsets in a page header. */
 const KIND_AT = 18
 export const PLACES_END_AT = 20
-/** Leaves that lie side by side are read at once, up to so many. */
+/** The maximum number of contiguous leaves in one read. */
 const LEAVES_AT_ONCE = 64
 
-/** Leaves that lie side by side. */
+/** Leaves that are contiguous in the file. */
 interface Run {
   readonly first: number
   readonly count: number
 }
 
-/** A leaf that stands for `weight` leaves of its table. */
+/** A sampled leaf, which represents `weight` leaves of its table. */
 interface SampledLeaf {
   readonly page: number
   readonly weight: number
 }
 
-/** The rows of a bucket. Nobody may reuse their pages until `close`: an LMDB transaction has to pin them. */
+/** A cursor over a table. An LMDB read transaction must pin its pages until `close`. */
 export class PagedRows implements RowCursor {
   readonly #pages: PageFile
   readonly #runs: Iterator<Run, void>
   readonly #release: () => void
-  /** The leaves that were read last, where the present one begins, and how many follow it. */
+  /** The current run of leaves, the offset of the current leaf in it, and the number of leaves after that one. */
   #leaves: Uint8Array = new Uint8Array(0)
   #leafAt = 0
   #leavesLeft = 0
-  /** Where the place of the next row is, and where the places end. */
+  /** The position of the next row's entry in the leaf's offset array, and the end of that array. */
   #placeAt = 0
   #placesEnd = 0
   /** Reused for every row whose value is on overflow pages. */
@@ -65,7 +65,7 @@ export class PagedRows implements RowCursor {
     this.#release = release
   }
 
-  /** @param release is called by `close`, when the pages are not needed any more */
+  /** @param release called by `close`, to unpin the pages */
   static of(path: string, bucket: Bucket, release: () => void): PagedRows {
     const pages = new PageFile(path)
     try {
@@ -99,7 +99,7 @@ export class PagedRows implements RowCursor {
     return true
   }
 
-  /** Goes to the first row of the next leaf that has one. */
+  /** Advances to the next non-empty leaf. */
   #nextLeaf(): boolean {
     do {
       if (this.#leavesLeft > 0) this.#leafAt += this.#pages.pageSize
@@ -119,7 +119,7 @@ export class PagedRows implements RowCursor {
     return true
   }
 
-  /** Reads a row whose value has pages of its own. */
+  /** Reads a row whose value is on overflow pages. */
   #readLong(keyAt: number, valueAt: number, length: number): void {
     const first = Buffer.from(this.#leaves.buffer, this.#leaves.byteOffset + valueAt, 8).readBigUInt64LE()
     const keyLength = valueAt - keyAt
@@ -138,14 +138,14 @@ export class PagedRows implements RowCursor {
   }
 }
 
-/** A data file that is read page by page, as its newest commit has left it. */
+/** Page-level access to a data file, as of the latest commit at the time it is opened. */
 export class PageFile {
   readonly #path: string
   readonly #file: number
   readonly pageSize: number
-  /** The description of the table of tables. */
+  /** The record of the main table, which lists the other tables. */
   readonly #mainTable: Buffer
-  /** Takes the pages that are read, always the same memory: new memory takes as long as reading. */
+  /** Reused for every read, because faulting in fresh memory costs as much as the read itself. */
   readonly #memory: Uint8Array
 
   constructor(path: string) {
@@ -162,9 +162,9 @@ export class PageFile {
     return new PagedRows(this, this.tableOf(bucket), onClose)
   }
 
-  /** Returns the description of a bucket's table. */
+  /** Returns the record of a bucket's table. */
   tableOf(bucket: Bucket): Buffer {
-    // The library ends the names of tables with a zero.
+    // lmdb-js NUL-terminates table names.
     const name = Buffer.from(`${bucket}\0`)
     const tables = new PagedRows(this, this.#mainTable, () => undefined)
     while (tables.next()) {
@@ -179,20 +179,20 @@ export class PageFile {
     if (readSync(this.#file, out, from, length, position) < length) throw this.damaged('it is cut off')
   }
 
-  /** @returns so many pages, valid until the next call */
+  /** @returns a view that is valid until the next call */
   read(first: number, count: number): Uint8Array {
     const pages = this.#memory.subarray(0, count * this.pageSize)
     this.readAt(first * this.pageSize, pages, 0)
     return pages
   }
 
-  /** The leaves of a table, in the order of their keys. */
+  /** Yields the leaves of a table in key order. */
   *runsOf(table: Buffer): Generator<Run, void> {
     const root = table.readBigUInt64LE(ROOT_AT)
     if (root !== NO_PAGE) yield* this.#runsBelow(Number(root), table.readUInt16LE(DEPTH_AT) - 1)
   }
 
-  /** @param levels of pages between this one and the leaves, with the leaves; 0 for a leaf */
+  /** @param levels the height of this page above the leaves; 0 for a leaf */
   *#runsBelow(number: number, levels: number): Generator<Run, void> {
     if (levels === 0) {
       yield { first: number, count: 1 }
@@ -212,7 +212,7 @@ export class PageFile {
     }
   }
 
-  /** About `count` evenly spaced leaves of a table. */
+  /** Yields about `count` evenly spaced leaves of a table. */
   *sampleOf(table: Buffer, count: number): Generator<SampledLeaf, void> {
     const root = table.readBigUInt64LE(ROOT_AT)
     if (root === NO_PAGE) return

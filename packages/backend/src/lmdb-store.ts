@@ -25,25 +25,25 @@ import { rewriteRows } from './rewrite-thread.ts'
 import type { RowBatch } from './row-batch.ts'
 import type { PinnedExport, RowStore, StoreReplacement, StoreSnapshot } from './row-store.ts'
 
-/** About the most that the pages of one row take beside its own bytes. */
+/** Approximate upper bound on the page bytes that one row dirties, excluding the row itself. */
 const PAGE_BYTES_PER_ROW = 8 * 1024
-/** For the roots and the list of free pages. */
+/** Allowance for the root pages and the free list. */
 const COMMIT_BYTES = 4 * 1024 * 1024
 
 export interface LmdbStoreOptions {
-  /** False for data that need not survive a loss of power: commits do not wait for the disk. Default: true */
+  /** False skips the sync after each commit, so data may be lost on power failure. Default: true */
   readonly isSynced?: boolean
-  /** The size that the file should be able to reach if address space is short. Default: as much as possible */
+  /** The size to which the file should be able to grow if address space is short. Default: as large as possible */
   readonly quotaBytes?: number
 }
 
 export interface LmdbBackendOptions extends BufferedBackendOptions, LmdbStoreOptions {
-  /** The data file. It and its lock file are made if they are missing; their folder must exist. */
+  /** The data file. It and its lock file are created if missing, but their directory must exist. */
   readonly path: string
 }
 
 /**
- * Opens a backend in the LMDB file at `path`, and removes the files that an interrupted defragmentation has left beside it.
+ * Opens a backend on an LMDB file, and removes the leftovers of an interrupted defragmentation.
  *
  * @throws BackendError `bboltFile`, `foreignFile`, `damagedFile` or `noAddressSpace`
  * @see docs/internals/formats/backend.md
@@ -53,18 +53,21 @@ export function openLmdbBackend(options: LmdbBackendOptions): Backend {
 }
 
 /**
- * Keeps the rows of a backend in an LMDB file, with a table for each bucket.
+ * Stores the rows of a backend in an LMDB file.
  *
- * Each commit is an LMDB transaction. The library runs it on its own thread and syncs the file before the commit's promise
- * resolves. Reads run on the calling thread, directly from the mapped file.
+ * Each commit is one LMDB transaction, which lmdb-js runs and syncs on its own thread before the promise resolves.
+ * Reads run on the calling thread, directly from the memory map.
  */
 export class LmdbStore implements RowStore {
   readonly #path: string
   readonly #isSynced: boolean
-  /** The size that each file should be able to reach: the quota, or what the first file got of it. */
+  /**
+   * The size to which any file of this store should be able to grow: the quota, capped by the capacity of the first
+   * file.
+   */
   readonly #wantedBytes: number
   #file: LmdbFile
-  /** Sizes of the file since the last commit, once somebody has asked for them. */
+  /** Computed on demand and cached until the next commit. */
   #size: number | undefined
   #sizeInUse: number | undefined
   #slackBytes: number | undefined
@@ -83,7 +86,6 @@ export class LmdbStore implements RowStore {
     this.#wantedBytes = Math.min(quotaBytes, this.capacity())
   }
 
-  /** @throws BackendError */
   #open(path: string, prepare: () => void = () => undefined): LmdbFile {
     try {
       prepare()
@@ -98,7 +100,7 @@ export class LmdbStore implements RowStore {
     }
   }
 
-  /** Opens the store's own file, or one that will replace it. */
+  /** Maps the live file or a replacement for it. */
   #map(path: string): LmdbFile {
     const mapBytes = chooseMapBytes(path, {
       fileBytes: statSync(path, { throwIfNoEntry: false })?.size ?? 0,
@@ -127,7 +129,8 @@ export class LmdbStore implements RowStore {
   async commit(batch: RowBatch): Promise<void> {
     this.#file.checkFits(sizeAfter(batch, this.size()))
     const { tables } = this.#file
-    // The library puts all writes of a turn into one transaction, and returns the same promise for all of them.
+    // lmdb-js groups all writes of an event-loop iteration into one transaction, and returns the same promise for
+    // each.
     let done: Promise<boolean> | undefined
     const writer = new RowWriter()
     tables.forEach((table, bucket) => {
@@ -166,8 +169,8 @@ export class LmdbStore implements RowStore {
   }
 
   /**
-   * Rewrites the rows into a new file, which gets the old one's name when it is complete and durable. The new file is
-   * opened before that, so that reads always have a file. Its lock file is renamed, too.
+   * Rewrites the rows into a temporary file and renames it, with its lock file, over the live one once it is durable.
+   * The new file is opened before the rename, so reads are never without a file.
    */
   async defragment(onStep: (step: DefragmentStep) => void): Promise<void> {
     const temporary = temporaryFileOf(this.#path)
@@ -223,7 +226,7 @@ export class LmdbStore implements RowStore {
     await this.#settle(path)
   }
 
-  /** Uses `next` from now on. That file has the store's name already. */
+  /** Switches to `next`, which has already been renamed to the live path. */
   #useInstead(next: LmdbFile, closer: Closer): void {
     this.#file.retire(closer)
     this.#file = next
@@ -231,7 +234,7 @@ export class LmdbStore implements RowStore {
     this.#forgetSizes()
   }
 
-  /** Makes the new name of a file durable that was renamed from `from`. */
+  /** Completes a rename from `from`: moves the lock file and syncs the directories. */
   async #settle(from: string, onRenamed: () => void = () => undefined): Promise<void> {
     try {
       renameSync(lockFileOf(from), lockFileOf(this.#path))
@@ -239,7 +242,7 @@ export class LmdbStore implements RowStore {
       await syncPath(dirname(this.#path))
       if (dirname(from) !== dirname(this.#path)) await syncPath(dirname(from))
     } catch (cause) {
-      // After a power cut the name may still belong to the old file, which lacks later commits.
+      // After a power failure the name might still refer to the old file, which would lack all later commits.
       throw new BackendError('writeFailed', `could not replace ${this.#path}: ${messageOf(cause)}`, { cause })
     }
   }
@@ -288,20 +291,23 @@ class LmdbReplacement implements StoreReplacement {
   }
 }
 
-/** Estimates from above the size of a file after a commit, which adds the rows and copies each page that it changes. */
+/**
+ * Returns a conservative estimate of the file size after a commit, which adds the rows and copies every page that it
+ * modifies.
+ */
 function sizeAfter({ count, bytes }: RowBatch, sizeBytes: number): number {
   const pageBytes = count * PAGE_BYTES_PER_ROW
   const addedBytes = Math.min(PAGE_OVERHEAD_MAX * bytes, bytes + pageBytes)
   return sizeBytes + addedBytes + Math.min(pageBytes, sizeBytes) + COMMIT_BYTES
 }
 
-/** Whether LMDB says that the file contradicts itself: MDB_PAGE_NOTFOUND to MDB_INVALID. */
+/** Whether the error is one of LMDB's corruption codes, MDB_PAGE_NOTFOUND to MDB_INVALID. */
 function isDamage(error: unknown): boolean {
   const code = error instanceof Error && 'code' in error ? Number(error.code) : 0
   return (code <= -30793 && code >= -30797) || String(error).includes('MDB_')
 }
 
-/** Makes an error that names the file and the reason. The library's own error only has a promise of the reason. */
+/** Builds an error that names the file and the cause. The error of lmdb-js holds only a promise of the cause. */
 async function commitFailure(path: string, error: unknown): Promise<Error> {
   const { commitError } = error as { commitError?: Promise<unknown> }
   const cause = await commitError?.then(

@@ -1,31 +1,31 @@
 import { Worker, workerData } from 'node:worker_threads'
 import { freeAddressSpace, noAddressSpace } from './lmdb-map.ts'
 
-/** The data that a thread receives at its start. */
+/** The `workerData` of the thread. */
 interface Start {
   readonly task: unknown
-  /** Two flags (0 or 1) that both threads share, at IS_OUTSIDE and IS_ENDING. */
+  /** Two shared flags, at IS_OUTSIDE and IS_ENDING. */
   readonly state: Int32Array
 }
 
-/** Set while the thread neither runs nor loads the library. */
+/** Set while the thread is neither loading nor running LMDB's native code. */
 const IS_OUTSIDE = 0
-/** Set when the process is about to end. */
+/** Set when the process is exiting. */
 const IS_ENDING = 1
 
-/** How long the end of the process waits for a thread to leave the library. */
+/** How long process exit waits for a thread to leave native code. */
 const LEAVE_MS_MAX = 10_000
 
 /** V8 would reserve 128 MiB of address space or more for the compiled code of each thread. */
 const resourceLimits = { codeRangeSizeMb: 16 }
-/** Address space that must be free for a thread. V8 ends the process if it cannot reserve its part. */
+/** The free address space needed to start a thread. V8 aborts the process if its reservation fails. */
 const THREAD_BYTES = 192 * 1024 * 1024
 
 /**
- * Starts a thread whose program uses LMDB. The thread gets its task with `lmdbTask()`.
+ * Starts a worker thread that uses LMDB. The worker reads `task` with `lmdbTask()`.
  *
- * When a process ends, it stops its threads wherever they are. If one is inside a native library, the process crashes or hangs.
- * So the end of the process waits until the thread is in `outsideLmdb`.
+ * Process exit terminates workers wherever they are, and terminating one inside a native addon crashes or hangs the
+ * process. Exit therefore blocks until the worker is in `outsideLmdb`.
  *
  * @throws BackendError `noAddressSpace`
  */
@@ -37,7 +37,8 @@ export function startLmdbThread(program: URL, name: string, task: unknown): Work
   const worker = new Worker(program, { name, workerData: start, execArgv: [], resourceLimits })
   const leave = (): void => {
     Atomics.store(state, IS_ENDING, 1)
-    // One wait is enough: the thread that ends it has left the library, and does not return there when IS_ENDING is set.
+    // One wait suffices: the worker has left native code when it notifies, and does not re-enter once IS_ENDING is
+    // set.
     Atomics.wait(state, IS_OUTSIDE, 0, LEAVE_MS_MAX)
   }
   process.on('exit', leave)
@@ -52,7 +53,10 @@ export function lmdbTask<Task>(): Task {
   return task as Task
 }
 
-/** Waits for `event` outside of the library. Nothing else that runs on the thread may use the library meanwhile. */
+/**
+ * Awaits `event` at a point where the thread can be terminated safely. No other code on the thread may use LMDB until
+ * it returns.
+ */
 export async function outsideLmdb<T>(event: Promise<T>): Promise<T> {
   const { state } = workerData as Start
   leaveLibrary(state)
@@ -62,7 +66,7 @@ export async function outsideLmdb<T>(event: Promise<T>): Promise<T> {
     Atomics.store(state, IS_OUTSIDE, 0)
     if (Atomics.load(state, IS_ENDING) === 1) {
       leaveLibrary(state)
-      // The process ends, and this thread with it.
+      // Park until the exiting process terminates this thread.
       Atomics.wait(state, IS_ENDING, 1)
     }
   }

@@ -1,7 +1,7 @@
 import type { Database } from 'lmdb'
 import { type PendingRow, REMOVED } from './row-batch.ts'
 
-/** Keys and values are plain bytes. Nothing is encoded, and reading copies nothing. */
+/** Keys and values are raw bytes, read without decoding or copying. */
 export type Table = Database<Uint8Array, Uint8Array>
 
 /** A key within a larger buffer. */
@@ -11,10 +11,13 @@ class KeySlice {
   end = 0
 }
 
-/** A value within a larger buffer. The library takes these fields from the buffers of encoders that reuse them. */
+/**
+ * A value within a larger buffer. It has the fields that lmdb-js reads from the output of an encoder that reuses its
+ * buffer.
+ */
 class ValueSlice {
   readonly buffer: ArrayBufferLike
-  /** Of the buffer, once the library has asked for it. */
+  /** The buffer's native address, cached here by lmdb-js. */
   address = 0
   start = 0
   end = 0
@@ -38,14 +41,14 @@ export const keyEncoder = {
 }
 
 /**
- * Hands rows to the library, which copies a key at once and a value when its thread writes it. A batch has thousands of rows, and
- * everybody else waits meanwhile, so no object is made for each.
+ * Passes rows to lmdb-js, which copies each key immediately and each value when its thread writes it. A batch has
+ * thousands of rows and blocks the event loop, so nothing is allocated per row.
  */
 export class RowWriter {
   readonly #key = new KeySlice()
   #value = new ValueSlice(new ArrayBuffer(0))
 
-  /** @param row whose bytes do not change until the result is there */
+  /** The row's bytes must not change until the promise settles. */
   write(table: Table, { bytes, keyAt, valueAt, valueLength }: PendingRow): Promise<boolean> {
     const key = this.#key
     key.bytes = bytes

@@ -3,14 +3,14 @@ import { type Bucket, bucketIndex } from './buckets.ts'
 import { type PendingRow, REMOVED, type RowBatch, compareKeys, compareToKey } from './row-batch.ts'
 import type { StoreReader } from './row-store.ts'
 
-/** A list of pending rows, and the place that a scan has reached in it. */
+/** A sorted list of pending rows, with the scan's position in it. */
 interface PendingSource {
   readonly rows: readonly PendingRow[]
   at: number
 }
 
 /**
- * Scans a store as if `batches` were committed already: of rows with the same key the newest one counts.
+ * Scans a store as if `batches` were already committed. The latest write of each key wins.
  *
  * @see RowReader.scan
  */
@@ -63,7 +63,7 @@ function sourcesFrom(batches: readonly RowBatch[], bucket: number, from: Uint8Ar
   return sources
 }
 
-/** Removes the newest row with the lowest key from `sources`, and all older rows of that key. */
+/** Returns the latest write of the lowest key, and advances all sources past that key. */
 function takeLowest(sources: readonly PendingSource[]): PendingRow | undefined {
   let lowest: PendingRow | undefined
   for (const { rows, at } of sources) {

@@ -4,7 +4,7 @@ import type { StoreReader } from './row-store.ts'
 
 const NO_BYTES: Uint8Array = new Uint8Array(0)
 
-/** Reads a range that is known to be small. The caller owns the rows. */
+/** Returns copies of the rows in a range that is known to be small. */
 export function rangeOf(reader: RowReader, bucket: Bucket, from = NO_BYTES, to?: Uint8Array): Row[] {
   const rows: Row[] = []
   reader.scan(bucket, from, to, (key, value) => {
@@ -14,13 +14,13 @@ export function rangeOf(reader: RowReader, bucket: Bucket, from = NO_BYTES, to?:
   return rows
 }
 
-/** Reads a value that the caller owns. */
+/** Returns a copy of the value. */
 export function getFrom(store: StoreReader, bucket: Bucket, key: Uint8Array): Uint8Array | undefined {
   const value = store.peek(bucket, key)
   return value === undefined ? undefined : new Uint8Array(value)
 }
 
-/** Makes a reader out of a view of committed rows. */
+/** Adapts a view of committed rows to `RowReader`. */
 export function readerOf(view: StoreReader): RowReader {
   return {
     get: (bucket, key) => getFrom(view, bucket, key),
@@ -35,15 +35,15 @@ export function readerOf(view: StoreReader): RowReader {
 const SCAN_ROWS_MAX = 1000
 const SCAN_BYTES_MAX = 1024 * 1024
 
-/** Goes through all rows of a bucket by short scans, so that the reader may change between two of them. */
+/** A cursor that copies rows in short scans, so the reader may be written to between two calls. */
 export class ScannedRows implements RowCursor {
   readonly #reader: Pick<StoreReader, 'scan'>
   readonly #bucket: Bucket
-  /** The rows that were scanned last, each as one piece, and where their values begin. */
+  /** The rows of the last scan, each a key followed by its value, and the offsets of the values. */
   #rows: Uint8Array[] = []
   #valuesAt: number[] = []
   #next = 0
-  /** Where the next scan begins; undefined when there is none. */
+  /** The first key of the next scan; undefined at the end. */
   #from: Uint8Array | undefined = NO_BYTES
   bytes: Uint8Array = NO_BYTES
   readonly keyAt = 0

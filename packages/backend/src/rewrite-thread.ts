@@ -9,25 +9,26 @@ import { lockFileOf, syncPath } from './lmdb-file.ts'
 import { startLmdbThread } from './lmdb-thread.ts'
 
 export interface RewriteTask {
-  /** A database that nobody writes to until the task is done. */
+  /** Must not be written to until the task is done. */
   readonly source: string
   readonly format: 'bbolt' | 'lmdb'
   /** Must not exist yet. */
   readonly target: string
 }
 
-/** Sent by the thread. */
+/** Sent by the worker. */
 export type RewriteMessage =
   | { readonly kind: 'progress'; readonly progress: ImportProgress }
   | { readonly kind: 'done'; readonly imported: Imported | undefined }
   | { readonly kind: 'error'; readonly error: SentError }
 
 /**
- * Writes all rows of a database into the full pages of a new data file, on a thread of its own. Resolves when the content of the
- * file is durable and the thread has ended. The caller removes the file's lock file, and after a failure the file, too.
+ * Copies all rows of a database into a new, densely packed data file on a worker thread. Resolves when the file's
+ * content is durable and the worker has exited. The caller removes the lock file, and after a failure also the
+ * target.
  *
- * @returns the description of a bbolt source
- * @throws BackendError `foreignFile`, `damagedFile`, `keyTooLong`, `transferFailed`, or `closed` when the signal is aborted
+ * @returns a summary of the source if it is a bbolt file
+ * @throws BackendError `foreignFile`, `damagedFile`, `keyTooLong`, `transferFailed`, or `closed` if the signal aborts
  */
 export function rewriteRows(
   task: RewriteTask,
@@ -63,7 +64,7 @@ export function rewriteRows(
   })
 }
 
-/** Imports a bbolt file into an LMDB file, on a thread of its own. See `BackendImporter`. */
+/** The `BackendImporter` for LMDB. It converts the file on a worker thread. */
 export async function importBbolt(options: ImportOptions): Promise<Imported> {
   const { source, target } = options
   const temporary = join(dirname(target), `tmp.import.${basename(target)}`)

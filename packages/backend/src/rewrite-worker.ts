@@ -1,6 +1,6 @@
 /**
- * This thread writes all rows of a database into a new data file. `rewrite-thread.ts` starts it. The rows are appended in the
- * order of their keys, so LMDB fills each page before it begins the next one.
+ * The worker thread of `rewriteRows`. It appends the rows in key order, so LMDB fills each page before it starts the
+ * next.
  */
 import { setImmediate } from 'node:timers/promises'
 import { parentPort } from 'node:worker_threads'
@@ -17,13 +17,16 @@ import { PagedRows } from './lmdb-rows.ts'
 import { lmdbTask, outsideLmdb } from './lmdb-thread.ts'
 import type { RewriteMessage, RewriteTask } from './rewrite-thread.ts'
 
-/** A transaction ends, and is synced, when it has this many rows or bytes: whoever else syncs on that disk waits for it. */
+/**
+ * A transaction is committed and synced at this many rows or bytes, because other syncs on the same disk queue behind
+ * it.
+ */
 const TRANSACTION_ROWS_MAX = 20_000
 const TRANSACTION_BYTES_MAX = 4 * 1024 * 1024
-/** Stays free on the disk. */
+/** Disk space that the copy leaves free. */
 const SPARE_BYTES = 1024 * 1024
 
-/** Rows in the order of their keys, bucket by bucket. Each is a view that is valid until the next one. */
+/** Rows in key order, bucket by bucket. Each is a view that is valid until the next. */
 type Rows = Generator<readonly [Bucket, BboltRow]>
 
 const port = parentPort!
@@ -45,7 +48,7 @@ function syncTarget(): void {
   }
 }
 
-/** Reads the pages of the source without LMDB's map, which would bring the whole file into the memory of the process. */
+/** Reads the source with pread. Reading through LMDB's map would add the whole file to the process's resident set. */
 function* dataFileRows(): Rows {
   for (const bucket of bucketNames) {
     const row = PagedRows.of(source, bucket, () => undefined)
@@ -97,7 +100,7 @@ async function write(all: Rows, sourceBytes: number): Promise<void> {
       if (hasMore) syncTarget()
       send({ kind: 'progress', progress })
     }
-    // The library drops a row that is out of order without an error.
+    // lmdb-js silently drops an appended row that is out of order.
     if (file.rowCount() !== progress.rows)
       throw new BackendError('damagedFile', `${source} is damaged: its keys do not ascend`)
     file.seedFreeList()

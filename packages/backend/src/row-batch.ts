@@ -2,39 +2,37 @@ import type { RowSlot } from './backend.ts'
 import { bucketNames } from './buckets.ts'
 import { compareBytes } from './key-order.ts'
 
-/** The `valueLength` of a row that stands for the removal of its key. */
+/** The `valueLength` that marks a deletion. */
 export const REMOVED = -1
 
-/** A write: a new value for a key, or its removal if `valueLength` is REMOVED. */
+/** A buffered put, or a deletion if `valueLength` is REMOVED. */
 export interface PendingRow extends RowSlot {
-  /** The number of this write. The highest one of each key counts. */
+  /** The sequence number of the write. For each key, the highest wins. */
   readonly order: number
 }
 
-/** Compares the keys of two rows. */
 export function compareKeys(a: PendingRow, b: PendingRow): number {
   return compareBytes(a.bytes, a.keyAt, a.keyLength, b.bytes, b.keyAt, b.keyLength)
 }
 
-/** Compares the key of `row` to `key`. */
 export function compareToKey(row: PendingRow, key: Uint8Array): number {
   return compareBytes(row.bytes, row.keyAt, row.keyLength, key, 0, key.length)
 }
 
 /**
- * Collects rows, and sorts them by their keys when they are read. Rows that arrive in order, like revisions do, cost only one
- * comparison each. Of each key only the newest row is kept.
+ * A list of rows that is sorted lazily, keeping only the latest write of each key. Rows that arrive in order, as
+ * revisions do, cost one comparison each.
  */
 class RowList {
   #rows: PendingRow[] = []
-  /** How many rows at the front are in strictly ascending order. */
+  /** The length of the prefix that is known to be strictly ascending. */
   #sorted = 0
 
   push(row: PendingRow): void {
     this.#rows.push(row)
   }
 
-  /** Returns the rows in strictly ascending order of their keys. */
+  /** Returns the rows in strictly ascending key order. */
   sorted(): readonly PendingRow[] {
     const rows = this.#rows
     while (this.#sorted < rows.length) {
@@ -58,12 +56,12 @@ class RowList {
     this.#sorted = kept
   }
 
-  /** Returns the place of the first row whose key is not below `key`. */
+  /** Returns the index of the first row whose key is at or above `key`. */
   lowerBound(key: Uint8Array): number {
     const rows = this.sorted()
     let low = 0
     let high = rows.length
-    // Nearly all reads look for a row that is older than every pending one.
+    // Fast path: nearly all reads are for a revision older than every pending one.
     if (high > 0 && compareToKey(rows[0]!, key) > 0) return 0
     while (low < high) {
       const middle = (low + high) >>> 1
@@ -81,10 +79,10 @@ class RowList {
 }
 
 /**
- * Collects the writes that will be committed together.
+ * The writes of one commit.
  *
- * It keeps removals apart from new rows. During a compaction old revisions are removed while new ones are written, and each of
- * the two has ascending keys. A single list would have to be sorted again and again.
+ * Puts and deletions are kept in separate lists. During a compaction, old revisions are deleted while new ones are
+ * written. Each stream ascends on its own, whereas a combined list would have to be re-sorted for every read.
  */
 export class RowBatch {
   readonly puts: readonly RowList[] = bucketNames.map(() => new RowList())
@@ -99,7 +97,7 @@ export class RowBatch {
     this.bytes += row.keyLength + Math.max(0, row.valueLength)
   }
 
-  /** Returns the newest write of `key`, or undefined if the batch has none. */
+  /** Returns the latest write of `key` in this batch, if any. */
   find(bucket: number, key: Uint8Array): PendingRow | undefined {
     const put = this.puts[bucket]!.find(key)
     const removal = this.removals[bucket]!.find(key)
@@ -107,7 +105,7 @@ export class RowBatch {
     return put.order > removal.order ? put : removal
   }
 
-  /** Calls `visit` with the newest write of each key in `bucket`, in the order of the keys. */
+  /** Visits the latest write of each key in `bucket`, in key order. */
   forEach(bucket: number, visit: (row: PendingRow) => void): void {
     const puts = this.puts[bucket]!.sorted()
     const removals = this.removals[bucket]!.sorted()
@@ -126,20 +124,20 @@ export class RowBatch {
 }
 
 const CHUNK_BYTES = 1024 * 1024
-/** Larger pieces get their own buffer, so that at most this much is wasted at the end of a chunk. */
+/** Larger allocations get their own buffer, which bounds the space wasted at the end of a chunk. */
 const SHARED_PIECE_BYTES_MAX = 128 * 1024
 
 /**
- * Provides memory for rows, out of large chunks. It never uses memory twice: the garbage collector frees a chunk when nothing
- * refers to its rows any more, so a view into a chunk always stays valid.
+ * A bump allocator for rows. Memory is never reused, so a view into a chunk stays valid. The garbage collector frees
+ * a chunk when none of its rows is referenced.
  */
 export class RowArena {
   #chunk = Buffer.allocUnsafeSlow(CHUNK_BYTES)
   #next = 0
-  /** The buffer of the last piece that `take` returned. */
+  /** The buffer that holds the latest allocation. */
   bytes: Buffer = this.#chunk
 
-  /** Reserves `length` bytes. @returns their place in `bytes` */
+  /** Allocates `length` bytes. @returns their offset in `bytes` */
   take(length: number): number {
     if (length > SHARED_PIECE_BYTES_MAX) {
       this.bytes = Buffer.allocUnsafeSlow(length)

@@ -4,22 +4,22 @@ import type { RowBatch } from './row-batch.ts'
 
 /** Reads committed rows. */
 export interface StoreReader {
-  /** Returns the value as a view that is valid until the next call of the store, or undefined. */
+  /** Returns a view of the value that is valid until the next call to the store, or undefined. */
   peek(bucket: Bucket, key: Uint8Array): Uint8Array | undefined
-  /** Does the same as `RowReader.scan`. */
+  /** @see RowReader.scan */
   scan(bucket: Bucket, from: Uint8Array, to: Uint8Array | undefined, visit: RowVisitor): void
-  /** Does the same as `RowReader.allRows`, if there is a faster way than to scan. */
+  /** Implemented if the store has something faster than repeated scans. @see RowReader.allRows */
   allRows?(bucket: Bucket): RowCursor
 }
 
-/** Reads the committed rows of one moment. */
+/** A point-in-time view of the committed rows. */
 export interface StoreSnapshot extends StoreReader {
   close(): void
 }
 
 /** A data file that can replace the store's own. */
 export interface StoreReplacement extends StoreReader {
-  /** Closes the file. Does nothing once it is installed. */
+  /** A no-op once the file is installed. */
   close(): Promise<void>
 }
 
@@ -29,38 +29,37 @@ export interface PinnedExport {
 }
 
 /**
- * Keeps the committed rows of a `BufferedBackend`. There is one for a real disk and one for a simulated disk.
+ * The durable storage under a `BufferedBackend`: LMDB, or a simulated disk in tests.
  *
  * The backend runs at most one of `commit`, `defragment`, `pinExport`, `install` and `close` at a time.
  */
 export interface RowStore extends StoreReader {
   /**
-   * Makes a whole batch durable, or nothing of it. Readers see it when the promise resolves, or earlier. The caller does not
-   * change the batch's bytes meanwhile.
+   * Commits a batch atomically and durably. Readers may see it before the promise resolves. The caller must not
+   * modify the batch until then.
    */
   commit(batch: RowBatch): Promise<void>
-  /** Returns a view of the rows that are committed now. */
   snapshot(): StoreSnapshot
-  /** Returns the size of the data file in bytes, up to the last page that was ever used. */
+  /** @see Backend.size */
   size(): number
-  /** Returns the `size` up to which the store should get new data. Without this method there is no limit. */
+  /** Unlimited if not implemented. @see Backend.capacity */
   capacity?(): number
   /** Returns `size` without the free pages. */
   sizeInUse(): number
-  /** Estimates the unused bytes within the pages in use that `defragment` would free. Without this method there are none. */
+  /** Estimates the unused bytes inside pages in use, which `defragment` would reclaim. Zero if not implemented. */
   slackBytes?(): number
   defragment(onStep: (step: DefragmentStep) => void): Promise<void>
   /**
-   * Begins an export on another thread, and resolves when the rows are pinned. If a store does not have this method, the
-   * calling thread makes exports from a snapshot.
+   * Starts an export on another thread, and resolves when the rows are pinned. If not implemented, the backend
+   * exports a snapshot on the calling thread.
    */
   pinExport?(options: ExportOptions): Promise<PinnedExport>
   /** Opens another data file, in addition to the store's own. @throws BackendError */
   openReplacement(path: string): StoreReplacement
   /**
-   * Replaces the store's data file, and resolves when that is durable.
+   * Replaces the store's data file, and resolves when the replacement is durable.
    *
-   * @param swapped is called in the turn from which on the store reads the new rows
+   * @param swapped called synchronously when reads switch to the new file
    */
   install(replacement: StoreReplacement, swapped: () => void): Promise<void>
   close(): Promise<void>

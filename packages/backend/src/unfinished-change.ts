@@ -32,7 +32,7 @@ function readBeginning(reader: StoreReader): Beginning | undefined {
     : { bucket: bucketNames[row[0]!]!, from: new Uint8Array(row.subarray(1)) }
 }
 
-/** Removes what is left of a change that a crash has interrupted. */
+/** Rolls back a change that a crash interrupted. */
 export function removeUnfinished(backend: Backend): void {
   const beginning = readBeginning(backend)
   if (beginning === undefined) return
@@ -46,7 +46,7 @@ export function removeUnfinished(backend: Backend): void {
   removeBeginning(backend)
 }
 
-/** Shows the rows of `view` without those of a change that is under way. */
+/** Hides the rows of a change in progress, and its marker. */
 export function withoutUnfinished(view: StoreReader): StoreReader {
   const beginning = readBeginning(view)
   if (beginning === undefined) return view

@@ -5,8 +5,7 @@ import { WalError } from './wal-error.ts'
 const ENTRY_TYPE_MAX = 2
 
 /**
- * Checks what is to be appended to a log whose last entry is `lastIndex`, before any of it is encoded: half a batch would
- * break the chain of CRCs.
+ * Validates an append before any of it is encoded, because a partly encoded batch would break the CRC chain.
  *
  * @throws WalError `misuse`
  */

@@ -16,14 +16,14 @@ import { crc32cOfView } from '@etcd-ts/platform'
 
 export const RecordType = { metadata: 1, entry: 2, state: 3, crc: 4, snapshot: 5 } as const
 
-/** Size of the length field in bytes. Each frame starts at a multiple of it. */
+/** The size of the length field in bytes, and the alignment of frames. */
 export const FRAME_ALIGN = 8
 
 const TAG_RECORD_TYPE = 0x08
 const TAG_RECORD_CRC = 0x10
 const TAG_RECORD_DATA = 0x1a
 
-// The fields of raftpb.Entry and raftpb.HardState. All of them are always written, except an entry's data.
+// The fields of raftpb.Entry and raftpb.HardState. All are always written, except an entry's data.
 const TAG_ENTRY_TYPE = 0x08
 const TAG_ENTRY_TERM = 0x10
 const TAG_ENTRY_INDEX = 0x18
@@ -32,18 +32,16 @@ const TAG_STATE_TERM = 0x08
 const TAG_STATE_VOTE = 0x10
 const TAG_STATE_COMMIT = 0x18
 
-/**
- * An entry's frame needs less than this besides the data: for the length field, the record's and entry's fields, and padding.
- */
+/** Upper bound on an entry's frame without its data: the length field, the record and entry fields, and padding. */
 const FRAME_OVERHEAD_MAX = 64
 const CRC_SIZE_MAX = 5
 const INITIAL_BYTES = 64 << 10
-/** A buffer that has grown beyond this for a large batch is replaced afterwards. */
+/** A buffer that a large batch has grown beyond this size is released afterwards. */
 const KEPT_BYTES_MAX = 4 << 20
 /** Up to this length a loop copies faster than `Uint8Array.set`. */
 const SHORT_COPY_BYTES = 24
 
-/** A log entry, in the form that Raft and the messages between members use. */
+/** A log entry, structurally compatible with those of Raft and the peer protocol. */
 export interface Entry {
   readonly type: raftpb.EntryType
   readonly term: number
@@ -53,12 +51,12 @@ export interface Entry {
 
 export interface HardState {
   readonly term: number
-  /** 0n: nobody. */
+  /** 0n if the member has not voted in this term. */
   readonly vote: bigint
   readonly commit: number
 }
 
-/** A snapshot record. It says that the `.snap` file of this index and term is in place. */
+/** Records that the `.snap` file with this index and term is durable. */
 export interface SnapshotRecord {
   readonly index: number
   readonly term: number
@@ -66,14 +64,14 @@ export interface SnapshotRecord {
   readonly confState?: raftpb.ConfStateInit | undefined
 }
 
-/** Encodes frames one after another into a buffer that it reuses, and keeps the running CRC. */
+/** Encodes frames into a reused buffer and maintains the running CRC. */
 export class FrameWriter {
   /** The CRC over the data of all records so far. */
   crc: number
   #bytes = new Uint8Array(INITIAL_BYTES)
   #view = new DataView(this.#bytes.buffer)
   #length = 0
-  /** The encoded form of `#vote`. The vote changes only in an election, and encoding a bigint is slow. */
+  /** A cache of the encoded vote, which changes only in elections. Encoding a bigint is slow. */
   #vote = 0n
   #voteBytes: Uint8Array = Uint8Array.of(0)
 
@@ -154,7 +152,7 @@ export class FrameWriter {
     this.#record(RecordType.snapshot, walpb.Snapshot.encode(snapshot))
   }
 
-  /** Encodes the record that each segment begins with. */
+  /** Encodes the first record of a segment. */
   crcRecord(): void {
     this.#reserve(FRAME_OVERHEAD_MAX)
     const at = this.#startHead(RecordType.crc)
@@ -167,7 +165,7 @@ export class FrameWriter {
     this.#endRecord(dataAt, dataAt + data.length)
   }
 
-  /** Writes everything before the data, and leaves 5 bytes for the CRC. @returns where the data goes */
+  /** Writes the record's header, leaving 5 bytes for the CRC. @returns the offset of the data */
   #startRecord(type: number, dataLength: number): number {
     this.#reserve(FRAME_OVERHEAD_MAX + dataLength)
     const at = this.#startHead(type) + CRC_SIZE_MAX
@@ -175,7 +173,7 @@ export class FrameWriter {
     return writeVarint(this.#bytes, at + 1, dataLength)
   }
 
-  /** @returns where the CRC goes */
+  /** @returns the offset of the CRC */
   #startHead(type: number): number {
     const bytes = this.#bytes
     const at = this.#length + FRAME_ALIGN
@@ -185,7 +183,7 @@ export class FrameWriter {
     return at + 3
   }
 
-  /** Computes the CRC over the data and writes it into its place. */
+  /** Computes the CRC over the data and fills it in. */
   #endRecord(dataAt: number, dataEnd: number): void {
     const crc = crc32cOfView(this.#view, dataAt, dataEnd, this.crc)
     this.crc = crc
@@ -193,7 +191,7 @@ export class FrameWriter {
     const crcAt = this.#length + FRAME_ALIGN + 3
     const crcEnd = writeVarint(bytes, crcAt, crc)
     const excess = crcAt + CRC_SIZE_MAX - crcEnd
-    // One CRC in 16 takes fewer than 5 bytes. Then everything after it moves up.
+    // One CRC in 16 encodes to fewer than 5 bytes, and the gap has to be closed.
     if (excess > 0) bytes.copyWithin(crcEnd, crcAt + CRC_SIZE_MAX, dataEnd)
     this.#endFrame(dataEnd - excess)
   }
@@ -222,27 +220,27 @@ export class FrameWriter {
   }
 }
 
-/** The reason why there is no valid frame at an offset. */
+/** Why there is no valid frame at an offset. */
 export type FrameProblem =
   /** The length field is zero. If nothing follows, the log ends here. */
   | 'zero length'
-  /** The file ends in the length field or in the record. */
+  /** The file ends inside the length field or the record. */
   | 'incomplete'
-  /** Length and padding contradict each other, or the bytes are not a record. */
+  /** The length and padding are inconsistent, or the bytes are not a record. */
   | 'malformed'
   | 'wrong crc'
 
-/** Reads frames one after another. When `next` returns undefined, the fields describe the record that it has read. */
+/** Reads frames sequentially. After a successful `next`, the fields describe the record that was read. */
 export class FrameReader {
   readonly bytes: Uint8Array
-  /** Where the last frame that was read starts. */
+  /** The offset of the last frame read. */
   start = 0
-  /** Where the next frame starts, which `next` will read. */
+  /** The offset of the next frame. */
   end = 0
   type = 0
   dataStart = 0
   dataEnd = 0
-  /** The CRC over all data so far. While it is unknown, this is undefined and the next record's CRC is believed. */
+  /** The running CRC. While it is undefined, the next record's CRC is accepted unchecked. */
   crc: number | undefined
   readonly #view: DataView
   #recordType = 0
@@ -256,7 +254,7 @@ export class FrameReader {
     this.crc = crc
   }
 
-  /** Reads the frame at `end`. @returns undefined, or the reason why it is not valid; then all fields are as before */
+  /** Reads the frame at `end`. @returns undefined on success. Otherwise the problem, with all fields unchanged */
   next(): FrameProblem | undefined {
     const start = this.end
     const size = this.bytes.length
@@ -267,7 +265,7 @@ export class FrameReader {
     const recordStart = start + FRAME_ALIGN
     const recordEnd = recordStart + low
     const padding = -low & 7
-    // This program never writes records of 2^32 bytes or more, so these bits are zero in every real length.
+    // Records of 2^32 bytes or more are never written, so these bits are zero in any real length.
     if ((high & 0xffffff) !== 0 || recordEnd + padding > size) return 'incomplete'
     if (high !== highWord(low)) return 'malformed'
     const stored = this.#readRecord(recordStart)
@@ -283,13 +281,13 @@ export class FrameReader {
     return undefined
   }
 
-  /** Whether the length field at `end` is whole, and no record can have it. */
+  /** Whether the length field at `end` is complete but cannot be that of any record. */
   isLengthImpossible(): boolean {
     if (this.end + FRAME_ALIGN > this.bytes.length) return false
     return this.#view.getUint32(this.end + 4, true) !== highWord(this.#view.getUint32(this.end, true))
   }
 
-  /** Whether a valid record follows the length field at `end`, but the field has the wrong length. */
+  /** Whether a valid record follows the length field at `end`, but the field does not match it. */
   isLengthWrong(): boolean {
     const recordStart = this.end + FRAME_ALIGN
     if (recordStart > this.bytes.length) return false
@@ -302,7 +300,7 @@ export class FrameReader {
     )
   }
 
-  /** Reads a record without using its length field. @returns the CRC that it stores, or undefined if it is not a record */
+  /** Parses a record, ignoring its length field. @returns its stored CRC, or undefined if the bytes are not a record */
   #readRecord(at: number): number | undefined {
     const { bytes } = this
     if (bytes[at] !== TAG_RECORD_TYPE || bytes[at + 2] !== TAG_RECORD_CRC) return undefined
@@ -325,13 +323,13 @@ export class FrameReader {
     return crc
   }
 
-  /** Returns the CRC that the last record should have stored. */
+  /** Returns the expected CRC of the record just parsed. */
   #crcAfter(stored: number): number {
     if (this.crc === undefined) return stored
     return crc32cOfView(this.#view, this.#recordDataStart, this.#recordEnd, this.crc)
   }
 
-  /** Reads a varint below 2^35. @returns undefined if there is none */
+  /** @returns undefined unless there is a complete varint below 2^35 */
   #readVarint(at: number): number | undefined {
     const { bytes } = this
     let value = 0

@@ -1,4 +1,3 @@
-/** A log writes to its last segment, and keeps full ones open until they are durable. */
 import { join } from 'node:path'
 import { type Disk, type DiskFile, errorCode } from '@etcd-ts/platform'
 import type { ReplayedTail } from './replay.ts'
@@ -10,15 +9,14 @@ import type { WalLock } from './wal-lock.ts'
  * block allocation to journal, which saves a third of its latency (see benchmarks/README.md).
  */
 const ZEROS = new Uint8Array(256 << 10)
-/** The name of a segment that does not have its final one yet, here and in etcd. */
+/** The name of a segment before it is renamed, in both etcd and etcd-ts. */
 export const TEMPORARY_NAME = /^\d+\.tmp$/
 const BROKEN_SUFFIX = '.broken'
 
-/** The folder of a log, and the size of its segments. */
 export interface SegmentPlace {
   readonly disk: Disk
   readonly dir: string
-  /** A segment that has reached this size is full, and the next one begins. */
+  /** The size at which the next segment is started. */
   readonly bytesMax: number
   readonly lock: WalLock | undefined
 }
@@ -26,16 +24,16 @@ export interface SegmentPlace {
 /**
  * A segment that is open for writing.
  *
- * It has a temporary name until `makeNameDurable`, which the log calls once the segment before is durable. So after a crash no
- * segment follows one that ends too early.
+ * It keeps a temporary name until `makeNameDurable`, which the WAL calls only after the previous segment is durable.
+ * After a crash, a truncated segment is therefore never followed by another.
  */
 export class OpenSegment {
   readonly name: SegmentName
   readonly #place: SegmentPlace
   readonly #file: DiskFile
-  /** Where the next frame goes. */
+  /** The offset of the next frame. */
   #offset: number
-  /** Where the zeros ahead of it end. */
+  /** The end of the preallocated zeros. */
   #zeroedTo: number
   #nameState: 'temporary' | 'given' | 'durable'
   #isClosed = false
@@ -55,11 +53,11 @@ export class OpenSegment {
     this.#zeroedTo = file.size()
   }
 
-  /** Begins the next segment of a log, or the first one. */
+  /** Creates a segment under its temporary name. */
   static next(place: SegmentPlace, name: SegmentName): OpenSegment {
     const { disk, dir, lock } = place
     const path = join(dir, `${name.sequence}.tmp`)
-    // Until it is locked, a file of this name may belong to another process.
+    // Truncate only after locking: until then, the file may belong to another process.
     const file = disk.open(path, disk.exists(path) ? 'write' : 'create')
     try {
       lock?.add(name.sequence, path)
@@ -71,7 +69,7 @@ export class OpenSegment {
     return new OpenSegment(place, name, file, 'temporary')
   }
 
-  /** Opens the last segment of a log that was read. Removes a write that was cut off, and keeps a copy of the whole file. */
+  /** Reopens the last segment after a replay. A torn write is truncated, after the whole file has been copied. */
   static last(place: SegmentPlace, { segment, offset, isTorn }: Omit<ReplayedTail, 'crc'>): OpenSegment {
     const path = join(place.dir, segment.name)
     if (isTorn) keepCopy(place.disk, path, path + BROKEN_SUFFIX)
@@ -84,12 +82,12 @@ export class OpenSegment {
     return this.#offset >= this.#place.bytesMax
   }
 
-  /** Whether `close` was called: the segment is durable, and nothing more will be written to it. */
+  /** A closed segment is durable and is not written again. */
   get isClosed(): boolean {
     return this.#isClosed
   }
 
-  /** Writes frames, followed by more zeros if they go beyond the end of the zeros. */
+  /** Writes frames. If they extend past the preallocated zeros, the same call appends more zeros. */
   write(frames: Uint8Array): void {
     const file = this.#file
     const offset = this.#offset
@@ -105,7 +103,7 @@ export class OpenSegment {
     this.#offset = end
   }
 
-  /** Removes the zeros after the last frame. */
+  /** Truncates the zeros after the last frame. */
   end(): void {
     if (this.#zeroedTo > this.#offset) this.#file.truncate(this.#offset)
   }
@@ -121,7 +119,7 @@ export class OpenSegment {
     this.#nameState = 'durable'
   }
 
-  /** Does what `datasync` and `makeNameDurable` do, but blocks. */
+  /** The blocking form of `datasync` followed by `makeNameDurable`. */
   syncNow(): void {
     this.#file.datasyncNow()
     this.#giveName()
@@ -149,7 +147,7 @@ function keepCopy(disk: Disk, from: string, to: string): void {
     disk.writeFile(to, disk.readFile(from))
   } catch (error) {
     if (errorCode(error) !== 'ENOSPC') throw error
-    // Only people need the copy, so a full disk must not keep the member from starting.
+    // The copy is only for diagnosis, so a full disk must not prevent the member from starting.
     if (disk.exists(to)) disk.unlink(to)
   }
 }

@@ -1,4 +1,4 @@
-/** Reads a log back and checks that its records fit together. */
+/** Replays a WAL and checks that its records are consistent. */
 import { join } from 'node:path'
 import { DecodeError, raftpb, walpb } from '@etcd-ts/api'
 import type { Disk } from '@etcd-ts/platform'
@@ -7,7 +7,7 @@ import { type SegmentName, lastRun, listSegments, segmentsFrom } from './segment
 import { judgeTail } from './tail.ts'
 import { WalError, type WalErrorReason } from './wal-error.ts'
 
-/** Identifies a snapshot of the state machine by the last entry that it contains. */
+/** Identifies a snapshot by the last entry that it includes. */
 export interface SnapshotPoint {
   readonly index: number
   readonly term: number
@@ -16,18 +16,18 @@ export interface SnapshotPoint {
 /** The end of the last segment. */
 export interface ReplayedTail {
   readonly segment: SegmentName
-  /** Where the next frame goes. */
+  /** The offset of the next frame. */
   readonly offset: number
   readonly crc: number
-  /** Whether part of a write that was cut off follows at `offset`. */
+  /** Whether a torn write starts at `offset`. */
   readonly isTorn: boolean
 }
 
 export interface Replay {
   readonly metadata: Uint8Array
-  /** Undefined if the log has none. */
+  /** Undefined if none was written. */
   readonly hardState: raftpb.HardState | undefined
-  /** The entries after the given snapshot, each index once. */
+  /** The entries after the snapshot, without those that were overwritten. */
   readonly entries: raftpb.Entry[]
   /** Index of the last entry, or of the snapshot if there are no entries. */
   readonly lastIndex: number
@@ -66,7 +66,7 @@ export function replaySoundPart(
 /** @see Wal.snapshotsIn */
 export function validSnapshots(disk: Disk, dir: string, since: number): SnapshotPoint[] {
   const run = lastRun(listSegments(disk, dir))
-  // The point of a snapshot is never in a segment that ends before it.
+  // A snapshot's record is never in a segment that ends before its index.
   const segments = run.slice(
     Math.max(
       0,
@@ -90,8 +90,9 @@ export function validSnapshots(disk: Disk, dir: string, since: number): Snapshot
       }
     },
   })
-  // After a crash a log may hold the point of a received snapshot without its commit index. It then continued without that
-  // snapshot, and may have reached the index by itself since. A start from that index reads later segments only.
+  // A crash can leave the record of a received snapshot without its commit index. The member then continues without
+  // that snapshot and may reach the same index by replication. Replay from that index would start in a later segment
+  // and miss the record.
   const isLeftBehind = (index: number, { sequence }: SegmentName): boolean =>
     segments.some((later) => later.sequence > sequence && later.index <= index)
   return found
@@ -99,7 +100,7 @@ export function validSnapshots(disk: Disk, dir: string, since: number): Snapshot
     .map(({ point }) => point)
 }
 
-/** A record does not have the form of its type, or does not fit the records before it. */
+/** A record is malformed for its type, or inconsistent with earlier records. */
 class BadRecordError extends Error {
   override readonly name = 'BadRecordError'
   readonly reason: WalErrorReason
@@ -111,14 +112,14 @@ class BadRecordError extends Error {
 }
 
 /*
- * The CRC covers a record's data, but not its type. These checks notice a changed type. Each type has its own fields, nearly
- * always the same ones in the same order, so encoding the decoded record again gives the same length. And an entry's term and index
- * are never 0, but they would be if a hard state were taken for an entry without data, or the other way round.
+ * The CRC covers a record's data but not its type, so these decoders must detect a corrupted type. Each type has its
+ * own fields in a fixed order, so re-encoding a correctly typed record gives the same length. An entry's term and
+ * index are never 0, but would be if a hard state were decoded as an entry without data, or vice versa.
  */
 
-/** The first byte of an entry that etcd 3.7 has written, which leaves out the type 0. */
+/** The first byte of a normal entry written by etcd 3.7, which omits type 0. */
 const TERM_TAG = 0x10
-/** What such an entry lacks. */
+/** The size of the omitted field. */
 const TYPE_BYTES = 2
 
 function decodeEntry({ bytes, dataStart, dataEnd }: FrameReader): raftpb.Entry {
@@ -150,13 +151,13 @@ function decodeSnapshot({ bytes, dataStart, dataEnd }: FrameReader): walpb.Snaps
 }
 
 interface RecordSink {
-  /** Index of the entry or snapshot taken last. */
+  /** The index of the last entry or snapshot consumed. */
   readonly lastIndex: number
-  /** Takes the record that the reader has just read. Its bytes are valid until the call returns. */
+  /** Consumes the reader's current record, whose bytes are valid only during the call. */
   take(reader: FrameReader, segment: SegmentName): void
 }
 
-/** The types of the records that each segment begins with. */
+/** The record types with which every segment starts. */
 const HEAD = [RecordType.crc, RecordType.metadata] as const
 
 function readSegments(
@@ -174,7 +175,7 @@ function readSegments(
   return tail
 }
 
-/** Reads one file after another into the same memory: the system takes as long to provide new memory as to read. */
+/** Reads files into one reused buffer, because faulting in fresh memory costs as much as the read itself. */
 class FileReader {
   readonly disk: Disk
   #memory = Buffer.alloc(0)
@@ -235,7 +236,7 @@ function readSegment(
     lastIndex: sink.lastIndex,
   })
   if (verdict.kind === 'damaged') throw damaged(reader.end, verdict.evidence)
-  // A segment was synced before the next one got its name.
+  // A segment is synced before its successor is renamed, so only the last one can be torn.
   if (verdict.kind === 'torn' && !isLast) throw damaged(reader.end, `${problem}, and segments follow`)
   if (reader.end === 0 || reader.crc === undefined) throw damaged(0, 'the segment has no records')
   return { segment, offset: reader.end, crc: reader.crc, isTorn: verdict.kind === 'torn' }
@@ -248,7 +249,7 @@ class Collector implements RecordSink {
   #metadata: Uint8Array | undefined
   #hardState: raftpb.HardState | undefined
   #snapshotFound = false
-  /** Term of the last entry that the snapshot contains, if the log still has that entry. */
+  /** The term of the entry at the snapshot's index, if the WAL still has that entry. */
   #termAtSnapshot: number | undefined
   lastIndex = 0
 
@@ -274,7 +275,7 @@ class Collector implements RecordSink {
     }
   }
 
-  /** An entry replaces the collected entries from its index on: Raft had cut the log there. */
+  /** An entry overwrites the collected entries from its index on, because Raft truncated its log there. */
   #takeEntry(entry: raftpb.Entry): void {
     this.lastIndex = entry.index
     const entries = this.#entries
@@ -321,7 +322,7 @@ class Collector implements RecordSink {
     }
   }
 
-  /** If the snapshot's last entry is not the log's, the snapshot came from the leader and replaced the log. */
+  /** A snapshot whose term differs from the entry at its index came from the leader and replaced the log. */
   #takeSnapshot({ index, term }: walpb.Snapshot): void {
     this.lastIndex = Math.max(this.lastIndex, index)
     const place = index - this.#snapshot.index - 1
@@ -364,7 +365,7 @@ class Collector implements RecordSink {
 const ARENA_BYTES = 256 << 10
 const ARENA_PIECE_BYTES_MAX = 16 << 10
 
-/** Copies small pieces side by side, so that an entry that is kept does not keep its whole segment in memory. */
+/** Packs copies of small payloads together, so that retained entries do not refer to the segment's buffer. */
 class Arena {
   #bytes = new Uint8Array(0)
   #used = 0

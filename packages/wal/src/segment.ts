@@ -1,6 +1,6 @@
 /**
- * The log's files are called segments. Their names are `<sequence>-<index>.wal`, with 16 hexadecimal digits each. Sequences
- * have no gaps, and `index` is that of the first entry that the segment can hold.
+ * A WAL file, named `<sequence>-<index>.wal` with 16 hex digits each. Sequence numbers are consecutive, and `index`
+ * is that of the first entry that the segment can hold.
  */
 import type { Disk } from '@etcd-ts/platform'
 import { join } from 'node:path'
@@ -22,7 +22,7 @@ function hex16(value: number): string {
   return value.toString(16).padStart(16, '0')
 }
 
-/** Returns the segments in a folder, oldest first, and ignores other files. */
+/** Returns the segments in a directory, oldest first. Other files are ignored. */
 export function listSegments(disk: Disk, dir: string): SegmentName[] {
   const segments: SegmentName[] = []
   for (const name of disk.list(dir)) {
@@ -38,7 +38,7 @@ export function listSegments(disk: Disk, dir: string): SegmentName[] {
   return segments
 }
 
-/** Returns the newest segments without a gap in their sequence. Older ones may have been purged in any order. */
+/** Returns the longest suffix with consecutive sequence numbers. Older segments may have been purged in any order. */
 export function lastRun(segments: readonly SegmentName[]): SegmentName[] {
   let first = segments.length - 1
   while (first > 0 && segments[first - 1]!.sequence === segments[first]!.sequence - 1) first--
@@ -46,9 +46,9 @@ export function lastRun(segments: readonly SegmentName[]): SegmentName[] {
 }
 
 /**
- * Returns the segments that hold everything after entry `index`: the last one that begins at or before it, and all later ones.
+ * Returns the segments needed to replay from `index`: the last one that starts at or before it, and all later ones.
  *
- * @throws WalError `missing` when there is none, `conflict` when the sequence has a gap
+ * @throws WalError `missing` if there is none, `conflict` if the sequence has a gap
  */
 export function segmentsFrom(segments: readonly SegmentName[], index: number, dir: string): SegmentName[] {
   let first = segments.length - 1

@@ -1,14 +1,15 @@
 /**
- * Decides why the last frames of a log are not valid: because a write was cut off, or because of damage.
+ * Decides whether invalid frames at the end of a WAL are a torn write or corruption.
  *
- * A write that was cut off was never acknowledged, so the log can continue from the last valid frame. Damage may have hit
- * acknowledged entries. To cut them off would lose them, so the log must not be used. Only the bytes decide, because the disk may
- * have moved to another machine since:
+ * A torn write was never acknowledged, so the WAL can be truncated to the last valid frame. Corruption may have hit
+ * acknowledged entries, which truncation would lose, so the WAL must be rejected. The decision uses only the bytes,
+ * because the disk may have been moved to another machine.
  *
- * - A write that was cut off leaves a frame with a part that was never written: the file or its content ends early, or a sector
- *   is still zero. A disk writes a sector whole or not at all, so any other invalid frame is damage, as it is for etcd.
- * - After a loss of power any of the unsynced sectors may survive, so valid frames after a gap prove nothing by themselves. But
- *   they prove damage if they show that the gap had been synced.
+ * A torn write leaves a frame with an unwritten part: the file or its content ends early, or a sector is still zero.
+ * Sector writes are assumed to be atomic, so any other invalid frame is corruption, as it is for etcd.
+ *
+ * Any subset of the unsynced sectors may survive a power failure, so valid frames after a gap prove nothing by
+ * themselves. They prove corruption only if they show that the gap had been synced.
  */
 import { raftpb } from '@etcd-ts/api'
 import { FRAME_ALIGN, type FrameProblem, FrameReader, RecordType } from './frame.ts'
@@ -18,7 +19,7 @@ const SECTOR_BYTES = 512
 export interface Tail {
   /** The content of the last segment. */
   readonly bytes: Uint8Array
-  /** Where the first invalid frame starts. */
+  /** The offset of the first invalid frame. */
   readonly offset: number
   /** The CRC over all valid frames. */
   readonly crc: number | undefined
@@ -28,9 +29,9 @@ export interface Tail {
 }
 
 export type TailVerdict =
-  /** Nothing but zeros follows. */
+  /** Only zeros follow. */
   | { readonly kind: 'clean' }
-  /** A write was cut off. */
+  /** The last write was incomplete. */
   | { readonly kind: 'torn' }
   | { readonly kind: 'damaged'; readonly evidence: string }
 
@@ -42,7 +43,7 @@ export function judgeTail(tail: Tail): TailVerdict {
   return evidence === undefined ? { kind: 'torn' } : { kind: 'damaged', evidence }
 }
 
-/** Says what is wrong with the invalid frame, unless it is only that a part was never written. */
+/** Returns evidence that the invalid frame is corrupt, or undefined if an unwritten part explains it. */
 function faultOfFrame(tail: Tail, contentEnd: number): string | undefined {
   const { bytes, offset, crc, problem } = tail
   if (problem === 'zero length') {
@@ -51,7 +52,8 @@ function faultOfFrame(tail: Tail, contentEnd: number): string | undefined {
   const reader = new FrameReader(bytes, crc)
   reader.end = offset
   if (reader.isLengthWrong()) return 'the record is intact, its length is not'
-  // A length field lies within one sector, so a write leaves it whole or zero. Stray bytes at the very end are cut off, as by etcd.
+  // A length field never spans sectors, so a torn write leaves it either intact or zero. Stray bytes at the very end
+  // are truncated, as in etcd.
   const [behind] = reader.isLengthImpossible() ? framesBehind(tail, contentEnd) : []
   if (behind !== undefined)
     return `the length is invalid, and a valid frame follows at offset ${behind.offset}`
@@ -66,8 +68,9 @@ function faultOfFrame(tail: Tail, contentEnd: number): string | undefined {
 }
 
 /**
- * Looks for a hard state that commits an entry in or after the gap, and that another frame follows. This log writes such a state
- * only after the sync of the entry (see `Wal.append`). etcd may write both at once, but syncs before it writes more.
+ * Looks for a hard state that commits an entry in or after the gap and is followed by another frame. `Wal.append`
+ * writes such a state only after the entry is synced. etcd may write both together, but syncs before it writes
+ * anything more.
  */
 function proofOfSync(tail: Tail, contentEnd: number): string | undefined {
   // The entry after the last valid one was in or after the gap, if it was written at all.
@@ -89,10 +92,10 @@ function isZeroToSectorEnd(bytes: Uint8Array, start: number): boolean {
   return bytes.subarray(start, sectorEnd(start)).every((byte) => byte === 0)
 }
 
-/** A log ends with many zeros, which are compared as a whole: a loop over them takes longer than the rest of a start. */
+/** Trailing zeros are compared in blocks. A bytewise loop over them would take longer than the rest of startup. */
 const ZEROS = new Uint8Array(4096)
 
-/** Returns the offset after the last byte that is not zero, and at least `from`. */
+/** Returns the offset after the last non-zero byte, but at least `from`. */
 function endOfContent(bytes: Uint8Array, from: number): number {
   let end = bytes.length
   while (end - ZEROS.length >= from && Buffer.compare(bytes.subarray(end - ZEROS.length, end), ZEROS) === 0)
@@ -103,15 +106,15 @@ function endOfContent(bytes: Uint8Array, from: number): number {
 
 interface FrameBehind {
   readonly offset: number
-  /** Whether another frame continues its CRC. */
+  /** Whether the next frame continues its CRC chain. */
   isFollowed: boolean
-  /** Index of the entry, if it holds one. */
+  /** Set if the frame holds an entry. */
   readonly entryIndex: number | undefined
-  /** The commit index, if it holds a hard state. */
+  /** The commit index, if the frame holds a hard state. */
   readonly committed: number | undefined
 }
 
-/** Finds well-formed frames after the one at the tail's offset, wherever they start. */
+/** Finds well-formed frames at any aligned offset after the invalid one. */
 function framesBehind({ bytes, offset }: Tail, contentEnd: number): FrameBehind[] {
   const found: FrameBehind[] = []
   const reader = new FrameReader(bytes, undefined)
@@ -138,7 +141,7 @@ function describe(reader: FrameReader): FrameBehind {
     if (type === RecordType.entry) entryIndex = raftpb.Entry.decode(bytes, dataStart, dataEnd).index
     else if (type === RecordType.state) committed = raftpb.HardState.decode(bytes, dataStart, dataEnd).commit
   } catch {
-    // The frame is well-formed, but its content is not. It still proves that something was written.
+    // A well-formed frame with undecodable content still proves that something was written.
   }
   return { offset: reader.start, isFollowed: false, entryIndex, committed }
 }

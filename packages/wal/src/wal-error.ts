@@ -1,16 +1,16 @@
 import { messageOf } from '@etcd-ts/platform'
 
 /**
- * The kind of error, for the caller:
- * `damaged` - bytes that were certainly written have changed;
- * `missing` - a segment, a snapshot record or some entries are not there;
- * `conflict` - parts do not belong together: the metadata of two members, a snapshot of another term, a gap in the sequence;
- * `failed` - the disk refused a read, write or sync: from now on the log promises nothing and accepts nothing;
- * `misuse` - the caller broke the contract.
+ * - `damaged`: bytes that were certainly written are corrupt
+ * - `missing`: a segment, a snapshot record or entries are absent
+ * - `conflict`: the files are inconsistent, such as metadata of two members, a snapshot of another term, or a gap in
+ *   the sequence
+ * - `failed`: a read, write or sync failed; the WAL rejects all further calls
+ * - `misuse`: the caller violated a precondition
  */
 export type WalErrorReason = 'damaged' | 'missing' | 'conflict' | 'failed' | 'misuse'
 
-/** The log cannot be read, written or trusted. The message names the file and, if there is one, the offset. */
+/** The WAL is unreadable, unwritable or corrupt. The message names the file and, where known, the offset. */
 export class WalError extends Error {
   override readonly name = 'WalError'
   readonly reason: WalErrorReason
@@ -21,7 +21,7 @@ export class WalError extends Error {
   }
 }
 
-/** Makes the error for a disk that refused something. Its message ends with the system's own, which names call and file. */
+/** Wraps an I/O error. The message ends with that of the cause, which names the system call and the file. */
 export function diskFailure(what: string, cause: unknown): WalError {
   return new WalError('failed', `${what}: ${messageOf(cause)}`, { cause })
 }

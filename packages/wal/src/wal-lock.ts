@@ -3,22 +3,22 @@ import { DirectoryInUseError, type DirectoryLock, type Disk } from '@etcd-ts/pla
 import { type SegmentName, listSegments } from './segment.ts'
 
 /**
- * Keeps other processes from writing to a log, by the lock that etcd takes on each segment that it needs. Every writer needs the
- * newest segment, so that one decides. The one before it is locked, too, for a process that has listed the directory just before
- * a new segment began.
+ * Excludes other writers from a WAL, with the same kind of lock that etcd takes on its segments. Every writer needs
+ * the newest segment, so that lock decides. The previous segment stays locked too, against a process that listed the
+ * directory just before a cut.
  *
- * Take it before anything else in a data directory changes, and pass it to `Wal.create` and `Wal.open`, which move it along.
+ * Acquire it before modifying anything in a data directory, and pass it to `Wal.create` or `Wal.open`.
  */
 export class WalLock {
   readonly #disk: Disk
   readonly #dir: string
   readonly #isShared: boolean
-  /** By sequence. */
+  /** By sequence number. */
   readonly #held = new Map<number, DirectoryLock>()
 
   /**
-   * @param dir need not exist, or contain a log
-   * @param options `isShared` is for a process that does not write to the log. Default: false
+   * @param dir need not exist or contain a WAL
+   * @param options `isShared` is for a process that only reads the WAL. Default: false
    * @throws DirectoryInUseError
    */
   constructor(disk: Disk, dir: string, { isShared = false }: { readonly isShared?: boolean } = {}) {
@@ -33,7 +33,7 @@ export class WalLock {
     }
   }
 
-  /** Locks the newest segments, also those that another process has created since. @throws DirectoryInUseError */
+  /** Locks the newest segments, including any that another process has created since. @throws DirectoryInUseError */
   addNewest(): void {
     const segments = this.#newest()
     for (const { sequence, name } of segments) {

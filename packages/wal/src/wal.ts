@@ -9,28 +9,33 @@ import { type SegmentName, listSegments, segmentName } from './segment.ts'
 import { WalError, diskFailure } from './wal-error.ts'
 import type { WalLock } from './wal-lock.ts'
 
-/** A segment that has reached this size is full, like in etcd. */
+/** etcd's segment size. */
 const SEGMENT_BYTES = 64_000_000
-/** A batch larger than this goes to the disk in several writes. */
+/** A larger batch is split into several writes. */
 const WRITE_BYTES_MAX = 8 << 20
 
 export interface WalOptions {
-  /** Size at which a segment is full; default: 64,000,000, like in etcd. */
+  /** The size at which a new segment is started. Default: 64,000,000, as in etcd. */
   readonly segmentBytes?: number
-  /** `observe` is called with the time that each fdatasync took. */
+  /** `observe` receives the latency of each fdatasync. */
   readonly syncs?: { readonly clock: Clock; readonly observe: (durationMs: number) => void }
-  /** The lock on the directory, which the log moves to its new segments. The caller releases it. */
+  /** The WAL extends this lock to each new segment. The caller releases it. */
   readonly lock?: WalLock
-  /** Index of an entry that is known to have been durable, such as the last applied one. `open` never cuts it off. Default: 0 */
+  /**
+   * An index known to have been durable, such as the last applied one. `open` never truncates that entry. Default: 0
+   */
   readonly appliedIndex?: number
-  /** Is told when `open` has removed a write that was cut off, and where the segment ends now. */
+  /** Called when `open` has truncated a torn write, with the new end of the segment. */
   readonly onRepaired?: (path: string, offset: number) => void
 }
 
 export interface NewWalOptions extends WalOptions {
-  /** An encoded `etcdserverpb.Metadata`, which says whose log it is. */
+  /** An encoded `etcdserverpb.Metadata`: the member id and cluster id. */
   readonly metadata: Uint8Array
-  /** What the log contains from the moment that it exists. The entries begin at index 1; the snapshot is at the last one. */
+  /**
+   * Initial content, created atomically with the WAL. The entries start at index 1, and the snapshot is at the last
+   * of them.
+   */
   readonly content?: {
     readonly entries: readonly Entry[]
     readonly hardState: HardState
@@ -38,32 +43,31 @@ export interface NewWalOptions extends WalOptions {
   }
 }
 
-/** What `Wal.open` found. */
 export interface OpenedWal {
   readonly wal: Wal
-  /** The metadata that `Wal.create` was given. */
+  /** As passed to `Wal.create`. */
   readonly metadata: Uint8Array
-  /** Undefined if the log has none. Its commit index may be lower than the last one appended, but never higher. */
+  /** Undefined if none was written. Its commit index may be lower than the last one appended, but never higher. */
   readonly hardState: raftpb.HardState | undefined
   /** All entries after the snapshot, in order. The caller owns them. */
   readonly entries: raftpb.Entry[]
 }
 
 /**
- * The write-ahead log: entries, hard states and snapshot points, in etcd's format (docs/internals/formats/wal.md).
+ * The write-ahead log: entries, hard states and snapshot records, in etcd's format (docs/internals/formats/wal.md).
  *
- * `append` writes to the page cache, and `sync` makes durable what was appended before it. A message that depends on an entry
- * or a vote must not leave the member before a later `sync` has resolved. After the first disk error the log refuses every
- * call: nobody knows what a failed fdatasync has left on the disk, and trying again proves nothing.
+ * `append` writes to the page cache, and `sync` makes all earlier appends durable. A message that depends on an entry
+ * or a vote must not be sent until a later `sync` has resolved. After the first I/O error every call fails: a failed
+ * fdatasync leaves the file in an unknown state, and a successful retry would prove nothing.
  *
- * The class is long because the order of writes, syncs and new segments is one invariant.
+ * The ordering of writes, syncs and segment cuts is a single invariant, so it is kept in one class.
  */
 export class Wal {
   readonly #place: SegmentPlace
   readonly #metadata: Uint8Array
   readonly #syncs: WalOptions['syncs']
   readonly #writer: FrameWriter
-  /** All segments on the disk, oldest first. The log writes to the last one. */
+  /** All segments on disk, oldest first. Appends go to the last. */
   readonly #segments: SegmentName[]
   /** Full segments that are not durable yet, oldest first. */
   readonly #full: OpenSegment[] = []
@@ -71,18 +75,18 @@ export class Wal {
 
   #appendedIndex: number
   #durableIndex: number
-  /** The value that `#durableIndex` will have after the current sync. */
+  /** The value of `#durableIndex` once the sync in flight completes. */
   #syncingIndex = 0
-  /** The hard state that the caller gave last. */
+  /** The latest hard state passed to `append`. */
   #state: HardState | undefined
-  /** The hard state that was written last. Its commit index may be lower. */
+  /** The latest hard state written. Its commit index may lag behind that of `#state`. */
   #writtenState: HardState
-  /** Index of the newest snapshot point: a commit index that covers it must become durable, too. */
+  /** The index of the latest snapshot record. The record counts only once a commit index that covers it is durable. */
   #snapshotIndex = 0
   #releasedIndex = 0
   #bytesWritten = 0
 
-  /** Counts writes, to know which of them a sync covers. */
+  /** Counts writes, to track which of them a sync covers. */
   #appends = 0
   #syncedAppends = 0
   #syncingAppends = 0
@@ -115,17 +119,21 @@ export class Wal {
     this.#writer = found.writer
   }
 
-  /** Whether there is a log in the directory, even under a wrong name. Hidden files, such as those of macOS, do not count. */
+  /**
+   * Whether the directory has any `.wal` file, even a misnamed one. Hidden files, such as those that macOS adds, are
+   * ignored.
+   */
   static exists(disk: Disk, dir: string): boolean {
     return disk.stat(dir)?.kind === 'directory' && disk.list(dir).some((name) => /^[^.].*\.wal$/.test(name))
   }
 
   /**
-   * Makes a new log and any missing folders above it. It blocks until they are durable. A crash leaves a whole log or none.
+   * Creates a WAL and any missing parent directories, and blocks until they are durable. Creation is atomic.
    *
-   * The directory itself is never renamed or replaced: it may be a mount point or a link, and contain other files.
+   * The directory itself is never renamed or replaced, because it may be a mount point or a symlink, or hold other
+   * files.
    *
-   * @throws WalError `conflict` when there is a log already, `failed` when the disk refuses
+   * @throws WalError `conflict` if a WAL exists, `failed` on an I/O error
    */
   static create(disk: Disk, dir: string, options: NewWalOptions): Wal {
     const checkNew = (): void => {
@@ -146,7 +154,7 @@ export class Wal {
       makeDurableDirectory(disk, dir)
       const tail = OpenSegment.next(place, first)
       try {
-        // Another process may have been faster, but none can be from now on.
+        // Check again under the lock: another process may have created the WAL since the first check.
         checkNew()
         tail.write(writer.encoded)
         tail.syncNow()
@@ -168,13 +176,13 @@ export class Wal {
   }
 
   /**
-   * Reads the log after a snapshot and opens it for writing. It blocks until everything that it has read is durable.
+   * Replays the WAL from a snapshot and opens it for writing. Blocks until everything it has read is durable.
    *
-   * If a write was cut off at the end, it is removed, and a copy of the file is kept as `<name>.broken`. Damage is not
-   * repaired; tail.ts tells the two apart.
+   * A torn write at the end is truncated, and the original segment is kept as `<name>.broken`. Corruption is not
+   * repaired; tail.ts distinguishes the two.
    *
-   * @param snapshot one of `snapshotsIn`, or index 0 and term 0 for the whole log
-   * @throws WalError `damaged`, `missing`, `conflict`, or `failed` when the disk refuses; DirectoryInUseError
+   * @param snapshot one of `snapshotsIn`, or index 0 and term 0 for the whole WAL
+   * @throws WalError `damaged`, `missing`, `conflict`, or `failed` on an I/O error; DirectoryInUseError
    */
   static open(disk: Disk, dir: string, snapshot: SnapshotPoint, options: WalOptions = {}): OpenedWal {
     options.lock?.addNewest()
@@ -189,7 +197,7 @@ export class Wal {
       for (const name of disk.list(dir)) if (TEMPORARY_NAME.test(name)) disk.unlink(join(dir, name))
       const place = placeOf(disk, dir, options)
       const last = OpenSegment.last(place, tail)
-      // A process that was killed may have left writes and names that are only in the page cache.
+      // A killed process may have left writes and renames that are only in the page cache.
       last.syncNow()
       if (tail.isTorn) options.onRepaired?.(join(dir, tail.segment.name), tail.offset)
       disk.syncDirectoryNow(dir)
@@ -209,10 +217,10 @@ export class Wal {
   }
 
   /**
-   * Reads the log after a snapshot and changes nothing, for example to copy it.
+   * Replays the WAL from a snapshot without modifying it.
    *
    * @param snapshot see `open`
-   * @throws WalError like `open`
+   * @throws WalError as for `open`
    */
   static read(disk: Disk, dir: string, snapshot: SnapshotPoint): Omit<OpenedWal, 'wal'> {
     const { metadata, hardState, entries } = replay(disk, dir, snapshot)
@@ -220,11 +228,11 @@ export class Wal {
   }
 
   /**
-   * Reads a damaged log up to the first damage, and changes nothing.
+   * Replays a corrupt WAL up to the first corruption, without modifying it.
    *
-   * @param snapshot a point that the log holds, whether `snapshotsIn` can confirm it or not
-   * @param onDamage is told what is wrong, and where
-   * @throws WalError if not even the beginning can be used
+   * @param snapshot any snapshot that the WAL records, even one that `snapshotsIn` cannot confirm
+   * @param onDamage receives the problem and its location
+   * @throws WalError if not even the start is usable
    */
   static salvage(
     disk: Disk,
@@ -237,49 +245,48 @@ export class Wal {
   }
 
   /**
-   * Returns the committed points at which, by the log, a snapshot was taken or received, oldest first. A `.snap` file counts
-   * only if its point is among them. The first point is {0, 0}, unless its segment has been purged.
+   * Returns the committed snapshot records, oldest first. A `.snap` file is valid only if it matches one of them. The
+   * first is {0, 0}, unless its segment has been purged.
    *
-   * @param since earlier points may be left out, which saves time
-   * @throws WalError like `open`
+   * @param since records below this index may be omitted, which saves reading older segments
+   * @throws WalError as for `open`
    */
   static snapshotsIn(disk: Disk, dir: string, since = 0): SnapshotPoint[] {
     return validSnapshots(disk, dir, since)
   }
 
-  /** Index of the last entry or snapshot that was appended. */
+  /** The index of the last entry or snapshot appended. */
   get appendedIndex(): number {
     return this.#appendedIndex
   }
 
-  /** Index up to which entries are durable. */
+  /** The index up to which entries are durable. */
   get durableIndex(): number {
     return this.#durableIndex
   }
 
-  /** Index of the first entry that belongs into the newest segment; 0 for the very first one. */
+  /** The first index that the current segment can hold; 0 for the very first segment. */
   get segmentIndex(): number {
     return this.#tail.name.index
   }
 
-  /** Number of bytes written since the log was opened. */
+  /** Bytes written since the WAL was opened. */
   get bytesWritten(): number {
     return this.#bytesWritten
   }
 
   /**
-   * Writes to the end of the log: first the snapshot point, then the entries, then the hard state. They go to the page cache
-   * in one write, and are not durable before `sync`.
+   * Appends the snapshot record, the entries and the hard state, in that order. They are not durable until `sync`.
    *
-   * The log never claims more than it has: it writes a commit index only when the entries up to it are durable. Until then it
-   * writes a lower one, and the given one follows with a later write, at the latest before `sync` resolves.
+   * Invariant: a commit index is written only when the entries up to it are durable. Until then a lower one is
+   * written, and the given one follows in a later write, at the latest before `sync` resolves.
    *
-   * If the snapshot is ahead of the log, it came from the leader, and this call blocks until its point is durable. The `.snap`
-   * file of any snapshot point must be durable before the call.
+   * A snapshot beyond the last entry comes from the leader, and the call blocks until its record is durable. The
+   * `.snap` file of any snapshot must be durable before the call.
    *
-   * @param hardState undefined if it has not changed
-   * @param entries without gaps; they replace the log's own from the first one's index on
-   * @throws WalError `failed` when the disk refuses now or has refused before, `misuse` when there is a gap before the entries
+   * @param hardState undefined if unchanged
+   * @param entries consecutive; they overwrite any existing entries from their first index on
+   * @throws WalError `failed` after any I/O error, `misuse` if the entries would leave a gap
    */
   append(hardState: HardState | undefined, entries: readonly Entry[], snapshot?: SnapshotRecord): void {
     if (this.#failure !== undefined) throw this.#failure
@@ -293,10 +300,10 @@ export class Wal {
   }
 
   /**
-   * Resolves when everything appended before the call is durable. Only one fdatasync runs at a time, and all calls that come
-   * meanwhile share the next one.
+   * Resolves when all earlier appends are durable. This is a group commit: one fdatasync runs at a time, and all
+   * calls that arrive during it share the next.
    *
-   * @returns a promise that rejects with a WalError `failed` when the disk refuses; the member must stop then
+   * @throws WalError `failed` on an I/O error, after which the member must stop
    */
   sync(): Promise<void> {
     if (this.#failure !== undefined) return Promise.reject(this.#failure)
@@ -312,16 +319,16 @@ export class Wal {
     return this.#syncedAppends === this.#appends ? Promise.resolve() : this.#startRound()
   }
 
-  /** Lets `purge` delete the segments that end before entry `index`, because nobody will read them again. */
+  /** Allows `purge` to delete the segments that end before entry `index`. */
   releaseTo(index: number): void {
     this.#releasedIndex = Math.max(this.#releasedIndex, index)
   }
 
   /**
-   * Deletes released segments, oldest first, while there are more than `keep` segments.
+   * Deletes released segments, oldest first, until at most `keep` remain.
    *
-   * @returns the names of the deleted segments; rejects with a WalError `failed` when the disk refuses; the member must stop
-   * then
+   * @returns the names of the deleted segments
+   * @throws WalError `failed` on an I/O error, after which the member must stop
    */
   async purge({ keep }: { readonly keep: number }): Promise<string[]> {
     const { disk, dir } = this.#place
@@ -343,7 +350,7 @@ export class Wal {
     }
   }
 
-  /** Makes everything that was appended durable, unless the log has failed, and closes the files. */
+  /** Syncs all appends, unless the WAL has failed, and closes the files. */
   async close(): Promise<void> {
     if (this.#isClosed) return
     this.#isClosed = true
@@ -369,7 +376,7 @@ export class Wal {
     this.#writer.snapshot(snapshot)
     this.#snapshotIndex = Math.max(this.#snapshotIndex, snapshot.index)
     if (snapshot.index <= this.#appendedIndex) return
-    // A reader must not find the entries after it, or its commit index, without the snapshot point itself.
+    // Sync now: replay must never find later entries or the commit index without the snapshot record.
     this.#appendedIndex = snapshot.index
     this.#flush()
     this.#syncNow()
@@ -378,7 +385,7 @@ export class Wal {
 
   #encodeEntries(entries: readonly Entry[]): void {
     const before = entries[0]!.index - 1
-    // The new entries are not durable yet, even if those that they replace were.
+    // The new entries are not durable yet, even if those that they overwrite were.
     this.#durableIndex = Math.min(this.#durableIndex, before)
     this.#syncingIndex = Math.min(this.#syncingIndex, before)
     const writer = this.#writer
@@ -389,7 +396,7 @@ export class Wal {
     this.#appendedIndex = before + entries.length
   }
 
-  /** Returns the highest commit index that the log may write now. */
+  /** Returns the highest commit index that is safe to write now. */
   #commitToWrite(): number {
     const commit = this.#state === undefined ? 0 : Math.min(this.#state.commit, this.#durableIndex)
     return Math.max(commit, this.#writtenState.commit)
@@ -405,14 +412,14 @@ export class Wal {
     this.#writtenState = { term, vote, commit }
   }
 
-  /** Writes everything encoded so far, and the hard state if it has changed. */
+  /** Writes the buffered frames, and the hard state if it has changed. */
   #appendState(): void {
     this.#encodeState()
     this.#flush()
     if (this.#tail.isFull) this.#cut()
   }
 
-  /** Writes everything encoded so far. */
+  /** Writes the buffered frames. */
   #flush(): void {
     const { encoded } = this.#writer
     if (encoded.length === 0) return
@@ -426,7 +433,7 @@ export class Wal {
     this.#writer.clear()
   }
 
-  /** Ends the segment and begins the next one, under a temporary name. */
+  /** Ends the current segment and starts the next under a temporary name. */
   #cut(): void {
     const next = segmentName(this.#tail.name.sequence + 1, this.#appendedIndex + 1)
     try {
@@ -454,7 +461,8 @@ export class Wal {
   async #syncRound(): Promise<void> {
     try {
       await this.#syncOnce()
-      // Now that the entries are durable, the commit index can follow. If a snapshot needs it, it must become durable as well.
+      // The entries are durable, so the commit index may now be written. It needs a second sync only if a snapshot
+      // record depends on it.
       if (this.#commitToWrite() > this.#writtenState.commit) {
         const isNeeded = this.#snapshotIndex > this.#writtenState.commit
         this.#appendState()
@@ -481,7 +489,7 @@ export class Wal {
     this.#synced()
   }
 
-  /** Does the same as `#syncOnce`, but blocks. If a sync is running, it will find its work done. */
+  /** The blocking form of `#syncOnce`. A sync in flight will find its work done. */
   #syncNow(): void {
     try {
       for (const segment of [...this.#full, this.#tail]) {

@@ -64,7 +64,7 @@ const file = await asked
 const layoutMs = lap()
 report('held', await held)
 report('layout', layoutMs)
-// To memory: the disk would be what is measured.
+// Collect in memory, or the disk would dominate the measurement.
 const chunks: Uint8Array[] = []
 for await (const chunk of file.chunks()) chunks.push(chunk)
 report('export', lap(), file.sizeBytes)

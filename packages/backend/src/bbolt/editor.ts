@@ -8,17 +8,17 @@ import { type BboltBucket, BboltReader, type Page, childOf, keyOf, rowsOf } from
 const EMPTY = new Uint8Array(0)
 
 /**
- * Changes a few rows of a bbolt file in place, as bbolt itself does: new pages follow the old ones, and then a new meta refers to
- * them. Until that is written, the file has its old content.
+ * Edits a few rows of a bbolt file with copy-on-write, as bbolt does: new pages are appended, and then a new meta
+ * page commits them atomically.
  *
- * A bucket with changes is read into memory and becomes a single leaf, so it must be small. Only `append` keeps the tree of a
- * large one.
+ * An edited bucket is loaded into memory and rewritten as a single leaf, so it must be small. Only `append` preserves
+ * the tree of a large bucket.
  */
 export class BboltEditor implements RowEditor {
   readonly #file: DiskFile
   readonly #reader: BboltReader
   readonly #buckets: readonly BboltBucket[]
-  /** The rows of each bucket that was looked at, by their keys in Latin-1. */
+  /** The rows of each loaded bucket, by key in Latin-1. */
   readonly #rows = new Map<string, Map<string, Row>>()
   readonly #paths = new Map<string, readonly Page[]>()
   #appended: { readonly bucket: Bucket; readonly row: Row } | undefined
@@ -32,7 +32,7 @@ export class BboltEditor implements RowEditor {
     this.#nextPage = this.#reader.meta.pageCount
   }
 
-  /** Whether this class can change the file. Files from machines with larger memory pages have larger pages, too. */
+  /** Only 4 KiB pages are supported. bbolt uses the memory page size of the machine that created the file. */
   static canEdit(file: DiskFile): boolean {
     return new BboltReader(file).meta.pageBytes === PAGE_BYTES
   }
@@ -53,24 +53,24 @@ export class BboltEditor implements RowEditor {
     this.#rowsOf(bucket).delete(nameOf(key))
   }
 
-  /** The last key of a bucket of any size; undefined if it is empty. */
+  /** Returns the last key of a bucket of any size, or undefined if it is empty. */
   lastKey(bucket: Bucket): Uint8Array | undefined {
     const leaf = this.#pathTo(bucket).at(-1)
     if (leaf === undefined) return this.range(bucket).at(-1)?.[0]
     return leaf.count === 0 ? undefined : keyOf(leaf, leaf.count - 1)
   }
 
-  /** Adds a row after all others of a bucket of any size. Call it once. */
+  /** Adds a row after the last one of a bucket of any size. May be called once. */
   append(bucket: Bucket, key: Uint8Array, value: Uint8Array): void {
     if (this.#pathTo(bucket).length === 0) this.put(bucket, key, value)
     else this.#appended = { bucket, row: [key, value] }
   }
 
-  /** Makes the changes durable. Do not use the object after that. */
+  /** Makes the changes durable. The editor must not be used afterwards. */
   async commit(): Promise<void> {
     const file = this.#file
     const { pageCount, transaction: last } = this.#reader.meta
-    // Whatever follows the last page, such as a digest, is no part of the database.
+    // Drop any trailer after the last page, such as a snapshot's SHA-256.
     file.truncate(pageCount * PAGE_BYTES)
     const values = new Map(this.#buckets.map(({ name, value }) => [name, value]))
     for (const [bucket, rows] of this.#rows) values.set(bucket, this.#writeRows(sorted(rows)))
@@ -120,14 +120,17 @@ export class BboltEditor implements RowEditor {
     return path
   }
 
-  /** Writes all rows of a bucket into one leaf. @returns the value that stands for the bucket */
+  /** Writes a bucket as a single leaf. @returns the bucket's value in the root bucket */
   #writeRows(rows: readonly Row[]): Buffer {
     const leaf = new OpenPage(LEAF)
     for (const [key, value] of rows) leaf.add(0, key, value)
     return bucketHeader(this.#write(leaf))
   }
 
-  /** Writes copies of the pages from the root to the last leaf, with one more row there. @returns as `#writeRows` */
+  /**
+   * Copies the path from the root to the last leaf, adding one row to the leaf. @returns the bucket's value in the
+   * root bucket
+   */
   #writePath(path: readonly Page[], [key, value]: Row): Buffer {
     let child = 0
     for (const page of path.toReversed()) {
@@ -144,7 +147,7 @@ export class BboltEditor implements RowEditor {
     return bucketHeader(child)
   }
 
-  /** @returns the number of the page */
+  /** @returns the page number */
   #write(page: OpenPage): number {
     const number = this.#nextPage
     this.#file.writeAt(page.encode(number), number * PAGE_BYTES)
@@ -157,7 +160,6 @@ function nameOf(key: Uint8Array): string {
   return Buffer.from(key.buffer, key.byteOffset, key.length).toString('latin1')
 }
 
-/** The rows in the order of their keys. */
 function sorted(rows: ReadonlyMap<string, Row>): Row[] {
   return [...rows].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, row]) => row)
 }

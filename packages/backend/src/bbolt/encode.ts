@@ -8,7 +8,10 @@ import { BUCKET, PAGE_BYTES, writeMetaPage } from './format.ts'
 import { PageTree } from './page-tree.ts'
 import { PageCounter, PageEncoder, type PageWriter } from './page-writer.ts'
 
-/** The facts about a bbolt file that its first bytes contain, so that they must be known before it is written. */
+/**
+ * The contents of the meta pages. They come first in the file, so streaming it takes a measuring pass before the
+ * encoding pass.
+ */
 export interface BboltLayout {
   readonly rootPage: number
   readonly pageCount: number
@@ -18,14 +21,13 @@ export function sizeOf(layout: BboltLayout): number {
   return layout.pageCount * PAGE_BYTES
 }
 
-/** The transaction of the first meta. That of the second one is one lower. */
+/** The transaction id of the first meta page. That of the second is one lower. */
 const TRANSACTION = 2n
 const SLICE_ROWS_MAX = 2000
 
 /**
- * Writes the tree of each bucket, and then the tree that holds the buckets.
- *
- * It yields every few thousand rows, and while `isHeld` returns true.
+ * Writes the tree of each bucket, then the root bucket. Yields every `SLICE_ROWS_MAX` rows, and whenever `isHeld`
+ * returns true.
  *
  * @returns the root page
  */
@@ -62,10 +64,10 @@ export function* measureBbolt(reader: StoreReader): Generator<void, BboltLayout>
 }
 
 /**
- * Encodes a bbolt file in chunks that the receiver owns.
+ * Encodes a bbolt file as chunks that the caller owns.
  *
- * @param layout must have been measured for the same rows
- * @param spare memory of earlier chunks, which is taken from here for new ones
+ * @param layout the result of `measureBbolt` for the same rows
+ * @param spare a pool of consumed chunks to reuse
  */
 export function* encodeBbolt(
   reader: StoreReader,
@@ -92,7 +94,7 @@ export function* encodeBbolt(
   }
 }
 
-/** Exports rows on the calling thread, and makes each piece when the reader asks for it. */
+/** Exports a snapshot on the calling thread, encoding each chunk on demand. */
 export function exportSnapshot(view: StoreSnapshot): BboltExport {
   const measuring = measureBbolt(view)
   let step = measuring.next()
@@ -111,7 +113,7 @@ export function exportSnapshot(view: StoreSnapshot): BboltExport {
       const chunks = encodeBbolt(view, layout)
       try {
         for (;;) {
-          // Somebody may have closed the export while the reader used a piece.
+          // The export may have been closed while this generator was suspended.
           if ((state as string) === 'closed') throw new BackendError('closed', 'the export was closed')
           state = 'read'
           const { done, value } = chunks.next()

@@ -5,7 +5,7 @@ import { startLmdbThread } from '../lmdb-thread.ts'
 import type { PinnedExport } from '../row-store.ts'
 import { type ExportMessage, type ExportRequest, fromSent } from './messages.ts'
 
-/** How many chunks the thread makes before the reader asks for the first one. */
+/** How many chunks the worker may encode ahead of the consumer. */
 const CHUNKS_AHEAD = 16
 
 interface Pending<T> {
@@ -19,19 +19,19 @@ function pending<T>(): Pending<T> {
   const promise = new Promise<T>((resolve, reject) => {
     settle = { resolve, reject }
   })
-  // It may fail before anybody waits for it, or without anybody waiting.
+  // It may reject before it is awaited, or never be awaited.
   promise.catch(() => undefined)
   return { promise, ...settle }
 }
 
-/** Exports an LMDB file on a thread of its own. The calling thread must have the file open, too. */
+/** Exports an LMDB file on a worker thread. The calling thread must also have the file open. */
 export class ExportThread implements PinnedExport {
   readonly #worker: Worker
   readonly #lendsChunks: boolean
   readonly #pinned = pending<void>()
   readonly #measured = pending<BboltExport>()
   readonly #ended = pending<void>()
-  /** Chunks that have arrived, but were not read yet. */
+  /** Chunks received but not yet consumed. */
   readonly #arrived: Uint8Array[] = []
   #state: 'running' | 'complete' | BackendError = 'running'
   #isRead = false
@@ -64,7 +64,7 @@ export class ExportThread implements PinnedExport {
     return this.#ended.promise
   }
 
-  /** Ends the export. Readers get `error`. */
+  /** Aborts the export. The consumer gets `error`. */
   close(error = new BackendError('closed', 'the export was closed')): void {
     if (this.#state !== 'running') return
     this.#fail(error)
@@ -100,7 +100,7 @@ export class ExportThread implements PinnedExport {
     this.#wake()
   }
 
-  /** Does nothing if the export has failed already, or is complete. */
+  /** A no-op if the export has already failed or completed. */
   #fail(error: BackendError): void {
     if (this.#state !== 'running') return
     this.#state = error
@@ -110,7 +110,7 @@ export class ExportThread implements PinnedExport {
     this.#wake()
   }
 
-  /** @param read the memory of the chunk that has just been read */
+  /** @param read the buffer of the chunk just consumed */
   #askForNext(read: ArrayBuffer): void {
     if (this.#lendsChunks) this.#send({ more: 1, spare: read }, [read])
     else this.#send({ more: 1 })

@@ -1,6 +1,6 @@
 /**
- * This thread turns the rows of an LMDB file into a bbolt file. `export-thread.ts` starts it. Both threads have the file open
- * and share LMDB's map of it, but this one has its own read transaction, so later commits do not change what it reads.
+ * The worker of `ExportThread`, which encodes an LMDB file as a bbolt file. Its own read transaction pins the pages,
+ * so later commits do not affect the export.
  */
 import { setImmediate } from 'node:timers/promises'
 import { parentPort } from 'node:worker_threads'

@@ -38,13 +38,13 @@ const META_SUMMED_BYTES = 56
 export const BRANCH = 1
 export const LEAF = 2
 const META = 4
-/** The flag of a leaf's element whose value is a bucket. */
+/** Marks a leaf element whose value is a bucket. */
 export const BUCKET = 1
 
 const MAGIC = 0xed0cdaed
 const VERSION = 2
 const NO_FREE_LIST = 0xffff_ffff_ffff_ffffn
-/** The first page after the two metas. */
+/** The first page after the two meta pages. */
 export const FIRST_PAGE = 2
 export const PAGE_BYTES_MIN = 512
 export const PAGE_BYTES_MAX = 65_536
@@ -53,11 +53,11 @@ export const PAGE_BYTES_MAX = 65_536
 export interface BboltSource {
   readonly path: string
   size(): number
-  /** Reads from `position` into `out`. @returns the number of bytes read: fewer than `out` holds only at the end of the file */
+  /** @returns the number of bytes read, which is less than `out.length` only at the end of the file */
   readAt(out: Uint8Array, position: number): number
 }
 
-/** Whether the first page of a file says that it is a bbolt file. */
+/** Whether the file starts with bbolt's magic number. */
 export function isBbolt(source: BboltSource): boolean {
   const head = Buffer.alloc(PAGE_HEADER_BYTES + 4)
   return source.readAt(head, 0) === head.length && head.readUInt32LE(PAGE_HEADER_BYTES) === MAGIC
@@ -80,7 +80,7 @@ function fnv1a(bytes: Uint8Array): bigint {
   return sum
 }
 
-/** Writes the meta page `page` (0 or 1) into `out`, which must have room for it. */
+/** Encodes meta page 0 or 1 into the first `PAGE_BYTES` of `out`. */
 export function writeMetaPage(out: Buffer, page: number, meta: Meta): void {
   out.fill(0, 0, PAGE_BYTES)
   out.writeUInt32LE(page, 0)
@@ -96,7 +96,7 @@ export function writeMetaPage(out: Buffer, page: number, meta: Meta): void {
   out.writeBigUInt64LE(fnv1a(out.subarray(at, at + META_SUMMED_BYTES)), at + META_SUMMED_BYTES)
 }
 
-/** Reads the meta from a page, of which the first 80 bytes are enough. @returns a text if something is wrong with it */
+/** Decodes a meta page from its first 80 bytes. @returns a description of the problem if it is invalid */
 export function readMetaPage(page: Buffer): Meta | string {
   if (page.length < PAGE_HEADER_BYTES + META_BYTES) return 'cut off'
   const meta = page.subarray(PAGE_HEADER_BYTES, PAGE_HEADER_BYTES + META_BYTES)
@@ -113,7 +113,7 @@ export function readMetaPage(page: Buffer): Meta | string {
   }
 }
 
-/** Reads a page number. @returns Infinity for a number that is too high for any file */
+/** @returns Infinity for a page number too large for any file */
 export function readPageNumber(bytes: Buffer, at: number): number {
   const high = bytes.readUInt32LE(at + 4)
   return high > 0xffff ? Infinity : high * 0x1_0000_0000 + bytes.readUInt32LE(at)
@@ -132,7 +132,6 @@ export function bucketHeader(rootPage: number): Buffer {
   return header
 }
 
-/** Returns how many pages are needed for `bytes` bytes. */
 export function pagesFor(bytes: number): number {
   return Math.ceil(bytes / PAGE_BYTES)
 }

@@ -13,13 +13,13 @@ export interface ImportProgress {
   readonly sourceBytes: number
 }
 
-/** Describes the content of a bbolt file. */
+/** A summary of an imported bbolt file. */
 export interface Imported {
   readonly rows: number
   readonly bytes: number
-  /** Number of buckets that were left out, because a member does not have them. */
+  /** The number of buckets that were skipped because they are not in `bucketNames`. */
   readonly unknownBuckets: number
-  /** Index and term of the last log entry that the rows contain, or 0 if they do not say it. */
+  /** The index and term of the last applied log entry, or 0 if the file does not record them. */
   readonly consistentIndex: number
   readonly term: number
 }
@@ -27,19 +27,18 @@ export interface Imported {
 export interface ImportOptions {
   /** A bbolt file. Anything after its last page, such as a digest, is ignored. */
   readonly source: string
-  /** Path of the new data file. An old file there is replaced when the new one is complete and durable. */
+  /** The new data file. An existing file is replaced once the new one is complete and durable. */
   readonly target: string
   readonly signal?: AbortSignal
   onProgress?(progress: ImportProgress): void
 }
 
 /**
- * Makes a data file from a bbolt file. A backend can open it, or install it with `Backend.openReplacement`.
+ * Converts a bbolt file into a data file that a backend can open or install.
  *
- * The target gets its name when it is complete and durable. An import that fails or is interrupted leaves at most a file beside
- * it whose name begins with `tmp`.
+ * The target appears atomically. A failed or interrupted import leaves at most a `tmp*` file in the same directory.
  *
- * @throws BackendError `foreignFile`, `damagedFile`, `keyTooLong`, `transferFailed`, or `closed` when the signal is aborted
+ * @throws BackendError `foreignFile`, `damagedFile`, `keyTooLong`, `transferFailed`, or `closed` if the signal aborts
  */
 export type BackendImporter = (options: ImportOptions) => Promise<Imported>
 
@@ -53,7 +52,7 @@ function counterOf(value: Uint8Array): number {
   return Number.isSafeInteger(counter) ? counter : 0
 }
 
-/** Reads the rows that a member keeps from a bbolt file, and counts them. */
+/** Reads and counts the rows of the known buckets in a bbolt file. */
 export class BboltRows {
   readonly #reader: BboltReader
   rows = 0
@@ -67,7 +66,7 @@ export class BboltRows {
     this.#reader = new BboltReader(file)
   }
 
-  /** Returns all rows, bucket by bucket, in the order of their keys. Each row is a view that is valid until the next one. */
+  /** Yields all rows in key order, bucket by bucket. Each is a view that is valid until the next. */
   *all(): Generator<readonly [Bucket, BboltRow]> {
     for (const bucket of this.#reader.buckets()) {
       const { name } = bucket

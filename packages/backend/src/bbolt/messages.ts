@@ -1,15 +1,15 @@
-/** The messages between the thread that exports and the thread that has started it, and the errors of all threads. */
+/** The messages of the export worker, and the form in which any worker sends an error. */
 import { BackendError, type BackendErrorReason } from '../error.ts'
 
-/** An error on its way from one thread to another. */
+/** Structured cloning would drop an error's `reason` and `code`. */
 export interface SentError {
   readonly reason: BackendErrorReason
   readonly message: string
-  /** The system's name of the reason, such as `ENOSPC`. */
+  /** The system error code, such as `ENOSPC`. */
   readonly code?: string
 }
 
-/** Sent by the exporting thread, in this order. It sends as many chunks as it was asked for. An error can come at any time. */
+/** Sent by the worker, in this order; an error may come at any time. It sends only as many chunks as were requested. */
 export type ExportMessage =
   | { readonly kind: 'pinned' }
   | { readonly kind: 'measured'; readonly sizeBytes: number }
@@ -17,11 +17,11 @@ export type ExportMessage =
   | { readonly kind: 'end' }
   | { readonly kind: 'error'; readonly error: SentError }
 
-/** Sent to the exporting thread: a request for more chunks, or `close` when the reader needs no more. */
+/** Sent to the worker: a request for more chunks, or `close` to stop. */
 export type ExportRequest =
   | {
       readonly more: number
-      /** The memory of a chunk that has been read. */
+      /** The buffer of a consumed chunk, for reuse. */
       readonly spare?: ArrayBuffer
     }
   | 'close'

@@ -3,15 +3,15 @@ import { BRANCH, LEAF, PAGE_BYTES, bucketHeader } from './format.ts'
 import { OpenPage } from './open-page.ts'
 import type { PageWriter } from './page-writer.ts'
 
-/** A bucket up to this length is stored inside the value that stands for it. */
+/** A bucket up to this length is stored inline in its parent's value. */
 const INLINE_BYTES_MAX = PAGE_BYTES / 4
 /** A branch has at least two children. */
 const CHILDREN_MIN = 2
 const EMPTY = new Uint8Array(0)
 
 /**
- * Builds the tree of a bucket from its rows, which arrive in order. It keeps only one page of each level in memory. When a page
- * is full, it is written, and its number and first key go to the level above. So children come before parents in the file.
+ * Bulk-loads a B+tree from rows in key order, holding one page per level in memory. A full page is written, and its
+ * number and first key are added to the level above, so children precede their parents in the file.
  */
 export class PageTree {
   readonly #pages: PageWriter
@@ -50,7 +50,7 @@ export class PageTree {
   finish(): number {
     if (this.#branches.length === 0) return this.#pages.write(this.#leaf)
     this.#flush(this.#leaf, 0)
-    // This may fill the highest branch, and then another level begins above it.
+    // Flushing may split the top branch and add a level, so the length is re-read in each iteration.
     let level = 0
     for (; level < this.#branches.length - 1; level++) this.#flush(this.#branches[level]!, level + 1)
     return this.#pages.write(this.#branches[level]!)

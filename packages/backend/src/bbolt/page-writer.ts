@@ -3,13 +3,13 @@ import type { OpenPage } from './open-page.ts'
 
 export const CHUNK_BYTES = 128 * 1024
 
-/** Receives pages in the order in which they are in the file. */
+/** Receives pages in file order. */
 export interface PageWriter {
-  /** The first page that is not used yet. */
+  /** The first unallocated page. */
   readonly nextPage: number
   /** False if only the lengths of keys and values matter. */
   readonly needsContent: boolean
-  /** @returns the number of the page */
+  /** @returns the page number */
   write(page: OpenPage): number
 }
 
@@ -25,7 +25,7 @@ export class PageCounter implements PageWriter {
   }
 }
 
-/** Writes pages one after another into chunks of a fixed length. */
+/** Serializes pages into chunks of `CHUNK_BYTES`. */
 export class PageEncoder implements PageWriter {
   readonly needsContent = true
   nextPage = FIRST_PAGE
@@ -35,10 +35,10 @@ export class PageEncoder implements PageWriter {
   /** Scratch space for a page head. Elements fit: past the first few, `PageTree` adds only those that fit in the last page's padding. */
   readonly #head = new Uint8Array(PAGE_BYTES)
   readonly #headView = new DataView(this.#head.buffer)
-  /** Chunks that are full. */
+  /** Completed chunks, which the caller removes. */
   readonly full: Uint8Array[] = []
 
-  /** @param spare memory of as many bytes as a chunk has, for new ones */
+  /** @param spare a pool of buffers of `CHUNK_BYTES` to reuse */
   constructor(spare: ArrayBuffer[] = []) {
     this.#spare = spare
     this.#chunk = this.#newChunk()
@@ -70,7 +70,10 @@ export class PageEncoder implements PageWriter {
     }
   }
 
-  /** Appends zeros. They fit into the current chunk, because pages and chunks begin at multiples of the page size. */
+  /**
+   * Appends padding. It always fits in the current chunk, because pages and chunks start at multiples of the page
+   * size.
+   */
   #fill(length: number): void {
     this.#chunk.fill(0, this.#at, this.#at + length)
     this.#advance(length)
@@ -84,7 +87,7 @@ export class PageEncoder implements PageWriter {
     this.#at = 0
   }
 
-  /** Ends the last chunk, even if it is not full. */
+  /** Completes the last, partial chunk. */
   end(): void {
     if (this.#at > 0) this.full.push(this.#chunk.subarray(0, this.#at))
     this.#at = 0

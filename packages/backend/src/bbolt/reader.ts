@@ -16,22 +16,22 @@ import {
   readPageNumber,
 } from './format.ts'
 
-/** A row of a bbolt file. Key and value are views that are valid until the next row. */
+/** The key and value are views that are valid until the next row is read. */
 export interface BboltRow {
   readonly key: Uint8Array
   readonly value: Uint8Array
 }
 
-/** A bucket of a bbolt file, with the value that stands for it. */
+/** A bucket's name and its value in the root bucket. */
 export interface BboltBucket {
   readonly name: string
   readonly value: Uint8Array
 }
 
 const KEY_BYTES_MAX = 32_768
-/** Longest run of pages that belong together. Two of the longest rows that a member accepts need far less. */
+/** The limit for a page with its overflow pages. Two of the largest rows that a member accepts need far less. */
 const PAGE_RUN_BYTES_MAX = 1024 * 1024 * 1024
-/** Highest tree. Even with only two children for each branch, no disk could hold it. */
+/** No disk could hold a deeper tree, even with only two children per branch. */
 const DEPTH_MAX = 64
 
 /** A page on the way from the root to the current leaf. */
@@ -43,7 +43,7 @@ interface Step {
   readonly to: Uint8Array | undefined
 }
 
-/** A branch or leaf that has been checked: its elements lie within it, and their keys ascend. */
+/** A validated branch or leaf: its elements are in bounds and its keys ascend. */
 export interface Page {
   readonly number: number
   readonly isLeaf: boolean
@@ -52,15 +52,15 @@ export interface Page {
 }
 
 /**
- * Reads a bbolt file in the order of its keys, and keeps only one page of each level in memory.
+ * Reads a bbolt file in key order, holding one page per level in memory.
  *
- * The file may come from anybody, so the reader checks every number in it before it uses it. It reads each page only once, so
- * no content can make it run for longer than the file's length justifies.
+ * The file is untrusted, so every number in it is validated before use. No page is read twice, which keeps the
+ * running time linear in the file size whatever its content.
  */
 export class BboltReader {
   readonly #source: BboltSource
   readonly #meta: Meta
-  /** One bit for each page that was read. */
+  /** A bitmap of the pages visited. */
   readonly #met: Uint8Array
 
   /** @throws BackendError `foreignFile`, `damagedFile` */
@@ -74,12 +74,12 @@ export class BboltReader {
     return this.#meta
   }
 
-  /** Bytes up to the last page that was ever used. */
+  /** The size up to the high-water mark. */
   get sizeBytes(): number {
     return this.#meta.pageCount * this.#meta.pageBytes
   }
 
-  /** Returns the buckets, in the order of their names. The caller owns their values. @throws BackendError `damagedFile` */
+  /** Yields the buckets in name order. The caller owns their values. @throws BackendError `damagedFile` */
   *buckets(): Generator<BboltBucket> {
     for (const { key, value } of this.#walk(this.#meta.rootPage, BUCKET)) {
       yield { name: Buffer.from(key).toString('latin1'), value: new Uint8Array(value) }
@@ -101,7 +101,7 @@ export class BboltReader {
     yield* rowsOf(page)
   }
 
-  /** Returns the pages from the root of a bucket down to its last leaf; none if the bucket is stored in its value. */
+  /** Returns the path from a bucket's root to its last leaf. It is empty for an inline bucket. */
   lastPages({ value }: BboltBucket): Page[] {
     const pages: Page[] = []
     let number = readPageNumber(Buffer.from(value.buffer, value.byteOffset, value.length), 0)
@@ -115,7 +115,7 @@ export class BboltReader {
   }
 
   *#walk(root: number, flags: number): Generator<BboltRow> {
-    // Each level has one buffer, which it uses for one page after another.
+    // One buffer per level, reused for each page of that level.
     const buffers: Buffer[] = []
     const rootPage = this.#read(root, flags, buffers, 0)
     const path: Step[] = [{ page: rootPage, next: 0, from: undefined, to: undefined }]
@@ -185,7 +185,7 @@ export class BboltReader {
     return bytes
   }
 
-  /** Checks that all elements lie within the page, one after another, and that their keys ascend. */
+  /** Checks that the elements are in bounds and do not overlap, and that their keys ascend. */
   #check(number: number, bytes: Buffer, flags: number): Page {
     if (bytes.length < PAGE_HEADER_BYTES) throw this.#damaged(`page ${number} has no header`)
     const kind = bytes.readUInt16LE(8)
@@ -224,7 +224,7 @@ export class BboltReader {
     const first = this.#metaAt(0)
     let metas: Meta[] = []
     if (typeof first === 'string') {
-      // The second meta is on the next page, whose place depends on the unknown page size.
+      // Without the first meta page the page size is unknown, so try each possible offset of the second.
       for (let pageBytes = PAGE_BYTES_MIN; pageBytes <= PAGE_BYTES_MAX; pageBytes *= 2) {
         const second = this.#metaAt(pageBytes)
         if (typeof second !== 'string' && second.pageBytes === pageBytes) metas = [second]
@@ -259,7 +259,6 @@ export class BboltReader {
   }
 }
 
-/** The rows of a leaf. */
 export function* rowsOf({ bytes, count }: Page): Generator<BboltRow> {
   for (let i = 0, at = PAGE_HEADER_BYTES; i < count; i++, at += ELEMENT_BYTES) {
     const keyAt = at + bytes.readUInt32LE(at + 4)
@@ -269,7 +268,7 @@ export function* rowsOf({ bytes, count }: Page): Generator<BboltRow> {
   }
 }
 
-/** The page that element `i` of a branch leads to. */
+/** Returns the child page of element `i` of a branch. */
 export function childOf({ bytes }: Page, i: number): number {
   return readPageNumber(bytes, PAGE_HEADER_BYTES + i * ELEMENT_BYTES + 8)
 }

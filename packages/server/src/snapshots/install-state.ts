@@ -11,7 +11,7 @@ import type { Cluster } from '../membership/cluster.ts'
 import type { VersionGate } from '../membership/cluster-version.ts'
 import type { PeerTransport } from '../raft/transport.ts'
 
-/** The parts whose state a snapshot replaces, and those that must know. */
+/** The components whose state a snapshot replaces, and those that must be notified. */
 export interface StateParts {
   readonly memberId: bigint
   readonly cluster: Cluster
@@ -27,7 +27,10 @@ export interface StateParts {
   readonly scheduler: Scheduler
 }
 
-/** Replaces this member's state by the data file at `path`, and the membership and configuration of `snapshot`. */
+/**
+ * Replaces the member's state with the data file at `path`, and its membership and Raft configuration with those of
+ * `snapshot`.
+ */
 export async function installState(parts: StateParts, path: string, snapshot: Snapshot): Promise<void> {
   const { memberId, cluster, applier, versionGate, transport, scheduler } = parts
   const v2 = await scheduler.run(parseSnapshot(snapshot.data ?? new Uint8Array()), { priority: 'raft' })
@@ -41,8 +44,9 @@ export async function installState(parts: StateParts, path: string, snapshot: Sn
 }
 
 /**
- * Replaces only the database of this member, by that at `path`, which contains the log up to `last`. Nothing may be applied
- * meanwhile. As after a restart, the database may then be ahead of what is in memory alone, until the log has been applied that far.
+ * Replaces only the member's database with the one at `path`, which has applied the log through `last`. No entry may
+ * be applied concurrently. As after a restart, the database may then be ahead of the in-memory state until apply has
+ * caught up.
  */
 export function installDatabase(
   parts: StateParts,
@@ -55,7 +59,7 @@ export function installDatabase(
   })
 }
 
-/** @param swapped is called in the turn in which the rows are replaced */
+/** @param swapped called synchronously with the swap */
 async function replaceRows(
   { store, lessor, authStore, tokens, alarms, watches }: StateParts,
   path: string,

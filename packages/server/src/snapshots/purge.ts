@@ -12,7 +12,7 @@ export interface PurgeParts {
   readonly config: Pick<ServerConfig, 'maxSnapshots' | 'maxWals'>
 }
 
-/** Removes old files of snapshots and of the log, twice a minute until the member stops. */
+/** Purges old snapshot files and WAL segments periodically, until the member stops. */
 export function startPurge({ snapshotStore, wal, tasks, config }: PurgeParts): void {
   const { maxSnapshots, maxWals } = config
   const purge = async (): Promise<void> => {

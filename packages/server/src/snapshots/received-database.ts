@@ -3,7 +3,7 @@ import type { Disk } from '@etcd-ts/platform'
 
 const NAME = /^([0-9a-f]{16})\.snap\.db$/
 
-/** Removes received states, and their lock files. @param isWanted whether to keep the state of the snapshot at `index` */
+/** Removes received databases and their lock files, except those whose snapshot index `isWanted` accepts. */
 export function removeReceivedDatabases(
   disk: Disk,
   folder: string,

@@ -8,28 +8,28 @@ import type { SnapshotInbox } from '../peer/peer-context.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 
 export interface ReceivedSnapshotsParts {
-  /** The folder of the `.snap` files and the states. */
+  /** The directory of the `.snap` files and received databases. */
   readonly snapshotFolder: string
   readonly disk: Disk
   readonly clock: Clock
   readonly metrics: Counters
-  /** Turns the bbolt file of a snapshot into a data file of the backend. */
+  /** Converts a snapshot's bbolt file into a backend data file. */
   readonly importBackend: BackendImporter
   readonly loop: Pick<RaftLoop, 'appliedIndex' | 'holdsSnapshot' | 'receive'>
 }
 
-/** A member's database, as a file beside the one in use. */
+/** Another member's database, stored next to the live one. */
 export interface ReceivedDatabase {
   readonly path: string
-  /** The last entry that it contains. */
+  /** The last entry applied to it. */
   readonly last: { readonly index: number; readonly term: number }
 }
 
-/** Receives the state that another member sends, as a file beside the state in use. */
+/** Stores the databases that other members send, next to the live one. */
 export class ReceivedSnapshots implements SnapshotInbox {
   readonly #parts: ReceivedSnapshotsParts
   #isReceiving = false
-  /** A member that was asked for its state, and who gets that. */
+  /** Set while a resync waits for the database of member `id`. */
   #asked: { readonly id: bigint; take(received: ReceivedDatabase): void } | undefined
 
   constructor(parts: ReceivedSnapshotsParts) {
@@ -37,9 +37,9 @@ export class ReceivedSnapshots implements SnapshotInbox {
   }
 
   /**
-   * Runs `ask`, by which member `id` sends its state. Raft does not hear of that.
+   * Runs `ask`, which makes member `id` send its database, and intercepts that transfer so that Raft does not see it.
    *
-   * @returns the state, or undefined if none has come
+   * @returns undefined if no database arrived
    */
   async receivedFrom(id: bigint, ask: () => Promise<unknown>): Promise<ReceivedDatabase | undefined> {
     let received: ReceivedDatabase | undefined
@@ -53,22 +53,24 @@ export class ReceivedSnapshots implements SnapshotInbox {
   }
 
   /**
-   * Stores the database that comes with a `MsgSnap`, and hands the message to Raft. Both are dropped while an earlier
-   * snapshot waits for Raft: the leader sends another if that one is not enough.
+   * Stores the database that accompanies a `MsgSnap`, then passes the message to Raft. Both are dropped while an
+   * earlier snapshot is pending in Raft; the leader sends another if that one is insufficient.
    *
-   * @throws Error when the transfer breaks off, or the file is damaged or of another snapshot; the file is removed
+   * @throws Error if the transfer is interrupted, or the file is corrupt or does not match the snapshot. The file is
+   *   then removed
    */
   async receive(message: Message, database: AsyncIterable<Uint8Array>): Promise<void> {
     const { snapshotFolder: folder, disk, loop } = this.#parts
     const { index = 0, term = 0 } = message.snapshot?.metadata ?? {}
     const asked = this.#asked?.id === message.from ? this.#asked : undefined
     if (this.#isReceiving) throw new Error('another snapshot is being received')
-    // The leader sends one after the other until Raft has taken the first. Each would leave a copy of the database on the disk.
+    // The leader keeps sending snapshots until Raft has accepted the first, and each would leave a copy of the
+    // database on disk.
     if (asked === undefined && loop.holdsSnapshot) return
     this.#isReceiving = true
     try {
       const path = join(folder, receivedDatabaseName(index))
-      // One that was left by a broken attempt may be another member's.
+      // A file left by a failed attempt may have come from a different member.
       if (asked !== undefined && disk.exists(path)) disk.unlink(path)
       const isNeeded = asked !== undefined || index > loop.appliedIndex
       if (isNeeded && !disk.exists(path)) await this.#store(index, database)

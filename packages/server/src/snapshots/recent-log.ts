@@ -4,18 +4,18 @@ import type { ServerConfig } from '../config/index.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 
 const MIB = 1024 * 1024
-/** The log is cut in pieces of this size. */
+/** The granularity of truncation. */
 const PIECE_BYTES = MIB
-/** What an entry counts beside its data. */
+/** The size charged for an entry in addition to its data. */
 const ENTRY_BYTES = 32
 const KEPT_BYTES = 16 * MIB
-/** Nobody comes back to a member that is alone. */
+/** A single-member cluster has no follower that could need old entries. */
 const KEPT_BYTES_ALONE = MIB
-/** For each of `--snapshot-catchup-entries`. Of larger entries fewer are kept. */
+/** The byte budget per entry of `--snapshot-catchup-entries`. If entries are larger, fewer are kept. */
 const CATCHUP_BYTES_AN_ENTRY = 16 * 1024
-/** For a follower that responds, but is behind. */
+/** The most that is kept for an active follower that lags. */
 const FOLLOWER_BYTES_MAX = 256 * MIB
-/** For a follower that receives the state, and continues in the log behind it. */
+/** The most that is kept for a follower that is receiving a snapshot and will need the entries after it. */
 const TRANSFER_BYTES_MAX = 1024 * MIB
 
 export interface RecentLogParts {
@@ -25,23 +25,23 @@ export interface RecentLogParts {
   readonly config: Pick<ServerConfig, 'snapshotCatchupEntries'>
 }
 
-/** The end of a piece of the log. */
+/** A point at which the log can be truncated. */
 interface Mark {
   readonly index: number
-  /** Of all entries up to it that were applied since the start. */
+  /** The cumulative size of the entries applied since startup, through `index`. */
   readonly bytes: number
 }
 
 /**
- * Drops old entries from memory between two snapshots, which would otherwise be a hundred thousand of any size. About 16 MiB stay,
- * or 1 MiB of a member that is alone. So do `--snapshot-catchup-entries`, and whatever a follower lacks that is there, each up to
- * a number of bytes. A follower that needs older entries gets the state instead.
+ * Bounds the in-memory log between snapshots, which could otherwise hold 100,000 entries of any size. It keeps about
+ * 16 MiB, or 1 MiB in a single-member cluster. It also keeps `--snapshot-catchup-entries` entries and those that an
+ * active follower lacks, each up to a byte limit. A follower that needs older entries gets a snapshot instead.
  */
 export class RecentLog {
   readonly #parts: RecentLogParts
   /** Oldest first. */
   readonly #marks: Mark[] = []
-  /** The last entry that was counted, and the bytes up to it. */
+  /** The last entry counted, and the cumulative size through it. */
   #index = 0
   #bytes = 0
   #markedBytes = 0
@@ -51,8 +51,8 @@ export class RecentLog {
   }
 
   /**
-   * @param last the entry that was applied last
-   * @param isTransferring whether a follower receives the state, or has just received it
+   * @param last the last applied entry
+   * @param isTransferring whether a follower is receiving a snapshot, or has just received one
    */
   applied(last: Entry, isTransferring: boolean): void {
     const { log } = this.#parts
@@ -74,7 +74,8 @@ export class RecentLog {
     const index = isTransferring ? this.#leaving(TRANSFER_BYTES_MAX) : this.#lastUnneeded(last)
     while (this.#marks.length > 0 && this.#marks[0]!.index <= index) this.#marks.shift()
     if (index < log.firstIndex()) return
-    // Raft needs the place of a state that continues where the log begins; the state itself is read when it is sent.
+    // Raft needs snapshot metadata at or after the start of its log. The state itself is read only when a snapshot is
+    // sent.
     log.createSnapshot(last.index, applier.confState, undefined)
     log.compact(index)
   }
@@ -92,7 +93,7 @@ export class RecentLog {
     return index
   }
 
-  /** Returns the last index up to which the log can be cut so that `bytes` stay, or 0. */
+  /** Returns the highest index through which the log can be truncated while keeping `bytes`, or 0. */
   #leaving(bytes: number): number {
     return this.#marks.findLast((mark) => this.#bytes - mark.bytes >= bytes)?.index ?? 0
   }

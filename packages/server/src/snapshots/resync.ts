@@ -36,8 +36,8 @@ export interface ResyncParts extends StateParts, StateRequestParts {
 }
 
 /**
- * Fetches this member's state anew after an operator has disarmed its CORRUPT alarm, if its data does differ from that of the
- * majority. The log stays, so that the member keeps its vote and its place in the cluster.
+ * Replaces this member's database with a peer's after an operator has disarmed its CORRUPT alarm, if it still differs
+ * from the majority. The log is kept, so the member retains its identity and its vote.
  */
 export class Resync {
   readonly #parts: ResyncParts
@@ -72,7 +72,7 @@ export class Resync {
     if (majority.includes(memberId)) {
       clearSuspect(backend)
       logger.info('the data of this member is that of the majority', fields)
-      // A check that ran before may have found the old data once more.
+      // A check that started before the resync may have raised the alarm again for the old data.
       const alarm = alarms.list(CORRUPT).find(({ memberID }) => memberID === memberId)
       if (alarm !== undefined) await proposer.alarm({ action: DEACTIVATE, ...alarm })
       return
@@ -92,7 +92,10 @@ export class Resync {
     logger.error('only members of etcd have the right data: remove this member and add it again', fields)
   }
 
-  /** Nothing is applied from the question to the new state. @returns false if the other member cannot send its state */
+  /**
+   * Apply is suspended from the request until the new database is installed. @returns false if the peer cannot send
+   * its database
+   */
   async #fetchFrom(other: Member, signal: AbortSignal): Promise<boolean> {
     let replacing = Promise.resolve(false)
     await this.#parts.loop.betweenEntries(async () => {
@@ -109,7 +112,7 @@ export class Resync {
     const received = await Promise.race([asking, rejection(signal)])
     if (received === undefined) return false
     const { path, last } = received
-    // A database must never be ahead of the log on the disk.
+    // The database must never be ahead of the durable log.
     const deadlineMs = clock.monotonicMs() + requestTimeoutMs
     while (Math.min(loop.committedIndex, log.lastIndex()) < last.index) {
       if (clock.monotonicMs() > deadlineMs) throw new Error(`entry ${last.index} has not come in time`)

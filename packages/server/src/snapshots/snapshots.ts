@@ -16,17 +16,20 @@ import { RecentLog } from './recent-log.ts'
 import { type StateParts, installState } from './install-state.ts'
 import { removeReceivedDatabases } from './received-database.ts'
 
-/** How many followers may receive the state at the same time. */
+/** The maximum number of concurrent outgoing snapshots. */
 const SENDING_MAX = 16
-/** After sending a snapshot, the log is not cut for this long, so that it reaches back to the snapshot. */
+/** After a snapshot is sent, the log is not truncated for this long, so that the follower can catch up from it. */
 const KEEP_LOG_AFTER_SENDING_MS = 30_000
-/** Snapshots are larger than this only if they hold many keys of API 2. */
+/** A snapshot exceeds this size only if the v2 store holds many keys. */
 const SMALL_BYTES = 1024 * 1024
-/** A larger snapshot is not written again before the log has grown by this many times its size. */
+/**
+ * After a larger snapshot, a new segment triggers the next one only once the WAL has grown by this multiple of its
+ * size.
+ */
 const LOG_PER_SNAPSHOT = 2
 
 export interface SnapshotsParts extends StateParts {
-  /** The folder of the `.snap` files and the states. */
+  /** The directory of the `.snap` files and received databases. */
   readonly snapshotFolder: string
   readonly disk: Disk
   readonly snapshotStore: SnapshotStore
@@ -38,22 +41,23 @@ export interface SnapshotsParts extends StateParts {
   readonly clock: Clock
   readonly logger: Logger
   readonly metrics: Counters
-  /** Index of the newest snapshot, 0 for none. */
+  /** The index of the newest snapshot, or 0 if there is none. */
   readonly snapshotIndex: number
   readonly config: Pick<ServerConfig, 'snapshotCount' | 'snapshotCatchupEntries'>
 }
 
 /**
- * Raft snapshots. A member takes them of its own state, so that it can cut the log; sends them to followers that the log no
- * longer reaches; and installs those of the leader.
+ * Raft snapshots. A member takes them in order to truncate its log, sends them to followers that need truncated
+ * entries, and installs those of the leader.
  *
- * A snapshot is a `.snap` file (index, configuration, membership) and, for another member, the state as a bbolt file.
+ * A snapshot is a `.snap` file with the index, Raft configuration and membership. When sent, it is accompanied by the
+ * database as a bbolt file.
  */
 export class Snapshots implements SnapshotKeeper {
   readonly #parts: SnapshotsParts
-  /** Index of the newest snapshot, own or received. */
+  /** The index of the newest snapshot, whether taken or received. */
   #index: number
-  /** `wal.bytesWritten` from which on a new segment of the log is worth a snapshot. */
+  /** A new WAL segment triggers a snapshot only once `wal.bytesWritten` has reached this value. */
   #worthwhileAtBytes = 0
   #taking: Promise<void> | undefined
   readonly #recentLog: RecentLog
@@ -71,7 +75,7 @@ export class Snapshots implements SnapshotKeeper {
     await this.#taking
   }
 
-  /** Takes a snapshot if it is time for one. */
+  /** Takes a snapshot if one is due. */
   applied(last: Entry): void {
     this.#recentLog.applied(last, !this.#mayCutLog())
     if (this.#taking !== undefined || !this.#isDue(last)) return
@@ -83,11 +87,11 @@ export class Snapshots implements SnapshotKeeper {
   }
 
   /**
-   * The log behind the last snapshot has grown enough, or reached another segment: a start reads all segments from the snapshot on,
-   * and entries may be large.
+   * A snapshot is due after `--snapshot-count` entries, or when the WAL starts a new segment: a restart replays every
+   * segment since the last snapshot, and entries may be large.
    *
-   * The entries of the first term are those for the first members. A snapshot of them alone is the mark of a restored cluster, whose
-   * log lacks the keys from before.
+   * None is taken in term 1, whose entries add the initial members. A snapshot of only those marks a restored
+   * cluster, whose log does not contain its keys.
    */
   #isDue({ index, term }: Entry): boolean {
     const { config, wal } = this.#parts
@@ -97,22 +101,22 @@ export class Snapshots implements SnapshotKeeper {
     return hasNewSegment && wal.bytesWritten >= this.#worthwhileAtBytes
   }
 
-  /** Writes a snapshot of everything up to an entry, so that the log before it can be cut. */
+  /** Takes a snapshot at an applied entry, so that the log before it can be truncated. */
   async #take({ index, term }: Entry): Promise<void> {
     const { backend, wal, log, logger, applier, clock, cluster } = this.#parts
     const { confState } = applier
     const { bytesWritten } = wal
-    // Raft ignores a received snapshot if the log has caught up meanwhile, and its database stays behind.
+    // Raft ignores a received snapshot if the log has caught up in the meantime, which orphans its database.
     removeReceivedDatabases(this.#parts.disk, this.#parts.snapshotFolder, (other) => other > index)
     const beganMs = clock.monotonicMs()
     const data = await this.#parts.scheduler.run(encodeV2Snapshot(cluster.v2.image()), {
       priority: 'background',
     })
     const encodingMs = clock.monotonicMs() - beganMs
-    // The snapshot refers to the backend's state, which must therefore be on the disk first.
+    // The snapshot refers to the backend's state, so that state must be durable first.
     await backend.commit()
     await this.#saveFile({ data, metadata: { confState, index, term } }, encodingMs)
-    // The commit index goes with it: the log confirms only snapshots of committed entries.
+    // The hard state goes with the record, because a snapshot record counts only if its index is committed.
     wal.append(log.initialState().hardState, [], { index, term, confState })
     await wal.sync()
     wal.releaseTo(index)
@@ -135,12 +139,12 @@ export class Snapshots implements SnapshotKeeper {
     metrics.snap.saveSeconds.observe((encodingMs + writingMs) / 1000)
   }
 
-  /** Whether no follower continues behind a state that it has just been sent. */
+  /** False while a follower may still need the entries after a snapshot that it was sent. */
   #mayCutLog(): boolean {
     return this.#sendingTo.size === 0 && this.#parts.clock.monotonicMs() >= this.#keepLogUntilMs
   }
 
-  /** Sends a follower the state as it is now, which is newer than what `message` asks for. */
+  /** Sends a follower the current state, which may be newer than the snapshot in `message`. */
   send(message: Message): void {
     const { loop } = this.#parts
     void this.#send(message).then((isDelivered) => loop.reportSnapshot(message.to, isDelivered))
@@ -151,11 +155,11 @@ export class Snapshots implements SnapshotKeeper {
     return this.#send(raftpb.Message.create({ type: MessageType.MsgSnap, from, to, term: loop.term }))
   }
 
-  /** @returns whether the other member has the snapshot */
+  /** @returns whether the recipient has stored the snapshot */
   async #send(message: Message): Promise<boolean> {
     const { applier, loop, clock } = this.#parts
     const { to } = message
-    // After a restart the backend may be ahead of the membership, until the log has been applied again.
+    // After a restart, the backend can be ahead of the in-memory membership until the log has been replayed.
     const isBehind = loop.appliedIndex < applier.consistentIndex
     if (isBehind || this.#sendingTo.has(to) || this.#sendingTo.size >= SENDING_MAX) return false
     this.#sendingTo.add(to)
@@ -169,7 +173,7 @@ export class Snapshots implements SnapshotKeeper {
     const { applier, cluster, logger, scheduler, transport } = this.#parts
     const { confState, consistentIndex: index, consistentTerm: term } = applier
     try {
-      // Both show the state of this moment, although writing them takes a while.
+      // Both capture their state synchronously, so they match although encoding takes time.
       const [data, database] = await Promise.all([
         scheduler.run(encodeV2Snapshot(cluster.v2.image()), { priority: 'raft' }),
         measuredExport(this.#parts, { lendsChunks: true }),
@@ -188,7 +192,7 @@ export class Snapshots implements SnapshotKeeper {
     await this.#saveFile({ ...(data === undefined ? {} : { data }), metadata }, 0)
   }
 
-  /** Replaces this member's state by that of a received snapshot, which the log holds already. */
+  /** Replaces the member's state with a received snapshot, which the WAL already records. */
   async install(snapshot: Snapshot): Promise<void> {
     const { snapshotFolder, disk, logger, wal, memberId, loop, metrics } = this.#parts
     const { index } = snapshot.metadata
@@ -201,7 +205,7 @@ export class Snapshots implements SnapshotKeeper {
     metrics.server.snapshotApplyInProgress = false
     this.#index = index
     wal.releaseTo(index)
-    // Older ones may be left, if Raft has not taken their snapshots.
+    // Databases of older snapshots that Raft ignored may remain.
     removeReceivedDatabases(disk, snapshotFolder, (other) => other > index)
     logger.info('applied snapshot', { 'local-member-id': hexId(memberId), 'snapshot-index': index })
   }

@@ -17,23 +17,25 @@ import { diskFailure } from '../wal-error.ts'
 
 const NAME = /^([0-9a-f]{16})-([0-9a-f]{16})\.snap$/
 const SUFFIXES = ['.snap', '.snap.db'] as const
-/** Other files, such as a copy `saved.snap`, must not take the place of those that are needed. */
+/** Other files, such as an operator's `saved.snap`, must not count toward the number that `purge` keeps. */
 const NUMBERED = /^[0-9a-f]{16}[-.]/
 const BROKEN_SUFFIX = '.broken'
 const TMP_PREFIX = 'tmp'
-/** Like in etcd, the umask decides who may read the files. */
+/** As in etcd, the umask determines who can read the files. */
 const PERMISSIONS = 0o666
-/** So much of a file is made in one turn of the event loop, and written before the next sync. */
+/** The most that is checksummed or written in one event-loop iteration, and between two syncs. */
 const CHUNK_BYTES = 1024 * 1024
-/** `data` of raftpb.Snapshot and of snappb.snapshot, which may be too large to be copied in one turn. */
+/**
+ * The `data` fields of raftpb.Snapshot and snappb.snapshot. They are framed by hand, because a large v2 store takes
+ * too long to copy.
+ */
 const [STORE_FIELD, SNAPSHOT_FIELD] = [1, 2]
 
-/** The file is not a valid snapshot; the message says why. */
 class BadSnapshotError extends Error {
   override readonly name = 'BadSnapshotError'
 }
 
-/** Reads, writes and deletes the `.snap` files of a folder. */
+/** Reads, writes and purges the `.snap` files in a directory. */
 export class SnapshotStore {
   readonly #disk: Disk
   readonly #dir: string
@@ -50,9 +52,9 @@ export class SnapshotStore {
   }
 
   /**
-   * Writes a snapshot. Append its point to the log only after this has resolved: then the file is durable.
+   * Writes a snapshot atomically and durably. Its WAL record may be appended only after this resolves.
    *
-   * @throws WalError `failed` when the disk refuses; no new file has the snapshot's name then
+   * @throws WalError `failed` on an I/O error
    */
   async save(snapshot: raftpb.SnapshotInit): Promise<void> {
     const { index = 0, term = 0 } = snapshot.metadata ?? {}
@@ -72,7 +74,7 @@ export class SnapshotStore {
         for await (const chunk of this.#chunksOf(content)) {
           file.writeAt(chunk, at)
           at += chunk.length
-          // The log's next sync waits until the disk has all that is under way.
+          // Limit unsynced data, because the WAL's next sync queues behind it.
           if (chunk.length === CHUNK_BYTES) await file.datasync()
         }
         await file.datasync()
@@ -86,7 +88,7 @@ export class SnapshotStore {
     }
   }
 
-  /** Cuts large `parts` into pieces, each in a turn of its own. */
+  /** Splits `parts` into chunks, and yields to the scheduler between the chunks of a large one. */
   async *#chunksOf(parts: readonly Uint8Array[]): AsyncGenerator<Uint8Array> {
     for (const bytes of parts) {
       for (let at = 0; at < bytes.length; at += CHUNK_BYTES) {
@@ -97,11 +99,10 @@ export class SnapshotStore {
   }
 
   /**
-   * Reads the newest snapshot that `isWanted` accepts. If that file is not valid, it is renamed to `<name>.broken`, and the
-   * next older one is tried.
+   * Reads the newest snapshot that `isWanted` accepts. An invalid file is renamed to `<name>.broken`, and the next
+   * older one is tried.
    *
-   * @param isWanted decides by index and term
-   * @param onBroken is called for each renamed file, with the reason
+   * @param onBroken called for each renamed file
    * @returns undefined if there is no such snapshot
    */
   loadNewest(
@@ -114,7 +115,7 @@ export class SnapshotStore {
     })
   }
 
-  /** Does the same as `loadNewest`, but changes nothing. */
+  /** Like `loadNewest`, but renames nothing. */
   readNewest(
     isWanted: (point: SnapshotPoint) => boolean,
     onBroken?: (path: string, reason: string) => void,
@@ -133,7 +134,7 @@ export class SnapshotStore {
   }
 
   /**
-   * Deletes all but the `keep` newest `.snap` files, and all but the `keep` newest databases that came with them (`.snap.db`).
+   * Deletes all but the newest `keep` `.snap` files, and all but the newest `keep` received databases (`.snap.db`).
    *
    * @returns the names of the deleted files
    */
@@ -151,7 +152,7 @@ export class SnapshotStore {
     return purged
   }
 
-  /** Deletes files that were left half-written. Call it at the start, before anything is saved. */
+  /** Deletes partly written files. Call it at startup, before any `save`. */
   removeTemporaries(): void {
     for (const name of this.#disk.list(this.#dir)) {
       const path = join(this.#dir, name)
