@@ -2,7 +2,7 @@
 // half of the time of a short command. Node finds this file through links to the programs, too.
 const { checkNode, loadAddon } = require('./system.js')
 checkNode()
-const { readFileSync, readdirSync, renameSync, writeFileSync } = require('node:fs')
+const { readFileSync, renameSync, writeFileSync } = require('node:fs')
 const paths = require('node:path')
 const { Script } = require('node:vm')
 
@@ -37,27 +37,6 @@ exports.load = function load(name) {
   const module = { exports: {} }
   script.runInThisContext()(module.exports, requireFrom(path), module, path, paths.dirname(path))
   return module.exports
-}
-
-/** The kernel gives a thread a tenth of the time of one that is so much before it. */
-const HELPERS_BELOW = 10
-
-/**
- * Lets the main thread go before those that compile its code and collect its garbage. When new work begins, they want a
- * processor for a while. Without an effect on systems other than Linux.
- *
- * This comes before `load`, which starts other threads: those that check passwords are as important as the main one.
- */
-exports.goBeforeHelpers = function goBeforeHelpers() {
-  if (process.platform !== 'linux') return
-  const { constants, getPriority, setPriority } = require('node:os')
-  try {
-    const priority = Math.min(getPriority() + HELPERS_BELOW, constants.priority.PRIORITY_LOW)
-    for (const thread of readdirSync('/proc/self/task').map(Number))
-      if (thread !== process.pid) setPriority(thread, priority)
-  } catch {
-    // Some sandboxes forbid it, and the work can be done all the same.
-  }
 }
 
 /** When V8 optimizes a function, by the major version of Node: the usual flag, and the one for a server. */
