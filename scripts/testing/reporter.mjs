@@ -1,9 +1,9 @@
-// A reporter for `node:test`, which tells `test-process.mjs` what happens: a line of JSON for each test that begins or ends.
+// A reporter for `node:test`, which logs a line of JSON for `test-process.mjs` whenever a test starts or finishes.
 import { appendFileSync, existsSync, readFileSync } from 'node:fs'
 import { Transform } from 'node:stream'
 import { inspect } from 'node:util'
 
-/** @returns undefined for a suite or test that only sums up others */
+/** @returns undefined for a suite or test that only aggregates others */
 function outcomeOf({ skip, details: { type, error } }) {
   if (error?.failureType === 'subtestsFailed') return undefined
   if (error !== undefined) {
@@ -17,7 +17,7 @@ function outcomeOf({ skip, details: { type, error } }) {
 // Synchronously, because the process may be killed at any moment.
 const report = (event) => appendFileSync(`${process.argv[1]}.events`, `${JSON.stringify(event)}\n`)
 
-/** CPU time of this process and of the programs that it has waited for, in milliseconds. Only Linux tells the latter. */
+/** CPU time of this process and of the programs that it has waited for, in milliseconds. Only Linux reports the latter. */
 function cpuMs() {
   const STAT = '/proc/self/stat'
   if (!existsSync(STAT)) return (process.cpuUsage().user + process.cpuUsage().system) / 1000
@@ -27,7 +27,7 @@ function cpuMs() {
 }
 process.on('exit', () => report({ cpuMs: cpuMs() }))
 
-/** The test whose results are being told, and those around it. Results come in the order of the source, whatever runs at once. */
+/** The test being reported and its enclosing suites. Results arrive in source order, even when tests run concurrently. */
 const path = []
 
 export default new Transform({
@@ -38,7 +38,7 @@ export default new Transform({
     if (type === 'test:start') path[nesting] = name
     if (type === 'test:pass' || type === 'test:fail')
       report({ ends: name, suites: path.slice(0, nesting), file, outcome: outcomeOf(data) })
-    // That is how `node:test` tells of an error that came after its test had ended.
+    // `node:test` reports an error that occurs after its test has finished as a diagnostic.
     const isLateError = type === 'test:diagnostic' && /^(Error|Warning): /.test(message)
     done(null, isLateError ? `${message}\n` : undefined)
   },

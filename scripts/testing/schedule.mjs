@@ -1,4 +1,4 @@
-// Keeps the CPUs busy with tests that mostly wait, without crowding those that compute.
+// Adapts the number of concurrent test processes to the load: more while they mostly wait, fewer while they compute.
 import { availableParallelism, cpus } from 'node:os'
 
 /** How many more jobs than usual may run while CPUs are idle. */
@@ -8,7 +8,7 @@ const SAMPLE_MS = 2000
 /** Below this share of busy CPU time there is room for another job. */
 const BUSY_SHARE_MAX = 0.7
 
-/** CPU time that the machine has spent, in milliseconds. What runs at a low priority gives way, and does not count. */
+/** CPU time that the machine has spent, in milliseconds. Low-priority processes yield to others, and do not count. */
 const machineBusyMs = () => cpus().reduce((sum, { times }) => sum + times.user + times.sys + times.irq, 0)
 
 /**
@@ -29,7 +29,7 @@ export async function runJobs(jobs) {
   await Promise.all(running)
 }
 
-/** Waits until a job ends, or for one sample. @returns whether a whole sample found idle CPUs */
+/** Waits until a job finishes, or for one sample. @returns whether a whole sample found idle CPUs */
 async function sample(running) {
   const beforeMs = machineBusyMs()
   let timer

@@ -131,7 +131,7 @@ for (const { name, first = EMPTY, frames } of floods)
         peer.socket.resume()
         await peer.closed
         const last = peer.frames.findLast((f) => f.type === FrameType.GoAway)
-        // The reset that follows may overtake the GOAWAY on its way to a peer that still sends.
+        // A peer that is still sending may see the TCP reset before the GOAWAY.
         if (last !== undefined) assert.equal(last.payload.readUInt32BE(4), ErrorCode.EnhanceYourCalm)
         assert.ok(process.memoryUsage.rss() - before < 64 << 20)
       },
@@ -172,10 +172,10 @@ void test('an honest client may cancel, ping and update windows as much as its c
 
 // ---- header lists
 
-void test('a header block that unfolds far beyond its size is answered, and the table stays usable', async () => {
+void test('a header block that expands far beyond its encoded size gets an error response, and the table stays usable', async () => {
   const peer = await RawPeer.connect(server.port)
   const literal = Buffer.concat([
-    // A name of one byte, and a value of 4,000: 127 in the prefix, 3,873 behind it.
+    // A one-byte name and a 4,000-byte value, whose length is encoded as 127 + 3,873.
     Buffer.of(0x40, 1, 0x61, 0x7f, (3873 & 0x7f) | 0x80, 3873 >> 7),
     Buffer.alloc(4000, 'v'),
   ])
@@ -190,7 +190,7 @@ void test('a header block that unfolds far beyond its size is answered, and the 
   peer.destroy()
 })
 
-void test('a header block of 10,000 entries is refused on its stream', async () => {
+void test('a header block of 10,000 entries is rejected on its stream', async () => {
   const peer = await RawPeer.connect(server.port)
   const large = block(
     ...requestPairs(ECHO),
@@ -242,7 +242,7 @@ void test('a declared length of 4 GiB reserves nothing', async () => {
     for (let id = 1; id < 100; id += 2)
       peer.send(headers(id, ECHO), data(id, Buffer.of(0, 0xff, 0xff, 0xff, 0xff)))
   for (const peer of peers) assert.equal((await peer.headers(1)).get('grpc-status'), '8')
-  // A length that is allowed, of which next to nothing comes.
+  // Each peer declares a permitted length, but sends almost none of the body.
   for (const peer of peers)
     for (let id = 101; id < 200; id += 2)
       peer.send(headers(id, ECHO), data(id, Buffer.of(0, 0, 0x3f, 0xff, 0xff, 1)))
@@ -266,7 +266,7 @@ void test('gzip bombs are stopped at the limit of a message', async () => {
   peer.destroy()
 })
 
-// ---- silence
+// ---- idle peers
 
 for (const { name, bytes } of [
   { name: 'says nothing', bytes: EMPTY },
@@ -291,7 +291,7 @@ void test('idle connections take little memory each', async () => {
   const before = process.memoryUsage().arrayBuffers
   const more = await Promise.all(Array.from({ length: 200 }, () => RawPeer.connect(idle.port)))
   await Promise.all(more.map((peer) => peer.sync()))
-  // Output buffers are shared: a connection that has nothing to write holds none.
+  // Output buffers are pooled, so an idle connection holds none.
   assert.ok((process.memoryUsage().arrayBuffers - before) / 200 < 64 * 1024)
   for (const peer of [...peers, ...more]) peer.destroy()
   await idle.stop()

@@ -48,7 +48,7 @@ interface ErrorRow {
   readonly code: number
 }
 
-// ---- errors of the connection
+// ---- connection errors
 
 const connectionErrors: ErrorRow[] = [
   { name: 'DATA on stream 0', send: [data(0, hello)], code: ErrorCode.ProtocolError },
@@ -270,7 +270,7 @@ void test('DATA beyond the connection window ends the connection', async () => {
     limits: { ...quick, connectionWindowBytes: 65_535, connectionHighWaterBytes: 0 },
   })
   const peer = await RawPeer.connect(small.port, [Setting.InitialWindowSize, 0])
-  // The first answer cannot leave, so the second request is held, and with it the connection's window.
+  // The first response is blocked, so the second request is held back, and the connection window with it.
   for (const id of [1, 3]) peer.send(headers(id, ECHO), data(id, hello, true))
   peer.send(headers(5, HANG))
   for (let i = 0; i < 4; i++) peer.send(data(5, Buffer.alloc(16_384)))
@@ -278,7 +278,7 @@ void test('DATA beyond the connection window ends the connection', async () => {
   await small.stop()
 })
 
-// ---- errors of a stream: the connection goes on
+// ---- stream errors, which leave the connection open
 
 const streamErrors: ErrorRow[] = [
   {
@@ -448,7 +448,7 @@ void test('DATA beyond the window of a stream resets it', async () => {
   await paused.stop()
 })
 
-// ---- what must be ignored
+// ---- frames that must be ignored
 
 const harmless: { name: string; send: Buffer[] }[] = [
   { name: 'an unknown frame type', send: [frame(0x42, 0xff, 0, Buffer.from('what')), frame(0x43, 0, 77)] },
@@ -471,7 +471,7 @@ const harmless: { name: string; send: Buffer[] }[] = [
       data(0x8000_0001, hello, true),
     ],
   },
-  { name: 'an unanswered acknowledgement', send: [frame(FrameType.Settings, Ack, 0)] },
+  { name: 'an unsolicited acknowledgement', send: [frame(FrameType.Settings, Ack, 0)] },
   { name: 'GOAWAY', send: [frame(FrameType.GoAway, 0, 0, uint32(0, 0))] },
 ]
 

@@ -23,14 +23,14 @@ function windowUpdate(streamId: number, increment: number): Buffer {
   return frame(FrameType.WindowUpdate, 0, streamId, uint32(increment))
 }
 
-/** DATA bytes of a stream so far. */
+/** The DATA bytes received on a stream so far. */
 function received(peer: RawPeer, streamId: number): number {
   return peer.frames
     .filter((f) => f.type === FrameType.Data && f.streamId === streamId)
     .reduce((sum, f) => sum + f.payload.length, 0)
 }
 
-void test('a message waits for the windows and leaves in the pieces that they allow', async () => {
+void test('a message waits for the windows and is sent in the frames that they allow', async () => {
   const server = await startServer({ services: unary((call) => call.respond(Buffer.alloc(100, 'x'))) })
   const peer = await RawPeer.connect(server.port, [Setting.InitialWindowSize, 0])
   peer.send(headers(1, DO), data(1, message(''), true))
@@ -68,7 +68,7 @@ void test('a window made negative by SETTINGS must be refilled first', async () 
   await server.stop()
 })
 
-void test('streams share the connection window by turns', async () => {
+void test('streams share the connection window round-robin', async () => {
   const server = await startServer({ services: unary((call) => call.respond(Buffer.alloc(100_000))) })
   const peer = await RawPeer.connect(server.port, [Setting.InitialWindowSize, MEBIBYTE])
   for (const id of [1, 3, 5]) peer.send(headers(id, DO), data(id, message(''), true))
@@ -81,7 +81,7 @@ void test('streams share the connection window by turns', async () => {
   await server.stop()
 })
 
-void test('write tells a service to stop, onDrain to go on; an attentive one keeps little waiting', async () => {
+void test('a handler that obeys write and onDrain keeps its buffer small', async () => {
   const total = 8 * MEBIBYTE
   const chunk = Buffer.alloc(32 * 1024)
   let left = total
@@ -208,7 +208,7 @@ void test('a large request gets its window as soon as its length is known', asyn
   await server.stop()
 })
 
-void test('large uploads beyond the budget wait their turn, and all arrive', async () => {
+void test('large uploads beyond the budget are queued, and all arrive', async () => {
   const server = await startServer({
     services: unary((call, request) => call.respond(Buffer.of(request.length >> 16))),
     limits: { grantBytesMax: 2 * MEBIBYTE, streamWindowBytes: 65_535, assemblyBytesMax: 4 * MEBIBYTE },
@@ -235,7 +235,7 @@ void test('unfinished messages beyond the limit of a connection cost their strea
   await server.stop()
 })
 
-void test('a client that takes no answers has its requests held, and loses nothing', async () => {
+void test('a client that reads no responses has its requests held, and loses nothing', async () => {
   let handled = 0
   const server = await startServer({
     services: unary((call) => {
@@ -280,7 +280,7 @@ void test('a service that will not stop writing loses its stream', async () => {
   await server.stop()
 })
 
-void test('messages in pieces may wait in any amount, and arrive whole', async () => {
+void test('chunked messages may be buffered in any amount, and arrive whole', async () => {
   const pieces = [Buffer.alloc(60_000, 1), Buffer.alloc(40_000, 2)]
   const accepted: boolean[] = []
   const server = await startServer({
@@ -322,7 +322,7 @@ void test('a stream whose client grants no window ends after the stall time, and
   await server.stop()
 })
 
-void test('an answer that its client does not take is dropped, with a status that is not tried again', async () => {
+void test('a response that its client does not read is dropped, with a status that is not retried', async () => {
   const responseBudget = new ResponseBudget(1000)
   const server = await startServer({
     services: unary((call) => void call.respondChunks([Buffer.alloc(50_000), Buffer.alloc(50_000)])),
@@ -339,7 +339,7 @@ void test('an answer that its client does not take is dropped, with a status tha
   await server.stop()
 })
 
-void test('an answer in pieces arrives as one message, in the frames that the windows allow', async () => {
+void test('a chunked response arrives as one message, in the frames that the windows allow', async () => {
   const pieces = [1, 0, 70_000, 3].map((length, i) => Buffer.alloc(length, String(i)))
   const server = await startServer({ services: unary((call) => void call.respondChunks(pieces)) })
   const answer = await server.client().unary(DO, new Uint8Array())
@@ -404,7 +404,7 @@ void test('a client that sends and never reads is not read either', async () => 
   peer.socket.pause()
   const [socket] = server.sockets
   const closed = once(socket!, 'close')
-  // Requests that are refused: their answers obey no window, only the socket's.
+  // Responses to rejected requests have no DATA, so only the socket limits them, not flow control.
   let nextId = 1
   const send = (): void => {
     let more = true
@@ -425,7 +425,7 @@ void test('a client that sends and never reads is not read either', async () => 
   await server.stop()
 })
 
-void test('answers of one turn leave in one write for each connection', async (t) => {
+void test('the responses of one event-loop iteration take one write per connection', async (t) => {
   const waiting: UnaryCall[] = []
   const server = await startServer({ services: unary((call) => waiting.push(call)) })
   const clients = [server.client(), server.client(), server.client()]

@@ -26,7 +26,7 @@ void test('a random header block gives fields or an HpackError, and nothing else
   }
 })
 
-/** A connection that begins well, with some of its bytes changed and some of its frames lost, doubled or invented. */
+/** A valid exchange, mutated: some bytes are changed, and some frames are dropped, duplicated or inserted. */
 function conversation(random: SeededRandom): Buffer[] {
   const pairs = block(...requestPairs('/test.Test/EchoStream'))
   const frames: Buffer[] = [frame(FrameType.Settings, 0, 0)]

@@ -11,7 +11,7 @@ import { GrpcServer } from './server/server.ts'
 import { testCertificate, testKey } from './testing/certificate.ts'
 import { listen } from './testing/raw-peer.ts'
 
-/** The same service in @grpc/grpc-js and in ours: each implementation is client of the other. */
+/** Interoperability: the same service in @grpc/grpc-js and in this package, each called by the other's client. */
 
 const same = (bytes: Buffer): Buffer => bytes
 const coding = {
@@ -152,7 +152,7 @@ interface Answer {
   readonly status: grpcJs.StatusObject
 }
 
-/** A unary call of theirs, with everything that comes of it. */
+/** Makes a unary call with grpc-js, and collects all its events. */
 function theirUnary(
   client: grpcJs.Client,
   path: string,

@@ -1,4 +1,4 @@
-// What real clients and servers send under load or during an outage, and the flood guard must let through.
+// Traffic that real clients and servers send under load or during an outage. The flood guard must not reject it.
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -12,7 +12,7 @@ const HANG = '/test.Test/Hang'
 const DO = '/test.Test/Do'
 const CREDITS = 1000
 const COUNT = 3 * CREDITS
-/** A small balance that time does not refill, so that the speed of the machine does not matter. */
+/** A small balance without refill, so that the result does not depend on the machine's speed. */
 const limits = { floodCreditMax: CREDITS, floodCreditPerSecond: 0, rapidResetsPerSecond: 0 }
 
 const request = message('x')

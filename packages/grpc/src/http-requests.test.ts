@@ -11,7 +11,7 @@ import type { HttpStream } from './server/http-stream.ts'
 import { message } from './testing/raw-peer.ts'
 import { startServer } from './testing/test-server.ts'
 
-/** A session with a server that hands requests which are not gRPC's to `onRequest`. */
+/** Opens a session to a server that passes non-gRPC requests to `onRequest`. */
 async function startSession(
   t: TestContext,
   onRequest: (stream: HttpStream) => void,
@@ -36,7 +36,7 @@ async function ask(
   return { headers: answered, body: await buffer(request) }
 }
 
-/** Answers with the body of the request. */
+/** Responds with the request body. */
 function echo(stream: HttpStream): void {
   stream.sendHead(200, [['x-target', stream.head.target]])
   stream.onBody = (bytes) => {
@@ -76,7 +76,7 @@ void test('gRPC and other requests share a connection', async (t) => {
   )
 })
 
-void test('an answer may come before the request has ended', async (t) => {
+void test('a response may come before the request has ended', async (t) => {
   const session = await startSession(t, (stream) => {
     stream.sendHead(413, [])
     stream.write(Buffer.from('too large'), true)
@@ -88,7 +88,7 @@ void test('an answer may come before the request has ended', async (t) => {
   assert.equal((await buffer(request)).toString(), 'too large')
 })
 
-void test('whoever answers learns that the client has gone', async (t) => {
+void test('the handler is notified when the client disconnects', async (t) => {
   let onClosed: () => void = () => undefined
   const closed = new Promise<void>((resolve) => {
     onClosed = resolve

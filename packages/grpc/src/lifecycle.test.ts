@@ -39,7 +39,7 @@ function ping(): Buffer {
 
 // ---- draining
 
-void test('a graceful end warns, learns what is under way, answers it, and refuses what comes later', async () => {
+void test('a graceful shutdown sends two GOAWAYs, serves the requests in flight, and refuses later ones', async () => {
   const waiting: UnaryCall[] = []
   const server = await startServer({ services: unary((call) => waiting.push(call)), limits: quick })
   const peer = await RawPeer.connect(server.port)
@@ -52,7 +52,7 @@ void test('a graceful end warns, learns what is under way, answers it, and refus
     debug: 'graceful_stop',
   })
   const { payload } = await peer.next(isPing)
-  // Sent before the client has heard of the end: still served.
+  // Sent before the client has seen the GOAWAY, so it must still be served.
   peer.send(headers(3, DO), data(3, message('b'), true), frame(FrameType.Ping, Flag.Ack, 0, payload))
   assert.deepEqual(goAway(await peer.type(FrameType.GoAway)), {
     lastStreamId: 3,
@@ -88,7 +88,7 @@ void test('what has not ended when the grace is over is cut off', async () => {
   await server.stop()
 })
 
-void test('idle connections end at once, and new ones are not taken', async () => {
+void test('on shutdown, idle connections close immediately and new ones are rejected', async () => {
   const server = await startServer({ limits: quick })
   const client = server.client()
   await client.connect()
@@ -127,7 +127,7 @@ void test('our client finishes its calls on a draining connection and takes a ne
 void test('pings that come too often without calls end the connection, as in grpc-go', async () => {
   const server = await startServer({ limits: quick })
   const peer = await RawPeer.connect(server.port)
-  // The first finds nothing before it; the next three are strikes.
+  // The first ping has no predecessor; the next three are strikes.
   peer.send(ping(), ping(), ping(), ping(), ping())
   assert.deepEqual(await peer.failure(), {
     lastStreamId: 0,
@@ -177,7 +177,7 @@ void test('our client is told of too many pings', async () => {
   await server.stop()
 })
 
-void test('a quiet client is pinged, and disconnected when it does not answer', async () => {
+void test('an idle client is pinged, and disconnected when it does not respond', async () => {
   const reasons: CancelReason[] = []
   const server = await startServer({
     services: streaming((call) => {
@@ -213,9 +213,9 @@ void test('our client finds out that its server is gone', async () => {
   client.close()
 })
 
-// ---- the client against servers of all kinds
+// ---- the client against scripted servers
 
-/** A server that says only what a test says, and a client connected to it. */
+/** Starts a server whose frames the test scripts, and connects a client to it. */
 async function serveRaw(
   options: Partial<ConstructorParameters<typeof GrpcClient>[0]> = {},
 ): Promise<[RawPeer, GrpcClient]> {
@@ -309,7 +309,7 @@ for (const { name, trailers, expected } of [
     expected: { code: Code.Internal, message: 'server closed the stream without sending trailers' },
   },
 ])
-  void test(`an answer cut short by ${name} fails`, async () => {
+  void test(`a response cut short by ${name} fails`, async () => {
     const [peer, client] = await serveRaw()
     const call = client.unary(DO, Buffer.of())
     await peer.type(FrameType.Data, 1)
@@ -368,7 +368,7 @@ for (const { name, pairs, expected } of [
     },
   },
 ] as const)
-  void test(`an answer of ${name} fails with code ${expected.code}`, async () => {
+  void test(`a response of ${name} fails with code ${expected.code}`, async () => {
     const [peer, client] = await serveRaw()
     const call = client.unary(DO, Buffer.of())
     await peer.type(FrameType.Data, 1)

@@ -10,7 +10,7 @@ class Reader implements ResponseReader {
 
 const wanted = (): boolean => true
 
-/** Reserves, and notes the name once there is room. */
+/** Requests a reservation, and logs `name` when it is granted. */
 function ask(budget: ResponseBudget, reader: Reader, bytes: number, name: string, log: string[]): void {
   void budget.reserve(reader, bytes, wanted).then(() => log.push(name))
 }
@@ -20,11 +20,11 @@ function turn(): Promise<void> {
 }
 
 void describe('the memory for answers', () => {
-  // The budget's own timer keeps no process alive.
+  // The budget's timer does not keep the process alive.
   const alive = setInterval(() => undefined, 1000)
   after(() => clearInterval(alive))
 
-  void test('is given at once while there is enough', async () => {
+  void test('is granted immediately while there is enough', async () => {
     const budget = new ResponseBudget(100)
     assert.equal(await budget.reserve(new Reader(), 40, wanted), true)
     assert.equal(await budget.reserve(new Reader(), 60, wanted), true)
@@ -42,7 +42,7 @@ void describe('the memory for answers', () => {
     const reader = new Reader()
     assert.equal(await budget.reserve(reader, 50, wanted), true)
     budget.release(reader, 50)
-    // It reads now.
+    // This client starts reading.
     deaf[7]!.isReading = true
     budget.release(deaf[0]!, 20)
     await turn()
@@ -61,7 +61,7 @@ void describe('the memory for answers', () => {
     assert.deepEqual(log, ['greedy 0', 'greedy 1', 'modest'])
   })
 
-  void test('an answer that is larger than all of it is made when half is free, for a client that reads', async () => {
+  void test('a response that is larger than the budget is admitted when half is free, for a client that reads', async () => {
     const budget = new ResponseBudget(100)
     const [first, second] = [new Reader(), new Reader()]
     const deaf = Object.assign(new Reader(), { isReading: false })

@@ -41,7 +41,7 @@ for (const size of [0, 1, 300, 16_379, 16_380, 65_530, 200_000, 1_500_000])
     assert.deepEqual(Buffer.from(await client.unary('/test.Test/Echo', request)), request)
   })
 
-void test('part of a buffer may be the answer', async () => {
+void test('part of a buffer may be the response', async () => {
   const own = await startServer({ services: unary((call) => call.respond(Buffer.from('[answer]'), 1, 7)) })
   assert.equal(Buffer.from(await own.client().unary('/test.Test/Do', Buffer.of())).toString(), 'answer')
   await own.stop()
@@ -147,7 +147,7 @@ void test('a service that throws ends its call', async () => {
 
 // ---- streams
 
-void test('a bidirectional stream answers each message in order', async () => {
+void test('a bidirectional stream responds to each message in order', async () => {
   const stream = client.stream('/test.Test/EchoStream')
   const received: string[] = []
   stream.onMessage = (bytes) => received.push(Buffer.from(bytes).toString())
@@ -161,7 +161,7 @@ void test('a bidirectional stream answers each message in order', async () => {
   )
 })
 
-void test('a client stream has one answer, a server stream one request', async () => {
+void test('a client stream has one response, a server stream one request', async () => {
   const services = new Map<string, Method>([
     [
       '/t.T/Count',
@@ -238,7 +238,7 @@ void test('10,000 streams on one connection', async () => {
   await own.stop()
 })
 
-void test('a concurrency limit makes our client wait and a rude one be refused', async () => {
+void test('a concurrency limit queues the calls of our client, and refuses the streams of one that ignores it', async () => {
   const waiting: UnaryCall[] = []
   const own = await startServer({ services: unary((call) => waiting.push(call)), maxConcurrentStreams: 2 })
   const calls = own.client()
@@ -259,7 +259,7 @@ void test('a concurrency limit makes our client wait and a rude one be refused',
 
 // ---- sizes and compression
 
-void test('a message larger than allowed is refused by its length alone', async () => {
+void test('a message larger than allowed is rejected by its length alone', async () => {
   const own = await startServer({ maxRecvMessageBytes: 1000 })
   const peer = await RawPeer.connect(own.port)
   peer.send(headers(1, '/test.Test/Echo'), data(1, Buffer.of(0, 0xff, 0xff, 0xff, 0xff)))
@@ -277,7 +277,7 @@ void test('a message larger than allowed is refused by its length alone', async 
   await own.stop()
 })
 
-void test('an answer larger than allowed is refused on either end', async () => {
+void test('a response larger than allowed is rejected on either end', async () => {
   const own = await startServer({ maxSendMessageBytes: 100 })
   const calls = own.client({ maxRecvMessageBytes: 50, maxSendMessageBytes: 150 })
   assert.deepEqual(await statusOfCall(calls.unary('/test.Test/Echo', Buffer.alloc(101))), {
@@ -457,7 +457,7 @@ const answers: AnswerRow[] = [
 ]
 
 for (const { name, pairs = replaced(), send, status, text, httpStatus = '200' } of answers)
-  void test(`${name} is answered with grpc-status ${status}`, async () => {
+  void test(`${name} gets grpc-status ${status}`, async () => {
     const peer = await RawPeer.connect(server.port)
     peer.send(frame(FrameType.Headers, Flag.EndHeaders, 1, block(...pairs)), data(1, send, true))
     const first = await peer.headers(1)
@@ -548,9 +548,9 @@ void test('cancelling and disconnecting reach the service', async () => {
   await own.stop()
 })
 
-// ---- header compression of answers
+// ---- response header compression
 
-void test('answers shrink to indexes, and forget them when the client shrinks its table', async () => {
+void test('response headers are indexed, until the client shrinks its table', async () => {
   const peer = await RawPeer.connect(server.port)
   const lengths: number[] = []
   const ask = async (id: number): Promise<void> => {

@@ -14,7 +14,7 @@ import { testCertificate, testKey } from './testing/certificate.ts'
 import { frame, listen } from './testing/raw-peer.ts'
 import { testServices } from './testing/test-server.ts'
 
-/** What a member does: gRPC and HTTP/1.1, plain and with TLS, all on one port. */
+/** As in a member: gRPC and HTTP/1.1, with and without TLS, on one port. */
 const grpc = new GrpcServer({ services: testServices })
 const web = http.createServer((request, response) => {
   const parts: Buffer[] = []
@@ -145,7 +145,7 @@ void test('a connection that the client closes inside the preface is destroyed, 
   assert.equal(accepted.destroyed, true)
 })
 
-void test('our client refuses a TLS server that does not choose HTTP/2', async () => {
+void test('our client rejects a TLS server that does not choose HTTP/2', async () => {
   const plain = tls.createServer({ key: testKey, cert: testCertificate }, (socket) =>
     socket.on('error', () => undefined),
   )
@@ -164,7 +164,7 @@ void test('our client refuses a TLS server that does not choose HTTP/2', async (
   plain.close()
 })
 
-void test('our client refuses a certificate that it does not trust', async () => {
+void test('our client rejects a certificate that it does not trust', async () => {
   const client = new GrpcClient({
     connect: () => new TlsDialer().connect({ port, host: '127.0.0.1' }, ['h2']),
     authority: 'localhost',

@@ -17,7 +17,7 @@ import { GrpcServer } from './server/server.ts'
 import { listen, message } from './testing/raw-peer.ts'
 import { testServices } from './testing/test-server.ts'
 
-/** Other programs' HTTP/2 and gRPC against ours; each test is skipped where its program is missing. */
+/** Interoperability with other HTTP/2 and gRPC implementations. A test is skipped if its program is missing. */
 
 const run = promisify(execFile)
 
@@ -40,7 +40,7 @@ function field(number: number, value: string | Buffer): Buffer {
   return Buffer.concat([Buffer.of((number << 3) | 2, ...length), bytes])
 }
 
-/** `ResponseHeader { revision: 3 }`, as field 1 of every answer. */
+/** `ResponseHeader { revision: 3 }`, field 1 of every response. */
 const putResponse = field(1, Buffer.of(0x18, 3))
 const pair = Buffer.concat([field(1, 'key'), field(5, 'value')])
 const rangeResponse = Buffer.concat([putResponse, field(2, pair), Buffer.of(0x20, 1)])
@@ -99,7 +99,7 @@ void test(
   },
 )
 
-void test('h2load gets every answer', { skip: skipWithout('h2load', '--version') }, async () => {
+void test('h2load gets every response', { skip: skipWithout('h2load', '--version') }, async () => {
   const { stdout } = await run('h2load', [
     '-n5000',
     '-c5',
@@ -112,7 +112,7 @@ void test('h2load gets every answer', { skip: skipWithout('h2load', '--version')
   assert.match(stdout, /status codes: 5000 2xx/)
 })
 
-void test('curl gets the answer', { skip: skipWithout('curl', '--version') }, async () => {
+void test('curl gets the response', { skip: skipWithout('curl', '--version') }, async () => {
   const { stdout } = await run('curl', [
     '-si',
     '--http2-prior-knowledge',

@@ -50,11 +50,11 @@ void test('a removed deadline does not come, and its neighbours do', async () =>
   assert.deepEqual(new Set(fired), new Set([items[0], items[2]]))
 })
 
-void test('a deadline beyond one turn of the wheel waits for its turn', async () => {
+void test('a deadline more than one revolution away does not fire early', async () => {
   const wheel = new DeadlineWheel()
   const far = new Item(24 * 60 * 60 * 1000)
   const near = new Item(20)
-  // The same slot as the near one, many turns later.
+  // The same slot as the near item, many revolutions later.
   far.deadlineAtMs = near.deadlineAtMs + 10 * 1024 * 1000
   let early = false
   far.onFire = () => (early = true)

@@ -1,29 +1,32 @@
-/** Width of a slot, and the most by which a deadline is late. */
+/** The wheel's resolution. A deadline is rounded up to it, so it never fires early. */
 const SLOT_MS = 10
 const SLOT_COUNT = 1024
 
-/** An item with a deadline. The links belong to the wheel. */
+/** An item with a deadline. Only the wheel may modify the links and the slot. */
 export interface DeadlineItem {
-  /** On the clock of `performance.now()`. */
+  /** On the `performance.now()` clock. */
   deadlineAtMs: number
   deadlineNext: DeadlineItem | undefined
   deadlinePrevious: DeadlineItem | undefined
-  /** Its place in the wheel, or -1 while it is in none. */
+  /** Index of the item's slot, or -1 if it is not in the wheel. */
   deadlineSlot: number
-  /** Called once, when the deadline has passed. The item may have ended in the same turn. */
+  /**
+   * Called once after the deadline. The item may already have been ended by the handler of another that was due with
+   * it.
+   */
   onDeadline(): void
 }
 
 /**
- * The deadlines of many calls on one timer: a hashed wheel of linked lists, so that setting and dropping one is O(1)
- * and allocates nothing. The timer is set for the next slot that is in use, and not at all when none is.
+ * A hashed timing wheel of intrusive lists, which runs the deadlines of many calls on one timer. Adding and removing
+ * are O(1) and do not allocate. The timer is armed for the next occupied slot only.
  */
 export class DeadlineWheel {
   readonly #slots: (DeadlineItem | undefined)[] = new Array<DeadlineItem | undefined>(SLOT_COUNT).fill(
     undefined,
   )
   #size = 0
-  /** The next tick to look at. */
+  /** The next tick to process. */
   #tick = 0
   #timer: NodeJS.Timeout | undefined
   #timerTick = Infinity
@@ -40,7 +43,7 @@ export class DeadlineWheel {
     if (first !== undefined) first.deadlinePrevious = item
     this.#slots[slot] = item
     this.#size++
-    // A deadline that is further away than one turn of the wheel stays in its slot when the wheel passes it.
+    // A deadline more than one revolution away stays in its slot until a later pass.
     this.#wakeAt(Math.min(tick, this.#tick + SLOT_COUNT - 1))
   }
 
@@ -84,7 +87,9 @@ export class DeadlineWheel {
       }
   }
 
-  /** Moves due items of one slot into `due` before any of them is ended: ending one call may end others. */
+  /**
+   * Unlinks the due items of a slot. Handlers run only afterwards, because one may remove other items from the list.
+   */
   #collect(first: DeadlineItem | undefined, nowMs: number, due: DeadlineItem[]): void {
     let item = first
     while (item !== undefined) {

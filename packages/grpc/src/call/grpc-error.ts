@@ -5,16 +5,19 @@ import { Code, type Status } from './status.ts'
 export interface GrpcErrorOptions {
   /** Encoded `google.rpc.Status`. */
   readonly details?: Uint8Array
-  /** Trailing metadata that came with the status. */
+  /** The trailing metadata that accompanied the status. */
   readonly metadata?: Metadata
-  /** True when the server has certainly not seen the call, so that it may be sent again. Default: false. */
+  /**
+   * True if the server is known not to have processed the call, so that a retry is safe (RFC 9113, 8.7). Default:
+   * false.
+   */
   readonly unprocessed?: boolean
-  /** Host and port of the server that the call went to. */
+  /** Host and port of the server that was called. */
   readonly authority?: string
   readonly cause?: unknown
 }
 
-/** The error of a call that ended with any status but OK. It is a `Status` itself, which `fail` and `end` take. */
+/** A call's non-OK status, as an error. It implements `Status`, so it can be passed to `fail` and `end`. */
 export class GrpcError extends Error implements Status {
   override readonly name = 'GrpcError'
   readonly code: number
@@ -34,7 +37,8 @@ export class GrpcError extends Error implements Status {
 }
 
 /**
- * The status of a call whose service has thrown `error`: that of a GrpcError, else Unknown with the error's message.
+ * The status for an error that a handler has thrown: its own for a `GrpcError`, otherwise Unknown with the error's
+ * message.
  */
 export function statusOf(error: unknown): Status {
   if (error instanceof GrpcError) return error

@@ -1,10 +1,13 @@
-/** Encodes the text of a status for the `grpc-message` header: UTF-8, with `%` and all but printable ASCII percent-encoded. */
+/**
+ * Percent-encodes a status message for `grpc-message`: UTF-8, with `%` and every byte outside printable ASCII
+ * escaped.
+ */
 export function encodeGrpcMessage(message: string): string {
   if (!needsEncoding(message)) return message
   let encoded = ''
   const bytes = Buffer.from(message, 'utf8')
   for (const [i, byte] of bytes.entries()) {
-    // A blank at either end would make the header malformed.
+    // A field value must not start or end with whitespace (RFC 9113, 8.2.1).
     const endBlank = byte === 0x20 && (i === 0 || i === bytes.length - 1)
     encoded +=
       isPlain(byte) && !endBlank
@@ -24,7 +27,7 @@ function needsEncoding(message: string): boolean {
   return false
 }
 
-/** Decodes a `grpc-message` header. A `%` without two hexadecimal digits behind it stands for itself. */
+/** Decodes `grpc-message`. An invalid escape is kept as it is, because the gRPC protocol forbids failing on one. */
 export function decodeGrpcMessage(value: string): string {
   if (!value.includes('%')) return value
   const bytes = Buffer.alloc(value.length)

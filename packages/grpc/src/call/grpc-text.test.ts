@@ -44,7 +44,7 @@ for (const { wire, fault } of [
   { wire: 'xm', fault: 'strconv.ParseUint: parsing "x": invalid syntax' },
   { wire: '-1m', fault: 'strconv.ParseUint: parsing "-1": invalid syntax' },
 ])
-  void test(`the timeout ${wire} is refused in grpc-go's words`, () =>
+  void test(`the timeout ${wire} is rejected in grpc-go's words`, () =>
     assert.equal(decodeTimeout(wire), fault))
 
 for (const ms of [0.001, 1, 5000, 99_999, 100_001, 86_400_000, 1e8, 1e10, 1e12])
@@ -80,4 +80,4 @@ for (const { name, add } of [
   { name: 'a blank name', add: () => MetadataList.from({ 'a b': 'c' }) },
   { name: 'a pseudo header', add: () => MetadataList.from({ ':path': '/' }) },
 ])
-  void test(`metadata with ${name} is refused`, () => assert.throws(add, TypeError))
+  void test(`metadata with ${name} is rejected`, () => assert.throws(add, TypeError))

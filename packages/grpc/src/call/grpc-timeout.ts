@@ -1,11 +1,11 @@
 const unitMs: Readonly<Record<string, number>> = { H: 3_600_000, M: 60_000, S: 1000, m: 1, u: 1e-3, n: 1e-6 }
 
-/** The protocol's limit. */
+/** The gRPC protocol limits TimeoutValue to eight digits. */
 const DIGITS_MAX = 8
 
 /**
- * Reads a `grpc-timeout` header.
- * @returns milliseconds, or an error text in grpc-go's words
+ * Parses a `grpc-timeout` value.
+ * @returns milliseconds, or grpc-go's error message if the value is invalid
  */
 export function decodeTimeout(value: string): number | string {
   if (value.length < 2) return `transport: timeout string is too short: ${JSON.stringify(value)}`
@@ -17,7 +17,7 @@ export function decodeTimeout(value: string): number | string {
   return Number(digits) * unit
 }
 
-/** Writes a `grpc-timeout` header in the finest unit that has room for `timeoutMs`, rounded up. */
+/** Formats a `grpc-timeout` value, rounded up, in the finest of µs, ms, seconds and hours that fits eight digits. */
 export function encodeTimeout(timeoutMs: number): string {
   if (timeoutMs <= 0) return '0n'
   const limit = 10 ** DIGITS_MAX

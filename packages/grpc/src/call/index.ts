@@ -1,4 +1,4 @@
-/** What a call is, whatever carries it: the part of this package that browsers can load, too. */
+/** The transport-independent part of this package, which browsers can load too. */
 export type { CallOptions, StreamListener, Transport, TransportStream } from './transport.ts'
 export { GrpcError, type GrpcErrorOptions } from './grpc-error.ts'
 export { MetadataList } from './metadata.ts'

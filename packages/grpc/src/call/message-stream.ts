@@ -1,4 +1,4 @@
-/** Cuts the DATA of a stream into gRPC messages. */
+/** Splits a stream's DATA into gRPC messages. */
 import { gunzipSync } from 'node:zlib'
 import type { WindowWaiter } from '../http2/assembly-budget.ts'
 import type { Connection } from '../http2/connection.ts'
@@ -7,28 +7,31 @@ import { MESSAGE_PREFIX_BYTES } from '../http2/sender.ts'
 import { Stream } from '../http2/stream.ts'
 import { Code, type Status } from './status.ts'
 
-/** The first buffer for an unfinished message. It doubles as bytes arrive, so a length alone reserves no memory. */
+/**
+ * Initial buffer size for an incomplete message. The buffer doubles as bytes arrive, so a length prefix alone cannot
+ * make us allocate much.
+ */
 const INITIAL_CAPACITY_BYTES = 32 * 1024
 
-/** The status of a stream that ended inside a message. */
+/** The status of a stream that ended in the middle of a message. */
 export const TRUNCATED_MESSAGE: Status = { code: Code.Internal, message: 'unexpected EOF' }
 
-/** A message that has arrived in part: first its prefix (flag, length), then its body. */
+/** A partially received message. */
 class PartialMessage {
   readonly prefix = Buffer.alloc(MESSAGE_PREFIX_BYTES)
   prefixBytes = 0
   body: Buffer | undefined
   bodyBytes = 0
-  /** True once its stream has applied for a larger window... */
+  /** Whether the stream has requested extra window from the `AssemblyBudget`. */
   hasRequestedWindow = false
-  /** ...of which the connection's budget has reserved this. */
+  /** The extra window that was granted, to be released with the message. */
   reserved = 0
 
   get length(): number {
     return readUint32(this.prefix, 1)
   }
 
-  /** Makes room for `bytes` more of the body. */
+  /** Grows the body's buffer to hold `bytes` more. */
   ensureCapacity(bytes: number): Buffer {
     const { body } = this
     const needed = this.bodyBytes + bytes
@@ -42,22 +45,23 @@ class PartialMessage {
 }
 
 /**
- * A stream that receives gRPC messages: `compressed (1) | length (4) | body`. A message that arrives in one frame is
- * delivered without a copy. The size limit applies to the announced length, before anything is stored.
+ * A stream that receives gRPC Length-Prefixed-Messages: `compressed (1) | length (4) | body`. A message within a
+ * single frame is delivered without copying. The size limit is checked against the declared length, before anything
+ * is buffered.
  */
 export abstract class MessageStream extends Stream implements WindowWaiter {
   declare readonly connection: Connection
-  /** `grpc-encoding` of the peer's messages; empty for none. */
+  /** The peer's `grpc-encoding`, or empty. */
   protected encoding = ''
   protected readonly messageBytesMax: number
-  /** False once the call has ended: later messages are dropped. */
+  /** False once further messages are to be discarded. */
   protected wantsMessages = true
   #partial: PartialMessage | undefined = undefined
   #paused = false
-  /** Bytes that arrived while paused, in one buffer so that small frames take no more memory than their bytes... */
+  /** Bytes received while paused. They share one buffer, so that tiny frames add no per-frame overhead. */
   #held: Buffer | undefined = undefined
   #heldBytes = 0
-  /** ...and whether the end did. */
+  /** Whether END_STREAM was received while paused. */
   #isEndPending = false
 
   constructor(
@@ -71,13 +75,13 @@ export abstract class MessageStream extends Stream implements WindowWaiter {
     this.messageBytesMax = messageBytesMax
   }
 
-  /** One message, valid until this returns. */
+  /** Receives one message. The buffer is valid only during the call. */
   protected abstract onMessageBytes(message: Buffer): void
-  /** The peer has sent something that is not an acceptable message. */
+  /** A message is too large, or cannot be decompressed. */
   protected abstract onMessageError(status: Status): void
-  /** The peer has ended its half inside a message. */
+  /** END_STREAM arrived in the middle of a message. */
   protected abstract onTruncatedMessage(): void
-  /** The peer has ended its half and every message has been handed on. */
+  /** END_STREAM has arrived, and every message has been delivered. */
   protected abstract onMessagesEnd(): void
 
   onData(bytes: Buffer, start: number, end: number): void {
@@ -97,14 +101,14 @@ export abstract class MessageStream extends Stream implements WindowWaiter {
     else this.onMessagesEnd()
   }
 
-  /** Stops or restarts the delivery of messages, and of the end behind them. */
+  /** Pauses or resumes the delivery of messages and of the end of the stream. */
   pause(paused: boolean): void {
     if (paused === this.#paused) return
     this.#paused = paused
     if (paused) return
     const held = this.#takeHeld()
     if (held !== undefined) this.#read(held, 0, held.length)
-    // The receiver of a message may pause again.
+    // A message handler may have paused the stream again.
     if (this.#paused || !this.wantsMessages) return
     if (this.#isEndPending) this.onRemoteEnd()
     else if (!this.remoteClosed) this.returnWindow()
@@ -147,7 +151,8 @@ export abstract class MessageStream extends Stream implements WindowWaiter {
   }
 
   /**
-   * Adds to the unfinished message, and delivers it once it is complete. @returns the offset behind the bytes taken
+   * Appends to the incomplete message, and delivers it once it is complete.
+   * @returns the offset after the consumed bytes
    */
   #continue(partial: PartialMessage, bytes: Buffer, at: number, end: number): number {
     if (partial.prefixBytes < MESSAGE_PREFIX_BYTES) {
@@ -190,7 +195,10 @@ export abstract class MessageStream extends Stream implements WindowWaiter {
     this.connection.grantWindow(this, bytes)
   }
 
-  /** Gives back the window of complete messages; an unfinished one gets more through the budget alone. */
+  /**
+   * Returns window only between messages. An incomplete message gets more through the `AssemblyBudget` alone, which
+   * bounds its memory.
+   */
   protected override returnWindow(): void {
     if (this.wantsMessages && !this.#paused && this.#partial === undefined) super.returnWindow()
   }
@@ -241,7 +249,7 @@ export abstract class MessageStream extends Stream implements WindowWaiter {
     if (partial.reserved > 0) this.connection.assembly.release(partial.reserved)
   }
 
-  /** Drops all stored bytes: the call has ended. */
+  /** Discards all buffered input when the call ends. */
   protected dropMessages(): void {
     this.wantsMessages = false
     this.#takeHeld()

@@ -2,23 +2,23 @@ import { base64Bytes, base64Text } from '@etcd-ts/platform/bytes'
 import { HeaderField, isPseudo } from '../http2/hpack/header-field.ts'
 import type { Metadata } from './service.ts'
 
-/** True for names whose values are bytes, base64 on the wire. */
+/** Whether a metadata key has binary values, which are base64-encoded on the wire. */
 export function isBinaryName(name: string): boolean {
   return name.endsWith('-bin')
 }
 
-/** The bytes of a `-bin` header; of several values, joined by commas, those of the first. */
+/** Decodes a `-bin` value. If several are joined by commas, returns the first. */
 function decodeBinary(value: string): Uint8Array {
   const comma = value.indexOf(',')
   return base64Bytes(comma < 0 ? value : value.slice(0, comma))
 }
 
-/** gRPC sends base64 without padding. */
+/** Encodes a `-bin` value without padding, as the gRPC protocol recommends. */
 export function encodeBinary(bytes: Uint8Array): string {
   return base64Text(bytes).replace(/=+$/, '')
 }
 
-/** Metadata as a list of header fields, received or put together by a caller. Names may repeat, and order is kept. */
+/** Metadata as an ordered list of header fields. Keys may repeat. */
 export class MetadataList implements Metadata {
   static readonly empty: Metadata = new MetadataList()
 
@@ -28,14 +28,17 @@ export class MetadataList implements Metadata {
     this.#fields = fields
   }
 
-  /** The fields of a decoded header block, without pseudo headers. */
+  /** The fields of a decoded header block, excluding pseudo-headers. */
   static ofBlock(fields: readonly HeaderField[], count: number): MetadataList {
     const kept: HeaderField[] = []
     for (let i = 0; i < count; i++) if (!isPseudo(fields[i]!.kind)) kept.push(fields[i]!)
     return new MetadataList(kept)
   }
 
-  /** One field for each property. @throws TypeError as `add` does */
+  /**
+   * Creates one entry per property.
+   * @throws TypeError see `add`
+   */
   static from(pairs: Readonly<Record<string, string | Uint8Array>>): MetadataList {
     const list = new MetadataList()
     for (const [name, value] of Object.entries(pairs)) list.add(name, value)
@@ -43,8 +46,8 @@ export class MetadataList implements Metadata {
   }
 
   /**
-   * Adds a pair. Bytes are for `-bin` names, strings for all others.
-   * @throws TypeError for names and values that HTTP/2 cannot carry
+   * Appends an entry. `-bin` keys take bytes, all others strings.
+   * @throws TypeError if the value has the wrong type, or the key or value is not valid in HTTP/2
    */
   add(name: string, value: string | Uint8Array): this {
     const lower = name.toLowerCase()

@@ -1,90 +1,94 @@
 /**
- * What a service sees of the calls that it serves. A service is a table of methods that take bytes and return bytes.
+ * The interface between a transport and its handlers. A service is a table of methods that take and return encoded
+ * messages.
  */
 import type { Socket } from 'node:net'
 import type { ResponseReader } from '../http2/response-budget.ts'
 import type { Status } from './status.ts'
 
-/** Request or response metadata: lower-case names; `-bin` names hold bytes, all others strings. */
+/** Request or response metadata. Keys are lower-case; `-bin` keys have binary values, all others strings. */
 export interface Metadata {
   /** First value of `name`, or undefined. */
   get(name: string): string | undefined
-  /** First value of a `-bin` name, decoded. */
+  /** First value of a `-bin` key, decoded. */
   getBinary(name: string): Uint8Array | undefined
-  /** All pairs in the order received, without pseudo headers; binary values still in base64. */
+  /** All entries in their received order, excluding pseudo-headers. Binary values are still base64-encoded. */
   entries(): Iterable<readonly [name: string, value: string]>
 }
 
-/** Why a call ended before its service ended it. */
+/** Why a call ended before its handler finished it. */
 export type CancelReason = 'cancelled' | 'deadline' | 'disconnected'
 
-/** The part that all calls have in common, whether they came over gRPC, through the JSON gateway, or from inside the process. */
+/** What every call has, whether it arrived over gRPC, through the JSON gateway, or from within the process. */
 export interface CallContext {
   /** `/package.Service/Method`. */
   readonly path: string
   readonly metadata: Metadata
-  /** The connection's socket (remote address, TLS certificate); undefined for calls made inside the process. */
+  /** The source of the remote address and TLS certificate. Undefined for in-process calls. */
   readonly socket: Socket | undefined
-  /** Milliseconds left until the caller's deadline, or undefined when it set none. */
+  /** Milliseconds until the caller's deadline, or undefined if there is none. */
   remainingMs(): number | undefined
-  /** True once the call has ended for the client: answers are then dropped silently. */
+  /** True once the call has ended. Later responses are silently discarded. */
   readonly ended: boolean
-  /** The service sets this; it is called at most once, when the caller has gone or its deadline has passed. */
+  /** Set by the handler. Called at most once, when the caller cancels or disconnects, or the deadline expires. */
   onCancel: ((reason: CancelReason) => void) | undefined
-  /** Adds response metadata; before the first message only. */
+  /** Adds initial metadata. Must precede the first response message. */
   setHeader(name: string, value: string): void
-  /** Adds trailing metadata; before the end only. */
+  /** Adds trailing metadata. Must precede the end of the call. */
   setTrailer(name: string, value: string): void
 }
 
-/** A call with one answer (unary, or client-streaming once its requests have all arrived). */
+/** A call with a single response: unary, or client-streaming after its last request. */
 export interface UnaryCall extends CallContext {
-  /** Ends the call with `bytes[start, end)` as its answer. The bytes are copied or sent before this returns. */
+  /** Ends the call with `bytes[start, end)` as its response. The buffer may be reused once this returns. */
   respond(bytes: Uint8Array, start?: number, end?: number): void
   /**
-   * Does the same with a large answer that is in several chunks, cut between fields of the message or of those in it. They are
-   * not copied, so nobody may change them any more; several calls may have the same ones.
+   * Like `respond`, for a large response that is split into chunks at protobuf field boundaries (of any nesting
+   * depth). The chunks are not copied and must not be modified afterwards; several calls may share them.
    *
-   * @returns a promise that resolves when what was reserved for them (`ResponseBudget.reserve`) can be released
+   * @returns a promise that resolves when their reservation (`ResponseBudget.reserve`) may be released
    */
   respondChunks(chunks: readonly Uint8Array[]): Promise<void>
-  /** Ends the call with an error. */
+  /** Ends the call with an error status. */
   fail(status: Status): void
-  /** Who reads the answer. */
+  /** Identifies the call to the `ResponseBudget`. */
   readonly reader: ResponseReader
 }
 
 /** A call that streams in at least one direction. */
 export interface StreamCall extends CallContext {
-  /** The service sets this. The message is a view that is valid until the function returns. */
+  /** Set by the handler. The message is a view that is valid only during the callback. */
   onMessage: ((message: Uint8Array) => void) | undefined
   /** The client has sent its last message. */
   onHalfClose: (() => void) | undefined
-  /** The bytes accepted by `write` have drained below the low-water mark. */
+  /** The write buffer has drained to the low-water mark. */
   onDrain: (() => void) | undefined
-  /** Stops (true) or restarts (false) delivery of messages; what arrives meanwhile is held back by flow control. */
+  /** Pauses (true) or resumes (false) the delivery of messages. Flow control holds the client back while paused. */
   pause(paused: boolean): void
   /**
-   * Sends one message; it is copied or sent before this returns.
-   * @returns false when more than the high-water mark now waits for the client: stop until `onDrain`.
+   * Sends one message. The buffer may be reused once this returns.
+   * @returns false if the write buffer is above the high-water mark; the caller should wait for `onDrain`
    */
   write(bytes: Uint8Array, start?: number, end?: number): boolean
-  /** Does the same with a large message, whose chunks are like those of `UnaryCall.respondChunks`. Call it by `writeChunked`. */
+  /** Like `write`, with chunks as in `UnaryCall.respondChunks`. Optional: call it through `writeChunked`. */
   writeChunks?(chunks: readonly Uint8Array[]): boolean
-  /** Bytes accepted by `write` that have not been handed to the socket yet. */
+  /** Bytes accepted by `write` that have not been passed to the socket yet. */
   readonly bufferedBytes: number
-  /** Ends the call; without a status, with OK. */
+  /** Ends the call. The default status is OK. */
   end(status?: Status): void
 }
 
-/** Sends a large message in chunks, or joined if the call cannot do that. @returns what `StreamCall.write` does */
+/**
+ * Sends a chunked message, concatenating the chunks if the call lacks `writeChunks`.
+ * @returns see `StreamCall.write`
+ */
 export function writeChunked(call: StreamCall, chunks: readonly Uint8Array[]): boolean {
   return call.writeChunks?.(chunks) ?? call.write(Buffer.concat(chunks))
 }
 
 export interface UnaryMethod {
   readonly kind: 'unary'
-  /** `request` is a view that is valid until the function returns; the answer may come later. */
+  /** `request` is a view that is valid only during the call. The response may be sent later. */
   handle(call: UnaryCall, request: Uint8Array): void
 }
 
@@ -93,7 +97,7 @@ export interface StreamMethod {
   handle(call: StreamCall): void
 }
 
-/** One method and its handler. An error that the handler throws becomes status Unknown. */
+/** A method's handler. A thrown error ends the call with the status that `statusOf` gives it. */
 export type Method = UnaryMethod | StreamMethod
 
 /** Methods by path (`/package.Service/Method`). */

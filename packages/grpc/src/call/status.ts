@@ -20,10 +20,10 @@ export const Code = {
 } as const
 export type Code = (typeof Code)[keyof typeof Code]
 
-/** The outcome of a call. `code` may be any number that the peer sent, not only those of `Code`. */
+/** The outcome of a call. `code` may be any number that the peer sent, including one outside `Code`. */
 export interface Status {
   readonly code: number
   readonly message: string
-  /** Encoded `google.rpc.Status` of the `grpc-status-details-bin` header, when there is one. */
+  /** The encoded `google.rpc.Status` from `grpc-status-details-bin`, if present. */
   readonly details?: Uint8Array
 }

@@ -1,54 +1,56 @@
 /**
- * The way from a client to a server, whatever lies between them: a socket, nothing (both are in one process), or the
- * means of a browser. A method is named by its path (`/package.Service/Method`), and messages are bytes.
+ * The client's interface to a server, whether over a socket, in process, or through a browser's APIs. Methods are
+ * named by path (`/package.Service/Method`), and messages are encoded bytes.
  */
 import type { GrpcError } from './grpc-error.ts'
 import type { Metadata } from './service.ts'
 
 export interface CallOptions {
   readonly metadata?: Metadata
-  /** Milliseconds for the whole call, from now. */
+  /** Timeout for the whole call, in milliseconds from now. */
   readonly deadlineMs?: number
-  /** Ends the call with status Cancelled. */
+  /** Aborting it ends the call with status Cancelled. */
   readonly signal?: AbortSignal
 }
 
-/** Makes calls, each of them once: an error's `unprocessed` says that the server has certainly not seen the call. */
+/** Makes calls without retrying. An error's `unprocessed` flag tells the caller when a retry is safe. */
 export interface Transport {
   /**
-   * Sends one request.
+   * Makes a unary call.
    *
-   * @returns the one answer, which belongs to the caller
+   * @returns the response, which the caller owns
    * @throws GrpcError with the call's status
    */
   unary(path: string, request: Uint8Array, options?: CallOptions): Promise<Uint8Array>
   /**
-   * Opens a stream, and waits until messages can be sent.
+   * Opens a streaming call, and resolves when messages can be sent.
    *
-   * @param listener may be called before this resolves
-   * @throws GrpcError when `signal` aborts, or the transport is closed, before the stream is open
+   * @param listener may be called before the promise resolves
+   * @throws GrpcError if `signal` aborts or the transport closes before the stream is open
    */
   stream(path: string, listener: StreamListener, options?: CallOptions): Promise<TransportStream>
 }
 
-/** The events of a stream. */
 export interface StreamListener {
-  /** The message is a view, valid until this returns. */
+  /** The message is a view that is valid only during the callback. */
   onMessage(message: Uint8Array): void
   /** `write` may be called again. */
   onDrain(): void
-  /** The last event, which comes once; without an error when the server has ended the stream with OK. */
+  /** The final event, emitted exactly once. `error` is undefined if the status is OK. */
   onEnd(error: GrpcError | undefined): void
 }
 
-/** The caller's side of an open stream. */
+/** The client side of an open streaming call. */
 export interface TransportStream {
-  /** Sends one message, which is copied or sent before this returns. @returns false: send no more until `onDrain` */
+  /**
+   * Sends one message. The buffer may be reused once this returns.
+   * @returns false if the caller should wait for `onDrain`
+   */
   write(message: Uint8Array): boolean
-  /** No more messages follow. */
+  /** Signals that no more messages follow. */
   halfClose(): void
   /** Ends the stream with status Cancelled. */
   cancel(): void
-  /** Stops or restarts the delivery of messages; the server is held back meanwhile. */
+  /** Pauses or resumes the delivery of messages. Backpressure reaches the server while paused. */
   pause(paused: boolean): void
 }

@@ -9,21 +9,22 @@ import type { CallStream, ClientConnection } from './client-connection.ts'
 import { nonGrpcStatus, readResponseHead, resetStatus } from './response-head.ts'
 import type { CallOptions } from '../call/transport.ts'
 
-/** The events of a call. */
 export interface CallListener {
   onHeaders?: ((metadata: Metadata) => void) | undefined
-  /** The message is a view, valid until this returns. */
+  /** The message is a view that is valid only during the callback. */
   onMessage?: ((message: Uint8Array) => void) | undefined
   /** `write` may be called again. */
   onDrain?: (() => void) | undefined
-  /** The last event, OK included. `unprocessed`: the server has certainly not seen the call. */
+  /**
+   * The final event, also for status OK. `unprocessed` means that the server is known not to have processed the call.
+   */
   onEnd?: ((status: Status, trailers: Metadata, unprocessed: boolean) => void) | undefined
 }
 
 const CANCELLED: Status = { code: Code.Cancelled, message: 'context canceled' }
 const DEADLINE_EXCEEDED: Status = { code: Code.DeadlineExceeded, message: 'context deadline exceeded' }
 
-/** One call on the client. It waits for a stream while the server allows no more of them. */
+/** A client-side call. It has no stream id while it is queued behind the server's SETTINGS_MAX_CONCURRENT_STREAMS. */
 export class ClientCall extends MessageStream implements CallStream {
   declare readonly connection: ClientConnection
   readonly path: string
@@ -38,9 +39,9 @@ export class ClientCall extends MessageStream implements CallStream {
   readonly #listener: CallListener
   readonly #onAbort: (() => void) | undefined
   #halfClosed = false
-  /** True when the call was half-closed before it had a stream, and before any message. */
+  /** The call was half-closed while it was queued, with no buffered message to carry END_STREAM. */
   #isEndPending = false
-  /** The content of the trailers. */
+  /** The received trailers, kept until all messages have been delivered. */
   #finalStatus: { status: Status; trailers: Metadata } | undefined
 
   constructor(connection: ClientConnection, path: string, options: CallOptions, listener: CallListener) {
@@ -55,13 +56,13 @@ export class ClientCall extends MessageStream implements CallStream {
     }
   }
 
-  /** The call has a stream: its headers are written, and waiting messages may follow. */
+  /** Called once the request headers have been written. Opening the send window releases any buffered messages. */
   onOpened(): void {
     this.connection.sender.addStreamWindow(this, this.connection.sender.initialWindow)
     if (this.#isEndPending) this.connection.sender.endStream(this)
   }
 
-  /** @returns false when the call should send no more until `onDrain` */
+  /** @returns false if the caller should wait for `onDrain` */
   write(bytes: Uint8Array, start: number, end: number): boolean {
     if (this.ended || this.#halfClosed) return true
     const { sender, settings } = this.connection
@@ -75,7 +76,7 @@ export class ClientCall extends MessageStream implements CallStream {
     return sender.message(this, bytes, start, end, false)
   }
 
-  /** Sends the only message of a call and half-closes it. */
+  /** Sends the call's only message, with END_STREAM. */
   writeLast(bytes: Uint8Array): void {
     if (this.ended) return
     if (bytes.length > this.connection.settings.sendBytesMax) this.write(bytes, 0, bytes.length)
@@ -100,7 +101,7 @@ export class ClientCall extends MessageStream implements CallStream {
     return this.pending === undefined ? 0 : this.pending.bytes
   }
 
-  // ---- the answer
+  // ---- response
 
   onHeaderBlock(decoder: HpackDecoder, endStream: boolean): void {
     const { connection } = this
@@ -113,7 +114,7 @@ export class ClientCall extends MessageStream implements CallStream {
       connection.resetStream(this, ErrorCode.ProtocolError)
       return
     }
-    // Informational answers precede the real one (RFC 9113, 8.1).
+    // Skip interim 1xx responses (RFC 9113, 8.1).
     if (!this.hasResponseHeaders && head.httpStatus < 200 && !endStream) return
     const first = !this.hasResponseHeaders
     this.hasResponseHeaders = true
@@ -136,7 +137,7 @@ export class ClientCall extends MessageStream implements CallStream {
     else this.connection.resetStream(this, ErrorCode.ProtocolError)
   }
 
-  /** Trailers overtake nothing: while delivery is paused they wait behind the messages. */
+  /** The status must not overtake messages, so it waits while delivery is paused. */
   #endAfterMessages(status: Status, trailers: Metadata): void {
     this.#finalStatus = { status, trailers }
     this.onRemoteEnd()
@@ -152,7 +153,7 @@ export class ClientCall extends MessageStream implements CallStream {
   }
 
   protected onTruncatedMessage(): void {
-    // A server that fails in the middle of an answer gives the reason in its trailers.
+    // If the server failed in the middle of a message, its status says more than "unexpected EOF".
     if (this.#finalStatus !== undefined && this.#finalStatus.status.code !== Code.Ok) this.onMessagesEnd()
     else this.#stop(TRUNCATED_MESSAGE)
   }
@@ -167,7 +168,7 @@ export class ClientCall extends MessageStream implements CallStream {
         false,
       )
     if (this.localClosed) this.connection.removeStream(this)
-    // The server has answered before it had received everything: it does not need the rest.
+    // The server finished before it had received the whole request, and does not need the rest.
     else this.connection.cancelStream(this, ErrorCode.NoError)
   }
 
@@ -176,7 +177,7 @@ export class ClientCall extends MessageStream implements CallStream {
     if (this.remoteClosed) this.connection.removeStream(this)
   }
 
-  // ---- the end
+  // ---- termination
 
   onReset(code: number, byPeer: boolean): void {
     const refused = byPeer && code === ErrorCode.RefusedStream
@@ -187,7 +188,7 @@ export class ClientCall extends MessageStream implements CallStream {
     this.#end(this.connection.lostStatus, MetadataList.empty, false)
   }
 
-  /** The server will not process this call: it may be sent elsewhere. */
+  /** Ends a call that the server has not processed, and that may therefore be retried elsewhere. */
   refused(status: Status): void {
     this.#end(status, MetadataList.empty, true)
   }
@@ -200,7 +201,7 @@ export class ClientCall extends MessageStream implements CallStream {
     if (!this.ended) this.#listener.onDrain?.()
   }
 
-  /** Ends the call from our side. */
+  /** Ends the call locally, and resets its stream. */
   #stop(status: Status): void {
     if (this.ended) return
     this.connection.abandon(this)

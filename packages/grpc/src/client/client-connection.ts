@@ -17,7 +17,7 @@ import type { KeepaliveProbe } from '../http2/liveness.ts'
 import type { Stream } from '../http2/stream.ts'
 import { dialErrorMessage, handshakeFailed, lostMessage } from './dial-error.ts'
 
-/** The settings and the events that all connections of a client share. */
+/** Settings and callbacks that all connections of a client share. */
 export interface ClientSettings {
   readonly authority: string
   readonly userAgent: string
@@ -27,14 +27,14 @@ export interface ClientSettings {
   readonly sendBytesMax: number
   readonly probe: KeepaliveProbe | undefined
   receivedBytes: number
-  /** The server's SETTINGS have arrived. */
+  /** The server's SETTINGS frame has arrived. */
   onReady(connection: ClientConnection): void
-  /** The connection takes no further calls. */
+  /** The connection accepts no new calls. */
   onUnusable(connection: ClientConnection): void
   forget(connection: ClientConnection): void
 }
 
-/** A call, as its connection drives it. */
+/** What the connection needs from a call. */
 export interface CallStream extends Stream, DeadlineItem {
   readonly path: string
   readonly options: CallOptions
@@ -44,24 +44,24 @@ export interface CallStream extends Stream, DeadlineItem {
   refused(status: Status): void
 }
 
-/** Metadata whose values must not enter compression tables. */
+/** Credentials, which are sent as never-indexed literals (RFC 7541, 7.1.3). */
 const secretNames: ReadonlySet<string> = new Set(['authorization', 'token'])
 
 const FIXED_FIELDS_BYTES = 512
 
-/** An encoded header block. It is valid as long as the encoder's table has the same epoch. */
+/** An encoded header block, valid only while the encoder's table has this epoch. */
 interface CachedBlock {
   readonly epoch: number
   readonly bytes: Buffer
 }
 
-/** Paths whose blocks are remembered. */
+/** The cache holds one block per path, and is cleared when it is full. */
 const CACHED_BLOCKS_MAX = 256
 
-/** The client's end of a connection. */
+/** The client side of a connection. */
 export class ClientConnection extends FramedConnection<CallStream> {
   readonly settings: ClientSettings
-  /** The status for calls that the loss of the connection ends. */
+  /** The status that open calls get when the connection closes. */
   lostStatus: Status = { code: Code.Unavailable, message: 'error reading from server: EOF' }
   #lossKnown = false
   readonly #scheme: string
@@ -72,7 +72,7 @@ export class ClientConnection extends FramedConnection<CallStream> {
   #nextId = 1
   #usable = true
   #scratch = Buffer.alloc(1024)
-  /** A server opens no streams. */
+  /** Server push is disabled, so the server initiates no streams. */
   protected readonly lastProcessedId = 0
   protected readonly withholdsWindow = false
 
@@ -95,7 +95,7 @@ export class ClientConnection extends FramedConnection<CallStream> {
     socket.destroy()
   }
 
-  /** True while new calls may be opened. */
+  /** Whether new calls may be opened. */
   get usable(): boolean {
     return this.#usable && !this.closed
   }
@@ -127,7 +127,10 @@ export class ClientConnection extends FramedConnection<CallStream> {
     call.onOpened()
   }
 
-  /** Writes a request's header block into the scratch buffer; returns its length, or -1 if the server forbids it. */
+  /**
+   * Encodes the request headers into the scratch buffer. Returns their length, or -1 if they may exceed the server's
+   * SETTINGS_MAX_HEADER_LIST_SIZE.
+   */
   #writeRequestHead(call: CallStream): number {
     const { metadata } = call.options
     const extra = this.#metadataBytes(metadata)
@@ -173,7 +176,7 @@ export class ClientConnection extends FramedConnection<CallStream> {
     at = encoder.write(out, at, 'content-type', 'application/grpc')
     at = encoder.write(out, at, 'user-agent', this.settings.userAgent)
     at = encoder.write(out, at, 'te', 'trailers')
-    // A block that has changed the table would mean something else the second time.
+    // A block that modifies the dynamic table cannot be reused.
     if (epoch === encoder.table.epoch) this.#addToCache(path, epoch, out, from, at)
     return at
   }
@@ -183,7 +186,7 @@ export class ClientConnection extends FramedConnection<CallStream> {
     this.#cache.set(path, { epoch, bytes: Buffer.from(out.subarray(from, to)) })
   }
 
-  /** Ends the stream of a call, or its wait for a stream. */
+  /** Resets a call's stream. A call that is still queued only has its buffered messages discarded. */
   abandon(call: CallStream): void {
     if (call.id !== 0) this.cancelStream(call, ErrorCode.Cancel)
     else this.sender.forget(call)
@@ -201,7 +204,7 @@ export class ClientConnection extends FramedConnection<CallStream> {
     this.settings.onReady(this)
   }
 
-  // ---- answers
+  // ---- responses
 
   protected onHeaderBlock(
     streamId: number,
@@ -264,9 +267,9 @@ export class ClientConnection extends FramedConnection<CallStream> {
     this.settings.onUnusable(this)
   }
 
-  // ---- the end
+  // ---- shutdown
 
-  /** Closes the connection and ends all its calls. */
+  /** Closes the connection, and cancels all its calls. */
   shutDown(): void {
     this.#lossKnown = true
     this.lostStatus = { code: Code.Cancelled, message: 'grpc: the client connection is closing' }
@@ -289,7 +292,7 @@ export class ClientConnection extends FramedConnection<CallStream> {
     this.#refuseWaiting(this.lostStatus)
   }
 
-  /** @returns undefined when the status of the loss is already known */
+  /** @returns undefined if `lostStatus` is already correct */
   #lostMessage(reason: string, cause: Error | undefined): string | undefined {
     if (cause !== undefined) return this.handshaken ? lostMessage(cause) : dialErrorMessage(cause)
     if (this.#lossKnown || (this.handshaken && reason === 'EOF')) return undefined

@@ -1,4 +1,4 @@
-/** The client's side of gRPC: one server, one connection, no repetitions. */
+/** The gRPC client: one server, one connection, no retries. */
 import type { Socket } from 'node:net'
 import { DeadlineWheel } from '../call/deadline-wheel.ts'
 import { GrpcError } from '../call/grpc-error.ts'
@@ -16,18 +16,18 @@ import { type CallListener, ClientCall } from './client-call.ts'
 import { ClientConnection, type ClientSettings } from './client-connection.ts'
 import type { CallOptions } from '../call/transport.ts'
 
-/** Pings that find out whether a silent server is still there. */
+/** Keepalive pings, which detect an unresponsive server. */
 export interface ClientKeepalive {
-  /** Silence after which the client pings. */
+  /** Idle time after which the client pings. */
   readonly intervalMs: number
-  /** Time for the answer; without one the connection is closed. */
+  /** The connection is closed if the server does not respond to a ping within this time. */
   readonly timeoutMs: number
-  /** Pings also while no call is open. Default: false. */
+  /** Whether to ping while no call is open. Default: false. */
   readonly permitWithoutStream?: boolean
 }
 
 export interface GrpcClientOptions {
-  /** Makes a socket to the server; it may still be connecting. A TLS socket must offer ALPN `h2`. */
+  /** Creates a socket to the server, which may still be connecting. A TLS socket must offer ALPN `h2`. */
   readonly connect: () => Socket
   /** `:authority` of every call: host and port. */
   readonly authority: string
@@ -37,38 +37,43 @@ export interface GrpcClientOptions {
   readonly maxSendMessageBytes?: number
   readonly userAgent?: string
   readonly keepalive?: ClientKeepalive
-  /** Replaces single limits. */
+  /** Overrides for `clientLimits`. */
   readonly limits?: Partial<Limits>
 }
 
-/** A call that streams in at least one direction. Handlers may be set until the next turn of the event loop. */
+/** A streaming call. Set the handlers synchronously after opening it. */
 export interface ClientStream {
   onHeaders: ((metadata: Metadata) => void) | undefined
-  /** The message is a view, valid until the handler returns. */
+  /** The message is a view that is valid only during the callback. */
   onMessage: ((message: Uint8Array) => void) | undefined
   /** `write` may be called again. */
   onDrain: (() => void) | undefined
-  /** The last event, also after success (status OK). `unprocessed`: the server has certainly not seen the call. */
+  /**
+   * The final event, also for status OK. `unprocessed` means that the server is known not to have processed the call.
+   */
   onEnd: ((status: Status, trailers: Metadata, unprocessed: boolean) => void) | undefined
-  /** Sends one message, which is copied or sent before this returns. @returns false: send no more until `onDrain` */
+  /**
+   * Sends one message. The buffer may be reused once this returns.
+   * @returns false if the caller should wait for `onDrain`
+   */
   write(bytes: Uint8Array, start?: number, end?: number): boolean
-  /** No more messages follow. */
+  /** Signals that no more messages follow. */
   halfClose(): void
   /** Ends the call with status Cancelled. */
   cancel(): void
-  /** Stops or restarts the delivery of messages; flow control holds the server back meanwhile. */
+  /** Pauses or resumes the delivery of messages. Flow control holds the server back while paused. */
   pause(paused: boolean): void
   readonly bufferedBytes: number
 }
 
 const USER_AGENT = 'grpc-node-etcd-ts'
 
-/** One timer for the calls of all clients. */
+/** Shared by all clients, so that the process has a single deadline timer. */
 const deadlines = new DeadlineWheel()
 
 /**
- * Calls one server over one connection. The first call makes the connection, and so does the first one after a loss.
- * The client repeats no call; the caller may, when the error says `unprocessed`.
+ * Calls one server over one connection, which is opened on demand and reopened by the first call after a failure. The
+ * client never retries; the caller may if the error is marked `unprocessed`.
  */
 export class GrpcClient {
   readonly #settings: ClientSettings
@@ -110,14 +115,14 @@ export class GrpcClient {
     return this.#settings.authority
   }
 
-  /** True while there is a connection on which the server has sent its greeting. */
+  /** True while a usable connection has received the server's preface. */
   get connected(): boolean {
     return this.#connection?.usable === true && this.#connection.handshaken
   }
 
   /**
-   * Makes the connection, unless there is one.
-   * @throws GrpcError Unavailable when it cannot be made
+   * Connects, unless already connected.
+   * @throws GrpcError Unavailable if the connection fails
    */
   connect(): Promise<void> {
     return new Promise((resolve, reject) => {
@@ -129,7 +134,7 @@ export class GrpcClient {
   }
 
   /**
-   * Sends one request and resolves with its one answer (a copy).
+   * Makes a unary call, and resolves with a copy of the response.
    * @throws GrpcError with the call's status
    */
   unary(path: string, request: Uint8Array, options: CallOptions = {}): Promise<Uint8Array> {
@@ -139,14 +144,14 @@ export class GrpcClient {
     })
   }
 
-  /** Opens a streaming call. Its failures, even immediate ones, come through `onEnd` in a later turn. */
+  /** Opens a streaming call. Never throws: even an immediate failure is reported asynchronously through `onEnd`. */
   stream(path: string, options: CallOptions = {}): ClientStream {
     const stream = new OpenStream()
     stream.call = this.#open(path, options, stream)
     return stream
   }
 
-  /** Ends every call with status Cancelled, and the connection. */
+  /** Closes the connection, and ends its calls with status Cancelled. */
   close(): void {
     this.#closed = true
     this.#connection?.shutDown()
@@ -195,7 +200,7 @@ function closedError(): GrpcError {
   return new GrpcError(Code.Cancelled, 'grpc: the client connection is closing', { unprocessed: true })
 }
 
-/** The status of a call that ends before it begins. */
+/** The status of a call that is cancelled or expired before it starts. */
 function earlyStatus(options: CallOptions): Status | undefined {
   if (options.signal?.aborted === true) return { code: Code.Cancelled, message: 'context canceled' }
   if (options.deadlineMs !== undefined && options.deadlineMs <= 0)
@@ -203,7 +208,7 @@ function earlyStatus(options: CallOptions): Status | undefined {
   return undefined
 }
 
-/** Turns a call into a promise. */
+/** Adapts the events of a unary call to a promise. */
 class UnaryListener implements CallListener {
   readonly #resolve: (response: Uint8Array) => void
   readonly #reject: (error: GrpcError) => void

@@ -24,7 +24,7 @@ for (const { name, error, text } of [
     text: 'connection error: desc = "transport: authentication handshake failed: tls: failed to verify certificate: x509: certificate signed by unknown authority"',
   },
   {
-    name: 'a certificate that the server refuses',
+    name: 'a certificate that the server rejects',
     error: {
       code: 'ERR_SSL_SSLV3_ALERT_BAD_CERTIFICATE',
       message:
@@ -42,7 +42,7 @@ for (const { name, error, text } of [
     text: 'connection error: desc = "transport: authentication handshake failed: tls: first record does not look like a TLS handshake"',
   },
   {
-    name: 'a connection cut before the greeting',
+    name: 'a connection cut before the preface',
     error: { code: 'ECONNRESET', syscall: 'read' },
     text: 'connection error: desc = "error reading server preface: connection reset by peer"',
   },

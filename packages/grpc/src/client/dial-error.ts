@@ -1,4 +1,4 @@
-/** Errors of sockets in the words of grpc-go, which etcd's users and their logs know. */
+/** Formats socket errors as grpc-go does, because etcd's users search their logs for those texts. */
 import { CERTIFICATE_REJECTED, firstAttempt, systemTexts } from '@etcd-ts/platform/error-texts'
 import { handshakeErrorText } from './handshake-error.ts'
 
@@ -10,13 +10,13 @@ interface SocketError extends Error {
   readonly hostname?: string
 }
 
-/** The message, in grpc-go's words, of a connection that could not be made. */
+/** The status message for a failed connection attempt. */
 export function dialErrorMessage(failure: SocketError): string {
   const error: SocketError = firstAttempt(failure)
   const { code = '', syscall, address, port, hostname } = error
   if (code === CERTIFICATE_REJECTED)
     return handshakeFailed(`tls: failed to verify certificate: ${error.message}`)
-  // A handshake that fails while the greeting is being written has the code EPROTO.
+  // Node reports EPROTO if the TLS handshake fails while the preface is being written.
   if (code.startsWith('ERR_TLS') || code.startsWith('ERR_SSL') || code === 'EPROTO')
     return handshakeFailed(handshakeErrorText(error) ?? error.message)
   if (syscall === 'getaddrinfo') return dialing(`dial tcp: lookup ${hostname ?? ''}: no such host`)
@@ -32,7 +32,7 @@ export function dialErrorMessage(failure: SocketError): string {
   return `connection error: desc = "error reading server preface: ${text}"`
 }
 
-/** The message of a connection that was made and then lost. */
+/** The status message for an established connection that has failed. */
 export function lostMessage(error: SocketError): string {
   return `error reading from server: ${systemTexts[error.code ?? ''] ?? error.message}`
 }

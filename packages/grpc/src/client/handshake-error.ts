@@ -1,4 +1,4 @@
-/** Why TLS handshakes fail, in Go's words, which are what people look for in logs. */
+/** Formats TLS handshake failures as Go does, because etcd's users search their logs for those texts. */
 
 /** TLS alerts (RFC 8446 section 6.2). */
 const alerts: Readonly<Record<number, string>> = {
@@ -17,14 +17,14 @@ const alerts: Readonly<Record<number, string>> = {
   120: 'no application protocol',
 }
 
-/** The text for an alert that the other side of a TLS connection sent; undefined for all other errors. */
+/** Go's text for a TLS alert from the peer, or undefined for any other error. */
 export function alertText(error: Error): string | undefined {
   const [, number] = /SSL alert number (\d+)/.exec(error.message) ?? []
   const text = alerts[Number(number)]
   return text && `remote error: tls: ${text}`
 }
 
-/** The text for an alert, or for another side that has left or does not speak TLS; undefined for all other errors. */
+/** Go's text for a TLS alert, a disconnect, or a peer that does not speak TLS. Undefined for any other error. */
 export function handshakeErrorText(error: Error): string | undefined {
   if (error.message === 'socket hang up') return 'EOF'
   const isPlain = /wrong version number|http request/.test(error.message)

@@ -5,19 +5,19 @@ import { Code, type Status } from '../call/status.ts'
 import { ErrorCode, errorCodeName } from '../http2/frames.ts'
 import { type HeaderField, isPseudo, Kind } from '../http2/hpack/header-field.ts'
 
-/** A header block of an answer: its headers, its trailers, or both in one. */
+/** A parsed response header block: Response-Headers, Trailers or Trailers-Only. */
 export interface ResponseHead {
   /** `:status`; 0 in trailers. */
   readonly httpStatus: number
   readonly isGrpc: boolean
   readonly contentType: string
   readonly encoding: string
-  /** Read from `grpc-status` and the headers that go with it; undefined without them. */
+  /** From `grpc-status`, `grpc-message` and `grpc-status-details-bin`. Undefined without `grpc-status`. */
   readonly status: Status | undefined
   readonly metadata: MetadataList
 }
 
-/** @returns undefined when the block violates HTTP/2 */
+/** @returns undefined if the block is malformed (RFC 9113, 8.1.1) */
 export function readResponseHead(
   fields: readonly HeaderField[],
   count: number,
@@ -80,7 +80,7 @@ const httpCodes: Readonly<Record<number, number>> = {
   504: Code.Unavailable,
 }
 
-/** The status for an answer that is not gRPC, in grpc-go's words. */
+/** The status for a non-gRPC response, with gRPC's mapping of HTTP status codes and grpc-go's message. */
 export function nonGrpcStatus(head: ResponseHead): Status {
   const parts: string[] = []
   if (head.httpStatus !== 200)
@@ -102,7 +102,7 @@ const resetCodes: Readonly<Record<number, number>> = {
   [ErrorCode.InadequateSecurity]: Code.PermissionDenied,
 }
 
-/** The status for a stream that the server has reset. */
+/** The status for a stream that was reset with `errorCode`. */
 export function resetStatus(errorCode: number): Status {
   return {
     code: resetCodes[errorCode] ?? Code.Internal,

@@ -1,16 +1,17 @@
 import { Fifo } from './fifo.ts'
 
-/** A stream whose unfinished message needs a larger window than streams have. */
+/** A stream whose incomplete message is larger than its receive window. */
 export interface WindowWaiter {
-  /** Bytes still wanted; 0 when the message or the stream has ended. */
+  /** Additional window that the message needs; 0 once the message or the stream has ended. */
   readonly neededWindow: number
-  /** The wanted bytes have been reserved: give them to the peer. */
+  /** The window has been reserved, and the stream should grant it to the peer. */
   onWindowReserved(bytes: number): void
 }
 
 /**
- * Bounds the windows that one connection promises to large unfinished messages. Messages that do not fit wait in
- * order until earlier ones are complete. A single message always fits.
+ * Bounds the extra window that one connection grants to large incomplete messages. Requests that do not fit wait in
+ * FIFO order for earlier messages to complete. A request always fits when nothing is reserved, so the queue cannot
+ * deadlock.
  */
 export class AssemblyBudget {
   readonly #bytesMax: number

@@ -1,14 +1,13 @@
 /**
- * An HTTP/2 connection, at either end: its streams, the flow control of both directions, and its end.
- * `framed-connection.ts` acts on the frames that it receives.
+ * The state that client and server connections share: streams, flow control in both directions, and shutdown.
+ * `framed-connection.ts` handles the received frames.
  *
- * A connection goes through these states:
- * - greeting: `handshaken` is false. Only SETTINGS may come.
- * - open: streams come and go.
- * - leaving: open calls end, and no further one begins. Each end has this state in its own form: `#draining` in a
- *   server, not `usable` in a client.
- * - closed: `closed` is true. All streams have ended, and nothing is read or written any more. The socket may live on
- *   until the peer has received our last bytes.
+ * A connection moves through these states:
+ * - preface: `handshaken` is false, and only SETTINGS is accepted.
+ * - open: streams may be created.
+ * - draining: open streams finish, and no new one starts. This is `#draining` in a server and `!usable` in a client.
+ * - closed: `closed` is true. All streams have ended, and no frame is read or written. The socket may linger until
+ *   the peer has received our last bytes.
  */
 import type { Socket } from 'node:net'
 import { AscendingMap } from '@etcd-ts/platform/ascending-map'
@@ -28,14 +27,14 @@ import type { Sweepable } from './sweeper.ts'
 
 const KEEPALIVE_PING = Buffer.from('alive\0\0\0', 'latin1')
 
-/** The reasons for giving up a connection; the second in grpc-go's words. */
+/** Why a connection is closed. The second text is grpc-go's. */
 const closeReasons = {
-  'handshake timeout': 'no HTTP/2 greeting in time',
+  'handshake timeout': 'timed out waiting for the HTTP/2 preface',
   'ping timeout': 'keepalive ping failed to receive ACK within timeout',
-  stalled: 'the other end does not read',
+  stalled: 'the peer has stopped reading',
 } as const
 
-/** Errors have the scope and code of RFC 9113: `fail` ends the connection, `resetStream` one stream. */
+/** `fail` raises a connection error and `resetStream` a stream error, with the scopes and codes of RFC 9113, 5.4. */
 export abstract class Connection<S extends Stream = Stream> implements Sweepable {
   readonly socket: Socket
   readonly limits: Limits
@@ -45,27 +44,30 @@ export abstract class Connection<S extends Stream = Stream> implements Sweepable
   readonly assembly: AssemblyBudget
   readonly streams = new AscendingMap<S>()
   closed = false
-  /** The peer's SETTINGS have arrived. */
+  /** The peer's first SETTINGS frame has arrived. */
   handshaken = false
-  /** Bytes that streams store: parts of unfinished messages, and bodies that nobody has read yet. */
+  /** Received bytes that streams are buffering: incomplete messages, and bodies that have not been consumed. */
   assemblyBytes = 0
 
-  /** Streams that we have reset. The peer may go on sending until it knows. */
+  /**
+   * Streams that we have reset. Frames that the peer sent before it saw the RST_STREAM must be tolerated (RFC 9113,
+   * 5.1).
+   */
   protected readonly resetIds = new IdRing()
-  /** Streams that ended by themselves. */
+  /** Streams that closed normally, or that the peer reset. */
   protected readonly endedIds = new IdRing()
   protected readonly liveness: Liveness
-  /** What the peer may send on all streams together... */
+  /** The connection's receive window. */
   protected receiveWindow: number
-  /** ...and the bytes taken off it that have not been given back yet. */
+  /** Bytes deducted from `receiveWindow` that no WINDOW_UPDATE has returned yet. */
   protected consumedWindow = 0
-  /** When the frames that are being handled were read. */
+  /** When the frames now being processed were read from the socket. */
   protected readAtMs = 0
-  /** The stream of the newest DATA or HEADERS frame. */
+  /** Caches the last lookup, because consecutive frames usually belong to one stream. */
   #lastStream: S | undefined
   #lingerUntilMs = 0
 
-  /** @param budget the memory for what waits for the peer, if it has one */
+  /** @param budget accounts for this connection's buffered output, if given */
   constructor(socket: Socket, limits: Limits, probe: KeepaliveProbe | undefined, budget?: ResponseBudget) {
     this.socket = socket
     this.limits = limits
@@ -85,24 +87,26 @@ export abstract class Connection<S extends Stream = Stream> implements Sweepable
     })
   }
 
-  /** A stream has left the map. */
+  /** Called after a stream has been removed from `streams`. */
   protected abstract onStreamRemoved(stream: Stream): void
   protected abstract onSocketClosed(): void
-  /** The id for a GOAWAY: the last stream of the peer that was, or may have been, acted on. */
+  /**
+   * The Last-Stream-ID for a GOAWAY: the highest peer-initiated stream that may have been processed (RFC 9113, 6.8).
+   */
   protected abstract readonly lastProcessedId: number
-  /** True while the peer should be held back: then the connection's window is not refilled. */
+  /** While true, the connection window is not replenished, which applies backpressure to the peer. */
   protected abstract readonly withholdsWindow: boolean
 
-  /** Charges the peer; closes the connection and returns false when it cannot pay. */
+  /** Charges the peer's flood balance. If that is exhausted, closes the connection and returns false. */
   protected charge(cost: number, balance = this.guard.frames): boolean {
     if (balance.spend(cost)) return true
     this.fail(ErrorCode.EnhanceYourCalm, 'too many frames without work')
     return false
   }
 
-  // ---- windows
+  // ---- flow control
 
-  /** Gives the connection's window back, in large steps. */
+  /** Returns consumed bytes to the peer, in batches of at least a quarter of the connection window. */
   protected returnWindow(): void {
     const owed = this.consumedWindow
     if (owed < this.limits.connectionWindowBytes / 4 || this.withholdsWindow || this.closed) return
@@ -111,14 +115,17 @@ export abstract class Connection<S extends Stream = Stream> implements Sweepable
     writeWindowUpdate(this.output, 0, owed)
   }
 
-  /** Lets the peer send `bytes` more on a stream. */
+  /** Raises a stream's receive window by `bytes`. */
   grantWindow(stream: Stream, bytes: number): void {
     if (this.closed) return
     stream.receiveWindow += bytes
     writeWindowUpdate(this.output, stream.id, bytes)
   }
 
-  /** Counts bytes that `stream` stores. Resets it, and returns false, when the connection stores too many. */
+  /**
+   * Accounts for bytes that `stream` buffers. If they exceed the connection's limit, resets the stream and returns
+   * false.
+   */
   store(stream: Stream, bytes: number): boolean {
     if (this.assemblyBytes + bytes > this.limits.assemblyBytesMax) {
       this.resetStream(stream, ErrorCode.EnhanceYourCalm)
@@ -149,7 +156,7 @@ export abstract class Connection<S extends Stream = Stream> implements Sweepable
     return this.streams.take(stream.id) !== undefined
   }
 
-  /** Forgets a stream whose halves are both closed. */
+  /** Removes a stream that is closed in both directions. */
   removeStream(stream: Stream): void {
     if (!this.#drop(stream)) return
     this.endedIds.add(stream.id)
@@ -163,14 +170,14 @@ export abstract class Connection<S extends Stream = Stream> implements Sweepable
     if (this.#drop(stream)) this.onStreamRemoved(stream)
   }
 
-  /** Ends a stream because of an error of the peer. */
+  /** Raises a stream error (RFC 9113, 5.4.2), and charges the peer for it. */
   resetStream(stream: Stream, code: number): void {
     this.#reset(stream, code)
     stream.onReset(code, false)
     this.charge(FloodCost.streamError)
   }
 
-  /** Ends a stream that we no longer need. */
+  /** Resets a stream that we no longer need. The peer is not at fault, and earns credit for its frames in flight. */
   cancelStream(stream: Stream, code: number): void {
     this.guard.frames.earn(FloodCredit.earlyEnd)
     this.#reset(stream, code)
@@ -188,9 +195,9 @@ export abstract class Connection<S extends Stream = Stream> implements Sweepable
     writeRstStream(this.output, streamId, code)
   }
 
-  // ---- the end
+  // ---- shutdown
 
-  /** Ends the connection because of an error of the peer, with a GOAWAY that says which. */
+  /** Raises a connection error (RFC 9113, 5.4.1): sends GOAWAY with `code` and `text`, then closes. */
   fail(code: number, text: string): void {
     if (this.closed) return
     writeGoAway(this.output, this.lastProcessedId, code, text)
@@ -198,8 +205,8 @@ export abstract class Connection<S extends Stream = Stream> implements Sweepable
   }
 
   /**
-   * Sends what is written, then closes. Bytes that still arrive are read and dropped: unread ones would make the
-   * kernel send a reset, which can destroy our last frames.
+   * Flushes the output, then closes. Incoming bytes are still read and discarded: unread data would make the kernel
+   * send a TCP RST, which can discard our last frames at the peer.
    */
   protected finish(reason: string): void {
     if (this.closed) return
@@ -210,7 +217,7 @@ export abstract class Connection<S extends Stream = Stream> implements Sweepable
     this.socket.end()
   }
 
-  /** The connection cannot be used any more: ends its streams. */
+  /** Marks the connection as closed, and fails all its streams. */
   lost(reason: string, _cause?: Error): void {
     if (this.closed) return
     this.closed = true
@@ -245,7 +252,7 @@ export abstract class Connection<S extends Stream = Stream> implements Sweepable
       if (stream.pending !== undefined && stream.pending.movedAtMs <= before) this.onStalled(stream)
   }
 
-  /** The peer takes nothing of what waits for it on a stream. */
+  /** Called when a stream's buffered output has made no progress within the stall timeout. */
   protected onStalled(stream: S): void {
     this.resetStream(stream, ErrorCode.InternalError)
   }

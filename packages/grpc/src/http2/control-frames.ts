@@ -1,10 +1,10 @@
-/** Writes the frames that belong to the connection, or that end a stream. */
+/** Encoders for the frames that carry neither headers nor data. */
 import { FRAME_HEADER_BYTES, FrameType, Flag, writeFrameHeader, writeUint32 } from './frames.ts'
 import type { Output } from './output.ts'
 
 export const PING_BYTES = 8
 
-/** A setting, as a frame has it. */
+/** One parameter of a SETTINGS frame. */
 export type SettingPair = readonly [id: number, value: number]
 const SETTING_BYTES = 6
 

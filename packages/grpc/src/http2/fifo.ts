@@ -1,4 +1,4 @@
-/** A first-in, first-out queue on one array; taking is O(1) on average. */
+/** An array-backed FIFO queue with amortized O(1) `shift`. */
 export class Fifo<T> {
   #items: (T | undefined)[] = []
   #head = 0

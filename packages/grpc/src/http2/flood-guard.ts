@@ -1,26 +1,30 @@
 import { FloodCredit, type Limits } from './limits.ts'
 
 /**
- * Bounds the frames that cost a peer nothing and us something: resets, pings, settings, empty frames. Each peer has a
- * balance of credits. Such frames are paid from it; time, its calls and our responses fill it up again. A peer that has
- * spent its balance is flooding.
+ * Rate-limits frames that are cheap to send but cost us work: RST_STREAM, PING, SETTINGS, empty DATA (RFC 9113,
+ * 10.5). Each connection pays for them from a token bucket that is refilled by time, by its calls and by our
+ * responses. An empty bucket closes the connection with ENHANCE_YOUR_CALM.
  */
 export class FloodGuard {
   readonly frames: Balance
-  /** Counts calls that are cancelled as soon as they arrive. It is separate, so that opening a call cannot pay for its reset. */
+  /**
+   * Counts streams that are reset right after opening. A separate bucket, so that opening a stream cannot pay for
+   * resetting it.
+   */
   readonly rapidResets: Balance
-  /** Frames of answers sent so far. */
+  /** Response frames sent so far. */
   responseFrames = 0
 
   constructor(limits: Limits) {
-    // All streams may end at the same moment, and what the peer sends in return arrives only after the last of them.
+    // All streams may close together, and the frames that the peer sends in reaction arrive only after the last has
+    // closed. The bucket must be able to hold the credit for all of them.
     const creditPerStream = FloodCredit.call + FloodCredit.responseFrame + FloodCredit.earlyEnd
     const earnedMax = limits.floodCreditMax + limits.streamsMax * creditPerStream
     this.frames = new Balance(limits.floodCreditMax, limits.floodCreditPerSecond, earnedMax)
     this.rapidResets = new Balance(limits.rapidResetsMax, limits.rapidResetsPerSecond, limits.rapidResetsMax)
   }
 
-  /** Called for every frame of an answer. */
+  /** Called for every response frame. */
   earn(): void {
     this.responseFrames++
     this.frames.earn(FloodCredit.responseFrame)
@@ -37,8 +41,8 @@ export class Balance {
   #refilledAtMs = performance.now()
 
   /**
-   * @param refillMax the credit at the start, and the most that time restores
-   * @param earnedMax the most that `earn` accumulates
+   * @param refillMax the initial credit, and the cap for refilling by time
+   * @param earnedMax the cap for `earn`
    */
   constructor(refillMax: number, perSecond: number, earnedMax: number) {
     this.#refillMax = refillMax
@@ -51,7 +55,7 @@ export class Balance {
     if (this.#credit < this.#earnedMax) this.#credit += credit
   }
 
-  /** Returns false when the peer cannot pay `cost`. */
+  /** Returns false if the bucket holds less than `cost`. */
   spend(cost: number): boolean {
     this.#credit -= cost
     return this.#credit >= 0 || this.#refill()

@@ -1,18 +1,18 @@
 import { FRAME_HEADER_BYTES, FRAME_PAYLOAD_MAX, PREFACE, readUint32 } from './frames.ts'
 
-/** Receives the frames that a reader has found. */
+/** Receives the frames that a `FrameReader` parses. */
 export interface FrameSink {
-  /** True once no further frame is wanted. */
+  /** When true, the reader stops delivering frames. */
   readonly closed: boolean
-  /** One whole frame with its payload in `buffer[start, end)`, valid until this returns. */
+  /** A complete frame. Its payload is `buffer[start, end)`, valid only during the call. */
   onFrame(buffer: Buffer, start: number, end: number, type: number, flags: number, streamId: number): void
-  /** A frame longer than we have allowed. */
+  /** A frame exceeds our SETTINGS_MAX_FRAME_SIZE. */
   onOversizedFrame(): void
-  /** The first bytes are not HTTP/2's. */
+  /** The connection does not start with the client preface. */
   onBadPreface(): void
 }
 
-/** Cuts the bytes of a connection into frames. Only a frame that arrives in several reads is copied. */
+/** Splits a byte stream into frames. A frame is copied only if it spans several reads. */
 export class FrameReader {
   readonly #sink: FrameSink
   #prefaceLeft: number
@@ -61,7 +61,7 @@ export class FrameReader {
     return taken
   }
 
-  /** Keeps the beginning of a frame whose end has not arrived. */
+  /** Buffers the start of an incomplete frame. */
   #keep(chunk: Buffer, at: number): void {
     this.#headerBytes = chunk.copy(this.#header, 0, at)
     if (this.#headerBytes < FRAME_HEADER_BYTES) return
@@ -73,7 +73,7 @@ export class FrameReader {
     return (this.#header[0]! << 16) | (this.#header[1]! << 8) | this.#header[2]!
   }
 
-  /** Continues the kept frame; returns the offset in `chunk` where the next one begins. */
+  /** Continues the buffered frame. Returns the offset in `chunk` of the next frame. */
   #completeFrame(chunk: Buffer, at: number): number {
     if (this.#headerBytes < FRAME_HEADER_BYTES) {
       const copied = chunk.copy(this.#header, this.#headerBytes, at)

@@ -1,4 +1,4 @@
-/** Acts on each received frame, at either end of a connection. */
+/** Validates and dispatches received frames (RFC 9113, section 6), for both clients and servers. */
 import type { Socket } from 'node:net'
 import type { ResponseBudget } from './response-budget.ts'
 import { Connection } from './connection.ts'
@@ -35,7 +35,7 @@ const SETTING_BYTES = 6
 const MAX_FRAME_SIZE_LIMIT = 0xff_ffff
 const STREAM_ID_BITS = 0x7fff_ffff
 
-/** A connection that reads and checks frames. Only the meaning of header blocks is left to its two subclasses. */
+/** The receiving half of a connection. The client and server subclasses interpret the header blocks. */
 export abstract class FramedConnection<S extends Stream = Stream> extends Connection<S> implements FrameSink {
   /** SETTINGS_MAX_HEADER_LIST_SIZE of the peer. */
   peerHeaderListMax = Infinity
@@ -60,12 +60,13 @@ export abstract class FramedConnection<S extends Stream = Stream> extends Connec
     this.#reader = new FrameReader(this, isServer)
     this.output.onDrain = () => this.#onDrain()
     socket.on('data', (chunk: Buffer) => this.#onBytes(chunk))
-    // A socket that was sniffed has been paused.
+    // `sniff` leaves the socket paused.
     socket.resume()
   }
 
   /**
-   * A complete header block. `endStream` is the flag of its HEADERS frame; `selfDependent` marks an invalid priority.
+   * Receives a complete header block. `endStream` is the flag of its HEADERS frame; `selfDependent` means that its
+   * priority names the stream itself, which is a stream error.
    */
   protected abstract onHeaderBlock(
     streamId: number,
@@ -80,12 +81,12 @@ export abstract class FramedConnection<S extends Stream = Stream> extends Connec
   protected abstract onGoAway(lastStreamId: number, code: number, debug: string): void
   protected abstract onPing(): void
   protected abstract onPingAck(payload: Buffer): void
-  /** Fewer bytes wait for the peer. */
+  /** Called when buffered output may have shrunk. */
   protected abstract onOutputDrained(): void
-  /** True for a stream that neither side has opened. */
+  /** Whether the stream is in the idle state: neither endpoint has opened it. */
   protected abstract isIdle(streamId: number): boolean
 
-  /** Writes our first frames: SETTINGS, and the connection's window. */
+  /** Writes our connection preface (RFC 9113, 3.4), and raises the connection window from its default. */
   protected writeOpening(settings: readonly SettingPair[]): void {
     const { output } = this
     if (!this.#isServer) {
@@ -102,7 +103,7 @@ export abstract class FramedConnection<S extends Stream = Stream> extends Connec
     this.liveness.hasRead = true
     this.readAtMs = Math.floor(performance.now())
     this.#reader.push(chunk)
-    // Only a server pauses: two ends that both wait for the other to read would wait for ever.
+    // Only the server stops reading. If both endpoints did, each could wait for the other forever.
     if (this.#isServer && this.output.backlogBytes > this.limits.socketBacklogBytesMax) this.#pauseReading()
   }
 
@@ -176,7 +177,7 @@ export abstract class FramedConnection<S extends Stream = Stream> extends Connec
     }
   }
 
-  // ---- DATA and windows
+  // ---- DATA and WINDOW_UPDATE
 
   #onData(buffer: Buffer, start: number, end: number, flags: number, streamId: number): void {
     if (streamId === 0) return this.fail(ErrorCode.ProtocolError, 'DATA on stream 0')
@@ -204,7 +205,7 @@ export abstract class FramedConnection<S extends Stream = Stream> extends Connec
       if (stream.contentLeft < 0 || (endStream && stream.contentLeft > 0))
         return this.resetStream(stream, ErrorCode.ProtocolError)
     }
-    // Set before the payload is read, so that an immediate answer need not reset the stream.
+    // Set before the payload is delivered, so that a synchronous response does not have to reset the stream.
     stream.remoteClosed = endStream
     if (end > start) stream.onData(buffer, start, end)
     else if (!endStream) this.charge(FloodCost.emptyData)
@@ -217,7 +218,8 @@ export abstract class FramedConnection<S extends Stream = Stream> extends Connec
   #onDataWithoutStream(streamId: number, payloadBytes: number): void {
     if (this.isIdle(streamId)) return this.fail(ErrorCode.ProtocolError, 'DATA on an idle stream')
     const isViolation = this.endedIds.has(streamId) && !this.resetIds.has(streamId)
-    // A whole window of messages may be under way when we reset a stream. Dropping them is less work than serving them.
+    // A full window of messages may be in flight when we reset a stream. Discarding them is cheaper than serving
+    // them, so they are not charged.
     if (!isViolation && payloadBytes >= MESSAGE_PREFIX_BYTES) return
     if (this.charge(FloodCost.closedStreamFrame) && isViolation)
       this.writeReset(streamId, ErrorCode.StreamClosed)
@@ -295,7 +297,7 @@ export abstract class FramedConnection<S extends Stream = Stream> extends Connec
     }
   }
 
-  // ---- the other frames
+  // ---- other frames
 
   #onPriority(buffer: Buffer, start: number, end: number, streamId: number): void {
     if (streamId === 0) return this.fail(ErrorCode.ProtocolError, 'PRIORITY on stream 0')
@@ -304,7 +306,7 @@ export abstract class FramedConnection<S extends Stream = Stream> extends Connec
       this.charge(FloodCost.priority)
       return
     }
-    // This is a stream error, but an idle stream cannot be reset.
+    // This is a stream error, but RST_STREAM must not be sent for an idle stream (RFC 9113, 6.4).
     const code = sized ? ErrorCode.ProtocolError : ErrorCode.FrameSizeError
     const stream = this.findStream(streamId)
     if (stream !== undefined) this.resetStream(stream, code)
@@ -336,7 +338,8 @@ export abstract class FramedConnection<S extends Stream = Stream> extends Connec
     }
     if ((end - start) % SETTING_BYTES !== 0)
       return this.fail(ErrorCode.FrameSizeError, 'SETTINGS has the wrong size')
-    // Every change of the initial window touches every stream.
+    // A change of the initial window size adjusts every stream (RFC 9113, 6.9.2), so the cost grows with their
+    // number.
     const cost = FloodCost.settings + (this.streams.size >>> 8)
     if (this.handshaken && !this.charge(cost)) return
     let initialWindow = this.sender.initialWindow
@@ -348,7 +351,7 @@ export abstract class FramedConnection<S extends Stream = Stream> extends Connec
       else this.fail(ErrorCode.FlowControlError, 'invalid INITIAL_WINDOW_SIZE')
       if (this.closed) return
     }
-    // Applied once per frame, even if the frame names it several times.
+    // Applied once per frame, however often the frame repeats the setting.
     if (!this.#changeInitialWindow(initialWindow)) return
     this.handshaken = true
     writeSettingsAck(this.output)
@@ -382,7 +385,8 @@ export abstract class FramedConnection<S extends Stream = Stream> extends Connec
     const change = value - this.sender.initialWindow
     this.sender.initialWindow = value
     if (change === 0) return true
-    // A call that ends here may let another one begin, which has the new window already: it is not in this list.
+    // `values` is a snapshot. A stream that finishes here may let a queued call start, which already has the new
+    // window and must not be adjusted again.
     for (const stream of this.streams.values())
       if (!this.sender.addStreamWindow(stream, change)) {
         this.fail(ErrorCode.FlowControlError, 'INITIAL_WINDOW_SIZE overflows a window')
@@ -411,7 +415,7 @@ export abstract class FramedConnection<S extends Stream = Stream> extends Connec
   }
 }
 
-/** What a GOAWAY in place of SETTINGS says: its code, and the text behind it if there is one. */
+/** Describes a GOAWAY that arrived in place of SETTINGS: its error code and debug data. */
 function goAwayText(buffer: Buffer, start: number, end: number): string {
   const code = errorCodeName(readUint32(buffer, start + 4))
   const reason = buffer.toString('latin1', start + 8, end)

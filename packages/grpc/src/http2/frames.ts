@@ -1,17 +1,15 @@
 /**
- * The HTTP/2 frame layout (RFC 9113, 4.1):
+ * HTTP/2 constants and the frame layout (RFC 9113, 4.1), with widths in bits:
  *
- *     length (24) | type (8) | flags (8) | reserved (1), stream id (31) | payload (length)
- *
- * and the numbers of its types, flags, settings and error codes.
+ *     length (24) | type (8) | flags (8) | reserved (1), stream id (31) | payload (length bytes)
  */
 
 export const FRAME_HEADER_BYTES = 9
 
-/** Largest payload that every peer takes, and the largest that we take (SETTINGS_MAX_FRAME_SIZE's default). */
+/** The default SETTINGS_MAX_FRAME_SIZE. Every peer accepts it, and we neither send nor accept larger frames. */
 export const FRAME_PAYLOAD_MAX = 16_384
 
-/** Window of a new connection, and of streams until the peer's SETTINGS say otherwise. */
+/** The initial window of a connection, and of its streams until SETTINGS changes it (RFC 9113, 6.9.2). */
 export const DEFAULT_WINDOW = 65_535
 
 export const WINDOW_MAX = 0x7fff_ffff
@@ -82,12 +80,12 @@ const errorCodeNames = [
   'HTTP_1_1_REQUIRED',
 ]
 
-/** The name that RFC 9113, section 7, gives to an error code. */
+/** The name of an error code in RFC 9113, section 7. */
 export function errorCodeName(code: number): string {
   return errorCodeNames[code] ?? `unknown error code 0x${code.toString(16)}`
 }
 
-/** The 24 bytes with which every client connection begins (RFC 9113, 3.4). */
+/** The client connection preface (RFC 9113, 3.4). */
 export const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', 'latin1')
 
 /** Writes a frame header; returns the offset of the payload. */

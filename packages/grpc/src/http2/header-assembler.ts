@@ -1,8 +1,8 @@
 import type { Limits } from './limits.ts'
 
-/** Puts together a header block that arrives in several frames (HEADERS, CONTINUATION), within bounds. */
+/** Reassembles a header block from a HEADERS frame and its CONTINUATION frames (RFC 9113, 6.10). */
 export class HeaderAssembler {
-  /** The stream whose block is incomplete, or 0: until it is complete no other frame may come. */
+  /** The stream whose block is incomplete, or 0. Until the block is complete, any other frame is a connection error. */
   streamId = 0
   endStream = false
   selfDependent = false
@@ -24,7 +24,7 @@ export class HeaderAssembler {
     this.#continuations = 0
   }
 
-  /** Counts a CONTINUATION frame of `bytes`; false when the block is out of bounds. */
+  /** Counts a CONTINUATION frame of `bytes`. Returns false if the block exceeds its size or frame limit. */
   admits(bytes: number): boolean {
     this.#continuations++
     return (
@@ -44,7 +44,7 @@ export class HeaderAssembler {
     this.length = needed
   }
 
-  /** Lets go of the block, which belongs to the caller from here on. */
+  /** Returns the buffer, whose ownership passes to the caller. */
   finish(): Buffer {
     const { block } = this
     this.streamId = 0

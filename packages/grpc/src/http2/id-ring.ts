@@ -1,6 +1,8 @@
 const SIZE = 256
 
-/** Remembers the newest ids of ended streams, so that a late frame can be told from an invalid one. */
+/**
+ * The ids of the most recently closed streams. They distinguish a frame that was in flight from a protocol violation.
+ */
 export class IdRing {
   #ids: Int32Array | undefined
   #next = 0

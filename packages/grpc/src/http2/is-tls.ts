@@ -2,8 +2,8 @@ import type { Socket } from 'node:net'
 import type { TLSSocket } from 'node:tls'
 
 /**
- * Whether a connection is encrypted. This asks for a property and not for the class: a program that never talks TLS does not load
- * it, and another process may hold the socket.
+ * Whether a socket is encrypted. It tests a property instead of using `instanceof`, because plaintext programs should
+ * not load `node:tls`, and because the TLS session may be terminated in another process.
  */
 export function isTls(socket: Socket): socket is TLSSocket {
   return 'encrypted' in socket

@@ -1,71 +1,75 @@
 /**
- * Every bound of this package, with the reason for its value. They hold for each connection, whatever its peer sends
- * or leaves unread.
+ * The resource limits of this package. Each applies per connection, and holds whatever the peer sends or leaves
+ * unread (RFC 9113, 10.5).
  */
 export interface Limits {
-  /** Time for the client's preface and first SETTINGS, after which a half-open connection is closed. */
+  /** Deadline for the peer's connection preface, including its first SETTINGS frame. */
   readonly handshakeTimeoutMs: number
-  /** Largest header list of a request or response, counted as SETTINGS_MAX_HEADER_LIST_SIZE is. */
+  /** Largest decoded header list of a request or response, measured as for SETTINGS_MAX_HEADER_LIST_SIZE. */
   readonly headerListBytesMax: number
   /**
-   * Largest coded header block. It is larger than the list so that an honest peer with too many fields gets an
-   * answer on its stream; beyond it the connection is closed, since a block must be decoded whole or not at all.
+   * Largest encoded header block. It exceeds the list limit so that a request with too much metadata fails on its own
+   * stream. A block above this limit is a connection error, because skipping it would desynchronize the HPACK tables.
    */
   readonly headerBlockBytesMax: number
-  /** CONTINUATION frames of one block (CVE-2023-45288); full frames of the largest block need 16. */
+  /** CONTINUATION frames per header block (CVE-2023-45288). The largest block needs 16 full frames. */
   readonly continuationsMax: number
-  /** Streams of one connection when the server sets no SETTINGS_MAX_CONCURRENT_STREAMS: memory has an end. */
+  /** Concurrent streams. Bounds memory even when the server advertises no SETTINGS_MAX_CONCURRENT_STREAMS. */
   readonly streamsMax: number
-  /** The header lists of all open requests of one connection together; a further request is rejected. */
+  /** Total size of the header lists of all open requests. A request that would exceed it is rejected. */
   readonly openHeaderBytesMax: number
-  /** Window of each of our streams. A larger message gets the rest of its window when its length is known. */
+  /** Initial receive window of a stream. A larger message is granted the rest once its length prefix has arrived. */
   readonly streamWindowBytes: number
-  /** Window of our connections: one round trip's worth of requests on a fast network. */
+  /** Receive window of the connection: about one round trip of requests on a fast network. */
   readonly connectionWindowBytes: number
   /**
-   * Parts of unfinished messages that one connection may hold; the stream that crosses it is reset. A server allows
-   * at least four messages of the largest size. grpc-go sends the frames of its calls in turn, so each of its concurrent
-   * large requests holds up to `streamWindowBytes`.
+   * Buffered bytes of incomplete messages; the stream that exceeds the limit is reset. A server allows at least four
+   * messages of the maximum size. grpc-go interleaves the frames of its calls, so each of its concurrent large
+   * requests holds up to `streamWindowBytes`.
    */
   readonly assemblyBytesMax: number
   /**
-   * Windows beyond `streamWindowBytes` that are promised to unfinished messages at one time; others wait their
-   * turn, so many large uploads take little more memory than a few.
+   * Window that may be granted to incomplete messages beyond `streamWindowBytes`, in total. Further messages queue
+   * for it, so many concurrent large uploads use little more memory than a few.
    */
   readonly grantBytesMax: number
-  /** `write` returns false when more than this waits on its stream... */
+  /** `write` returns false once a stream has more than this buffered. */
   readonly streamHighWaterBytes: number
-  /** ...and `onDrain` is called when no more than this is left. */
+  /** `onDrain` is called once a stream's buffer has shrunk to this. */
   readonly streamLowWaterBytes: number
-  /** A service that goes on writing to a stream with so much waiting loses it. */
+  /** A stream is reset if its handler ignores backpressure and writes while more than this is buffered. */
   readonly streamBufferBytesMax: number
-  /** Answers that wait for a slow reader, per connection; beyond it no further request is handed to a service. */
+  /** Buffered response bytes of all streams. Above this, unary requests are held back instead of being dispatched. */
   readonly connectionHighWaterBytes: number
-  /** Bytes that the socket has not taken; beyond it nothing is read, so control frames cannot pile up answers. */
+  /**
+   * Bytes that the kernel has not accepted. Above this the server stops reading, so that acknowledgements of control
+   * frames cannot accumulate.
+   */
   readonly socketBacklogBytesMax: number
   /**
-   * A stream whose waiting bytes have not moved for this long ends. A socket that has taken no bytes for this long is
-   * destroyed.
+   * A stream is aborted if none of its buffered bytes could be sent for this long. A socket that accepts no bytes for
+   * this long is destroyed.
    */
   readonly stallTimeoutMs: number
-  /** The same for a stream while the answers of others wait for memory. */
+  /** Replaces `stallTimeoutMs` for streams while other responses are waiting for the `ResponseBudget`. */
   readonly contendedStallTimeoutMs: number
-  /** Balance of the flood guard (see `FloodGuard`): what a peer may spend at once... */
+  /** Burst size of the `FloodGuard`, in credits. */
   readonly floodCreditMax: number
-  /** ...and what comes back per second. */
+  /** Refill rate of the `FloodGuard`. */
   readonly floodCreditPerSecond: number
   /**
-   * Calls that a client may cancel as soon as they arrive (CVE-2023-44487), in one burst. After a pause of the server or the
-   * network, every call that has timed out in the meantime looks like that. As many as a client may open anyway...
+   * Burst size for streams that the client resets right after opening them (CVE-2023-44487). After a pause of the
+   * server or the network, every call that has timed out in the meantime looks like such a reset, so this equals
+   * `streamsMax`.
    */
   readonly rapidResetsMax: number
-  /** ...and per second after that, besides one for each frame of a response. */
+  /** Refill rate for rapid resets. Each response frame earns one more. */
   readonly rapidResetsPerSecond: number
-  /** Silence after which the kernel probes the peer's machine, so that a vanished peer is noticed without pings. */
+  /** Idle time before TCP keepalive probes start. They detect a vanished peer even without HTTP/2 pings. */
   readonly tcpKeepAliveMs: number
-  /** Time for our last GOAWAY to reach the peer before the socket is destroyed. */
+  /** How long the socket stays open after our final GOAWAY, so that the frame reaches the peer. */
   readonly goAwayLingerMs: number
-  /** Time between two rounds of the checks above; timeouts are late by at most this. */
+  /** Interval between timeout checks, and therefore the most by which a timeout above is late. */
   readonly sweepIntervalMs: number
 }
 
@@ -97,8 +101,8 @@ export const defaultLimits: Limits = {
 }
 
 /**
- * Limits of clients. A client has asked for what it receives, so its windows are larger, and only the limit for one
- * message bounds its memory. Its keepalive may be a matter of seconds, so its sweeps are more frequent.
+ * A client only receives what it has requested, so its windows are larger and only the message size limit bounds its
+ * memory. It checks timeouts more often because its keepalive interval may be a few seconds.
  */
 export const clientLimits: Limits = {
   ...defaultLimits,
@@ -108,7 +112,7 @@ export const clientLimits: Limits = {
   sweepIntervalMs: 250,
 }
 
-/** The price of frames in the flood guard's credits. One credit is about the work of one small frame. */
+/** What each frame costs in the `FloodGuard`. One credit is roughly the work of processing one small frame. */
 export const FloodCost = {
   windowUpdate: 1,
   priority: 2,
@@ -116,35 +120,43 @@ export const FloodCost = {
   ping: 5,
   emptyData: 10,
   tinyData: 1,
-  /** One that is neither full nor the last of its block. */
+  /** A CONTINUATION frame that is neither full nor the last of its block. */
   continuation: 10,
   closedStreamFrame: 5,
-  /** A stream that was reset for an error of the peer. */
+  /** A stream error caused by the peer (RFC 9113, 5.4.2). */
   streamError: 10,
-  /** A stream beyond SETTINGS_MAX_CONCURRENT_STREAMS: clients open many before they have read our SETTINGS. */
+  /**
+   * A stream beyond SETTINGS_MAX_CONCURRENT_STREAMS. Cheap, because clients open many before they have read our
+   * SETTINGS.
+   */
   refusedStream: 1,
   settings: 100,
 } as const
 
-/** What a peer earns, so that the frames that belong to its calls are paid for, even while none of them gets a response. */
+/**
+ * Credits that a peer earns. They cover the frames that legitimate calls cause, even while no call is getting a
+ * response.
+ */
 export const FloodCredit = {
-  /** A call that a client opens: gRPC's C core (Python, C++, Ruby) sends window updates with it. Less than a `streamError`. */
+  /**
+   * Per call opened: gRPC's C core (Python, C++, Ruby) sends window updates with each. Must stay below `streamError`.
+   */
   call: 4 * FloodCost.windowUpdate,
-  /** A frame of a response. */
+  /** Per response frame that we send. */
   responseFrame: 10,
-  /** A stream that we end early: the peer's message, end of stream and reset may be under way. */
+  /** Per stream that we close early: the peer's message, END_STREAM and RST_STREAM may already be in flight. */
   earlyEnd: 3 * FloodCost.closedStreamFrame,
 } as const
 
-/** A call that has waited this long for its response is free to cancel: the server is slow, or has no quorum. */
+/** A reset does not count as rapid if the call has waited this long: the server may be slow or have no quorum. */
 export const RAPID_RESET_MS = 10
 
-/** DATA payloads below this size that complete no message are charged as `tinyData`. */
+/** A DATA frame below this size that completes no message is charged as `tinyData`. */
 export const TINY_DATA_BYTES = 256
 
-/** grpc-go's defaults for the size of one message. */
+/** grpc-go's default message size limits. */
 export const RECEIVE_MESSAGE_BYTES_MAX = 4 * 1024 * 1024
 export const SEND_MESSAGE_BYTES_MAX = 0x7fff_ffff
 
-/** Pings that come too early and are forgiven before GOAWAY "too_many_pings", as grpc-go counts them. */
+/** Early pings that are tolerated before GOAWAY "too_many_pings", counted as in grpc-go. */
 export const PING_STRIKES_MAX = 2

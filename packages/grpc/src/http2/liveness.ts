@@ -1,29 +1,29 @@
 import type { Socket } from 'node:net'
 import type { Limits } from './limits.ts'
 
-/** Pings on a silent connection. */
+/** Keepalive settings of a connection. */
 export interface KeepaliveProbe {
-  /** Silence after which a ping is sent. */
+  /** Time without received bytes after which a PING is sent. */
   readonly intervalMs: number
-  /** Time for the peer to answer it (or to send anything else) before the connection is closed. */
+  /** The connection is closed if nothing is received within this time of the PING. */
   readonly timeoutMs: number
   /** Whether to ping while no stream is open. */
   readonly withoutStreams: boolean
 }
 
-/** The state of a connection, and with it what its owner has to do. */
+/** The result of a check: `ping` asks the owner to send a PING, and the last three to close the connection. */
 export type LivenessState = 'ok' | 'ping' | 'handshake timeout' | 'ping timeout' | 'stalled'
 
-/** Judges whether the peer of a connection still reads and writes. It has no timer: its owner looks now and then. */
+/** Detects a peer that has stopped reading or writing. It has no timer; the connection calls `check` periodically. */
 export class Liveness {
-  /** Set by whoever reads bytes from the peer. */
+  /** Set by the connection whenever it receives bytes. */
   hasRead = false
   readonly #limits: Limits
   readonly #probe: KeepaliveProbe | undefined
   readonly #openedAtMs = performance.now()
   #readAtMs = this.#openedAtMs
   #pingSentAtMs = 0
-  /** Bytes that the kernel had taken when that number last changed, or when nothing was left to take. */
+  /** Total bytes that the kernel had accepted at the last check that saw progress or an empty buffer. */
   #takenBytes = 0
   #takenAtMs = this.#openedAtMs
 

@@ -3,36 +3,45 @@ import type { Socket } from 'node:net'
 const BUFFER_BYTES = 64 * 1024
 
 /**
- * Connections that may hold unflushed output at one time. The next one flushes them all at once, so the buffers in
- * use are bounded even when one event goes to thousands of connections.
+ * Connections that may hold unflushed output at the same time. One more flushes them all, which bounds the buffers in
+ * use when a single event fans out to thousands of connections.
  */
 const UNFLUSHED_MAX = 64
 
-/** A socket that holds this many bytes counts as blocked. It is at least Node's own mark, so that `drain` is sure to come. */
+/**
+ * A socket that buffers this many bytes counts as blocked. Must be at least Node's high-water mark, or `drain` would
+ * never fire.
+ */
 const BLOCKED_BYTES = 64 * 1024
 
 /**
- * The same for a TLS socket, which says only in the next turn that the kernel has taken its bytes. Answers that wait meanwhile grow old, and
- * to collect their memory then costs more than to encrypt them.
+ * The threshold for a TLS socket, which reports a completed write only in the next event-loop iteration. With a low
+ * threshold, responses that wait in between are promoted to the old generation, and collecting them costs more than
+ * encrypting them.
  */
 const TLS_BLOCKED_BYTES = 1024 * 1024
 
-/** While all TLS sockets together hold more buffers than this, clients that do not read may be the reason, and 64 KiB count again. */
+/**
+ * If TLS sockets hold more buffers than this in total, clients may have stopped reading, and `BLOCKED_BYTES` applies
+ * to them too.
+ */
 const HELD_MAX = 128
 
-/** What a TLS socket gets as a copy. From here on, the copy costs more than to wait for the buffer. */
+/**
+ * Smaller writes to a TLS socket are copied, so that the pooled buffer is free at once. For larger ones the copy
+ * costs more than lending the buffer.
+ */
 const COPIED_BYTES_MAX = 16 * 1024
 
 const NONE = Buffer.alloc(0)
 const pool: Buffer[] = []
-/** Buffers that TLS sockets hold. */
+/** Pooled buffers that are currently lent to TLS sockets. */
 let held = 0
 
 /**
- * The bytes that one connection writes in one turn of the event loop. Frames are written in place with `reserve` and
- * `at`, and leave in one socket write at the end of the turn. `process.nextTick` runs after each callback of the
- * event loop and the promise jobs that follow from it, so all answers to one read, or to one finished fsync, share
- * that write.
+ * Coalesces a connection's frames into one socket write. Callers encode in place with `reserve` and `at`. The flush
+ * runs in `process.nextTick`, so all responses that result from one socket read, or from one completed fsync, share a
+ * system call.
  */
 export class Output {
   static #unflushed: Output[] = []
@@ -49,15 +58,14 @@ export class Output {
   }
 
   buffer: Buffer = NONE
-  /** Next free byte of `buffer`. */
+  /** Offset of the next free byte in `buffer`. */
   at = 0
-  /** True while the socket holds much that the kernel has not taken: only control frames should be added. */
+  /** True while the socket has a large backlog. Only control frames should be written then. */
   blocked = false
-  /** Called when the socket has drained. */
   onDrain: (() => void) | undefined
 
   readonly #socket: Socket
-  /** A TLS socket keeps the bytes it was given until they are encrypted. */
+  /** True for a TLS socket, which references the written buffer until it has encrypted it. */
   readonly #keepsBytes: boolean
   #listed = false
 
@@ -70,12 +78,12 @@ export class Output {
     })
   }
 
-  /** Bytes that have been written here and not taken by the kernel. */
+  /** Bytes written here that the kernel has not accepted yet. */
   get backlogBytes(): number {
     return this.at + this.#socket.writableLength
   }
 
-  /** Makes room for `bytes` (at most 64 KiB) at `at`, which it returns. */
+  /** Ensures room for `bytes` (at most 64 KiB), and returns the offset to write at. May replace `buffer`. */
   reserve(bytes: number): number {
     if (this.buffer.length - this.at < bytes) this.#ensureCapacity()
     return this.at
@@ -93,7 +101,7 @@ export class Output {
     process.nextTick(Output.#flushAll)
   }
 
-  /** Hands what has been written to the socket. */
+  /** Writes the buffered frames to the socket. */
   flush(): void {
     const { buffer, at } = this
     if (buffer === NONE) return
@@ -117,7 +125,8 @@ export class Output {
       }
     } else {
       socket.write(at === buffer.length ? buffer : buffer.subarray(0, at))
-      // With nothing left in the socket the kernel has the bytes; otherwise the buffer is the socket's for good.
+      // An empty backlog means that the kernel has copied the bytes. Otherwise the socket still references the
+      // buffer, and it never returns to the pool.
       if (socket.writableLength === 0) release(buffer)
     }
     const mayHoldMore = this.#keepsBytes && held <= HELD_MAX

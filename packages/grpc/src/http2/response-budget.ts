@@ -1,14 +1,14 @@
-/** The caller as the reader of an answer. */
+/** The receiving side of a response, as the budget sees it. */
 export interface ResponseReader {
-  /** The connection that it shares with other calls: any object that stands for it. */
+  /** Identifies the connection that the call shares with others. Compared by reference only. */
   readonly connection: object
-  /** Bytes of answers that wait on the connection. */
+  /** Response bytes that are buffered on that connection. */
   readonly waitingBytes: number
-  /** Whether what is written now would leave at once. */
+  /** Whether bytes written now would be sent without buffering. */
   readonly isReading: boolean
 }
 
-/** An answer that is to be made when there is room for it. */
+/** A response that is waiting for a reservation. */
 interface Waiter {
   readonly reader: ResponseReader
   readonly bytes: number
@@ -17,24 +17,25 @@ interface Waiter {
   readonly resolve: (isReserved: boolean) => void
 }
 
-/** Windows open without notice, and callers leave: as long as answers wait, they are looked at this often. */
+/** The budget is not notified when a window opens or a caller disconnects, so it polls while responses are waiting. */
 const POLL_INTERVAL_MS = 20
-/** So much may wait for a connection that takes part in a shortage. */
+/** Bytes that a connection may buffer without a reservation once half of the budget is in use. */
 const UNRESERVED_BYTES_MAX = 256 * 1024
-/** How long an answer waits for a client that reads nothing. */
+/** How long a reservation waits for a client that is not reading. */
 const NOT_READING_MS_MAX = 60_000
 
 /**
- * The memory for answers that wait for their readers: one budget for all connections.
+ * Bounds the memory of unsent responses across all connections.
  *
- * A large answer is made when there is room for it. Clients that do not read may take up half of the budget, so that the other
- * half is left for those that do. If several answers wait for room, the client for which the least waits comes first.
+ * A large response is built only after its size has been reserved. Clients that are not reading may hold at most half
+ * of the budget, so they cannot starve those that are. Waiters are admitted in ascending order of the bytes that
+ * their connection already holds.
  */
 export class ResponseBudget {
   readonly #bytesMax: number
-  /** Bytes that wait for a reader, or that were reserved for an answer that is being made. */
+  /** Buffered bytes plus the reservations of responses that are being built. */
   #usedBytes = 0
-  /** The same by connection. */
+  /** Reservations by connection. */
   readonly #reservedBytes = new Map<object, number>()
   #waiters: Waiter[] = []
   #isPollScheduled = false
@@ -48,40 +49,40 @@ export class ResponseBudget {
     return this.#usedBytes
   }
 
-  /** A client that reads waits for room, so nobody should keep it for long without reading. */
+  /** True while a reading client is waiting for memory. Stalled streams then time out sooner. */
   isContended = false
 
   get isExhausted(): boolean {
     return this.#usedBytes >= this.#bytesMax
   }
 
-  /** Whether a small answer may be made for `reader` without a reservation. */
+  /** Whether a small response may be built for `reader` without a reservation. */
   allowsMore(reader: ResponseReader): boolean {
     return this.#usedBytes < this.#bytesMax / 2 || reader.waitingBytes < UNRESERVED_BYTES_MAX
   }
 
-  /** Counts bytes that wait for a reader from now on; below zero those that no longer do. */
+  /** Adjusts the count of buffered bytes; `bytes` is negative when they have been sent or dropped. */
   count(bytes: number): void {
     this.#usedBytes += bytes
   }
 
   /**
-   * Reserves memory for an answer, as soon as there is room for it.
+   * Reserves memory for a response, waiting until it fits.
    *
-   * @param isWanted whether the caller is still there
-   * @returns false when the client has read nothing for too long. Otherwise `release` has to follow
+   * @param isWanted false once the caller has gone; the reservation is then granted without waiting
+   * @returns true if the caller must call `release`; false if the client has read nothing for too long
    */
   reserve(reader: ResponseReader, bytes: number, isWanted: () => boolean): Promise<boolean> {
     return new Promise((resolve) => {
       this.#waiters.push({ reader, bytes, isWanted, sinceMs: performance.now(), resolve })
-      if (this.#waiters.length === 1) this.#admit() // the others have been refused just now
+      if (this.#waiters.length === 1) this.#admit() // otherwise a poll is already scheduled
     })
   }
 
-  /** Gives back what was reserved, when the answer waits for its reader or will not be made. */
+  /** Releases a reservation once the response has been buffered or abandoned. */
   release(reader: ResponseReader, bytes: number): void {
     this.#reserve(reader, -bytes)
-    // When many callers leave at once, a look at all others for each of them would take long.
+    // Batched: scanning all waiters on every release would be quadratic when many callers disconnect together.
     if (this.#waiters.length === 0 || this.#isAdmitScheduled) return
     this.#isAdmitScheduled = true
     setImmediate(() => {
@@ -101,7 +102,10 @@ export class ResponseBudget {
     return waitingBytes + (this.#reservedBytes.get(connection) ?? 0)
   }
 
-  /** An answer of any size may begin to be made when half of the budget is free, if its client reads. */
+  /**
+   * For a reading client the size is capped at half of the budget, so that a response of any size is eventually
+   * admitted.
+   */
   #fits({ reader, bytes }: Waiter): boolean {
     const half = this.#bytesMax / 2
     return reader.isReading
@@ -113,7 +117,7 @@ export class ResponseBudget {
     const nowMs = performance.now()
     const waiting = this.#waiters
     this.#waiters = []
-    // Hundreds may wait for a minute, and their order matters only to those who can have what there is.
+    // Hundreds may wait for a minute, so sort only when at least one can be admitted.
     if (waiting.some((waiter) => this.#fits(waiter)))
       waiting.sort((a, b) => this.#heldFor(a.reader) - this.#heldFor(b.reader))
     for (const waiter of waiting) {

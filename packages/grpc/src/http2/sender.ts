@@ -16,26 +16,26 @@ import type { Output } from './output.ts'
 import { PendingOutput, type Stream } from './stream.ts'
 import { writeQuota } from './write-quota.ts'
 
-/** gRPC's message prefix: a compressed flag and the length in four bytes. */
+/** The prefix of a gRPC Length-Prefixed-Message: a Compressed-Flag byte and a four-byte big-endian length. */
 export const MESSAGE_PREFIX_BYTES = 5
 
 /** A dynamic table size update to 0 (RFC 7541, 6.3). */
 const TABLE_CLEAR = Uint8Array.of(0x20)
 
 /**
- * Writes the frames of streams, as far as the peer's windows and the socket allow. Bytes that may not leave yet are
- * copied and wait on their stream; streams with waiting bytes take turns, one frame each. The sender writes gRPC's
- * message prefix itself, so that a message goes into its frame in one pass.
+ * Writes the frames of streams, within the peer's flow-control windows (RFC 9113, 6.9) and the socket's capacity.
+ * Bytes that cannot be sent yet are buffered on their stream, and such streams are served round-robin, one frame at a
+ * time. The sender writes the gRPC message prefix itself, so that a message is copied into its frame only once.
  */
 export class Sender {
   readonly output: Output
-  /** The connection's window. */
+  /** The connection's send window. */
   window = DEFAULT_WINDOW
-  /** The window that the peer gives to new streams. */
+  /** The peer's SETTINGS_INITIAL_WINDOW_SIZE. */
   initialWindow = DEFAULT_WINDOW
-  /** The peer has shrunk its decoder's table: the next header block must begin by emptying it (RFC 7541, 4.2). */
+  /** The peer has shrunk its HPACK table, so the next header block must start with a size update (RFC 7541, 4.2). */
   isTableClearPending = false
-  /** Bytes that wait on all streams. */
+  /** Buffered bytes of all streams. */
   pendingBytes = 0
 
   readonly #budget: ResponseBudget | undefined
@@ -51,7 +51,7 @@ export class Sender {
     this.#guard = guard
   }
 
-  /** Writes a header block, in CONTINUATION frames where it is long. */
+  /** Writes a header block as a HEADERS frame, followed by CONTINUATION frames if it exceeds one frame. */
   headers(streamId: number, block: Uint8Array, blockBytes: number, endStream: boolean): void {
     if (this.isTableClearPending) {
       this.isTableClearPending = false
@@ -75,7 +75,7 @@ export class Sender {
     output.at = copy(bytes, start, end, output.buffer, payloadAt)
   }
 
-  /** Whether `answer` may be called for a message of so many bytes: it fits the windows, and one frame. */
+  /** Whether `unaryResponse` may be used: the message fits both windows and a single frame. */
   fitsUnaryResponse(stream: Stream, messageBytes: number): boolean {
     const dataBytes = MESSAGE_PREFIX_BYTES + messageBytes
     return (
@@ -86,7 +86,10 @@ export class Sender {
     )
   }
 
-  /** Writes a whole answer: headers, one message, trailers. The stream is not touched: it has ended. */
+  /**
+   * The fast path: writes headers, one message and trailers together. It updates no stream state, because the stream
+   * is finished.
+   */
   unaryResponse(
     streamId: number,
     headers: Uint8Array,
@@ -112,18 +115,18 @@ export class Sender {
     this.#guard.earn()
   }
 
-  /** True when this many bytes fit into the connection's window and overtake no waiting ones. */
+  /** Whether `bytes` fit the connection window and would not overtake a queued stream. */
   #mayPass(bytes: number): boolean {
     if (bytes > this.window || this.output.blocked) return false
     if (this.#ready.size === 0) return true
-    // With a window and a willing socket only streams that have ended can still be queued.
+    // With window available and the socket writable, the queue may hold only closed streams. Pumping removes them.
     this.pump()
     return this.#ready.size === 0 && bytes <= this.window && !this.output.blocked
   }
 
   /**
-   * Sends one message, or as much of it as may leave now; the rest is copied and waits.
-   * @returns false when the stream should stop until `onSendDrained`
+   * Sends as much of a message as flow control allows, and buffers a copy of the rest.
+   * @returns false if the caller should stop writing until `onSendDrained`
    */
   message(stream: Stream, bytes: Uint8Array, start: number, end: number, endStream: boolean): boolean {
     const total = MESSAGE_PREFIX_BYTES + end - start
@@ -144,7 +147,7 @@ export class Sender {
     return this.#wait(stream, bytes, start, end, sent, endStream)
   }
 
-  /** Writes bytes `[from, from + count)` of prefix and message as one DATA frame. */
+  /** Writes bytes `[from, from + count)` of the prefixed message as one DATA frame. */
   #messageFrame(
     stream: Stream,
     bytes: Uint8Array,
@@ -173,10 +176,10 @@ export class Sender {
   }
 
   /**
-   * Sends bytes without a message's prefix, in turn with other streams.
+   * Queues raw bytes, without a gRPC message prefix.
    *
-   * @param bytes not to be changed afterwards
-   * @returns false when the stream should stop until `onSendDrained`
+   * @param bytes not copied; the caller must not modify them afterwards
+   * @returns false if the caller should stop writing until `onSendDrained`
    */
   data(stream: Stream, bytes: Buffer, endStream: boolean): boolean {
     if (bytes.length > 0) this.#append(stream, bytes, endStream)
@@ -185,7 +188,7 @@ export class Sender {
     return this.#acceptsMore(stream)
   }
 
-  /** Has what is left of a message wait. */
+  /** Buffers the unsent remainder of a message. */
   #wait(
     stream: Stream,
     bytes: Uint8Array,
@@ -216,7 +219,7 @@ export class Sender {
     this.#enqueue(stream)
   }
 
-  /** Whether little enough waits on a stream; if not, `onSendDrained` is owed. */
+  /** Whether the stream and the connection are within their high-water marks. If not, arranges for `onSendDrained`. */
   #acceptsMore({ pending }: Stream): boolean {
     if (
       pending === undefined ||
@@ -229,9 +232,10 @@ export class Sender {
   }
 
   /**
-   * Sends one message that is in several chunks. They wait as they are, and are copied only when they leave.
+   * Queues one message that consists of several chunks. They are buffered by reference, and copied only into their
+   * frames.
    *
-   * @returns false when the stream should stop until `onSendDrained`
+   * @returns false if the caller should stop writing until `onSendDrained`
    */
   messageChunks(stream: Stream, chunks: readonly Uint8Array[], messageBytes: number): boolean {
     const prefix = new Uint8Array(MESSAGE_PREFIX_BYTES)
@@ -243,8 +247,8 @@ export class Sender {
   }
 
   /**
-   * Ends the local half with a header block, after all waiting bytes. A block that has to wait must not depend on the
-   * dynamic table, for others overtake it.
+   * Sends trailers with END_STREAM after all buffered DATA. A block that has to wait must not use the dynamic table,
+   * because blocks of other streams overtake it.
    */
   trailers(stream: Stream, block: Uint8Array): void {
     if (stream.pending !== undefined) {
@@ -256,7 +260,7 @@ export class Sender {
     stream.onLocalEnd()
   }
 
-  /** Ends the local half without trailers, after all waiting bytes: a client has no more messages. */
+  /** Sends END_STREAM without trailers after all buffered DATA, as a client does to half-close. */
   endStream(stream: Stream): void {
     if (stream.pending !== undefined) {
       stream.pending.endStream = true
@@ -268,21 +272,21 @@ export class Sender {
     stream.onLocalEnd()
   }
 
-  /** Drops the waiting bytes of a stream that has ended. */
+  /** Discards the buffered bytes of a closed stream. */
   forget(stream: Stream): void {
     if (stream.pending === undefined) return
     this.#count(-stream.pending.bytes)
     stream.pending = undefined
   }
 
-  /** So much waits for the peer that its requests should wait, too. */
+  /** Whether so much output is buffered that the peer's requests should be held back. */
   get isFull(): boolean {
     const { connectionHighWaterBytes, streamHighWaterBytes } = this.#limits
     const isExhausted = this.#budget?.isExhausted === true
     return this.pendingBytes > (isExhausted ? streamHighWaterBytes : connectionHighWaterBytes)
   }
 
-  /** How long waiting bytes may stand still. */
+  /** How long a stream's buffer may go without progress. */
   get stallTimeoutMs(): number {
     const { stallTimeoutMs, contendedStallTimeoutMs } = this.#limits
     return this.#budget?.isContended === true
@@ -290,13 +294,13 @@ export class Sender {
       : stallTimeoutMs
   }
 
-  /** Counts bytes that wait from now on; below zero those that no longer do. */
+  /** Adjusts the count of buffered bytes, here and in the shared budget. */
   #count(bytes: number): void {
     this.pendingBytes += bytes
     this.#budget?.count(bytes)
   }
 
-  /** Adds the peer's WINDOW_UPDATE to the connection's window; false when it overflows. */
+  /** Applies a WINDOW_UPDATE to the connection. Returns false if the window would exceed 2^31 - 1. */
   addConnectionWindow(increment: number): boolean {
     if (this.window + increment > WINDOW_MAX) return false
     this.window += increment
@@ -304,7 +308,7 @@ export class Sender {
     return true
   }
 
-  /** Adds to a stream's window; false when it overflows. */
+  /** Adjusts a stream's send window. Returns false if it would exceed 2^31 - 1. */
   addStreamWindow(stream: Stream, increment: number): boolean {
     if (stream.sendWindow + increment > WINDOW_MAX) return false
     stream.sendWindow += increment
@@ -321,9 +325,9 @@ export class Sender {
     this.#ready.push(stream)
   }
 
-  /** Sends what may leave now. */
+  /** Sends as much buffered data as flow control, the socket and the write quota allow. */
   pump(): void {
-    // The owner of a drained stream may write more from within this call: those bytes join this round.
+    // `onSendDrained` may write again and re-enter. The running loop picks those bytes up.
     if (this.#pumping) return
     this.#pumping = true
     try {
@@ -340,7 +344,7 @@ export class Sender {
       const stream = this.#ready.shift()!
       stream.queued = false
       const { pending } = stream
-      // A stream without a window is queued again when it gets one.
+      // `addStreamWindow` requeues a stream that is out of window.
       if (pending === undefined || stream.sendWindow <= 0) continue
       const count = Math.min(FRAME_PAYLOAD_MAX, this.window, stream.sendWindow, pending.bytes)
       this.#pendingFrame(stream, pending, count)
@@ -398,7 +402,7 @@ export class Sender {
   }
 }
 
-/** Below this many bytes a loop is faster than the call into the runtime. */
+/** Up to this size, a loop is faster than `TypedArray.set`. */
 const LOOP_COPY_BYTES = 64
 
 function copy(from: Uint8Array, start: number, end: number, to: Uint8Array, at: number): number {

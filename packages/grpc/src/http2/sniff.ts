@@ -1,25 +1,25 @@
-/** Tells HTTP/2, HTTP/1.1 and TLS apart on one port. */
+/** Distinguishes HTTP/2, HTTP/1.1 and TLS on one port. */
 import type { Socket } from 'node:net'
 import { PREFACE } from './frames.ts'
 
 export interface SniffHandlers {
-  /** The connection begins with HTTP/2's preface. */
+  /** The connection starts with the HTTP/2 client preface. */
   readonly onHttp2: (socket: Socket) => void
-  /** Anything else: HTTP/1.1, or nonsense that an HTTP/1.1 server knows how to refuse. */
+  /** Anything else. The HTTP/1.1 server rejects what is not valid HTTP. */
   readonly onHttp1: (socket: Socket) => void
-  /** The first byte opens a TLS handshake. Without this handler it is given to `onHttp1`. */
+  /** The first byte starts a TLS handshake record. Without this handler, the socket goes to `onHttp1`. */
   readonly onTls?: (socket: Socket) => void
-  /** Time for the first bytes, after which the connection is destroyed. */
+  /** The socket is destroyed if its protocol is still unknown after this time. */
   readonly timeoutMs: number
 }
 
-/** The type of a TLS record that carries a handshake. */
+/** The content type of a TLS handshake record. */
 const TLS_HANDSHAKE = 0x16
 
 /**
- * Finds out which protocol a new connection speaks, and hands the socket on with all its bytes unread. A socket that
- * ends, fails or stays silent is destroyed. Sockets should come from a server with `allowHalfOpen`, which node:http
- * needs.
+ * Detects the protocol of a new connection and passes the socket to its handler, with no bytes consumed. A socket
+ * that closes, fails or times out first is destroyed. The listener should set `allowHalfOpen`, which node:http
+ * requires.
  */
 export function sniff(socket: Socket, handlers: SniffHandlers): void {
   let seen: Buffer | undefined
@@ -40,13 +40,13 @@ export function sniff(socket: Socket, handlers: SniffHandlers): void {
     socket.off('close', onClose)
     socket.unshift(seen)
     if (seen[0] === TLS_HANDSHAKE && handlers.onTls !== undefined) {
-      // node:tls reads the buffered bytes of a paused socket...
+      // node:tls consumes buffered bytes from a paused socket.
       handlers.onTls(socket)
       return
     }
     if (matches) handlers.onHttp2(socket)
     else handlers.onHttp1(socket)
-    // ...node:http those of a flowing one.
+    // node:http needs the socket to be flowing.
     socket.resume()
   }
   const onClose = (): void => clearTimeout(timer)

@@ -1,54 +1,53 @@
-/** One stream of a connection. */
 import type { Limits } from './limits.ts'
 
-/** The flow control that every stream needs from its connection. */
+/** What a stream needs from its connection for flow control. */
 export interface StreamOwner {
   readonly limits: Limits
   grantWindow(stream: Stream, bytes: number): void
 }
 
-/** The DATA of a stream that waits for a window or for the socket. */
+/** A stream's outgoing DATA that is blocked by flow control or by the socket. */
 export class PendingOutput {
-  /** Chunks in order; the first `offset` bytes of the first are sent already. */
+  /** In order. The first `offset` bytes of the first chunk have already been sent. */
   readonly chunks: Uint8Array[] = []
   offset = 0
   bytes = 0
-  /** Header block that follows the last byte and ends the stream. */
+  /** Header block that is sent with END_STREAM after the last byte. */
   trailers: Uint8Array | undefined
-  /** END_STREAM goes onto the last byte: a client that half-closes. */
+  /** Whether the last DATA frame carries END_STREAM, as when a client half-closes. */
   endStream = false
-  /** `write` has returned false, so `onDrain` is owed. */
+  /** `write` has returned false, so `onDrain` must be called. */
   awaited = false
-  /** When bytes last moved. */
+  /** When bytes were last sent. The stall timeout counts from here. */
   movedAtMs = performance.now()
 }
 
 /**
- * One HTTP/2 stream, as the connection sees it. Its two halves close independently; the connection drops it from its
- * map when both are closed.
+ * An HTTP/2 stream (RFC 9113, 5.1). Its two directions close independently, and the connection removes it once both
+ * are closed.
  */
 export abstract class Stream {
-  /** 0 until a client's stream is opened. */
+  /** 0 while a client's call is still waiting to open its stream. */
   id: number
   readonly connection: StreamOwner
-  /** What we may send. */
+  /** Bytes that we may send. */
   sendWindow: number
-  /** What the peer may send. */
+  /** Bytes that the peer may send. */
   receiveWindow: number
-  /** Bytes taken off `receiveWindow` and not given back yet. */
+  /** Bytes deducted from `receiveWindow` that no WINDOW_UPDATE has returned yet. */
   consumedWindow = 0
   localClosed = false
   remoteClosed = false
   pending: PendingOutput | undefined = undefined
-  /** Response headers have been sent. */
+  /** The response headers have been sent (server) or received (client). */
   hasResponseHeaders = false
-  /** In the connection's send queue. */
+  /** Whether the stream is in the sender's round-robin queue. */
   queued = false
-  /** Bytes of `content-length` still to come, or -1 when none was announced. */
+  /** Remaining bytes of the declared `content-length`, or -1 if there is none. */
   contentLeft = -1
-  /** In a server: when its request was read, in whole milliseconds of `performance.now`. */
+  /** Server only: when the request was read, in whole milliseconds of `performance.now`. */
   openedAtMs = 0
-  /** In a server: the size of its request's header list. */
+  /** Server only: the size of the request's header list. */
   headerBytes = 0
 
   constructor(connection: StreamOwner, id: number, sendWindow: number, receiveWindow: number) {
@@ -58,12 +57,12 @@ export abstract class Stream {
     this.receiveWindow = receiveWindow
   }
 
-  /** Whether the DATA so far is of no use without more. */
+  /** Whether the DATA received so far stops in the middle of a message. */
   get isInsideMessage(): boolean {
     return true
   }
 
-  /** Gives back the window of bytes that have been read, in large steps. */
+  /** Returns consumed bytes to the peer, in batches of at least half a window to save WINDOW_UPDATE frames. */
   protected returnWindow(): void {
     const owed = this.consumedWindow
     if (owed < this.connection.limits.streamWindowBytes / 2) return
@@ -71,21 +70,21 @@ export abstract class Stream {
     this.connection.grantWindow(this, owed)
   }
 
-  /** Payload of a DATA frame; the bytes are valid until this returns. */
+  /** Receives the payload of a DATA frame. The bytes are valid only during the call. */
   abstract onData(bytes: Buffer, start: number, end: number): void
 
-  /** The peer has ended its half; no call of `onData` follows. */
+  /** The peer has sent END_STREAM. `onData` is not called again. */
   abstract onRemoteEnd(): void
 
-  /** The peer has reset the stream, or we have because of an error of the peer. Both halves are closed. */
+  /** The peer has sent RST_STREAM, or we have because of a stream error. Both directions are closed. */
   abstract onReset(code: number, byPeer: boolean): void
 
-  /** The connection is gone; both halves are closed. */
+  /** The connection has closed, and with it both directions of the stream. */
   abstract onConnectionLost(reason: string): void
 
-  /** After `write` has returned false, the waiting bytes have fallen to the low-water mark. */
+  /** The buffer has drained to the low-water mark after `write` returned false. */
   abstract onSendDrained(): void
 
-  /** Nothing waits any more, and the local half is closed. */
+  /** We have sent END_STREAM, and nothing remains buffered. */
   abstract onLocalEnd(): void
 }

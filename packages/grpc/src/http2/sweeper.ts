@@ -1,10 +1,11 @@
-/** An object that is checked again and again. */
+/** An object with timeouts that are checked periodically. */
 export interface Sweepable {
   sweep(nowMs: number): void
 }
 
 /**
- * One timer for the slow checks of many connections; it runs only while there are any, and keeps no process alive.
+ * Runs the timeout checks of many connections on one timer. The timer exists only while there are connections, and
+ * does not keep the process alive.
  */
 export class Sweeper {
   readonly #intervalMs: number
@@ -17,7 +18,8 @@ export class Sweeper {
 
   add(item: Sweepable): void {
     this.#items.add(item)
-    // After the turn's reads: a process that was stopped for a while must read before it judges its peers.
+    // setImmediate runs after the I/O poll. A process that was suspended must read its sockets before it declares a
+    // peer dead.
     this.#timer ??= setInterval(() => setImmediate(() => this.#sweep()), this.#intervalMs).unref()
   }
 

@@ -1,4 +1,4 @@
-/** Bytes of waiting answers that may leave in one turn of the event loop, whatever their connections would take. */
+/** Buffered response bytes that all connections together may send per event-loop iteration. */
 const ITERATION_BYTES_MAX = 512 * 1024
 
 interface Pump {
@@ -6,15 +6,15 @@ interface Pump {
 }
 
 /**
- * Has all connections of the process share the turns of the event loop. The system takes megabytes for a client that reads fast,
- * and everybody else would have to wait until they are written.
+ * Bounds the time that one event-loop iteration spends on writing buffered responses. The kernel accepts megabytes at
+ * a time for a fast reader, and copying them would delay every other request.
  */
 class WriteQuota {
   #leftBytes = ITERATION_BYTES_MAX
   #isRefillScheduled = false
   readonly #waiting = new Set<Pump>()
 
-  /** Whether there is nothing left of this turn. Then `pump` goes on in the next one. */
+  /** Whether this iteration's quota is used up. If so, `pump` is called in the next iteration. */
   isExhausted(pump: Pump): boolean {
     if (this.#leftBytes > 0) return false
     this.#waiting.add(pump)

@@ -4,32 +4,32 @@ import { ErrorCode } from '../http2/frames.ts'
 import { Stream } from '../http2/stream.ts'
 import { type Pair, plainBlock } from './response-blocks.ts'
 
-/** The connection of an `HttpStream`. */
+/** What an `HttpStream` needs from its connection. */
 interface HttpConnection extends Connection {
   onResponseComplete(stream: Stream): void
 }
 
-/** The head of a request that is not gRPC's. */
+/** The request line and headers of a non-gRPC request. */
 export interface HttpHead {
   readonly method: string
   /** Path and query. */
   readonly target: string
-  /** All fields in their order, with the authority as `host`. */
+  /** The header fields in their received order, with `:authority` as `host`. */
   readonly fields: readonly Pair[]
 }
 
-/** A request that is not gRPC's, and its response: a body in each direction. */
+/** A non-gRPC HTTP/2 request and its response. */
 export class HttpStream extends Stream {
   declare readonly connection: HttpConnection
   readonly head: HttpHead
-  /** A part of the request's body. Ask for the next one with `readMore`. */
+  /** Receives a copy of each chunk of the request body. Call `readMore` once it has been consumed. */
   onBody: ((bytes: Buffer) => void) | undefined
   onBodyEnd: (() => void) | undefined
   /** `write` may be called again. */
   onDrain: (() => void) | undefined
-  /** The last event: the response is complete, or the client has gone. */
+  /** The final event: the response is complete, or the stream or connection was closed. */
   onClose: (() => void) | undefined
-  /** Bytes that the owner has got since it last asked for more. */
+  /** Bytes delivered to `onBody` since the last `readMore`. */
   #unread = 0
 
   constructor(connection: HttpConnection, id: number, head: HttpHead) {
@@ -41,12 +41,12 @@ export class HttpStream extends Stream {
     return this.connection.socket
   }
 
-  /** Bytes of the response that wait for the client. */
+  /** Response bytes that have not been sent yet. */
   get bufferedBytes(): number {
     return this.pending === undefined ? 0 : this.pending.bytes
   }
 
-  // ---- the request
+  // ---- request
 
   onData(bytes: Buffer, start: number, end: number): void {
     if (!this.connection.store(this, end - start)) return
@@ -54,7 +54,7 @@ export class HttpStream extends Stream {
     this.onBody?.(Buffer.from(bytes.subarray(start, end)))
   }
 
-  /** The owner has read what it got, so the client may send more. */
+  /** Marks the delivered chunks as consumed, which replenishes the client's window. */
   readMore(): void {
     this.#release()
     if (!this.remoteClosed) this.returnWindow()
@@ -69,9 +69,12 @@ export class HttpStream extends Stream {
     if (!this.localClosed) this.onBodyEnd?.()
   }
 
-  // ---- the response
+  // ---- response
 
-  /** Sends the head of the response. @param isWhole whether no body follows */
+  /**
+   * Sends the response headers.
+   * @param isWhole true if no body follows
+   */
   sendHead(status: number, fields: readonly Pair[], isWhole = false): void {
     if (this.localClosed) return
     const block = plainBlock([[':status', String(status)], ...fields])
@@ -81,17 +84,17 @@ export class HttpStream extends Stream {
   }
 
   /**
-   * Sends a part of the body.
+   * Sends a chunk of the body.
    *
-   * @param bytes not to be changed afterwards
-   * @param isLast whether the response ends with it
-   * @returns false: write no more until `onDrain`
+   * @param bytes not copied; the caller must not modify them afterwards
+   * @param isLast whether this chunk ends the response
+   * @returns false if the caller should stop writing until `onDrain`
    */
   write(bytes: Buffer, isLast = false): boolean {
     return this.localClosed || this.connection.sender.data(this, bytes, isLast)
   }
 
-  /** Ends a response after its head. */
+  /** Ends the response. `sendHead` must have been called. */
   end(trailers: readonly Pair[] = []): void {
     if (this.localClosed) return
     const { sender } = this.connection
@@ -99,14 +102,14 @@ export class HttpStream extends Stream {
     else sender.trailers(this, plainBlock(trailers))
   }
 
-  /** Ends a request whose response cannot be completed. */
+  /** Aborts the response with RST_STREAM INTERNAL_ERROR. */
   cancel(): void {
     if (this.localClosed) return
     this.connection.cancelStream(this, ErrorCode.InternalError)
     this.#close()
   }
 
-  // ---- the connection's side
+  // ---- called by the connection
 
   onSendDrained(): void {
     this.onDrain?.()

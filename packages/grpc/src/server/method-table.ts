@@ -3,18 +3,17 @@ import { Code } from '../call/status.ts'
 
 const CODE_COUNT = Code.Unauthenticated + 1
 
-/** Counters of the calls of one method. They only grow. */
+/** Monotonic call counters of one method. */
 export interface MethodStats {
   readonly path: string
   readonly kind: Method['kind']
   readonly started: number
   readonly messagesReceived: number
   readonly messagesSent: number
-  /** Calls that ended, by code; a code without a name counts as Unknown. */
+  /** Finished calls, indexed by status code. Codes outside the standard range count as Unknown. */
   readonly handled: readonly number[]
 }
 
-/** A method with its counters. */
 export class MethodEntry implements MethodStats {
   readonly path: string
   readonly kind: Method['kind']
@@ -35,7 +34,7 @@ export class MethodEntry implements MethodStats {
   }
 }
 
-/** The server's methods by path, and the error texts for unknown paths. */
+/** The server's methods by path. */
 export class MethodTable {
   readonly entries: ReadonlyMap<string, MethodEntry>
   readonly #services = new Set<string>()
@@ -49,7 +48,7 @@ export class MethodTable {
     this.entries = entries
   }
 
-  /** grpc-go's message for a path that is not in the table. */
+  /** grpc-go's error message for an unknown path. */
   explainMissing(path: string): string {
     const slash = path.lastIndexOf('/')
     if (!path.startsWith('/') || slash === 0) return `malformed method name: ${JSON.stringify(path)}`

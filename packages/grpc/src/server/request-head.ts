@@ -8,22 +8,22 @@ import type { HttpHead } from './http-stream.ts'
 import type { MethodEntry, MethodTable } from './method-table.ts'
 import type { Pair } from './response-blocks.ts'
 
-/** The status of a request with another content type. */
+/** HTTP 415 Unsupported Media Type, which the gRPC protocol prescribes for other content types. */
 const NOT_GRPC = 415
 
-/** An answer that no service sees: the request is not acceptable gRPC, or has no method. */
+/** The error response to a request that reaches no handler: it is not valid gRPC, or names an unknown method. */
 export interface Rejection {
   readonly httpStatus: number
   readonly code: number
   readonly message: string
 }
 
-/** The meaning of a request's header block. Equal blocks share one head, so heads are never changed. */
+/** A parsed request header block. Immutable, because identical blocks share one instance. */
 export interface RequestHead {
-  /** The block violates HTTP/2 itself, which is a stream error. */
+  /** The request is malformed in the sense of RFC 9113, 8.1.1, which is a stream error. */
   readonly malformed: boolean
   readonly rejection: Rejection | undefined
-  /** Set, beside `rejection`, when the request is not gRPC's. */
+  /** Set together with `rejection` if the content type is not gRPC. */
   readonly http: HttpHead | undefined
   readonly entry: MethodEntry | undefined
   readonly path: string
@@ -34,13 +34,13 @@ export interface RequestHead {
   readonly encoding: string
   /** `content-length`, or -1. */
   readonly contentLength: number
-  /** The size of the header list, as SETTINGS_MAX_HEADER_LIST_SIZE counts it. */
+  /** The size of the header list, measured as for SETTINGS_MAX_HEADER_LIST_SIZE. */
   readonly listBytes: number
 }
 
-/** Largest block that is remembered... */
+/** Larger header blocks are not cached. */
 const CACHED_BLOCK_BYTES_MAX = 512
-/** ...and their number, a power of two. A client repeats a handful. */
+/** Must be a power of two. A client typically repeats only a handful of blocks. */
 const CACHE_SLOTS = 16
 
 class CachedBlock {
@@ -63,8 +63,8 @@ class CachedBlock {
 }
 
 /**
- * Reads the heads of requests. Clients send the same few blocks again and again. While the dynamic table is
- * unchanged, equal bytes have an equal meaning, so the head of a cached block is looked up instead of decoded.
+ * Parses request header blocks, with a cache keyed by their encoded bytes. Identical bytes decode identically as long
+ * as the dynamic table is unchanged, so an entry is valid only for the table epoch in which it was created.
  */
 export class RequestHeadReader {
   readonly #decoder: HpackDecoder
@@ -88,7 +88,7 @@ export class RequestHeadReader {
     if (cached !== undefined && cached.epoch === epoch && cached.equals(buffer, start, end))
       return cached.head
     const head = this.#decode(buffer, start, end)
-    // A block that has changed the table would mean something else the second time.
+    // A block that modifies the dynamic table must be decoded every time.
     if (table.epoch === epoch) {
       this.#cache ??= new Array<CachedBlock | undefined>(CACHE_SLOTS).fill(undefined)
       this.#cache[slot] = new CachedBlock(Buffer.from(buffer.subarray(start, end)), epoch, head)
@@ -135,7 +135,7 @@ function rejected(rejection: Rejection): RequestHead {
   return { ...blankHead, rejection }
 }
 
-/** Checks in grpc-go's order, after those of RFC 9113, 8.2 and 8.3. */
+/** Validates the block against RFC 9113, 8.2 and 8.3, and then makes the gRPC checks in grpc-go's order. */
 function readHead({ fields, count, listBytes }: HpackDecoder, methods: MethodTable): RequestHead {
   let method: string | undefined
   let path: string | undefined
@@ -229,7 +229,7 @@ function readHead({ fields, count, listBytes }: HpackDecoder, methods: MethodTab
   return head
 }
 
-/** The fields as HTTP/1.1 has them: the authority is the host. */
+/** Converts the fields to their HTTP/1.1 form: no pseudo-headers, and `:authority` as `host`. */
 function httpFields(fields: readonly HeaderField[], count: number, authority: string | undefined): Pair[] {
   const pairs: Pair[] = authority === undefined ? [] : [['host', authority]]
   for (const { kind, name, value } of fields.slice(0, count)) {

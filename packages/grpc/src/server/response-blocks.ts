@@ -4,12 +4,12 @@ import { Code, type Status } from '../call/status.ts'
 import { fieldBytesMax, writeIndexedField, writePlainField } from '../http2/hpack/encoder.ts'
 import { STATIC_COUNT } from '../http2/hpack/static-table.ts'
 
-/** A header field to be sent. */
+/** An outgoing header field. */
 export type Pair = readonly [name: string, value: string]
 
 const CONTENT_TYPE: Pair = ['content-type', 'application/grpc']
 const STATUS_OK: Pair = ['grpc-status', '0']
-/** `:status: 200` of the static table. */
+/** The static table's index for `:status: 200`, encoded. */
 const HTTP_OK = 0x88
 
 function block(write: (out: Buffer) => number): Uint8Array {
@@ -21,8 +21,8 @@ function indexed(index: number): number {
   return 0x80 | (STATIC_COUNT + index)
 }
 
-// The peer's dynamic table has only the entries that these blocks put there: first the content type, then status 0.
-// `okHeaders` has one block for each number of entries.
+// Invariant: the peer's dynamic table holds only what these blocks insert, first `content-type` and then
+// `grpc-status: 0`. `okHeaders` is indexed by the number of entries inserted so far.
 const okHeaders = [
   block((out) => ((out[0] = HTTP_OK), writeIndexedField(out, 1, ...CONTENT_TYPE))),
   Uint8Array.of(HTTP_OK, indexed(1)),
@@ -32,23 +32,23 @@ const plainHeaders = block((out) => ((out[0] = HTTP_OK), writePlainField(out, 1,
 const newOkTrailers = block((out) => writeIndexedField(out, 0, ...STATUS_OK))
 const indexedOkTrailers = Uint8Array.of(indexed(1))
 
-/** Trailers of a successful call that are valid whatever has been sent before. */
+/** OK trailers that do not depend on the state of the dynamic table. */
 export const plainOkTrailers = block((out) => writePlainField(out, 0, ...STATUS_OK))
 
 /**
- * The header blocks of one connection's answers. Nearly all are one of two, which the peer's table shrinks to two
- * bytes and to one byte. Blocks must be sent in the order in which they are taken.
+ * Precomputed response header blocks of one connection. Nearly every response has the same headers and trailers,
+ * which HPACK indexing reduces to two bytes and one byte. Blocks must be sent in the order in which they were taken.
  */
 export class ResponseBlocks {
   #held: 0 | 1 | 2 = 0
   #usesTable = true
 
-  /** Stops using the peer's table, which may be too small for our two entries. */
+  /** Stops using the dynamic table, because the peer's may be too small for our two entries. */
   disableTable(): void {
     this.#usesTable = false
   }
 
-  /** Headers of an answer without metadata. */
+  /** Response-Headers without custom metadata. */
   takeHeaders(): Uint8Array {
     if (!this.#usesTable) return plainHeaders
     const headers = okHeaders[this.#held]
@@ -56,7 +56,7 @@ export class ResponseBlocks {
     return headers
   }
 
-  /** Trailers of a successful call without metadata. */
+  /** Trailers with status OK and without custom metadata. */
   takeOkTrailers(): Uint8Array {
     if (!this.#usesTable || this.#held === 0) return plainOkTrailers
     if (this.#held === 2) return indexedOkTrailers
@@ -65,7 +65,7 @@ export class ResponseBlocks {
   }
 }
 
-/** A block that neither reads nor changes a table. */
+/** Encodes a block that neither references nor modifies the dynamic table. */
 export function plainBlock(pairs: readonly Pair[]): Uint8Array {
   let size = 0
   for (const [name, value] of pairs) size += fieldBytesMax(name, value)
@@ -75,12 +75,12 @@ export function plainBlock(pairs: readonly Pair[]): Uint8Array {
   return out.subarray(0, at)
 }
 
-/** The header fields that begin every answer. */
+/** The fields that start every gRPC response. */
 export function headerPairs(httpStatus: number): Pair[] {
   return [[':status', String(httpStatus)], CONTENT_TYPE]
 }
 
-/** The header fields that end every answer. */
+/** The fields that carry a gRPC status. */
 export function statusPairs(status: Status): Pair[] {
   const pairs: Pair[] = [['grpc-status', String(status.code)]]
   if (status.message !== '') pairs.push(['grpc-message', encodeGrpcMessage(status.message)])

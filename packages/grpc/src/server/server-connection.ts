@@ -15,7 +15,7 @@ import { type Rejection, type RequestHead, RequestHeadReader } from './request-h
 import { headerPairs, type Pair, plainBlock, ResponseBlocks, statusPairs } from './response-blocks.ts'
 import { type CallHost, ServerStream } from './server-stream.ts'
 
-/** The settings and the counters that all connections of a server share. */
+/** Settings and counters that all connections of a server share. */
 export interface ServerHost extends CallHost {
   readonly methods: MethodTable
   readonly limits: Limits
@@ -23,19 +23,19 @@ export interface ServerHost extends CallHost {
   readonly concurrentStreamsMax: number
   readonly probe: KeepaliveProbe
   readonly pingPolicy: PingPolicy
-  /** Takes the requests that are not gRPC's. */
+  /** Handles requests whose content type is not gRPC. */
   readonly onRequest: ((stream: HttpStream) => void) | undefined
   openStreams: number
   forget(connection: ServerConnection): void
 }
 
-/** The pings that clients may send. */
+/** How often clients may ping: grpc-go's keepalive enforcement policy. */
 export interface PingPolicy {
   readonly minTimeMs: number
   readonly permitWithoutStream: boolean
 }
 
-/** Least time between two pings of a client without streams, where such pings are not permitted. */
+/** Minimum interval between pings on a connection without streams, unless `permitWithoutStream` is set. */
 const IDLE_PING_INTERVAL_MS = 2 * 60 * 60 * 1000
 
 const DRAIN_PING = Buffer.from('drain\0\0\0', 'latin1')
@@ -46,29 +46,32 @@ const TOO_MANY_HEADERS: Rejection = {
   message: 'the open calls of this connection have too much metadata; send less, or use more connections',
 }
 
-/** A request that waits until the client has read more answers. */
+/** A unary request that is held back until the client has read more responses. */
 interface HeldRequest {
   readonly stream: ServerStream
   readonly message: Buffer
 }
 
-/** The server's end of a connection: turns header blocks into calls. */
+/** The server side of a connection: turns request header blocks into calls. */
 export class ServerConnection extends FramedConnection<ServerStream | HttpStream> {
   readonly host: ServerHost
   readonly blocks = new ResponseBlocks()
   readonly #decoder: HpackDecoder
   readonly #heads: RequestHeadReader
   readonly #held = new Fifo<HeldRequest>()
-  /** Of all open streams. */
+  /** Total header list size of the open streams. */
   #headerBytes = 0
   #pingStrikes = 0
   #lastPingAtMs = -Infinity
-  /** The number of answer frames that had been sent at the last ping. */
+  /** The value of `guard.responseFrames` at the last ping. */
   #responseFramesAtLastPing = -1
   #draining: 'no' | 'announced' | 'last id sent' = 'no'
-  /** Highest stream id that the client has used... */
+  /**
+   * The highest stream id that the client has used. Lower ids that it skipped are implicitly closed (RFC 9113,
+   * 5.1.1).
+   */
   #lastId = 0
-  /** ...and that became a call. */
+  /** The highest stream id that was not refused because of draining. */
   protected lastProcessedId = 0
 
   constructor(socket: Socket, host: ServerHost) {
@@ -96,7 +99,7 @@ export class ServerConnection extends FramedConnection<ServerStream | HttpStream
     if (streamId > this.#lastId && (streamId & 1) === 1) {
       const head = this.#heads.read(buffer, start, end)
       this.#lastId = streamId
-      // After the last GOAWAY the client opens newer streams on another connection.
+      // This stream is above the final GOAWAY's Last-Stream-ID. The client retries it on another connection.
       if (this.#draining === 'last id sent') {
         this.#refuse(streamId, ErrorCode.RefusedStream, FloodCost.refusedStream)
         return
@@ -115,7 +118,7 @@ export class ServerConnection extends FramedConnection<ServerStream | HttpStream
     else this.fail(ErrorCode.ProtocolError, 'HEADERS has an invalid stream id')
   }
 
-  /** Refuses a stream that has not been opened. */
+  /** Resets a stream without creating any state for it. */
   #refuse(streamId: number, code: number, cost: number): void {
     this.writeReset(streamId, code)
     this.charge(cost)
@@ -162,7 +165,7 @@ export class ServerConnection extends FramedConnection<ServerStream | HttpStream
     this.addStream(stream)
   }
 
-  /** Answers a request that reaches no service. */
+  /** Sends a Trailers-Only response for a request that reaches no handler. */
   #reject(streamId: number, rejection: Rejection, endStream: boolean): void {
     const pairs: Pair[] = [...headerPairs(rejection.httpStatus), ...statusPairs(rejection)]
     if (rejection.message.startsWith('grpc: Decompressor')) pairs.push(['grpc-accept-encoding', 'gzip'])
@@ -172,7 +175,7 @@ export class ServerConnection extends FramedConnection<ServerStream | HttpStream
     else this.#endEarly(streamId)
   }
 
-  /** The last frame of an answer is written. If the client is still sending, it is asked to stop. */
+  /** Called after the last frame of a response has been written. */
   onResponseComplete(stream: Stream): void {
     stream.localClosed = true
     if (!stream.remoteClosed) {
@@ -182,7 +185,9 @@ export class ServerConnection extends FramedConnection<ServerStream | HttpStream
     this.removeStream(stream)
   }
 
-  /** Asks the client of a finished call to stop sending its request. */
+  /**
+   * Tells the client to stop sending its request, with RST_STREAM NO_ERROR after a complete response (RFC 9113, 8.1).
+   */
   #endEarly(streamId: number): void {
     this.guard.frames.earn(FloodCredit.earlyEnd)
     this.writeReset(streamId, ErrorCode.NoError)
@@ -231,14 +236,17 @@ export class ServerConnection extends FramedConnection<ServerStream | HttpStream
     this.host.forget(this)
   }
 
-  // ---- requests wait while answers do
+  // ---- backpressure
 
-  /** True while too many answers wait for the client: then its requests wait, too. */
+  /**
+   * Whether new unary requests must be held back. Stays true while earlier ones are held, which preserves their
+   * order.
+   */
   get holdsRequests(): boolean {
     return this.sender.isFull || this.#held.size > 0
   }
 
-  /** Waiting requests take memory, so their client gets no window for more. */
+  /** Held requests occupy memory, so the client gets no window to send more. */
   protected get withholdsWindow(): boolean {
     return this.#held.size > 0
   }
@@ -247,7 +255,7 @@ export class ServerConnection extends FramedConnection<ServerStream | HttpStream
     this.#held.push({ stream, message })
     this.assemblyBytes += message.length
     if (this.assemblyBytes > this.limits.assemblyBytesMax)
-      this.fail(ErrorCode.EnhanceYourCalm, 'too many requests for a client that reads no answers')
+      this.fail(ErrorCode.EnhanceYourCalm, 'too many requests for a client that reads no responses')
   }
 
   protected onOutputDrained(): void {
@@ -269,7 +277,7 @@ export class ServerConnection extends FramedConnection<ServerStream | HttpStream
 
   // ---- pings
 
-  /** grpc-go's policy: a ping that comes too early is a strike, and every answer frame that we send clears the strikes. */
+  /** grpc-go's policy: a ping that arrives too early is a strike, and any response frame clears the strikes. */
   protected onPing(): void {
     const nowMs = performance.now()
     const { pingPolicy } = this.host
@@ -289,8 +297,9 @@ export class ServerConnection extends FramedConnection<ServerStream | HttpStream
   // ---- draining
 
   /**
-   * Begins a graceful end (RFC 9113, 6.8). The first GOAWAY only announces it. When the client has answered a ping, a
-   * second GOAWAY names the last stream that we serve, and the connection ends with its last stream.
+   * Starts a graceful shutdown (RFC 9113, 6.8). The first GOAWAY carries the maximum stream id and is followed by a
+   * PING. Its acknowledgement proves that all earlier requests have arrived, so a second GOAWAY can name the real
+   * last stream. The connection closes when its last stream does.
    */
   drain(): void {
     if (this.closed || this.#draining !== 'no') return

@@ -18,7 +18,7 @@ import {
   statusPairs,
 } from './response-blocks.ts'
 
-/** The settings and the counters that all calls of a server share. */
+/** Settings and counters that all calls of a server share. */
 export interface CallHost {
   readonly deadlines: DeadlineWheel
   readonly receiveBytesMax: number
@@ -29,7 +29,7 @@ export interface CallHost {
   sentBytes: number
 }
 
-/** The connection of a `ServerStream`. */
+/** What a `ServerStream` needs from its connection. */
 interface CallConnection extends Connection {
   readonly host: CallHost
   readonly blocks: ResponseBlocks
@@ -40,14 +40,20 @@ interface CallConnection extends Connection {
 
 const OK: Status = { code: Code.Ok, message: '' }
 const DEADLINE_EXCEEDED: Status = { code: Code.DeadlineExceeded, message: 'context deadline exceeded' }
-/** For unary calls that end before or inside their request. The code is etcd's; streams get Internal. */
+/**
+ * Statuses of a unary call whose request is missing or truncated. etcd uses Unknown here, and Internal for streaming
+ * calls.
+ */
 const NO_REQUEST: Status = { code: Code.Unknown, message: 'EOF' }
 const TRUNCATED_REQUEST: Status = { code: Code.Unknown, message: 'unexpected EOF' }
 
-/** For a client that takes nothing of its answer. Watch clients resume after Unavailable, and others need not try again. */
-const STALLED = 'the client has read nothing of its answer for too long'
+/**
+ * The status message for a client that has stopped reading. A streaming call gets Unavailable, after which watch
+ * clients resume; a unary call gets ResourceExhausted, which clients need not retry.
+ */
+const STALLED = 'the client has read nothing of its response for too long'
 
-/** One call on the server: the object that its service gets, and the stream that carries it. */
+/** A server-side call. One object is both the HTTP/2 stream and the call that the handler receives. */
 export class ServerStream
   extends MessageStream
   implements UnaryCall, StreamCall, ResponseReader, DeadlineItem
@@ -126,7 +132,7 @@ export class ServerStream
 
   // ---- requests
 
-  /** Hands the call to its service: a stream at once, a unary call when its message has come. */
+  /** Invokes a streaming handler. A unary handler is invoked later, when its request message has arrived. */
   open(): void {
     const { method } = this.#entry
     if (method.kind !== 'stream') return
@@ -155,7 +161,7 @@ export class ServerStream
     }
   }
 
-  /** Hands over a unary request that had to wait until the client had read more answers. */
+  /** Dispatches a unary request that was held back until the client had read more responses. */
   resume(message: Buffer): void {
     const { method } = this.#entry
     if (this.ended || method.kind !== 'unary') return
@@ -190,7 +196,7 @@ export class ServerStream
     }
   }
 
-  // ---- answers
+  // ---- responses
 
   respond(bytes: Uint8Array, start = 0, end = bytes.length): void {
     if (this.ended || !this.#mayRespond(end - start)) return
@@ -210,7 +216,7 @@ export class ServerStream
     this.#finish(OK)
   }
 
-  /** The sender itself counts what waits. */
+  /** Resolves immediately, because the sender charges the buffered chunks to the budget itself. */
   respondChunks(chunks: readonly Uint8Array[]): Promise<void> {
     const messageBytes = lengthOf(chunks)
     if (!this.ended && this.#mayRespond(messageBytes)) {
@@ -221,7 +227,7 @@ export class ServerStream
     return Promise.resolve()
   }
 
-  /** Counts the answer of a unary call, or ends the call if it is too large. */
+  /** Counts a unary response. If it exceeds the send limit, fails the call and returns false. */
   #mayRespond(messageBytes: number): boolean {
     const { host } = this.connection
     if (messageBytes > host.sendBytesMax) {
@@ -248,14 +254,20 @@ export class ServerStream
     return !this.#beginMessage(end - start) || sender.message(this, bytes, start, end, false)
   }
 
-  /** Any amount may wait already: chunks take no more memory here than their service has spent on them. */
+  /**
+   * `streamBufferBytesMax` does not apply: the chunks are buffered by reference, and use no memory beyond what the
+   * handler has allocated.
+   */
   writeChunks(chunks: readonly Uint8Array[]): boolean {
     const messageBytes = lengthOf(chunks)
     if (this.ended || !this.#beginMessage(messageBytes)) return true
     return this.connection.sender.messageChunks(this, chunks, messageBytes)
   }
 
-  /** Counts a message of a stream, and sends the headers before the first one. @returns false if it is too large: the call ends */
+  /**
+   * Counts a streamed message, and sends the Response-Headers before the first. If it exceeds the send limit, fails
+   * the call and returns false.
+   */
   #beginMessage(messageBytes: number): boolean {
     const { host } = this.connection
     if (messageBytes > host.sendBytesMax) {
@@ -281,7 +293,7 @@ export class ServerStream
     sender.headers(this.id, block, block.length, false)
   }
 
-  /** Ends the call with a status, in trailers or, where nothing has been sent, in a single header block. */
+  /** Ends the call with a status: as Trailers, or as a Trailers-Only response if no headers have been sent. */
   #finish(status: Status): void {
     if (this.ended) return
     const { hasResponseHeaders } = this
@@ -310,9 +322,9 @@ export class ServerStream
     this.connection.onResponseComplete(this)
   }
 
-  // ---- the caller goes
+  // ---- cancellation
 
-  /** Drops what waits for the client, which takes nothing of it, and ends the call with a status instead. */
+  /** Discards the output that the client is not reading, and sends an error status instead. */
   abandon(): void {
     const { sender } = this.connection
     const { ended, onCancel } = this

@@ -1,4 +1,4 @@
-/** The server's side of gRPC. It serves connections that somebody else accepts. */
+/** The gRPC server. It does not listen: the caller accepts connections and passes them to `handle`. */
 import type { Socket } from 'node:net'
 import { DeadlineWheel } from '../call/deadline-wheel.ts'
 import type { ServiceTable } from '../call/service.ts'
@@ -15,15 +15,15 @@ import type { HttpStream } from './http-stream.ts'
 import { type MethodStats, MethodTable } from './method-table.ts'
 import { type PingPolicy, ServerConnection, type ServerHost } from './server-connection.ts'
 
-/** Pings in both directions. */
+/** Keepalive pings in both directions. */
 export interface ServerKeepalive {
-  /** Least time between two pings of a client; a client that pings more often is disconnected. Default: 5 s. */
+  /** Minimum interval between a client's pings. A client that keeps pinging faster is disconnected. Default: 5 s. */
   readonly minTimeMs?: number
-  /** Clients may also ping while they have no call open. Default: false. */
+  /** Whether clients may ping while they have no open call. Default: false. */
   readonly permitWithoutStream?: boolean
-  /** Silence after which the server pings. Default: 2 hours. */
+  /** Idle time after which the server pings. Default: 2 hours. */
   readonly intervalMs?: number
-  /** Time for the client's answer; without one the connection is closed. Default: 20 s. */
+  /** The connection is closed if the client does not respond to a ping within this time. Default: 20 s. */
   readonly timeoutMs?: number
 }
 
@@ -33,29 +33,31 @@ export interface GrpcServerOptions {
   readonly maxRecvMessageBytes?: number
   /** Largest message to send. Default: 2 GiB. */
   readonly maxSendMessageBytes?: number
-  /** Calls that one connection may have open, which clients are told. Default: `limits.streamsMax`, which they are not told. */
+  /**
+   * Advertised as SETTINGS_MAX_CONCURRENT_STREAMS. By default nothing is advertised, and `limits.streamsMax` applies.
+   */
   readonly maxConcurrentStreams?: number
   readonly keepalive?: ServerKeepalive
-  /** Takes the requests that are not gRPC's. Default: they are answered with status 415. */
+  /** Handles non-gRPC requests. By default they get HTTP status 415. */
   readonly onRequest?: ((stream: HttpStream) => void) | undefined
-  /** The memory for answers that wait for their clients; several servers may share it. Default: without a bound. */
+  /** Bounds the memory of unsent responses; several servers may share one. Default: unlimited. */
   readonly responseBudget?: ResponseBudget
-  /** Is called at the end of each call with the time since its start. Without it, calls are not timed. */
+  /** Called with the duration of each finished call. If unset, calls are not timed. */
   readonly onCallEnded?: ((path: string, tookMs: number) => void) | undefined
-  /** Replaces single limits. */
+  /** Overrides for `defaultLimits`. */
   readonly limits?: Partial<Limits>
 }
 
 export interface GrpcServerStats {
   readonly openConnections: number
   readonly openStreams: number
-  /** Bytes of messages, without their prefixes. */
+  /** Message bytes, excluding the five-byte prefixes. */
   readonly receivedBytes: number
   readonly sentBytes: number
   readonly methods: ReadonlyMap<string, MethodStats>
 }
 
-/** The part of the server that its connections see. */
+/** The server state that connections share. */
 class Host implements ServerHost {
   readonly methods: MethodTable
   readonly limits: Limits
@@ -100,7 +102,6 @@ class Host implements ServerHost {
   }
 }
 
-/** Serves gRPC on the sockets that it is given. */
 export class GrpcServer {
   readonly #host: Host
   readonly #connections = new Set<ServerConnection>()
@@ -114,8 +115,8 @@ export class GrpcServer {
   }
 
   /**
-   * Serves a connection that speaks HTTP/2, which `sniff` or ALPN `h2` has found out. From here on the server owns
-   * the socket and handles its errors.
+   * Serves a connection that `sniff` or ALPN has identified as HTTP/2. The server takes ownership of the socket and
+   * handles its errors.
    */
   handle(socket: Socket): void {
     if (this.#closing !== undefined || socket.destroyed) {
@@ -139,8 +140,8 @@ export class GrpcServer {
   }
 
   /**
-   * Ends all connections. Clients are asked to leave; calls that are still open after `graceMs` are cut off.
-   * @returns a promise that resolves when every socket is closed
+   * Shuts down gracefully: sends GOAWAY on every connection, and destroys those that are still open after `graceMs`.
+   * @returns a promise that resolves when every socket has closed
    */
   close(graceMs: number): Promise<void> {
     this.#closing ??= new Promise((resolve) => {

@@ -1,4 +1,4 @@
-/** A self-signed certificate of `localhost` and 127.0.0.1 and its key, for tests alone. */
+/** A self-signed certificate for `localhost` and 127.0.0.1, and its key. For tests only. */
 export const testKey = `-----BEGIN PRIVATE KEY-----
 MIGHAgEAMBMGByqGSM49AgEGCCqGSM49AwEHBG0wawIBAQQg8oaD7Nxdx0NELh4a
 pGgkmRDkRxIpa7olApGJx6M40RChRANCAARJ2nGNKALNnqmGgqxVzRgg8PcNK8yt

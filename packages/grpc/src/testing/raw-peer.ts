@@ -5,7 +5,6 @@ import { PREFACE, FrameType, readUint32, writeFrameHeader, Flag } from '../http2
 import { HpackDecoder } from '../http2/hpack/decoder.ts'
 import { fieldBytesMax, writePlainField } from '../http2/hpack/encoder.ts'
 
-/** A frame as it was received. */
 export interface RawFrame {
   readonly type: number
   readonly flags: number
@@ -75,7 +74,7 @@ export function data(streamId: number, payload: Uint8Array, endStream = false): 
   return frame(FrameType.Data, endStream ? Flag.EndStream : 0, streamId, payload)
 }
 
-/** One end of an HTTP/2 connection that says exactly what a test wants, right or wrong. */
+/** An HTTP/2 endpoint that sends exactly the frames that a test gives it, valid or not. */
 export class RawPeer {
   readonly socket: Socket
   readonly frames: RawFrame[] = []
@@ -100,7 +99,7 @@ export class RawPeer {
 
   #skip = 0
 
-  /** Connects to a server and greets it. */
+  /** Connects to a server, and sends the client preface. */
   static async connect(port: number, ...own: [id: number, value: number][]): Promise<RawPeer> {
     const peer = new RawPeer(net.connect(port, '127.0.0.1'))
     peer.send(PREFACE, frame(FrameType.Settings, 0, 0, settings(...own)))
@@ -133,7 +132,7 @@ export class RawPeer {
     this.#wake?.()
   }
 
-  /** The next frame that fits, skipping others; fails when the connection closes before it. */
+  /** The next matching frame, skipping others. Rejects if the connection closes first. */
   async next(fits: (frame: RawFrame) => boolean): Promise<RawFrame> {
     for (;;) {
       while (this.#read < this.frames.length) {
@@ -149,7 +148,7 @@ export class RawPeer {
     return this.next((f) => f.type === type && (streamId === undefined || f.streamId === streamId))
   }
 
-  /** The server's GOAWAY for an error, and then the end of the connection. */
+  /** Waits for the server's GOAWAY with an error code, and then for the connection to close. */
   async failure(): Promise<{ code: number; debug: string; lastStreamId: number }> {
     const { payload } = await this.next(
       (f) => f.type === FrameType.GoAway && (f.payload.readUInt32BE(4) !== 0 || f.payload.length === 8),
@@ -169,7 +168,7 @@ export class RawPeer {
 
   /** The fields of the stream's next header block. */
   async headers(streamId: number): Promise<Map<string, string>> {
-    // Every block must be decoded, in order, for the sake of the table.
+    // Every block must be decoded, in order, to keep the dynamic table in sync.
     for (;;) {
       const { payload, streamId: id } = await this.type(FrameType.Headers)
       this.decoder.decode(payload, 0, payload.length)
@@ -178,7 +177,7 @@ export class RawPeer {
     }
   }
 
-  /** Completes a ping: everything sent before has been read by the other end. */
+  /** Completes a PING round trip, which proves that the peer has read everything sent before. */
   async sync(): Promise<void> {
     this.send(frame(FrameType.Ping, 0, 0, Buffer.from('testsync')))
     await this.next((f) => f.type === FrameType.Ping && f.payload.toString() === 'testsync')
@@ -189,7 +188,7 @@ export class RawPeer {
   }
 }
 
-/** Starts to listen on a free port of the loopback interface, and returns it. */
+/** Listens on a free loopback port, and returns the port. */
 export async function listen(listener: net.Server): Promise<number> {
   listener.listen(0, '127.0.0.1')
   await once(listener, 'listening')

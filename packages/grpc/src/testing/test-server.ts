@@ -5,7 +5,7 @@ import { GrpcClient, type GrpcClientOptions } from '../client/client.ts'
 import { GrpcServer, type GrpcServerOptions } from '../server/server.ts'
 import { listen } from './raw-peer.ts'
 
-/** Services that tests call: each does what its name says. */
+/** The services that tests call. */
 export const testServices: ServiceTable = new Map<string, Method>([
   ['/test.Test/Echo', { kind: 'unary', handle: (call, request) => call.respond(request) }],
   ['/test.Test/Sink', { kind: 'unary', handle: (call) => call.respond(Buffer.alloc(0)) }],
@@ -63,7 +63,7 @@ export async function startServer(options: Partial<GrpcServerOptions> = {}): Pro
   }
 }
 
-/** A table of one method. */
+/** A service table with a single method. */
 export function unary(handle: (call: UnaryCall, request: Uint8Array) => void): ServiceTable {
   return new Map<string, Method>([['/test.Test/Do', { kind: 'unary', handle }]])
 }

@@ -3,28 +3,33 @@ import { HeaderField } from './header-field.ts'
 import { huffmanDecode } from './huffman.ts'
 import { STATIC_COUNT, staticTable } from './static-table.ts'
 
-/** A block that cannot be decoded; the connection's compression state is lost with it (COMPRESSION_ERROR). */
+/**
+ * A header block cannot be decoded. The tables are then out of sync, so this is a connection error
+ * (COMPRESSION_ERROR).
+ */
 export class HpackError extends Error {
   override readonly name = 'HpackError'
 }
 
-/** Largest dynamic table that we let peers keep: the protocol's default, so SETTINGS need not mention it. */
+/** The size limit of our dynamic table. It is the protocol's default, so SETTINGS need not advertise it. */
 export const DECODER_TABLE_BYTES = 4096
 
-/** Two updates may open a block: the smallest size used since the last block, and the final one (RFC 7541, 4.2). */
+/**
+ * A block may start with two size updates: the minimum since the previous block, and the final size (RFC 7541, 4.2).
+ */
 const SIZE_UPDATES_MAX = 2
 
 let scratch = Buffer.allocUnsafeSlow(4096)
 
 /**
- * Decodes the header blocks of one connection and direction. The fields of the newest block are in
- * `fields[0, count)` until the next call.
+ * Decodes the header blocks that one connection receives. The result is in `fields[0, count)`, valid until the next
+ * call of `decode`.
  */
 export class HpackDecoder {
   readonly table: DynamicTable
   readonly fields: HeaderField[] = []
   count = 0
-  /** Size of the whole list as RFC 9113, 6.5.2, counts it. */
+  /** The size of the whole header list, as defined in RFC 9113, 6.5.2. */
   listBytes = 0
 
   readonly #listBytesMax: number
@@ -32,8 +37,8 @@ export class HpackDecoder {
   #at = 0
 
   /**
-   * @param listBytesMax fields beyond this size are decoded, because the table needs them, but not kept; `overflowed`
-   * is then true
+   * @param listBytesMax fields beyond this size are discarded and set `overflowed`. They are still decoded, to keep
+   *   the dynamic table in sync.
    */
   constructor(listBytesMax: number, tableBytesMax: number = DECODER_TABLE_BYTES) {
     this.#listBytesMax = listBytesMax
@@ -102,7 +107,10 @@ export class HpackDecoder {
     return scratch.toString('latin1', 0, decoded)
   }
 
-  /** RFC 7541, 5.1. Values that matter fit 28 bits; longer encodings are refused. */
+  /**
+   * Decodes a prefixed integer (RFC 7541, 5.1). Every valid value here fits 28 bits, so longer encodings are
+   * rejected.
+   */
   #integer(block: Buffer, end: number, prefixBits: number): number {
     const mask = (1 << prefixBits) - 1
     let value = block[this.#at++]! & mask

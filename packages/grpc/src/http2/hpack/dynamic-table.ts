@@ -1,15 +1,18 @@
 import type { HeaderField } from './header-field.ts'
 
-/** The dynamic table of one direction (RFC 7541, 2.3.2): the newest entry has index 1, the oldest leaves first. */
+/**
+ * The dynamic table of one direction (RFC 7541, 2.3.2). The newest entry has index 1, and the oldest is evicted
+ * first.
+ */
 export class DynamicTable {
   #ring: (HeaderField | undefined)[] = new Array<HeaderField | undefined>(16).fill(undefined)
-  /** Place of the newest entry. */
+  /** Position of the newest entry in the ring. */
   #newest = 0
   #count = 0
   #size = 0
   #sizeMax: number
 
-  /** Counts changes: what was computed from indexes holds only while this stays the same. */
+  /** Incremented on every change. Anything cached from table indexes is valid only for one epoch. */
   epoch = 0
 
   constructor(sizeMax: number) {
@@ -28,7 +31,7 @@ export class DynamicTable {
     return this.#sizeMax
   }
 
-  /** Entry `index` (from 1), or undefined when there is none. */
+  /** The entry at the 1-based `index`, or undefined. */
   get(index: number): HeaderField | undefined {
     if (index > this.#count) return undefined
     return this.#ring[(this.#newest + index - 1) & (this.#ring.length - 1)]

@@ -3,16 +3,16 @@ import { FIELD_OVERHEAD_BYTES, HeaderField } from './header-field.ts'
 import { huffmanEncode, huffmanLength } from './huffman.ts'
 import { STATIC_COUNT, staticIndex, staticNameIndex } from './static-table.ts'
 
-/** How a literal field is written (RFC 7541, 6.2): the bits before its index and the width of that index. */
+/** The literal representations (RFC 7541, 6.2): the leading bit pattern, and the width of the name index's prefix. */
 const WITH_INDEXING = { pattern: 0x40, bits: 6 } as const
 const WITHOUT_INDEXING = { pattern: 0x00, bits: 4 } as const
 const NEVER_INDEXED = { pattern: 0x10, bits: 4 } as const
 type Form = typeof WITH_INDEXING | typeof WITHOUT_INDEXING | typeof NEVER_INDEXED
 
-/** Longest prefix of a string: its length in up to five bytes. */
+/** A string's length prefix takes at most this many bytes. */
 const STRING_PREFIX_BYTES = 5
 
-/** Room that a field may need in the output, indexes and lengths included. */
+/** An upper bound on the encoded size of a field. */
 export function fieldBytesMax(name: string, value: string): number {
   return name.length + value.length + 3 * STRING_PREFIX_BYTES
 }
@@ -61,19 +61,21 @@ function writeLiteral(
   return writeString(out, at, value)
 }
 
-/** Writes a field that neither reads nor changes a dynamic table; returns the next offset. */
+/** Writes a field without referencing or modifying the dynamic table. Returns the next offset. */
 export function writePlainField(out: Uint8Array, at: number, name: string, value: string): number {
   const index = staticIndex(name, value)
   if (index > 0) return writeInteger(out, at, 0x80, 7, index)
   return writeLiteral(out, at, WITHOUT_INDEXING, staticNameIndex(name), name, value)
 }
 
-/** Writes a secret: no intermediary may put it into a table (RFC 7541, 7.1.3). */
+/** Writes a never-indexed literal, which intermediaries must not add to their tables (RFC 7541, 7.1.3). */
 export function writeSecretField(out: Uint8Array, at: number, name: string, value: string): number {
   return writeLiteral(out, at, NEVER_INDEXED, staticNameIndex(name), name, value)
 }
 
-/** Writes a field that enters the peer's dynamic table as its newest entry; returns the next offset. */
+/**
+ * Writes a literal with incremental indexing, which the peer inserts into its dynamic table. Returns the next offset.
+ */
 export function writeIndexedField(out: Uint8Array, at: number, name: string, value: string): number {
   return writeLiteral(out, at, WITH_INDEXING, staticNameIndex(name), name, value)
 }
@@ -83,7 +85,7 @@ function writeSizeUpdate(out: Uint8Array, at: number, size: number): number {
   return writeInteger(out, at, 0x20, 5, size)
 }
 
-/** Encodes with a dynamic table of its own: for fields that come again, as a client's do. */
+/** An encoder that maintains a dynamic table, for fields that repeat, such as a client's request headers. */
 export class HpackEncoder {
   readonly table: DynamicTable
   #updateFrom: number | undefined
@@ -92,14 +94,14 @@ export class HpackEncoder {
     this.table = new DynamicTable(tableBytesMax)
   }
 
-  /** Takes over the peer's limit; the next block announces the change. */
+  /** Applies the peer's table size limit. The next block signals the change (RFC 7541, 4.2). */
   limitTable(sizeMax: number): void {
     if (sizeMax === this.table.sizeMax) return
     this.#updateFrom = Math.min(this.#updateFrom ?? sizeMax, sizeMax)
     this.table.resize(sizeMax)
   }
 
-  /** Opens a block: must be called before its first field. */
+  /** Writes pending table size updates. Must be called before the first field of each block. */
   begin(out: Uint8Array, at: number): number {
     if (this.#updateFrom === undefined) return at
     if (this.#updateFrom < this.table.sizeMax) at = writeSizeUpdate(out, at, this.#updateFrom)
@@ -107,7 +109,10 @@ export class HpackEncoder {
     return writeSizeUpdate(out, at, this.table.sizeMax)
   }
 
-  /** Writes one field, as an index where a table has it, else as a literal that the table then holds. */
+  /**
+   * Writes a field as an index if either table contains it, otherwise as a literal that is indexed if it fits the
+   * table.
+   */
   write(out: Uint8Array, at: number, name: string, value: string): number {
     const index = staticIndex(name, value)
     if (index > 0) return writeInteger(out, at, 0x80, 7, index)

@@ -1,6 +1,6 @@
 /**
- * The header names that this package reads; every other name is `Other`. Each field has its kind, so that the head of
- * a request is read by comparing small integers, not strings.
+ * The header names that this package interprets; all others are `Other`. A field is classified once, so that parsing
+ * a request compares small integers instead of strings.
  */
 export const Kind = {
   Other: 0,
@@ -20,7 +20,7 @@ export const Kind = {
   GrpcStatusDetails: 14,
   Host: 15,
   Connection: 16,
-  /** Other fields that belong to one HTTP/1 connection and must not appear (RFC 9113, 8.2.2). */
+  /** The other connection-specific fields, which HTTP/2 forbids (RFC 9113, 8.2.2). */
   ConnectionSpecific: 17,
 } as const
 export type Kind = (typeof Kind)[keyof typeof Kind]
@@ -47,17 +47,20 @@ const kinds = new Map<string, Kind>([
   ['upgrade', Kind.ConnectionSpecific],
 ])
 
-/** What RFC 7541, 4.1, adds to the lengths of name and value for the size of an entry. */
+/** Added to the lengths of name and value to give the size of a table entry (RFC 7541, 4.1). */
 export const FIELD_OVERHEAD_BYTES = 32
 
-/** One header field, checked once when it is made; entries of the tables are shared by all blocks that name them. */
+/**
+ * An immutable header field, validated on construction. Blocks that reference the same table entry share the
+ * instance.
+ */
 export class HeaderField {
   readonly name: string
-  /** One character a byte. */
+  /** Latin-1: one character per byte. */
   readonly value: string
   readonly size: number
   readonly kind: Kind
-  /** False when name or value has characters that RFC 9113, 8.2.1, forbids. */
+  /** False if the name or value violates RFC 9113, 8.2.1. */
   readonly valid: boolean
 
   constructor(name: string, value: string) {
@@ -74,7 +77,7 @@ export function isPseudo(kind: Kind): boolean {
   return kind >= Kind.Authority && kind <= Kind.UnknownPseudo
 }
 
-/** Token characters (RFC 9110, 5.6.2) but upper case. */
+/** The token characters of RFC 9110, 5.6.2, except upper-case letters. */
 const nameCharacters = new Uint8Array(256)
 for (const character of "!#$%&'*+-.^_`|~0123456789abcdefghijklmnopqrstuvwxyz")
   nameCharacters[character.charCodeAt(0)] = 1

@@ -198,14 +198,14 @@ for (const { name, rows, tableBytes } of [
       const out = Buffer.alloc(1000)
       let at = encoder.begin(out, 0)
       for (const [field, value] of row.fields) at = encoder.write(out, at, field, value)
-      // The RFC's encoder writes `307` coded although that saves nothing; ours leaves it plain.
+      // The RFC's encoder Huffman-codes `307` although that saves nothing; ours does not.
       const expected = bytes(row.huffman.replace('4883 640e ff', '4803 3330 37'))
       assert.equal(out.toString('hex', 0, at), expected.toString('hex'))
       assert.deepEqual(tableOf(encoder), row.table)
     }
   })
 
-// ---- what the RFC forbids
+// ---- invalid input
 
 for (const { name, hex } of [
   { name: 'index 0', hex: '80' },
@@ -222,7 +222,7 @@ for (const { name, hex } of [
   { name: 'a size update behind a field', hex: '8220' },
   { name: 'three size updates', hex: '2020 2082' },
 ])
-  void test(`${name} is refused`, () => {
+  void test(`${name} is rejected`, () => {
     assert.throws(() => decode(new HpackDecoder(1000), hex), HpackError)
   })
 
@@ -266,7 +266,7 @@ void test('a table of many small entries keeps their order as it grows and turns
   assert.equal(decoder.table.count, Math.floor(4096 / 35))
 })
 
-// ---- encoder and decoder together
+// ---- round trips
 
 void test('random lists survive, through tables that change size', () => {
   let state = 7

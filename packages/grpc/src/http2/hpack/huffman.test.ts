@@ -14,7 +14,7 @@ function decode(bytes: Uint8Array): string | undefined {
   return length < 0 ? undefined : out.toString('latin1', 0, length)
 }
 
-// Codes at the borders of each length (RFC 7541, appendix B), with their bits.
+// The codes at the boundaries of each length (RFC 7541, appendix B).
 for (const [symbol, bits] of [
   ['0', '00000'],
   ['t', '01001'],
@@ -66,7 +66,7 @@ for (const { name, bytes } of [
   { name: 'EOS after a symbol', bytes: [0x07, 0xff, 0xff, 0xff, 0xff] },
   { name: 'an unfinished long code', bytes: [0xff, 0xff, 0xff] },
 ])
-  void test(`${name} is refused`, () => assert.equal(decode(Buffer.from(bytes)), undefined))
+  void test(`${name} is rejected`, () => assert.equal(decode(Buffer.from(bytes)), undefined))
 
 void test('no text is no bytes', () => {
   assert.equal(encode('').length, 0)

@@ -1,11 +1,11 @@
 /**
- * The Huffman code of HPACK (RFC 7541, 5.2 and appendix B).
+ * The HPACK Huffman code (RFC 7541, 5.2 and appendix B).
  *
- * The code is canonical: codes are handed out in the order of (length, symbol), each the successor of the one
- * before. The lengths alone therefore define it, and the tables below are computed from them.
+ * The code is canonical: consecutive codes are assigned in the order of (length, symbol). The lengths alone therefore
+ * define it, and the tables below are derived from them.
  */
 
-/** Bits of each symbol's code; symbol 256 is EOS. */
+/** The code length of each symbol, in bits. Symbol 256 is EOS. */
 // prettier-ignore
 const codeLengths = [
   13, 23, 28, 28, 28, 28, 28, 28, 28, 24, 30, 28, 28, 30, 28, 28, 28, 28, 28, 28, 28, 28, 30, 28, 28, 28, 28, 28, 28, 28, 28, 28,
@@ -25,8 +25,8 @@ const NODE_COUNT = 256
 const codes = new Uint32Array(EOS + 1)
 
 /**
- * The code tree by levels; a code of n bits ends at level n. Among the nodes of a level, those at which a code ends come
- * first. The others have two children each; they are numbered from the root, which is 0.
+ * The code tree, level by level; an n-bit code is a leaf at level n. Within a level the leaves come first. Internal
+ * nodes have two children each, and are numbered from the root, which is 0.
  */
 const symbols = new Uint16Array(EOS + 1) // in the order of their codes
 const firstSymbol = new Uint16Array(LEVELS + 1)
@@ -56,9 +56,9 @@ function buildTree(): void {
 buildTree()
 
 /**
- * The decoder's machine: a state is a node of the code tree, its input four bits. A cell holds the next state and
- * what the step gave: `state | symbol << 8 | EMITS << 16`, or FAILS when the bits spell EOS. No code is shorter
- * than five bits, so a step gives at most one symbol. A cell is 0 until it is needed: most connections need few.
+ * The decoder's transition table. A state is an internal node of the code tree, and each step consumes four bits. A
+ * cell is `state | symbol << 8 | EMITS`, or FAILS if the bits complete EOS. No code is shorter than five bits, so a
+ * step emits at most one symbol. Cells are computed lazily (0 means not yet), because most connections use few.
  */
 const EMITS = 1 << 16
 const FAILS = 1 << 17
@@ -83,16 +83,16 @@ function fillCell(state: number, nibble: number): number {
   return cell
 }
 
-/** May the text end here? At most seven bits into a code, all ones (the padding). */
+/** Whether the input may end in this state: padding must be at most seven bits, all ones (RFC 7541, 5.2). */
 function mayEnd(state: number): boolean {
   const level = levelOf[state]!
   return level < 8 && state === firstNode[level + 1]! - 1
 }
 
 /**
- * Decodes `from[start, end)` into `to` at offset 0. `to` must have room for 8 / 5 of the coded length.
+ * Decodes `from[start, end)` into `to` at offset 0. `to` must hold 8/5 of the encoded length.
  *
- * @returns the number of bytes written, or -1 when the text has a false padding or contains EOS
+ * @returns the number of bytes written, or -1 if the padding is invalid or the input contains EOS
  */
 export function huffmanDecode(from: Uint8Array, start: number, end: number, to: Uint8Array): number {
   let state = 0
@@ -117,16 +117,17 @@ export function huffmanDecode(from: Uint8Array, start: number, end: number, to: 
   return mayEnd(state) ? length : -1
 }
 
-/** Bytes that `text` (one byte a character) takes when coded. */
+/** The encoded length of the Latin-1 string `text`, in bytes. */
 export function huffmanLength(text: string): number {
   let bits = 0
   for (let i = 0; i < text.length; i++) bits += codeLengths[text.charCodeAt(i) & 0xff]!
   return (bits + 7) >>> 3
 }
 
-/** Writes `text` coded; returns the next offset. */
+/** Encodes `text`, and returns the next offset. */
 export function huffmanEncode(text: string, to: Uint8Array, at: number): number {
-  // At most 7 bits wait here before a code of at most 30 is added: split so that 32-bit arithmetic suffices.
+  // Up to 7 bits are pending when a code of up to 30 is appended. Long codes are split, so that 32-bit arithmetic
+  // suffices.
   let waiting = 0
   let bits = 0
   for (let i = 0; i < text.length; i++) {

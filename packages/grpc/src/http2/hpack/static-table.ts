@@ -1,6 +1,6 @@
 import { HeaderField } from './header-field.ts'
 
-/** The static table (RFC 7541, appendix A), one `name value` a line, in the order of its indexes from 1. */
+/** The static table (RFC 7541, appendix A): one `name value` per line, starting at index 1. */
 const rows = `:authority
 :method GET
 :method POST
