@@ -90,6 +90,10 @@ const matching = workspaceFolders()
   // The compiler leaves the output of a source that has been moved or removed.
   .filter((file) => existsSync(join(root, sourceOf(file))))
   .filter(matches)
+if (matching.length === 0) {
+  console.error(`No test file's path contains ${patterns.join(' or ')}`)
+  process.exit(1)
+}
 const files = isQuick ? matching.filter((file) => isInQuickRun(sourceOf(file))) : matching
 const isSimulation = (file) => sourceOf(file).includes('simulation')
 // Cluster tests are sensitive to timing, so they run last, with fewer processes beside them.

@@ -1,6 +1,6 @@
 /**
- * The owner of a resource, which `after` tells how to free it. A `TestContext` of node:test is a scope. For a resource that a
- * whole file or suite shares, `{ after }` with the function of node:test is one.
+ * Owns resources, and runs the callbacks given to `after` when it ends. A `TestContext` is a scope; for a resource
+ * that a file or suite shares, pass `{ after }` with the `after` of node:test.
  */
 export interface Scope {
   after(free: () => void | Promise<void>): void
@@ -11,8 +11,9 @@ type Free = () => void | Promise<void>
 const stacks = new WeakMap<Scope, Free[]>()
 
 /**
- * Frees a resource at the end of `scope`, the youngest resource first (node:test alone would free the oldest first: a
- * directory before the server that writes to it). Every resource is freed, and then the first failure is thrown.
+ * Releases a resource when `scope` ends, newest first. (node:test runs hooks oldest first, which would remove a
+ * directory before the server that writes to it.) All resources are released even if one fails; the first error is
+ * then thrown.
  */
 export function freeAfter(scope: Scope, free: Free): void {
   const stack = stacks.get(scope)
@@ -36,7 +37,9 @@ export function freeAfter(scope: Scope, free: Free): void {
   })
 }
 
-/** A scope that its owner ends, for resources from a suite's `before`: register `after(() => scope.end())` beside it. */
+/**
+ * A scope that is ended explicitly. For resources that a `before` hook creates, register `after(() => scope.end())`.
+ */
 export class ManualScope implements Scope {
   readonly #frees: Free[] = []
 

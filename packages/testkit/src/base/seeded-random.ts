@@ -1,9 +1,10 @@
 import type { Random } from '@etcd-ts/platform'
 
 /**
- * Random numbers that can be repeated: the same seed gives the same sequence on every machine.
+ * A deterministic random generator: a seed gives the same sequence on every machine.
  *
- * The generator is sfc32 (Chris Doty-Humphrey's small fast counter, 128 bits of state); it is not for secrets.
+ * The algorithm is sfc32 (Chris Doty-Humphrey's small fast counter, 128 bits of state). It is not cryptographically
+ * secure.
  */
 export class SeededRandom implements Random {
   readonly seed: number
@@ -12,18 +13,18 @@ export class SeededRandom implements Random {
   #c: number
   #counter: number
 
-  /** @param seed a whole number; its low 32 bits count */
+  /** @param seed an integer, of which the low 32 bits are used */
   constructor(seed: number) {
     this.seed = seed >>> 0
     this.#a = 0x9e3779b9
     this.#b = 0x243f6a88
     this.#c = this.seed
     this.#counter = 1
-    // The first outputs still show the seed's bits.
+    // Discard the first outputs, which correlate with the seed.
     for (let i = 0; i < 16; i++) this.uint32()
   }
 
-  /** A whole number in `[0, 2^32)`. */
+  /** An integer in `[0, 2^32)`. */
   uint32(): number {
     const sum = (this.#a + this.#b + this.#counter) | 0
     this.#counter = (this.#counter + 1) | 0
@@ -53,7 +54,7 @@ export class SeededRandom implements Random {
     return this.fraction() < probability
   }
 
-  /** A whole number in `[low, high]`. */
+  /** An integer in `[low, high]`. */
   between(low: number, high: number): number {
     return low + this.below(high - low + 1)
   }
@@ -64,7 +65,7 @@ export class SeededRandom implements Random {
     return choices[this.below(choices.length)] as T
   }
 
-  /** One of the values, each as likely as its weight says. */
+  /** One of the values, with a probability proportional to its weight. */
   weighted<T>(choices: readonly (readonly [weight: number, value: T])[]): T {
     let left = this.fraction() * choices.reduce((sum, [weight]) => sum + weight, 0)
     for (const [weight, value] of choices) {

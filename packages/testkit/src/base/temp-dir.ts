@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type Scope, freeAfter } from './scope.ts'
 
-/** Makes an empty directory, which is removed with its content at the end of `scope`. */
+/** Creates an empty directory, which is removed recursively when `scope` ends. */
 export function makeTempDir(scope: Scope, name = 'dir'): string {
   const path = mkdtempSync(join(tmpdir(), `etcd-ts-${name}-`))
   freeAfter(scope, () => rmSync(path, { recursive: true, force: true, maxRetries: 3 }))

@@ -2,15 +2,18 @@ import { GrpcError } from './grpc-client.ts'
 
 const PAUSE_MS_MIN = 30
 const PAUSE_MS_MAX = 300
-/** An attempt that starts a program costs as much CPU time as it takes. Repeated at once, it would occupy a core. */
+/**
+ * The pause is a multiple of the attempt's duration, because attempts that spawn a process would otherwise occupy a
+ * whole core.
+ */
 const PAUSE_PER_ATTEMPT = 4
 
 /**
- * Repeats `ask` until it returns a value. After undefined, or a call that ended with an error status, it tries again in a
- * moment. The types refuse `false`, which would be a value and end the wait.
+ * Polls `ask` until it returns a value. It retries after undefined or a gRPC error. The types exclude `false`, which
+ * would count as a value and end the wait.
  *
- * @param what names the expected event in the error message
- * @throws after `timeoutMs`, with the last error; any other error at once
+ * @param what describes the awaited event in the error message
+ * @throws the last gRPC error after `timeoutMs`; any other error immediately
  */
 export async function eventually<Result extends true | object | string | number | bigint>(
   what: string,
@@ -29,7 +32,7 @@ export async function eventually<Result extends true | object | string | number 
       last = error
     }
     if (performance.now() > endMs) {
-      const reason = last instanceof Error ? `; the last answer: ${last.message}` : ''
+      const reason = last instanceof Error ? `; the last error: ${last.message}` : ''
       throw new Error(`waited ${timeoutMs} ms for ${what}${reason}`, { cause: last })
     }
     const pauseMs = Math.min(PAUSE_MS_MAX, PAUSE_PER_ATTEMPT * (performance.now() - beganMs))

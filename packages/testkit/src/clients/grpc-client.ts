@@ -31,11 +31,11 @@ export interface CallOptions {
 }
 
 /**
- * Unary gRPC calls of a server under test over @grpc/grpc-js, a transport that shares no code with ours. Nothing is retried
- * and no limit of the client's own applies to messages.
+ * A gRPC client for servers under test. It uses @grpc/grpc-js, which shares no code with our transport. It never
+ * retries, and has no message size limit of its own.
  */
 export class GrpcClient {
-  /** Of a user who has signed in: all calls carry it, unless their own metadata say otherwise. */
+  /** The auth token that is sent with every call, unless the call's metadata overrides it. */
   token: string | undefined
   readonly #client: Client
 
@@ -88,8 +88,8 @@ export class GrpcClient {
   }
 
   /**
-   * Opens a stream on which both sides send, until one of them ends it.
-   * @param receive is given every message, in order
+   * Opens a bidirectional stream.
+   * @param receive called with each message, in order
    */
   open<Request, RequestInit, Response, ResponseInit>(
     method: StreamingMethod<Request, RequestInit, Response, ResponseInit>,
@@ -113,8 +113,8 @@ export class GrpcClient {
   }
 
   /**
-   * Sends one message on a stream, closes the sending side and reads until the stream ends or the time is over.
-   * @returns the status code (4 when the time is over) and the messages received
+   * Sends one message, half-closes, and reads until the stream ends or times out.
+   * @returns the status code (4 on timeout) and the received messages
    */
   stream(
     path: string,
@@ -131,7 +131,7 @@ export class GrpcClient {
         { deadline: Date.now() + timeoutMs },
       )
       call.on('data', (bytes: Uint8Array) => messages.push(bytes))
-      // The status comes with 'status' too, which is always emitted.
+      // The 'status' event, which is always emitted, carries the same information.
       call.on('error', () => undefined)
       call.on('status', ({ code }) => resolve({ code, messages }))
       call.write(message)
@@ -139,10 +139,7 @@ export class GrpcClient {
     })
   }
 
-  /**
-   * Resolves once there is a connection: after calls that found nobody, the next one would be refused until the client has
-   * tried again.
-   */
+  /** Resolves once connected. After a failed connection attempt, grpc-js rejects calls until it has reconnected. */
   connected(timeoutMs = 20_000): Promise<void> {
     return new Promise((resolve, reject) => {
       this.#client.waitForReady(Date.now() + timeoutMs, (error) => {
@@ -157,7 +154,7 @@ export class GrpcClient {
   }
 }
 
-/** A message's bytes behind its first field, which in every answer of etcd is the header. */
+/** An encoded message without its first field, which is the header in every etcd response. */
 export function withoutHeader(codec: AnyCodec, message: Uint8Array): Uint8Array {
   if (codec.fields[0]?.name !== 'header' || message[0] !== 0x0a) return message
   let at = 1

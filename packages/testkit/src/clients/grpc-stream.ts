@@ -1,7 +1,7 @@
 import type { Codec } from '@etcd-ts/api'
 import type { ClientDuplexStream } from '@grpc/grpc-js'
 
-/** A method with a stream of answers, as `@etcd-ts/api` describes it. It takes one request or a stream of them. */
+/** A server-streaming or bidirectional method, as `@etcd-ts/api` describes it. */
 export interface StreamingMethod<Request, RequestInit, Response, ResponseInit> {
   readonly path: string
   readonly request: Codec<Request, RequestInit>
@@ -10,21 +10,21 @@ export interface StreamingMethod<Request, RequestInit, Response, ResponseInit> {
 
 /** How a stream ended. */
 export interface StreamEnd {
-  /** Of gRPC; 0 is the server's regular end, 1 that of `cancel`. */
+  /** The gRPC status code: 0 if the server ended the stream normally, 1 after `cancel`. */
   readonly code: number
   readonly text: string
 }
 
 /** A stream of a server under test, opened by `GrpcClient.open`. */
 export class GrpcStream<RequestInit, Response> {
-  /** Resolves once the stream is over. */
+  /** Resolves when the stream has ended. */
   readonly ended: Promise<StreamEnd>
   readonly #call: ClientDuplexStream<RequestInit, Response>
 
   constructor(call: ClientDuplexStream<RequestInit, Response>, receive: (response: Response) => void) {
     this.#call = call
     this.#call.on('data', receive)
-    // The status comes with 'status' too, which is always emitted.
+    // The 'status' event, which is always emitted, carries the same information.
     this.#call.on('error', () => undefined)
     this.ended = new Promise((resolve) => {
       this.#call.on('status', ({ code, details }) => resolve({ code, text: details }))
@@ -35,7 +35,7 @@ export class GrpcStream<RequestInit, Response> {
     this.#call.write(request)
   }
 
-  /** Sends no more, and goes on to receive. */
+  /** Stops sending, but continues to receive. */
   halfClose(): void {
     this.#call.end()
   }
@@ -44,7 +44,7 @@ export class GrpcStream<RequestInit, Response> {
     this.#call.cancel()
   }
 
-  /** Reads nothing from now on: what the server sends fills the buffers in between, and then it has to wait. */
+  /** Stops reading, so that the buffers fill up and the server gets backpressure. */
   pause(): void {
     this.#call.pause()
   }

@@ -24,7 +24,7 @@ export class HttpClient {
     return this.send('GET', path, '')
   }
 
-  /** @param signal aborts the call, which then rejects; what has come of its answer is dropped */
+  /** @param signal aborts the request, which then rejects and discards any partial response */
   send(
     method: string,
     path: string,

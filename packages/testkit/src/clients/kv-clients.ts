@@ -4,10 +4,10 @@ import { decodeJsonError, decodeJsonResult, encodeJsonCall, kvPaths } from './kv
 import type { KvAnswer, KvCall } from '../model/kv-types.ts'
 import { decodeResult, encodeCall, kvMethods } from '../model/kv-wire.ts'
 
-/** A server's answer, decoded and as it was sent. */
+/** A server's response, both decoded and raw. */
 export interface KvExchange {
   readonly answer: KvAnswer
-  /** The answer as it was on the wire but for the ids and the term of its header, to be compared as a whole. */
+  /** The response as it was on the wire, minus the ids and the term in its header, for byte-wise comparison. */
   readonly raw: string
 }
 
@@ -46,7 +46,7 @@ export class GrpcKvClient implements KvClient {
   }
 }
 
-/** Uses the names of the `.proto` files and their camelCase forms in turn. */
+/** Alternates between the field names of the `.proto` files and their camelCase forms. */
 export class JsonKvClient implements KvClient {
   readonly http: HttpClient
   #calls = 0

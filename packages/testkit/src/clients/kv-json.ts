@@ -10,7 +10,7 @@ import {
   type TxnOperationResult,
 } from '../model/kv-types.ts'
 
-// The JSON of the gateway. It is written a second time on purpose, and shares nothing with the codecs of the server.
+// The gateway's JSON encoding. Deliberately a second implementation that shares nothing with the server's codecs.
 
 type Json = undefined | boolean | number | string | Json[] | { [name: string]: Json }
 
@@ -29,7 +29,7 @@ const COMPARE_RESULTS = ['EQUAL', 'GREATER', 'LESS', 'NOT_EQUAL']
 const COMPARE_TARGETS = ['VERSION', 'CREATE', 'MOD', 'VALUE', 'LEASE']
 const OPERANDS = ['version', 'create_revision', 'mod_revision', 'value', 'lease']
 
-/** @param camelCase whether to use the second form of the names that a gateway must accept */
+/** @param camelCase whether to use the camelCase field names, which a gateway must also accept */
 export function encodeJsonCall(call: KvCall, camelCase: boolean): string {
   return JSON.stringify(callBody(call), (_, value: Json) =>
     camelCase && typeof value === 'object' && !Array.isArray(value)
@@ -38,12 +38,12 @@ export function encodeJsonCall(call: KvCall, camelCase: boolean): string {
   )
 }
 
-/** The result in the body of an answer with status 200. */
+/** Decodes the body of a response with status 200. */
 export function decodeJsonResult(call: KvCall, body: string): KvResult {
   return resultOf(call.kind, object(JSON.parse(body)))
 }
 
-/** The refusal in the body of any other answer. */
+/** Decodes the body of an error response. */
 export function decodeJsonError(body: string): KvError {
   const error = object(JSON.parse(body))
   return {
@@ -151,7 +151,7 @@ function text(value: unknown): string {
   return value ?? ''
 }
 
-/** A 64-bit number, which must be a string of digits; absent is 0. */
+/** Parses a 64-bit integer, which must be a string of digits. An absent field is 0. */
 function number64(value: unknown): bigint {
   return BigInt(text(value))
 }

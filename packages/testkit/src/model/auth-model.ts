@@ -2,7 +2,7 @@ import { refusal } from './kv-model.ts'
 import { type KvError, inRange } from './kv-types.ts'
 import { type AuthCall, type KeySpan, PermissionType } from './service-types.ts'
 
-/** Who asks: a user, or '' for nobody, and the revision of the permissions at which a member recognized the user. */
+/** The caller: a user name ('' if anonymous), and the auth revision at which a member authenticated the user. */
 export interface Requester {
   readonly user: string
   readonly authRevision: number
@@ -26,8 +26,8 @@ const roleNotGranted = refusal(FailedPrecondition, 'role is not granted to the u
 const permissionNotGranted = refusal(FailedPrecondition, 'permission is not granted to the role')
 
 /**
- * A model of users, roles and permissions. Calls may name only users and roles that exist, and no two permissions of a role may
- * begin with the same key.
+ * A model of users, roles and permissions. Requests may only name existing users and roles, and no two permissions of
+ * a role may start at the same key.
  */
 export class AuthModel {
   isEnabled = false
@@ -46,7 +46,7 @@ export class AuthModel {
     return clone
   }
 
-  /** Makes a change, or returns why not. */
+  /** Applies a change, or returns the error that rejects it. */
   change(call: AuthCall, { user }: Requester): KvError | undefined {
     if (this.isEnabled && user === '') return userEmpty
     if (this.isEnabled && !this.#isRoot(user)) return denied
@@ -87,7 +87,7 @@ export class AuthModel {
     return undefined
   }
 
-  /** The error of a requester who may not read, or write, all keys of `span`. */
+  /** Returns the error if the requester lacks `access` to any key of `span`. */
   check(access: 'read' | 'write', span: KeySpan, { user, authRevision }: Requester): KvError | undefined {
     if (!this.isEnabled) return undefined
     if (user === '') return userEmpty
@@ -98,7 +98,7 @@ export class AuthModel {
         this.#rolesOf.get(user)?.includes(role) === true &&
         (type === PermissionType.readWrite || type === PermissionType[access]),
     )
-    // A gap begins where the span does, or where a permission ends.
+    // An uncovered range can only start at the start of the span or at the end of a permission.
     const ends = granted.flatMap(({ key, rangeEnd }) => (rangeEnd === '\0' ? [] : rangeEnd || `${key}\0`))
     const starts = [span.key, ...ends.filter((end) => inRange(end, span.key, span.rangeEnd))]
     const isCovered = (start: string): boolean =>

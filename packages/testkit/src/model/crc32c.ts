@@ -5,7 +5,7 @@ for (let i = 0; i < 256; i++) {
   TABLE[i] = crc >>> 0
 }
 
-/** Computes a CRC-32C (Castagnoli) with one table look-up a byte. */
+/** CRC-32C (Castagnoli), with one table lookup per byte. */
 export class Crc32c {
   #state = 0xffffffff
 

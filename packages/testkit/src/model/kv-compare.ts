@@ -8,12 +8,12 @@ import {
   type TxnOperation,
 } from './kv-types.ts'
 
-/** Up to this number of pairs, etcd sorts by insertion, which keeps the order of equal pairs. */
+/** Up to this many key-value pairs, etcd uses insertion sort, which is stable. */
 const SORTED_STABLY_MAX = 12
 
 /**
- * Removes from an answer what the protocol leaves open: many pairs that are equal by the sort target may come in any order, and
- * a limit may leave out any of them.
+ * Removes from a response what the API leaves unspecified: in a long result, key-value pairs that tie on the sort
+ * target may be in any order, and a limit may cut off any of them.
  */
 export function withoutOpenChoices(call: KvCall, answer: KvAnswer): KvAnswer {
   return normalize(call, answer)
@@ -34,7 +34,7 @@ function normalize<A extends KvAnswer>(call: KvCall | TxnOperation, answer: A): 
 function settledPairs(call: RangeCall, { kvs, more, count }: RangeResult): RangeResult['kvs'] {
   const target = call.sortTarget ?? SortTarget.key
   if (target === SortTarget.key || count <= SORTED_STABLY_MAX) return kvs
-  // With keys_only the values that decided the order are not shown: only the set of keys can be compared.
+  // keys_only hides the values that determined the order, so only the set of keys can be compared.
   if (target === SortTarget.value && call.keysOnly)
     return more ? [] : kvs.toSorted((a, b) => compareBy(0, a, b))
   const last = kvs.at(-1)

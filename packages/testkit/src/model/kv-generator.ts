@@ -13,24 +13,25 @@ import {
 } from './kv-types.ts'
 import type { SeededRandom } from '../base/seeded-random.ts'
 
-/** What the generator has to know about the store to choose interesting revisions. */
+/** The store state that the generator needs to choose interesting revisions. */
 export interface KvState {
   readonly revision: number
   readonly compactRevision: number
-  /** Ids of leases that exist, or did a moment ago. Puts attach keys to them. */
+  /** Ids of current or recently expired leases, for puts to attach keys to. */
   readonly leaseIds?: readonly bigint[]
 }
 
 export interface KvGeneratorOptions {
   /** Whether ranges may carry sort orders and targets outside of the enums, which crash servers before 3.6. */
   readonly unknownSorts?: boolean
-  /** Whether now and then a request is larger than the server's limits allow. */
+  /** Whether some requests exceed the server's size limits. */
   readonly oversized?: boolean
-  /** Whether many ranges ask for one of the newest revisions, which concurrent calls create and compact. */
+  /** Whether many ranges read at one of the newest revisions, which concurrent requests create and compact. */
   readonly recentRevisions?: boolean
 }
 
-// Few keys, so that calls meet; among them neighbours, prefixes of each other, and the edges of byte order.
+// Few keys, so that requests collide. They include neighbours, prefixes of each other, and the extremes of byte
+// order.
 const KEYS: readonly ByteString[] = [
   'a',
   'a\0',
@@ -57,8 +58,8 @@ const EXTREMES = [
 ]
 
 /**
- * Makes random calls of the KV service, with every option of every call, correct and incorrect ones. The same random sequence and
- * the same states give the same calls.
+ * Generates random KV requests, valid and invalid, that cover every option. The output is determined by the random
+ * sequence and the given states.
  */
 export class KvGenerator {
   readonly #random: SeededRandom
@@ -111,7 +112,7 @@ export class KvGenerator {
       case 2:
         return { key, rangeEnd: prefixEnd(key) }
       default: {
-        // Half of these are turned around, and so may be empty ranges.
+        // Half of these have their bounds reversed, and so may be empty ranges.
         const other = random.pick(KEYS)
         const [low, high] = key < other ? [key, other] : [other, key]
         return random.chance(0.8) ? { key: low, rangeEnd: high } : { key: high, rangeEnd: low }
@@ -183,7 +184,9 @@ export class KvGenerator {
     }
   }
 
-  /** Mostly one that can be read; some too old, in the future, negative or beyond what a double holds. */
+  /**
+   * Usually a readable revision; sometimes one that is compacted, in the future, negative or too large for a double.
+   */
   #revision(state: KvState): bigint {
     const random = this.#random
     if (random.chance(0.06)) return random.pick(EXTREMES)
@@ -224,7 +227,7 @@ export class KvGenerator {
     const compares = Array.from({ length: random.below(depth === 0 ? 4 : 2) }, () => this.#compare(state))
     const branch = (): TxnOperation[] =>
       Array.from({ length: random.below(4) }, () => this.#operation(state, depth))
-    // Now and then nothing but ranges: such a txn is a read.
+    // Some txns contain only ranges, which makes them read-only.
     const reads = (): TxnOperation[] => Array.from({ length: random.below(3) }, () => this.#range(state))
     const readOnly = depth === 0 && random.chance(0.1)
     return {
@@ -257,7 +260,7 @@ export class KvGenerator {
     }
   }
 
-  /** A txn around the limit of 128 operations, in one level or in two. */
+  /** A txn close to the limit of 128 operations, flat or nested. */
   #longTxn(state: KvState): TxnCall {
     const random = this.#random
     const puts = (count: number): TxnOperation[] =>
@@ -301,7 +304,7 @@ export class KvGenerator {
 
   #oversized(): KvCall {
     const random = this.#random
-    // Below the limit of a received message but above that of a proposal, and above both.
+    // One size between the proposal limit and the gRPC receive limit, and one above both.
     const length = random.pick([1_600_000, 2_300_000])
     const put: PutCall = { kind: 'put', key: random.pick(KEYS), value: 'z'.repeat(length) }
     return random.chance(0.5) ? put : { kind: 'txn', compare: [], success: [put], failure: [] }

@@ -13,7 +13,7 @@ import {
 } from './kv-types.ts'
 import { SeededRandom } from '../base/seeded-random.ts'
 
-// The model is checked against real etcd in the package of cross-package tests; here are examples of the rules.
+// Examples of the model's rules. The integration tests check the model itself against etcd.
 
 function put(key: string, value = 'v', more: Partial<PutCall> = {}): PutCall {
   return { kind: 'put', key, value, ...more }

@@ -30,13 +30,13 @@ interface Version {
   readonly kv: KeyValue | undefined
 }
 
-/** Differences between the servers that the model can imitate, and limits that flags set. */
+/** Version differences that the model can emulate, and limits that flags set. */
 export interface KvModelOptions {
   /** `--max-txn-ops`. */
   readonly txnOperationsMax?: number
-  /** `--max-request-bytes`. The model adds up keys and values only: keep clear of the limit by a few hundred bytes. */
+  /** `--max-request-bytes`. The model counts only keys and values, so stay a few hundred bytes away from the limit. */
   readonly requestBytesMax?: number
-  /** Whether sort orders and targets outside of the enums are refused (from 3.6 on) or ignored. */
+  /** Whether sort orders and targets outside the enums are rejected (since 3.6) or ignored. */
   readonly refusesUnknownSort?: boolean
 }
 
@@ -44,7 +44,7 @@ const InvalidArgument = 3
 const NotFound = 5
 const OutOfRange = 11
 
-/** An error of etcd, by its gRPC code and its text behind `etcdserver: `. */
+/** An etcd error, from its gRPC code and the text after `etcdserver: `. */
 export function refusal(code: number, text: string): KvError {
   return { kind: 'error', code, message: `etcdserver: ${text}` }
 }
@@ -62,10 +62,10 @@ const compacted = refusal(OutOfRange, 'mvcc: required revision has been compacte
 const futureRev = refusal(OutOfRange, 'mvcc: required revision is a future revision')
 
 /**
- * A model of the KV service of a single member: it gives the right answer to one call after the other.
+ * A sequential reference model of a single member's KV service.
  *
- * It is a reference: every rule is written out where it applies, everything is kept in plain lists, and nothing is
- * shared with the packages it checks. Linearizable and serializable reads are the same here.
+ * It favours clarity over speed: each rule is spelled out where it applies, the state is plain lists, and no code is
+ * shared with the packages under test. Linearizable and serializable reads are identical here.
  */
 export class KvModel {
   /** The store's revision; a new store is at 1. */
@@ -74,7 +74,7 @@ export class KvModel {
   compactRevision = -1
   /** The leases that exist. */
   readonly leases = new Set<bigint>()
-  /** The lists are replaced and never changed, so clones share them. */
+  /** The lists are immutable, so clones can share them. */
   #versions = new Map<string, readonly Version[]>()
   readonly #options: KvModelOptions
   readonly #txnOperationsMax: number
@@ -88,7 +88,7 @@ export class KvModel {
     this.#refusesUnknownSort = options.refusesUnknownSort ?? true
   }
 
-  /** A model in the same state. Calls of one do not change the other. */
+  /** An independent copy of the model. */
   clone(): KvModel {
     const clone = new KvModel(this.#options)
     clone.revision = this.revision
@@ -98,7 +98,7 @@ export class KvModel {
     return clone
   }
 
-  /** The error of a call that is invalid in every state. */
+  /** The error for a request that is invalid regardless of the state. */
   validate(call: KvCall): KvError | undefined {
     if (call.kind === 'compact') return undefined
     return (
@@ -107,7 +107,7 @@ export class KvModel {
     )
   }
 
-  /** Answers a call and changes the state accordingly. */
+  /** Executes a request, and returns its response. */
   call(call: KvCall): KvAnswer {
     const invalid = this.validate(call)
     if (invalid !== undefined) return invalid
@@ -123,7 +123,7 @@ export class KvModel {
     }
   }
 
-  /** The live pairs in key order. */
+  /** The live key-value pairs, in key order. */
   dump(): KeyValue[] {
     return this.#liveAt(this.revision, '\0', '\0')
   }
@@ -133,7 +133,7 @@ export class KvModel {
     return this.dump().flatMap((kv) => (kv.lease === lease ? kv.key : []))
   }
 
-  /** Ends a lease, and deletes its keys in one revision. */
+  /** Revokes a lease, and deletes its keys in one revision. */
   revoke(lease: bigint): void {
     const writes = new Writes(this.revision)
     for (const key of this.keysOf(lease)) this.#append(key, { ...writes.next(), kv: undefined })
@@ -141,7 +141,7 @@ export class KvModel {
     this.leases.delete(lease)
   }
 
-  /** What a revision has changed, in the order of the changes; a key that was deleted has no pair. */
+  /** The changes of a revision, in order. A deletion has no `kv`. */
   changesAt(revision: number): { readonly key: ByteString; readonly kv: KeyValue | undefined }[] {
     const changes: { key: ByteString; sub: number; kv: KeyValue | undefined }[] = []
     for (const [key, versions] of this.#versions) {
@@ -150,7 +150,7 @@ export class KvModel {
     return changes.sort((a, b) => a.sub - b.sub).map(({ key, kv }) => ({ key, kv }))
   }
 
-  // Checks before consensus: they look at the request alone.
+  // Validation before consensus, which depends on the request alone.
 
   #checkOperation(operation: TxnOperation, operationsMax: number): KvError | undefined {
     switch (operation.kind) {
@@ -219,7 +219,7 @@ export class KvModel {
     return { ...result, revision: this.revision }
   }
 
-  /** Decides every compare, nested ones included, on the state before the txn. */
+  /** Evaluates every compare, including nested ones, against the state before the txn. */
   #choosePath(txn: TxnCall): Path {
     const succeeded = txn.compare.every((compare) => this.#holds(compare))
     const operations = (succeeded ? txn.success : txn.failure).map((operation) =>
@@ -233,7 +233,7 @@ export class KvModel {
   #holds(compare: Compare): boolean {
     const kvs = this.#liveAt(this.revision, compare.key, compare.rangeEnd)
     if (kvs.length > 0) return kvs.every((kv) => compareHolds(compare, kv))
-    // No key: the value is unlike anything, every number is 0.
+    // For a missing key, every value comparison fails and every number is 0.
     if (compare.target === CompareTarget.value) return false
     return compareHolds(compare, {
       key: '',
@@ -318,8 +318,8 @@ export class KvModel {
 
   #put(put: PutCall, writes: Writes): PutResult {
     const before = this.#live(put.key, writes.revision)
-    // Only a delete up to the open end, which the overlap check lets pass, can have taken the key away since. It brings
-    // etcd down; here the txn fails and leaves nothing.
+    // The key can only have been removed by an open-ended delete, which the overlap check misses. That crashes etcd;
+    // here the txn fails without effect.
     if (before === undefined && (put.ignoreValue || put.ignoreLease)) writes.failed = true
     const { main, sub } = writes.next()
     const kv: KeyValue = {
@@ -345,7 +345,7 @@ export class KvModel {
     }
   }
 
-  /** @param current the revision that counts as newest: within a txn that has written, one more than the store's */
+  /** @param current the revision that counts as newest: the store's plus one inside a txn that has written */
   #range(range: RangeCall, current: number): RangeResult {
     const asked = range.revision ?? 0n
     const all = this.#liveAt(asked > 0n ? Number(asked) : current, range.key, range.rangeEnd)
@@ -364,7 +364,7 @@ export class KvModel {
     const filtered = bounds.some((bound) => (bound ?? 0n) !== 0n)
 
     let kvs = all
-    // Without an order and filters no more pairs are read than the limit needs, so the sort sees only those.
+    // Without a sort order or filters, etcd reads only what the limit needs, so the sort sees only those.
     if (order === SortOrder.none && !filtered) kvs = kvs.slice(0, limit + 1)
     kvs = kvs.filter((kv) => passes(kv, range))
     if (order !== SortOrder.none || target !== SortTarget.key) {
@@ -394,7 +394,7 @@ export class KvModel {
 
   // The history.
 
-  /** Takes back what a call has written so far. */
+  /** Rolls back the writes of the current request. */
   #undo(): void {
     for (const [key, versions] of this.#versions) {
       const kept = versions.filter((version) => version.main <= this.revision)
@@ -421,8 +421,8 @@ export class KvModel {
   }
 
   /**
-   * The answer to HashKV at `asked` (0 for the newest revision), once the last compaction has removed what it may.
-   * It does not remember the hashes taken at compactions, as servers from 3.5.5 on do.
+   * The HashKV response at revision `asked` (0 for the newest), after the last compaction has finished. Unlike etcd
+   * 3.5.5 and later, the model does not cache the hashes computed during compactions.
    */
   hashKv(asked = 0): { hash: number; compactRevision: number; revision: number } | KvError {
     const revision = asked === 0 ? this.revision : asked
@@ -449,17 +449,17 @@ export class KvModel {
   }
 }
 
-/** The branch of a txn that is taken, and of every txn in it. */
+/** The branch that a txn takes, and those of its nested txns. */
 interface Path {
   readonly kind: 'path'
   readonly succeeded: boolean
   readonly operations: readonly (RangeCall | PutCall | DeleteRangeCall | Path)[]
 }
 
-/** Hands out the revisions of one call's changes: one main revision, sub-revisions from 0. */
+/** Assigns revisions to the changes of one request: one main revision, and sub-revisions from 0. */
 class Writes {
   count = 0
-  /** Set when the call turns out to be impossible half-way. */
+  /** Set if the request fails partway through. */
   failed = false
   readonly #before: number
 
@@ -467,7 +467,7 @@ class Writes {
     this.#before = before
   }
 
-  /** What a read in the middle of the call sees as the newest revision. */
+  /** The revision that a read within the request sees as the newest. */
   get revision(): number {
     return this.count > 0 ? this.#before + 1 : this.#before
   }
@@ -545,7 +545,7 @@ function passes(kv: KeyValue, range: RangeCall): boolean {
   )
 }
 
-/** Whether a txn holds nothing but ranges; then it is a read and never enters the log. */
+/** Whether a txn contains only ranges. Such a txn is a read, and never enters the log. */
 export function isReadOnly(txn: TxnCall): boolean {
   return [...txn.success, ...txn.failure].every((operation) => operation.kind === 'range')
 }
@@ -575,11 +575,12 @@ function touchedBy(operations: readonly TxnOperation[]): Touched | 'clash' {
     const success = touchedBy(operation.success)
     const failure = touchedBy(operation.failure)
     if (success === 'clash' || failure === 'clash') return 'clash'
-    // Only one of the two runs, so they may put the same key; nothing else of the enclosing branch may.
+    // Only one of the two branches runs, so both may put the same key. No other operation of the enclosing branch
+    // may.
     const inner = [...success.puts, ...failure.puts]
     if (inner.some(clashes)) return 'clash'
     puts.push(...inner)
-    // Deletes count for what follows, not for what came before.
+    // These deletes conflict with later operations only.
     deletes.push(...success.deletes, ...failure.deletes)
   }
   for (const operation of operations) {
@@ -591,8 +592,8 @@ function touchedBy(operations: readonly TxnOperation[]): Touched | 'clash' {
 }
 
 /**
- * Whether the overlap check sees the key of `put` in the range. It takes the range's end literally: one zero byte is not the
- * open end here, so a range up to it counts as empty.
+ * Whether the overlap check considers the key of `put` to be in the range. The check takes the range end literally: a
+ * single zero byte is not open-ended here, so such a range counts as empty.
  */
 function countsAsDeleted(put: PutCall, range: DeleteRangeCall): boolean {
   return range.rangeEnd === '\0' ? false : inRange(put.key, range.key, range.rangeEnd)
@@ -617,7 +618,7 @@ function storedKey(version: Version): Uint8Array {
   return key
 }
 
-/** The `KeyValue` message as it is stored; of a tombstone only the key is set. */
+/** The stored `KeyValue` message. A tombstone has only its key set. */
 function storedValue(key: string, version: Version): Uint8Array {
   const bytes: number[] = []
   const varint = (value: bigint): void => {

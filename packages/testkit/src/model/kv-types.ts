@@ -1,6 +1,6 @@
 /**
- * Bytes written as a string of one character (U+0000 to U+00FF) per byte: what Buffer calls latin1. Such strings compare
- * as the bytes do, can be map keys, and can be read in a failure's message; only the test kit uses them.
+ * Bytes as a Latin-1 string, one character per byte. Such strings sort like the bytes, work as map keys, and are
+ * readable in failure messages. Only the testkit uses them.
  */
 export type ByteString = string
 
@@ -123,17 +123,17 @@ export interface CompactResult {
 
 export type KvResult = TxnOperationResult | CompactResult
 
-/** A refusal: a gRPC code number and the server's text. */
+/** An error response: the gRPC code and the server's message. */
 export interface KvError {
   readonly kind: 'error'
   readonly code: number
   readonly message: string
 }
 
-/** What a call gives: its result, or why it was refused. */
+/** The outcome of a request. */
 export type KvAnswer = KvResult | KvError
 
-/** The end of the range of all keys that begin with `prefix`, as clients compute it. */
+/** The range end for all keys with `prefix`, as clients compute it. */
 export function prefixEnd(prefix: ByteString): ByteString {
   for (let i = prefix.length - 1; i >= 0; i--) {
     const byte = prefix.charCodeAt(i)

@@ -11,7 +11,7 @@ import {
   type ServiceCall,
 } from './service-types.ts'
 
-/** Kinds of calls that a generator can make beside ranges, puts, deletes and txns. */
+/** The kinds of requests that a generator can add to ranges, puts, deletes and txns. */
 export const callFeatures = [
   'compactions',
   'streams',
@@ -27,7 +27,7 @@ export const callFeatures = [
 ] as const
 export type CallFeature = (typeof callFeatures)[number]
 
-/** What the generator has to know about the cluster. */
+/** The cluster state that the generator needs. */
 export interface ServiceState extends KvState {
   readonly leaseIds: readonly bigint[]
   readonly alarms: readonly Alarm[]
@@ -47,7 +47,7 @@ const PERMITTED_SPANS: readonly KeySpan[] = [
 /** Keys that are written together lie between those of `KvGenerator`, so that its ranges contain them. */
 const BULK_PREFIXES = ['ab/', 'c/', 'd/']
 
-/** The calls, in order, that turn authentication on before those of the feature `auth`. Each can be repeated. */
+/** The requests, in order, that enable authentication before the `auth` feature is used. Each is safe to retry. */
 export const authSetup: readonly AuthCall[] = [
   { kind: 'userAdd', name: ROOT },
   { kind: 'userGrantRole', user: ROOT, role: ROOT },
@@ -58,7 +58,7 @@ export const authSetup: readonly AuthCall[] = [
   { kind: 'authEnable' },
 ]
 
-/** Makes random calls of all services: those of `KvGenerator`, and those of the features that are on. */
+/** Generates random requests for all services: those of `KvGenerator`, plus those of the enabled features. */
 export class ServiceGenerator {
   readonly #random: SeededRandom
   readonly #features: ReadonlySet<string>
@@ -91,7 +91,7 @@ export class ServiceGenerator {
     ])()
   }
 
-  /** The user who is to make a call. */
+  /** The user who should send a request. */
   userFor({ kind }: ServiceCall): string {
     const isForAll = ['range', 'rangeStream', 'put', 'deleteRange', 'txn', 'leaseRevoke'].includes(kind)
     return isForAll && this.#features.has('auth') && this.#random.chance(0.5) ? GUEST : ROOT

@@ -30,7 +30,7 @@ export class ServiceModel {
   /** Sorted. */
   alarms: readonly Alarm[] = []
 
-  /** A model in the same state. Calls of one do not change the other. */
+  /** An independent copy of the model. */
   clone(): ServiceModel {
     const clone = new ServiceModel()
     clone.kv = this.kv.clone()
@@ -41,9 +41,10 @@ export class ServiceModel {
   }
 
   /**
-   * Answers a call and changes the state accordingly. Only KV calls, revocations and auth calls are checked for permissions.
+   * Executes a request, and returns its response. Permissions are checked only for KV requests, revocations and auth
+   * requests.
    *
-   * @param countsNested false lets the puts of nested txns pass a NOSPACE alarm, as etcd 3.4 does
+   * @param countsNested if false, puts in nested txns bypass a NOSPACE alarm, as in etcd 3.4
    */
   call(call: ServiceCall, requester: Requester, countsNested = true): ServiceAnswer {
     switch (call.kind) {
@@ -91,7 +92,7 @@ export class ServiceModel {
     )
   }
 
-  /** CORRUPT rejects all writes, NOSPACE those that cost space. */
+  /** CORRUPT rejects all writes; NOSPACE rejects those that need space. */
   #alarmError(write: ServiceCall, countsNested = true): KvError | undefined {
     if (this.#membersWith(AlarmType.corrupt).length > 0) return corrupt
     const isFull = this.#membersWith(AlarmType.noSpace).length > 0
@@ -116,7 +117,7 @@ export class ServiceModel {
     )
   }
 
-  /** To use or revoke a lease, one needs the permission to write all its keys. */
+  /** Using or revoking a lease requires write permission on all its keys. */
   #leaseDenial(id: bigint, requester: Requester): KvError | undefined {
     if (!this.ttls.has(id)) return undefined
     return firstError(this.kv.keysOf(id), (key) => this.auth.check('write', { key }, requester))

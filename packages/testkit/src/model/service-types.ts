@@ -51,7 +51,7 @@ export type ServiceCall =
 export type ServiceResult =
   | KvResult
   | { readonly kind: 'header'; readonly revision: number }
-  /** Of a lease that does not exist, `ttlSeconds` is 0. */
+  /** `ttlSeconds` is 0 if the lease does not exist. */
   | {
       readonly kind: 'lease'
       readonly revision: number
@@ -59,7 +59,7 @@ export type ServiceResult =
       readonly ttlSeconds: number
       readonly keys: readonly ByteString[]
     }
-  /** Of leases, or of members with an alarm. */
+  /** Lease ids, or the ids of members with an alarm. */
   | { readonly kind: 'ids'; readonly revision: number; readonly ids: readonly bigint[] }
   | {
       readonly kind: 'hash'

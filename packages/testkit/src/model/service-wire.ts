@@ -99,7 +99,7 @@ function spanInit({ key, rangeEnd = '' }: KeySpan): { key: Uint8Array; rangeEnd:
   return { key: toBytes(key), rangeEnd: toBytes(rangeEnd) }
 }
 
-/** @param bytes the response; of a stream, all its messages one after the other */
+/** @param bytes the encoded response; for a stream, its messages concatenated */
 export function decodeServiceResult(call: ServiceCall, bytes: Uint8Array): ServiceResult {
   switch (call.kind) {
     case 'range':
@@ -109,7 +109,7 @@ export function decodeServiceResult(call: ServiceCall, bytes: Uint8Array): Servi
     case 'compact':
       return decodeResult(call, bytes)
     case 'rangeStream': {
-      // Protobuf merges a message that comes several times, and so do the clients of this call.
+      // Protobuf merges concatenated messages, which is also what clients of this RPC do.
       const { rangeResponse } = methods.rangeStream.response.decode(bytes)
       return rangeResult(rangeResponse ?? etcdserverpb.RangeResponse.create({}))
     }
@@ -144,7 +144,7 @@ export function decodeServiceResult(call: ServiceCall, bytes: Uint8Array): Servi
   }
 }
 
-/** A text that is the same for equal requests, or undefined for a kind of call that never goes through the log. */
+/** A canonical text of a request, or undefined for a kind that never goes through the log. */
 export function requestText(call: ServiceCall): string | undefined {
   if (!entryFields.some(([kind]) => kind === call.kind)) return undefined
   return textOf(call.kind, codecOf(call.kind).decode(encodeServiceCall(call)))
@@ -159,7 +159,7 @@ function textOf(kind: ServiceCall['kind'], request: unknown): string {
   return `${kind} ${fromBytes(codecOf(kind).encode(plain))}`
 }
 
-/** A member proposes each range at a revision inside a nested txn of its own. This takes such ranges out again. */
+/** A member wraps each range at a revision in a nested txn before proposing it. This undoes that. */
 function unnested({ compare, success, failure }: etcdserverpb.TxnRequest): etcdserverpb.TxnRequest {
   const unnest = (operation: etcdserverpb.RequestOp): etcdserverpb.RequestOp => {
     if (operation.request?.case !== 'requestTxn') return operation
@@ -178,7 +178,7 @@ export interface LoggedRequest {
   /** Its `requestText`. */
   readonly text: string
   readonly requester: Requester
-  /** Set for the requests that members make, or complete, by themselves. */
+  /** Set for requests that a member generates or completes itself. */
   readonly call: ServiceCall | undefined
 }
 

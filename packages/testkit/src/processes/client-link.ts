@@ -4,14 +4,14 @@ import { resetConnection } from './reset-connection.ts'
 
 const EVERYTHING = { requests: Infinity, answers: Infinity }
 
-/** What clients send to a server, or what it answers. */
+/** From client to server, or from server to client. */
 export type Direction = 'requests' | 'answers'
 
-/** A TCP proxy between clients and a server. It resets a connection after as many bytes as a test wants. */
+/** A TCP proxy between clients and a server, which can reset a connection after a chosen number of bytes. */
 export class ClientLink {
-  /** Connections that were reset after so many bytes. */
+  /** The number of connections that were reset at their byte limit. */
   cuts = 0
-  /** Of the next connection. */
+  /** The byte limits of the next connection. */
   #passes: Readonly<Record<Direction, number>> = EVERYTHING
   readonly #sockets = new Set<Socket>()
   #isStalled = false
@@ -40,23 +40,23 @@ export class ClientLink {
     return `127.0.0.1:${this.#port}`
   }
 
-  /** Resets the next connection as soon as so many bytes have passed in one direction; those after it are left alone. */
+  /** Resets the next connection once `bytes` have passed in `direction`. Later connections are not affected. */
   cutNextAfter(direction: Direction, bytes: number): void {
     this.#passes = { ...EVERYTHING, [direction]: bytes }
   }
 
-  /** Resets all connections that stand. */
+  /** Resets all open connections. */
   cut(): void {
     for (const socket of this.#sockets) resetConnection(socket)
   }
 
-  /** Holds up all bytes, also of new connections, as a network does that is gone without a word. */
+  /** Holds back all traffic, including that of new connections, like a network that fails silently. */
   stall(): void {
     this.#isStalled = true
     for (const socket of this.#sockets) socket.pause()
   }
 
-  /** Lets go on what `stall` has held up. */
+  /** Releases the traffic that `stall` has held back. */
   heal(): void {
     this.#isStalled = false
     for (const socket of this.#sockets) socket.resume()

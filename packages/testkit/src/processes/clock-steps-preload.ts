@@ -4,7 +4,7 @@ const periodMs = Number(process.env['TESTKIT_CLOCK_STEP_MS'])
 const HOUR_MS = 3_600_000
 const WallClock = Date
 
-/** An hour behind, right, an hour ahead, and so on. */
+/** Cycles through an hour behind, correct, and an hour ahead. */
 function offsetMs(): number {
   return ((Math.floor(performance.now() / periodMs) % 3) - 1) * HOUR_MS
 }

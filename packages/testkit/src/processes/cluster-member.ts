@@ -6,20 +6,20 @@ import { type ServerProgram } from './programs.ts'
 import { type Scope, freeAfter } from '../base/scope.ts'
 import { type Exit, type ServerProcess } from './server-process.ts'
 
-/** A member that does not answer for so long counts as one that is down, and others are looked at. */
+/** A member that does not respond within this time is treated as down. */
 const NO_ANSWER_MS = 1_000
 
 /** One member of a `ClusterProcess`. */
 export class ClusterMember {
   readonly name: string
-  /** As the cluster knows it. */
+  /** The member id. */
   readonly id: bigint
-  /** What the other members dial: the member's link where there is one, else its listener. */
+  /** The advertised peer URL: the member's proxy if it has one, otherwise its listener. */
   readonly peerUrl: string
   readonly server: ServerProcess
-  /** Calls of this member alone; refused while it is down. */
+  /** A client for this member only. Its calls fail while the member is down. */
   readonly grpc: GrpcClient
-  /** Whether the member counts in elections; a learner does not. */
+  /** False for a learner. */
   isVoter: boolean
   #paused = false
 
@@ -46,12 +46,12 @@ export class ClusterMember {
     return this.server.program
   }
 
-  /** Whether the process is there and not paused. */
+  /** Whether the process is running and not paused. */
   get isUp(): boolean {
     return this.server.running && !this.#paused
   }
 
-  /** Starts the process and waits until it answers clients, for which it needs a leader. */
+  /** Starts the process and waits until it serves clients, which requires a leader. */
   start(timeoutMs?: number): Promise<void> {
     this.#paused = false
     return this.server.start(timeoutMs)
@@ -62,7 +62,7 @@ export class ClusterMember {
     return this.server.kill()
   }
 
-  /** SIGTERM, and waits for the end. */
+  /** Sends SIGTERM, and waits for the exit. */
   stop(): Promise<Exit> {
     return this.server.stop()
   }
@@ -79,7 +79,7 @@ export class ClusterMember {
     this.#paused = false
   }
 
-  /** Removes what the member has stored; it must be down. */
+  /** Deletes the member's data. The member must be down. */
   wipe(): void {
     if (this.server.running) throw new Error(`${this.name} is running`)
     rmSync(this.server.dataDir, { recursive: true, force: true })
@@ -90,7 +90,7 @@ export class ClusterMember {
     return this.grpc.call(etcdserverpb.MaintenanceService.Status, {}, options)
   }
 
-  /** The member's status, or undefined when it is down, paused or does not answer. */
+  /** The member's status, or undefined if it is down, paused or unresponsive. */
   async statusIfUp(): Promise<etcdserverpb.StatusResponse | undefined> {
     if (!this.isUp) return undefined
     try {

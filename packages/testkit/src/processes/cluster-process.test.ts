@@ -8,7 +8,7 @@ import { realServer, skipWithout } from './programs.ts'
 const program = realServer()
 const { Put, Range } = etcdserverpb.KVService
 
-// The harness is tried on a system that is known to work.
+// Tests the harness against a system that is known to be correct.
 void describe('a cluster of real etcd', { skip: skipWithout(program, 'real etcd') ?? false }, () => {
   void test('loses its leader, goes on, takes members in and lets them go', async (t) => {
     const cluster = await ClusterProcess.start(t, {

@@ -9,19 +9,19 @@ import { type ServerProgram, ourServer } from './programs.ts'
 import { type Scope } from '../base/scope.ts'
 import { type ClusterSettings, ServerProcess } from './server-process.ts'
 
-/** Flags for every member, or for those that run a program. */
+/** Flags for all members, or a function that chooses them by program. */
 export type ClusterFlags = readonly string[] | ((program: ServerProgram) => readonly string[])
 
 export interface ClusterOptions {
-  /** Members at the start. Default: 3. */
+  /** The initial number of members. Default: 3. */
   readonly size?: number
-  /** Of every member. Default: `ourServer()`. */
+  /** The program of every member. Default: `ourServer()`. */
   readonly program?: ServerProgram
-  /** Of each member in turn, instead. */
+  /** One program per member, instead of `program`. */
   readonly programs?: readonly ServerProgram[]
   readonly flags?: ClusterFlags
   readonly env?: Readonly<Record<string, string>>
-  /** Whether what members send each other can be cut and delayed. Default: no. */
+  /** Whether peer traffic goes through proxies that can block and delay it. Default: false. */
   readonly links?: boolean
   readonly token?: string
 }
@@ -30,10 +30,13 @@ export interface JoinOptions {
   /** Default: the next of `m1`, `m2`, … */
   readonly name?: string
   readonly program?: ServerProgram
-  /** Instead of the cluster's. */
+  /** Replaces the cluster's flags. */
   readonly flags?: readonly string[]
   readonly learner?: boolean
-  /** A removed member whose name and URLs the new one gets; its data folder is left alone. For clusters without links. */
+  /**
+   * A removed member whose name and URLs the new one reuses, but not its data directory. Only for clusters without
+   * links.
+   */
   readonly replaces?: ClusterMember
 }
 
@@ -49,8 +52,8 @@ const WAIT_MS = 120_000
 const CHANGE_TIMEOUT_MS = 5_000
 
 /**
- * A cluster of real processes: each member has its own data folder and ports and runs a program of its own. Members may be
- * killed, paused, replaced, added and removed, and with `links` cut off from each other.
+ * A cluster of real processes, each with its own data directory, ports and program. Members can be killed, paused,
+ * replaced, added and removed, and with `links` partitioned.
  */
 export class ClusterProcess {
   readonly token: string
@@ -67,7 +70,7 @@ export class ClusterProcess {
     this.#links = options.links === true ? new PeerLinks() : undefined
   }
 
-  /** Makes the members of a new cluster, none of which is running yet. */
+  /** Creates the members of a new cluster without starting them. */
   static async create(scope: Scope, options: ClusterOptions = {}): Promise<ClusterProcess> {
     const cluster = new ClusterProcess(scope, options)
     const programs =
@@ -82,14 +85,14 @@ export class ClusterProcess {
     return cluster
   }
 
-  /** Makes a new cluster and waits until every member answers clients. */
+  /** Starts a new cluster, and waits until every member serves clients. */
   static async start(scope: Scope, options: ClusterOptions = {}): Promise<ClusterProcess> {
     const cluster = await ClusterProcess.create(scope, options)
     await cluster.start()
     return cluster
   }
 
-  /** The members in the order in which they joined; removed ones are left out. */
+  /** The current members, in the order in which they joined. */
   get members(): readonly ClusterMember[] {
     return this.#members
   }
@@ -118,15 +121,16 @@ export class ClusterProcess {
     await Promise.all(this.#members.map((member) => member.kill()))
   }
 
-  /** The members that do not lead. */
+  /** All members except the leader. */
   async followers(): Promise<ClusterMember[]> {
     const leader = await this.leader()
     return this.#members.filter((member) => member !== leader)
   }
 
   /**
-   * Waits until a majority of the voters agrees on a leader that is up and knows that it leads.
-   * @param options `except`: wait for another one than this; `among`: of these members alone, who must all agree
+   * Waits until a majority of the voters agrees on a leader that is up and reports itself as the leader.
+   * @param options `except`: wait for a different leader than this one; `among`: query only these members, which must
+   *   all agree
    */
   leader(
     options: {
@@ -152,7 +156,7 @@ export class ClusterProcess {
     })
   }
 
-  /** Waits until every member that is up has applied the same entries, which means: while nobody writes. */
+  /** Waits until all running members have applied the same entries. Writes must have stopped. */
   async settled(timeoutMs = WAIT_MS): Promise<number> {
     return eventually('equal applied indexes', timeoutMs, async () => {
       const statuses = await Promise.all(
@@ -169,12 +173,12 @@ export class ClusterProcess {
   }
 
   /**
-   * The hash of the store on every voter that is up, at one revision: the newest when not told. Nobody must write
-   * meanwhile, so that the revision of the last compaction is the same everywhere.
+   * The KV hash of every running voter at one revision (default: the newest). There must be no concurrent writes, so
+   * that the compaction revision is the same everywhere.
    */
   async hashKv(revision?: number): Promise<MemberHash[]> {
     await this.settled()
-    // A learner refuses the call.
+    // A learner rejects HashKV.
     const voters = this.#members.filter((member) => member.isVoter && member.isUp)
     const newest = await voters[0]?.status()
     const at = revision ?? newest?.header?.revision ?? 0
@@ -188,7 +192,10 @@ export class ClusterProcess {
     )
   }
 
-  /** @throws when the stores of the voters that are up differ; @returns their hash */
+  /**
+   * @returns the common hash of the running voters
+   * @throws if their stores differ
+   */
   async assertEqualHashes(revision?: number): Promise<MemberHash> {
     const hashes = await this.hashKv(revision)
     const [first] = hashes
@@ -202,7 +209,7 @@ export class ClusterProcess {
   }
 
   /**
-   * Makes a call of whichever member answers it, asking again until one does: for calls that may be made twice.
+   * Sends a request to any member, retrying until one responds. The request must be idempotent.
    * @throws the last error after `timeoutMs`
    */
   async call<Request, RequestInit, Response extends object, ResponseInit>(
@@ -219,7 +226,6 @@ export class ClusterProcess {
     })
   }
 
-  /** The members as the cluster knows them. */
   async memberList(): Promise<etcdserverpb.Member[]> {
     const { members } = await this.call(etcdserverpb.ClusterService.MemberList, {})
     return members
@@ -232,10 +238,10 @@ export class ClusterProcess {
     return member
   }
 
-  /** Adds a member, with a fresh data folder, and does not start it. */
+  /** Adds a member with a fresh data directory, without starting it. */
   async announce(options: JoinOptions = {}): Promise<ClusterMember> {
     const { server, peerUrl } = await this.#createServer(options)
-    // A leader that has just been removed or killed takes what is sent to it along.
+    // A request that is forwarded to a just removed or killed leader would be lost.
     await this.leader()
     const isLearner = options.learner ?? false
     const id = await this.#change(
@@ -253,7 +259,7 @@ export class ClusterProcess {
     return this.#admit(id, server, peerUrl, !isLearner, { initialCluster, state: 'existing' })
   }
 
-  /** Makes a voter of a learner, as soon as it has caught up. */
+  /** Promotes a learner once it has caught up. */
   async promote(learner: ClusterMember): Promise<void> {
     await this.#change(
       `${learner.name} is promoted`,
@@ -275,7 +281,7 @@ export class ClusterProcess {
     })
   }
 
-  /** Removes a member, which ends by itself if it is running, and waits for its end. */
+  /** Removes a member and, if it is running, waits for it to exit. */
   async remove(leaver: ClusterMember): Promise<void> {
     leaver.server.expectExit()
     await this.#change(
@@ -297,7 +303,7 @@ export class ClusterProcess {
     this.#links?.remove(leaver.name)
   }
 
-  /** Makes a voter the leader. */
+  /** Transfers leadership to a voter. */
   async moveLeader(target: ClusterMember): Promise<void> {
     await eventually(`${target.name} leads`, WAIT_MS, async () => {
       const leader = await this.leader()
@@ -311,7 +317,7 @@ export class ClusterProcess {
     })
   }
 
-  /** Cuts the members of different groups off from each other; those that no group names are one more group. */
+  /** Partitions the groups from each other. Members that are not listed form one more group. */
   partition(groups: readonly (readonly ClusterMember[])[], cut?: Cut): void {
     const rest = this.#members.filter((member) => !groups.some((group) => group.includes(member)))
     const all = rest.length === 0 ? groups : [...groups, rest]
@@ -323,22 +329,22 @@ export class ClusterProcess {
     }
   }
 
-  /** Cuts a member off from all others. */
+  /** Partitions one member from all others. */
   isolate(member: ClusterMember, cut?: Cut): void {
     this.partition([[member]], cut)
   }
 
-  /** Holds up what `from` sends to `to`. */
+  /** Blocks the traffic from `from` to `to`. */
   block(from: ClusterMember, to: ClusterMember, cut?: Cut): void {
     this.links.block(from.name, to.name, cut)
   }
 
-  /** Delays what `from` sends to `to`. */
+  /** Delays the traffic from `from` to `to`. */
   delay(from: ClusterMember, to: ClusterMember, delayMs: number): void {
     this.links.delay(from.name, to.name, delayMs)
   }
 
-  /** Ends every cut and delay. */
+  /** Removes all partitions and delays. */
   heal(): void {
     this.links.heal()
   }
@@ -383,8 +389,8 @@ export class ClusterProcess {
   }
 
   /**
-   * Makes a change of the membership through any member but `except` until the change is there: an attempt that failed may
-   * have been made all the same. Resolves to the id of the member that it is about.
+   * Retries a membership change through any member but `except` until the member list shows it, since a failed
+   * attempt may still have been applied. Resolves to the id of the affected member.
    */
   #change(
     what: string,

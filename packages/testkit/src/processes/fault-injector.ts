@@ -4,7 +4,7 @@ import { fileURLToPath, pathToFileURL } from 'node:url'
 import type { Scope } from '../base/scope.ts'
 import { makeTempDir } from '../base/temp-dir.ts'
 
-/** Calls of the file system that can fail or wait. Each name covers the sync, callback and promise forms. */
+/** The file system calls that can be made to fail or wait. Each name covers the sync, callback and promise forms. */
 export type FaultCall =
   'open' | 'read' | 'write' | 'fdatasync' | 'fsync' | 'ftruncate' | 'rename' | 'unlink' | 'mkdir'
 
@@ -13,22 +13,22 @@ export interface Fault {
   readonly calls: readonly FaultCall[]
   /** A regular expression over the path; default: every file. */
   readonly path?: string
-  /** The error code the call fails with (EIO, ENOSPC, ...); without one it goes on, after `delayMs` if that is set. */
+  /** The error code to fail with (EIO, ENOSPC, ...). Without one the call proceeds, after `delayMs` if that is set. */
   readonly error?: string
   readonly delayMs?: number
-  /** The call stands still until the fault is switched off. */
+  /** The call blocks until the fault is removed. */
   readonly stalls?: boolean
-  /** Ends the process as SIGKILL does: before the call, after it, or (calls of `write` only) after the first half of the bytes. */
+  /** Kills the process with SIGKILL: before the call, after it, or (`write` only) after half of the bytes. */
   readonly crash?: 'before' | 'after' | 'halfway'
-  /** How many calls are affected before the fault goes away; default: all, until it is removed. */
+  /** The number of calls to affect. Default: all, until the fault is removed. */
   readonly times?: number
 }
 
 /**
- * Disk faults of a Node process under test, switched on and off while it runs.
+ * Injects disk faults into a running Node process.
  *
- * The process loads `fault-preload.ts` before its own code, in its main thread and in every worker. Each fault is a
- * file in `folder` that those threads look at on every call; what they injected they append to a journal there.
+ * The process preloads `fault-preload.ts` in its main thread and in every worker. Each fault is a file in `folder`,
+ * which those threads check on every call. They log what they inject to a journal in the same directory.
  */
 export class FaultInjector {
   readonly folder: string
@@ -40,15 +40,15 @@ export class FaultInjector {
     mkdirSync(join(this.folder, 'active'))
   }
 
-  /** What a process must find in its environment, besides `nodeOptions`, to meet the faults. */
+  /** The environment variables that enable injection in a process. `nodeOptions` is kept in NODE_OPTIONS. */
   environment(nodeOptions = ''): Record<string, string> {
     const preload = `--import ${pathToFileURL(this.preloadPath).href}`
     return { NODE_OPTIONS: `${nodeOptions} ${preload}`.trim(), TESTKIT_FAULTS: this.folder }
   }
 
   /**
-   * Switches a fault on; the returned function switches it off. A call meets the oldest fault that is about it, so one
-   * without error and delay, and with `times: n`, lets n calls pass before a younger one.
+   * Adds a fault, and returns a function that removes it. A call gets the oldest matching fault, so one with `times:
+   * n` and no error or delay lets n calls pass before a newer fault applies.
    */
   inject(fault: Fault): () => void {
     const id = String(this.#count++).padStart(6, '0')
@@ -67,7 +67,7 @@ export class FaultInjector {
     }
   }
 
-  /** Switches every fault off. */
+  /** Removes all faults. */
   clear(): void {
     for (const name of readdirSync(join(this.folder, 'active')))
       rmSync(join(this.folder, 'active', name), { force: true })

@@ -1,5 +1,5 @@
-// Loaded with `node --import` into a process under test, before the program and in each of its worker threads. It wraps
-// the functions of node:fs and asks the folder TESTKIT_FAULTS (see fault-injector.ts) before every call.
+// Loaded with `node --import` into a process under test, before the program and in each worker thread. It wraps the
+// functions of node:fs, and checks the directory TESTKIT_FAULTS before every call (see fault-injector.ts).
 import fs from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
 import { join } from 'node:path'
@@ -9,10 +9,10 @@ import type { Fault, FaultCall } from './fault-injector.ts'
 const folder = process.env['TESTKIT_FAULTS']
 if (folder !== undefined) await install(folder)
 
-/** How often a call that stalls looks whether its fault is still there. */
+/** How often a stalled call checks whether its fault has been removed. */
 const LOOK_MS = 10
 
-/** A fault that a call has met, and the file that is there until it is switched off. */
+/** A fault that matched a call, and the file that exists until the fault is removed. */
 interface MetFault extends Fault {
   readonly file: string
 }
@@ -40,7 +40,8 @@ async function install(root: string): Promise<void> {
     }
   }
 
-  // node:fs calls its own functions (appendFileSync is openSync and writeSync): only the outermost call is looked at.
+  // node:fs calls its own functions (appendFileSync uses openSync and writeSync), so only the outermost call is
+  // checked.
   let inside = false
   const asInside = <Result>(run: () => Result): Result => {
     const outer = inside
@@ -94,7 +95,7 @@ async function install(root: string): Promise<void> {
 
   const die = (): never => {
     process.kill(process.pid, 'SIGKILL')
-    // A signal to oneself may take a moment to arrive.
+    // The signal is not necessarily delivered synchronously.
     for (;;) Atomics.wait(waitCell, 0, 0, 1000)
   }
 

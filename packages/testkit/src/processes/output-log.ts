@@ -12,7 +12,7 @@ export class OutputLog {
   readonly #waiters = new Set<Waiter>()
   #endReason: string | undefined
 
-  /** Every whole line so far. */
+  /** All complete lines so far. */
   get lines(): readonly string[] {
     return this.#lines
   }
@@ -22,7 +22,7 @@ export class OutputLog {
     return this.#lines.slice(-count).join('\n')
   }
 
-  /** Takes over what `stream` gives until it ends. */
+  /** Collects the output of `stream` until it ends. */
   follow(stream: Readable): void {
     let rest = ''
     stream.setEncoding('utf8')
@@ -42,8 +42,8 @@ export class OutputLog {
   }
 
   /**
-   * Resolves with the first line at or after index `from` that matches, now or later.
-   * @throws when the process ends first, or after `timeoutMs`; the message holds the last lines
+   * Resolves with the first matching line at or after index `from`, waiting for it if necessary.
+   * @throws if the process exits first, or after `timeoutMs`; the message includes the last lines
    */
   waitFor(pattern: RegExp, options: { from?: number; timeoutMs?: number } = {}): Promise<string> {
     const found = this.find(pattern, options.from)
@@ -74,7 +74,7 @@ export class OutputLog {
     })
   }
 
-  /** Says that no more lines will come; whoever still waits fails with `reason`. */
+  /** Marks the end of the output, and rejects pending waits with `reason`. */
   end(reason: string): void {
     this.#endReason = reason
     for (const waiter of this.#waiters) {
@@ -84,7 +84,7 @@ export class OutputLog {
     }
   }
 
-  /** Takes lines again, after a restart. */
+  /** Accepts lines again after a restart. */
   reopen(): void {
     this.#endReason = undefined
   }

@@ -3,28 +3,28 @@ import { PeerRequestScanner } from './peer-request-scanner.ts'
 import { type Scope, freeAfter } from '../base/scope.ts'
 import { resetConnection } from './reset-connection.ts'
 
-/** How a pair of members is cut off: connections stall, or they are reset, and so is every new one. */
+/** How a partition behaves: connections stall, or they are reset, including new ones. */
 export type Cut = 'stall' | 'reset'
 
 /** One member as its links see it. */
 export interface LinkEnd {
   readonly name: string
-  /** As `X-Server-From` has it. */
+  /** The member id, formatted as in `X-Server-From`. */
   readonly idHex: string
   /** Where the member listens. */
   readonly port: number
 }
 
 /**
- * The network between the members of a cluster: a TCP proxy in front of every member's peer listener. It can hold up or delay
- * the traffic from one member to another, in one direction or both.
+ * The network between cluster members: a TCP proxy in front of each peer listener, which can block or delay the
+ * traffic between two members in either direction.
  *
- * Both members of a pair dial each other and both ends write on each connection; a rule holds for the bytes that go from
- * one member to the other, whoever has dialled. Held bytes are neither lost nor reordered: they go on after `heal`, as
- * after a short failure of a real network, unless an end has given the connection up.
+ * Both members of a pair dial each other, and both write on each connection, so a rule applies to the direction of
+ * the bytes, regardless of who dialled. Blocked bytes are neither lost nor reordered. They are delivered after
+ * `heal`, as after a brief outage of a real network, unless an endpoint has closed the connection.
  *
- * Who has dialled is told by the first request that says so. Requests that do not (`GET /version`, `/members`) go through
- * unless every other member is cut from the one that is asked.
+ * The dialler is identified by the first request that names it. Anonymous requests (`GET /version`, `/members`) pass
+ * unless the target is partitioned from every other member.
  */
 export class PeerLinks {
   readonly #ends = new Map<string, LinkEnd>()
@@ -49,24 +49,24 @@ export class PeerLinks {
     })
   }
 
-  /** Forgets a member, whose proxy then lets everything through. */
+  /** Removes a member. Its proxy then passes all traffic. */
   remove(name: string): void {
     this.#ends.delete(name)
     this.#apply()
   }
 
-  /** Holds up what `from` sends to `to`, until `heal`. */
+  /** Blocks the traffic from `from` to `to` until `heal`. */
   block(from: string, to: string, cut: Cut = 'stall'): void {
     this.#cuts.set(pair(from, to), cut)
     this.#apply()
   }
 
-  /** Delays what `from` sends to `to` by `delayMs`, until `heal`. */
+  /** Delays the traffic from `from` to `to` by `delayMs` until `heal`. */
   delay(from: string, to: string, delayMs: number): void {
     this.#delays.set(pair(from, to), delayMs)
   }
 
-  /** Lets what was held up go on, and delays nothing any more. */
+  /** Removes all blocks and delays, and delivers the held traffic. */
   heal(): void {
     this.#cuts.clear()
     this.#delays.clear()
@@ -79,7 +79,7 @@ export class PeerLinks {
     return undefined
   }
 
-  /** @param from undefined: some other member */
+  /** @param from undefined if the sender is not known */
   cutOf(from: string | undefined, to: string | undefined): Cut | undefined {
     if (from !== undefined && to !== undefined) return this.#cuts.get(pair(from, to))
     const known = from ?? to
@@ -112,7 +112,7 @@ function listen(server: Server, port: number): Promise<void> {
   })
 }
 
-/** A connection that somebody has opened to a member: two sockets and a pipe in each direction. */
+/** A proxied connection to a member: two sockets, and a pipe in each direction. */
 class Connection {
   readonly to: LinkEnd
   readonly #links: PeerLinks
@@ -136,7 +136,7 @@ class Connection {
     )
     dialer.on('data', (chunk: Buffer) => this.#receive(chunk))
     dialer.on('end', () => {
-      // Whoever leaves before the first request is whole had nothing to say.
+      // The dialler closed before completing a request, so there is nothing to forward.
       if (this.#target === undefined && this.#forward.isEmpty) this.destroy()
       else this.#forward.end()
     })
@@ -144,7 +144,7 @@ class Connection {
     dialer.on('close', () => this.#socketClosed())
   }
 
-  /** Makes the rules hold that have just been set. */
+  /** Applies changed rules to this connection. */
   apply(): void {
     const { name } = this.to
     if (this.#links.cutOf(this.#from, name) === 'reset' || this.#links.cutOf(name, this.#from) === 'reset') {
@@ -176,7 +176,7 @@ class Connection {
     this.apply()
   }
 
-  /** Dials the member once there is something to send that may be sent. */
+  /** Dials the member once there is data that the rules let through. */
   #connect(): void {
     if (this.#target !== undefined || this.#forward.isEmpty || this.#forward.isBlocked) return
     if (this.#dialer.destroyed) return
@@ -196,7 +196,7 @@ class Connection {
     this.#forward.connect(target)
   }
 
-  /** An end that is gone takes the other one along, but not through a cut. */
+  /** Closing one socket closes the other, except across a partition. */
   #socketClosed(): void {
     const dialerGone = this.#dialer.destroyed
     const targetGone = this.#target?.destroyed ?? dialerGone
@@ -208,7 +208,7 @@ class Connection {
 
 const QUEUE_BYTES_MAX = 1024 * 1024
 
-/** One direction of a connection: what comes in goes out in order, later or not at all while the direction is blocked. */
+/** One direction of a connection. It preserves order, and holds the data while the direction is blocked. */
 class Pipe {
   readonly #source: Socket
   readonly #blocked: () => boolean
@@ -244,20 +244,20 @@ class Pipe {
     this.flush()
   }
 
-  /** The source sends no more; the sink is told after what is queued. */
+  /** The source has half-closed. The sink is half-closed after the queued data. */
   end(): void {
     this.#ended = true
     this.flush()
   }
 
-  /** The source is gone: the sink gets what is queued, and then goes too. */
+  /** The source has closed. The sink is closed after the queued data. */
   finish(): void {
     this.#ended = true
     this.flush()
     if (this.#queue.length === 0) this.#sink?.destroySoon()
   }
 
-  /** Passes on what may go. */
+  /** Forwards the data that the rules allow. */
   flush(): void {
     const sink = this.#sink
     const blocked = this.#blocked()

@@ -1,7 +1,7 @@
 const HEAD_END = Buffer.from('\r\n\r\n')
 const HEAD_BYTES_MAX = 64 * 1024
 
-/** What has come of the bytes of a connection: nothing yet, whole requests without a name, or who sends. */
+/** What the scanned bytes contain: nothing conclusive yet, complete anonymous requests, or the sender's id. */
 export type ScanResult =
   | { readonly kind: 'incomplete' }
   | { readonly kind: 'anonymous'; readonly bytes: Buffer }
@@ -9,16 +9,16 @@ export type ScanResult =
   | { readonly kind: 'opaque'; readonly bytes: Buffer }
 
 /**
- * Reads the HTTP/1.1 requests at the start of a connection between members until one says in `X-Server-From` which member
- * sends it; every later request of the connection is that member's too. Requests such as `GET /version` do not say so.
- * What is not HTTP/1.1 is opaque and is not looked into.
+ * Scans the HTTP/1.1 requests at the start of a peer connection until one names its sender in `X-Server-From`; all
+ * later requests are from the same member. Some, such as `GET /version`, are anonymous. Anything but HTTP/1.1 is
+ * treated as opaque.
  */
 export class PeerRequestScanner {
   #held: Buffer[] = []
   #heldBytes = 0
   #bodyBytesLeft = 0
 
-  /** Takes the next bytes; the result carries all that were held until now and may go on. */
+  /** Scans the next chunk. The result includes any buffered bytes that may now be forwarded. */
   push(chunk: Buffer): ScanResult {
     this.#held.push(chunk)
     this.#heldBytes += chunk.length
@@ -44,7 +44,7 @@ export class PeerRequestScanner {
     return { kind: 'anonymous', bytes }
   }
 
-  /** Keeps the head that has begun at `at`, and gives what lies before it. */
+  /** Buffers the incomplete request head that starts at `at`, and returns the bytes before it. */
   #hold(bytes: Buffer, at: number): ScanResult {
     const head = bytes.subarray(at)
     if (head.length > HEAD_BYTES_MAX || !/^[A-Z]*( |$)/.test(head.toString('latin1', 0, 16).slice(0, 8))) {

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type Scope, freeAfter } from '../base/scope.ts'
 
-// Below the range from which systems take the ports of outgoing connections (32768 and up on Linux, 49152 on macOS).
+// Below the ephemeral port range (from 32768 on Linux, 49152 on macOS).
 const FIRST_PORT = 20_000
 const LAST_PORT = 31_999
 // Blocks of ports lie below the single ones.
@@ -15,10 +15,10 @@ const LOCKS = join(tmpdir(), 'etcd-ts-ports')
 let next = FIRST_PORT + ((process.pid * 37) % (LAST_PORT - FIRST_PORT))
 
 /**
- * Reserves loopback TCP ports until the end of `scope`, for servers that are told their port before they open it.
+ * Reserves loopback TCP ports until `scope` ends, for servers that must be given their port in advance.
  *
- * Test files run in processes of their own at the same time, so asking the system for a free port and closing it again
- * would hand one port to two of them: each port is also locked by a file that holds the owner's process id.
+ * Test processes run concurrently, so binding port 0 and closing it again could give two of them the same port. Each
+ * port is therefore also locked with a file that holds the owner's process id.
  */
 export async function reservePorts(scope: Scope, count: number): Promise<number[]> {
   const ports: number[] = []
@@ -39,8 +39,8 @@ export async function reservePort(scope: Scope): Promise<number> {
 }
 
 /**
- * Reserves 100 ports in a row, for programs that number their ports themselves.
- * @returns the first of them
+ * Reserves 100 consecutive ports, for programs that assign ports from a base.
+ * @returns the first port
  */
 export async function reservePortBlock(scope: Scope): Promise<number> {
   for (let port = FIRST_PORT - BLOCK; port >= FIRST_BLOCK; port -= BLOCK) {
@@ -71,10 +71,10 @@ function lock(port: number): boolean {
   return false
 }
 
-/** Whether the process that wrote the lock file is still there. */
+/** Whether the process that wrote the lock file is still running. */
 function isOwned(path: string): boolean {
   try {
-    // An owner that has made the file and not yet written its id counts as there.
+    // An empty file belongs to a live owner that has not written its id yet.
     const pid = Number(readFileSync(path, 'utf8') || process.pid)
     process.kill(pid, 0)
     return true

@@ -6,7 +6,7 @@ import { inCi, isQuickRun } from '../base/settings.ts'
 /** The root of this repository. */
 export const repositoryRoot = resolve(dirname(fileURLToPath(import.meta.url)), '..', '..', '..', '..')
 
-/** A server under test: how it is started, and what it logs once it answers clients. */
+/** A server under test: its command, and the log line that shows that it serves clients. */
 export interface ServerProgram {
   readonly title: string
   readonly command: readonly string[]
@@ -22,10 +22,10 @@ const defaultTiering: Readonly<Record<string, readonly string[]>> = {
   22: ['--invocation-count-for-turbofan=3000'],
 }
 
-/** The first is the one that the shell line of bin/etcd passes. */
+/** `--v8-pool-size=1` is what the shell line of bin/etcd passes. */
 const nodeFlags = ['--v8-pool-size=1', ...(defaultTiering[process.versions.node.split('.')[0]!] ?? [])]
 
-/** Our server, or the program that the environment variable ETCD_TS_SERVER names instead (words split at blanks). */
+/** Our server, or the space-separated command in ETCD_TS_SERVER. */
 export function ourServer(): ServerProgram {
   const other = process.env['ETCD_TS_SERVER']
   if (other !== undefined && other !== '') {
@@ -69,7 +69,7 @@ export function builtGoClient(): string | undefined {
   return findBuilt('etcd-3.5', 'sign-in', 'sign-in')
 }
 
-/** The etcd 3.7 that `.ci/run` has built, or undefined. Where releases of etcd differ, this one is right. */
+/** The etcd 3.7 that `.ci/run` has built, or undefined. It is the reference where etcd releases differ. */
 export function findEtcd37(): ServerProgram | undefined {
   const path = findGoProgram('etcd')
   return path === undefined ? undefined : realServerAt(path, 'etcd 3.7')
@@ -108,7 +108,7 @@ export function findProgram(name: string): string | undefined {
       accessSync(path, constants.X_OK)
       return path
     } catch {
-      // A file of that name that may not be run is not the program.
+      // Not executable: keep searching.
     }
   }
   return undefined
@@ -123,9 +123,9 @@ export const skipWithoutShared = existsSync(sharedFolder)
   : 'the recordings of etcd are not part of the repository; ETCD_TS_SHARED names their directory'
 
 /**
- * The `skip` option of a test that needs a program or file from outside: undefined if that is present, else the reason, which
- * the test runner prints.
- * @throws with CI=true, where nothing may be missing
+ * The `skip` option of a test that needs an external program or file: undefined if it is present, otherwise the
+ * reason.
+ * @throws if it is missing and CI=true
  */
 export function skipWithout(present: unknown, what: string): string | undefined {
   if (present !== undefined && present !== false && present !== '') return undefined

@@ -9,7 +9,7 @@ import { ManualScope, type Scope } from '../base/scope.ts'
 import { ServerProcess } from './server-process.ts'
 import { makeTempDir } from '../base/temp-dir.ts'
 
-// A stand-in for a server: it says that it is ready, counts its starts in its data directory, and ends as it is told.
+// A fake server: it logs the ready line, counts its starts in its data directory, and exits on command.
 const PROGRAM = `
 import { appendFileSync, readFileSync } from 'node:fs'
 const flag = (name) => process.argv.find((word) => word.startsWith('--' + name + '='))?.slice(name.length + 3)

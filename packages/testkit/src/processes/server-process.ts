@@ -6,7 +6,6 @@ import { type ServerProgram, ourServer } from './programs.ts'
 import { type Scope, freeAfter } from '../base/scope.ts'
 import { makeTempDir } from '../base/temp-dir.ts'
 
-/** How a server process ended. */
 export interface Exit {
   readonly code: number | null
   readonly signal: NodeJS.Signals | null
@@ -25,13 +24,13 @@ export interface ServerOptions {
   readonly dataDir?: string
   /** Default: fresh ports. */
   readonly ports?: { readonly client: number; readonly peer: number }
-  /** Errors and delays of the file system to inject; for programs that run in Node. */
+  /** File system errors and delays to inject. Only for Node programs. */
   readonly faults?: FaultInjector
-  /** Default: a cluster of its own. */
+  /** Default: a single-member cluster. */
   readonly cluster?: ClusterSettings
 }
 
-/** What a server is told about the cluster that it starts or joins. */
+/** The `--initial-*` flags of a server. */
 export interface ClusterSettings {
   /** `name=url` of every member, joined by commas. */
   readonly initialCluster: string
@@ -48,21 +47,21 @@ process.on('exit', () => {
 })
 
 /**
- * A server in a process of its own, by default a cluster of one. Tests can stop, kill, pause and restart it on the same ports and
- * data directory. If it ends by itself, the test fails at the end of its scope, with the last log lines.
+ * A server process, by default a single-member cluster. Tests can stop, kill, pause and restart it with the same
+ * ports and data directory. If it exits unexpectedly, the test fails when its scope ends, with the last log lines.
  */
 export class ServerProcess {
-  /** What later starts run; a test may change it while the server is down. */
+  /** The program for the next start. A test may change it while the server is down. */
   program: ServerProgram
   readonly name: string
   readonly dataDir: string
   readonly clientPort: number
   readonly peerPort: number
-  /** Both output streams of all starts so far. */
+  /** The stdout and stderr of all runs so far. */
   readonly log = new OutputLog()
   /** Flags for later starts; a test may change them while the server is down. */
   flags: readonly string[]
-  /** Likewise. */
+  /** The cluster settings for later starts. */
   cluster: ClusterSettings | undefined
   readonly #env: Record<string, string>
   #child: ChildProcess | undefined
@@ -85,7 +84,7 @@ export class ServerProcess {
     }
   }
 
-  /** Makes a server that is not running yet; it is killed at the end of `scope`. */
+  /** Creates a server without starting it. It is killed when `scope` ends. */
   static async create(scope: Scope, options: ServerOptions = {}): Promise<ServerProcess> {
     const dataDir = options.dataDir ?? makeTempDir(scope, 'data')
     const ports = options.ports ?? { client: await reservePort(scope), peer: await reservePort(scope) }
@@ -97,7 +96,7 @@ export class ServerProcess {
     return server
   }
 
-  /** Makes a server and waits until it answers clients. */
+  /** Starts a server, and waits until it serves clients. */
   static async start(scope: Scope, options: ServerOptions = {}): Promise<ServerProcess> {
     const server = await ServerProcess.create(scope, options)
     await server.start()
@@ -127,7 +126,7 @@ export class ServerProcess {
     return this.#child.pid
   }
 
-  /** Every argument after the program's own words. */
+  /** The server's command-line flags. */
   arguments(): string[] {
     const cluster = this.cluster ?? { initialCluster: `${this.name}=${this.peerUrl}` }
     const urls = {
@@ -149,13 +148,13 @@ export class ServerProcess {
     return [...Object.entries(common).map(([flag, value]) => `--${flag}=${value}`), ...this.flags]
   }
 
-  /** Starts the process and waits until it answers clients. */
+  /** Starts the process, and waits until it serves clients. */
   async start(timeoutMs = 60_000): Promise<void> {
     this.spawn()
     await this.log.waitFor(this.program.readyLine, { from: this.#startLine, timeoutMs })
   }
 
-  /** Starts the process and does not wait, for starts that are meant to fail: `exit` then tells how. */
+  /** Starts the process without waiting. For a start that should fail, follow it with `exit`. */
   spawn(): void {
     if (this.#child !== undefined) throw new Error(`${this.program.title} is running already`)
     const [command, ...words] = this.program.command
@@ -177,7 +176,7 @@ export class ServerProcess {
     })
   }
 
-  /** Waits for the process to end by itself, which is then not a crash. */
+  /** Waits for the process to exit on its own, and does not count that as a crash. */
   async exit(timeoutMs = 30_000): Promise<Exit> {
     this.#exitExpected = true
     this.#crash = undefined
@@ -199,7 +198,7 @@ export class ServerProcess {
     }
   }
 
-  /** From now on an end of this run is not a crash. */
+  /** Declares that an exit of the current run is not a crash. */
   expectExit(): void {
     this.#exitExpected = true
   }
@@ -219,7 +218,7 @@ export class ServerProcess {
     return this.exit(timeoutMs)
   }
 
-  /** SIGSTOP: the process stands still, its sockets stay open. */
+  /** Sends SIGSTOP. The sockets stay open. */
   pause(): void {
     this.signal('SIGSTOP')
   }

@@ -1,6 +1,6 @@
 import type { Clock, Timer } from '@etcd-ts/platform'
 
-/** A clock for tests without waiting: every sleep ends at once, and timers never fire. */
+/** A clock that never waits: sleeps resolve immediately, and timers never fire. */
 export class FastClock implements Clock {
   #nowMs = 0
   /** The duration of every sleep. */
@@ -26,7 +26,7 @@ export class FastClock implements Clock {
     setImmediate(run)
   }
 
-  /** A sleep with a signal is a time limit, which tests do not reach. */
+  /** A sleep with a signal is a timeout, which should not expire in a test. */
   sleep(delayMs: number, signal?: AbortSignal): Promise<boolean> {
     if (signal !== undefined) {
       return new Promise((resolve) => {

@@ -110,7 +110,7 @@ void test('a commit that fails changes nothing', async () => {
   assert.equal(foundAfter(file, 1), 'old')
 })
 
-/** A file of one row, whose replacement by another is about to begin. */
+/** A file with one row, ready to be replaced by another. */
 async function aboutToInstall(): Promise<{ file: SimBackendFile; disk: SimDisk; backend: Backend }> {
   const disk = new SimDisk()
   disk.makeDirectory('/data')

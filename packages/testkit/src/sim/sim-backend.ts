@@ -21,7 +21,7 @@ import {
 import type { Clock, Disk, Random } from '@etcd-ts/platform'
 import { SimCrashError } from './sim-disk.ts'
 
-/** A call of the data file, as fault injection sees it. */
+/** An operation on the data file, as passed to fault injection. */
 export interface SimBackendCall {
   /** 1 for the first call of this process. */
   readonly number: number
@@ -30,15 +30,14 @@ export interface SimBackendCall {
 
 export type SimBackendOperation = 'open' | 'commit' | 'defragment' | 'install' | 'close'
 
-/** What goes wrong with a call. */
 export type SimBackendFault =
-  /** It fails and leaves everything as it was. */
+  /** The operation fails without effect. */
   | { readonly code: 'EIO' | 'ENOSPC' }
-  /** A commit takes as long as this. */
+  /** The commit takes this long. */
   | { readonly latencyMs: number }
-  /** A commit says that it is durable, and is not until the next one. */
+  /** The commit reports success, but is not durable until the next one. */
   | { readonly lies: true }
-  /** A commit is not atomic: if the process ends before another one, half of it may be there. */
+  /** The commit is not atomic: a crash before the next one may leave half of it. */
   | { readonly tears: true }
 
 export interface SimBackendOptions {
@@ -47,24 +46,24 @@ export interface SimBackendOptions {
 }
 
 interface SimRow {
-  /** The key as a string of one character per byte, which compares as the bytes do. */
+  /** The key as a Latin-1 string, which sorts like the bytes. */
   readonly order: string
   readonly key: Uint8Array
   readonly value: Uint8Array
 }
 
-/** Rows in ascending order of their keys; never changed, only replaced. */
+/** Immutable rows in ascending key order. */
 type SimTable = readonly SimRow[]
 
 /** A table for each bucket, by the bucket's place in `bucketNames`. */
 type SimTables = readonly SimTable[]
 
-/** What outlives processes. */
+/** The state that survives a process. */
 interface SimFile {
   durable: SimTables
-  /** What the disk may hold instead if the process ends now. */
+  /** The alternative state that a crash at this point may leave on disk. */
   atStake: SimTables | undefined
-  /** The file does not shrink by itself. */
+  /** The file never shrinks on its own. */
   sizeBytes: number
 }
 
@@ -75,11 +74,11 @@ const DEFRAGMENT_STEPS: readonly DefragmentStep[] = ['copied', 'synced', 'opened
 const emptyTables: SimTables = bucketNames.map(() => [])
 
 /**
- * The data file of a backend, in memory: a commit is atomic, and durable exactly when its promise has resolved.
+ * A backend's data file in memory. A commit is atomic, and durable once its promise has resolved.
  *
- * One object is the file as one process sees it. `end` ends that process, by a kill or a loss of power alike: a commit that
- * was under way is there or not, as chance will have it, every later call on behalf of the process throws `SimCrashError`,
- * and the file for the next process is what `end` returns.
+ * An instance is one process's view of the file. `end` terminates that process; a kill and a power loss are the same
+ * here. A commit in progress survives or not at random, every later call of that process throws `SimCrashError`, and
+ * `end` returns the next process's view.
  */
 export class SimBackendFile {
   readonly #options: SimBackendOptions
@@ -99,12 +98,12 @@ export class SimBackendFile {
     return this.#calls
   }
 
-  /** Lets the process die in the middle of the `call`-th call, counted from 1, which throws. */
+  /** Crashes the process during its `call`-th call (1-based), which throws. */
   crashAtCall(call: number): void {
     this.#crashAtCall = call
   }
 
-  /** Asks `faultFor` at each call what goes wrong with it; undefined for nothing. */
+  /** Consults `faultFor` on every call. It returns undefined for no fault. */
   injectFaults(faultFor: ((call: SimBackendCall) => SimBackendFault | undefined) | undefined): void {
     this.#faultFor = faultFor
   }
@@ -115,7 +114,7 @@ export class SimBackendFile {
     return new BufferedBackend(this.#openStore(disk), options)
   }
 
-  /** The rows of a bucket that the next process would surely find. */
+  /** The rows of a bucket that are guaranteed to survive a crash. */
   durableRows(bucket: Bucket): Row[] {
     return tableOf(this.#file.durable, bucket).map(({ key, value }) => [key.slice(), value.slice()])
   }
@@ -198,7 +197,7 @@ export class SimBackendFile {
     if (this.#isDead) throw new SimCrashError('the process of this backend has ended')
   }
 
-  /** Counts a call, lets it fail if it is to fail, and ends the process behind it if it is to end. */
+  /** Counts a call, and applies any injected fault or scheduled crash. */
   #call(operation: SimBackendOperation, atStake?: SimTables): SimBackendFault | undefined {
     this.#checkAlive()
     const number = ++this.#calls
@@ -223,7 +222,7 @@ export class SimBackendFile {
   }
 }
 
-/** Rows that are to take the place of a file's own. */
+/** Rows that will replace the file's contents. */
 class SimReplacement implements StoreReplacement {
   readonly path: string
   readonly tables: SimTables
@@ -247,8 +246,8 @@ class SimReplacement implements StoreReplacement {
 }
 
 /**
- * Imports on a simulated disk: the data file that it makes is the bbolt file itself, checked, and whole and durable before
- * it has its name.
+ * An importer for a simulated disk. Its data file is the bbolt file itself, which is validated and synced before it
+ * is renamed into place.
  */
 export function simImporter(disk: Disk): BackendImporter {
   return async (options) => {
@@ -293,7 +292,7 @@ function orderOf(key: Uint8Array): string {
   return Buffer.from(key.buffer, key.byteOffset, key.length).toString('latin1')
 }
 
-/** Place of the first row that is not below `order`. */
+/** The index of the first row that is not below `order`. */
 function lowerBound(table: SimTable, order: string): number {
   let low = 0
   let high = table.length
@@ -340,7 +339,7 @@ function withBatch(tables: SimTables, batch: RowBatch): SimTables {
   })
 }
 
-/** What a commit without atomicity may leave: of each table the first half of what was put and nothing of what was removed. */
+/** The state that a torn commit may leave: in each table, the first half of the puts and none of the deletions. */
 function withHalf(before: SimTables, after: SimTables): SimTables {
   return after.map((table, i) => {
     const old = new Map(before[i]?.map((row) => [row.order, row]))

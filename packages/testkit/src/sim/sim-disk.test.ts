@@ -10,7 +10,7 @@ const bytes = (text: string): Uint8Array => Buffer.from(text)
 const textOf = (disk: Disk, path: string): string => Buffer.from(disk.readFile(path)).toString()
 const hasCode = (code: string) => (error: unknown) => errorCode(error) === code
 
-/** What every disk does. */
+/** The contract of every `Disk`. */
 function diskSuite(name: string, open: (context: TestContext) => { disk: Disk; folder: string }): void {
   void test(`${name}: reads what was written, at any place`, (context) => {
     const { disk, folder } = open(context)
@@ -104,7 +104,7 @@ diskSuite('the simulation', () => {
   return { disk, folder: '/data' }
 })
 
-/** The disk after each of many losses of power in the state that `prepare` leaves. */
+/** The outcomes of many power losses in the state that `prepare` leaves. */
 async function afterCrashes(prepare: (disk: SimDisk) => void | Promise<void>): Promise<SimDisk[]> {
   const found: SimDisk[] = []
   for (let seed = 0; seed < 200; seed++) {

@@ -11,15 +11,15 @@ import {
   type Random,
 } from '@etcd-ts/platform'
 
-/** The unit that a disk writes whole. */
+/** The unit of atomic writes. */
 const SECTOR_BYTES = 512
 
-/** The simulated process or machine is gone: nothing that a call on its behalf does takes effect any more. */
+/** The simulated process or machine has crashed, so the call had no effect. */
 export class SimCrashError extends Error {
   override readonly name = 'SimCrashError'
 }
 
-/** A call of the disk, as fault injection sees it. */
+/** A disk operation, as passed to fault injection. */
 export interface SimDiskCall {
   /** 1 for the first call of this process. */
   readonly number: number
@@ -40,31 +40,30 @@ export type SimDiskOperation =
   | 'unlink'
   | 'chmod'
 
-/** What goes wrong with a call. */
 export type SimDiskFault =
-  /** It fails. A write has done `doneBytes` of its work, other calls none. */
+  /** The operation fails. A write has written `doneBytes`; other operations have no effect. */
   | { readonly code: 'EIO' | 'ENOSPC' | 'EACCES' | 'EMFILE' | 'EROFS'; readonly doneBytes?: number }
-  /** A sync takes as long as this. */
+  /** The sync takes this long. */
   | { readonly latencyMs: number }
-  /** A sync says that it is done and did nothing. */
+  /** The sync reports success without making anything durable. */
   | { readonly lies: true }
-  /** A sync that does not block says at once that it is done, and is done this much later. */
+  /** An asynchronous sync reports success immediately, but takes effect this much later. */
   | { readonly earlyMs: number }
 
 export interface SimDiskOptions {
   /** Needed for faults with latency. */
   readonly clock?: Clock
-  /** Bytes that all files together may hold; without limit unless given. */
+  /** The total size limit of all files. Default: unlimited. */
   readonly capacityBytes?: number
 }
 
 export interface SimCrashOptions {
-  /** Whether the disk fails to write sectors whole: the bytes that were to change may be partly new, or anything at all. */
+  /** Whether sector writes may tear: the bytes being changed may end up partly new, or arbitrary. */
   readonly garbage?: boolean
 }
 
 interface DirtySector {
-  /** What the disk surely held: the sector as it was when last synced. */
+  /** The sector's contents at its last sync. */
   old: Uint8Array
   changedAt: number
 }
@@ -88,7 +87,7 @@ class SimInode {
 class SimFolder {
   permissions: number
   names = new Map<string, SimNode>()
-  /** The names that survive a loss of power. */
+  /** The directory entries that survive a power loss. */
   durableNames = new Map<string, SimNode>()
 
   constructor(permissions: number) {
@@ -98,10 +97,10 @@ class SimFolder {
 
 type SimNode = SimInode | SimFolder
 
-/** Names made, moved or removed by one call, which a loss of power undoes as a whole or not at all. */
+/** The directory entries that one call created, renamed or removed. A power loss keeps all of them or none. */
 type NameChange = readonly (readonly [folder: SimFolder, name: string, node: SimNode | undefined])[]
 
-/** What outlives processes. */
+/** The state that survives a process. */
 interface SimMachine {
   readonly root: SimFolder
   unsyncedNames: NameChange[]
@@ -111,15 +110,16 @@ interface SimMachine {
 }
 
 /**
- * A disk in memory that loses what a real one may lose.
+ * An in-memory disk with the crash behaviour of a real one.
  *
- * A write is volatile until the file is synced: at a crash of the machine each 512-byte sector written since holds the new
- * bytes, the old ones, or (asked for) the first part of the new ones or anything, in place of the bytes that were to change:
- * those that stay the same are not in danger. A file's size is volatile as well, and names that were made, moved or removed
- * are until the folder is synced, each change on its own. The end of a process loses nothing.
+ * A write is volatile until its file is synced. After a power loss, each 512-byte sector written since then holds the
+ * new bytes or the old ones; with `garbage`, also a prefix of the new bytes or random data. Bytes that the write did
+ * not change are never affected. A file's size is volatile too, and so is each change to a directory until that
+ * directory is synced. A process exit loses nothing.
  *
- * One object is the disk as one process sees it. `crash` and `kill` end that process: every later call on its behalf throws
- * `SimCrashError`, and the disk for the next process is what they return. A seed and the sequence of calls decide all.
+ * An instance is one process's view of the disk. `crash` and `kill` terminate that process and return the next one's
+ * view; every later call on the old view throws `SimCrashError`. The outcome is determined by the seed and the
+ * sequence of calls.
  */
 export class SimDisk implements Disk {
   readonly #machine: SimMachine
@@ -139,22 +139,28 @@ export class SimDisk implements Disk {
     return this.#calls
   }
 
-  /** Bytes that all files hold. */
+  /** The total size of all files. */
   get usedBytes(): number {
     return this.#machine.usedBytes
   }
 
-  /** Lets the process die with the `call`-th call, counted from 1: it takes effect, as far as it does, and throws. */
+  /**
+   * Crashes the process at its `call`-th call (1-based). The call has whatever effect it would have had, and then
+   * throws.
+   */
   crashAtCall(call: number): void {
     this.#crashAtCall = call
   }
 
-  /** Asks `faultFor` at each call what goes wrong with it; undefined for nothing. */
+  /** Consults `faultFor` on every call. It returns undefined for no fault. */
   injectFaults(faultFor: ((call: SimDiskCall) => SimDiskFault | undefined) | undefined): void {
     this.#faultFor = faultFor
   }
 
-  /** Ends the process as SIGKILL does. @returns the disk for the next one */
+  /**
+   * Simulates SIGKILL.
+   * @returns the next process's view of the disk
+   */
   kill(): SimDisk {
     this.#isDead = true
     for (const [path, holder] of this.#machine.locks) if (holder === this) this.#machine.locks.delete(path)
@@ -162,7 +168,10 @@ export class SimDisk implements Disk {
     return new SimDisk(this.#options, this.#machine)
   }
 
-  /** Ends the process by a loss of power. @returns the disk after the restart of the machine */
+  /**
+   * Simulates a power loss.
+   * @returns the disk after the reboot
+   */
   crash(random: Random, options: SimCrashOptions = {}): SimDisk {
     const machine = this.#machine
     for (const change of machine.unsyncedNames) {
@@ -186,7 +195,7 @@ export class SimDisk implements Disk {
     return this.kill()
   }
 
-  /** Changes a byte at rest, as a decaying disk would: nothing counts as written. */
+  /** Corrupts a byte at rest, like bit rot. It does not count as a write. */
   damage(path: string, position: number, change: (byte: number) => number): void {
     const inode = this.#file(path)
     if (position >= inode.size) throw new RangeError(`${path} has no byte ${position}`)
@@ -389,7 +398,7 @@ export class SimDisk implements Disk {
     if (this.#isDead) throw new SimCrashError('the process of this disk has ended')
   }
 
-  /** Counts a call, lets it fail if it is to fail, and ends the process behind it if it is to end. */
+  /** Counts a call, and applies any injected fault or scheduled crash. */
   #call<T>(
     operation: SimDiskOperation,
     path: string,
@@ -416,13 +425,13 @@ export class SimDisk implements Disk {
     try {
       run()
     } catch {
-      // Whether it would have failed as well is no longer of interest.
+      // The crash supersedes the call's own error.
     }
     this.#isDead = true
     throw new SimCrashError(`the process ended with call ${number}, ${operation} ${path}`)
   }
 
-  /** Ends a sync as `fault` wants it; `makeDurable` is its work. */
+  /** Completes a sync, calling `makeDurable` if and when `fault` allows. */
   async #endSync(fault: SimDiskFault | undefined, makeDurable: () => void): Promise<void> {
     if (fault !== undefined && 'latencyMs' in fault) await this.#sleep(fault.latencyMs)
     else await Promise.resolve()
@@ -546,7 +555,7 @@ function sectorOf(inode: SimInode, sector: number): Uint8Array {
   return copy
 }
 
-/** Notes that `[start, end)` is about to change. */
+/** Marks `[start, end)` as dirty, before it is modified. */
 function touch(inode: SimInode, start: number, end: number): void {
   inode.changes++
   for (let sector = Math.floor(start / SECTOR_BYTES); sector * SECTOR_BYTES < end; sector++) {
@@ -563,7 +572,7 @@ interface FileState {
   readonly sectors: ReadonlyMap<number, Uint8Array>
 }
 
-/** What a sync that begins now will have made durable when it ends. */
+/** The state that a sync starting now will have made durable when it completes. */
 function captureState(inode: SimInode): FileState {
   const sectors = new Map<number, Uint8Array>()
   for (const sector of inode.dirty.keys()) sectors.set(sector, sectorOf(inode, sector))
@@ -571,7 +580,7 @@ function captureState(inode: SimInode): FileState {
 }
 
 function makeStateDurable(inode: SimInode, state: FileState): void {
-  // A sync that a later one has overtaken takes nothing back.
+  // A sync that a later one has overtaken must not roll the durable state back.
   if (state.changes < inode.durableChanges) return
   inode.durableChanges = state.changes
   inode.durableSize = state.size
@@ -583,9 +592,9 @@ function makeStateDurable(inode: SimInode, state: FileState): void {
   }
 }
 
-/** Decides for each sector that was not synced, and for the size, what the disk holds after a loss of power. */
+/** Chooses what survives a power loss, for each dirty sector and for the file size. */
 function loseSectors(inode: SimInode, random: Random, garbage: boolean): void {
-  // Besides any mixture, the likely outcomes: everything was written, nothing was, the first part was.
+  // Besides random mixtures, favour the likely outcomes: all sectors were written, none, or a prefix.
   const style = random.below(5)
   const sectors = [...inode.dirty.keys()].sort((a, b) => a - b)
   const kept = style === 0 ? sectors.length : style === 1 ? 0 : random.below(sectors.length + 1)

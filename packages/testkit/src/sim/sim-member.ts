@@ -4,7 +4,7 @@ import type { SeededRandom } from '../base/seeded-random.ts'
 import { type SimBackendFault, SimBackendFile, simImporter } from './sim-backend.ts'
 import { SimDisk, type SimDiskFault } from './sim-disk.ts'
 
-/** A call to the outside, of the disk or the backend's data file. */
+/** An I/O call, to the disk or to the backend's data file. */
 export interface SimIoCall {
   /** 1 for the first call of this process, the two devices counted together. */
   readonly number: number
@@ -16,37 +16,37 @@ export interface SimIoCall {
 
 export type SimIoFault = SimDiskFault | SimBackendFault
 
-/** Asked at each call what goes wrong with it; undefined leaves it to chance how long it takes. */
+/** Consulted on every call. If it returns undefined, the call succeeds with a random latency. */
 export type SimFaults = (call: SimIoCall) => SimIoFault | undefined
 
-/** A kill leaves what was written, a loss of power only what was synced and chance. */
+/** A kill preserves all writes. A power loss preserves the synced ones, and a random part of the rest. */
 export type SimEnd = 'kill' | 'powerLoss'
 
-/** How a process sees time, beside the machine's clock. */
+/** The skew of a process's clock relative to the host's. */
 export interface SimTime {
-  /** How many milliseconds pass for it in one; 1 unless told. */
+  /** The clock rate. Default: 1. */
   readonly speed?: number
   /** How far its wall clock is ahead. */
   readonly wallOffsetMs?: number
 }
 
 export interface SimHostOptions {
-  /** Of several hosts together; one of its own unless told. */
+  /** A clock shared by several hosts. Default: a new one. */
   readonly clock?: SimClock
 }
 
-/** How long a process may be waited for. */
+/** The timeout, in simulated time, for waiting on a process. */
 const WAIT_MS_MAX = 3_600_000
 
 /**
- * A computer on which a member runs, dies and is started again: clock, disk and the backend's data file under one seed.
+ * A simulated machine on which a member runs, crashes and restarts: a clock, a disk and a backend data file, all
+ * driven by one seed.
  *
- * One process runs at a time. What it does between two moments of the clock is decided by the seed alone, so the same seed
- * gives the same `journal`.
+ * One process runs at a time. Its execution is deterministic, so the same seed gives the same `journal`.
  */
 export class SimHost {
   readonly clock: SimClock
-  /** One line for each call to the outside, and what tests add. */
+  /** One line per I/O call, plus those that tests add. */
   readonly journal: string[] = []
   readonly #random: SeededRandom
   #disk: SimDisk
@@ -60,7 +60,7 @@ export class SimHost {
     this.#backend = new SimBackendFile({ clock: this.clock })
   }
 
-  /** Whether anything was left by the processes so far. No process may be running. */
+  /** Whether earlier processes have left any data. No process may be running. */
   get hasData(): boolean {
     return this.#process === undefined && this.#disk.list('/').length > 0
   }
@@ -72,7 +72,7 @@ export class SimHost {
     return this.#process
   }
 
-  /** Ends the process, unless it is dead already, and the machine as well if power is lost. */
+  /** Kills the process if it is still alive. A power loss also discards unsynced writes. */
   end(how: SimEnd): void {
     const process = this.#process
     if (process === undefined) throw new Error('no process is running')
@@ -88,9 +88,9 @@ export class SimHost {
   }
 
   /**
-   * Lets time pass until `work` has ended or the process is dead.
+   * Advances the clock until `work` settles or the process dies.
    *
-   * @returns undefined when the process died first
+   * @returns undefined if the process died first
    */
   async settle<T>(work: Promise<T>): Promise<T | undefined> {
     let outcome: { readonly value: T } | { readonly error: unknown } | undefined
@@ -114,17 +114,20 @@ export class SimHost {
   }
 }
 
-/** One process on a `SimHost`: the world as it sees it, until it dies. Afterwards nothing it does has any effect. */
+/** A process's view of its `SimHost`. Once it has died, its calls have no effect. */
 export class SimProcess {
   readonly disk: Disk
   readonly clock: Clock
-  /** Cuts work into slices as small as they can be, so that every place of a break is tried. */
+  /** Yields after every step, so that all interleaving points are exercised. */
   readonly scheduler: Scheduler
   readonly random: Random
   readonly importBackend: BackendImporter
-  /** How many calls to the outside it has made. */
+  /** The number of I/O calls so far. */
   calls = 0
-  /** A turn of its event loop takes up to so long. With 0, nothing that takes time can come between two steps of long work. */
+  /**
+   * The maximum duration of an event-loop iteration. With 0, no timer or I/O can complete between two steps of a long
+   * task.
+   */
   turnMsMax = 0
   readonly #host: SimHost
   readonly #disk: SimDisk
@@ -135,7 +138,7 @@ export class SimProcess {
   #dieAtCall = Infinity
   #onDeath: (() => void)[] = []
   #isPaused = false
-  /** What it will do when it goes on. */
+  /** The callbacks that are deferred until the process resumes. */
   #held: (() => void)[] = []
   #unwatched = false
 
@@ -185,12 +188,12 @@ export class SimProcess {
     return this.#backend.open(options, this.disk)
   }
 
-  /** Lets the process die in the middle of the `call`-th call to the outside, counted from 1. */
+  /** Crashes the process during its `call`-th I/O call (1-based). */
   dieAtCall(call: number): void {
     this.#dieAtCall = call
   }
 
-  /** Ends the process between two calls. */
+  /** Kills the process between two I/O calls. */
   die(): void {
     if (!this.#isAlive) return
     this.#disk.kill()
@@ -199,14 +202,14 @@ export class SimProcess {
   }
 
   /**
-   * Lets the process stand still, as SIGSTOP does: its timers, and what others want of it by `whenAwake`, wait. What it has
-   * asked of its disk goes on, and so does what follows from that.
+   * Pauses the process like SIGSTOP: its timers and `whenAwake` callbacks are deferred. Disk operations in progress
+   * still complete, and their continuations run.
    */
   pause(): void {
     this.#isPaused = true
   }
 
-  /** Lets it go on, with what has waited, in order. */
+  /** Resumes the process, and runs the deferred callbacks in order. */
   resume(): void {
     this.#isPaused = false
     const held = this.#held
@@ -214,20 +217,20 @@ export class SimProcess {
     for (const run of held) this.#host.clock.soon(() => this.whenAwake(run))
   }
 
-  /** Calls `run` now, or when the process goes on if it stands still; never if it is dead. */
+  /** Calls `run` now, or on resume if the process is paused. Never calls it if the process is dead. */
   whenAwake(run: () => void): void {
     if (!this.#isAlive) return
     if (this.#isPaused) this.#held.push(run)
     else run()
   }
 
-  /** Calls `run` when the process dies, or at once if it is dead. */
+  /** Calls `run` when the process dies, or immediately if it already has. */
   onDeath(run: () => void): void {
     if (this.#isAlive) this.#onDeath.push(run)
     else run()
   }
 
-  /** Looks at the machine from outside: calls that `look` makes are not the process's. */
+  /** Inspects the machine. The calls that `look` makes are not attributed to the process. */
   look<T>(look: (disk: Disk, backend: SimBackendFile) => T): T {
     this.#unwatched = true
     try {
@@ -254,7 +257,7 @@ export class SimProcess {
     return { latencyMs: random.chance(0.03) ? random.between(20, 200) : random.below(5) }
   }
 
-  /** The call takes effect, or does not, or (a write) in part. */
+  /** The call may take effect or not; a write may do so in part. */
   #dieInDisk(number: number): SimDiskFault | undefined {
     this.#backend.end(this.#random)
     this.#isDead()
@@ -263,7 +266,7 @@ export class SimProcess {
       return undefined
     }
     this.#disk.kill()
-    // Nobody is there to see what the error is called.
+    // The process dies, so the error code is never observed.
     return { code: 'EIO', doneBytes: this.#random.chance(0.5) ? 0 : this.#random.below(2000) }
   }
 
@@ -282,17 +285,17 @@ export class SimProcess {
 /** When a process gets to run. */
 interface Cpu {
   whenAwake(run: () => void): void
-  /** How long the next turn takes. */
+  /** The duration of the next event-loop iteration. */
   turnMs(): number
 }
 
-/** The host's clock as a process sees it: nothing wakes the dead. */
+/** A process's view of the host's clock. Timers do not fire once the process has died. */
 class ProcessClock implements Clock {
   readonly #clock: Clock
   readonly #speed: number
   readonly #wallOffsetMs: number
   readonly #cpu: Cpu
-  /** Callbacks of `soon`, which run in order however long each turn takes. */
+  /** The callbacks of `soon`, which run in order regardless of each iteration's duration. */
   readonly #soon: (() => void)[] = []
 
   constructor(clock: Clock, { speed = 1, wallOffsetMs = 0 }: SimTime, cpu: Cpu) {

@@ -1,7 +1,7 @@
 import type { Clock } from '@etcd-ts/platform'
 import type { SeededRandom } from '../base/seeded-random.ts'
 
-/** How one directed link treats what is sent over it. Probabilities are in `[0, 1]`. */
+/** The behaviour of one directed link. Probabilities are in `[0, 1]`. */
 export interface LinkOptions {
   readonly delayMinMs: number
   readonly delayMaxMs: number
@@ -12,8 +12,8 @@ export interface LinkOptions {
 const PERFECT: LinkOptions = { delayMinMs: 0, delayMaxMs: 0, lossProbability: 0, duplicateProbability: 0 }
 
 /**
- * Messages between named nodes over directed links that delay, lose, duplicate and (since each message draws its own
- * delay) reorder them. Messages are handed over as they are: a test that wants bytes sends bytes.
+ * Delivers messages between named nodes over directed links that delay, drop and duplicate them. Each message has its
+ * own random delay, so they are also reordered. Messages are passed by reference, without serialization.
  */
 export class SimNetwork<M> {
   readonly #clock: Clock
@@ -28,7 +28,7 @@ export class SimNetwork<M> {
     this.#random = random
   }
 
-  /** Makes `node` reachable; a node that is not attached loses what is sent to it. */
+  /** Makes `node` reachable. Messages to an unattached node are dropped. */
   attach(node: string, receive: (message: M, from: string) => void): void {
     this.#receivers.set(node, receive)
   }
@@ -45,17 +45,17 @@ export class SimNetwork<M> {
     return this.#cut.has(link(from, to))
   }
 
-  /** Sets how every link without options of its own behaves from now on. */
+  /** Sets the options of all links that have none of their own. */
   setDefault(options: Partial<LinkOptions>): void {
     this.#options = { ...PERFECT, ...options }
   }
 
-  /** Sets how the link from `from` to `to` behaves from now on. */
+  /** Sets the options of the link from `from` to `to`. */
   setLink(from: string, to: string, options: Partial<LinkOptions>): void {
     this.#links.set(link(from, to), { ...PERFECT, ...options })
   }
 
-  /** Loses all messages from `from` to `to`, those under way included, until `heal`. */
+  /** Drops all messages from `from` to `to`, including those in flight, until `heal`. */
   cut(from: string, to: string): void {
     this.#cut.add(link(from, to))
   }
@@ -75,7 +75,7 @@ export class SimNetwork<M> {
     this.#cut.clear()
   }
 
-  /** @param isOnce whether the message never arrives twice, whatever the link does to others */
+  /** @param isOnce whether the message is exempt from duplication */
   send(from: string, to: string, message: M, isOnce = false): void {
     const options = this.#links.get(link(from, to)) ?? this.#options
     const copies = this.#random.chance(options.duplicateProbability) && !isOnce ? 2 : 1

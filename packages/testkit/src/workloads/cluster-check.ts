@@ -12,31 +12,31 @@ import { readStoreRevisions } from './store-revisions.ts'
 import { findAnomalies } from '../checkers/transaction-cycles.ts'
 import type { Workload } from './workload.ts'
 
-/** How long members have to accept writes and to catch up once nothing disturbs them any more. */
+/** The time that members have to catch up and accept writes after the faults have stopped. */
 const RECOVERY_MS = 120_000
 
 const CATASTROPHES = /panic:|"level":"(panic|fatal)"|unhandled|uncaught/i
 
 export interface CheckOptions {
-  /** What the clients did besides single puts. */
+  /** The workload that ran, besides single puts. */
   readonly kind: 'registers' | 'lists'
-  /** Lines about an end that a member was meant to come to. */
+  /** Log lines of fatal errors that the test expects. */
   readonly expectedLines?: RegExp
   /**
-   * What has happened up to a revision, in order, where compactions have taken it from the members.
-   * Default: what every member tells, which must be the same.
+   * Supplies the history up to a revision, for clusters that have compacted it. By default it is read from every
+   * member, and must be identical.
    */
   readonly store?: (revision: number) => Promise<readonly StoreRevision[]>
 }
 
 /**
- * The checks at the end of every test with faults; nothing disturbs the cluster any more, and all its members are up.
+ * The final checks of a fault-injection test. All faults must have been healed, and all members must be up.
  *
- * The workload is stopped. Every voter must then accept a write, and all stores must be equal, in their present state and in
- * their whole history. The answers to the calls must be explained by the revisions, and also by a search that ignores
- * revisions: registers must be linearizable, and lists strictly serializable. No member may have panicked.
+ * It stops the workload. Every voter must then accept a write, and all stores must have the same state and history.
+ * The recorded responses are checked twice: against the revisions, and by a search that ignores revisions (registers
+ * must be linearizable, lists strictly serializable). No member may have panicked.
  *
- * @returns a line that tells how much was checked
+ * @returns a summary of how much was checked
  * @throws HistoryError, or the error of a member that does not recover
  */
 export async function checkCluster(
@@ -68,7 +68,7 @@ export async function checkCluster(
   )
 }
 
-/** What has happened in the store of every voter, which is the same. */
+/** The history of the store, which must be identical on all voters. */
 async function readStores(voters: readonly ClusterMember[], revision: number): Promise<StoreRevision[]> {
   const stores = await Promise.all(voters.map(({ endpoint }) => readStoreRevisions(endpoint, revision)))
   const [first, ...others] = stores
@@ -81,7 +81,7 @@ async function readStores(voters: readonly ClusterMember[], revision: number): P
   return first
 }
 
-/** A member accepts a write, sooner or later; a call without an answer may have been one. */
+/** Retries until the member acknowledges a write. Attempts without a response may have been applied too. */
 async function writeThrough(workload: Workload, { name, endpoint }: ClusterMember): Promise<void> {
   let attempt = 0
   await eventually(`a write through ${name}`, RECOVERY_MS, async () => {
@@ -99,7 +99,7 @@ function checkRegisters(calls: readonly HistoryCall[]): string {
     if (verdict.kind === 'violation') throw new HistoryError(`${key}: ${verdict.violation.text}`)
     if (verdict.kind === 'untested') untested += operations.length
   }
-  // What the search gave up on counts as not tested.
+  // Calls on which the search gave up count as untested.
   if (untested > 0.02 * calls.length) throw new Error(`${untested} calls of ${calls.length} are not tested`)
   return `${registers.size} registers are linearizable (${untested} calls untested)`
 }

@@ -7,22 +7,22 @@ export interface HistoryClientOptions {
   readonly name: string
   readonly history: ConcurrentHistory
   readonly random: SeededRandom
-  /** `host:port` of the members that may be asked at the moment. */
+  /** `host:port` of the members that are currently eligible. */
   readonly endpoints: () => readonly string[]
-  /** Whether the client stays with its member when that gives no answer. Default: no. */
+  /** Whether the client stays with its member even when that does not respond. Default: false. */
   readonly pinned?: boolean
   /** Default: 2,000. */
   readonly timeoutMs?: number
-  /** Is told of every call once it has ended. */
+  /** Called with each call once it has finished. */
   readonly ended?: (call: HistoryCall) => void
 }
 
-/** How likely a client goes on to another member without need. */
+/** The probability of switching members without a failure. */
 const MOVES = 0.02
 
 /**
- * A client that makes one call at a time and records it. It stays with one member, and unless it is pinned goes on to
- * another when that gives no answer, and now and then.
+ * A client that makes one call at a time, and records it. Unless pinned, it switches members when one does not
+ * respond, and occasionally at random.
  */
 export class HistoryClient {
   readonly name: string
@@ -42,7 +42,7 @@ export class HistoryClient {
     const endpoint = this.#pick()
     const timeoutMs = this.#options.timeoutMs ?? 2_000
     const kv = this.#client(endpoint)
-    // A call that finds nobody is refused at once; and one may be made again only when there is somebody to ask.
+    // Calls fail immediately while there is no connection, so wait for one instead of spinning.
     await kv.grpc.connected(timeoutMs).catch(() => undefined)
     const end = this.#options.history.begin(this.name, `${this.name} to ${endpoint} #${this.#breaks}`, call)
     const { answer } = await kv.call(call, timeoutMs)

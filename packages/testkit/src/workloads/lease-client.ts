@@ -13,7 +13,7 @@ interface OpenRenewal {
   answered(response: etcdserverpb.LeaseKeepAliveResponse | undefined): void
 }
 
-/** Calls about leases of one member, which are recorded. Renewals go over one stream, which is opened again after its end. */
+/** Makes and records lease requests to one member. Renewals share one stream, which is reopened when it ends. */
 export class LeaseClient {
   readonly grpc: GrpcClient
   readonly #calls: LeaseCall[]
@@ -22,7 +22,7 @@ export class LeaseClient {
 
   /**
    * @param endpoint `host:port`
-   * @param calls where the calls are recorded, in the order of their ends
+   * @param calls receives the calls in order of completion
    */
   constructor(endpoint: string, calls: LeaseCall[] = []) {
     this.grpc = new GrpcClient(endpoint)
@@ -45,7 +45,7 @@ export class LeaseClient {
     return granted
   }
 
-  /** @returns the seconds that the lease has got, 0 when there is no such lease, undefined without an answer */
+  /** @returns the granted TTL in seconds, 0 if the lease does not exist, or undefined if there was no response */
   renew(leaseId: bigint, timeoutMs = 5_000): Promise<number | undefined> {
     const calledMs = performance.now()
     const stream = (this.#stream ??= this.#openStream())
@@ -62,7 +62,7 @@ export class LeaseClient {
     })
   }
 
-  /** @returns whether the lease was there; undefined without an answer */
+  /** @returns whether the lease existed, or undefined if there was no response */
   async revoke(leaseId: bigint, options?: CallOptions): Promise<boolean | undefined> {
     const calledMs = performance.now()
     try {
@@ -82,7 +82,7 @@ export class LeaseClient {
     return this.grpc.call(LeaseService.LeaseTimeToLive, { ID: leaseId, keys: true }, options)
   }
 
-  /** The leases that the member itself has, in the order of their ids. */
+  /** The ids of the leases that this member knows, in ascending order. */
   async leases(options?: CallOptions): Promise<bigint[]> {
     const { leases } = await this.grpc.call(LeaseService.LeaseLeases, {}, options)
     return leases.map(({ ID }) => ID).sort((a, b) => (a < b ? -1 : 1))

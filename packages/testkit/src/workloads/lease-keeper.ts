@@ -2,19 +2,19 @@ import type { LeaseClient } from './lease-client.ts'
 import { type Scope, freeAfter } from '../base/scope.ts'
 
 export interface LeaseKeeperOptions {
-  /** Asked in turn; one that gives no answer is left for the next at once. */
+  /** Tried in order, failing over immediately when one does not respond. */
   readonly clients: readonly LeaseClient[]
 }
 
 const PAUSE_AFTER_FAILURE_MS = 30
 
-/** Keeps leases alive, each on its own, as clients do that ask another member when one gives no answer. */
+/** Renews each lease independently, with failover between members, as real clients do. */
 export class LeaseKeeper {
-  /** Leases that a member has said to be gone; they are not renewed any more. */
+  /** Leases that a member has reported as expired. They are no longer renewed. */
   readonly lost: bigint[] = []
   readonly #options: LeaseKeeperOptions
   readonly #running: Promise<void>[] = []
-  /** Each ends one rest. */
+  /** Callbacks that interrupt the pauses between renewals. */
   readonly #resting = new Set<() => void>()
   #stopped = false
 
@@ -22,7 +22,7 @@ export class LeaseKeeper {
     this.#options = options
   }
 
-  /** Makes one that stops with `scope` at the latest. */
+  /** Starts a keeper, which stops when `scope` ends at the latest. */
   static start(scope: Scope, options: LeaseKeeperOptions): LeaseKeeper {
     const keeper = new LeaseKeeper(options)
     freeAfter(scope, () => keeper.stop())
@@ -30,14 +30,14 @@ export class LeaseKeeper {
   }
 
   /**
-   * Renews the lease whenever a third of its seconds has passed, the first time within that. An answer is waited for as long,
-   * which leaves time to ask another member.
+   * Renews the lease every third of its TTL, starting within the first third. Each attempt times out after the same
+   * time, which leaves room to try another member.
    */
   keep(lease: { readonly leaseId: bigint; readonly ttl: number }): void {
     this.#running.push(this.#keep(lease.leaseId, (lease.ttl * 1000) / 3, this.#running.length))
   }
 
-  /** Renews nothing any more, after the renewals in progress. */
+  /** Stops renewing, and waits for the renewals in progress. */
   async stop(): Promise<void> {
     this.#stopped = true
     for (const wake of this.#resting) wake()

@@ -9,7 +9,7 @@ export class LedgerWrites {
   #written = 0
   #newestPair: string | undefined
 
-  /** @param name unique among those who write to one store */
+  /** @param name must be unique among the writers of a store */
   constructor(name: string, random: SeededRandom) {
     this.#name = name
     this.#random = random
@@ -23,13 +23,13 @@ export class LedgerWrites {
     return { value, puts: [`${value}/left`, `${value}/right`], deletes }
   }
 
-  /** The last write was not answered: whether its pair is there is not known, so the next one does not build on it. */
+  /** Reports that the last write got no response. Its outcome is unknown, so the next write does not depend on it. */
   unanswered(): void {
     this.#newestPair = undefined
   }
 }
 
-/** The call that makes a write. */
+/** The request that performs a write. */
 export function ledgerCall({ puts, deletes, value }: LedgerWrite): KvCall {
   const [only] = puts
   if (puts.length === 1 && deletes.length === 0 && only !== undefined) {

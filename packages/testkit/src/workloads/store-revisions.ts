@@ -7,7 +7,7 @@ const READS_AT_A_TIME = 32
 const everything = { kind: 'range', key: '\0', rangeEnd: '\0', serializable: true } as const
 
 /**
- * What each revision of a member's store changed, up to `revision`, as reads of the past tell; nothing must have been
+ * Reconstructs the changes of each revision up to `revision` from historical reads. The store must not have been
  * compacted.
  *
  * @param endpoint `host:port`
@@ -24,7 +24,7 @@ export async function readStoreRevisions(endpoint: string, revision: number): Pr
     const results: RangeResult[] = []
     let next = 1
     const readSome = async (): Promise<void> => {
-      // The pairs that this revision put, and the number of all.
+      // Each read returns the key-value pairs that a revision put, and the total key count.
       for (let at = next++; at <= revision; at = next++) {
         results[at] = await read(at, { minModRevision: BigInt(at) })
       }

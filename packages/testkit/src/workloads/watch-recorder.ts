@@ -21,34 +21,36 @@ const { WatchService } = etcdserverpb
 const WAIT_MS = 120_000
 
 export interface WatchRecorderOptions {
-  /** `host:port` of the members that may be asked at the moment; asked for every new stream, which goes to the first. */
+  /** `host:port` of the eligible members. Called for each new stream, which connects to the first. */
   readonly endpoints: () => readonly string[]
-  /** Whether progress that was asked for counts: etcd before 3.4.25 tells it ahead of events. Default: yes. */
+  /**
+   * Whether to trust requested progress notifications; etcd before 3.4.25 sends them ahead of events. Default: true.
+   */
   readonly trustsAskedProgress?: boolean
 }
 
 /**
- * A client that watches on one stream, with as many watchers as wanted, and records all that it is told. When the stream
- * breaks, or `reconnect` breaks it, another one is opened, on which every watcher goes on after the last whole revision
- * that it knows everything of; one that a compaction has ended goes on where there is something left.
+ * Runs any number of watchers on one stream, and records every response. When the stream breaks, or on `reconnect`,
+ * it opens another, and each watcher resumes after its last complete revision. A watcher that was cancelled by a
+ * compaction resumes at the oldest available revision.
  */
 export class WatchRecorder {
   readonly #options: WatchRecorderOptions
   readonly #watches: RecordedWatch[] = []
-  /** Watchers of the present stream. */
+  /** The watchers of the current stream. */
   #byId = new Map<bigint, Life>()
-  /** Those that are not created yet, in the order in which they were asked for. */
+  /** The watchers whose creation is not yet confirmed, in request order. */
   #asked: Life[] = []
   #grpc: GrpcClient | undefined
   /** Undefined between two streams. */
   #stream: GrpcStream<etcdserverpb.WatchRequestInit, etcdserverpb.WatchResponse> | undefined
   #isPaused = false
   #isStopped = false
-  /** A response that makes no sense at all. */
+  /** Set when a response violates the protocol. */
   #failure: Error | undefined
-  /** How often a stream broke, wanted or not. */
+  /** The number of stream breaks, deliberate or not. */
   breaks = 0
-  /** Answers to requests for progress. */
+  /** The number of responses to progress requests. */
   progressAnswers = 0
 
   /** Opens a stream. */
@@ -62,7 +64,7 @@ export class WatchRecorder {
     return this.#watches
   }
 
-  /** Asks for a watcher, and does not wait for it. */
+  /** Requests a watcher without waiting for its creation. */
   watch(name: string, ask: WatchAsk): RecordedWatch {
     const watch = new RecordedWatch(name, ask)
     this.#watches.push(watch)
@@ -70,14 +72,14 @@ export class WatchRecorder {
     return watch
   }
 
-  /** Asks for a watcher and waits until the server has created it, or refused. */
+  /** Requests a watcher, and waits until the server has created or rejected it. */
   async watching(name: string, ask: WatchAsk): Promise<RecordedWatch> {
     const watch = this.watch(name, ask)
     await this.until(`${name} to be created`, () => watch.lives.some(({ answers }) => answers.length > 0))
     return watch
   }
 
-  /** Ends a watcher for good, as soon as it is there. */
+  /** Cancels a watcher permanently, as soon as it has been created. */
   cancel(watch: RecordedWatch): void {
     watch.isCanceled = true
     const life = watch.current
@@ -94,12 +96,12 @@ export class WatchRecorder {
     this.#stream?.send(askForProgress)
   }
 
-  /** Breaks the stream, at whatever moment that is for the server. */
+  /** Breaks the stream abruptly. */
   reconnect(): void {
     this.#stream?.cancel()
   }
 
-  /** Reads nothing until `resume`, whatever the server sends. */
+  /** Stops reading until `resume`. */
   pause(): void {
     this.#isPaused = true
     this.#stream?.pause()
@@ -110,7 +112,7 @@ export class WatchRecorder {
     this.#stream?.resume()
   }
 
-  /** Waits for something that answers bring about. */
+  /** Waits until the received responses satisfy a condition. */
   async until(what: string, isSo: () => boolean, timeoutMs = WAIT_MS): Promise<void> {
     await eventually(what, timeoutMs, () => {
       if (this.#failure !== undefined) throw this.#failure
@@ -118,7 +120,7 @@ export class WatchRecorder {
     })
   }
 
-  /** Ends the stream and all watchers as they are. */
+  /** Closes the stream, leaving the recorded state as it is. */
   stop(): void {
     this.#isStopped = true
     this.#stream?.cancel()
@@ -147,13 +149,13 @@ export class WatchRecorder {
     this.#stream = undefined
     if (this.#isStopped) return
     this.breaks += 1
-    // A member that is gone refuses at once.
+    // Connecting to a dead member fails immediately, so pause before retrying.
     setTimeout(() => {
       if (!this.#isStopped) this.#open()
     }, 20)
   }
 
-  /** Without a stream, the next one begins all watches. */
+  /** If there is no stream now, the next one creates all watchers. */
   #begin(watch: RecordedWatch): void {
     if (this.#stream === undefined) return
     const life = new Life(watch)
@@ -191,14 +193,14 @@ export class WatchRecorder {
   }
 
   #goOnAfterCompaction(life: Life): void {
-    // Until the client has ended it too, the watcher holds up progress on its stream.
+    // The watcher blocks progress notifications on its stream until the client cancels it too.
     if (life.cancelAskedMs === undefined) this.#stream?.send(watchCancel(life.id ?? 0n))
     life.cancelAskedMs ??= performance.now()
     if (!life.watch.isCanceled) this.#begin(life.watch)
   }
 }
 
-/** A watcher of a `WatchRecorder`, across breaks. */
+/** A watcher of a `WatchRecorder`, across reconnections. */
 export class RecordedWatch implements WatchHistory {
   readonly name: string
   readonly ask: WatchAsk
@@ -214,12 +216,12 @@ export class RecordedWatch implements WatchHistory {
     return this.lives.at(-1)
   }
 
-  /** Whether nothing more is to be expected: it was refused, or ended by the client. */
+  /** Whether the watcher was rejected, or cancelled by the client. */
   get isOver(): boolean {
     return this.isCanceled || this.current?.isRefused === true
   }
 
-  /** The first revision of which it does not know everything; what it was asked for when it was told nothing yet. */
+  /** The first revision that it has not received completely; initially, its start revision. */
   get nextRevision(): number {
     return this.current?.nextRevision ?? this.ask.startRevision ?? 0
   }

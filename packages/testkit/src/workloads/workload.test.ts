@@ -7,7 +7,7 @@ import { Workload, listSteps, registerSteps } from './workload.ts'
 
 const program = realServer()
 
-// The checks are tried on a system that is known to work.
+// Tests the checkers against a system that is known to be correct.
 void describe('workloads on real etcd', { skip: skipWithout(program, 'real etcd') ?? false }, () => {
   for (const { kind, step } of [
     { kind: 'registers', step: registerSteps() },
@@ -45,7 +45,7 @@ void describe('workloads on real etcd', { skip: skipWithout(program, 'real etcd'
     cluster.heal()
     await workload.acknowledged(1, 30_000)
     t.diagnostic(await checkCluster(cluster, workload, { kind: 'registers' }))
-    // The same answers to readers who had not agreed to stale ones.
+    // Relabel the serializable reads as linearizable: the checker must now reject the stale ones.
     for (const entry of workload.history.calls) {
       if (entry.call.kind === 'range' && entry.call.serializable) {
         Object.assign(entry, { call: { kind: 'range', key: entry.call.key } })

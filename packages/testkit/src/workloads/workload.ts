@@ -10,20 +10,20 @@ import { CompareResult, CompareTarget, type KvCall } from '../model/kv-types.ts'
 import { type Scope, freeAfter } from '../base/scope.ts'
 import { SeededRandom } from '../base/seeded-random.ts'
 
-/** What one client does again and again; resolves to whether it was answered. */
+/** One iteration of a client's loop. Resolves to whether it got a response. */
 export type WorkloadStep = (client: HistoryClient) => Promise<boolean>
 
 export interface WorkloadOptions {
-  /** `host:port` of the members that may be asked at the moment; asked before every call. */
+  /** `host:port` of the eligible members. Called before every request. */
   readonly endpoints: () => readonly string[]
-  /** Made once for every client. */
+  /** Called once per client. */
   readonly step: (client: HistoryClient) => WorkloadStep
   /** Default: 8. */
   readonly clients?: number
-  /** Whether client `i` asks the member `i` modulo their number only. Default: each asks any member. */
+  /** Whether client `i` uses only member `i` modulo the cluster size. By default, clients use any member. */
   readonly pinned?: boolean
   readonly seed?: number
-  /** The longest that a client rests between two steps. Default: 60, which leaves the processors to other tests. */
+  /** The maximum pause between two steps. Default: 60, which leaves CPU time for other tests. */
   readonly pauseMsMax?: number
   /** Default: 2,000. */
   readonly timeoutMs?: number
@@ -31,7 +31,7 @@ export interface WorkloadOptions {
 
 const PAUSE_AFTER_FAILURE_MS = 30
 
-/** Clients that call a cluster, whatever happens to it, and record what they asked and were told. */
+/** Clients that send requests to a cluster throughout its faults, and record the history. */
 export class Workload {
   readonly history = new ConcurrentHistory()
   readonly #options: WorkloadOptions
@@ -61,8 +61,8 @@ export class Workload {
   }
 
   /**
-   * Waits until so many more changes of the store, begun from now on, have been acknowledged.
-   * @returns how long that took
+   * Waits until `changes` writes that start from now on have been acknowledged.
+   * @returns the time that this took
    */
   async acknowledged(changes: number, timeoutMs: number): Promise<number> {
     const startMs = performance.now()
@@ -89,14 +89,14 @@ export class Workload {
     return performance.now() - startMs
   }
 
-  /** Ends the clients, each after its call in progress. */
+  /** Stops the clients after their current calls. */
   async stop(): Promise<void> {
     this.#stopped = true
     await Promise.all(this.#running)
     if (this.#failure !== undefined) throw this.#failure
   }
 
-  /** Makes a recorded call of one member, after the clients have been stopped or beside them. */
+  /** Makes a recorded call to one member, while the clients run or after they have stopped. */
   async call(endpoint: string, call: KvCall, timeoutMs?: number): Promise<HistoryCall> {
     const client = new HistoryClient({
       name: `final${this.#finals++}`,
@@ -195,12 +195,12 @@ function valueAfter(call: KvCall, answer: KvResult): string | undefined {
   return found?.kind === 'range' ? found.kvs[0]?.value : undefined
 }
 
-/** Elements after which a list is left alone and a new one is begun. */
+/** A list of this length is retired, and a new one is started. */
 const LIST_LENGTH_MAX = 60
 
 /**
- * Lists: transactions read and append to one to four of a few lists, which are values of elements with blanks
- * in between. A transaction reads first, and then makes its appends if nothing has changed, else gives up.
+ * Lists: each transaction reads and appends to between one and four lists, which are stored as space-separated
+ * elements. It reads first, and appends only if nothing has changed since.
  */
 export function listSteps(lists = 6): (client: HistoryClient) => WorkloadStep {
   const generations = Array.from({ length: lists }, () => 0)
@@ -242,8 +242,8 @@ export function listSteps(lists = 6): (client: HistoryClient) => WorkloadStep {
 }
 
 /**
- * Everything that makes events, without leases: puts and deletes of a few keys, `k/000` and so on, and txns
- * that put up to `txnPutsMax` of them in a row and delete some others.
+ * All operations that produce events, except leases: puts and deletes of the keys `k/000` and so on, and txns that
+ * put up to `txnPutsMax` consecutive keys and delete some others.
  */
 export function mixedSteps({ keys = 50, txnPutsMax = 6, valueBytes = 0 } = {}): (
   client: HistoryClient,
@@ -251,7 +251,7 @@ export function mixedSteps({ keys = 50, txnPutsMax = 6, valueBytes = 0 } = {}): 
   const nameOf = (index: number): string => `k/${String(index).padStart(3, '0')}`
   return ({ name, random }) => {
     let written = 0
-    // Unique, so that it is known whose an event is.
+    // Unique, so that each event can be traced to its write.
     const value = (): string => `${name}:${written++} `.padEnd(valueBytes, '.')
     const txn = (): KvCall => {
       const first = random.below(keys - txnPutsMax - 9)

@@ -6,12 +6,12 @@ import { show } from '../base/show.ts'
 import { type LedgerWrite, WriteLedger } from '../checkers/write-ledger.ts'
 
 export interface WriteLoadOptions {
-  /** `host:port` of the members that may be asked at the moment. */
+  /** `host:port` of the members that are currently eligible. */
   readonly endpoints: () => readonly string[]
-  /** Clients that write one thing after the other. Default: 8. */
+  /** The number of sequential writers. Default: 8. */
   readonly writers?: number
   readonly seed?: number
-  /** How long a client rests between two writes. Default: 20, which leaves the processors to other tests. */
+  /** The pause between two writes. Default: 20, which leaves CPU time for other tests. */
   readonly pauseMs?: number
 }
 
@@ -20,9 +20,9 @@ const PAUSE_AFTER_FAILURE_MS = 30
 const READ_BACK = 0.1
 
 /**
- * Clients that write while the members of a cluster come and go. A client that gets no answer goes on to another member
- * with another write; now and then one reads what it has just written from any member. `check` then tells whether a write
- * that was acknowledged has been lost or made twice.
+ * Clients that keep writing while members fail and recover. A client that gets no response switches members and moves
+ * on to its next write. Some writes are read back from a random member. `check` verifies that no acknowledged write
+ * was lost or applied twice.
  */
 export class WriteLoad {
   readonly ledger = new WriteLedger()
@@ -49,7 +49,7 @@ export class WriteLoad {
     return load
   }
 
-  /** Waits until so many more writes have been acknowledged. */
+  /** Waits until `writes` more writes have been acknowledged. */
   async progress(writes: number, timeoutMs = 120_000): Promise<void> {
     let timer: NodeJS.Timeout | undefined
     await new Promise<void>((resolve, reject) => {
@@ -61,7 +61,10 @@ export class WriteLoad {
     }).finally(() => clearTimeout(timer))
   }
 
-  /** Ends the clients. @throws when one has read something else than it had written */
+  /**
+   * Stops the clients.
+   * @throws if one of them read back something other than it had written
+   */
   async stop(): Promise<void> {
     this.#stopping = true
     await Promise.all(this.#running)
@@ -118,7 +121,7 @@ export class WriteLoad {
   }
 }
 
-/** The connections of one writer: it stays with a member until that gives no answer. */
+/** The connections of one writer, which stays with a member until that stops responding. */
 class Clients {
   readonly #endpoints: () => readonly string[]
   readonly #random: SeededRandom
@@ -130,7 +133,7 @@ class Clients {
     this.#random = random
   }
 
-  /** @returns the revision, or undefined when there was no answer */
+  /** @returns the revision, or undefined if there was no response */
   async write(write: LedgerWrite): Promise<number | undefined> {
     this.#current ??= this.#pick()
     const { answer } = await this.#client(this.#current).call(ledgerCall(write), CALL_TIMEOUT_MS)
@@ -139,7 +142,7 @@ class Clients {
     return undefined
   }
 
-  /** Reads a write that nobody has undone from any member that answers; it must be there. */
+  /** Asserts that a write that has not been overwritten can be read from any responsive member. */
   async readBack(write: LedgerWrite, revision: number): Promise<void> {
     const key = write.puts[0] ?? ''
     const { answer } = await this.#client(this.#pick()).call({ kind: 'range', key }, CALL_TIMEOUT_MS)
