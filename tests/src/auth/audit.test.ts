@@ -34,7 +34,7 @@ void test('the audit file tells of changes and refusals, and no secrets', async 
       { request: { case: 'requestDeleteRange', value: { key: a, rangeEnd: b } } },
     ],
   })
-  // Neither makes a revision.
+  // Neither creates a revision.
   const deletion = { case: 'requestDeleteRange', value: { key: a } } as const
   await anybody.kv.deleteRange({ key: a })
   await anybody.kv.txn({ success: [{ request: deletion }] })

@@ -1,4 +1,4 @@
-// What a user with few rights can and cannot find out or change, whatever way he tries.
+// What a user with few permissions can and cannot read or change, including by indirect means.
 import assert from 'node:assert/strict'
 import { readFileSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
@@ -61,7 +61,7 @@ void describe('a user who may read and write the key `m`, and write `w`', () => 
       { success: [remove('m', 'z')] },
       { success: [put('w', { prevKv: true })] },
       { compare: [{ ...compare, target: etcdserverpb.CompareTarget.VALUE }] },
-      // This would tell by its error whether the compare holds.
+      // The error would leak whether the compare holds.
       { compare: [compare], failure: [range('m'), put('m')], success: [put('secret')] },
     ]
     const { header } = await root!.call(KVService.Range, { key: toBytes('m') })

@@ -55,7 +55,7 @@ for (const { where, processes } of [
       client.unary(KVService.Put.path, KVService.Put.request.encode({ key: toBytes(name) }), { metadata })
     await put('k')
     await assert.rejects(put('other'), /permission denied/)
-    // The calls that a lock makes are those of its caller.
+    // The lock service acts with its caller's identity.
     const { Lock } = v3lockpb.LockService
     await client.unary(Lock.path, Lock.request.encode({ name: toBytes('k') }))
     // A token comes first.

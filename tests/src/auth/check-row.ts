@@ -36,7 +36,7 @@ export async function signInCallers(grpc: GrpcClient): Promise<Tokens> {
   return tokens
 }
 
-/** Makes the call of a row, and checks that it is rejected if, and only if, the caller has no permission. */
+/** Sends a row's request, and asserts that it is rejected if and only if the caller lacks permission. */
 export async function checkRow(row: Row, wire: Wire, caller: Caller, tokens: Tokens): Promise<void> {
   const { method, request, may, isPlain, count } = row
   const { responses, error } = await wire.call(method, request, { token: tokens[caller], count })

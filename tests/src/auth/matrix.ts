@@ -1,8 +1,8 @@
-// Who may make which call while authentication is on, as in the newest releases of etcd: the table behind
-// auth-matrix.test.ts and the feature matrix.
+// Which caller may use which RPC while authentication is enabled, as in the newest etcd releases. auth-matrix.test.ts
+// and the feature matrix share this table.
 import { type ServiceMethod, etcdserverpb, healthpb, v3electionpb, v3lockpb } from '@etcd-ts/api'
 
-/** Who calls. `reader` and `writer` have the right to read, and to write, the keys from `k` up to `l`; `plain` has none. */
+/** The callers. `reader` may read the keys in `[k, l)`, `writer` may write them, and `plain` has no permissions. */
 export const callers = ['nobody', 'forger', 'plain', 'reader', 'writer', 'root'] as const
 export type Caller = (typeof callers)[number]
 
@@ -10,11 +10,11 @@ export interface Row {
   readonly method: ServiceMethod
   readonly request: object
   readonly may: readonly Caller[]
-  /** The refusals have the code Unknown, and other texts. */
+  /** The RPC's errors have code Unknown and different messages. */
   readonly isPlain?: true
-  /** Not called as root, for whom it would turn authentication off, or wait for a lock or a leader. */
+  /** Not called as root, because it would then disable authentication, or block on a lock or an election. */
   readonly notAsRoot?: true
-  /** Of a stream that does not end: the number of responses to wait for. */
+  /** For an endless stream: the number of responses to wait for. */
   readonly count?: number
 }
 

@@ -31,7 +31,7 @@ void test('with --cors and --host-whitelist, other pages cannot write in any way
   const send = httpSender(t, server)
   const session = connect(server.clientUrl)
   freeAfter(t, () => session.destroy())
-  /** Of all requests that a browser sends without asking the server first. */
+  /** The statuses of all requests that a browser sends without a CORS preflight. */
   const statuses = async ({ host = server.endpoint, ...rest }: Headers): Promise<unknown[]> => {
     const headers = { host, ...rest }
     const form = { ...headers, 'content-type': 'application/x-www-form-urlencoded' }

@@ -1,4 +1,4 @@
-// Many sign in at once, with right passwords and with wrong ones.
+// Many clients authenticate concurrently, with correct and with wrong passwords.
 import assert from 'node:assert/strict'
 import { connect } from 'node:net'
 import { test } from 'node:test'
@@ -14,7 +14,7 @@ const { Put } = etcdserverpb.KVService
 const PUTS = 50
 /** A busy machine may stop a leader for a second. All passwords, one after the other, take longer than this. */
 const ELECTION_MS = 5000
-/** Of each kind. */
+/** The number of clients of each kind. */
 const clients = count({ ci: 1000, local: 200 })
 const skip = process.platform === 'linux' ? false : 'only Linux has a second address without being asked'
 
@@ -29,7 +29,7 @@ void test(
     await enableAuth(leader.grpc)
     const { raftTerm } = await leader.status()
 
-    /** Has many sign in at once. */
+    /** Authenticates many clients concurrently. */
     const signIns = (localAddress: string, passwordOf: (i: number) => string): Promise<string>[] => {
       const port = leader.server.clientPort
       const client = new GrpcClient({

@@ -7,7 +7,7 @@ const { AuthService } = etcdserverpb
 /** Each password costs little time with this. */
 export const QUICK_PASSWORDS = '--bcrypt-cost=4'
 
-/** What a role may do with the keys of a range; an empty end means the key alone. */
+/** A role's permission on a key range. An empty end means a single key. */
 export type Permission = readonly [type: 'READ' | 'WRITE' | 'READWRITE', key: string, rangeEnd?: string]
 
 export async function addRole(
@@ -31,7 +31,7 @@ export async function addUser(grpc: GrpcClient, name: string, ...roles: readonly
   for (const role of roles) await grpc.call(AuthService.UserGrantRole, { user: name, role })
 }
 
-/** Creates user `root`, turns authentication on, and has the client go on as root. */
+/** Creates the user `root`, enables authentication, and authenticates the client as root. */
 export async function enableAuth(grpc: GrpcClient): Promise<void> {
   await addUser(grpc, 'root', 'root')
   await grpc.call(AuthService.AuthEnable, {})
@@ -43,7 +43,7 @@ export async function signIn(grpc: GrpcClient, name: string, password = name): P
   return (await grpc.call(AuthService.Authenticate, { name, password })).token
 }
 
-/** Has the harness go on as `root` at all members of a cluster. */
+/** Authenticates the harness as `root` on every member. */
 export async function signInAtAll(members: readonly ClusterMember[]): Promise<void> {
   for (const member of members) member.grpc.token = await signIn(member.grpc, 'root')
 }

@@ -1,4 +1,4 @@
-// One way to make any call, by gRPC and through the JSON gateway.
+// A common interface for calling any RPC over gRPC or through the JSON gateway.
 import { once } from 'node:events'
 import * as http from 'node:http'
 import * as https from 'node:https'
@@ -23,7 +23,7 @@ export interface Outcome {
 
 export interface WireOptions {
   readonly token?: string | undefined
-  /** Leaves a stream after so many responses. Default: waits for its end. */
+  /** Closes a stream after this many responses. By default, waits for it to end. */
   readonly count?: number | undefined
 }
 

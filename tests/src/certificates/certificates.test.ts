@@ -40,7 +40,7 @@ import { type Accepted, acceptedByClient, acceptedByServer } from './verdicts.ts
 
 const [etcd, etcdctl] = [findEtcd37(), findEtcdctl37()]
 
-/** What only etcd accepts. docs/reference/differences.md gives the reasons. */
+/** The cases that only etcd accepts. docs/reference/differences.md gives the reasons. */
 const REJECTED_CLIENTS = ['the trusted intermediate CA is revoked, and not sent']
 
 /** The first set-ups of `chainSetUps`. */

@@ -41,7 +41,11 @@ export function pem(label: string, bytes: Buffer): string {
 
 const keys = new Map<string, KeyObject>()
 
-/** @param kind a curve, `ed25519`, `ed448`, or `rsa` and the bits @param owner keys take long to make, so each owner has one of a kind */
+/**
+ * Returns a cached key, because generating one is slow.
+ * @param kind a curve name, `ed25519`, `ed448`, or `rsa` followed by the bits
+ * @param owner each owner gets its own key of a kind, except for RSA
+ */
 export function keyOf(kind: string, owner: string): KeyObject {
   const id = kind.startsWith('rsa') ? kind : `${kind} ${owner}`
   const make = (): { privateKey: KeyObject } => {

@@ -122,7 +122,7 @@ const defects: Record<string, Change> = {
     void (draft.subject = commonNames([`a_${draft.serial}`], 0x13)),
 }
 
-/** What is sent and what is trusted, from the drafts of a valid chain, the leaf first. */
+/** Chooses the presented and the trusted certificates from the drafts of a valid chain, leaf first. */
 type Arrangement = (drafts: Draft[]) => { sent: string[]; trusted: string[] }
 
 const issued = (drafts: Draft[]): string[] =>
@@ -294,7 +294,7 @@ const chains: Recipe[] = [
 
 const leafName = (...all: Parameters<typeof commonNames>): Change => set({ subject: commonNames(...all) })
 
-/** What matters in these is the name of the leaf. */
+/** These cases vary the leaf's name. */
 const leaves: Record<string, Change> = {
   ...Object.fromEntries(
     [

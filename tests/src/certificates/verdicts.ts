@@ -64,9 +64,9 @@ export async function acceptedByServer(
 }
 
 /**
- * Opens a server for each certificate. A set-up is accepted if the client sends a single byte after the handshake.
+ * Starts a server for each certificate. A set-up counts as accepted if the client sends any byte after the handshake.
  *
- * @param start starts a client that connects to every URL; it ends with `scope`
+ * @param start starts a client that connects to every URL, and stops with `scope`
  */
 export async function acceptedByClient(
   setUps: readonly SetUp[],

@@ -1,4 +1,4 @@
-// Popular clients sign in, and stay within the rights of their user.
+// Popular clients authenticate, and are held to their user's permissions.
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { after, before, describe, test } from 'node:test'

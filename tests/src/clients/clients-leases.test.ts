@@ -176,7 +176,7 @@ function describeClients(title: string, program: ServerProgram | undefined): voi
         await lease.put('jl/a').value('1')
         const { TTL } = await lease.keepaliveOnce()
         assert.equal(TTL, '5')
-        // The client renews the lease by itself.
+        // The client renews the lease automatically.
         await once(lease, 'keepaliveSucceeded')
         const watcher = await client.watch().prefix('jl/').create()
         const keys: string[] = []
@@ -208,7 +208,7 @@ function describeClients(title: string, program: ServerProgram | undefined): voi
 
         const election = client.election('jelection', 10)
         const first = await election.campaign('first').wait()
-        // An observer that begins before there is a leader takes the newest candidate for the leader.
+        // An observer that starts before there is a leader mistakes the newest candidate for the leader.
         const observer = await other.election('jelection').observe()
         freeAfter(t, () => observer.cancel())
         assert.equal(observer.leader(), 'first')

@@ -1,6 +1,6 @@
-// Patroni keeps PostgreSQL available with the help of our server. The holder of a key with a lease is the
-// primary, and when the key disappears, a replica takes over. With `etcd3:` Patroni uses the JSON gateway,
-// with `etcd:` API 2. With `etcd3:` it signs in, also over TLS.
+// Patroni manages PostgreSQL failover through our server. The holder of a leased key is the primary, and a replica
+// takes over when the key disappears. With `etcd:` Patroni uses the v2 API. With `etcd3:` it uses the JSON gateway
+// and authenticates, also over TLS.
 import assert from 'node:assert/strict'
 import { type ChildProcess, execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -40,7 +40,7 @@ const skip =
   skipWithout(userIds(), 'a user postgres') ??
   false
 
-/** PostgreSQL's own user, because it refuses to run as root; undefined if there is no such user. */
+/** The ids of PostgreSQL's user, since it refuses to run as root. Undefined if that user does not exist. */
 function userIds(): { uid: number; gid: number } | undefined {
   const [uid, gid] = [process.getuid?.() ?? 1, process.getgid?.() ?? 1]
   if (uid !== 0) return { uid, gid }
@@ -100,11 +100,11 @@ class Node {
     try {
       process.kill(pid, 'SIGKILL')
     } catch {
-      // It had ended by itself.
+      // It has already exited.
     }
   }
 
-  /** The result of a statement; undefined while nobody answers or the statement is refused. */
+  /** The result of a statement, or undefined if the server is down or rejects it. */
   async sql(statement: string): Promise<string | undefined> {
     const words = ['-h', '127.0.0.1', '-p', String(this.#port), '-U', 'postgres', '-XAtqc', statement]
     try {
@@ -163,12 +163,15 @@ class Node {
 const IS_REPLICA = 'select pg_is_in_recovery()'
 const COUNT = 'select count(*) from numbers'
 
-/** Turns authentication on. @returns how Patroni signs in */
+/**
+ * Enables authentication.
+ * @returns Patroni's credentials
+ */
 async function withUser(grpc: GrpcClient): Promise<object> {
   await addRole(grpc, 'patroni', [['READWRITE', '/service/', '/service0']])
   await addUser(grpc, 'patroni', 'patroni')
   await enableAuth(grpc)
-  // This version asks for the members before it signs in, unless it is told that it knows them.
+  // This version lists the members before authenticating, unless discovery is turned off.
   return { username: 'patroni', password: 'patroni', use_proxies: true }
 }
 

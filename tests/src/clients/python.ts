@@ -15,7 +15,7 @@ async function pythonWith(name: string): Promise<string | undefined> {
   return undefined
 }
 
-/** A Python with the package etcd3, a client of API 3. */
+/** A Python interpreter with the v3 API client etcd3. */
 export const python = await pythonWith('etcd3')
-/** A Python with the package python-etcd, a client of API 2. */
+/** A Python interpreter with the v2 API client python-etcd. */
 export const pythonOfV2 = await pythonWith('etcd')

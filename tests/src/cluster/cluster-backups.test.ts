@@ -1,5 +1,5 @@
-// Backups are made while clients write and members are killed. Each one, and any revision in a folder of them, is a state that
-// the cluster really had.
+// Backups are taken while clients write and members are killed. Every backup, and every revision of a continuous
+// backup, must be a state that the cluster really had.
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { test } from 'node:test'

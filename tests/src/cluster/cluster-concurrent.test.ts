@@ -1,4 +1,4 @@
-// Requests that overlap with other clients' writes and compactions get the response of their own moment.
+// A request that overlaps other clients' writes and compactions sees one consistent revision.
 import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'

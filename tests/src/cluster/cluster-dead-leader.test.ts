@@ -1,4 +1,5 @@
-// Members see at once that a process of their cluster has ended. An election timeout of 50 s shows that nobody waits for one.
+// Members detect immediately that a peer's process has exited. The election timeout is 50 s, which proves that
+// failover does not wait for it.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'

@@ -1,5 +1,5 @@
-// Leaders are killed one after the other and come back. No acknowledged write is lost, every answer is
-// linearizable, and the majority accepts writes again.
+// Leaders are repeatedly killed and restarted. No acknowledged write is lost, the history is linearizable, and the
+// majority accepts writes again.
 import { test } from 'node:test'
 import {
   SeededRandom,

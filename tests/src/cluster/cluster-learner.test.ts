@@ -64,7 +64,7 @@ void test('a learner from its addition to its promotion', async (t) => {
   )
   learner.resume()
 
-  // A follower asks the leader, who does not learn which user has asked.
+  // A follower forwards the request to the leader, without the user's identity.
   const voters = cluster.members.filter((member) => member !== learner)
   await addUser(voters[0]!.grpc, 'plain')
   await enableAuth(voters[0]!.grpc)

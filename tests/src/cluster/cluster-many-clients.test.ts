@@ -1,5 +1,5 @@
-// Hundreds of clients lose their member and go on with the others; members give back the memory and files
-// that clients took.
+// Hundreds of clients fail over when their member dies. Members release the memory and file descriptors that clients
+// used.
 import assert from 'node:assert/strict'
 import { readFileSync, readdirSync } from 'node:fs'
 import { test } from 'node:test'
@@ -21,17 +21,17 @@ import { arbitraryMoment } from '../common/moments.ts'
 const clients = count({ ci: 200, local: 40 })
 const phaseMs = count({ ci: 2000, local: 500 })
 const KILLS = 2
-/** A busy machine may stop a leader for a second. The end of its process is noticed at once. */
+/** A busy machine may stall a leader for a second. Its exit is detected immediately, regardless of this timeout. */
 const ELECTION_MS = 5000
 const TTL = 30
 const PUT_PERIOD_MS = 2_000
 const PAUSE_AFTER_FAILURE_MS = 30
 const CALL_TIMEOUT_MS = 10_000
 const RSS_BYTES_MAX = 2 ** 30
-/** Files that a member may have opened meanwhile for reasons of its own. */
+/** Allowance for files that a member opens for unrelated reasons. */
 const FILES_MORE = 10
 
-/** A connection with a lease, a watch and a put now and then. When its member fails, it goes on with another one. */
+/** A connection with a lease, a watch and occasional puts, which fails over to another member. */
 class BusyClient {
   readonly #key: string
   readonly #endpoints: () => readonly string[]
@@ -45,7 +45,7 @@ class BusyClient {
   readonly #stopping = new Promise<void>((resolve) => (this.#stop = resolve))
   readonly #running: Promise<void>
 
-  /** Starts the client, which ends with `scope` at the latest. */
+  /** Starts the client, which stops when `scope` ends at the latest. */
   constructor(scope: Scope, number: number, endpoints: () => readonly string[]) {
     this.#key = `client/${number}`
     this.#turn = number

@@ -1,5 +1,5 @@
-// Leadership is moved under writes. No acknowledged write is lost and every answer is linearizable. A move to
-// a member that cannot lead is refused or given up, and the old leader serves again.
+// Leadership transfers under write load. No acknowledged write is lost, and the history is linearizable. A transfer
+// to a member that cannot lead is rejected or aborted, and the old leader resumes.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
@@ -23,7 +23,7 @@ const impossibleMoves = 5
 const GIVES_UP_MS = 5000
 const { MoveLeader } = etcdserverpb.MaintenanceService
 
-/** Asks the leader, whoever it is, until it has moved. */
+/** Sends MoveLeader to the current leader until the transfer has happened. */
 async function move(cluster: ClusterProcess, target: ClusterMember): Promise<void> {
   await eventually(`${target.name} leads`, SOON_MS, async () => {
     const leader = await cluster.leader()
@@ -64,7 +64,7 @@ void test(`leadership moves ${moves} times under writes`, { skip: skipLong }, as
     const stopped = random.pick(others(voters, leader))
     stopped.pause()
     const moving = refusal(leader, MoveLeader, { targetID: stopped.id }, { timeoutMs: GIVES_UP_MS })
-    // Writes wait until Raft gives up the move, after an election timeout. The caller of the move goes on waiting.
+    // Writes block until Raft aborts the transfer after an election timeout. The MoveLeader request keeps waiting.
     await workload.acknowledged(20, SOON_MS)
     const { code, message } = await moving
     assert.ok(code === 4 || code === 2, message)

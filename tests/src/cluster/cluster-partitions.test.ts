@@ -1,5 +1,5 @@
-// The network between five members is cut in changing ways. Transactions stay strictly serializable, members
-// without a majority answer no linearizable read, and after each cut the whole cluster goes on.
+// Changing network partitions among five members. Transactions stay strictly serializable, a minority serves no
+// linearizable read, and the cluster recovers after each partition.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'

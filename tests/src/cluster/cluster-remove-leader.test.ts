@@ -1,4 +1,4 @@
-// Leaders are removed from their clusters, down to the last member. Every answer is linearizable.
+// Leaders are removed from the cluster, down to the last member. The history is linearizable.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
@@ -8,7 +8,7 @@ import { SOON_MS, refusalOfLeader, startCluster } from '../common/cluster-faults
 const removals = count({ ci: 2, local: 1 })
 const { MemberRemove } = etcdserverpb.ClusterService
 
-// The removed leader hands over and ends; the others elect a new one and go on.
+// The removed leader hands over and exits, and the others continue under a new one.
 void test(`the leader is removed ${removals} times under writes`, { skip: skipLong }, async (t) => {
   const cluster = await startCluster(t)
   const workload = Workload.start(t, {

@@ -1,5 +1,5 @@
-// Members are replaced, under writes, by new ones with the same name, the same URLs and an empty disk. Each
-// gets a new id and catches up, and the old id never comes back. Every answer is linearizable.
+// Under write load, members are replaced by new ones with the same name and URLs and an empty disk. Each gets a new
+// id and catches up, the old id never returns, and the history is linearizable.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import {

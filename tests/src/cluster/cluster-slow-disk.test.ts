@@ -1,5 +1,5 @@
-// The leader's disk is slow, and then stalls for seconds. That costs speed and perhaps the leader its place,
-// but no acknowledged write; the others go on without it.
+// The leader's disk becomes slow, and then stalls for seconds. This may cost throughput and the leadership, but no
+// acknowledged write, and the other members continue.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import {
@@ -46,7 +46,7 @@ void test(
       const { leader } = (await other?.status()) ?? { leader: 0n }
       return leader !== 0n && leader !== stalled.id ? true : undefined
     })
-    // The other members serve writes while the disk stands still.
+    // The other members serve writes while the disk is stalled.
     const startMs = performance.now()
     for (const { name, endpoint } of others(cluster.members, stalled)) {
       for (let i = 0; i < 20; i++) {

@@ -1,6 +1,5 @@
-// A leader that is cut off from the others does not answer linearizable reads, not even while it still
-// believes that it leads. A serializable read gives the old value with the old revision. After the cut all
-// members agree.
+// A partitioned leader serves no linearizable read, even while it still believes that it leads. A serializable read
+// returns the old value with the old revision. All members agree once the partition heals.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
@@ -18,7 +17,7 @@ void test('a leader that is cut off answers no linearizable read', { skip: skipL
   for (const key of KEYS) await old.grpc.call(Put, { key, value: Buffer.from('old') })
   const oldRevision = 1 + KEYS.length
   cluster.isolate(old)
-  // These reads begin before the new writes; if they are answered after those, it must not be with the old value.
+  // These reads start before the new writes. If they complete after them, they must not return the old value.
   const askedEarly = KEYS.map((key) => refusal(old, Range, { key }, { timeoutMs: GIVES_UP_MS }))
   const leader = await cluster.leader({ among: others(cluster.members, old) })
   for (const key of KEYS) await leader.grpc.call(Put, { key, value: Buffer.from('new') })
@@ -47,6 +46,6 @@ void test('a leader that is cut off answers no linearizable read', { skip: skipL
     const answer = await old.grpc.call(Range, { key: KEYS[9] }, { timeoutMs: 2000 })
     return Buffer.from(answer.kvs[0]?.value ?? []).toString() === 'new' ? true : undefined
   })
-  // The write that the old leader was asked for is now on all members, or on none.
+  // The write that was sent to the old leader is now on all members or on none.
   await cluster.assertEqualHashes()
 })

@@ -29,7 +29,8 @@ const LOST = /tocommit\(\d+\) is out of range .* Was the raft log corrupted, tru
 /** Real etcd notices only after it has started. */
 const WIPED = isOurs ? /has already been bootstrapped/ : LOST
 
-// It has lost votes and entries that it promised to keep. The others go on, and a member with a new id takes its place.
+// The member has lost votes and entries that it had acknowledged. The others continue, and a member with a new id
+// replaces it.
 void test('a member with a wiped disk cannot come back under its old id', { skip: skipLong }, async (t) => {
   const cluster = await startCluster(t)
   const leader = await cluster.leader()
@@ -65,8 +66,8 @@ void test('a member with a wiped disk cannot come back under its old id', { skip
   t.diagnostic(await checkCluster(cluster, workload, { kind: 'registers' }))
 })
 
-// It catches up, or ends when its leader knows of entries that are missing. Under a leader elected since then, it always
-// catches up.
+// It either catches up, or exits because the leader knows that it has lost entries. Under a leader elected since
+// then, it always catches up.
 void test('a member comes back with an old copy of its data', { skip: skipLong }, async (t) => {
   const flags = (program: ServerProgram): string[] => [...faultFlags(program), '--log-level=debug']
   const cluster = await startCluster(t, { flags })

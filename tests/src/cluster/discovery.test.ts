@@ -88,7 +88,7 @@ async function assertCluster(
   return servers
 }
 
-/** Starts a member that must end, and returns why it ended. */
+/** Starts a member that must exit, and returns the reason. */
 async function startInVain(server: ServerProcess): Promise<{ code: number | null; output: string }> {
   server.spawn()
   const { code } = await server.exit()
@@ -101,7 +101,7 @@ void describe('members that find each other through a v2 service', { skip: skipW
     await service.setSize('three', '3')
     const [first] = await assertCluster(t, [ours, ours, ours], service.flags('three'))
     assert.ok(first !== undefined)
-    // The members are in the log now, so the service is no longer asked.
+    // The membership is in the log now, so the discovery service is no longer queried.
     first.flags = [NO_LIST, '--discovery=http://127.0.0.1:1/three']
     await first.restart()
     await first.kill()

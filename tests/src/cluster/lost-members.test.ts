@@ -52,7 +52,7 @@ for (const program of [ours, real]) {
       assert.ok(survivor !== undefined)
       await cluster.call(Put, { key: Buffer.from('kept'), value: Buffer.from('value') })
       await cluster.settled()
-      // The stop is orderly, because the commit index is not written to disk at once.
+      // Stop gracefully, because the commit index is not persisted immediately.
       await survivor.stop()
       await cluster.kill()
 

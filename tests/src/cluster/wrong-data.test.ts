@@ -57,7 +57,7 @@ void test('a member with wrong data gets the alarm although it leads, and fetche
   await cluster.assertEqualHashes()
   const { kvs } = await member.grpc.call(KVService.Range, { key: pair.key, serializable: true })
   assert.equal(Buffer.from(kvs[0]!.value).toString(), 'right')
-  // What it has now outlives a restart.
+  // The new state survives a restart.
   await member.server.restart()
   await cluster.assertEqualHashes()
 })

@@ -56,7 +56,10 @@ export async function startPatientCluster(
   return cluster
 }
 
-/** The error with which a member refuses a call. @throws when it answers */
+/**
+ * The error with which a member rejects a request.
+ * @throws if the request succeeds
+ */
 export async function refusal<Request, RequestInit, Response, ResponseInit>(
   member: ClusterMember,
   method: UnaryMethod<Request, RequestInit, Response, ResponseInit>,
@@ -72,7 +75,7 @@ export async function refusal<Request, RequestInit, Response, ResponseInit>(
   throw new Error(`${member.name} answered ${method.path}`)
 }
 
-/** The error with which the leader refuses a call. Calls that are lost in an election are repeated. */
+/** The error with which the leader rejects a request. Requests that are lost in an election are retried. */
 export function refusalOfLeader<Request, RequestInit, Response, ResponseInit>(
   cluster: ClusterProcess,
   method: UnaryMethod<Request, RequestInit, Response, ResponseInit>,

@@ -1,4 +1,4 @@
-// Known differences between our answers and those of real etcd.
+// Known differences between our responses and etcd's.
 import type { KvCall, TxnOperation } from '@etcd-ts/testkit'
 
 /** A difference from the etcd that the tests compare with (3.4.23 in Debian 12), and its reason. */

@@ -16,7 +16,7 @@ import {
   toBytes,
 } from '@etcd-ts/testkit'
 
-/** The `skip` option of tests that need real etcd beside ours. */
+/** The `skip` option of tests that need etcd. */
 export const skipWithoutReal = skipWithout(realServer(), 'real etcd') ?? false
 
 export const ours = ourServer()
@@ -42,7 +42,7 @@ export function quickFlags(program: ServerProgram): string[] {
 /** The number of writes after which members with `quickFlags` lack the first entry of the log, so that new members need a snapshot. */
 export const WRITES_BEFORE_SNAPSHOTS = 1400
 
-/** The number of writes after which a member that was away for so long needs a snapshot. */
+/** The number of writes that a member must miss to need a snapshot. */
 export function writesThatCutTheLog(program: ServerProgram): number {
   return WRITES_BEFORE_SNAPSHOTS + (program.title === 'etcd-ts' ? 0 : REAL_CATCH_UP_ENTRIES)
 }
@@ -70,7 +70,7 @@ export async function fill(scope: Scope, cluster: ClusterProcess, writes: number
   await Promise.all(Array.from({ length: 64 }, run))
 }
 
-/** Asserts that all members, learners included, have the same live pairs in their own stores. */
+/** Asserts that the local stores of all members, including learners, hold the same live key-value pairs. */
 export async function assertEqualPairs(cluster: ClusterProcess): Promise<void> {
   await cluster.settled()
   const raws = await Promise.all(

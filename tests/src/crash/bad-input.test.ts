@@ -1,4 +1,4 @@
-// Damaged and foreign data directories. The member says why it cannot use them, ends, and changes nothing.
+// Corrupt and foreign data directories. The member logs why it cannot use them, and exits without modifying them.
 import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
 import { cpSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
@@ -14,7 +14,7 @@ function files(folder: string): string[] {
     .toSorted()
 }
 
-/** Names and contents of all files in a folder, without lock files. */
+/** The names and contents of all files in a directory, except lock files. */
 function fingerprint(folder: string): Record<string, string> {
   const isLock = (path: string): boolean => /\/(\.lock-[^/]*|db-lock)$/.test(path)
   const kept = files(folder).filter((path) => !isLock(path))
@@ -48,7 +48,10 @@ function recordOffsets(bytes: Buffer, end: number): number[] {
   return offsets
 }
 
-/** Starts a server that must refuse the directory. @returns its last log lines */
+/**
+ * Starts a server that must reject the directory.
+ * @returns its last log lines
+ */
 async function refusesToStart(server: ServerProcess): Promise<string> {
   server.spawn()
   const exit = await server.exit()

@@ -26,7 +26,7 @@ void test(`${kills} SIGKILLs during compactions lose no revision and no pair`, a
   const server = await ServerProcess.start(t, { flags: ['--experimental-compaction-batch-limit=10'] })
   const session = new ModelSession(t, server)
   const { model } = session
-  // As long as one pair is left, the hash does not depend on the progress of a compaction.
+  // As long as one key remains, the hash does not depend on a compaction's progress.
   await session.call({ kind: 'put', key: 'always there', value: '' })
 
   for (let kill = 0; kill < kills; kill++) {
@@ -51,7 +51,7 @@ void test(`${kills} SIGKILLs during compactions lose no revision and no pair`, a
     await session.verify(`seed ${firstSeed}, kill ${kill}, compaction at ${revision}`)
   }
 
-  // The running process finishes the compaction that was interrupted last, without being asked.
+  // The restarted process resumes the last interrupted compaction automatically.
   const finished = /finished scheduled compaction/
   const earlier = server.log.find(
     new RegExp(`${finished.source}.*"compact-revision":${model.compactRevision}\\b`),

@@ -1,5 +1,5 @@
-// A server makes the same calls again and again, and crashes each time at a different call to the disk. It
-// recovers, and no acknowledged write is lost.
+// A server executes the same requests repeatedly, and crashes at a different disk call each time. It must recover
+// without losing an acknowledged write.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import {
@@ -32,7 +32,7 @@ void test(
   `${points} crashes at calls to the disk lose nothing acknowledged and leave nothing in part`,
   { skip },
   async (t) => {
-    /** Makes all calls, or as many as the server lives to answer. */
+    /** Sends the requests until they are done or the server dies. */
     const runCalls = async (session: ModelSession): Promise<void> => {
       const generator = new KvGenerator(new SeededRandom(firstSeed))
       for (let i = 0; i < CALLS; i++) if (!(await session.tryCall(generator.next(session.model)))) return

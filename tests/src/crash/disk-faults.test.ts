@@ -165,7 +165,7 @@ void test(
       if (answer.kind === 'error') break
     }
     assert.ok(written < 3000, 'the disk became full')
-    // The member may have ended by itself, or be read-only.
+    // The member may have exited, or be read-only.
     await (server.running ? server.kill() : server.exit())
     rmSync(filler)
     await server.start()
@@ -180,7 +180,7 @@ function fillUp(path: string): void {
     try {
       for (;;) writeFileSync(path, Buffer.alloc(size, 1), { flag: 'a' })
     } catch {
-      // There may still be room for smaller pieces.
+      // Smaller writes may still fit.
     }
   }
 }

@@ -18,8 +18,8 @@ import {
 const CONNECTION_LOST = 14
 
 /**
- * A client that makes one call at a time and compares the answers with a model of the store, even when the server is killed
- * during a call.
+ * A sequential client that checks each response against a model of the store, even if the server is killed during a
+ * request.
  */
 export class ModelSession {
   readonly model = new KvModel()
@@ -36,7 +36,7 @@ export class ModelSession {
     })
   }
 
-  /** Makes a call, whose answer must be that of the model. */
+  /** Sends a request, and asserts that the response matches the model's. */
   async call(call: KvCall): Promise<KvAnswer> {
     const { answer } = await this.#kv.call(call)
     this.#compare(call, answer)
@@ -44,8 +44,8 @@ export class ModelSession {
   }
 
   /**
-   * Makes a call during which the server may be killed; `verify` finds out whether it took effect.
-   * @returns whether the call was answered
+   * Sends a request during which the server may be killed. `verify` later determines whether it took effect.
+   * @returns whether there was a response
    */
   async tryCall(call: KvCall): Promise<boolean> {
     const { answer } = await this.#kv.call(call)
@@ -63,7 +63,10 @@ export class ModelSession {
     return { revision: header?.revision ?? 0, compactRevision, hash }
   }
 
-  /** After a restart: decides about the unanswered call, and compares revisions, hash and all live pairs with the model. */
+  /**
+   * After a restart: resolves the outcome of the interrupted request, and compares the revisions, the hash and all
+   * live keys with the model.
+   */
   async verify(where: string): Promise<void> {
     await Promise.all([this.grpc.connected(), this.#kv.grpc.connected()])
     const state = await this.state()
@@ -78,7 +81,7 @@ export class ModelSession {
     }
     const expected = this.model.hashKv()
     assert.ok('hash' in expected)
-    // When no pair is left, the hash depends on the progress of a compaction.
+    // If no key remains, the hash depends on a compaction's progress.
     const hash = this.model.dump().length === 0 ? expected.hash : state.hash
     assert.deepEqual({ ...state, hash }, expected, `${where}: revisions and hash`)
     const everything = { kind: 'range', key: '\0', rangeEnd: '\0' } as const

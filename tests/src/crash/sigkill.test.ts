@@ -1,5 +1,5 @@
-// A server is killed again and again under concurrent writes. The seed decides the writes; the moments of the
-// kills are real time.
+// A server is killed repeatedly under concurrent writes. The seed determines the writes, but not the timing of the
+// kills.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import {
@@ -21,7 +21,7 @@ import { arbitraryMoment } from '../common/moments.ts'
 const kills = count({ ci: 8, local: 2 })
 const WRITERS = 8
 
-/** A client that writes until it is stopped, and goes on after each restart of the server. */
+/** A client that writes until it is stopped, and resumes after each server restart. */
 class Writer {
   readonly #client: GrpcKvClient
   readonly #ledger: WriteLedger

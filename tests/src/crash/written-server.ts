@@ -1,10 +1,10 @@
-// A server that has acknowledged writes, for tests that look at its files.
+// A server with acknowledged writes, for tests that inspect its files.
 import assert from 'node:assert/strict'
 import { GrpcKvClient, type Scope, ServerProcess, freeAfter, ourServer, show } from '@etcd-ts/testkit'
 
 /**
- * The `skip` option of tests that look at exit codes and files of our server. The program that ETCD_TS_SERVER names may have
- * others.
+ * The `skip` option of tests that depend on our exit codes and files, which the program in ETCD_TS_SERVER may not
+ * share.
  */
 export const skipUnlessOurs = ourServer().title === 'etcd-ts' ? false : `${ourServer().title} is not ours`
 
@@ -23,7 +23,7 @@ export async function writtenServer(scope: Scope, writes: number): Promise<Serve
   return server
 }
 
-/** Makes the writes that `checkMany` looks for. */
+/** Writes the keys that `checkMany` expects. */
 export async function putMany(kv: GrpcKvClient, writes: number): Promise<void> {
   for (let i = 0; i < writes; i++) {
     const { answer } = await kv.call({ kind: 'put', key: `key ${i}`, value: `value ${i} ${'x'.repeat(100)}` })

@@ -1,4 +1,4 @@
-// Bbolt files made by this project, read by etcd's tools and server, and the other way round.
+// etcd's tools and server read our bbolt files, and vice versa.
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { createWriteStream } from 'node:fs'

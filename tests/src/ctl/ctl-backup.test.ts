@@ -1,4 +1,4 @@
-// `etcdctl backup` of API 2 copies a data directory of either program, for the same program to start from.
+// The v2 `etcdctl backup` copies a data directory of either server, and the same server starts from the copy.
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
@@ -20,7 +20,7 @@ function backup(...args: string[]): { status: number | null; stderr: string } {
   return { status, stderr }
 }
 
-/** A call of API 3 by the JSON gateway. */
+/** A v3 request through the JSON gateway. */
 async function callV3(server: ServerProcess, path: string, body: object): Promise<unknown> {
   const response = await fetch(`${server.clientUrl}/v3/kv/${path}`, {
     method: 'POST',

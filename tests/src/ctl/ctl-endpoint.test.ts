@@ -1,4 +1,4 @@
-// What `etcdctl endpoint` prints where the etcdctl of 3.4 has bugs that later releases have fixed.
+// The output of `etcdctl endpoint` in the cases where etcdctl 3.4 has bugs that later releases fixed.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'

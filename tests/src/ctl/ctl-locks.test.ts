@@ -51,7 +51,7 @@ function masked(text: string): string {
     .replaceAll(/(remaining\(|"ttl":|"TTL" : )\d\d(?!\d)/g, '$1<left>')
 }
 
-/** A protobuf answer that consists of its header only. */
+/** A protobuf response that has only a header. */
 function headerText(stdout: string): string {
   const { revision, raftTerm } = etcdserverpb.ResponseHeader.decode(Buffer.from(stdout, 'latin1'))
   return `revision ${revision}, term ${raftTerm}`
@@ -69,7 +69,7 @@ async function setUp(t: TestContext, program: ServerProgram): Promise<Setup> {
   return { endpoint: server.endpoint, client }
 }
 
-/** Resolves when this many keys begin with `name/`. */
+/** Resolves when this many keys have the prefix `name/`. */
 async function joined({ client }: Setup, name: string, count: number): Promise<void> {
   const key = Buffer.from(`${name}/`)
   await eventually(`${count} keys of ${name}`, WAIT_MS, async () => {
@@ -88,7 +88,7 @@ async function grant({ client }: Setup, name: string): Promise<string> {
 /** Long enough that the leases of finished locks are still listed later, even on a slow machine. */
 const LONG = '--ttl=300'
 
-/** Commands that end by themselves. */
+/** Commands that exit on their own. */
 function commands(leaseIds: readonly string[]): readonly (readonly string[])[] {
   const rows: string[][] = [
     ['lease', 'grant', '100'],
@@ -125,7 +125,7 @@ function commands(leaseIds: readonly string[]): readonly (readonly string[])[] {
   return rows
 }
 
-/** Exit codes that etcdctl passes on since 3.5; before that it ends with 1. */
+/** Exit codes that etcdctl propagates since 3.5. Earlier releases exit with 1. */
 const PASSED_ON = new Map([
   ['exit 7', 7],
   ['kill -9 $$', 255],

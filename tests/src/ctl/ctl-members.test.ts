@@ -41,8 +41,8 @@ function run(command: readonly string[], args: readonly string[]): Promise<Answe
 }
 
 /**
- * Runs a command against members that are all up. One whose connections to the others have not lasted for five seconds, because the
- * members have just started or the machine is busy, refuses any change: it is asked again.
+ * Runs a command against a healthy cluster, retrying while it is rejected. A member rejects membership changes until
+ * its peer connections are five seconds old, which may take a while after a start or on a busy machine.
  */
 function runHealthy(command: readonly string[], args: readonly string[]): Promise<Answer> {
   return eventually(`a healthy cluster for ${args.join(' ')}`, WAIT_MS, async () => {
@@ -51,7 +51,10 @@ function runHealthy(command: readonly string[], args: readonly string[]): Promis
   })
 }
 
-/** An answer without the parts that vary from call to call, and without the second `RaftTerm` that 3.4 prints in a status. */
+/**
+ * The output without the parts that vary between runs, and without the duplicate `RaftTerm` that 3.4 prints in a
+ * status.
+ */
 function masked({ code, stdout, stderr }: Answer, newId?: string): Answer {
   const id = newId === undefined ? /(?!)/g : new RegExp(` *${newId}|${BigInt(`0x${newId}`)}`, 'g')
   const mask = (text: string): string => {
@@ -68,7 +71,7 @@ function masked({ code, stdout, stderr }: Answer, newId?: string): Answer {
   return { code, stdout: sorted(mask(stdout)), stderr: sorted(mask(stderr)) }
 }
 
-/** Sorts lines: members are listed by their ids, and answers about health as they arrive. */
+/** Sorts the lines, because members are listed by id and health results in order of arrival. */
 function sorted(text: string): string {
   return text
     .split('\n')
@@ -100,7 +103,7 @@ function describeCommands(program: ServerProgram | undefined, title: string): vo
     before(async () => {
       cluster = await ClusterProcess.start(scope, {
         ...(program !== undefined && { program }),
-        // A long election timeout, because the answers would show a new term.
+        // A long election timeout, because a new term would show in the output.
         flags: ['--heartbeat-interval=50', '--election-timeout=5000'],
       })
       leader = await cluster.leader()
@@ -174,9 +177,9 @@ function describeCommands(program: ServerProgram | undefined, title: string): vo
     })
 
     /**
-     * Adds a member, runs the commands to compare, and removes the member, with each program in turn.
+     * With each etcdctl: adds a member, runs the commands to compare, and removes the member.
      *
-     * @param args the words of `member add`; `<url>` stands for a new URL
+     * @param args the arguments of `member add`; `<url>` stands for a new URL
      * @param between commands; `<new>` stands for the new member's id
      */
     async function compareAround(
@@ -193,7 +196,7 @@ function describeCommands(program: ServerProgram | undefined, title: string): vo
         const url = `http://127.0.0.1:${++lastPort}`
         const addWords = args.map((word) => word.replace('<url>', url))
         const added = await runHealthy(command, [...flags, 'member', 'add', ...addWords])
-        // The member that is asked may learn of the change a moment later.
+        // The queried member may apply the change slightly later.
         const member = await eventually(`${args.join(' ')} (${added.stderr})`, WAIT_MS, async () =>
           (await cluster.memberList()).find(({ name }) => name === ''),
         )
@@ -295,7 +298,7 @@ function describeCommands(program: ServerProgram | undefined, title: string): vo
         await same(endpoints, ['member', 'add', 'a', '--learner', '--peer-urls=http://127.0.0.1:1'], run)
         await same(endpoints, ['member', 'remove', member.idHex], run)
       }
-      // The whole time passes, and the members that are up must answer within it.
+      // The command waits for the whole timeout, and the running members must respond within it.
       for (const about of ['health', 'status'])
         await same([up!.endpoint], ['endpoint', about, '--cluster', '--command-timeout=4s'])
     })

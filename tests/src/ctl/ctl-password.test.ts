@@ -12,7 +12,7 @@ import {
 import { QUICK_PASSWORDS, enableAuth } from '../auth/users.ts'
 import { runWell } from './run-tool.ts'
 
-/** Runs a command at a terminal, types an answer to each prompt, and prints all that the terminal showed. */
+/** Runs a command in a pseudo-terminal, replies to each prompt, and prints the terminal's output. */
 const TYPIST = `
 import os, pty, sys
 prompts = int(sys.argv[1])

@@ -1,4 +1,4 @@
-// Command lines that etcdctl refuses before it asks a member: real etcdctl 3.4 and ours say the same.
+// Command lines that etcdctl rejects before it contacts a member. Ours must print the same as etcdctl 3.4.
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { suite, test } from 'node:test'
@@ -53,7 +53,7 @@ const refused = [
 ]
 
 const realCtl = findProgram('etcdctl')
-/** Nobody is asked by mistake. */
+/** Ensures that no server is contacted by mistake. */
 const nowhere = '--endpoints=unix:///nowhere/etcd'
 
 function refusalOf([program = '', ...before]: readonly string[], words: readonly string[]): object {

@@ -1,4 +1,4 @@
-// Snapshots of running members, and what is made of them, with the programs of this project and of etcd.
+// Saving, inspecting and restoring snapshots of running members, with our tools and with etcd's.
 import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
 import { join } from 'node:path'
@@ -186,7 +186,7 @@ void test(
   },
 )
 
-/** The answer to a watch that cannot start at its revision any more. */
+/** The response to a watch whose start revision is no longer available. */
 function refusedWatch(
   t: Scope,
   member: { readonly endpoint: string },

@@ -39,7 +39,7 @@ interface Hash {
   readonly compactRevision: number
 }
 
-/** What a member says of its keys and their history. */
+/** A member's hash of its keys and their history. */
 async function hashOf(client: GrpcClient): Promise<Hash> {
   const { hash, compactRevision, header } = await client.call(MaintenanceService.HashKV, { revision: 0n })
   return { hash, hashRevision: header?.revision ?? 0, compactRevision }
@@ -134,7 +134,7 @@ void test('with --timeout, a member that is still running is waited for', async 
   const server = await ServerProcess.start(t)
   const directory = `--data-dir=${server.dataDir}`
   const patient = runWell(utl, 'defrag', directory, '--timeout=0')
-  // This program starts later than the other one, which is waiting by the time it ends.
+  // This command starts after the other one, which is therefore waiting by the time this one exits.
   const { stderr } = await runTool(utl, 'defrag', directory, '--timeout=10ms')
   assert.match(stderr, /is in use: stop the member first/)
   await server.stop()

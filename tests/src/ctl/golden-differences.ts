@@ -48,16 +48,19 @@ export const families: readonly string[] = [
 /** Where the recordings of a family are, if not with those of the main reference, which lacks the program. */
 export const recordedIn: Readonly<Record<string, string>> = { etcdutl: '3.5.9' }
 
-/** The families that run no etcdctl: another one beside our etcd changes nothing, and real etcd gave the recorded answers. */
+/**
+ * The families that run no etcdctl. For them the mixed pairs add nothing: the client is irrelevant, and etcd produced
+ * the recording.
+ */
 export const familiesWithoutCtl: readonly string[] = ['etcd', 'v2-http']
 
 /** The families that run everywhere. */
 export const usualFamilies: readonly string[] = ['compaction', 'txn', 'v2-http']
 
 /**
- * The families that are repeated with authentication on, and the user who makes their calls. He may do everything that the family
- * does, so that the answers are the recorded ones. With API 2 he is a user of API 2. The other families are about users, or need no
- * member.
+ * The families that are also replayed with authentication, and the user for each. That user has all the permissions
+ * that the family needs, so the responses match the recording. For v2 families it is a v2 user. The other families
+ * are about users, or need no member.
  */
 export const signedInFamilies: Readonly<Record<string, SignedIn>> = {
   alarm: 'root',
@@ -104,18 +107,18 @@ export const adapted: readonly {
   { case: 'elect-06', step: 0, change: { until: 'kvs' } },
   { case: 'lease-15', step: 0, change: { until: 'TTL' } },
   { case: 'lock-07', step: 0, change: { until: '/' } },
-  // The lease of the key may end before the watcher is there, which then asks for what it has missed.
+  // The key's lease may expire before the watch starts, so the watch requests the missed revisions.
   { case: 'watch-27', step: 2, change: { cmd: ['etcdctl', '--endpoints=${ep}', 'watch', 'foo', '--rev=3'] } },
   // A revoked lease is noticed at the next renewal.
   { case: 'lease-13', step: 2, change: { timeout: 60 } },
-  // A command that does not end by itself runs for 20 seconds.
+  // A command that does not exit on its own runs for 20 seconds.
   { case: 'lease-20', step: 1, change: { timeout: 3 } },
 ]
 
-/** The pairs of programs whose answers are compared with the recording. */
+/** The combinations of client and server that are compared with the recording. */
 export type Pair = 'our etcdctl, our etcd' | 'our etcdctl, real etcd' | 'real etcdctl, our etcd'
 
-/** Steps whose answers may differ from the recording of etcd 3.4.23, and the reasons. */
+/** Steps whose output may differ from the recording of etcd 3.4.23, and why. */
 export const expectedDifferences: readonly {
   /** `CASE step N`, or `CASE` for all of its steps. */
   readonly steps: readonly string[]

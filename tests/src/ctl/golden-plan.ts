@@ -1,4 +1,4 @@
-// Which recorded cases are repeated with which pair of programs.
+// Assigns the recorded cases to combinations of client and server.
 import { inCi } from '@etcd-ts/testkit'
 import {
   type Pair,
@@ -10,7 +10,7 @@ import {
 } from './golden-differences.ts'
 import { type Case, type SignedIn, canHaveUsers } from './golden-users.ts'
 
-/** Cases of one family that one pair of programs repeats. */
+/** The cases of one family that one combination replays. */
 export interface Repetition {
   readonly family: string
   readonly pair: Pair
@@ -38,12 +38,12 @@ function dependsOnPair({ id }: Case): boolean {
 }
 
 /**
- * The pairs that repeat a case without authentication.
+ * The combinations that replay a case without authentication.
  *
- * In CI each case runs with our etcdctl and with our server, in as few runs as possible. Two of our programs could share a mistake,
- * so each of them also meets the real other one: in every family, over TLS, and in every case that runs twice anyway.
+ * In CI, each case covers both our etcdctl and our server in as few runs as possible. The two could share a bug, so
+ * each also runs against etcd's counterpart: once per family, over TLS, and in every case that runs twice anyway.
  *
- * @param index of the case in its family
+ * @param index the case's position in its family
  */
 function pairsOf(family: string, recorded: Case, index: number): readonly Pair[] {
   if (isQuick || familiesWithoutCtl.includes(family)) return [OURS]

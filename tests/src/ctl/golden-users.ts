@@ -27,7 +27,7 @@ const PASSWORD = 'secret'
 /** Cases that go another way once there are users, by the start of their names. */
 const unlike: readonly string[] = [
   'alarm-03', // users take the room that its quota leaves
-  // Their keys and leases live for seconds: less than it may take to sign in.
+  // Their keys and leases expire within seconds, which authentication alone may take.
   'lease-13',
   'lease-16',
   'watch-27',
@@ -38,14 +38,17 @@ const unlike: readonly string[] = [
   'v2-watch-09', // names an index that the users have taken
 ]
 
-/** One case of API 2 over HTTP for each kind of call: the others differ in parameters, which have no part in rights. */
+/** One v2 HTTP case per kind of request. The others differ only in parameters that do not affect permissions. */
 const chosenOfHttp = /^v2-http-(?:01|12|20|24|30|34|38|42|52|54)-/
 
-/** Cases about what a command does with words and answers, by their names. That is the same whoever asks. `mkdir` has no other case. */
+/**
+ * Name patterns of cases about argument parsing and output formats, which do not depend on the user. `mkdir` has no
+ * other case.
+ */
 const aboutWords =
   /^(?!v2-mkdir-).*-(?:formats?|json|fields|protobuf|table|hex|arguments?|subcommand|flags|spellings|environment)(?:-|$)/
 
-/** Cases whose calls others make, too, with other keys and values, or that make none: nobody needs other rights for them. */
+/** Cases that send no request, or only ones that other cases send too with different keys and values. */
 const withoutNewCalls =
   /^(?:defrag-04|endpoint-10|kv-(?:05|10|14|24|37|44|45|46)|lease-03|lock-0[37]|member-16|move-leader-0[25]|snapshot-0[89]|txn-(?:05|06|10|12|16|20|22)|watch-(?:25|26|31)|v2-exec-watch-06|v2-member-02|v2-set-03|v2-watch-0[24])-/
 
@@ -53,7 +56,7 @@ const withoutNewCalls =
 export function canHaveUsers({ id, server, ...rest }: Case): boolean {
   const text = JSON.stringify(rest)
   return (
-    // Without a member, a client fails as it signs in, and not in the recorded call.
+    // Without a member, the client fails during authentication instead of in the recorded request.
     !text.includes('${dead}') &&
     server?.members !== 0 &&
     server?.tls !== true && // users are made over plain HTTP
@@ -66,11 +69,11 @@ export function canHaveUsers({ id, server, ...rest }: Case): boolean {
   )
 }
 
-/** The case with authentication on, and with a user who makes its calls. */
+/** The case with authentication enabled, run as `user`. */
 export function signedIn(user: SignedIn, original: Case): Case {
   const { server, env, setup = [], steps, ...rest } = original
   const { flags = [] } = server ?? {}
-  // Every command signs in, which at the usual cost takes longer than the command.
+  // Every command authenticates, which at the default bcrypt cost takes longer than the command itself.
   const common = { ...rest, server: { ...server, flags: [...flags, QUICK_PASSWORDS] } }
   const credentials = `${user}:${PASSWORD}`
   if (!isOfV2(original)) {
@@ -114,7 +117,7 @@ function usersOfV3(user: SignedIn): readonly Step[] {
   ]
 }
 
-/** Nobody may do anything without a user. */
+/** Creates the v2 users, and denies anonymous access. */
 function usersOfV2(): readonly Step[] {
   const kv = { read: ['/*'], write: ['/*'] }
   return [
@@ -135,12 +138,12 @@ function basic(credentials: string): string {
   return `Basic ${Buffer.from(credentials).toString('base64')}`
 }
 
-/** The index of API 2 after the start of a member, and how many the changes of `usersOfV2` take. */
+/** The v2 index after a member has started, and the number of indexes that `usersOfV2` consumes. */
 const [INDEX_AT_START, INDEXES_OF_USERS] = [3, 10]
 /** Where a recorded line has an index: a field, a header, a line of text, an error or the name of a key in order. */
 const INDEX = /(?<=ndex(?:\\?": ?"?|: )|\/0{10,}|[( "]\[|!= )[1-9]\d*/g
 
-/** A recorded answer as it is when the users have been made before. */
+/** Shifts the v2 indexes in a recorded line to account for the creation of the users. */
 export function afterUsers(line: string): string {
   const shifted = (digits: string): string => {
     const index = Number(digits)

@@ -1,5 +1,5 @@
-// Recorded calls of real etcdctl and etcd, repeated with our programs in the place of one or both. `golden-plan.ts` says which
-// case runs with which pair of programs.
+// Replays recorded sessions of etcdctl and etcd with our programs in place of one or both. `golden-plan.ts` assigns
+// the cases to the combinations.
 import assert from 'node:assert/strict'
 import { execFile, execFileSync } from 'node:child_process'
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
@@ -31,7 +31,7 @@ const pairs: Record<Pair, { etcd: string | undefined; etcdctl: string | undefine
   'real etcdctl, our etcd': { ...ours, etcdctl: real.etcdctl },
 }
 
-/** What prepares the cases, if it is there: it starts in a third of the time of ours. */
+/** The etcdctl for the set-up steps. etcd's is preferred, because it starts in a third of the time. */
 const preparing = real.etcdctl ?? ours.etcdctl
 
 /** The interpreter itself: what PATH has may be a script of a version manager, which takes longer to start than Python. */
@@ -93,7 +93,7 @@ function withLongerLife(cmd: readonly string[]): readonly string[] {
   )
 }
 
-/** The recorded answer, as a JSON line, to a command that makes a lease live longer. */
+/** Adjusts the TTL in a recorded line to match `withLongerLife`. */
 function withLongerAnswer(answer: string): string {
   const life = lives.get(/"grant", "(\d)"\]/.exec(answer)?.[1] ?? '')
   return life === undefined ? answer : answer.replace(/(?<=TTL\()\d/, String(life))
@@ -131,11 +131,12 @@ function adapt(pair: Pair, { id, setup = [], steps, ...rest }: Case): string {
     setup: setup.map(patient),
     steps: changed.map((step) => withCtlOf(pair, patient(step))),
   }
-  // Commands that also ask a stopped member give up after a fraction of a second, and the other members must answer by then.
+  // Commands that also contact a stopped member time out in a fraction of a second, and the other members must
+  // respond by then.
   return JSON.stringify({ id, ...rest, ...timed }).replaceAll(/(?<=--command-timeout=)\d+ms/g, '4s')
 }
 
-/** Copies cases and their recorded answers to folders for the tools. */
+/** Writes the selected cases and their recordings to directories for the Python tools. */
 function selectFamily(
   t: TestContext,
   { family, pair, user, cases: chosen }: Repetition,

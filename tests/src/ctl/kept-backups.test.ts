@@ -1,4 +1,4 @@
-// `etcdctl snapshot save --every`: a folder of backups, and what can be restored from it.
+// Continuous backup with `etcdctl snapshot save --every`, and point-in-time recovery from it.
 import assert from 'node:assert/strict'
 import { existsSync, readdirSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -34,7 +34,7 @@ interface FolderStatus {
   readonly snapshots: number
 }
 
-/** A server, its client, and a folder for its backups. */
+/** A server, its client, and its backup directory. */
 class World {
   readonly folder: string
   readonly server: ServerProcess
@@ -53,7 +53,7 @@ class World {
     return new World(t, await ServerProcess.start(t, { program }))
   }
 
-  /** Keeps backups in the folder. */
+  /** Starts a continuous backup to the directory. */
   keep(...flags: readonly string[]): RunningCtl {
     return this.keepWith([], ...flags)
   }
@@ -86,7 +86,10 @@ class World {
     })
   }
 
-  /** Restores a state from the folder. @returns the database */
+  /**
+   * Restores from the backup directory.
+   * @returns the database
+   */
   async restore(...flags: readonly string[]): Promise<string> {
     const dataDir = join(makeTempDir(this.#t, 'restored'), 'data')
     await runWell(utl, 'snapshot', 'restore', this.folder, `--data-dir=${dataDir}`, ...flags)
@@ -128,7 +131,7 @@ for (const { title, program, skip } of [
       renameSync(join(world.folder, name), join(world.folder, name.replace(/\.\d{3}Z/, 'Z')))
     }
 
-    // What changes while nobody saves it is there after the next start, too.
+    // Changes made while the backup is stopped are saved after its next start.
     for (let i = 0; i < 50; i++) await world.put(`key ${i}`, 'x'.repeat(i * 100))
     const second = world.keep()
     const last = await world.put('a', '3')

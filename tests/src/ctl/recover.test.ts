@@ -120,7 +120,7 @@ void test('what is left of a cluster becomes a new one, in which the others are 
     return server
   })
   for (const server of await Promise.all(joined)) {
-    // Each is asked itself: it hears of its vote later than the leader, and refuses reads until then.
+    // Query each member directly: it learns of its promotion after the leader, and rejects reads until then.
     const own = clientOf(t, server)
     await eventually(`a vote for ${server.name}`, 120_000, async () => {
       const { isLearner } = await own.call(MaintenanceService.Status, {})
@@ -164,7 +164,7 @@ void test(
   },
 )
 
-// Damaged directories are made from that of one member.
+// The corrupt directories are derived from that of one member.
 const scope = new ManualScope()
 after(() => scope.end())
 const folder = makeTempDir(scope, 'damaged')
@@ -279,7 +279,7 @@ void test(
   },
 )
 
-/** What the command says when it must fail; the folder is then as it was. */
+/** Runs a command that must fail and leave the directory unchanged. Returns its message. */
 async function refusal(command: readonly string[], ...args: readonly string[]): Promise<string> {
   const files = contentOf(folder)
   const { code, stdout, stderr } = await runTool(command, 'recover', ...args)
@@ -317,7 +317,7 @@ void test('nothing is created from what cannot be used, nor over anything', asyn
   await stranger.stop()
   assert.match(await refusal(utl, whole, stranger.dataDir, target), /are of different clusters/)
 
-  // The limit of a file's size ends a write in the middle, as a full disk does.
+  // A file size limit makes a write fail partway, as a full disk does.
   const limited = ['sh', '-c', 'ulimit -f 100; exec "$0" "$@"', ...utl]
   assert.match(await refusal(limited, whole, target, '--yes'), /too large/)
 })

@@ -1,6 +1,6 @@
 import { execFile } from 'node:child_process'
 
-/** How a program ended, and what it printed. */
+/** A program's exit status and output. */
 export interface ToolRun {
   readonly code: number
   readonly stdout: string
@@ -10,7 +10,7 @@ export interface ToolRun {
 
 const OUTPUT_BYTES_MAX = 64 * 1024 * 1024
 
-/** Runs a program to its end, while the servers of the test go on. */
+/** Runs a program to completion without blocking the test's event loop. */
 export function runTool(command: readonly string[], ...args: readonly string[]): Promise<ToolRun> {
   const [program = '', ...words] = command
   return new Promise((resolve) => {

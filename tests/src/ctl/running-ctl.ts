@@ -5,7 +5,7 @@ import { eventually, freeAfter } from '@etcd-ts/testkit'
 
 const WAIT_MS = 120_000
 
-/** A running etcdctl, which ends with the test at the latest. */
+/** A running etcdctl, which is killed when the test ends. */
 export class RunningCtl {
   stdout = ''
   stderr = ''
@@ -20,7 +20,7 @@ export class RunningCtl {
     this.exit = new Promise((resolve) => {
       this.#child.on('close', resolve)
     })
-    // It must be gone before its folders are removed. What it has started may keep the pipes open.
+    // It must have exited before its directories are removed. Its children may keep the pipes open.
     freeAfter(t, async () => {
       if (this.#child.kill('SIGKILL')) await once(this.#child, 'exit')
     })

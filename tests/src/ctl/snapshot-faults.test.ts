@@ -1,4 +1,5 @@
-// What can be wrong with a snapshot file, a directory or the disk: the programs name it, leave nothing half-made and harm nothing.
+// Bad snapshot files, bad directories and disk errors. The tools must name the problem, leave no partial output, and
+// modify nothing.
 import assert from 'node:assert/strict'
 import { copyFileSync, mkdirSync, readFileSync, readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -42,7 +43,7 @@ before(async () => {
   writeFileSync(at('full/file'), 'mine')
 })
 
-/** Runs a command that must fail, and checks that the folder is as it was. */
+/** Runs a command that must fail, and checks that the directory is unchanged. */
 async function failure(command: readonly string[], ...args: readonly string[]): Promise<ToolRun> {
   const listing = (): string[] => readdirSync(folder, { recursive: true, encoding: 'utf8' }).toSorted()
   const files = listing()
@@ -148,7 +149,7 @@ for (const { name, args, error } of [
 
 void test('a snapshot that does not fit on the disk replaces no older one', async () => {
   copyFileSync(snapshot, at('kept.db'))
-  // The limit of a file's size ends a write in the middle, as a full disk does.
+  // A file size limit makes a write fail partway, as a full disk does.
   const limited = ['sh', '-c', 'ulimit -f 100; exec "$0" "$@"']
   const save = ['snapshot', 'save', at('kept.db')]
   const { stderr } = await failure(

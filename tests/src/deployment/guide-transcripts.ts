@@ -1,8 +1,8 @@
 /**
- * The transcripts of a guide: fenced blocks of the language `console`, in which each line after `$ ` is a command (a
- * backslash at its end: with the next line) and what follows up to the next one is its output. A second word tells where
- * it is typed: `console` is the reader's terminal, `console second` another one, where a command goes on while the first
- * is used, and `console member` starts a member of the cluster, in a terminal of its own.
+ * Parses a guide's transcripts, which are fenced `console` blocks. A line that starts with `$ ` is a command (a
+ * trailing backslash continues it), and the lines up to the next command are its output. A second word selects the
+ * terminal: plain `console` is the reader's, `console second` runs a command concurrently in another, and `console
+ * member` starts a cluster member in its own.
  */
 import { readFileSync, writeFileSync } from 'node:fs'
 
@@ -14,9 +14,9 @@ export interface Step {
   readonly block: number
   readonly command: string
   readonly output: readonly string[]
-  /** Of the command in the file, from 1. */
+  /** The command's line in the file, from 1. */
   readonly line: number
-  /** Of its output: the first line, from 0, and the one after the last. */
+  /** The output's lines, from 0, with an exclusive end. */
   readonly outputLines: readonly [start: number, end: number]
 }
 
@@ -107,9 +107,8 @@ function isCommand(line: string | undefined): boolean {
 }
 
 /**
- * What time, chance and the machine decide, which is left out when outputs are compared: moments
- * (`2026-01-31T10:00:00.5Z`), lease ids (16 hexadecimal digits that belong to no member), the seconds that something has to
- * live, up to ten of which may have passed, and what the programs run on.
+ * Nondeterministic output that comparisons ignore: timestamps (`2026-01-31T10:00:00.5Z`), lease ids (16 hexadecimal
+ * digits that are no member's id), remaining TTLs (which may be up to ten seconds lower), and the platform.
  */
 const MOMENT = /\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?Z/g
 const LEASE_ID = /\b[0-9a-f]{16}\b/g

@@ -19,7 +19,7 @@ const TOKEN = 'etcd-cluster-1'
 const FIRST_INDEX = 7
 const WAIT_MS = 120_000
 
-/** Indexes of the v2 store in answers, in the output of etcdctl, and as the names of in-order keys. */
+/** v2 store indexes in responses, in etcdctl's output, and as the names of in-order keys. */
 const INDEX =
   /(?<="(?:created|modified)Index":|^(?:(?:Created-|Modified-)?Index|X-Etcd-Index): |^Error: .*\[)\d+|\b0{9,}\d+\b/gim
 
@@ -28,7 +28,7 @@ function idOf(peerPort: number): string {
 }
 
 export class GuideWorld {
-  /** Of the first member, which is the leader of the guide. */
+  /** The port of the first member, which is the guide's leader. */
   readonly clientPort: number
   readonly #scope: Scope
   readonly #dir: string
@@ -77,7 +77,7 @@ export class GuideWorld {
     return translated === '' ? [] : translated.split('\n')
   }
 
-  /** Starts the members, waits until all are there, and makes the first one the leader. */
+  /** Starts the members, waits until all are ready, and transfers leadership to the first. */
   async startMembers(commands: readonly string[]): Promise<void> {
     for (const command of commands) {
       const child = spawn('bash', ['-c', this.command(command)], {
@@ -100,7 +100,7 @@ export class GuideWorld {
     this.#indexShift = Number(response.headers.get('x-etcd-index')) - FIRST_INDEX
   }
 
-  /** Makes the first member the leader, and waits until all know. */
+  /** Transfers leadership to the first member, and waits until all members know. */
   async #moveLeader(): Promise<void> {
     const hosts = CLIENT_PORTS.map((port) => this.command(`127.0.0.1:${port}`))
     const leader = this.command(idOf(PEER_PORTS[0]!))
@@ -173,7 +173,7 @@ export class Shell {
         this.#onOutput()
       })
     }
-    // SIGINT ends what the shell runs, and not the shell.
+    // SIGINT must stop the running command, but not the shell.
     this.#child.stdin?.write('trap : INT\n')
   }
 
@@ -182,7 +182,7 @@ export class Shell {
     const end = `end of command ${Math.random()}`
     this.#output = ''
     this.#isBusy = true
-    // The end leaves the command's exit code to the next one, which may ask for it.
+    // The end marker preserves the command's exit code, which the next command may read.
     this.#child.stdin?.write(
       `{ ${command}\n} </dev/null 2>&1; code=$?; printf '\\n${end}\\n'; (exit $code)\n`,
     )
@@ -201,12 +201,15 @@ export class Shell {
     return this.#isBusy
   }
 
-  /** What the running command has written so far. */
+  /** The running command's output so far. */
   get output(): string {
     return this.#output
   }
 
-  /** Waits until the command has ended. @returns all that it has written */
+  /**
+   * Waits for the command to exit.
+   * @returns its complete output
+   */
   async ended(): Promise<string> {
     const timer = setTimeout(() => this.interrupt(), WAIT_MS)
     try {

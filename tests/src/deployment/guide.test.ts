@@ -6,9 +6,9 @@ import { eventually, findProgram, repositoryRoot, skipLong, skipWithout } from '
 import { Guide, type Step, agrees } from './guide-transcripts.ts'
 import { GuideWorld, type Shell } from './guide-world.ts'
 
-// What the guides tell to type is typed, and what appears is compared with what they show. The cluster is the one that the
-// guide starts, on free ports; "How to read the transcripts" says what may differ. ETCD_TS_REWRITE=1 writes what appeared
-// into the guides, so that the difference can be looked at.
+// Runs the commands of the guides, and compares their output with the transcripts. The cluster is the one that the
+// guide starts, on free ports; "How to read the transcripts" lists what may differ. ETCD_TS_REWRITE=1 writes the
+// actual output into the guides, to be reviewed as a diff.
 
 const WAIT_MS = 120_000
 const CONTROL_C = '^C'
@@ -103,7 +103,7 @@ class Replay {
   readonly #world: GuideWorld
   readonly #first: Shell
   readonly #second: Shell
-  /** Goes on in the second terminal. */
+  /** The command that is running in the second terminal. */
   #open: Step | undefined
   readonly #differing = new Map<Step, readonly string[]>()
 
@@ -119,7 +119,7 @@ class Replay {
       steps.filter(({ terminal }) => terminal === 'member').map(({ command }) => command),
     )
     for (const step of steps) {
-      // What waits in the second terminal is told of what the next block in the first one does.
+      // The command in the second terminal reacts to the next block in the first.
       if (this.#open !== undefined && step.block > this.#open.block + 1) await this.#closeSecond()
       if (step.terminal === 'second') await this.#openSecond(step)
       if (step.terminal === 'first')
@@ -129,7 +129,7 @@ class Replay {
     return this.#differing
   }
 
-  /** Starts a command, and waits until it has ended or watches. */
+  /** Starts a command, and waits until it has exited or is watching. */
   async #openSecond(step: Step): Promise<void> {
     await this.#closeSecond()
     const before = await this.#world.watcherCount()

@@ -70,7 +70,10 @@ function describeHosts(program: ServerProgram | undefined, title: string, folder
       )
     }
 
-    /** Waits until all members in `asked` name the same leader. @returns its place */
+    /**
+     * Waits until all members in `asked` report the same leader.
+     * @returns its index
+     */
     function agreedLeader(asked: readonly number[]): Promise<number> {
       return eventually('one leader', WAIT_MS, async () => {
         const leaders = new Set<string>()

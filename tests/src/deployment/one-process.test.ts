@@ -31,7 +31,7 @@ void test(
   async (t) => {
     const flags = [`--wal-dir=${join(makeTempDir(t), 'wal')}`]
     const theirs = await ServerProcess.start(t, { program: etcd!, flags })
-    // It does not know the log, so only the lock on the database tells.
+    // The tool does not open the WAL, so only the database lock can stop it.
     const defrag = [...CONTAINER.slice(1), ...ourUtlCommand(), 'defrag', `--data-dir=${theirs.dataDir}`]
     assert.match(
       spawnSync('unshare', defrag, { encoding: 'utf8' }).stderr,

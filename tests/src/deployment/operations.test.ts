@@ -55,7 +55,7 @@ function translate(text: string, members: readonly ServerProcess[]): string {
 
 async function type(text: string, folder: string, members: readonly ServerProcess[]): Promise<string> {
   const command = translate(text, members)
-  // Without --endpoints, etcdctl asks the member on this machine.
+  // Without --endpoints, etcdctl contacts the local member.
   const local = command.includes('--endpoints') ? {} : { ETCDCTL_ENDPOINTS: members[0]!.endpoint }
   const env = { ...process.env, ...local }
   const { stdout } = await run('bash', ['-euo', 'pipefail', '-c', command], { cwd: folder, env })
@@ -119,7 +119,7 @@ void test('continuous backup', { skip }, async (t) => {
   assert.equal(await valueOf(clientOf(t, restored)), 'value')
 })
 
-/** Runs commands of which the last one starts a server, which then goes on until the end of the test. */
+/** Runs commands, the last of which starts a server that runs until the test ends. */
 function startAs(t: Scope, text: string, folder: string, members: readonly ServerProcess[]): void {
   const command = translate(text.replace(/^bin\/etcd /m, 'exec bin/etcd '), members)
   const server = spawn('bash', ['-euc', command], { cwd: folder, stdio: 'ignore' })

@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import { type Scope, findProgram, freeAfter, makeTempDir } from '@etcd-ts/testkit'
 import { type Finished, HostProgram, environment } from './three-hosts.ts'
 
-/** What `PrivateHost` lacks on this machine, or undefined. */
+/** The prerequisite of `PrivateHost` that this machine lacks, or undefined. */
 export function missingForPrivateHost(): string | undefined {
   const program = ['unshare', 'nsenter', 'ip'].find((name) => findProgram(name) === undefined)
   if (program !== undefined) return program
@@ -61,7 +61,7 @@ export class PrivateHost {
     return new PrivateHost(scope, [...enter, 'env', `--chdir=${directory}`], environment(programs))
   }
 
-  /** Starts a command, which may begin with variables: `NAME=value`. */
+  /** Starts a command, which may be preceded by `NAME=value` assignments. */
   start(...words: readonly string[]): HostProgram {
     const program = new HostProgram(spawn('nsenter', [...this.#enter, ...words], { env: this.#env }))
     freeAfter(this.#scope, () => program.kill())

@@ -47,7 +47,7 @@ void test('a call of etcdctl without TLS loads no cryptography', async (t) => {
   const listLoaded = 'process.on("exit", () => process.stdout.write(process.moduleLoadList.join("\\n")))'
   const etcdctl = join(repositoryRoot, 'bin', 'etcdctl')
   const preload = `data:text/javascript,${encodeURIComponent(listLoaded)}`
-  // Nothing listens there: the call ends at once, with everything loaded that it needs for a connection.
+  // Nothing listens there, so the request fails immediately, after loading everything that a connection needs.
   const args = [`--endpoints=127.0.0.1:${port}`, '--command-timeout=1ns', 'get', 'key']
   const { stdout } = spawnSync(process.execPath, ['--import', preload, etcdctl, ...args], {
     encoding: 'utf8',

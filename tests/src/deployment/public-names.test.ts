@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { repositoryRoot } from '@etcd-ts/testkit'
 
-// What editors show of the client: the declarations that its build leaves.
+// Checks the client's built type declarations, which are what editors show.
 
 const folder = join(repositoryRoot, 'packages', 'client', 'dist')
 

@@ -30,7 +30,7 @@ void test('every command on the page about security prints what the page shows',
 
   await first.run(`cd '${auditFolder}'`)
 
-  // The part about TLS has a member of its own, in an empty folder.
+  // The TLS section starts its own member, in an empty directory.
   const folder = makeTempDir(t, 'security')
   const [clientPort, peerPort] = await reservePorts(t, 2)
   const peerUrl = `http://127.0.0.1:${peerPort}`
@@ -40,7 +40,7 @@ void test('every command on the page about security prints what the page shows',
     ETCD_LISTEN_PEER_URLS: peerUrl,
     ETCD_INITIAL_ADVERTISE_PEER_URLS: peerUrl,
     ETCD_INITIAL_CLUSTER: `default=${peerUrl}`,
-    // It may still be starting when it is asked.
+    // The member may still be starting.
     ETCDCTL_DIAL_TIMEOUT: '30s',
     ETCDCTL_COMMAND_TIMEOUT: '30s',
   }

@@ -1,4 +1,4 @@
-// What a member logs when it cannot start. Etcd exits with 1, too, except that a damaged database makes it panic.
+// What a member logs when it cannot start. etcd also exits with 1, except that it panics on a corrupt database.
 import assert from 'node:assert/strict'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

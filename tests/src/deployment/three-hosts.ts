@@ -38,7 +38,7 @@ export function missingForHosts(): string | undefined {
   }
 }
 
-/** Makes one host for each name. All are removed at the end of `scope`. */
+/** Creates one host per name. All are removed when `scope` ends. */
 export function makeHosts(scope: Scope, names: readonly string[]): Host[] {
   const ip = findProgram('ip') ?? 'ip'
   removeAbandoned(ip)
@@ -112,7 +112,7 @@ export class Host {
     this.#place = place
   }
 
-  /** Starts a command, looked up in `folder` first. It is killed at the end of `scope`. */
+  /** Starts a command, searching `folder` first. It is killed when `scope` ends. */
   start(scope: Scope, folder: string, words: readonly string[]): HostProgram {
     const { ip, namespace } = this.#place
     const child = spawn(ip, ['netns', 'exec', namespace, ...words], {
@@ -172,7 +172,7 @@ export class HostProgram {
   }
 }
 
-/** An environment with nothing but PATH, which begins with `folder` and Node's folder. */
+/** An environment with only PATH, which starts with `folder` and Node's directory. */
 export function environment(folder: string): Record<string, string> {
   return { PATH: [folder, dirname(process.execPath), process.env['PATH'] ?? ''].join(delimiter) }
 }

@@ -32,7 +32,7 @@ const ca = readFileSync(file('localhost.crt'))
 const haproxy = findProgram('haproxy')
 const skipHaproxy = skipWithout(haproxy, 'haproxy') ?? false
 
-/** The tests of a member that serves http and https, with so many TLS processes. */
+/** The tests of a member that serves both http and https, with this many TLS processes. */
 const servesBoth = (processes: number) => (): void => {
   const scope = new ManualScope()
   let port: number

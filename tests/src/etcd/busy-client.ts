@@ -37,6 +37,6 @@ waiting.push(...hopeless.map((etcd) => etcd.get('a', { timeoutMs: Infinity })))
 for (const each of waiting) each.catch(() => undefined)
 await Promise.all([etcd, ...hopeless].map((each) => each.close()))
 assert.equal(task.signal.aborted, true)
-// A socket that was still connecting is gone when a whole turn of the event loop has passed.
+// A socket that was still connecting is released only after a full event-loop iteration.
 for (let i = 0; i < 2; i++) await new Promise(setImmediate)
 process.stdout.write(JSON.stringify(process.getActiveResourcesInfo()))

@@ -55,7 +55,7 @@ onServers('keys and values', ({ connect, storeFor, server }) => {
     assert.equal((await store.delete('a', { ifRevision: second.revision })).deleted, 1)
     const current = await store.get('a')
     await assert.rejects(store.put('a', '3', { ifRevision: second.revision }), { current })
-    // As it comes from JavaScript: a revision that got lost must not turn into no condition.
+    // Untyped JavaScript can pass undefined. A missing revision must not become an unconditional write.
     await assert.rejects(store.put('a', '3', { ifRevision: undefined as never }), TypeError)
     assert.equal(await store.exists('a'), false)
   })
@@ -146,7 +146,7 @@ onServers('keys and values', ({ connect, storeFor, server }) => {
     const value = Uint8Array.from({ length: 256 }, (_, i) => i)
     await store.put(key, value)
     const [entry] = await store.list(prefix(Uint8Array.of(0xff))).all()
-    // What cannot be text is kept in it all the same.
+    // Bytes that are not valid text are preserved.
     assert.deepEqual((await store.get(entry!.key)).value, entry!.value)
     await store.put('copy', entry!.value)
     const raw = connect(t).at(`/${t.name}/`, bytes)

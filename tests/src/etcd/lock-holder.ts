@@ -1,6 +1,6 @@
 /**
- * A process that takes a lock and looks at its signal all the time: `node lock-holder.js ENDPOINT NAME TTL`. It prints `locked`, and
- * in the end the newest moment at which the lock was still its own, on the machine's monotonic clock.
+ * `node lock-holder.js ENDPOINT NAME TTL` acquires a lock and continuously polls its signal. It prints `locked`, and
+ * finally the last time at which it still held the lock, on the machine's monotonic clock.
  */
 import { Etcd } from '@etcd-ts/client'
 

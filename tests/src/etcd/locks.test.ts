@@ -71,7 +71,7 @@ onServers('locks and elections', ({ connect, storeFor, server }) => {
     const lock = await store.lock('a')
     await store.put('b', '1', { holding: lock })
     await store.update('b', (value) => `${value}2`, { holding: lock })
-    // Somebody else ends the lease.
+    // Another client deletes the lock's key.
     await store.deleteAll(prefix('a/'))
     await assert.rejects(store.put('b', '3', { holding: lock }), { reason: 'lost', outcome: 'failed' })
     await assert.rejects(store.delete('b', { holding: lock, ifRevision: 1 }), { reason: 'conflict' })

@@ -88,7 +88,7 @@ onServers('recipes', ({ connect, storeFor }) => {
     const reader = topic.read({ consumer: 'mailer', from: 1 })
     heard.push((await reader.next()).value!.value)
     for (const text of ['one', 'two', 'three']) await topic.publish(text)
-    // It has not asked for the next one, and dies.
+    // The reader dies before requesting the next item.
     await reader.return()
     for await (const { value } of topic.read({ consumer: 'mailer', from: 1 })) {
       heard.push(value)

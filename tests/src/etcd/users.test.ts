@@ -9,7 +9,7 @@ onServers('users and roles', (setup) => {
       return setup.connect(t, { credentials: { name, password } })
     }
     const root = connect('root', 'secret')
-    // Whoever has a password needs none while authentication is off.
+    // A client with credentials also works while authentication is disabled.
     await root.users.add('root', 'secret')
     await root.roles.add('root')
     await root.users.grant('root', 'root')

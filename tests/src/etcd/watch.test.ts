@@ -8,7 +8,7 @@ import { onServers } from './on-servers.ts'
 /** Compactions, each while a watch is cut off. */
 const COMPACTIONS = inCi ? 40 : 8
 
-/** What a watch tells up to a revision, a line for each. */
+/** A watch's events up to a revision, one line each. */
 async function told(watch: Watch<string>, last: number): Promise<string[]> {
   const lines: string[] = []
   for await (const { revision, events, gap } of watch) {
@@ -19,7 +19,10 @@ async function told(watch: Watch<string>, last: number): Promise<string[]> {
   throw new Error(`the watch ended before revision ${last}`)
 }
 
-/** Changes of each kind. @returns the first and the last revision, and what a watch has to tell */
+/**
+ * Makes one change of each kind.
+ * @returns the first and last revision, and the expected events
+ */
 async function change(store: Store): Promise<{ first: number; last: number; lines: string[] }> {
   const { revision: first } = await store.put('a', '1')
   const { revision: second } = await store.txn({

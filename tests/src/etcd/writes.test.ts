@@ -5,7 +5,10 @@ import { cutEverywhere } from './cuts.ts'
 import { onServers } from './on-servers.ts'
 
 onServers('writes over connections that are cut', ({ storeFor, server }) => {
-  /** Puts a key for each place. @returns what its client was told, and how often the key was put */
+  /**
+   * Puts one key per cut position.
+   * @returns the outcome that the client saw, and how often the key was written
+   */
   const putEverywhere = async (
     t: Parameters<typeof storeFor>[0],
     options: PutOptions,

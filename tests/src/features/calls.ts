@@ -1,4 +1,4 @@
-// What each gRPC method must do for a caller with all permissions, whatever features are on.
+// The expected behaviour of each gRPC method for a fully authorized caller, under any combination of features.
 import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
 import {
@@ -17,7 +17,7 @@ import type { World } from './world.ts'
 /** A request, and what has to become of it. */
 export interface Plan<Request = object, Response = never> {
   readonly request: Request
-  /** Of a stream that does not end: the number of responses to wait for. */
+  /** For an endless stream: the number of responses to wait for. */
   readonly count?: number
   /** Default: the call succeeds. */
   readonly error?: RegExp
@@ -35,7 +35,10 @@ export interface Traits {
 
 export interface CallRow extends Traits {
   readonly method: ServiceMethod
-  /** Prepares the cluster. @param key no key begins with it */
+  /**
+   * Prepares the cluster.
+   * @param key an unused key prefix
+   */
   plan(world: World, key: Buffer): Plan | Promise<Plan>
 }
 
@@ -73,7 +76,10 @@ async function valueAt({ admin }: World, key: Uint8Array): Promise<string | unde
   return text((await admin.call(KV.Range, { key })).kvs[0]?.value)
 }
 
-/** Writes `count` keys that begin with `key`. @returns them in order */
+/**
+ * Writes `count` keys with the prefix `key`.
+ * @returns the keys, in order
+ */
 async function putKeys({ admin }: World, key: Buffer, count: number, bytes = value): Promise<string[]> {
   const keys = Array.from({ length: count }, (_, i) => `${key.toString()}${100 + i}`)
   const success = keys.map((each) => ({
@@ -91,7 +97,7 @@ async function campaign(world: World, name: Buffer): Promise<v3electionpb.Leader
   return (await world.admin.call(Election.Campaign, { name, value, lease: await grant(world) })).leader!
 }
 
-/** A peer URL at which nobody listens. */
+/** A peer URL with no listener. */
 async function newPeerUrls({ parts }: World): Promise<string[]> {
   return [`http://127.0.0.1:${await reservePort(parts.scope)}`]
 }
@@ -191,7 +197,7 @@ export const callRows: readonly CallRow[] = [
     check: async ({ succeeded }) =>
       assert.deepEqual([succeeded, await valueAt(world, key)], [false, 'value']),
   })),
-  // A response that is sent in pieces.
+  // A response that is sent in chunks.
   row(KV.Txn, CHANGE, async (world, key) => {
     const large = Buffer.alloc(LARGE_VALUE_BYTES, 'v')
     await putKeys(world, key, 4, large)

@@ -3,10 +3,10 @@
 export const factors = {
   audit: ['on', 'off'],
   auth: ['off', 'simple', 'jwt'],
-  /** Where TLS ends. */
+  /** Where TLS is terminated. */
   tls: ['off', 'member', 'processes'],
   proxy: ['off', 'gateway', 'grpc-proxy'],
-  /** Of the member that is called. */
+  /** The role of the member that receives the requests. */
   role: ['leader', 'follower', 'learner'],
   /** JSON includes WebSockets, for streams. */
   wire: ['gRPC', 'JSON'],

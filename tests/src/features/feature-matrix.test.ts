@@ -51,7 +51,7 @@ void test('every two values of different features meet in a case', () => {
   }
 })
 
-/** With `ETCD_TS_SCALE` above 1, each case makes its calls by both gRPC and JSON. */
+/** With `ETCD_TS_SCALE` above 1, each case runs over both gRPC and JSON. */
 const wiresPerCase = count({ ci: 1, local: 1 })
 
 for (const [tokens, all] of Object.entries(inCi ? cases : { simple: cases.simple.slice(0, 3) })) {
@@ -98,7 +98,7 @@ async function checkCase(scope: Scope, members: TwoMembers, features: Features):
   }
 }
 
-/** Whoever lacks a permission is rejected, changes nothing, and is in the audit file. */
+/** A request without permission is rejected, changes nothing, and appears in the audit log. */
 async function checkRejections(world: World, wiresOf: (method: ServiceMethod) => Wire[]): Promise<void> {
   const { features, target } = world.parts
   const tokens = await signInCallers(world.admin)
@@ -111,7 +111,7 @@ async function checkRejections(world: World, wiresOf: (method: ServiceMethod) =>
   for (const [i, row] of permissionRows.entries()) {
     const { method, may } = row
     if (!target.isVoter && !isServedByLearners(row)) continue
-    // auth-matrix.test.ts has all callers. Here it is the anonymous one, and the others in turn.
+    // auth-matrix.test.ts covers all callers. This uses the anonymous one, and rotates through the others.
     const others = callers.filter((caller) => caller !== 'nobody' && !may.includes(caller))
     if (others.length === 0) continue
     const rejected = ['nobody', others[i % others.length]!] as const

@@ -1,4 +1,4 @@
-// What each HTTP route must respond to a client without a user, whatever features are on.
+// The expected response of each HTTP route to an anonymous client, under any combination of features.
 
 export interface RouteRow {
   /** Its path in the member's table. */

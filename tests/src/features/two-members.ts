@@ -77,7 +77,7 @@ export class TwoMembers {
     return new TwoMembers(cluster, on, off, auditPath)
   }
 
-  /** Gives the member with these features its role, and turns authentication on or off. */
+  /** Gives the target member its role, and enables or disables authentication. */
   async arrange({ audit, auth, role }: Features): Promise<Listening & { readonly other: ClusterMember }> {
     const { cluster } = this
     const [first, second] = cluster.members as [ClusterMember, ClusterMember]

@@ -52,7 +52,9 @@ export class World {
     return this.#members.newName()
   }
 
-  /** Renews the token of `root`, which a change of users or roles may have ended, and lets the target catch up. */
+  /**
+   * Renews root's token, which a change to users or roles may have invalidated, and waits for the target to catch up.
+   */
   async refresh(): Promise<void> {
     const { target, other, cluster } = this.parts
     if (this.hasAuth) target.grpc.token = other.grpc.token = await signIn(this.admin, 'root')

@@ -12,7 +12,7 @@ const TTL_SECONDS = 6n
 interface Kept {
   readonly lease: KeptLease
   readonly key: Buffer
-  /** The time of the last renewal, and the member that answered it. */
+  /** The time of the last renewal, and the member that served it. */
   renewedMs: number
   memberId: bigint
 }

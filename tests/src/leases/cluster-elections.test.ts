@@ -1,5 +1,5 @@
-// Candidates campaign through all members while one is killed. Whoever is told to have won has led, and
-// observers see the leaders in order, and no others.
+// Candidates campaign through all members while one member is killed. Every reported winner really led, and observers
+// see exactly those leaders, in order.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { v3electionpb } from '@etcd-ts/api'
@@ -29,7 +29,7 @@ const CANDIDATES = 4
 const TTL = 2
 const NAME = 'election'
 const CAMPAIGN_TIMEOUT_MS = 120_000
-/** One winner in this many does not resign, so the next one has to wait until its lease ends. */
+/** One winner in this many does not resign, so its successor must wait for the lease to expire. */
 const WINS_PER_DEATH = 25
 const PAUSE_AFTER_FAILURE_MS = 30
 const { Campaign, Observe, Proclaim, Resign } = v3electionpb.ElectionService
@@ -58,7 +58,10 @@ class Clients {
   }
 }
 
-/** @returns no leader when the candidate's lease has ended. @throws any other error */
+/**
+ * @returns no leader if the candidate's lease has expired
+ * @throws any other error
+ */
 function withoutLease(error: unknown): { readonly leader: undefined } {
   if (error instanceof GrpcError && error.text === 'etcdserver: requested lease not found')
     return { leader: undefined }
@@ -82,14 +85,14 @@ async function campaign(
       const lease = await clients.pick(random).grant({ ttl: TTL })
       keeper.keep(lease)
       const request = { name: toBytes(NAME), lease: lease.leaseId, value: toBytes('first') }
-      // A candidate whose member fails goes on waiting through another one, and keeps its place.
+      // A candidate whose member fails continues through another, and keeps its position in the queue.
       const { leader } = await eventually('to win', CAMPAIGN_TIMEOUT_MS, () => {
         return clients
           .pick(random)
           .grpc.call(Campaign, request, { timeoutMs: CAMPAIGN_TIMEOUT_MS })
           .catch(withoutLease)
       })
-      // On a busy machine, its lease may end before its turn comes.
+      // On a busy machine, its lease may expire while it is still queued.
       if (leader === undefined) continue
       const wins = won(Number(leader.rev))
       await clients.pick(random).grpc.call(Proclaim, { leader, value: toBytes('second') })
@@ -103,7 +106,7 @@ async function campaign(
   }
 }
 
-/** A leader that an observer was told about. */
+/** A leader that an observer has seen. */
 interface Told {
   readonly key: string
   readonly createRevision: number

@@ -1,5 +1,5 @@
-// Leases expire when nobody has renewed them for their time to live: not earlier, not much later, and with
-// all their keys at once, even while the members' wall clocks jump.
+// A lease expires after its TTL without renewal: never early, not much late, and atomically with all its keys, even
+// while the members' wall clocks jump.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'

@@ -1,5 +1,5 @@
-// Renewals that race with a revocation or with the expiry. A client that is told that its lease was renewed
-// still has it, and its keys.
+// Renewals that race with a revocation or with expiry. If a renewal is acknowledged, the lease and its keys still
+// exist.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { LeaseClient, count, eventually, firstSeed, freeAfter, skipLong } from '@etcd-ts/testkit'
@@ -39,7 +39,8 @@ void test(
     })
     const renewedBeforeRevokes = renewed
 
-    // A renewal that arrives before the grant is refused. After the answer to the grant, every member renews the lease.
+    // A renewal that arrives before the grant is rejected. Once the grant is acknowledged, every member renews the
+    // lease.
     const unrecorded = cluster.members.map(({ endpoint }) => new LeaseClient(endpoint))
     freeAfter(t, () => {
       for (const client of unrecorded) client.close()
@@ -71,7 +72,7 @@ void test(
   },
 )
 
-/** Renews a lease until somebody answers: 0 if there is no such lease. */
+/** Retries a renewal until there is a response. Returns 0 if the lease does not exist. */
 function answerTo(client: LeaseClient, leaseId: bigint): Promise<number> {
   return eventually('an answer to a renewal', SOON_MS, () => client.renew(leaseId))
 }

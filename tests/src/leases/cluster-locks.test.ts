@@ -38,9 +38,9 @@ const waits = count({ ci: 20, local: 8 })
 const pauses = count({ ci: 4, local: 3 })
 const GROUPS = 15
 const SHORT_TTL = 2
-/** Of clients that have to get into the queue first, which takes a while on a busy machine. */
+/** The TTL for clients that must first join the queue, which takes a while on a busy machine. */
 const WAITING_TTL = 5
-/** Of leases that a program of its own keeps alive. */
+/** The TTL of leases that a separate process keeps alive. */
 const KEPT_TTL = 10
 const LONG_TTL = 60
 const PAUSE_MS = 4_000
@@ -98,7 +98,7 @@ void describe('locks', { concurrency: true }, () => {
   }
 
   async function kv<Call extends KvCall>(call: Call): Promise<Extract<KvResult, { kind: Call['kind'] }>> {
-    // A member without a leader refuses a read for a while, which can then be repeated.
+    // A member without a leader temporarily rejects reads, so retry.
     const answer = await eventually('an answer', SOON_MS, async () => {
       const { answer: given } = await random.pick(clients).call(call)
       return given.kind === 'error' && call.kind === 'range' ? undefined : given
@@ -186,7 +186,7 @@ void describe('locks', { concurrency: true }, () => {
   void test(`${pauses} holders of locks are paused for longer than their lease`, async (t) => {
     const made = { guarded: 0, unguarded: 0 }
     const counted = { guarded: 0, unguarded: 0 }
-    /** On a busy machine a client may lose its lease while it waits; it then begins again. */
+    /** On a busy machine a client may lose its lease while waiting, and then starts over. */
     const acquire = (name: string): Promise<{ held: KeyValue; keeper: LeaseKeeper }> => {
       return eventually(`the lock ${name}`, LOCK_TIMEOUT_MS, async () => {
         const leaseId = await lease(SHORT_TTL)

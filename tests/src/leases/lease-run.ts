@@ -27,7 +27,7 @@ export interface GrantedLease {
   readonly keys: readonly string[]
 }
 
-/** How late a lease may expire on a busy machine. Simulations look at the exact time. */
+/** How late a lease may expire on a busy machine. The simulations check the exact time. */
 export const LATE_MS_MAX = 15_000
 const CALLS_AT_A_TIME = 100
 const NOT_FOUND = 5
@@ -56,7 +56,7 @@ export class LeaseRun {
     this.keeper = LeaseKeeper.start(scope, { clients: this.clients })
   }
 
-  /** Begins to watch the store of every member. */
+  /** Starts watching every member's store. */
   static async start(scope: Scope, cluster: ClusterProcess, seed = 1): Promise<LeaseRun> {
     const run = new LeaseRun(scope, cluster, seed)
     for (const { name, endpoint } of cluster.members) {
@@ -68,8 +68,8 @@ export class LeaseRun {
   }
 
   /**
-   * Grants leases and puts keys with each, through random members. Calls without an answer are repeated.
-   * @param granted is called for each lease at once, before its keys exist
+   * Grants leases and attaches keys to them, through random members. Requests without a response are retried.
+   * @param granted called right after each grant, before the lease's keys exist
    */
   async grant(
     count: number,
@@ -92,7 +92,7 @@ export class LeaseRun {
     return leases
   }
 
-  /** Puts a key with a lease, through a random member. If the lease has ended, nothing happens. */
+  /** Puts a key with a lease, through a random member. Does nothing if the lease has expired. */
   async put(key: string, lease: bigint, clients: readonly LeaseClient[] = this.clients): Promise<void> {
     await eventually(`${key} to be put`, SOON_MS, async () => {
       try {
@@ -122,7 +122,7 @@ export class LeaseRun {
     assert.ok(lost.length * 4 < leases.length, `${lost.length} leases of ${leases.length} are lost`)
   }
 
-  /** Revokes a lease, through the first member that answers. */
+  /** Revokes a lease through the first member that responds. */
   async revoke(leaseId: bigint, options?: CallOptions): Promise<void> {
     await eventually('a revoke', SOON_MS, async () => {
       const wasThere = await this.random.pick(this.clients).revoke(leaseId, options)
@@ -130,7 +130,7 @@ export class LeaseRun {
     })
   }
 
-  /** Waits until all keys of the leases are gone. */
+  /** Waits until all keys of the leases have been deleted. */
   async gone(leases: readonly GrantedLease[], timeoutMs: number): Promise<void> {
     const keys = leases.flatMap((lease) => lease.keys)
     const [watch] = this.#watches()
@@ -145,8 +145,8 @@ export class LeaseRun {
   }
 
   /**
-   * Checks everything that was recorded. All members must be up, and nobody may be calling them any more. They must have
-   * reported the same events, and hold the same store and the same leases.
+   * Checks the recorded history. All members must be up, and all clients stopped. The members must have reported the
+   * same events, and hold the same keys and leases.
    */
   async check(
     options: { readonly leaderChangesMs?: readonly number[]; readonly lateMsMax?: number } = {},

@@ -1,4 +1,4 @@
-// The Lock and Election services: answers, errors and the order of the queue, compared with real etcd.
+// The Lock and Election services: responses, errors and queue order, compared with etcd.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { etcdserverpb, v3electionpb, v3lockpb } from '@etcd-ts/api'
@@ -23,7 +23,7 @@ const GRANTED = [77n, -78n, 79n]
 const PATIENCE_MS = 400
 const SOON_MS = 120_000
 
-/** Calls one member, and records the answers. */
+/** Sends requests to one member, and records the responses. */
 class Session {
   readonly client: GrpcClient
   readonly told: string[] = []
@@ -66,7 +66,7 @@ class Session {
 
 function failure(error: unknown): string {
   assert(error instanceof GrpcError)
-  // Client and server give up at the same moment, each with its own words.
+  // The client and the server time out simultaneously, with different messages.
   if (/deadline exceeded/i.test(error.text)) return 'out of time'
   return `${error.code} ${error.text.toLowerCase()}`
 }

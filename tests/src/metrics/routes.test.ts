@@ -11,7 +11,7 @@ import { GrpcClient, ServerProcess, freeAfter, ourServer, reservePort } from '@e
 import { startProxy } from '../common/proxies.ts'
 import { Scrape } from './scrape.ts'
 
-/** Fetches metrics, and checks that they have the encoding that was asked for. */
+/** Fetches the metrics, and checks that they have the requested encoding. */
 async function scrape(url: string, encoding: 'gzip' | undefined): Promise<Scrape> {
   const request = get(url, { agent: false, headers: encoding && { 'accept-encoding': encoding } })
   const [response] = (await once(request, 'response')) as [IncomingMessage]

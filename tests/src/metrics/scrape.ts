@@ -11,7 +11,7 @@ export class Scrape {
   /** By `name{label="value",…}`, with the labels in alphabetical order, or by the name alone. */
   readonly values = new Map<string, number>()
 
-  /** @throws AssertionError for a line that Prometheus would reject, and for a series that is there twice */
+  /** @throws AssertionError for a line that Prometheus would reject, or a duplicate series */
   constructor(text: string) {
     for (const line of text.split('\n')) {
       const [, family, type] = /^# TYPE (\w+) (\w+)$/.exec(line) ?? []

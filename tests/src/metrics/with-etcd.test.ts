@@ -4,7 +4,7 @@ import { test } from 'node:test'
 import { findEtcd37, ourServer, skipWithout } from '@etcd-ts/testkit'
 import { type Interval, type Observations, runWorkload } from './workload.ts'
 
-/** What etcd exports and we do not; docs/reference/differences.md says why. */
+/** Metrics that only etcd exports. docs/reference/differences.md says why. */
 const ONLY_ETCD = anyOf(
   /^go_/,
   /^etcd_debugging_disk_backend_commit_(rebalance|spill|write)_/,
@@ -14,7 +14,7 @@ const ONLY_ETCD = anyOf(
   /^etcd_network_server_stream_failures_total/,
 )
 
-/** What we export and etcd 3.7 does not. */
+/** Metrics that we export and etcd 3.7 does not. */
 const ONLY_OURS = anyOf(
   /^nodejs_|^process_(cpu_(user|system)_seconds_total|heap_bytes)$/,
   /^etcd_ts_/,
@@ -48,13 +48,13 @@ const INEXACT = anyOf(
   /^etcd_(network_peer|disk_wal|disk_backend_commit|mvcc_db|snap|debugging_snap)_/,
   /^etcd_server_(slow_apply|heartbeat_send_failures|slow_read_indexes|proposals_(applied|committed))_total/,
   /^etcd_debugging_mvcc_db_compaction_(last|pause)/,
-  // A member's start may not be over when the requests begin.
+  // A member may still be starting when the first requests arrive.
   /="Cluster(VersionSet|MemberAttrSet)"/,
   // They have random ids in them, or describe the program.
   /^etcd_(network_(\w+_peers|snapshot|client_grpc_sent)|cluster_version|server_(id|version|go_version))/,
 )
 
-/** What the standard alerts and dashboard of etcd (its monitoring mixin) query. */
+/** The metrics that etcd's monitoring mixin (its standard alerts and dashboard) queries. */
 const MIXIN = [
   'etcd_disk_backend_commit_duration_seconds',
   'etcd_disk_wal_fsync_duration_seconds',

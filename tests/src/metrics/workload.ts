@@ -34,9 +34,9 @@ export interface Interval {
 }
 
 export interface Observations {
-  /** Of the member that got the requests. */
+  /** The metrics of the member that received the requests. */
   readonly called: Interval
-  /** Of the one that only applied them. */
+  /** The metrics of the member that only applied them. */
   readonly other: Interval
   /** All readings of each member, in their order. */
   readonly scrapes: readonly (readonly Scrape[])[]
@@ -325,7 +325,7 @@ async function loseQuorum(first: ClusterMember, second: ClusterMember, monitor: 
   const failures = 'etcd_network_peer_sent_failures_total'
   await monitor.until(first, failures, { passes: (sum) => sum > alone.sum(failures) })
 
-  // Reads that wait while a leader is elected. etcd fails them; we ask the new leader.
+  // Reads that wait during an election. etcd fails them; we retry with the new leader.
   const reads: Promise<unknown>[] = []
   const provoke = (): Promise<unknown> => {
     reads.push(first.grpc.call(KVService.Range, { key }).catch(() => undefined))

@@ -1,7 +1,7 @@
 import { type Socket, createServer } from 'node:net'
 import { type Scope, freeAfter } from '@etcd-ts/testkit'
 
-/** An impostor's answer to the first request on a connection; it sends nothing after that. */
+/** A fake peer's response to the first request of a connection. It sends nothing afterwards. */
 export interface Impostor {
   readonly name: string
   /** @param request the head of the first request, as text */
@@ -35,7 +35,10 @@ export class ImpostorServer {
     return impostorServer
   }
 
-  /** Waits until so many connections have been opened in all. @throws after `timeoutMs` */
+  /**
+   * Waits until this many connections have been opened in total.
+   * @throws after `timeoutMs`
+   */
   dialed(connections: number, timeoutMs = 20_000): Promise<void> {
     if (this.#connections >= connections) return Promise.resolve()
     return new Promise((resolve, reject) => {
@@ -58,14 +61,14 @@ export class ImpostorServer {
   }
 }
 
-/** An HTTP/1.1 answer with a body of known length. */
+/** An HTTP/1.1 response with a Content-Length. */
 export function httpAnswer(status: string, headers: Readonly<Record<string, string>>, body: string): string {
   const all = { 'Content-Length': String(Buffer.byteLength(body)), ...headers }
   const lines = Object.entries(all).map(([name, value]) => `${name}: ${value}\r\n`)
   return `HTTP/1.1 ${status}\r\n${lines.join('')}\r\n${body}`
 }
 
-/** The start of an endless answer to the GET of a stream. */
+/** The head of the endless response to a stream's GET. */
 export function streamHead(headers: Readonly<Record<string, string>>): string {
   const lines = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`)
   return `HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n${lines.join('')}\r\n`

@@ -1,4 +1,4 @@
-// Authentication in clusters of members of this project and of real etcd: whoever is asked, all decide alike.
+// Authentication in mixed clusters: etcd-ts and etcd members must make the same decisions.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
@@ -18,7 +18,7 @@ import { openFlags, ours, real, skipWithoutReal } from '../common/mixed-programs
 const { AuthService, KVService } = etcdserverpb
 
 const built = builtServer()
-/** Turns authentication on. The team may do things, and alice is in it; bob is not. */
+/** Enables authentication. alice has the role `team` and its permissions; bob does not. */
 async function protect(grpc: GrpcClient): Promise<void> {
   await addRole(grpc, 'team', [
     ['READWRITE', 'team/', 'team0'],
@@ -60,7 +60,7 @@ for (const { title, theirs, skip } of [
         await member.start()
         await signInAtAll(members)
         await assertAlike(cluster)
-        // Users and rights that one program has made are those of the other.
+        // Users and permissions that one implementation creates are valid on the other.
         const name = `user ${i}`
         await addUser(member.grpc, name, 'team')
         await assertAlike(cluster, name)
@@ -94,7 +94,7 @@ void test(
   },
 )
 
-/** Asserts that all members answer a user of `team`, and others, in the same way. */
+/** Asserts that all members respond identically, both to a user with the role `team` and to others. */
 async function assertAlike(cluster: ClusterProcess, user = 'alice'): Promise<void> {
   await cluster.settled()
   const [issuer] = cluster.members as [ClusterMember]

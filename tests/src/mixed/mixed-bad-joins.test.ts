@@ -1,4 +1,4 @@
-// Members of another cluster, and servers that are no members at all. The cluster goes on.
+// Joins by members of another cluster, and by servers that are no members at all. The cluster must stay available.
 import assert from 'node:assert/strict'
 import { connect } from 'node:net'
 import { describe, test } from 'node:test'

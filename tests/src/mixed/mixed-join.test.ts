@@ -140,7 +140,7 @@ async function assertKnowsLease(member: ClusterMember, leaseId: bigint): Promise
   }
 }
 
-/** Waits for the log, which may arrive after what it tells of. */
+/** Polls the log, because a line may arrive after the event that it reports. */
 async function moreSnapshotsSent(cluster: ClusterProcess, before: number): Promise<void> {
   await eventually('a member to send a snapshot', 120_000, () =>
     Promise.resolve(snapshotsSent(cluster) > before || undefined),

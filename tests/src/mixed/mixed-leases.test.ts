@@ -10,7 +10,7 @@ const leases = count({ ci: 60, local: 60 })
 const KEYS = 4
 const NO_LEASE = 4711n
 const GONE_WITHIN_MS = 120_000
-/** Within this time after the grant, members are asked how long a lease still lives. */
+/** The members are queried for a lease's remaining TTL within this time of the grant. */
 const TOLD_WITHIN_S = 30
 
 void test(

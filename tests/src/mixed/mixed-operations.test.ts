@@ -56,7 +56,7 @@ void test(
     for (const at of revisions) hashes.push(await cluster.assertEqualHashes(at))
     await assertEqualPairs(cluster)
 
-    // First each call alone, then all at once.
+    // First sequentially, then concurrently.
     for (const member of cluster.members) await member.server.restart()
     await cluster.kill()
     await cluster.start()
@@ -68,7 +68,7 @@ void test(
   },
 )
 
-/** Clients of all members. Each makes one random call after the other. */
+/** Clients of all members, each sending random requests sequentially. */
 class Workload {
   answered = 0
   refused = 0
@@ -118,8 +118,8 @@ class Workload {
 }
 
 /**
- * The call without revisions in the ranges of its txns. If a txn writes, and reads a revision that cannot be read, etcd before
- * 3.6 refuses it on the member that was asked, and all other members carry it out.
+ * Removes the revisions from the ranges in a request's txns. If a writing txn reads an unavailable revision, etcd
+ * before 3.6 rejects it on the member that received it, while all other members apply it.
  */
 function withoutRevisionsInTxns(call: KvCall): KvCall {
   return call.kind === 'txn' ? txnWithoutRevisions(call) : call

@@ -32,7 +32,7 @@ function clientsOf(t: TestContext, cluster: ClusterProcess): V2Client[] {
   return cluster.members.map((member) => new V2Client(t, member.server.clientUrl))
 }
 
-/** Makes random requests, one after the other, through the members in turn. */
+/** Sends random requests sequentially, round-robin across the members. */
 async function write(clients: readonly V2Client[], seed: number, count: number): Promise<void> {
   const generator = new V2Generator(new SeededRandom(seed))
   for (let i = 0; i < count; i++) {
@@ -42,7 +42,7 @@ async function write(clients: readonly V2Client[], seed: number, count: number):
   }
 }
 
-/** Masks remaining times, which depend on the moment of the request. */
+/** Masks the remaining TTLs, which depend on the time of the request. */
 function withoutTtl(body: string): string {
   return body.replace(/"ttl":\d+/g, '"ttl":0')
 }

@@ -1,4 +1,4 @@
-// What the built programs print when they cannot run, and when they crash.
+// The messages of the built programs when they cannot run, and when they crash.
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { cpSync, readFileSync, writeFileSync } from 'node:fs'

@@ -1,4 +1,4 @@
-/** The package as people get it: packed, installed in an empty folder, and used from there. */
+/** The package as users get it: packed, installed in an empty directory, and used from there. */
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import {
@@ -28,7 +28,7 @@ const withoutPages = existsSync(consoleFolder) ? false : 'built without the cons
 const scope = new ManualScope()
 after(() => scope.end())
 const packed = makeTempDir(scope)
-/** Where a user's program lives; people have blanks in their folders' names. */
+/** The user's project. The space is deliberate, because real paths contain them. */
 const project = join(packed, 'my project')
 
 interface PackReport {
@@ -333,7 +333,7 @@ void test('a program with the client bundles into one file', { skip: skipLong },
 })
 
 const tsc = join(repositoryRoot, 'node_modules', 'typescript', 'bin', 'tsc')
-/** The release that `tsc --init` made projects with CommonJS for, whose resolution does not read `exports`. */
+/** The release whose `tsc --init` creates CommonJS projects, with a module resolution that ignores `exports`. */
 const tsc5 = join(runners, 'typescript', 'bin', 'tsc')
 const skipTsc5 = skipWithout(existsSync(tsc5), 'TypeScript 5 (.ci/run installs it)') ?? false
 

@@ -1,4 +1,4 @@
-// What a member knows, as lines that can be compared, and read by people.
+// A member's state as comparable, human-readable lines.
 import { authpb, etcdserverpb, mvccpb } from '@etcd-ts/api'
 import { Client, historyOf } from '@etcd-ts/client'
 import { type Scope, type ServerProcess, freeAfter } from '@etcd-ts/testkit'
@@ -16,14 +16,14 @@ export interface Facts {
   readonly leases: readonly string[]
   readonly users: readonly string[]
   readonly roles: readonly string[]
-  /** What calls without a user, and of a user with few rights, are answered. */
+  /** The responses to an anonymous caller, and to a user with few permissions. */
   readonly rights: readonly string[]
   readonly alarms: readonly string[]
 }
 
 const ALL_KEYS = { key: Buffer.of(0), rangeEnd: Buffer.of(0) }
 
-/** Asks a member with authentication for everything that survives a restart. */
+/** Reads all persistent state from a member that has authentication enabled. */
 export async function factsOf(scope: Scope, { endpoint }: ServerProcess): Promise<Facts> {
   const clientOf = async (credentials?: typeof root): Promise<Client> => {
     const client = await Client.connect({ endpoints: [endpoint], credentials })
@@ -70,7 +70,7 @@ async function usersOf({ auth }: Client): Promise<string[]> {
   return Promise.all(users.map(async (name) => `${name}: ${(await auth.userGet({ name })).roles.join(' ')}`))
 }
 
-/** The roles but `root`, whose rights only newer releases name. */
+/** All roles except `root`, whose permissions only newer releases list. */
 async function rolesOf({ auth }: Client): Promise<string[]> {
   const { roles } = await auth.roleList()
   return Promise.all(
@@ -107,7 +107,7 @@ function textOf(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString()
 }
 
-/** All keys of API 2, as JSON. */
+/** All v2 keys, as JSON. */
 export async function v2KeysOf({ clientUrl }: ServerProcess): Promise<unknown> {
   const response = await fetch(`${clientUrl}/v2/keys/?recursive=true&sorted=true`)
   return response.json()

@@ -18,7 +18,7 @@ import {
 import { runWell } from '../ctl/run-tool.ts'
 import { ada, factsOf, root, v2KeysOf } from './facts.ts'
 
-/** Releases up to 3.5 have API 2. */
+/** Releases up to 3.5 have the v2 API. */
 const LAST_MINOR_WITH_V2 = 5
 /** A day: the lease is still there when a test starts the member. */
 const LEASE_TTL = 86_400n

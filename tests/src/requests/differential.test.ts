@@ -63,7 +63,7 @@ async function startSide(
   return { server, kv, maintenance }
 }
 
-/** The model's answer, or the transport's refusal of an answer that is too large to receive. */
+/** The model's response, or the transport's error if that response is too large to receive. */
 function expectedAnswer(model: KvModel, call: KvCall): KvAnswer {
   const size = encodeCall(call).length
   if (size <= RECEIVED_BYTES_MAX) return model.call(call)
@@ -94,8 +94,8 @@ async function checkHashes(
 }
 
 /**
- * Makes one random sequence of calls on the model and on all servers. Each answer must be that of the model, and the servers'
- * answers must be equal to the byte.
+ * Runs one random request sequence on the model and on all servers. Each response must match the model's, and the
+ * servers' responses must be byte-identical.
  */
 async function compareSequence(
   options: { seed: number; length: number; restarts: boolean; unknownSorts: boolean },
@@ -138,7 +138,7 @@ async function compareSequence(
       }
     }
   }
-  // A physical compaction answers when all earlier ones are complete. Only then are the hashes equal.
+  // A physical compaction returns once all earlier ones have finished. Only then are the hashes equal.
   await compareOne({ kind: 'put', key: 'last', value: '' }, 'at the end')
   await compareOne({ kind: 'compact', revision: BigInt(model.revision - 1), physical: true }, 'at the end')
   const askable = [model.revision, model.revision - 1].filter((revision) => !compactions.has(revision))
@@ -146,7 +146,7 @@ async function compareSequence(
   await compareOne({ kind: 'range', key: '\0', rangeEnd: '\0' }, 'at the end')
 }
 
-/** Answers with the same content must be the same bytes, unless they differ where etcd leaves a choice. */
+/** Responses with equal content must be byte-identical, except where etcd leaves the result unspecified. */
 function sameOnTheWire(one: KvExchange, other: KvExchange): boolean {
   return one.raw === other.raw || show(one.answer) !== show(other.answer)
 }

@@ -1,4 +1,4 @@
-// Random and damaged requests.
+// Random and corrupted requests.
 import type { AnyCodec, Field } from '@etcd-ts/api'
 import type { SeededRandom } from '@etcd-ts/testkit'
 
@@ -46,7 +46,7 @@ function randomValue(random: SeededRandom, field: Field, depth: number): unknown
     case 'bool':
       return random.chance(0.5)
     case 'string':
-      // No URL and no name with which these requests could add members or turn on authentication.
+      // Excludes URLs and names with which a request could add a member or enable authentication.
       return random.pick(['', 'a', 'name', 'ключ', '../..', '\u0000', 'x'.repeat(300)])
     case 'bytes':
       return random.chance(0.7)
@@ -59,7 +59,7 @@ function randomValue(random: SeededRandom, field: Field, depth: number): unknown
   }
 }
 
-/** Damages bytes like a broken client. */
+/** Corrupts bytes as a buggy client might. */
 export function mutateBytes(random: SeededRandom, bytes: Uint8Array): Uint8Array {
   let mutated = Buffer.from(bytes)
   for (let count = random.between(1, 4); count > 0; count--) {
@@ -161,7 +161,7 @@ const TOKENS = [
   '/* */',
 ]
 
-/** Damages a JSON text: values replaced by others, pieces lost or doubled, characters changed. */
+/** Corrupts JSON by replacing values, dropping or duplicating substrings, and changing characters. */
 export function mutateJson(random: SeededRandom, text: string): string {
   let mutated = text
   for (let count = random.between(1, 3); count > 0; count--) {

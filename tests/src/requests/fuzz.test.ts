@@ -1,4 +1,4 @@
-// Damaged requests of every kind. Each gets a status, and the server goes on as before.
+// Corrupted requests of every kind. Each must get a status, and the server must keep working.
 import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
 import { type ServiceMethod, etcdserverpb, formatJson, gatewayMethods, services } from '@etcd-ts/api'
@@ -20,7 +20,7 @@ import { mutateBytes, mutateJson, nestedTxn, randomMessage } from './fuzz-corpus
 const requests = count({ ci: 800, local: 400 })
 const IN_FLIGHT = 32
 
-/** Calls that may wait for other clients or stream without end are cancelled after a moment. */
+/** RPCs that may block on other clients or stream forever. They are cancelled after a short time. */
 const WAITING = ['/v3lockpb.Lock/Lock', '/v3electionpb.Election/Campaign']
 const WAIT_MS = 200
 const isStreaming = (method: ServiceMethod): boolean => method.clientStreaming || method.serverStreaming
@@ -138,7 +138,7 @@ void describe('damaged requests', () => {
     await checkHealth()
   })
 
-  /** The status of an answer, whose body must be JSON if its type says so; 0 if the request was cancelled. */
+  /** The HTTP status of a response, or 0 if the request was cancelled. A body that is declared as JSON must parse. */
   async function httpStatusOf(path: string, method: ServiceMethod, body: string): Promise<number> {
     const mayWait = isStreaming(method) || WAITING.includes(method.path)
     const signal = mayWait ? AbortSignal.timeout(WAIT_MS) : undefined

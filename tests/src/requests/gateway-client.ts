@@ -5,12 +5,12 @@ import { type IncomingMessage, request } from 'node:http'
 import { type Scope, freeAfter } from '@etcd-ts/testkit'
 import { WebSocket } from 'ws'
 
-/** The parts of an answer that depend on the member. */
+/** The response fields that depend on the member. */
 const OF_MEMBER = ['cluster_id', 'member_id', 'raft_term']
 
-/** A stream of the JSON gateway, and its answers so far. */
+/** A JSON gateway stream, and its responses so far. */
 export class GatewayStream {
-  /** The answers without the parts that depend on the member. An answer that is not JSON is kept as text. */
+  /** The responses without their member-dependent fields. A response that is not JSON is kept as text. */
   readonly told: unknown[] = []
   /** Resolves when the stream has ended. */
   readonly ended: Promise<void>
@@ -81,7 +81,7 @@ export class GatewayStream {
     this.#leave()
   }
 
-  /** Waits for as many answers. */
+  /** Waits for `count` responses. */
   async count(count: number): Promise<void> {
     const end = this.ended.then(() => {
       if (this.told.length < count) throw new Error(`ended after ${JSON.stringify(this.told)}`)
@@ -97,7 +97,7 @@ export class GatewayStream {
   }
 }
 
-/** An answer in the form that is compared. The order of an error's members varies between releases of etcd. */
+/** Normalizes a response for comparison. The order of an error's fields varies between etcd releases. */
 export function comparable(text: string): unknown {
   try {
     return JSON.parse(text, (key, value: unknown) => (OF_MEMBER.includes(key) ? undefined : value))

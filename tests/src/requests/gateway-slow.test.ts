@@ -12,12 +12,15 @@ const STALLED_OF_EACH_KIND = 10
 const WRITES = count({ ci: 2000, local: 1000 })
 const IN_FLIGHT = 20
 const VALUE_BYTES = 10_000
-/** By how much the member's memory may grow; the writes alone take half of it. The clients' unread answers come to 270 kB for each write. */
+/**
+ * The allowed growth of the member's memory; the writes alone take half of it. The clients' unread responses total
+ * 270 kB per write.
+ */
 const MORE_BYTES_MAX = 200 * MEBIBYTE
 
 const everything = JSON.stringify({ create_request: { key: 'AA==', range_end: 'AA==' } })
 
-/** A watcher of the JSON gateway that reads only when the test asks for it. */
+/** A JSON gateway watcher that reads only when the test tells it to. */
 interface Stalled {
   /** Reads, line by line, until `onLine` has had enough. */
   read(onLine: (line: string) => boolean): Promise<void>

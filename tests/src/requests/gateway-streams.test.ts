@@ -1,4 +1,4 @@
-// Streams of the JSON gateway: HTTP and WebSocket give the same answers, and so do ours and real etcd.
+// JSON gateway streams: the responses must be the same over HTTP and WebSocket, and the same as etcd's.
 import assert from 'node:assert/strict'
 import { type TestContext, describe, test } from 'node:test'
 import {
@@ -100,7 +100,7 @@ for (const program of [ours, realServer()]) {
         const stream = world.stream(how, '/v3/watch', watchOf('a'), watchOf('b'), watchOf('a'))
         await stream.count(3)
         assert.deepEqual(results(stream), [created(), created('1'), created('2')])
-        // With HTTP the client's side has ended, but the server's goes on.
+        // Over HTTP the request body has ended, but the response continues.
         await world.put('b', 'x')
         await world.post('/v3/kv/deleterange', { key: base64('b') })
         await eventually('events', SOON_MS, () => Promise.resolve(events(stream).length === 2 || undefined))
@@ -114,7 +114,7 @@ for (const program of [ours, realServer()]) {
       await refused.ended
       assert.equal((refused.told[0] as { code: number }).code, 2)
 
-      // Requests before a malformed one are answered.
+      // Requests that precede a malformed one are still served.
       for (const how of ['HTTP', 'WebSocket'] as const) {
         const cut = world.stream(how, '/v3/watch', watchOf('a'), '{bad', watchOf('a'))
         await cut.count(1)
@@ -205,7 +205,7 @@ for (const program of [ours, realServer()]) {
 
       const { key } = await world.post('/v3/lock/lock', { name, lease: 9 })
       assert.equal(key, base64('n/9'))
-      // Real etcd goes on waiting for a client that has closed its WebSocket.
+      // etcd keeps waiting for a client that has closed its WebSocket.
       for (const how of program === ours ? (['HTTP', 'WebSocket'] as const) : (['HTTP'] as const)) {
         const waiter = world.stream(how, '/v3/lock/lock', json({ name, lease: 10 }))
         await eventually('its key', SOON_MS, async () => (await world.keys()).includes('n/a') || undefined)

@@ -1,4 +1,4 @@
-// Changes of thousands of keys, whose answers and events we read later and in parts, compared with real etcd.
+// Changes to thousands of keys, whose responses and events we read lazily and in chunks, compared with etcd.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
@@ -9,7 +9,7 @@ import { ours, real, skipWithoutReal } from '../common/mixed-programs.ts'
 type Operation = etcdserverpb.RequestOpInit
 
 const { SortOrder, SortTarget } = etcdserverpb
-/** Half of them are more than a member reads at once. */
+/** Even half of them are more than a member reads in one step. */
 const KEYS = 6000
 const KEYS_PER_TXN = 100
 /** One has a run of keys, and the other one scattered keys. */
@@ -75,7 +75,7 @@ async function fill(client: Client): Promise<void> {
   }
 }
 
-/** One line for each field, so that a difference is shown by itself. Of a header only the revision counts. */
+/** One line per field, so that a diff isolates the difference. Only the revision of a header is compared. */
 function linesOf(value: unknown, path = ''): string[] {
   if (value instanceof Uint8Array) return [`${path} ${Buffer.from(value).toString()}`]
   if (typeof value !== 'object' || value === null) return [`${path} ${String(value)}`]
@@ -84,7 +84,7 @@ function linesOf(value: unknown, path = ''): string[] {
   )
 }
 
-/** The answer to a change, what watchers are told of it at once and afterwards, and what it leaves. */
+/** The response to a change, the events that live and later watchers get, and the resulting state. */
 async function outcomeOf(
   t: TestContext,
   program: ServerProgram,

@@ -1,4 +1,4 @@
-// Ranges of any size: in one answer, as a stream, and for clients that do not read.
+// Ranges of any size: as one response, as a stream, and to clients that do not read.
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { type ClientHttp2Session, connect } from 'node:http2'
@@ -16,7 +16,7 @@ const { SortOrder, SortTarget } = etcdserverpb
 const KEYS = 12_000
 const VALUE = 'v'.repeat(1000)
 const ALL = { key: Buffer.from('k'), rangeEnd: Buffer.from('l') }
-/** One answer takes nearly all of it. */
+/** A single response takes nearly all of it. */
 const BUDGET_BYTES = 16 * MEBIBYTE
 
 const nameOf = (i: number): string => `k${String(i).padStart(5, '0')}`
@@ -181,7 +181,7 @@ void describe('a range of 12 MB', { skip: skipLong }, () => {
       }
       const after = memoryBytes(server.pid, 'anonymous')
       for (const session of sessions) session.destroy()
-      // All answers together would be 1.2 GB.
+      // The responses would total 1.2 GB.
       if (before !== undefined)
         assert.ok(after! - before < 200 * MEBIBYTE, `${(after! - before) / MEBIBYTE} MiB`)
     })
@@ -202,7 +202,7 @@ void test('a deletion of thousands of keys returns them, and so does their lease
   }
   const life = await client.lease.timeToLive({ ID, keys: true })
   assert.deepEqual([life.ID, life.grantedTTL, life.keys.map(textOf)], [ID, 1000n, names])
-  // The pairs are read after the deletion, and the compaction just behind it must not take them away.
+  // The previous values are read after the deletion, so the compaction that follows must not remove them first.
   const [{ deleted, prevKvs }] = await Promise.all([
     client.kv.deleteRange({ ...ALL, prevKv: true }),
     client.kv.compact({ revision: BigInt(revision + 1) }),
@@ -263,7 +263,7 @@ async function all<T>(parts: AsyncIterable<T>): Promise<T[]> {
   return found
 }
 
-/** Makes a call so many times, and allows the server to send nothing. */
+/** Sends a request repeatedly, with a flow-control window of zero. */
 function askWithoutReading(
   url: string,
   path: string,

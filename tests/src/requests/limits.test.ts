@@ -195,7 +195,10 @@ function grpcFrame(message: Uint8Array, compressed: 0 | 1): Buffer {
   return frame
 }
 
-/** Makes a unary call with the given bytes in its DATA frames. @returns the status in its trailers */
+/**
+ * Makes a unary call with the given DATA payload.
+ * @returns the status in the trailers
+ */
 function rawCall(
   origin: string,
   options: { frame: Buffer; headers?: Record<string, string>; end?: boolean },

@@ -1,5 +1,4 @@
-// A database that has reached its quota refuses every request that would make it grow, and no other, until
-// the alarm is disarmed.
+// A database at its quota rejects exactly those requests that would grow it, until the alarm is disarmed.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
@@ -32,7 +31,7 @@ void test('a full store refuses puts but allows deletes, and works again after t
   const dbSize = async (): Promise<number> => (await kv.grpc.call(Status, {})).dbSize
   const putOne = { kind: 'put', key: 'one more', value: 'v' } as const
 
-  // Racing writers fill the store; each stops at its first refusal.
+  // Concurrent writers fill the store, each until its first rejection.
   const fill = async (writer: number): Promise<number> => {
     for (let i = 0; ; i++) {
       const answer = await ask({ kind: 'put', key: `fill ${writer} ${i}`, value: VALUE })
@@ -44,7 +43,7 @@ void test('a full store refuses puts but allows deletes, and works again after t
   const written = await Promise.all(Array.from({ length: WRITERS }, (_, i) => fill(i)))
   assert.ok(written.every((count) => count > 0))
   const size = await dbSize()
-  // Writes in progress at that moment may still succeed.
+  // Writes that were already in flight may still succeed.
   assert.ok(size <= QUOTA * 1.01 + 2 * WRITERS * VALUE.length, `${size} bytes of ${QUOTA}`)
 
   const { memberId } = (await kv.grpc.call(Status, {})).header ?? { memberId: 0n }
@@ -89,7 +88,7 @@ void test('a full store refuses puts but allows deletes, and works again after t
   assert.deepEqual(await alarms(), raised, 'after a restart')
   await refuses('after a restart')
 
-  // Deleting and compacting makes room inside of the file; defragmenting gives it back.
+  // Deletion and compaction free space inside the file; defragmentation shrinks it.
   const deleted = await ask({ kind: 'deleteRange', key: 'fill', rangeEnd: 'film' })
   assert.ok(deleted.kind === 'deleteRange')
   assert.ok(deleted.deleted >= written.reduce((sum, count) => sum + count), show(deleted))

@@ -35,7 +35,7 @@ async function change({ kv, lease: leases, auth }: Client): Promise<void> {
   await auth.roleAdd({ name: 'reader' })
 }
 
-/** Makes so many keys that a range of them is long work. */
+/** Writes enough keys to make a range over them a long task. */
 async function fill({ kv }: Client): Promise<void> {
   for (let from = 100; from < 120; from++) {
     const puts = Array.from({ length: 128 }, (_, i) => {
@@ -45,7 +45,7 @@ async function fill({ kv }: Client): Promise<void> {
   }
 }
 
-/** How etcd's log tells of them: without values and passwords. */
+/** The requests as etcd logs them, without values and passwords. */
 const logged = [
   'put:<key:"a" value_size:1 >',
   'put:<key:"\\001\\303\\251\\"\\\\\\n" value_size:6 prev_kv:true >',

@@ -1,4 +1,4 @@
-// Transactions that must be accepted or refused like in etcd.
+// Transactions that must be accepted or rejected exactly as etcd does.
 import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'

@@ -1,4 +1,4 @@
-/** Connects a simulated member to a `LogHistory`: what it applies, what it holds afterwards, and what it answers. */
+/** Feeds a simulated member's applied entries, resulting state and responses to a `LogHistory`. */
 import { Code } from '@etcd-ts/grpc'
 import type { Task } from '@etcd-ts/platform'
 import type { Entry } from '@etcd-ts/raft'
@@ -81,7 +81,11 @@ export class CheckedMember {
     })
   }
 
-  /** Makes a call and checks the response. @returns undefined when the member dies or stops first @throws HistoryError */
+  /**
+   * Sends a request, and checks the response.
+   * @returns undefined if the member dies or stops first
+   * @throws HistoryError
+   */
   async call(call: ServiceCall, user = 'root', send?: Send): Promise<ServiceAnswer | undefined> {
     const answered = this.#history.begin(call, user, this.index)
     const answer = await ask(this.running, call, user, send)
@@ -97,7 +101,7 @@ export class CheckedMember {
   async readAll(): Promise<void> {
     this.running.member.store.checkInvariants()
     await this.call({ kind: 'range', key: '\0', rangeEnd: '\0', serializable: true })
-    // Learners do not answer HashKV.
+    // Learners do not serve HashKV.
     const answered = this.#history.begin({ kind: 'hashKv' }, 'root', this.index)
     const hashed = await this.running.member.store.hashKv(0n).catch((error: unknown) => {
       if (!this.running.isOver && !this.running.hasGivenUp) throw error
@@ -112,7 +116,10 @@ export class CheckedMember {
   }
 }
 
-/** Makes a call. @returns undefined when the member dies or stops first */
+/**
+ * Sends a request.
+ * @returns undefined if the member dies or stops first
+ */
 export async function ask(
   running: RunningMember,
   call: ServiceCall,

@@ -1,6 +1,6 @@
 /**
- * Locks of `Etcd` on simulated clusters in trouble: whenever somebody gets the lock, the signals of all who have had it before are
- * aborted. All clients live in one process and go by one clock, so that nothing is missed between two looks.
+ * `Etcd` locks on simulated clusters with faults. Invariant: when a client acquires the lock, the signals of all
+ * earlier holders have been aborted. All clients share one process and one clock, so no overlap can go unobserved.
  */
 import { test } from 'node:test'
 import { Etcd, EtcdError, type Lock, TransportClient } from '@etcd-ts/client'

@@ -9,7 +9,7 @@ const IDLE_MS_MAX = 1500
 export class ExpiryCheck {
   readonly #cluster: SimCluster
   readonly #history: LogHistory
-  /** For how long each lease has been expired while its leader had nothing else to do. A new term starts anew. */
+  /** How long each lease has been overdue while its leader was idle. Reset by a new term. */
   #idleMs = new Map<object, number>()
   #term = 0
   #checkedMs = 0

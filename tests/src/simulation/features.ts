@@ -1,4 +1,4 @@
-/** What a seed of the cluster simulation turns on, and how members are set up for that. */
+/** The features that a seed of the cluster simulation enables, and the member configuration for them. */
 import { Scheduler } from '@etcd-ts/platform'
 import { type SeededRandom, bootstrapMemberId, callFeatures } from '@etcd-ts/testkit'
 import type { ClusterOptions } from './sim-cluster.ts'
@@ -22,14 +22,14 @@ export const allFeatures = [
   'indexChecks',
   /** Each trouble lasts for several election timeouts. */
   'longTroubles',
-  /** At the end, every call has to be answered, if only by its timeout. */
+  /** By the end, every request must have completed, if only by timing out. */
   'timeouts',
   /** The cluster has the version 3.4, and must apply entries as that release does. Never with `auth`. */
   'version34',
 ] as const
 export type Feature = (typeof allFeatures)[number]
 
-/** How likely a seed turns a feature on, where that is not one half. */
+/** The probability that a seed enables a feature. Default: one half. */
 const CHANCES: Partial<Record<Feature, number>> = {
   finestSlices: 0.75,
   snapshots: 0.7,

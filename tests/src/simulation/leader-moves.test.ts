@@ -1,4 +1,4 @@
-/** Writes go on while leadership moves from member to member of a simulated cluster. Nothing else goes wrong. */
+/** Writes continue during repeated leadership transfers in a simulated cluster without other faults. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'

@@ -79,14 +79,17 @@ export class LeaseSimulation {
     await this.cluster.pass(1)
   }
 
-  /** Lets time pass until a call of the leader has ended. */
+  /** Advances the clock until a request to the leader has completed. */
   withLeader<Result>(work: (leader: Node) => Promise<Result>): Promise<Result> {
     const { leader } = this.cluster
     if (leader === undefined) throw new Error('nobody leads')
     return this.cluster.settle('an answer', work(leader))
   }
 
-  /** Lets time pass until the members have no leases any more. @throws HistoryError when that takes longer than told */
+  /**
+   * Advances the clock until no member has any lease.
+   * @throws HistoryError if that takes longer than `secondsMax`
+   */
   async untilNoneIsLeft(secondsMax: number): Promise<void> {
     const { cluster } = this
     const giveUpMs = cluster.clock.monotonicMs() + secondsMax * 1000 + LATE_MS_MAX
@@ -100,7 +103,7 @@ export class LeaseSimulation {
     }
   }
 
-  /** Checks what has been recorded. Nobody may be calling any more, and all members must be up. */
+  /** Checks the recorded history. All clients must have stopped, and all members must be up. */
   async check(lateMsMax: number): Promise<LeaseReport> {
     const { cluster } = this
     const hashes = []
@@ -142,12 +145,12 @@ export class LeaseSimulation {
     this.#record('revoke', leaseId, calledMs, isGone ? 0 : undefined, undefined)
   }
 
-  /** @returns the seconds that the lease has got, 0 when there is none, undefined without an answer */
+  /** @returns the granted TTL in seconds, 0 if the lease does not exist, or undefined if there was no response */
   renew(node: Node, leaseId: bigint): Promise<number | undefined> {
     const { clock } = this.cluster
     const calledMs = clock.monotonicMs()
     return new Promise((resolve) => {
-      // A member that serves no such streams ends them while they are opened.
+      // A member that does not serve these streams ends them synchronously, while they are being opened.
       let stream: OpenStream | undefined
       const answered = (response?: etcdserverpb.LeaseKeepAliveResponse): void => {
         timer.cancel()
@@ -166,19 +169,19 @@ export class LeaseSimulation {
     })
   }
 
-  /** The seconds that a lease has left, -1 when there is none, undefined without an answer. */
+  /** A lease's remaining TTL in seconds, -1 if it does not exist, or undefined if there was no response. */
   async timeToLive(node: Node, leaseId: bigint): Promise<number | undefined> {
     const reply = await this.#call(node, LeaseTimeToLive, { ID: leaseId })
     return reply?.response === undefined ? undefined : Number(reply.response.TTL)
   }
 
-  /** The leases of one member; undefined without an answer. */
+  /** A member's leases, or undefined if there was no response. */
   async leases(node: Node): Promise<bigint[] | undefined> {
     const reply = await this.#call(node, LeaseLeases, {})
     return reply?.response?.leases.map(({ ID }) => ID)
   }
 
-  /** @returns undefined without an answer */
+  /** @returns undefined if there was no response */
   async #call<Request, RequestInit, Response, ResponseInit>(
     { running }: Node,
     { path, request, response }: UnaryMethod<Request, RequestInit, Response, ResponseInit>,
@@ -235,11 +238,11 @@ export class LeaseSimulation {
   }
 }
 
-/** What one member tells of its store, through all its lives. */
+/** Watches one member's store, across restarts. */
 class NodeWatch {
   readonly node: Node
   readonly answers: WatchAnswer[] = []
-  /** The last revision that it has told of. */
+  /** The last revision received. */
   seenTo = 1
   readonly #cluster: SimCluster
   #running: RunningMember | undefined
@@ -249,7 +252,7 @@ class NodeWatch {
     this.node = node
   }
 
-  /** Opens a stream in each life, as soon as it has begun. */
+  /** Opens a stream after each start of the member. */
   async run(): Promise<void> {
     for (;;) {
       const { running } = this.node

@@ -1,4 +1,4 @@
-/** Runs clients that take one lock of a simulated cluster in turn, and checks that no two held it at a time. */
+/** Runs clients that contend for one lock in a simulated cluster, and checks mutual exclusion. */
 import { Mutex, Session, TransportClient } from '@etcd-ts/client'
 import {
   type CallOptions,
@@ -19,9 +19,9 @@ const TTL_SECONDS = 2n
 const NAME = Buffer.from('lock')
 const GUARDED = Buffer.from('guarded')
 
-/** A write that the holder of the lock has made. */
+/** A write by the lock's holder. */
 interface Guarded {
-  /** Of the write. */
+  /** The write's revision. */
   readonly revision: number
   /** Create revision of the holder's key. */
   readonly token: number

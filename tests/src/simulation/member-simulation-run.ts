@@ -34,22 +34,25 @@ export interface Plant {
 }
 
 export interface LifeOptions {
-  /** How many calls are made before the life is over. */
+  /** The number of requests to send in this run of the process. */
   readonly calls: number
-  /** How long the life goes on after that. */
+  /** How long the process keeps running after them. */
   readonly restMs?: number
   /** The process dies in the middle of this call to the outside. */
   readonly dieAtCall?: number
-  /** The member is stopped in good order after so much time, unless the process has died. */
+  /** Stops the member gracefully after this time, unless the process has died. */
   readonly stopAfterMs?: number
   readonly faults?: SimFaults
-  /** The process goes on for a while after the member has given up, and stops it, as a program that embeds one does. */
+  /**
+   * After a fatal error of the member, the process keeps running for a while and then stops it, as an embedding
+   * application would.
+   */
   readonly lingers?: boolean
 }
 
 /** How long callers wait between calls, at most. */
 const PACES_MS = [3, 3, 30, 300, 3000]
-/** How long a program lingers that was told that its member has given up. */
+/** How long the process keeps running after a fatal error of its member. */
 const LINGER_MS = 1000
 
 /** A member on its computer, through all its lives. A seed decides everything that the options do not. */
@@ -57,7 +60,7 @@ export class Simulation {
   readonly host: SimHost
   readonly history: LogHistory
   readonly random: SeededRandom
-  /** What the member gave up with, in any of its lives. */
+  /** The member's fatal errors, across all runs. */
   readonly gaveUp: unknown[] = []
   readonly #plant: Plant
   readonly #walDir: string
@@ -152,7 +155,7 @@ export class Simulation {
     return running.isOver ? undefined : running
   }
 
-  /** How many calls to the outside the member has made in this life. */
+  /** The member's number of I/O calls in this run. */
   get calls(): number {
     return this.#process?.calls ?? 0
   }
@@ -219,7 +222,7 @@ export class Simulation {
   }
 }
 
-/** Who has given up may have nothing left to begin, or to end in good order. */
+/** After a fatal error, starting or stopping the member may fail. */
 async function unlessGivenUp(running: RunningMember, work: Promise<void>): Promise<void> {
   try {
     await work

@@ -36,7 +36,7 @@ export class MembershipCheck {
     this.#configurations.set(index, known)
     if (found !== known)
       throw new HistoryError(`after entry ${index} Raft on ${node.name} has ${found}, on others ${known}`)
-    // A member that joins has asked the others for the membership, and replays the log that leads there.
+    // A joining member has fetched the membership from its peers, and is still replaying the log that leads to it.
     if (!node.isReady) return
     const idsOf = (isLearner: boolean): bigint[] =>
       cluster.members().flatMap((member) => (member.isLearner === isLearner ? member.id : []))
@@ -60,7 +60,7 @@ export class MembershipCheck {
     }
   }
 
-  /** What a member has stored of the membership, for its next start and for those who get its state, is what it knows. */
+  /** The stored membership, which restarts and snapshots use, must equal the one in memory. */
   async checkStored(node: Node): Promise<void> {
     const { process, name, parts } = node
     const known = (): string[] =>

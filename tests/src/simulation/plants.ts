@@ -33,7 +33,7 @@ export function moved(value: Uint8Array, by: number): Uint8Array {
   return bytes
 }
 
-/** Lets `sends` see what a member sends, and answer in the name of others. */
+/** Lets `sends` intercept a member's messages, and forge responses from its peers. */
 export function between(
   sends: (message: Message, receive: (message: Message) => void) => void,
 ): ClusterPlant {
@@ -55,7 +55,7 @@ export function between(
   }
 }
 
-/** Leaders believe that everybody answers their heartbeats. */
+/** Leaders believe that every heartbeat is acknowledged. */
 export function unasked(): ClusterPlant {
   return between((message, receive) => {
     if (message.type !== MessageType.MsgHeartbeat) return

@@ -27,9 +27,9 @@ const LATE_FILE_MS = 20
 export type StorePlant =
   /** One fdatasync in fifty does nothing. */
   | 'syncSkipped'
-  /** Names of files are never made durable. */
+  /** Directories are never synced. */
   | 'namesNotSynced'
-  /** A log that is damaged is cut off before the damage, and used. */
+  /** A corrupt log is truncated before the corruption, and then used. */
   | 'damageCutOff'
   /** The log says that there is a snapshot some time before there is a file. */
   | 'pointBeforeFile'
@@ -38,9 +38,9 @@ export interface WalStoreOptions {
   readonly clock: Clock
   readonly random: SimRandom
   readonly plant: StorePlant | undefined
-  /** How many disks may still be damaged, of all members together. */
+  /** How many more disks may be corrupted, across all members. */
   readonly damages: { left: number }
-  /** Told of what goes wrong while nobody waits for it. */
+  /** Receives the errors of operations that are not awaited. */
   failed(error: unknown): void
 }
 
@@ -69,8 +69,8 @@ interface Run {
 }
 
 /**
- * Writes as the server does: snapshots to their file first, then their point to the log; a new log under another name until it
- * is whole. Beside that it keeps in memory what must be durable, and compares when it is opened again.
+ * Writes in the server's order: a snapshot's file before its log record, and a new log under a temporary name until
+ * it is complete. It also tracks in memory what must be durable, and compares when the store is reopened.
  */
 export class WalStore implements MemberStore {
   readonly #options: WalStoreOptions
@@ -159,7 +159,7 @@ export class WalStore implements MemberStore {
     return { hardState: hardState ?? emptyState().hardState, snapshot, entries }
   }
 
-  /** What was durable is there; what was not may be as well. */
+  /** Everything that was durable must be present. Anything else may be. */
   #compare(found: StoredState): void {
     if (this.#options.plant !== undefined) return
     const before = this.#durable
@@ -226,7 +226,7 @@ export class WalStore implements MemberStore {
     return random.chance(50) ? undefined : { latencyMs: random.below(6) }
   }
 
-  /** Writes what is waiting, in order, as far as that can be done at once. */
+  /** Performs the queued writes in order, as far as possible without waiting. */
   #writeNext(run: Run): void {
     while (!run.isBusy) {
       const next = run.queue.shift()
@@ -266,7 +266,7 @@ export class WalStore implements MemberStore {
     run.unsynced.push({ number, write })
   }
 
-  /** The first write makes the log. */
+  /** The first write creates the log. */
   async #found(run: Run, number: number, write: StoreWrite): Promise<void> {
     const { disk } = run
     if (disk.exists(DRAFT_DIR)) removeFolder(disk, DRAFT_DIR)
@@ -283,7 +283,7 @@ export class WalStore implements MemberStore {
     this.#isDurable(run, number)
   }
 
-  /** Removes what a snapshot has made superfluous. */
+  /** Removes the files that a snapshot has made obsolete. */
   async #discard(run: Run, { metadata }: Snapshot): Promise<void> {
     const wal = run.wal!
     const covered = run.appended
@@ -309,7 +309,7 @@ export class WalStore implements MemberStore {
   }
 }
 
-/** What a snapshot of the member's own contains is committed, though that may be only about to be written. */
+/** The entries in a local snapshot are committed, even if that commit index has not been written yet. */
 function knowCommitted(run: Run, index: number): void {
   const { hardState } = run
   if (hardState !== undefined && hardState.commit < index) run.hardState = { ...hardState, commit: index }

@@ -24,7 +24,7 @@ export interface Reply {
 export interface OpenStream {
   send(message: Uint8Array): void
   halfClose(): void
-  /** Stops reading, or goes on. */
+  /** Pauses or resumes reading. */
   pause(paused: boolean): void
   cancel(): void
 }
@@ -93,7 +93,7 @@ export class RunningMember {
       this.#waiting.add(resolve)
       const answered = (status: Status, bytes: Uint8Array = new Uint8Array()): void => {
         if (!this.#waiting.delete(resolve)) return
-        // What a member says while it ends is as good as nothing.
+        // A response from a member that is shutting down counts as no response.
         const isNothing = (this.isOver || this.hasGivenUp) && status.code !== Code.Ok
         resolve(isNothing ? undefined : { status, bytes, isLate: this.hasGivenUp })
       }
@@ -108,8 +108,8 @@ export class RunningMember {
   /**
    * Opens a stream.
    *
-   * @param receive is given each message
-   * @param ended is called once, when the member ends the stream or, without a status, is over; not after `cancel`
+   * @param receive called with each message
+   * @param ended called once, when the member ends the stream or (without a status) dies; not called after `cancel`
    */
   open(
     path: string,
@@ -147,7 +147,7 @@ export class RunningMember {
   }
 }
 
-/** @throws when the server would refuse the flags */
+/** @throws if the server would reject the flags */
 export function configOf(flags: readonly string[]): ServerConfig {
   const parsed = parseServerArguments(
     flags,

@@ -24,7 +24,7 @@ const STEP_MS = 10
 export const CLOCK_SPEED_MIN = 0.8
 export const CLOCK_SPEED_MAX = 1.2
 const HEARTBEAT_MS = 100
-/** What members have to find together again once nothing disturbs them. */
+/** The time that the cluster has to converge after the faults have stopped. */
 const RECOVERY_MS_MAX = 60_000
 
 export interface ClusterOptions {
@@ -32,14 +32,17 @@ export interface ClusterOptions {
   /** Instead of what the seed would choose. */
   readonly flags?: readonly string[]
   readonly plant?: ClusterPlant
-  /** How every process sees time. By chance unless told, clocks that are neither right nor alike. */
+  /** The clock skew of every process. By default, each gets a different random one. */
   readonly time?: SimTime
   readonly trace?: ((text: string) => void) | undefined
   /** Replaces some of what each member is given. */
   readonly ports?: (node: Node, process: SimProcess) => Partial<MemberPorts>
   /** Is called with each member that has restored its state, before it applies anything. */
   readonly opened?: (node: Node, running: RunningMember) => void
-  /** Is called every few milliseconds. @throws what has gone wrong */
+  /**
+   * Called every few milliseconds.
+   * @throws on a violation
+   */
   readonly check?: () => void
 }
 
@@ -110,7 +113,7 @@ export class SimCluster {
     return this.nodes.filter(({ isUp }) => isUp)
   }
 
-  /** Those that answer calls. */
+  /** The members that serve requests. */
   get serving(): Node[] {
     return this.nodes.filter(({ isUp, running }) => isUp && running?.isOver === false)
   }
@@ -133,7 +136,7 @@ export class SimCluster {
     return this.nodes.find(({ peerUrl }) => peerUrls.includes(peerUrl))
   }
 
-  /** Starts a member that is down; one that begins to be one joins the others. */
+  /** Starts a member that is down. A newly added one joins the cluster. */
   start(node: Node, faults?: SimFaults): void {
     const { random } = this
     this.note(`${node.name} starts`)
@@ -243,7 +246,7 @@ export class SimCluster {
     this.#leaders.set(term, node.name)
   }
 
-  /** A member has given up by itself, which none may, unless a fault was injected; or its start was refused. */
+  /** Handles a member's fatal error, which is allowed only after an injected fault, or its rejected start. */
   #stopped(node: Node, process: SimProcess, error: unknown): void {
     this.note(`${node.name} stops: ${String(error)}`)
     node.failure = error
@@ -252,12 +255,12 @@ export class SimCluster {
     if (!isRefused) this.fail(new Error(`${node.name} has given up`, { cause: error }))
   }
 
-  /** Ends the simulation with `error`, from code that nobody awaits. */
+  /** Fails the simulation with `error`, from code that is not awaited. */
   fail(error: unknown): void {
     this.#fault ??= error
   }
 
-  /** Ends the process, and removes what it held in memory. */
+  /** Kills the process, and discards its in-memory state. */
   end(node: Node, how: SimEnd): void {
     this.note(`${node.name}: ${how}`)
     this.counts.crashes++
@@ -277,7 +280,10 @@ export class SimCluster {
     for (const node of this.founders) this.start(node)
   }
 
-  /** Starts a member that is down, if it is to run: a founder, or one that was added and can be told so. */
+  /**
+   * Starts a member that is down if it should be running: an initial member, or one whose addition its peers can
+   * confirm.
+   */
   restart(node: Node): void {
     if (node.isUp || node.isRemoved) return
     if (node.process !== undefined) this.end(node, this.random.chance(0.6) ? 'powerLoss' : 'kill')
@@ -287,7 +293,10 @@ export class SimCluster {
 
   // ---- time ----
 
-  /** Lets time pass. @throws what has gone wrong meanwhile */
+  /**
+   * Advances the clock.
+   * @throws any failure that occurred in that time
+   */
   async pass(ms: number): Promise<void> {
     for (let passed = 0; passed < ms; passed += STEP_MS) {
       await this.clock.advance(STEP_MS)
@@ -306,7 +315,7 @@ export class SimCluster {
     }
   }
 
-  /** Lets time pass until `work` has ended. */
+  /** Advances the clock until `work` has settled. */
   async settle<T>(what: string, work: Promise<T>): Promise<T> {
     let outcome: { readonly value: T } | { readonly error: unknown } | undefined
     work.then(
@@ -356,7 +365,7 @@ export class SimCluster {
     })
   }
 
-  /** Whether all members have joined and have applied the same, and somebody leads. */
+  /** Whether all members have joined and applied the same entries, and there is a leader. */
   isOne(): boolean {
     const members = this.members()
     const nodes = members.map((member) => this.nodeOf(member))
@@ -370,7 +379,9 @@ export class SimCluster {
   }
 }
 
-/** Whether the error is one with which a member may refuse to join: the others do not answer, or know other members. */
+/**
+ * Whether the error is a legitimate reason not to join: the peers are unreachable, or report a different membership.
+ */
 function isRefusedStart(error: unknown): boolean {
   return error instanceof Error && error.name === 'ConfigError'
 }

@@ -14,11 +14,11 @@ export class Node {
   starts = 0
   /** Whether the member has joined the cluster since it was started. */
   isReady = false
-  /** Set when the cluster has told it that it is a member no more. */
+  /** Set once the member has learned of its removal. */
   isRemoved = false
-  /** How often a snapshot has begun to replace its state. */
+  /** The number of snapshots that it has started to install. */
   snapshotsReceived = 0
-  /** Why it has stopped though nobody ended it. */
+  /** The error with which it stopped on its own. */
   failure: unknown
 
   constructor(name: string, host: SimHost) {

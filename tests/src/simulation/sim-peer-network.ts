@@ -15,7 +15,7 @@ type PeerResponse = Awaited<ReturnType<PeerHttp['request']>>
 
 /** How often a member looks which of the others it reaches. */
 const PROBE_MS = 100
-/** How often the two ends of a transfer or a request see whether the other is still there. */
+/** How often the two ends of a transfer or request check that the other is still alive. */
 const WATCH_MS = 20
 
 interface Packet {
@@ -34,8 +34,8 @@ interface Station {
 }
 
 /**
- * Connects processes by the addresses of their peer URLs. A member is reached while its process is alive and the links to it
- * are not cut; what is under way between two processes when one of them ends is lost.
+ * Connects processes by their peer URLs. A member is reachable while its process is alive and its links are not cut.
+ * Messages in flight are lost when either process dies.
  */
 export class SimPeerNetwork {
   readonly clock: Clock
@@ -44,7 +44,7 @@ export class SimPeerNetwork {
   readonly #stations = new Map<string, Station>()
   /** How many databases were sent whole, and how many not. */
   readonly transfers = { whole: 0, broken: 0 }
-  /** Milliseconds between two pieces of a database, at most. */
+  /** The maximum delay between two chunks of a database. */
   pieceDelayMsMax = 20
 
   constructor(clock: Clock, random: SeededRandom) {
@@ -74,7 +74,7 @@ export class SimPeerNetwork {
     return this.#links.isAttached(to) && !this.#links.isCut(from, to)
   }
 
-  /** Whether the system at `to` answers that no process is there. */
+  /** Whether the host `to` refuses the connection because no process is listening. */
   refuses(from: string, to: string): boolean {
     return !this.#links.isAttached(to) && !this.#links.isCut(from, to) && !this.#links.isCut(to, from)
   }
@@ -107,7 +107,7 @@ export class SimPeerNetwork {
   }
 
   send(from: string, to: string, packet: Packet): void {
-    // Raft takes proposals to come once: no transport sends a message again by itself.
+    // Raft assumes that a proposal is delivered at most once, and no transport retransmits.
     this.#links.send(from, to, packet, packet.message.type === MessageType.MsgProp)
   }
 
@@ -136,9 +136,9 @@ export class SimPeerNetwork {
   }
 }
 
-/** What a member is given for its place in the network. */
+/** A member's interface to the network. */
 export interface StationPorts extends Pick<MemberPorts, 'openTransport' | 'peerHttp'> {
-  /** From now on `member` answers what others ask over HTTP. */
+  /** Routes peer HTTP requests to `member` from now on. */
   answers(member: Member): void
 }
 
@@ -252,11 +252,11 @@ class SimPeerTransport implements PeerTransport {
     }
     // Where a member can be reached stands in the headers of all its requests.
     this.addRemote(fromId, [`http://${from}`])
-    // What arrives twice is another object each time, as over any wire.
+    // Copy, so that a duplicate is a distinct object, as it would be after decoding.
     loop.receive(copyOf(message))
   }
 
-  /** Another member has answered a message of `memberId` that this is a member no more. */
+  /** A peer has responded to a message of `memberId` that this member has been removed. */
   toldOfRemoval(byId: bigint, memberId: bigint): void {
     if (!this.isOver && memberId === this.memberId) this.#options.removal.reportedBy(byId)
   }
@@ -273,7 +273,7 @@ class SimPeerTransport implements PeerTransport {
     }
   }
 
-  /** @throws when either end is gone or refuses, or the way is cut */
+  /** @throws if either end has died or rejects the transfer, or the link is cut */
   async #transfer(message: Message, database: SnapshotBody): Promise<void> {
     const { clock, random, pieceDelayMsMax } = this.#network
     const pieces = new Pieces()
@@ -315,7 +315,7 @@ class SimPeerTransport implements PeerTransport {
   }
 }
 
-/** A body that arrives piece by piece. */
+/** A body that arrives in chunks. */
 class Pieces implements AsyncIterable<Uint8Array> {
   readonly #pieces: Uint8Array[] = []
   #isWhole = false
@@ -354,7 +354,7 @@ class Pieces implements AsyncIterable<Uint8Array> {
   }
 }
 
-/** Asks a member what others ask over HTTP. */
+/** Sends a peer HTTP request to a member. */
 function answer(member: Member, asked: PeerRequest, target: string): Promise<PeerResponse> {
   const request = new IncomingMessage(new Socket())
   request.method = asked.method ?? 'GET'
@@ -370,7 +370,7 @@ function answer(member: Member, asked: PeerRequest, target: string): Promise<Pee
   })
 }
 
-/** A response that goes to whoever asked, and to no socket. */
+/** A response that is captured in memory instead of being written to a socket. */
 class CapturedResponse extends ServerResponse {
   readonly #pieces: Uint8Array[] = []
   readonly #ended: (response: PeerResponse) => void

@@ -60,7 +60,7 @@ class Watcher implements WatchLife {
     this.stream?.send(Watch.request.encode(watchCreate(ask)))
   }
 
-  /** The first revision that it has not been told of; undefined before it is created. */
+  /** The first revision that it has not received. Undefined until the watcher is created. */
   get next(): number | undefined {
     const [created] = this.answers
     const last = this.answers.findLast((answer) => answer.events.length > 0 || isProgress(answer))
@@ -118,7 +118,10 @@ export class SimWatchers {
     }
   }
 
-  /** Waits until the watchers on `nodes` have all events so far, and checks what every watcher was told. @returns the events */
+  /**
+   * Waits until the watchers on `nodes` have caught up, and checks what each received.
+   * @returns the events
+   */
   async check(nodes: readonly Node[]): Promise<number> {
     const { log } = this.#history
     const truthSoFar = new WatchTruth(log.revisions)

@@ -1,6 +1,6 @@
 /**
- * Crashes during the transfer of a snapshot between simulated members: of the sender at any moment, and of the receiver at any
- * call to the outside, alone or together with its machine.
+ * Crashes during a snapshot transfer between simulated members: the sender at any time, and the receiver at any I/O
+ * call, with or without a power loss.
  */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -20,7 +20,7 @@ interface Situation {
   readonly receiver: Node
 }
 
-/** A follower has just come back, after so long that it needs a snapshot. */
+/** A follower has just restarted, and is so far behind that it needs a snapshot. */
 async function situation(): Promise<Situation> {
   const simulation = new ClusterSimulation(SEED, {
     members: 3,

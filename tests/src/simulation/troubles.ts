@@ -1,4 +1,4 @@
-/** What goes wrong with a simulated cluster, and what operators do to it. */
+/** The faults and operator actions of the cluster simulation. */
 import { etcdserverpb } from '@etcd-ts/api'
 import { Code } from '@etcd-ts/grpc'
 import type { SimCluster } from './sim-cluster.ts'
@@ -29,7 +29,7 @@ export interface DisturbOptions {
 const USUAL: ReadonlySet<Trouble> = new Set(['crashes', 'partitions', 'lossyLinks', 'pauses', 'leaderMoves'])
 const MEMBERS_MAX = 5
 
-/** Disturbs the cluster for `ms`. Its `rejoin` ends what is left of that. */
+/** Injects faults for `ms`. The cluster's `rejoin` heals those that remain. */
 export async function disturb(
   cluster: SimCluster,
   ms: number,
@@ -109,7 +109,7 @@ function cutSome(cluster: SimCluster): void {
   }
 }
 
-/** Pauses a member for longer than others wait for it, or nearly. Meanwhile its connections may break. */
+/** Pauses a member for about as long as its peers' timeout, or longer. Its connections may break in that time. */
 function pauseOne(cluster: SimCluster, paceMs: number): void {
   const { random, leader, serving, network } = cluster
   if (serving.length === 0) return
@@ -121,7 +121,10 @@ function pauseOne(cluster: SimCluster, paceMs: number): void {
   cluster.clock.setTimer(random.between(100, 3 * paceMs), () => process?.resume())
 }
 
-/** Changes how long the turns of a member take. A slow member applies its entries long after they were committed. */
+/**
+ * Changes the duration of a member's event-loop iterations. A slow member applies entries long after they were
+ * committed.
+ */
 function slowDownOne(cluster: SimCluster): void {
   const { random, up } = cluster
   if (up.length === 0) return
@@ -131,7 +134,10 @@ function slowDownOne(cluster: SimCluster): void {
   cluster.note(`turns of ${name} take up to ${process.turnMsMax} ms`)
 }
 
-/** Keeps a member from applying entries, as a very large one does. Meanwhile it may lose touch with the others for a while. */
+/**
+ * Blocks a member's apply loop, as a very large entry would. The member may also be partitioned for part of that
+ * time.
+ */
 function holdEntries(cluster: SimCluster, paceMs: number): void {
   const { random, serving, network, clock } = cluster
   const ready = serving.filter(({ isReady }) => isReady)
@@ -179,7 +185,7 @@ function changeMembers(cluster: SimCluster): void {
       MemberUpdate.path,
       MemberUpdate.request.encode({ ID: id, peerURLs: [...peerUrls] }),
     )
-  // Of two, the one that stays may not know yet that it is alone when the other has gone.
+  // With two voters, the remaining one may not have applied the removal by the time the other exits.
   const mayRemove = isLearner || members.filter((member) => !member.isLearner).length > 2
   void random.weighted<() => Promise<unknown>>([
     [members.length < MEMBERS_MAX ? 3 : 0, () => addMember(cluster, node)],

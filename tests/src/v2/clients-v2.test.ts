@@ -1,5 +1,5 @@
-// Popular clients of API 2. Each records all its answers from our server and from etcd with --enable-v2; the
-// records are equal except for times and member ids.
+// Popular v2 API clients. Each records its responses from our server and from etcd with --enable-v2. The records must
+// be equal except for times and member ids.
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { existsSync } from 'node:fs'
@@ -201,7 +201,7 @@ async function askNodeEtcd(server: ServerProcess): Promise<unknown[]> {
 function withoutMoments(told: unknown): unknown {
   const text = JSON.stringify(told)
     .replaceAll(/"expiration":"[^"]+"/g, '"expiration":"then"')
-    // A member that is late tells of a negative time.
+    // A member that is late in expiring a key reports a negative TTL.
     .replaceAll(/"ttl":-\d+,/g, '')
   return JSON.parse(text) as unknown
 }

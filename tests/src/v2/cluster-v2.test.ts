@@ -25,10 +25,7 @@ function clientOf(t: TestContext, member: ClusterMember): V2Client {
   return new V2Client(t, member.server.clientUrl)
 }
 
-/**
- * Follows the events of a member without end: waits for one event at a time, from the index of the last one on, and goes on
- * after the connection breaks.
- */
+/** Long-polls a member for one event at a time, continuing from the last index, and reconnects after a failure. */
 class Follower {
   readonly events: V2EventJson[] = []
   readonly #client: V2Client
@@ -64,7 +61,7 @@ class Follower {
   }
 }
 
-/** Makes a request through one member after the other, until one answers. */
+/** Tries a request on each member until one responds. */
 async function persist(
   clients: readonly V2Client[],
   first: number,
@@ -81,7 +78,7 @@ async function persist(
 /**
  * Asserts that all members have the same tree, once all have applied the same log.
  *
- * @returns the tree without the seconds that its keys have left, which pass between the answers
+ * @returns the tree without the remaining TTLs, which change between responses
  */
 async function assertEqualTrees(cluster: ClusterProcess, clients: readonly V2Client[]): Promise<string> {
   await cluster.settled(SOON_MS)
@@ -121,7 +118,7 @@ void test(
     for (const follower of followers) follower.stop()
     const [one, ...others] = followers.map(({ events }) => events)
     for (const events of others) assert.deepEqual(events, one)
-    // An unanswered request may have taken effect, too.
+    // A request without a response may also have taken effect.
     const told = new Set(one!.map((event) => JSON.stringify(event)))
     for (const event of acknowledged) assert.ok(told.has(JSON.stringify(event)), JSON.stringify(event))
     await assertEqualTrees(cluster, clients)
@@ -133,7 +130,10 @@ void test(
 /** On a busy machine, a renewal may take seconds. */
 const LIFE_S = 15
 
-/** Keeps a key alive. @returns the number of renewals, once the last one is answered */
+/**
+ * Keeps refreshing a key's TTL.
+ * @returns the number of refreshes, once the last has completed
+ */
 async function refreshUntil(signal: AbortSignal, client: V2Client): Promise<number> {
   let count = 0
   while (!signal.aborted) {
@@ -306,7 +306,7 @@ void test(
       const roles = await client.ask({ method: 'GET', path: '/v2/auth/roles' })
       assert.equal((JSON.parse(roles.body) as { roles: unknown[] }).roles.length, clients.length + 2)
     }
-    // Only one of the requests creates it, whichever member is asked.
+    // Exactly one request creates the key, whichever members receive them.
     const made = await Promise.all(
       clients.map(async (client) => {
         const body = ['{"role":"once"}', 'application/json'] as const

@@ -1,5 +1,5 @@
-// Random requests about users, roles and permissions of API 2, on our server and on real etcd, which needs
-// some fifty milliseconds for each password.
+// Random v2 API requests about users, roles and permissions, sent to our server and to etcd, which takes about 50 ms
+// per password check.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import {

@@ -9,7 +9,7 @@ export interface V2Answer {
   readonly body: string
 }
 
-/** A node in an answer of the v2 API. */
+/** A node in a v2 API response. */
 export interface V2NodeJson {
   readonly key?: string
   readonly value?: string
@@ -27,7 +27,7 @@ export interface V2EventJson {
   readonly prevNode?: V2NodeJson
 }
 
-/** The event in a line, without the time that nodes have left: that depends on the moment, and is negative if the member is late. */
+/** Parses an event and drops the remaining TTLs, which depend on timing and are negative if the member is late. */
 export function withoutRemainingTime(line: string): V2EventJson {
   return JSON.parse(line, (name, value: unknown) => (name === 'ttl' ? undefined : value)) as V2EventJson
 }
@@ -65,14 +65,17 @@ export class V2Client {
     return { status: response.statusCode ?? 0, headers: response.headers, body: text }
   }
 
-  /** The event in the answer to a request; undefined if it was refused. @throws Error when the connection fails */
+  /**
+   * The event in the response, or undefined if the request was rejected.
+   * @throws Error if the connection fails
+   */
   async event(method: string, path: string, form?: string): Promise<V2EventJson | undefined> {
     const body = form === undefined ? {} : { body: [form, 'application/x-www-form-urlencoded'] as const }
     const answer = await this.ask({ method, path, ...body })
     return answer.status < 300 ? (JSON.parse(answer.body) as V2EventJson) : undefined
   }
 
-  /** Starts to wait. Resolves when the server has confirmed the wait or refused it. */
+  /** Starts a long poll. Resolves when the server has accepted or rejected it. */
   async wait(path: string): Promise<V2Wait> {
     const response = await this.#open({ method: 'GET', path }, new Agent())
     const wait: V2Wait = { path, response, lines: [], isEnded: false, close: () => response.destroy() }

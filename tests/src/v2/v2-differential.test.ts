@@ -1,4 +1,4 @@
-// Random requests of the v2 API, on our server and on real etcd: the same answers, events and statistics.
+// Random v2 API requests, sent to our server and to etcd. The responses, events and statistics must be equal.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import {
@@ -26,7 +26,7 @@ const WAITS_OPEN = 6
 /** The number of requests in a round whose nodes live for a second. */
 const SHORT_ROUND = 20
 const SHORT_ROUNDS = 3
-/** How long requests may go on after one that gives a node a second to live. */
+/** How long requests may continue after one that sets a TTL of one second. */
 const SHORT_LIVES_MS = 300
 
 /** A waiting request, and what it received: the confirmation, then events. */
@@ -154,7 +154,7 @@ class Comparison {
     this.#waits.push(await Promise.all(this.#sides.map((side) => openWait(side, path))))
   }
 
-  /** Asserts that waiting requests received the same events on both servers, and ended alike. */
+  /** Asserts that the long polls received the same events on both servers, and ended the same way. */
   async #compareWaits(): Promise<void> {
     for (const waits of this.#waits) {
       const states = (): string[] =>
@@ -170,7 +170,7 @@ class Comparison {
     const [open, ended] = [false, true].map((end) =>
       this.#waits.filter(([first]) => first?.wait.isEnded === end),
     )
-    // Some stay open, so that waiting requests begin and end at different times.
+    // Some stay open, so that long polls start and end at different times.
     const kept = open!.slice(0, WAITS_OPEN / 2)
     for (const waits of [...ended!, ...open!.slice(WAITS_OPEN / 2)])
       for (const { wait } of waits) wait.close()
@@ -182,7 +182,7 @@ class Comparison {
     let beganMs = performance.now()
     // Hidden nodes do not show in the tree, so their end could not be seen.
     for (let i = 0; i < SHORT_ROUND; i++) {
-      // No node may expire between compared requests, because the servers do not remove it at the same moment.
+      // No node may expire between compared requests, because the servers would not remove it simultaneously.
       if (performance.now() - beganMs > SHORT_LIVES_MS) {
         await this.#untilLivesEnded()
         beganMs = performance.now()

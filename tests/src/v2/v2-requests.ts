@@ -63,10 +63,10 @@ const ODD_BODIES: readonly (readonly [string, string])[] = [
   ['value=mime', 'a/b; c'],
 ]
 
-/** Makes random requests, many of which concern nodes that earlier ones created. */
+/** Generates random requests, many of them on nodes that earlier ones created. */
 export class V2Generator {
   readonly #random: SeededRandom
-  /** Indexes and values that answers have shown. */
+  /** Indexes and values seen in responses. */
   #index = 1
   #shortTtl: number | undefined
   readonly #names: readonly string[]
@@ -79,7 +79,7 @@ export class V2Generator {
     this.#values = anyBytes ? [...VALUES, ...BYTES] : VALUES
   }
 
-  /** Takes an index from an answer, so that comparisons can succeed. */
+  /** Records an index from a response, so that later comparisons can succeed. */
   saw(index: number): void {
     this.#index = index
   }

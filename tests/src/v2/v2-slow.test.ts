@@ -1,4 +1,5 @@
-// Clients of the v2 API that do not read, or ask for much. Memory stays bounded, and others are served.
+// v2 API clients that do not read, or send expensive requests. Memory stays bounded, and other clients are still
+// served.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { type Socket, connect } from 'node:net'
@@ -19,7 +20,7 @@ function start(t: TestContext): Promise<ServerProcess> {
   return ServerProcess.start(t, { flags: ['--enable-v2', '--snapshot-count=5000'] })
 }
 
-/** A connection whose client sends a request and never reads the answer. */
+/** A connection that sends a request and never reads the response. */
 async function openUnread(t: TestContext, server: ServerProcess, path: string): Promise<Socket> {
   const socket = connect(server.clientPort, '127.0.0.1')
   t.after(() => socket.destroy())

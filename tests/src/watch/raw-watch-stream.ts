@@ -16,12 +16,12 @@ type Control = Omit<WatchAnswer, 'receivedMs' | 'fragment' | 'events'>
 
 const WAIT_MS = 120_000
 
-/** A watch stream that sends only what the test sends, and keeps every answer. */
+/** A watch stream that sends only the test's requests, and records every response. */
 export class RawWatchStream {
   readonly answers: WatchAnswer[] = []
-  /** The size of each answer in bytes. */
+  /** The size of each response in bytes. */
   readonly sizes: number[] = []
-  /** One entry for each answer. */
+  /** One per response. */
   readonly headers: etcdserverpb.ResponseHeader[] = []
   readonly stream: Stream
   isEnded = false
@@ -45,7 +45,7 @@ export class RawWatchStream {
     this.stream.send(request)
   }
 
-  /** The answers for one watcher; -1: those for no watcher. */
+  /** The responses for one watcher, or with -1 those for the whole stream. */
   of(watchId: bigint): WatchAnswer[] {
     return this.answers.filter((answer) => answer.watchId === watchId)
   }
@@ -57,7 +57,7 @@ export class RawWatchStream {
     return answers.slice(from).flatMap(({ events }) => events)
   }
 
-  /** What one watcher received, however its events were spread over responses. */
+  /** What one watcher received, regardless of how its events were batched. */
   transcriptOf(watchId: bigint): (Control | WatchEvent)[] {
     return this.of(watchId).flatMap((answer): (Control | WatchEvent)[] => {
       const { receivedMs: _, fragment: __, events, ...control } = answer

@@ -1,4 +1,4 @@
-// Watchers and compactions meet. Nobody misses an event without being told that it was compacted.
+// Watchers racing with compactions. A watcher that misses an event must be told that it was compacted.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import {
@@ -86,7 +86,10 @@ void test(
   },
 )
 
-/** Every member reports everything from a revision on: to watchers of all keys and of one, with and without previous pairs. */
+/**
+ * Asserts that every member reports all events from a revision on: for all keys and for one, with and without
+ * prev_kv.
+ */
 async function tellAll(
   scope: Scope,
   cluster: ClusterProcess,

@@ -60,7 +60,7 @@ async function startSide(t: TestContext, program: ServerProgram): Promise<Side> 
 interface Asked {
   readonly stream: number
   readonly ask: WatchAsk
-  /** Undefined if the request was refused. */
+  /** Undefined if the request was rejected. */
   id: bigint | undefined
   state: 'live' | 'compacted' | 'canceled'
   cancelAskedMs: number | undefined
@@ -201,14 +201,14 @@ class Comparison {
       const own = side.streams[stream]!
       const before = own.of(id).length
       own.send(watchCancel(id))
-      // A request with an unknown id gets no answer.
+      // A request with an unknown id gets no response.
       if (watcher === undefined) continue
       await own.until(`${side.program.title} to cancel ${id}`, () => own.of(id).length > before)
     }
     if (watcher !== undefined) watcher.state = 'canceled'
   }
 
-  /** Whether old and new versions of etcd answer alike: all watchers of the stream have begun, and none was compacted. */
+  /** Old and new etcd releases respond alike only if all watchers of the stream have started and none was compacted. */
   async #askForProgress(stream: number): Promise<void> {
     const watchers = this.#asked.filter((each) => each.stream === stream && each.state !== 'canceled')
     const isAnswered = watchers.every(({ state, start }) => state === 'live' && start <= this.#model.revision)

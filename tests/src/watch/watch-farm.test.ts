@@ -1,5 +1,5 @@
-// Clients write and watch while the past is compacted all the time, without any fault. All promises about
-// calls, watchers and progress hold, and only compacted revisions are refused.
+// Clients write and watch under continuous compaction, without faults. All guarantees for requests, watchers and
+// progress notifications hold, and only compacted revisions are rejected.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import {

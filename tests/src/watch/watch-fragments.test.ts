@@ -1,5 +1,5 @@
-// Large responses arrive in parts for watchers that ask for fragments, and whole for all others. All get the
-// same events, however slowly they read.
+// Large responses are split only for watchers that request fragments. All watchers get the same events, however
+// slowly they read.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import {
@@ -21,7 +21,7 @@ import { RawWatchStream } from './raw-watch-stream.ts'
 import { EVERYTHING } from './watch-run.ts'
 
 const REQUEST_BYTES_MAX = 1024 * 1024
-/** Responses above this size are split for watchers that ask for fragments. */
+/** Responses above this size are split for watchers that request fragments. */
 const FRAGMENT_BYTES = REQUEST_BYTES_MAX + 512 * 1024
 const largePuts = count({ ci: 40, local: 40 })
 const LARGE_BYTES = 100_000
@@ -89,7 +89,7 @@ void test('large revisions arrive in parts or whole', async (t) => {
   )
   for (const { ask, stream } of all) {
     const parts = stream.answers.filter(({ fragment }) => fragment).length
-    // A single revision exceeds the limit only together with the previous pairs.
+    // A single revision exceeds the limit only with prev_kv.
     if (ask.fragment && ask.prevKv) assert.ok(parts > 0, 'nothing was split')
     if (!ask.fragment) assert.equal(parts, 0)
     for (const [i, { events }] of stream.answers.entries()) {

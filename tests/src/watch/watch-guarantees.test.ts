@@ -1,5 +1,5 @@
-// Leadership moves, members are killed, streams break and the past is compacted. Every watcher gets exactly
-// the events that it asked for.
+// Leadership transfers, killed members, broken streams and compactions. Every watcher gets exactly the events that it
+// requested.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import {
@@ -95,7 +95,7 @@ void test(
     }
     await compactions.stop()
     await workload.stop()
-    // However the others fared, one asks for what a compaction has removed.
+    // Ensures that at least one watcher requests a compacted revision.
     void recorders[0]?.watch('the past', { ...randomAsk(random, 1, MIXED_KEYS), startRevision: 1 })
     clearInterval(disturbing)
     for (const recorder of recorders) recorder.resume()

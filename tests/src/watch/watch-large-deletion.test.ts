@@ -1,5 +1,5 @@
-// A large deletion, a put and a compaction in a row. Watchers that were synced get all of their events, as in etcd. There the
-// compaction may take previous pairs that have not been sent yet.
+// A large deletion, a put and a compaction in quick succession. Synced watchers get all their events, as in etcd. In
+// etcd, the compaction may remove previous values that have not been sent yet.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { GrpcKvClient, type KvCall, ServerProcess, freeAfter, show, watchCreate } from '@etcd-ts/testkit'

@@ -50,7 +50,7 @@ async function serverWithHistory(
   return { server, kv, truth: new WatchTruth(store) }
 }
 
-// etcd 3.4.23 reports progress at once.
+// etcd 3.4.23 reports progress immediately.
 void test(
   `progress requests every 10 ms overtake no event while ${WATCHERS} watchers are ${behind} events behind`,
   { skip: skipLong },

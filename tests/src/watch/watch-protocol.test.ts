@@ -1,4 +1,4 @@
-// The answers on a watch stream, message by message, of ours and of real etcd.
+// The responses on a watch stream, message by message, for our server and for etcd.
 import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
 import { type etcdserverpb as pb, etcdserverpb, mvccpb } from '@etcd-ts/api'
@@ -19,7 +19,7 @@ const { NOPUT, NODELETE } = etcdserverpb.FilterType
 const bytes = (text: string): Uint8Array => Buffer.from(text, 'latin1')
 const text = (part: Uint8Array): string => Buffer.from(part).toString('latin1')
 
-/** What a case works with: a store without keys, whose revisions are counted from the start of the case. */
+/** A case's fixture: an empty store, with revisions counted from the start of the case. */
 class Session {
   readonly #client: GrpcClient
   readonly base: number
@@ -109,7 +109,7 @@ class Session {
     await this.#client.call(KVService.Compact, { revision: BigInt(this.base + at), physical: true })
   }
 
-  /** Waits for as many more answers, and compares them. */
+  /** Waits for the next responses, and compares them with `expected`. */
   async expect(...expected: string[]): Promise<void> {
     const upTo = this.#checked + expected.length
     await eventually(`${expected.length} answers`, 120_000, () =>
@@ -122,7 +122,7 @@ class Session {
     this.#checked = upTo
   }
 
-  /** Asserts that there were no other answers. */
+  /** Asserts that there were no other responses. */
   async end(): Promise<void> {
     this.create({ on: 'nobody', watchId: 999n })
     await eventually('the last watcher', 120_000, () =>

@@ -26,7 +26,7 @@ const duplicate = 'mvcc: duplicate watch ID provided on the WatchStream'
 const emptyRange = 'mvcc: watcher range is empty'
 const compactedRevision = 'etcdserver: mvcc: required revision has been compacted'
 
-/** A server, and a stream for each case, whose answers are kept as short lines. */
+/** A server, and one stream per case, whose responses are recorded as short lines. */
 class Case {
   readonly #kv: GrpcKvClient
   readonly #stream: RawWatchStream
@@ -40,7 +40,7 @@ class Case {
     this.now = now
   }
 
-  /** Makes calls, one after the other. */
+  /** Sends requests sequentially. */
   async call(...calls: readonly KvCall[]): Promise<void> {
     for (const call of calls) {
       const { answer } = await this.#kv.call(call)
@@ -56,7 +56,7 @@ class Case {
     await this.call({ kind: 'compact', revision: BigInt(revision), physical: true })
   }
 
-  /** Requests watchers, and waits for the answers. */
+  /** Creates watchers, and waits for the responses. */
   async create(...asks: readonly WatchAsk[]): Promise<void> {
     const count = (): number => this.#stream.answers.filter(({ created }) => created).length
     const before = count()

@@ -43,7 +43,7 @@ export async function watchEverything(scope: Scope, members: readonly ClusterMem
   )
 }
 
-/** A watch of a member's whole store, and that member, which is asked for compactions while it is up. */
+/** A watch on a member's whole store, and that member, which receives compaction requests while it is up. */
 export interface CompactedStore {
   readonly watch: RecordedWatch
   readonly member: Pick<ClusterMember, 'isUp' | 'grpc'>
@@ -51,7 +51,7 @@ export interface CompactedStore {
 
 /** Compacts again and again, but nothing that the first watch, or that of a running member, has yet to receive. */
 export class Compactions {
-  /** All requested compactions, answered or not. */
+  /** All requested compactions, whether acknowledged or not. */
   readonly asked: AskedCompaction[] = []
   readonly #watches: readonly CompactedStore[]
   readonly #random: SeededRandom

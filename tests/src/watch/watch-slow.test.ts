@@ -74,7 +74,7 @@ void test(
     for (const endMs = performance.now() + stallMs; performance.now() < endMs;) {
       await arbitraryMoment(200)
       most = Math.max(most, memoryBytes(server.pid, 'anonymous') ?? 0)
-      // Those who read are told of a write before anybody else goes on reading.
+      // The reading watchers must get a write's event before the stalled ones resume.
       const value = String(told++)
       await workload.call(server.endpoint, { kind: 'put', key: 'k/told', value }, SOON_MS)
       const isTold = (): boolean => live.events.findLast(({ kv }) => kv.key === 'k/told')?.kv.value === value
@@ -113,7 +113,7 @@ void test(
   },
 )
 
-/** The delay from the answer of a write to its event, which this part of the writes does not exceed. */
+/** A quantile of the latency from a write's response to its event. */
 function delayMs(calls: readonly HistoryCall[], seen: readonly SeenRevision[], part: number): number {
   const seenMs = new Map(seen.map((each) => [each.revision, each.seenMs]))
   const delays = calls.flatMap(({ outcome, endedMs }) => {

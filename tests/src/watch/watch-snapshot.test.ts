@@ -1,6 +1,5 @@
-// A follower's store is replaced by a snapshot while clients watch it. No event arrives twice or out of
-// order, and none is missing unless the watcher is told so. Watchers of a future revision receive nothing
-// earlier. etcd 3.4.23 gets the last point wrong.
+// A follower installs a snapshot while clients watch it. No event is duplicated or reordered, and none is missing
+// unless the watcher is told. A watcher of a future revision gets no earlier event, which etcd 3.4.23 gets wrong.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
@@ -78,7 +77,7 @@ void test(
       await eventually('the follower has caught up', CATCH_UP_MS, async () =>
         (await follower.status()).raftAppliedIndex >= goal ? true : undefined,
       )
-      // Its log may arrive after its answer.
+      // The log line may arrive after the response.
       await eventually('the follower to apply a snapshot', SOON_MS, () =>
         Promise.resolve(applied(follower) > snapshots || undefined),
       )
