@@ -1,21 +1,21 @@
 /**
- * The results of a store's operations. Key-value pairs are encoded mvccpb.KeyValue messages, ready to be sent. Their bytes
- * never change, so the caller may keep them. But a small pair may keep a megabyte of its neighbours in memory.
+ * The results of a store's operations. Key-value pairs are encoded mvccpb.KeyValue messages, ready to be sent. Their
+ * bytes are immutable, so the caller may keep them, but a small pair can retain the 1 MiB chunk that contains it.
  */
 import type { etcdserverpb } from '@etcd-ts/api'
 import type { Task } from '@etcd-ts/platform'
 import type { PackedPairs } from './rows/packed-pairs.ts'
 
-/** Pairs in the order of the answer; very many of them are packed. */
+/** Key-value pairs in response order. Large results are packed. */
 export type Pairs = readonly Uint8Array[] | PackedPairs
 
 export interface RangeResult<Kvs extends Pairs = readonly Uint8Array[]> {
   readonly kind: 'range'
-  /** Revision of the store when the range was read. */
+  /** The store's revision at the time of the read. */
   readonly revision: number
-  /** Keys in the range at the asked revision, whatever limit and filters say. */
+  /** The number of keys in the range at the requested revision, regardless of limit and filters. */
   readonly count: number
-  /** Whether the limit has cut off pairs. */
+  /** Whether the limit excluded any pairs. */
   readonly more: boolean
   readonly kvs: Kvs
 }
@@ -44,35 +44,35 @@ export interface DeleteRangeResult {
   readonly revision: number
   readonly deleted: number
   readonly prevKvs: Pairs
-  /** Reads `prevKvs`, if they are missing in this result. */
+  /** Present if `prevKvs` has not been read yet. */
   readonly unread?: DeferredRead<PackedPairs>
 }
 
 export interface TxnResult {
   readonly kind: 'txn'
   readonly revision: number
-  /** All compares held. */
+  /** Whether all compares were true. */
   readonly succeeded: boolean
-  /** Of the branch that ran, one for each operation. */
+  /** One result for each operation of the branch that ran. */
   readonly responses: readonly OperationResult[]
-  /** Reads the whole result if pairs are missing in this one. */
+  /** Present if some responses have not been read yet. It returns the complete result. */
   readonly unread?: DeferredRead<TxnResult>
 }
 
 export type OperationResult = RangeResult<Pairs> | PutResult | DeleteRangeResult | TxnResult
 
-/** A change of a key by a transaction. */
+/** A put or deletion of one key. */
 export interface Change {
   readonly deleted: boolean
-  /** The encoded pair. For a deletion it has only the key and the revision of the deletion. */
+  /** The encoded key-value pair. For a deletion, it has only the key and the mod revision. */
   readonly kv: Uint8Array
 }
 
 export interface HashKvResult {
   /** CRC-32C. */
   readonly hash: number
-  /** The revision that the hash belongs to. */
+  /** The revision up to which the history was hashed. */
   readonly revision: number
-  /** The revision of the last compaction, or -1. Hashes can be compared only if this is equal. */
+  /** The latest compaction, or -1. Two hashes are comparable only if this is equal. */
   readonly compactRevision: number
 }

@@ -4,38 +4,35 @@ import type { LeaseIndex } from './lease-index.ts'
 import type { OperationCounts } from './write/operation-counts.ts'
 
 export interface MvccStoreOptions {
-  /** Holds the rows. The store does not close it. */
+  /** The store does not close the backend. */
   readonly backend: Backend
   readonly clock: Clock
   /** Runs compactions, hashes and restores, and sets the size of every step. Default: a scheduler of the store's own. */
   readonly scheduler?: Scheduler
-  /** Provides the secret of the key table. It has no effect that others can see. */
+  /** Seeds the key table's hash function. It has no observable effect. */
   readonly random: Random
   /** The lessor. Without it there are no leases. */
   readonly leases?: LeaseIndex
-  /** How many rows a compaction reads between two pauses. */
+  /** The number of rows that a compaction scans between two pauses. */
   readonly compactionBatchRows?: number
   readonly compactionPauseMs?: number
-  /** Memory for rows that were written or read recently. */
+  /** The size of the row cache. */
   readonly cacheBytes?: number
-  /** Where the store counts its operations. */
   readonly counts?: OperationCounts
-  /** Is called with the time that a hash of the whole backend, or of the history, has taken. */
   onHashed?(of: 'backend' | 'history', tookMs: number): void
-  /** Is called with the time for which a step of a compaction has held up other work. */
+  /** Called with the duration of each slice of a compaction, during which it blocked other work. */
   onCompactionStep?(tookMs: number): void
-  /** Is called when a compaction is complete. */
   onCompacted?(compaction: Compacted): void
-  /** Is called when a compaction has failed. That only happens if an invariant is broken, so the member must stop. */
+  /** Called when a compaction fails. That implies a violated invariant, so the member must stop. */
   onFailed(error: unknown): void
 }
 
-/** Describes a complete compaction. */
+/** A finished compaction. */
 export interface Compacted {
   readonly revision: number
   readonly tookMs: number
   readonly removedRows: number
-  /** The longest time that other work had to wait while the index was compacted. */
+  /** The longest slice of the index compaction. */
   readonly indexPauseMs: number
 }
 

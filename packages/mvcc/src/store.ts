@@ -44,17 +44,17 @@ import { WriteTxn } from './write/write-txn.ts'
 
 const CACHE_BYTES = 32 * 1024 * 1024
 
-/** Reading a change from the history takes so much less time than other work on a row. */
-const CHANGES_A_ROW = 2
+/** Reading this many changes from the history costs about as much as other work on one row. */
+const CHANGES_PER_ROW = 2
 
 const reader = new KeyValueReader()
 
 /**
- * Stores keys, with all their revisions since the last compaction, in a backend.
+ * A multi-version key-value store: all revisions of all keys since the last compaction.
  *
- * Each write is a revision of the whole store and takes effect at once. The backend makes it durable later, together with the
- * index of the log entry that it came from. Only the code that applies the log calls the methods that write, one at a time. The
- * same calls give the same store on every member, down to the bytes and hashes.
+ * Each write creates a revision of the whole store and is visible immediately. The backend makes it durable later,
+ * atomically with the index of its log entry. Only the applier writes, one operation at a time. The store is
+ * deterministic: the same writes produce the same bytes and hashes on every member.
  */
 export class MvccStore {
   readonly #backend: Backend
@@ -70,18 +70,14 @@ export class MvccStore {
   #rows!: Rows
   #txn!: WriteTxn
   /** Aborts the tasks that use the current rows, with ApiError `stopped`, when the rows are replaced or the store closes. */
-  #present = new AbortController()
+  #lifetime = new AbortController()
   #isClosing = false
   #revision = 0
   #installing: Promise<void> = Promise.resolve()
   #listener: ChangeListener | undefined
   #manyChanges: ManyChangesListener | undefined
 
-  /**
-   * Builds the index of all keys from `backend`, and continues a compaction that was interrupted.
-   *
-   * @throws DamagedRowsError when the rows in the backend are not those of a store
-   */
+  /** Builds the key index from `backend`, and resumes an interrupted compaction. @throws DamagedRowsError */
   static async open(options: MvccStoreOptions): Promise<MvccStore> {
     const { backend, clock, random, leases = noLeases, scheduler = new Scheduler(clock) } = options
     const { limits } = scheduler
@@ -108,19 +104,19 @@ export class MvccStore {
   }
 
   /**
-   * Replaces all rows with those of the data file at `path`, which must be newer. A member does this when it receives the state
-   * of another one. Reads see the old rows until the index of the new ones is complete. Then backend and store switch in one
-   * turn of the event loop. Nobody may write meanwhile.
+   * Replaces all rows with the newer ones in the data file at `path`, when the member has received a snapshot. Reads
+   * see the old rows until the new index is built; backend and store then switch atomically. No write may run
+   * concurrently.
    *
-   * Compactions of the old rows end. If the new rows are in the middle of a compaction, it continues. Hashes that are being
-   * computed will cover the new rows.
+   * Compactions of the old rows are abandoned, and an unfinished compaction in the new rows is resumed. Running
+   * hashes restart on the new rows.
    *
-   * @param swapped runs in the turn of the switch, when store and backend already show the new rows. The caller has to replace
-   * here everything else that it has read from the rows, above all the leases
-   * @param readLeases reads the leases of the new rows before that, so that the store can attach their keys in steps. Without it,
-   * the store attaches them in that turn to the leases that it was opened with
+   * @param swapped called synchronously after the switch. It must reload all other state derived from the rows, in
+   *   particular the leases
+   * @param readLeases reads the new leases before the switch, so that keys can be attached incrementally. If omitted,
+   *   they are attached during the switch, to the lessor that the store was opened with
    * @throws DamagedRowsError, BackendError: the store keeps its old rows, except after `writeFailed`
-   * @throws ApiError `stopped` when the store is closed meanwhile
+   * @throws ApiError `stopped` if the store closes first
    */
   install(
     path: string,
@@ -137,7 +133,7 @@ export class MvccStore {
     swapped: () => void,
     readLeases?: (rows: RowReader) => Task<LeaseIndex>,
   ): Promise<void> {
-    const options = { priority: 'raft', signal: this.#present.signal, inline: true } as const
+    const options = { priority: 'raft', signal: this.#lifetime.signal, inline: true } as const
     const index = new KeyIndex(this.#options.random.bytes(8))
     const replacement = this.#backend.openReplacement(path)
     try {
@@ -148,9 +144,9 @@ export class MvccStore {
       }
       if (this.#isClosing) throw new ApiError('stopped')
       await this.#backend.install(replacement, () => {
-        this.#present.abort(new ApiError('stopped'))
-        this.#present = new AbortController()
-        if (this.#isClosing) this.#present.abort(new ApiError('stopped'))
+        this.#lifetime.abort(new ApiError('stopped'))
+        this.#lifetime = new AbortController()
+        if (this.#isClosing) this.#lifetime.abort(new ApiError('stopped'))
         this.#adopt(index, restored)
         swapped()
         if (readLeases === undefined) runToCompletion(attachLeases(index, this.#leases, this.#limits))
@@ -169,20 +165,22 @@ export class MvccStore {
       written: () => this.#manyChanges?.readable(),
     })
     this.#revision = restored.revision
-    this.#compactions.adopt(this.#rows, restored, this.#present.signal)
+    this.#compactions.adopt(this.#rows, restored, this.#lifetime.signal)
   }
 
-  /** The newest revision. It is 1 in a new store. */
+  /** The current revision. It is 1 in a new store. */
   get revision(): number {
     return this.#revision
   }
 
-  /** The newest revision whose changes can be read. Those of a large deletion come a little later. */
+  /**
+   * The latest revision whose changes are readable. It lags `revision` while a large deletion writes its tombstones.
+   */
   get readableRevision(): number {
     return this.readableUntil(0)
   }
 
-  /** Does the same as `readableRevision` for somebody who reads from a revision on: deletions before that are not in the way. */
+  /** Like `readableRevision`, for a reader that starts at `from` and so is not affected by earlier deletions. */
   readableUntil(from: number): number {
     return this.#rows.index.deletions.completeRevision(this.#revision, from)
   }
@@ -192,24 +190,26 @@ export class MvccStore {
     return this.#compactions.revision
   }
 
-  /** The history from this revision on is still there. It is below `compactedRevision` while compactions wait for readers. */
+  /**
+   * The oldest revision that the history still has. It lags `compactedRevision` while a compaction waits for readers.
+   */
   get retainedRevision(): number {
     return this.#compactions.retainedRevision
   }
 
-  /** Keys that can be read at the newest revision. */
+  /** The number of live keys. */
   get keyCount(): number {
     return this.#rows.index.liveKeys
   }
 
-  /** Memory of the index, in bytes. */
+  /** The memory used by the index. */
   get indexBytes(): number {
     return this.#rows.index.byteLength
   }
 
   /**
-   * Asserts the invariants of the key index, for tests. It may be called between any two steps, also those of a large change. It
-   * changes nothing, and takes time in proportion to the number of keys and revisions.
+   * Asserts the invariants of the key index, for tests. It may be called between any two steps, even of a large
+   * write. It changes nothing, and takes time linear in keys and revisions.
    *
    * @throws Error that names the violated invariant
    */
@@ -219,36 +219,36 @@ export class MvccStore {
   }
 
   /**
-   * Calls `listener` with the changes of each revision from now on. With undefined it calls nobody.
+   * Sets or clears the listener that receives the changes of each new revision.
    *
-   * @param manyChanges notified in place of `listener` when a revision is too large for its changes to be listed
+   * @param manyChanges notified instead of `listener` when a revision has too many changes to list
    */
   setChangeListener(listener: ChangeListener | undefined, manyChanges?: ManyChangesListener): void {
     this.#listener = listener
     this.#manyChanges = manyChanges
   }
 
-  /** Reads a range. @throws ApiError `futureRevision`, `compacted` */
+  /** @throws ApiError `futureRevision`, `compacted` */
   range(request: etcdserverpb.RangeRequest): RangeResult {
     return readRange(request, this.#rows, this.#revision, this.compactedRevision)
   }
 
-  /** Reads a range, unless it has many more rows than `rowsMax`, or large ones: then the result is undefined. */
+  /** Like `range`, but returns undefined if the range has many more than `rowsMax` rows, or the equivalent in bytes. */
   smallRange(request: etcdserverpb.RangeRequest, rowsMax: number): RangeResult | undefined {
     return readSmallRange(request, this.#rows, this.#revision, this.compactedRevision, rowsMax)
   }
 
-  /** Whether more than about `keysMax` keys lie in `[from, to)`, be they deleted. It takes a thousandth of the time to read them. */
+  /** Whether `[from, to)` has more than about `keysMax` keys, including deleted ones. It reads no rows. */
   hasMoreKeys(from: Uint8Array, to: Uint8Array, keysMax: number): boolean {
     return hasMore(this.#rows.index, from, to, keysMax)
   }
 
-  /** Whether a range has too many keys, or bytes, to be read in one turn of the event loop. */
+  /** Whether a range has too many keys or bytes to be read in one event-loop iteration. */
   isLarge(range: KeyRange): boolean {
     return isLarge(this.#rows.index, range, this.#limits)
   }
 
-  /** Estimates the size of a range's answer in bytes. */
+  /** Estimates the size of a range's response in bytes. */
   rangeBytes(request: etcdserverpb.RangeRequest): number {
     const { key, rangeEnd, keysOnly } = request
     if (request.countOnly) return 0
@@ -257,22 +257,22 @@ export class MvccStore {
   }
 
   /**
-   * Reads a range of any size in steps, all of it at the revision at which it begins. Compactions wait until it ends.
+   * Reads a range of any size, at the revision that is current in its first step. Compactions wait for it.
    *
-   * @param countsAll otherwise `count` leaves out keys behind the limit, which saves time
+   * @param countsAll if false, `count` omits the keys beyond the limit, which is faster
    * @throws ApiError `futureRevision`, `compacted`, `stopped`
    */
   rangeInSteps(request: etcdserverpb.RangeRequest, countsAll = true): Task<RangeResult<PackedPairs>> {
-    return this.#withPresentRows(() => {
+    return this.#withCurrentRows(() => {
       const revision = this.#revision
       const main = askedRevision(request.revision, revision, this.compactedRevision)
       const options = { countsAll, rowsPerStep: this.#limits.rowsPerStep }
       const steps = readPacked(request, this.#rows, revision, main, options)
-      return this.#pins.read(steps, main, this.#present.signal)
+      return this.#pins.read(steps, main, this.#lifetime.signal)
     })
   }
 
-  /** Writes a key. @throws ApiError `leaseNotFound`, `keyNotFound`; nothing has been written then */
+  /** @throws ApiError `leaseNotFound`, `keyNotFound`, in which case nothing was written */
   put(request: etcdserverpb.PutRequest): PutResult {
     const txn = this.#begin()
     const result = txn.put(request)
@@ -287,8 +287,8 @@ export class MvccStore {
   }
 
   /**
-   * Deletes a range of any size. Until the last step, everybody else sees the store as it was before; the next write has to wait
-   * for it. The same holds for the other changes in steps. Of very many pairs the result says how to read them.
+   * Deletes a range of any size. As with every write task, readers see the previous revision until its last step, and
+   * no other write may start before then. A large `prevKvs` is returned as a deferred read.
    */
   *deleteRangeInSteps(request: etcdserverpb.DeleteRangeRequest): Task<DeleteRangeResult> {
     const txn = this.#begin()
@@ -306,32 +306,31 @@ export class MvccStore {
     runToCompletion(this.deleteKeysInSteps(keys))
   }
 
-  /** Does the same as `deleteKeys`. Revoking a lease does this. */
+  /** Like `deleteKeys`, as a task. Used to revoke a lease. */
   deleteKeysInSteps(keys: Iterable<Uint8Array>): Task<void> {
     const txn = this.#begin()
     return txn.run(txn.deleteKeys(keys))
   }
 
   /**
-   * Deletes the keys of a lease that lie in a range, in the order of their bytes and as one revision. The lease has to end after
-   * that: it is not told that it has lost them.
+   * Deletes a lease's keys within a range, in key order and as one revision. It does not detach them, so the caller
+   * must revoke the lease next.
    */
   deleteLeasedInSteps(leaseId: bigint, from: Uint8Array, to: Uint8Array): Task<void> {
     const txn = this.#begin()
     return txn.run(txn.deleteLeased(leaseId, from, to))
   }
 
-  /** Does the same as `txnInSteps`. */
   txn(request: etcdserverpb.TxnRequest): TxnResult {
     return runToCompletion(this.txnInSteps(request))
   }
 
   /**
-   * Runs a txn that `checkTxn` has accepted.
+   * Runs a txn that has passed `checkTxn`.
    *
-   * @param defersReads whether a txn that writes may leave large reads to `unread` of its result
-   * @throws ApiError `keyNotFound`, `leaseNotFound`, `futureRevision`, `compacted`. Nothing has been written then, with
-   * one exception, which `nestRanges` excludes: a range at the top level of a txn that also writes
+   * @param defersReads whether a writing txn may return large reads in `unread` instead of performing them
+   * @throws ApiError `keyNotFound`, `leaseNotFound`, `futureRevision`, `compacted`. Nothing was written then, unless
+   *   a top-level range of a writing txn failed, which `nestRanges` prevents
    */
   *txnInSteps(request: etcdserverpb.TxnRequest, defersReads = false): Task<TxnResult> {
     if (isReadOnlyTxn(request)) return yield* this.#read((view) => readTxn(request, view))
@@ -345,7 +344,7 @@ export class MvccStore {
 
   /** Binds a deferred read to the current rows. */
   #defer<Result>(read: DeferredRead<Result>): DeferredRead<Result> {
-    const { signal } = this.#present
+    const { signal } = this.#lifetime
     function* task(): Task<Result> {
       signal.throwIfAborted()
       return yield* untilAborted(read.task, signal)
@@ -364,17 +363,17 @@ export class MvccStore {
     }
   }
 
-  /** Does a read that may look at all revisions which are there when it begins. */
+  /** Runs a read that may access any revision that is readable when it starts. */
   #read<Result>(begin: (view: TxnView) => Task<Result>): Task<Result> {
-    return this.#withPresentRows(() =>
-      this.#pins.read(begin(this.#view()), this.compactedRevision, this.#present.signal),
+    return this.#withCurrentRows(() =>
+      this.#pins.read(begin(this.#view()), this.compactedRevision, this.#lifetime.signal),
     )
   }
 
-  /** Begins a read anew when all rows were replaced meanwhile. @throws ApiError `stopped` */
-  *#withPresentRows<Result>(begin: () => Task<Result>): Task<Result> {
+  /** Restarts a read if a snapshot replaces the rows while it runs. @throws ApiError `stopped` */
+  *#withCurrentRows<Result>(begin: () => Task<Result>): Task<Result> {
     for (;;) {
-      const { signal } = this.#present
+      const { signal } = this.#lifetime
       try {
         return yield* begin()
       } catch (error) {
@@ -396,9 +395,9 @@ export class MvccStore {
   }
 
   /**
-   * Makes revisions below `revision` unreadable at once, and removes their rows in the background.
+   * Makes revisions below `revision` unreadable immediately, and removes their rows in the background.
    *
-   * @returns a promise that resolves when the rows are removed durably, unless the program ends before that
+   * @returns a promise that resolves once the removal is durable
    * @throws ApiError `compacted`, `futureRevision`
    */
   compact(revision: bigint): Promise<void> {
@@ -407,16 +406,15 @@ export class MvccStore {
   }
 
   /**
-   * Computes the hash of the history up to `revision`; 0 means the newest one.
-   *
-   * @throws ApiError `futureRevision`, `compacted` (as a rejection)
+   * Hashes the history up to `revision`; 0 means the current one. Rejects with ApiError `futureRevision` or
+   * `compacted`.
    */
   async hashKv(revision: bigint): Promise<HashKvResult> {
-    // A compaction can be at revision 0 too, but here that stands for the newest one.
+    // A compaction can be at revision 0, but in a request 0 means the current revision.
     const remembered = this.#compactions.hashes.find((hash) => BigInt(hash.revision) === revision)
     if (remembered !== undefined && revision !== 0n) return remembered
     for (;;) {
-      const { signal } = this.#present
+      const { signal } = this.#lifetime
       try {
         return await this.#mutex.run(() => this.#hashHistory(revision, signal))
       } catch (error) {
@@ -426,8 +424,8 @@ export class MvccStore {
   }
 
   /**
-   * Returns the hashes of the last ten compactions since the start, oldest first. Each covers the history before its
-   * compaction.
+   * Returns the hashes of the last ten compactions since start-up, oldest first. Each covers the history that it
+   * compacted.
    */
   compactionHashes(): readonly HashKvResult[] {
     return this.#compactions.hashes
@@ -439,15 +437,15 @@ export class MvccStore {
     return this.#timed('history', () => hashHistory(this.#rows, asked, view, this.#scheduler, signal))
   }
 
-  /** Computes the hash of everything in the backend. Members with the same keys may have different ones. */
+  /** Hashes the whole backend. Members with identical keys may still differ in this hash. */
   hash(): Promise<number> {
     return this.#timed('backend', () => hashBackend(this.#backend, this.#scheduler))
   }
 
   async #timed<Hash>(of: 'backend' | 'history', compute: () => Promise<Hash>): Promise<Hash> {
-    const beganMs = this.#clock.monotonicMs()
+    const startedMs = this.#clock.monotonicMs()
     const hash = await compute()
-    this.#options.onHashed?.(of, this.#clock.monotonicMs() - beganMs)
+    this.#options.onHashed?.(of, this.#clock.monotonicMs() - startedMs)
     return hash
   }
 
@@ -461,20 +459,22 @@ export class MvccStore {
     return this.#pins.pinMoving(readsBelow)
   }
 
-  /** Whether revision `since` or a later one has changed a key of a range, or a compaction hides that. It reads no rows. */
+  /**
+   * Whether a key of the range has changed at or after `since`, or a compaction makes that unknowable. It reads no
+   * rows.
+   */
   mayHaveChanged(range: KeyRange, since: number): boolean {
     return since < this.retainedRevision || hasChanged(this.#rows.index, range, since)
   }
 
   /**
-   * Reads the changes since a revision, up to `readableUntil` at most, oldest first, and always whole revisions. Compactions
-   * wait until it ends.
+   * Reads whole revisions in order, from `from` up to at most `readableUntil(from)`. Compactions wait for it.
    *
-   * @param limits the call ends with the revision that reaches one of them
-   * @param isWanted is called with each key, as a string with one character for each byte; it must not call the store
-   * @param parts gets a large revision, instead of `visit`
+   * @param limits the read ends with the revision that reaches one of them
+   * @param isWanted receives each key as a latin1 string; it must not call the store
+   * @param parts receives a large revision instead of `visit`
    * @returns the revision to continue from
-   * @throws ApiError `compacted` when `from` is below `retainedRevision`
+   * @throws ApiError `compacted` if `from` is below `retainedRevision`
    */
   *readChanges(
     from: number,
@@ -485,18 +485,16 @@ export class MvccStore {
   ): Task<number> {
     if (from < this.retainedRevision) throw new ApiError('compacted')
     const reading = new ChangeReading(this.#rows, limits, isWanted, parts)
-    const steps = reading.read(from, this.readableUntil(from), CHANGES_A_ROW * this.#limits.rowsPerStep)
-    const next = yield* this.#pins.read(steps, from, this.#present.signal)
-    // Not from within the scan: who looks at changes may read the store.
+    const steps = reading.read(from, this.readableUntil(from), CHANGES_PER_ROW * this.#limits.rowsPerStep)
+    const next = yield* this.#pins.read(steps, from, this.#lifetime.signal)
+    // Call `visit` only after the scan, because it may read from the store.
     for (const { revision, changes } of reading.found) visit(revision, changes)
     return next
   }
 
   /**
-   * Returns the pair that a change replaced or deleted. It is undefined if the key was new, or if a compaction has removed the
-   * pair.
-   *
-   * @param revision the revision of the change
+   * Returns the pair that the change at `revision` replaced or deleted, or undefined if the key was new or it is
+   * compacted.
    */
   pairBefore({ deleted, kv }: Change, revision: number): Uint8Array | undefined {
     reader.read(kv)
@@ -509,10 +507,10 @@ export class MvccStore {
     return this.#rows.at(id, index.main, index.sub, false)
   }
 
-  /** Stops the work in the background. A compaction continues when the store is opened again. */
+  /** Stops all background work. An unfinished compaction resumes when the store is reopened. */
   async close(): Promise<void> {
     this.#isClosing = true
-    this.#present.abort(new ApiError('stopped'))
+    this.#lifetime.abort(new ApiError('stopped'))
     await this.#installing
     await this.#compactions.close()
     await this.#mutex.run(() => undefined)

@@ -1,11 +1,10 @@
 /**
- * Stores the bytes of all keys outside the JavaScript heap. A million strings would be a million objects that the garbage
- * collector has to visit.
+ * Stores the bytes of all keys outside the JavaScript heap, where the garbage collector does not have to visit them.
  *
- *     chunk:  (length: 4 bytes, in the order of this machine; the key; zeros up to a multiple of 4)*
+ *     chunk:  (length: 4 bytes, native byte order; the key; zero padding to a multiple of 4)*
  *
- * A number identifies a key: its place in units of four bytes, counted over all chunks. The space of a removed key is not
- * reused. A chunk is freed when its last key is gone, and `isSparse` tells which keys are worth moving to another chunk.
+ * A key's handle is its offset across all chunks, in units of four bytes. The space of a removed key is not reused: a
+ * chunk is freed with its last key, and `isSparse` identifies the keys that are worth moving to another chunk.
  */
 import { invariant } from './invariant.ts'
 
@@ -15,7 +14,7 @@ const UNIT_MASK = CHUNK_UNITS - 1
 const CHUNK_BYTES = CHUNK_UNITS * 4
 const NO_BYTES = new Uint8Array(0)
 const NO_WORDS = new Uint32Array(0)
-/** A chunk with a smaller share of its bytes in use is sparse. */
+/** A chunk is sparse when less than this fraction of it is in use. */
 const SPARSE_BELOW = 0.5
 
 export class KeyBytes {
@@ -24,16 +23,15 @@ export class KeyBytes {
   /** Units in use, by chunk. */
   readonly #used: number[] = []
   readonly #freeChunks: number[] = []
-  /** The chunk that takes new keys, and its first free unit. */
+  /** The chunk that new keys are appended to, and its first free unit. */
   #current = -1
   #next = CHUNK_UNITS
 
-  /** Bytes of memory taken. */
   get byteLength(): number {
     return this.#bytes.reduce((sum, chunk) => sum + chunk.length, 0)
   }
 
-  /** Copies `source[start, start + length)`. @returns its number */
+  /** Copies `source[start, start + length)`. @returns its handle */
   add(source: Uint8Array, start: number, length: number): number {
     const units = 1 + ((length + 3) >>> 2)
     let chunk = this.#current
@@ -79,7 +77,7 @@ export class KeyBytes {
     if (this.#used[chunk] === 0 && chunk !== this.#current) this.#dropChunk(chunk)
   }
 
-  /** Most of the chunk that `key` lies in is free. */
+  /** Whether the chunk that contains `key` is mostly unused. */
   isSparse(key: number): boolean {
     const chunk = Math.floor(key / CHUNK_UNITS)
     return chunk !== this.#current && this.#used[chunk]! * 4 < this.#bytes[chunk]!.length * SPARSE_BELOW
@@ -89,7 +87,7 @@ export class KeyBytes {
     return this.#words[key >>> CHUNK_BITS]![key & UNIT_MASK]!
   }
 
-  /** The buffer that `key` lies in, from `offsetOf(key)`. */
+  /** Returns the buffer that contains `key`, at `offsetOf(key)`. */
   bufferOf(key: number): Uint8Array {
     return this.#bytes[key >>> CHUNK_BITS]!
   }
@@ -108,7 +106,7 @@ export class KeyBytes {
     return true
   }
 
-  /** Negative, zero or positive: how `key` stands to `other[start, start + length)`. */
+  /** Compares `key` with `other[start, start + length)`, like `Buffer.compare`. */
   compare(key: number, other: Uint8Array, start: number, length: number): number {
     const chunk = key >>> CHUNK_BITS
     const unit = key & UNIT_MASK

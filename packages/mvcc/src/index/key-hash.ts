@@ -1,8 +1,7 @@
 /**
- * Computes HalfSipHash-1-3 (Aumasson and Bernstein 2012, the 32-bit variant of the reference code). The hash depends on a
- * secret, so a client cannot choose keys that all get the same place in a hash table.
- *
- * The secret has no effect outside of the hash table: the order of keys does not depend on it.
+ * HalfSipHash-1-3 (Aumasson and Bernstein 2012, the 32-bit variant of the reference code). The hash is keyed, so a
+ * client cannot choose keys that collide in the hash table. The secret affects nothing else, in particular not the
+ * key order.
  */
 export class KeyHasher {
   readonly #v0: number
@@ -10,7 +9,7 @@ export class KeyHasher {
   readonly #v2: number
   readonly #v3: number
 
-  /** @param secret eight bytes nobody can guess */
+  /** @param secret eight random bytes */
   constructor(secret: Uint8Array) {
     const view = new DataView(secret.buffer, secret.byteOffset, secret.byteLength)
     const k0 = view.getInt32(0, true)

@@ -7,59 +7,57 @@ import { CREATED, HISTORY, KEY, KeyTable, LEAF, MAIN, ROW, ROW_LENGTH, SUB, VERS
 import { type LeafDeletion, LeafDeletions } from './leaf-deletions.ts'
 import { RevisionHistory, TOMBSTONE_BIT } from './revision-history.ts'
 
-/** In a look at all keys. */
+/** For scans of the whole index. */
 const KEYS_PER_STEP = 10_000
 
 /**
- * Keeps the revisions of each key in memory: everything about a key except its values.
+ * The in-memory index of every key's revisions. Values stay in the backend.
  *
- * A revision has two numbers, main and sub, and may be a deletion. Each deletion ends a generation of the key; `created` and
- * `version` belong to the newest generation. Keys are ordered by their bytes.
- *
- * The number of its record (key-table.ts) identifies a key, until a compaction removes the key.
+ * A revision is a pair (main, sub), and may be a tombstone. A tombstone ends a generation of the key; `created` and
+ * `version` describe the latest generation. A key's id is the number of its record (key-table.ts), and is stable
+ * until a compaction removes the key.
  */
 export class KeyIndex {
   readonly table: KeyTable
   readonly order: KeyOrder
   readonly #history = new RevisionHistory()
   readonly deletions = new LeafDeletions()
-  /** Keys that can be read now. */
+  /** The number of keys that exist at the latest revision. */
   liveKeys = 0
-  /** The revision that `findAt` found; `sub` with TOMBSTONE_BIT. */
+  /** The result of `findAt`. `sub` includes TOMBSTONE_BIT. */
   main = 0
   sub = 0
-  /** What `collect` found: keys, and the revision of each. */
+  /** The result of `collect`: key ids, and the revision of each. */
   ids: number[] = []
   mains: number[] = []
   subs: number[] = []
 
-  /** @param secret eight bytes that no client can guess */
+  /** @param secret eight random bytes */
   constructor(secret: Uint8Array) {
     this.table = new KeyTable(new KeyHasher(secret))
     this.order = new KeyOrder(this.table)
   }
 
-  /** Bytes of memory taken. */
   get byteLength(): number {
     return this.table.byteLength + this.order.byteLength + this.#history.byteLength
   }
 
-  /** The key `bytes[start, start + length)`, or 0. */
+  /** Returns the id of the key `bytes[start, start + length)`, or 0. */
   find(bytes: Uint8Array, start = 0, length = bytes.length): number {
     const id = this.table.find(bytes, start, length)
-    if (id !== 0 && this.deletions.hasNoted) this.#completeDeletion(this.table.word(id, LEAF))
+    if (id !== 0 && this.deletions.hasPending) this.#completeDeletion(this.table.word(id, LEAF))
     return id
   }
 
-  /** Adds a key that is not there yet; it has no revision. */
+  /** Adds a key that is not in the index. The caller must give it a revision next. */
   add(bytes: Uint8Array, start = 0, length = bytes.length): number {
-    if (this.deletions.hasNoted) this.#completeDeletion(this.order.leafFor(bytes, start, length))
+    if (this.deletions.hasPending) this.#completeDeletion(this.order.leafFor(bytes, start, length))
     const id = this.table.add(bytes, start, length)
     this.order.insert(id)
     return id
   }
 
-  /** The key `bytes[start, start + length)`, which is added unless it is there. For an index that is being built. */
+  /** Returns the id of a key, adding it if necessary. Only for building an index: it ignores pending leaf deletions. */
   findOrAdd(bytes: Uint8Array, start: number, length: number): number {
     const { table } = this
     const hash = table.hash(bytes, start, length)
@@ -78,7 +76,7 @@ export class KeyIndex {
     return bytes.bufferOf(key).subarray(at, at + bytes.lengthOf(key))
   }
 
-  /** Main of the revision that created the key, of the newest generation. */
+  /** The create revision of the key's latest generation. */
   createdOf(id: number): number {
     return this.table.float(id, CREATED)
   }
@@ -91,18 +89,18 @@ export class KeyIndex {
     return this.table.float(id, MAIN)
   }
 
-  /** Main of the newest revision, also if that is the deletion of a whole leaf which the key does not have yet. */
+  /** The main revision of the key's latest change, including a pending deletion of its leaf. */
   changedAt(id: number): number {
-    const deletion = this.deletions.notedFor(this.table.word(id, LEAF))
+    const deletion = this.deletions.pendingFor(this.table.word(id, LEAF))
     return deletion !== undefined && this.table.isLive(id) ? deletion.main : this.mainOf(id)
   }
 
-  /** Sub of the newest revision, which is not a deletion. */
+  /** The sub-revision of the key's latest change, which must not be a tombstone. */
   subOf(id: number): number {
     return this.table.word(id, SUB)
   }
 
-  /** Length of the row of the newest revision. If that is a deletion, of the one before. */
+  /** The length of the key's latest row that is not a tombstone. */
   rowLengthOf(id: number): number {
     return this.table.word(id, ROW_LENGTH)
   }
@@ -115,7 +113,7 @@ export class KeyIndex {
     this.order.leaseChanged(table.word(id, LEAF), lease, change)
   }
 
-  /** Gives a key a revision that is newer than all revisions before. */
+  /** Records a put. The revision must be greater than all earlier ones. */
   put(id: number, main: number, sub: number, created: number, version: number): void {
     this.#push(id, main, sub, 1)
     this.table.setFloat(id, CREATED, created)
@@ -126,12 +124,12 @@ export class KeyIndex {
     numbers.add(leaf, main, created, version)
   }
 
-  /** Gives a key a revision that is its deletion. */
+  /** Records a deletion. */
   tombstone(id: number, main: number, sub: number): void {
     this.#push(id, main, (sub | TOMBSTONE_BIT) >>> 0, 0)
   }
 
-  /** The leaf of which `ids`, in the order of their keys, are all live keys; -1 if there is none. */
+  /** Returns the leaf whose live keys are exactly `ids`, which must be in key order, or -1. */
   leafWith(ids: readonly number[]): number {
     if (ids.length === 0) return -1
     const leaf = this.table.word(ids[0]!, LEAF)
@@ -140,9 +138,9 @@ export class KeyIndex {
   }
 
   /**
-   * Deletes all keys of a leaf at once. Each of them gets its deletion later, but nobody sees a difference.
+   * Deletes all keys of a leaf in constant time. Their tombstones are added lazily, which readers cannot observe.
    *
-   * @param sub of the first key; the others follow
+   * @param sub the sub-revision of the first key; the others follow in key order
    */
   deleteLeaf(leaf: number, main: number, sub: number): void {
     const count = this.order.live(leaf)
@@ -157,7 +155,7 @@ export class KeyIndex {
     if (deletion === undefined) return
     const ids = this.#liveRecordsOf(leaf)
     const { main, sub } = deletion
-    // They are not counted any more, and `tombstone` takes them off once again.
+    // `deleteLeaf` has already subtracted these keys, and `tombstone` subtracts them again.
     this.order.touched(leaf, main, ids.length)
     this.liveKeys += ids.length
     for (let i = 0; i < ids.length; i++) {
@@ -167,7 +165,7 @@ export class KeyIndex {
     deletion.ids = ids
   }
 
-  /** The keys of a leaf that their records show as live, even if the leaf has been deleted as a whole. */
+  /** Returns the keys of a leaf whose records are live, disregarding a pending deletion of the leaf. */
   #liveRecordsOf(leaf: number): number[] {
     const { order } = this
     const ids: number[] = []
@@ -178,7 +176,7 @@ export class KeyIndex {
     return ids
   }
 
-  /** The keys that were deleted with a leaf. */
+  /** Returns the keys that a leaf deletion removed. */
   deletedBy(deletion: LeafDeletion): readonly number[] {
     if (deletion.ids === undefined) this.#completeDeletion(deletion.leaf)
     return deletion.ids!
@@ -198,7 +196,9 @@ export class KeyIndex {
     this.order.touched(table.word(id, LEAF), main, live - wasLive)
   }
 
-  /** Finds a key's newest revision whose main is not above `atMain`, be it a deletion. @returns false if none */
+  /**
+   * Finds the key's latest revision at or before `atMain`, which may be a tombstone. @returns false if there is none
+   */
   findAt(id: number, atMain: number): boolean {
     const { table } = this
     const main = table.float(id, MAIN)
@@ -214,18 +214,18 @@ export class KeyIndex {
     return true
   }
 
-  /** As `findAt`, for a key that can be read at `atMain`. */
+  /** Like `findAt`, but also returns false for a tombstone. */
   findLiveAt(id: number, atMain: number): boolean {
     return this.findAt(id, atMain) && this.sub < TOMBSTONE_BIT
   }
 
   /**
-   * Counts the keys of `[from, to)` that can be read at `atMain`, and collects the first `limit` of them into `ids`,
-   * `mains` and `subs`.
+   * Counts the keys of `[from, to)` that are live at `atMain`, and collects the first `limit` into `ids`, `mains` and
+   * `subs`.
    *
-   * @param to one zero byte for no upper end
-   * @param keysMax keys to look at; pages and leaves that are only counted are free
-   * @returns the count, or -1 when there are more keys to look at
+   * @param to a single zero byte for no upper bound
+   * @param keysMax the most keys to examine; pages and leaves that are only counted are free
+   * @returns the count, or -1 if `keysMax` is exceeded
    */
   collect(from: Uint8Array, to: Uint8Array, atMain: number, limit: number, keysMax = Infinity): number {
     const order = this.order
@@ -257,7 +257,7 @@ export class KeyIndex {
       const end = isEnd ? endSlot : order.count(leaf)
       looked += end - order.slot
       if (looked > keysMax) return -1
-      const isDeleted = this.deletions.hasNoted && this.deletions.covers(leaf, atMain)
+      const isDeleted = this.deletions.hasPending && this.deletions.covers(leaf, atMain)
       for (let { slot } = order; slot < end && !isDeleted; slot++) {
         const id = order.id(leaf, slot)
         if (!this.findLiveAt(id, atMain)) continue
@@ -273,10 +273,9 @@ export class KeyIndex {
   }
 
   /**
-   * Divides a long range: no more than `keysMax` keys, and no more than a leaf has, lie between `from` and the result.
+   * Splits a long range: at most `keysMax` keys, and at most one leaf, lie between `from` and the result.
    *
-   * @param to one zero byte for no upper end
-   * @returns a copy of a key, or undefined when `to` is nearer
+   * @returns a copy of the key to split at, or undefined if `to` comes first
    */
   partEnd(from: Uint8Array, to: Uint8Array, keysMax: number): Uint8Array | undefined {
     const order = this.order
@@ -290,10 +289,9 @@ export class KeyIndex {
   }
 
   /**
-   * Collects the keys of `[from, to)` that can be read at `atMain`. If they are more than about `keysMax`, it collects only those
-   * of the first part.
+   * Collects the keys of `[from, to)` that are live at `atMain`, stopping after about `keysMax`.
    *
-   * @returns the key to go on from, or undefined when that was all
+   * @returns the key to continue from, or undefined at the end of the range
    */
   collectPart(from: Uint8Array, to: Uint8Array, atMain: number, keysMax: number): Uint8Array | undefined {
     if (this.collect(from, to, atMain, Infinity, keysMax) >= 0) return undefined
@@ -302,7 +300,7 @@ export class KeyIndex {
     return next
   }
 
-  /** As `collect`, for a single key. */
+  /** Like `collect`, for a single key. */
   collectKey(key: Uint8Array, atMain: number, limit: number): number {
     const id = this.find(key)
     const isFound = id !== 0 && this.findLiveAt(id, atMain)
@@ -313,7 +311,7 @@ export class KeyIndex {
     return isFound ? 1 : 0
   }
 
-  /** Whether any key can be read at `atMain`, or was deleted by that very revision (`orDeleted`). */
+  /** Whether any key is live at `atMain` or, with `orDeleted`, was deleted by exactly that revision. */
   *hasAnyAt(atMain: number, orDeleted: boolean): Task<boolean> {
     for (let id = 1; id < this.table.idEnd; id++) {
       if (id % KEYS_PER_STEP === 0) yield
@@ -331,8 +329,8 @@ export class KeyIndex {
   }
 
   /**
-   * Whether the row (main, sub) is what a reader at `atMain` sees of its key, in the sense of HashKV: of a key that
-   * one revision both deleted and wrote again, HashKV sees nothing.
+   * Whether HashKV counts the row (main, sub) as the state of its key at `atMain`. As in etcd, a key that was both
+   * deleted and rewritten by that revision has no visible row.
    */
   isVisible(id: number, main: number, sub: number, atMain: number): boolean {
     if (!this.findLiveAt(id, atMain) || this.main !== main || this.sub !== sub) return false
@@ -340,10 +338,9 @@ export class KeyIndex {
   }
 
   /**
-   * Forgets what cannot be read any more after a compaction at `atMain`, for the keys from number `id` on.
+   * Drops the revisions that a compaction at `atMain` makes unreadable, for up to `keysMax` keys starting at `id`.
    *
-   * @param keysMax keys to look at
-   * @returns the number to go on from, or 0 when all keys are done
+   * @returns the id to continue from, or 0 when all keys are done
    */
   compact(id: number, keysMax: number, atMain: number): number {
     const { table } = this
@@ -367,7 +364,7 @@ export class KeyIndex {
     return id < table.idEnd ? id : 0
   }
 
-  /** Takes the bytes of a key out of memory that is mostly empty, so that it can be given back. */
+  /** Moves a key's bytes out of a sparse chunk, so that the chunk can be freed. */
   #moveIfSparse(id: number): void {
     const moved = this.table.copyIfSparse(id)
     if (moved === 0) return
@@ -376,16 +373,17 @@ export class KeyIndex {
     this.table.setWord(id, KEY, moved)
   }
 
-  /** Joins the leaves of one page that removals left small. @returns the place to go on from, or undefined when all are done */
+  /** Merges the underfull leaves of one page. @returns the position to continue from, or undefined when all are done */
   tidy(place: number): number | undefined {
     return this.order.tidy(place, (leaf) => this.#completeDeletion(leaf))
   }
 
   /**
-   * Asserts that all parts of the index are consistent, each in itself and with the others. That holds between any two calls,
-   * except from `add` to the key's first revision. It changes nothing, and takes time in proportion to keys and revisions.
+   * Asserts that the structures of the index are consistent, internally and with each other. This holds between any
+   * two calls, except between `add` and the key's first revision. It changes nothing, and takes time linear in keys
+   * and revisions.
    *
-   * @param mainMax no key may have a newer revision
+   * @param mainMax an upper bound for all revisions
    * @throws Error that names the violated invariant
    */
   checkInvariants(mainMax = Infinity): void {

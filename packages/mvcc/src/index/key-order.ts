@@ -1,12 +1,13 @@
 /**
- * Keeps the keys in order, in a tree of three levels whose nodes have up to 128 entries (sorted-nodes.ts).
+ * Orders the keys in a B+tree of three levels, whose nodes have up to 128 entries (sorted-nodes.ts).
  *
- *     root:     page, page, ...      and the first key of each: one flat array, a hundred entries for a million keys
- *     page:     leaf, leaf, ...      each under its first key
- *     leaf:     record, record, ...  and: how many of the keys are live, how many have a lease, and the newest main of any
+ *     root:     page, page, ...      with the first key of each; a flat array, about 100 entries per million keys
+ *     page:     leaf, leaf, ...      with the first key of each
+ *     leaf:     record, record, ...
  *
- * So deleting a range reads its leaves, but not its keys. Pages know how many keys are live, too, and the newest main. So counting a
- * range reads its pages, and leaves only at both ends: each answer tells the size of the whole range.
+ * Leaves and pages summarize their keys: how many are live, and the latest revision of any; leaves also track leases.
+ * A range can therefore be deleted by visiting only its leaves, and counted by visiting its pages and the leaves at
+ * both ends. Counting must be cheap because every range response reports the size of the whole range.
  */
 import { isOpenEnd } from '@etcd-ts/api'
 import { invariant } from './invariant.ts'
@@ -16,9 +17,9 @@ import type { LeafDeletions } from './leaf-deletions.ts'
 import { LeafNumbers } from './leaf-numbers.ts'
 import { NODE_ENTRIES, SortedNodes } from './sorted-nodes.ts'
 
-const LEAVES_AT_FIRST = 512
-const PAGES_AT_FIRST = 64
-/** Neighbours that hold no more than this together become one node. */
+const LEAVES_INITIAL = 512
+const PAGES_INITIAL = 64
+/** Adjacent nodes with at most this many entries in total are merged. */
 const MERGED_ENTRIES_MAX = 96
 const HALF_NODE = NODE_ENTRIES / 2
 const NUMBER_FIELDS = [MAIN, CREATED, VERSION] as const
@@ -29,27 +30,26 @@ export class KeyOrder {
   readonly #leaves: SortedNodes
   readonly #pages: SortedNodes
   readonly numbers = new LeafNumbers()
-  #live = new Uint16Array(LEAVES_AT_FIRST)
-  #leased = new Uint16Array(LEAVES_AT_FIRST)
-  /** The lease of all keys of the leaf that have one; 0 if they may have several. */
-  #lease = new BigInt64Array(LEAVES_AT_FIRST)
-  /** No key of the leaf has a newer revision than this. */
-  #newest = new Float64Array(LEAVES_AT_FIRST)
-  /** The page that a leaf is in. */
-  #pageOf = new Uint32Array(LEAVES_AT_FIRST)
-  /** The same as of leaves. */
-  #pageLive = new Uint32Array(PAGES_AT_FIRST)
-  #pageNewest = new Float64Array(PAGES_AT_FIRST)
-  #root = new Uint32Array(PAGES_AT_FIRST)
-  #firsts = new Uint32Array(PAGES_AT_FIRST)
+  #live = new Uint16Array(LEAVES_INITIAL)
+  #leased = new Uint16Array(LEAVES_INITIAL)
+  /** The lease that all leased keys of the leaf share; 0 if they may differ. */
+  #lease = new BigInt64Array(LEAVES_INITIAL)
+  /** An upper bound for the revisions of the leaf's keys. */
+  #newest = new Float64Array(LEAVES_INITIAL)
+  #pageOf = new Uint32Array(LEAVES_INITIAL)
+  /** The sum of `#live` and the maximum of `#newest` over a page's leaves. */
+  #pageLive = new Uint32Array(PAGES_INITIAL)
+  #pageNewest = new Float64Array(PAGES_INITIAL)
+  #root = new Uint32Array(PAGES_INITIAL)
+  #firsts = new Uint32Array(PAGES_INITIAL)
   #rootCount = 0
-  /** Where `seek` or `next` stands: a page by its place in the root, a leaf by its slot in the page, a slot in that. */
+  /** The cursor's position: the page's index in the root, and the leaf's slot in that page. */
   #place = 0
   #leafSlot = 0
-  /** The leaf that `seek` or `next` stands in, -1 at the end; and the slot in it. */
+  /** The cursor's leaf, or -1 at the end, and its slot in that leaf. */
   leaf = -1
   slot = 0
-  /** Where `seekRange` found the first key behind the range; the leaf is -1 if there is none. */
+  /** The position of the first key after the range of `seekRange`. The leaf is -1 if there is no such key. */
   endLeaf = -1
   endSlot = 0
 
@@ -60,49 +60,44 @@ export class KeyOrder {
     this.#pages = new SortedNodes(table.bytes)
   }
 
-  /** Bytes of memory taken. */
   get byteLength(): number {
     const ofPages = this.#root.length * 8 + this.#pageLive.length * 12
     const ofLeaves = this.#live.length * 24 + this.numbers.byteLength
     return this.#leaves.byteLength + this.#pages.byteLength + ofLeaves + ofPages
   }
 
-  /** Number of keys in a leaf. */
+  /** The number of keys in a leaf, including deleted ones. */
   count(leaf: number): number {
     return this.#leaves.count(leaf)
   }
 
-  /** Number of keys in a leaf that can be read now. */
   live(leaf: number): number {
     return this.#live[leaf]!
   }
 
-  /** Number of keys in a leaf that have a lease. */
   leased(leaf: number): number {
     return this.#leased[leaf]!
   }
 
-  /** The lease of those keys of a leaf that have one, if any do; 0n if they may have several. */
+  /** The lease that all leased keys of a leaf share; 0n if they may differ. Meaningless if none has a lease. */
   soleLease(leaf: number): bigint {
     return this.#lease[leaf]!
   }
 
-  /** Whether all keys of a leaf that can be read now have this lease. It may miss that, but not claim it wrongly. */
+  /** Whether all live keys of a leaf have this lease. False negatives are possible, false positives are not. */
   isLeasedBy(leaf: number, lease: bigint): boolean {
     return this.#leased[leaf] === this.#live[leaf] && this.#lease[leaf] === lease
   }
 
-  /** No key of the leaf has a newer revision. */
   newest(leaf: number): number {
     return this.#newest[leaf]!
   }
 
-  /** The record at a slot of a leaf. */
   id(leaf: number, slot: number): number {
     return this.#leaves.value(leaf, slot)
   }
 
-  /** Finds the leaf that a key is in or would be put into; there is at least one. */
+  /** Moves the cursor to where a key is or would be inserted. The tree must not be empty. */
   #descend(bytes: Uint8Array, start: number, length: number): void {
     const firsts = this.#firsts
     let low = 1
@@ -120,14 +115,14 @@ export class KeyOrder {
     this.slot = this.#leaves.search(this.leaf, bytes, start, length)
   }
 
-  /** The leaf that a key is in or would be put into; there is at least one. */
+  /** Returns the leaf that contains a key or would receive it. The tree must not be empty. */
   leafFor(bytes: Uint8Array, start: number, length: number): number {
     this.#descend(bytes, start, length)
     return this.leaf
   }
 
-  /** Goes to the end of the last leaf, if this key comes after all others: many stores are filled in order. */
-  #goBehindLast(bytes: Uint8Array, start: number, length: number): boolean {
+  /** Fast path for ascending inserts: moves the cursor to the end if the key sorts after all others. */
+  #seekEndIfLast(bytes: Uint8Array, start: number, length: number): boolean {
     const place = this.#rootCount - 1
     const page = this.#root[place]!
     const leafSlot = this.#pages.count(page) - 1
@@ -142,7 +137,7 @@ export class KeyOrder {
     return true
   }
 
-  /** Goes to the first key that is not below `bytes[start, start + length)`. */
+  /** Moves the cursor to the first key at or after `bytes[start, start + length)`. */
   seek(bytes: Uint8Array, start: number, length: number): void {
     this.leaf = -1
     this.slot = 0
@@ -152,9 +147,10 @@ export class KeyOrder {
   }
 
   /**
-   * Goes to the first key that is not below `from`, or behind the last key if the range is empty, and finds the end of the range.
+   * Moves the cursor to the first key of `[from, to)`, or to the end if the range is empty, and sets `endLeaf` and
+   * `endSlot`.
    *
-   * @param to one zero byte for no upper end
+   * @param to a single zero byte for no upper bound
    */
   seekRange(from: Uint8Array, to: Uint8Array): void {
     this.leaf = -1
@@ -167,7 +163,7 @@ export class KeyOrder {
     if (!isEmpty) this.seek(from, 0, from.length)
   }
 
-  /** Goes to the first key of the next leaf. */
+  /** Moves the cursor to the first key of the next leaf. */
   next(): void {
     this.slot = 0
     this.#leafSlot++
@@ -180,9 +176,9 @@ export class KeyOrder {
   }
 
   /**
-   * Passes over a page that `next` has just entered, unless the range ends in it or a key has a revision after `atMain`.
+   * Skips the page that `next` has just entered, unless the range ends in it or it has changed after `atMain`.
    *
-   * @returns how many keys of the page can be read, or -1 when it has to be looked through
+   * @returns the number of live keys in the page, or -1 if it must be scanned
    */
   passPage(atMain: number): number {
     const page = this.#root[this.#place]!
@@ -192,7 +188,7 @@ export class KeyOrder {
     return this.#pageLive[page]!
   }
 
-  /** Whether more than `keysMax` keys lie between where `seekRange` stands and the leaf in which the range ends. */
+  /** Whether more than `keysMax` keys lie between the cursor and the leaf in which the range ends. */
   isFar(keysMax: number): boolean {
     let place = this.#place
     let leafSlot = this.#leafSlot
@@ -209,7 +205,7 @@ export class KeyOrder {
     return false
   }
 
-  /** Puts a record that is in no leaf into the order; it is not live. */
+  /** Inserts a new record, which is not live yet. */
   insert(id: number): void {
     const key = this.#table.word(id, KEY)
     if (this.#rootCount === 0) {
@@ -220,10 +216,11 @@ export class KeyOrder {
     const bytes = this.#bytes.bufferOf(key)
     const start = this.#bytes.offsetOf(key)
     const length = this.#bytes.lengthOf(key)
-    if (!this.#goBehindLast(bytes, start, length)) this.#descend(bytes, start, length)
+    if (!this.#seekEndIfLast(bytes, start, length)) this.#descend(bytes, start, length)
     let { leaf, slot } = this
     if (this.#leaves.count(leaf) === NODE_ENTRIES) {
-      // Ascending keys fill their leaves. Descending ones all arrive at the end of this leaf, and must not get a leaf each.
+      // Ascending inserts leave a full leaf as it is. Descending ones also arrive at its end, but must not get a new
+      // leaf each.
       const isLast = slot === NODE_ENTRIES && !this.#isNextLeafSmall()
       const kept = isLast ? NODE_ENTRIES : HALF_NODE
       const right = this.#newLeaf(this.#pageOf[leaf]!)
@@ -237,11 +234,11 @@ export class KeyOrder {
     }
     this.#leaves.insert(leaf, slot, key, id)
     this.#table.setWord(id, LEAF, leaf)
-    // Of all leaves only the very first is ever given a key below its first.
+    // Only the first leaf of the tree can receive a key below its first key.
     if (slot === 0 && leaf === this.leaf) this.#firstChanged(0, 0, key)
   }
 
-  /** Whether the leaf that `#descend` found is followed, in its page, by one that is less than half full. */
+  /** Whether the next leaf in the cursor's page is less than half full. */
   #isNextLeafSmall(): boolean {
     const page = this.#root[this.#place]!
     const slot = this.#leafSlot + 1
@@ -276,7 +273,7 @@ export class KeyOrder {
     return page
   }
 
-  /** Counts anew what a page has, after leaves have come or gone. */
+  /** Recomputes a page's summary after leaves were added or removed. */
   #recount(page: number): void {
     let live = 0
     let newest = 0
@@ -289,7 +286,7 @@ export class KeyOrder {
     this.#pageNewest[page] = newest
   }
 
-  /** Puts a new leaf behind the one that `#descend` found. */
+  /** Inserts a new leaf after the cursor's leaf. */
   #addLeaf(leaf: number, firstKey: number): void {
     let page = this.#root[this.#place]!
     let slot = this.#leafSlot + 1
@@ -327,13 +324,13 @@ export class KeyOrder {
     this.#rootCount--
   }
 
-  /** The first key of a leaf, at a slot of the page at a place, is another one. */
+  /** Propagates the new first key of a leaf to its page and to the root. */
   #firstChanged(place: number, leafSlot: number, key: number): void {
     this.#pages.replaceKey(this.#root[place]!, leafSlot, key)
     if (leafSlot === 0) this.#firsts[place] = key
   }
 
-  /** Moves the keys of `from` behind the first `kept` to the end of `to`. */
+  /** Moves all but the first `kept` keys of `from` to the end of `to`. */
   #moveTail(from: number, kept: number, to: number): void {
     const before = this.#leaves.count(to)
     this.#leaves.moveTail(from, kept, to)
@@ -361,17 +358,19 @@ export class KeyOrder {
     this.#recount(to)
   }
 
-  /** Keys of the leaf have a new revision. @param liveChange how many more of them are live now */
+  /** Records a change to keys of the leaf. @param liveChange the change in its number of live keys */
   touched(leaf: number, main: number, liveChange: number): void {
     this.#newest[leaf] = main
     this.#live[leaf]! += liveChange
     const page = this.#pageOf[leaf]!
     this.#pageLive[page]! += liveChange
-    // A deletion that is completed late is older than what has changed in other leaves.
+    // A lazily completed deletion may be older than changes in other leaves of the page.
     if (main > this.#pageNewest[page]!) this.#pageNewest[page] = main
   }
 
-  /** Keys of the leaf have another lease, 0n for none. @param change how many more of them have one now */
+  /**
+   * Records that keys of the leaf now have `lease` (0n: none). @param change the change in its number of leased keys
+   */
   leaseChanged(leaf: number, lease: bigint, change: number): void {
     if (lease !== 0n || change > 0) {
       if (this.#leased[leaf] === 0) this.#lease[leaf] = lease
@@ -380,7 +379,7 @@ export class KeyOrder {
     this.#leased[leaf]! += change
   }
 
-  /** Takes a record that is not live out of the order; its bytes are still there. */
+  /** Removes a record that is not live. Its key bytes must still be allocated. */
   remove(id: number): void {
     const leaf = this.#table.word(id, LEAF)
     const slot = this.#leaves.slotOfValue(leaf, id)
@@ -392,12 +391,12 @@ export class KeyOrder {
     else this.#removeLeaf(leaf)
   }
 
-  /** Finds the page and the slot of the leaf whose first key this is. */
+  /** Moves the cursor to the leaf that starts with this key. */
   #descendToFirst(key: number): void {
     this.#descend(this.#bytes.bufferOf(key), this.#bytes.offsetOf(key), this.#bytes.lengthOf(key))
   }
 
-  /** Takes the empty leaf at `#place` and `#leafSlot` out of its page. */
+  /** Removes the empty leaf at the cursor from its page. */
   #removeLeaf(leaf: number): void {
     const page = this.#root[this.#place]!
     this.#leaves.drop(leaf)
@@ -406,7 +405,7 @@ export class KeyOrder {
     else if (this.#leafSlot === 0) this.#firsts[this.#place] = this.#pages.key(page, 0)
   }
 
-  /** The bytes of a record's key have another number now; those that had the old one are still there. */
+  /** Updates the handle of a key whose bytes were moved. The old copy must still be allocated. */
   moved(id: number, key: number): void {
     const leaf = this.#table.word(id, LEAF)
     const slot = this.#leaves.slotOfValue(leaf, id)
@@ -418,10 +417,10 @@ export class KeyOrder {
   }
 
   /**
-   * Joins the leaves of a page that have become small, and the page with the next one.
+   * Merges the underfull leaves of a page, and then the page with the next one if both are small.
    *
-   * @param prepare is called with each leaf before it is joined
-   * @returns the place of the page to go on with, which may be the same; undefined when all are done
+   * @param prepare called with each leaf before it is merged
+   * @returns the position of the page to continue with, which may be the same; undefined when all are done
    */
   tidy(place: number, prepare: (leaf: number) => void): number | undefined {
     if (place >= this.#rootCount) return undefined
@@ -453,10 +452,9 @@ export class KeyOrder {
   }
 
   /**
-   * Asserts that the tree is sorted and linked both ways, and that what pages and leaves say of their keys is true. Ranges are
-   * counted, compared and deleted by that alone (leaf-ranges.ts). It does not move the position of `seek`.
-   *
-   * @returns the number of keys, and of those that can be read now
+   * Asserts that the tree is sorted and linked in both directions, and that the summaries of pages and leaves are
+   * correct. Ranges are counted, compared and deleted from the summaries alone (leaf-ranges.ts). The cursor does not
+   * move.
    */
   checkInvariants(deletions: LeafDeletions): { readonly keys: number; readonly liveKeys: number } {
     const pages = [...this.#root.subarray(0, this.#rootCount)]
@@ -480,7 +478,7 @@ export class KeyOrder {
           leaf,
         )
         invariant(this.newest(leaf) <= this.#pageNewest[page]!, 'no leaf is newer than its page', leaf)
-        this.#checkLeaf(leaf, deletions.notedFor(leaf)?.main)
+        this.#checkLeaf(leaf, deletions.pendingFor(leaf)?.main)
         leaves.push(leaf)
         keys += this.count(leaf)
         live += this.live(leaf)
@@ -493,8 +491,8 @@ export class KeyOrder {
   }
 
   /**
-   * Asserts that two neighbouring leaves of a page together fill more than half a leaf, which bounds the memory for each key. That
-   * holds except from `remove` to the end of the following `tidy`.
+   * Asserts that any two adjacent leaves of a page hold more than half a node, which bounds the memory per key. This
+   * holds except between `remove` and the end of the following `tidy`.
    */
   checkFill(): void {
     for (const page of this.#root.subarray(0, this.#rootCount)) {
@@ -509,7 +507,7 @@ export class KeyOrder {
     }
   }
 
-  /** @param deletedAt the revision that has deleted the whole leaf, if its records do not say so yet */
+  /** @param deletedAt the revision of a pending deletion of the leaf */
   #checkLeaf(leaf: number, deletedAt: number | undefined): void {
     const table = this.#table
     const soleLease = this.soleLease(leaf)

@@ -1,22 +1,22 @@
 /**
- * Keeps a record of 64 bytes for each key, and a hash table that finds it. A record fits into one line of the processor's
- * cache, and has everything that a request needs to know about the key.
+ * One 64-byte record per key, and a hash table to find it. A record fits in a CPU cache line, and holds everything
+ * that a request needs to know about the key.
  *
- *     word  0   hash of the key; in a record that is not in use, the next such record
- *           1   number of the key's bytes (key-bytes.ts); 0 in a record that is not in use
- *           2   sub of the newest revision, TOMBSTONE_BIT if it is a deletion
+ *     word  0   hash of the key; in a free record, the next free record
+ *           1   handle of the key's bytes (key-bytes.ts); 0 in a free record
+ *           2   sub of the latest revision, with TOMBSTONE_BIT for a deletion
  *           3   history of older revisions (revision-history.ts)
- *           4   leaf of the key order that the record is in (key-order.ts)
- *           5   length of the newest row that is not a deletion
- *     float 3   main of the newest revision
- *           4   main of the revision that created the key
+ *           4   the record's leaf (key-order.ts)
+ *           5   length of the latest row that is not a tombstone
+ *     float 3   main of the latest revision
+ *           4   create revision
  *           5   version
- *           6   place of the cached row, 0 for none
+ *           6   position of the row in the cache, or 0
  *           7   (int64) lease
  *
- * Records come in segments of 16384 and never move; record 0 is not used. The hash table is 256 small tables with
- * linear probing, chosen by the top bits of the hash, so that none ever takes long to grow. A slot has the hash and the record:
- * so only the record that is looked for need be read, and none to grow, which would miss the processor's cache each time.
+ * Records are allocated in segments of 16,384 and never move; record 0 is unused. The hash table is sharded by the
+ * top bits of the hash into 256 linear-probing tables, so that growing one causes no long pause. A slot stores the
+ * hash next to the record number, so neither probing nor growing takes cache misses on other records.
  */
 import { invariant } from './invariant.ts'
 import { KeyBytes } from './key-bytes.ts'
@@ -41,11 +41,11 @@ const RECORD_MASK = SEGMENT_RECORDS - 1
 const RECORD_BYTES = 64
 const PART_BITS = 8
 const PART_SLOTS_MIN = 16
-/** A part grows when more than this share of its slots is taken. */
+/** The load factor at which a shard grows. */
 const LOAD_MAX = 0.75
 
 interface Part {
-  /** Hash and record of each slot; 0 for no record. */
+  /** Pairs of hash and record number; record 0 marks an empty slot. */
   slots: Uint32Array
   count: number
 }
@@ -60,9 +60,12 @@ export class KeyTable {
     slots: new Uint32Array(2 * PART_SLOTS_MIN),
     count: 0,
   }))
-  /** The record that was given up last, or 0. An array of millions of them would take long to grow. */
+  /**
+   * The head of the free list, or 0. It is linked through the records, because growing a large array would cause a
+   * pause.
+   */
   #freeId = 0
-  /** Records have numbers from 1 to below this. */
+  /** One more than the highest record number. */
   idEnd = 1
 
   constructor(hasher: KeyHasher) {
@@ -71,7 +74,6 @@ export class KeyTable {
     this.bytes.add(new Uint8Array(0), 0, 0) // so that no key has the number 0
   }
 
-  /** Bytes of memory taken. */
   get byteLength(): number {
     const slots = this.#parts.reduce((sum, part) => sum + part.slots.length, 0)
     return this.#words.length * SEGMENT_RECORDS * RECORD_BYTES + slots * 4 + this.bytes.byteLength
@@ -84,7 +86,6 @@ export class KeyTable {
     this.#leases.push(new BigInt64Array(buffer))
   }
 
-  /** A word of a record. */
   word(id: number, field: number): number {
     return this.#words[id >>> SEGMENT_BITS]![((id & RECORD_MASK) << 4) + field]!
   }
@@ -93,7 +94,6 @@ export class KeyTable {
     this.#words[id >>> SEGMENT_BITS]![((id & RECORD_MASK) << 4) + field] = value
   }
 
-  /** A float of a record. */
   float(id: number, field: number): number {
     return this.#floats[id >>> SEGMENT_BITS]![((id & RECORD_MASK) << 3) + field]!
   }
@@ -102,7 +102,7 @@ export class KeyTable {
     this.#floats[id >>> SEGMENT_BITS]![((id & RECORD_MASK) << 3) + field] = value
   }
 
-  /** Whether the newest revision is one that can be read: neither missing nor a deletion. */
+  /** Whether the key has a revision, and the latest one is not a tombstone. */
   isLive(id: number): boolean {
     const at = (id & RECORD_MASK) << 4
     const words = this.#words[id >>> SEGMENT_BITS]!
@@ -127,7 +127,7 @@ export class KeyTable {
     return this.#hasher.hash(bytes, start, length)
   }
 
-  /** The record of the key `bytes[start, start + length)`, which has this hash, or 0. */
+  /** Returns the record of the key `bytes[start, start + length)`, or 0. */
   find(bytes: Uint8Array, start: number, length: number, hash = this.hash(bytes, start, length)): number {
     const { slots } = this.#parts[hash >>> (32 - PART_BITS)]!
     const mask = slots.length - 1
@@ -138,7 +138,7 @@ export class KeyTable {
     }
   }
 
-  /** Makes a record, all zeros, for a key that has none. @returns its number */
+  /** Creates a zeroed record for a key that has none. @returns its number */
   add(bytes: Uint8Array, start: number, length: number, hash = this.hash(bytes, start, length)): number {
     let id = this.#freeId
     if (id === 0) id = this.idEnd++
@@ -163,7 +163,7 @@ export class KeyTable {
     }
   }
 
-  /** Gives up a record; its history and its place in the order are the caller's business. */
+  /** Frees a record. The caller must free its history and remove it from the key order. */
   remove(id: number): void {
     const part = this.#parts[this.word(id, HASH) >>> (32 - PART_BITS)]!
     this.#unlink(part.slots, id)
@@ -175,7 +175,7 @@ export class KeyTable {
     this.#freeId = id
   }
 
-  /** Takes `id` out and moves those behind it up, so that no search ends too early (Knuth 6.4, algorithm R). */
+  /** Removes `id` by backward-shift deletion, so that no probe sequence is cut short (Knuth 6.4, algorithm R). */
   #unlink(slots: Uint32Array, id: number): void {
     const mask = slots.length - 1
     let hole = (this.word(id, HASH) << 1) & mask
@@ -190,7 +190,7 @@ export class KeyTable {
     slots[hole + 1] = 0
   }
 
-  /** Gives the bytes of a key a new place, if the chunk that they are in is mostly empty. @returns its number, or 0 */
+  /** Copies a key's bytes if their chunk is sparse. @returns the new handle, or 0 */
   copyIfSparse(id: number): number {
     const key = this.word(id, KEY)
     if (!this.bytes.isSparse(key)) return 0

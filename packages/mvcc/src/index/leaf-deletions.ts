@@ -1,64 +1,66 @@
 import { Condition } from '@etcd-ts/platform'
 import { invariant } from './invariant.ts'
 
-/** The deletion of all keys of a leaf of the key order at once. */
+/** The deletion of all keys in one leaf of the key order. */
 export interface LeafDeletion {
   readonly leaf: number
   readonly main: number
-  /** The sub-revision of the first key; the others follow in their order. */
+  /** The sub-revision of the first key; the others follow in key order. */
   readonly sub: number
-  /** The keys, once the index has the deletion of each. */
+  /** The deleted keys, once each has its tombstone in the index. */
   ids: readonly number[] | undefined
 }
 
 /**
- * The deletions of whole leaves that are not complete. Each counts from the moment in which it is noted here:
+ * The leaf deletions that are not complete yet. Each is visible to readers as soon as it is added, and has two more
+ * stages:
  *
- *     noted -> each key gets its deletion in the index, at the latest when somebody looks for one of them -> the rows are written
+ * 1. Each key gets its tombstone in the index, at the latest when one of them is looked up.
+ * 2. The tombstone rows are written to the backend.
  */
 export class LeafDeletions {
-  /** By leaf, those whose keys do not have it yet. */
-  readonly #noted = new Map<number, LeafDeletion>()
-  /** Those whose rows are not written, in their order. */
+  /** The deletions that are waiting for stage 1, by leaf. */
+  readonly #pending = new Map<number, LeafDeletion>()
+  /** The deletions that are waiting for stage 2, in revision order. */
   readonly #unwritten = new Set<LeafDeletion>()
-  /** The revision of the last one that was added. */
+  /** The revision of the latest deletion. */
   #lastMain = 0
   readonly #finished = new Condition()
 
   add(leaf: number, main: number, sub: number): void {
     const deletion = { leaf, main, sub, ids: undefined }
-    this.#noted.set(leaf, deletion)
+    this.#pending.set(leaf, deletion)
     this.#unwritten.add(deletion)
     this.#lastMain = main
   }
 
-  /** Whether the keys of any leaf still have to get their deletions. */
-  get hasNoted(): boolean {
-    return this.#noted.size > 0
+  /** Whether any leaf has a pending deletion. */
+  get hasPending(): boolean {
+    return this.#pending.size > 0
   }
 
-  /** The deletion that the keys of a leaf still have to get, if there is one. Such a leaf must keep its live keys and get no others. */
-  notedFor(leaf: number): LeafDeletion | undefined {
-    return this.#noted.get(leaf)
+  /** Returns the pending deletion of a leaf. While it has one, the leaf's set of live records must not change. */
+  pendingFor(leaf: number): LeafDeletion | undefined {
+    return this.#pending.get(leaf)
   }
 
-  /** Whether all keys of a leaf are deleted at `atMain`, and do not have the deletion yet. */
+  /** Whether a leaf has a pending deletion at or before `atMain`. */
   covers(leaf: number, atMain: number): boolean {
-    const deletion = this.#noted.get(leaf)
+    const deletion = this.#pending.get(leaf)
     return deletion !== undefined && deletion.main <= atMain
   }
 
-  /** The deletion that the keys of a leaf have to get now, if there is one. */
+  /** Removes and returns the pending deletion of a leaf. The caller must add the tombstones to the index. */
   take(leaf: number): LeafDeletion | undefined {
-    const deletion = this.#noted.get(leaf)
-    if (deletion !== undefined) this.#noted.delete(leaf)
+    const deletion = this.#pending.get(leaf)
+    if (deletion !== undefined) this.#pending.delete(leaf)
     return deletion
   }
 
   /**
-   * The last revision before the first one of which rows are missing; `newest` if there is none.
+   * Returns the last revision up to which all rows are written, at most `newest`.
    *
-   * @param from for somebody who reads from this revision on, and so may be past all that are missing
+   * @param from the reader's start revision, which may be past all missing rows
    */
   completeRevision(newest: number, from = 0): number {
     if (from > this.#lastMain) return newest
@@ -66,13 +68,13 @@ export class LeafDeletions {
     return newest
   }
 
-  /** The next leaf whose rows have to be written, if that is a deletion by revision `main`. */
+  /** Returns the oldest deletion with unwritten rows, if it belongs to revision `main`. */
   firstUnwritten(main: number): LeafDeletion | undefined {
     for (const deletion of this.#unwritten) return deletion.main === main ? deletion : undefined
     return undefined
   }
 
-  /** The rows of a deletion have been written. */
+  /** Records that the rows of a deletion are written. */
   finish(deletion: LeafDeletion): void {
     this.#unwritten.delete(deletion)
     this.#finished.notify()
@@ -89,14 +91,14 @@ export class LeafDeletions {
    * @param liveKeysOf counts the keys of a leaf whose records are live
    */
   checkInvariants(liveKeysOf: (leaf: number) => number): void {
-    let noted = 0
+    let pending = 0
     let main = 0
     let subEnd = 0
     for (const deletion of this.#unwritten) {
       const { leaf, ids } = deletion
-      const isNoted = this.#noted.get(leaf) === deletion
-      invariant(isNoted === (ids === undefined), 'a deletion is noted until its keys have it', leaf)
-      if (isNoted) noted++
+      const isPending = this.#pending.get(leaf) === deletion
+      invariant(isPending === (ids === undefined), 'a deletion is pending until its keys have it', leaf)
+      if (isPending) pending++
       const count = ids?.length ?? liveKeysOf(leaf)
       invariant(count > 0, 'a deletion has keys', leaf)
       const isLater = deletion.main > main || (deletion.main === main && deletion.sub >= subEnd)
@@ -104,6 +106,6 @@ export class LeafDeletions {
       main = deletion.main
       subEnd = deletion.sub + count
     }
-    invariant(noted === this.#noted.size, 'the rows of a noted deletion are still to be written')
+    invariant(pending === this.#pending.size, 'the rows of a pending deletion are still to be written')
   }
 }

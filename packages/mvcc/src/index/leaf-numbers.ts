@@ -1,26 +1,25 @@
 import { CREATED, MAIN, VERSION } from './key-table.ts'
 
-/** The numbers of a key that a txn can compare. */
+/** The numeric fields of a key that a txn can compare. */
 export type NumberField = typeof MAIN | typeof CREATED | typeof VERSION
 
-/** Where a field lies in the six floats of a leaf; each has its least and its greatest number. */
+/** The offset of each field's minimum and maximum among the six floats of a leaf. */
 const places = { [MAIN]: 0, [CREATED]: 2, [VERSION]: 4 }
 const FLOATS = 6
-const LEAVES_AT_FIRST = 512
+const LEAVES_INITIAL = 512
 
 /**
- * Knows of each leaf of the key order between which bounds the numbers of its keys lie. So a compare of very many keys need not look
- * at each. When a key changes or goes, its numbers of before stay within the bounds, which may then be wider than necessary.
+ * Bounds on the mod revision, create revision and version of each leaf's keys, so that a compare over a large range
+ * can skip whole leaves. Bounds only widen when a key changes or is deleted, so they are conservative.
  */
 export class LeafNumbers {
-  #bounds = new Float64Array(LEAVES_AT_FIRST * FLOATS)
+  #bounds = new Float64Array(LEAVES_INITIAL * FLOATS)
 
-  /** Bytes of memory taken. */
   get byteLength(): number {
     return this.#bounds.byteLength
   }
 
-  /** Begins a leaf without keys. */
+  /** Resets the bounds to those of an empty leaf. */
   clear(leaf: number): void {
     if ((leaf + 1) * FLOATS > this.#bounds.length) {
       const bounds = new Float64Array(leaf * 2 * FLOATS)
@@ -33,7 +32,7 @@ export class LeafNumbers {
     }
   }
 
-  /** A key of the leaf has these numbers now. */
+  /** Widens the bounds of a leaf to include a key's new values. */
   add(leaf: number, main: number, created: number, version: number): void {
     const at = leaf * FLOATS
     this.#widen(at, main, main)
@@ -41,7 +40,7 @@ export class LeafNumbers {
     this.#widen(at + 4, version, version)
   }
 
-  /** Keys of one leaf move to another. */
+  /** Widens the bounds of leaf `to` to include those of `from`. */
   addAll(from: number, to: number): void {
     const bounds = this.#bounds
     for (let i = 0; i < FLOATS; i += 2)
@@ -54,17 +53,12 @@ export class LeafNumbers {
     if (greatest > bounds[at + 1]!) bounds[at + 1] = greatest
   }
 
-  /** Whether a number lies within the bounds of a leaf. */
   contains(leaf: number, field: NumberField, value: number): boolean {
     const at = leaf * FLOATS + places[field]
     return this.#bounds[at]! <= value && value <= this.#bounds[at + 1]!
   }
 
-  /**
-   * Whether the difference to `given` passes `test` for whatever number lies within the bounds.
-   *
-   * @param test looks at nothing but the sign of the difference
-   */
+  /** Whether `test(value - given)` holds for every value within the bounds. `test` may depend only on the sign. */
   allPass(leaf: number, field: NumberField, given: number, test: (difference: number) => boolean): boolean {
     const at = leaf * FLOATS + places[field]
     const least = this.#bounds[at]! - given

@@ -1,30 +1,30 @@
 /**
- * Work on a range that needs only what the leaves of the key order know (key-order.ts), or one number of each key. It takes a
- * thousandth of the time that reading the range takes, so those who wait for it hardly notice.
+ * Range operations that need only the leaf summaries of key-order.ts, or one field per key. They are about a thousand
+ * times faster than reading the range, so the requests queued behind them are barely delayed.
  */
 import type { Limits } from '@etcd-ts/platform'
 import type { KeyIndex } from './key-index.ts'
 import type { NumberField } from './leaf-numbers.ts'
 
-/** To estimate the size of a range, every eighth key is looked at, in the first leaves and then in every sixteenth. */
+/** Size estimates sample every 8th key of the first 16 leaves, and then of every 16th leaf. */
 const SLOTS_PER_KEY_SEEN = 8
 const LEAVES_SEEN = 16
-/** To look at the lease of each key of a leaf takes as long as to delete so many leaves. */
+/** Visiting the lease of each key in a leaf costs as much as deleting this many leaves. */
 const LEAVES_FOR_SEVERAL_LEASES = 32
 
-/** One key if the end is empty, and all from the key on if it is one zero byte. */
+/** An empty `rangeEnd` means the single key; a single zero byte means no upper bound. */
 export interface KeyRange {
   readonly key: Uint8Array
   readonly rangeEnd: Uint8Array
 }
 
-/** Whether more than about `keysMax` keys lie in `[from, to)`, be they deleted. */
+/** Whether `[from, to)` has more than about `keysMax` keys, including deleted ones. */
 export function hasMore({ order }: KeyIndex, from: Uint8Array, to: Uint8Array, keysMax: number): boolean {
   order.seekRange(from, to)
   return order.isFar(keysMax)
 }
 
-/** Whether a range has too many keys, or bytes, to be read in one turn of the event loop. */
+/** Whether a range has too many keys or bytes to be read in one event-loop iteration. */
 export function isLarge(index: KeyIndex, { key, rangeEnd }: KeyRange, limits: Limits): boolean {
   if (rangeEnd.length === 0) return false
   return (
@@ -34,8 +34,8 @@ export function isLarge(index: KeyIndex, { key, rangeEnd }: KeyRange, limits: Li
 }
 
 /**
- * Whether revision `since` or a later one has changed a key of a range. No compaction above `since` may have begun: that would
- * remove deleted keys from the index.
+ * Whether any key of a range has changed at or after revision `since`. No compaction above `since` may have started,
+ * because it removes deleted keys from the index.
  */
 export function hasChanged(index: KeyIndex, { key, rangeEnd }: KeyRange, since: number): boolean {
   const { order, table } = index
@@ -57,7 +57,7 @@ export function hasChanged(index: KeyIndex, { key, rangeEnd }: KeyRange, since: 
   return false
 }
 
-/** Estimates the size of the newest rows of the first `limit` keys of `[from, to)`, in bytes, from a few of them. */
+/** Estimates the bytes in the latest rows of the first `limit` keys of `[from, to)`, from a sample. */
 export function estimateBytes(
   index: KeyIndex,
   from: Uint8Array,
@@ -86,28 +86,28 @@ export function estimateBytes(
   return seen === 0 ? 0 : Math.ceil((Math.min(keys, limit) * seenBytes) / seen)
 }
 
-/** The result of `deleteLeaves`. */
 export interface DeletedLeaves {
-  /** Number of keys. */
+  /** The number of deleted keys. */
   readonly deleted: number
-  /** The key to go on from: `from` itself if there was no such leaf, and undefined when that was all. */
+  /** The key to continue from: `from` itself if no leaf qualified, undefined at the end of the range. */
   readonly next: Uint8Array | undefined
 }
 
-/** What `deleteLeaves` does about leases. */
+/** How `deleteLeaves` treats leased keys. */
 export interface LeafLeases {
-  /** The lease whose keys are deleted, and no others; it has to end afterwards. 0n for all keys. */
+  /** Delete only the keys of this lease, which the caller must then revoke. 0n deletes all keys. */
   readonly only: bigint
-  /** Is told each lease that loses keys, once or more. Without it, the keys that have a lease are left to the caller. */
+  /**
+   * Called at least once for each lease that loses keys. If omitted, leaves with leased keys are left to the caller.
+   */
   readonly losing?: ((lease: bigint) => void) | undefined
 }
 
 /**
- * Deletes the leaves at the beginning of `[from, to)` whose keys need not be deleted one by one. It ends before a leaf that is not
- * wholly in the range, or whose keys are left to the caller.
+ * Deletes whole leaves from the start of `[from, to)`. Stops at a leaf that is only partly in the range, or whose
+ * keys must be deleted individually, and after `leavesMax` leaves.
  *
- * @param sub of the first key; the others follow
- * @param leavesMax leaves to look at
+ * @param sub the sub-revision of the first key
  */
 export function deleteLeaves(
   index: KeyIndex,
@@ -126,7 +126,7 @@ export function deleteLeaves(
   for (; seen < leavesMax && order.leaf !== order.endLeaf; seen++) {
     const { leaf } = order
     const hasLeases = order.leased(leaf) > 0
-    if (hasLeases && losing !== undefined) seen += tellLeases(index, leaf, losing)
+    if (hasLeases && losing !== undefined) seen += reportLeases(index, leaf, losing)
     else if (hasLeases && (only === 0n || !order.isLeasedBy(leaf, only))) break
     const live = order.live(leaf)
     if (live > 0 && (hasLeases || only === 0n)) {
@@ -138,42 +138,40 @@ export function deleteLeaves(
   return { deleted, next: seen === 0 && order.leaf >= 0 ? from : nextKey(index) }
 }
 
-/** Tells the leases that the keys of a leaf have. @returns as how many more leaves that counts */
-function tellLeases({ order, table }: KeyIndex, leaf: number, tell: (lease: bigint) => void): number {
+/** Reports the leases of a leaf's keys. @returns the extra cost, in leaves */
+function reportLeases({ order, table }: KeyIndex, leaf: number, report: (lease: bigint) => void): number {
   const sole = order.soleLease(leaf)
   if (sole !== 0n) {
-    tell(sole)
+    report(sole)
     return 0
   }
   for (let slot = 0; slot < order.count(leaf); slot++) {
     const id = order.id(leaf, slot)
-    if (table.hasLease(id)) tell(table.lease(id))
+    if (table.hasLease(id)) report(table.lease(id))
   }
   return LEAVES_FOR_SEVERAL_LEASES
 }
 
-/** The key at which the order stands, or undefined at its end. */
+/** Returns a copy of the key at the cursor, or undefined at the end. */
 function nextKey(index: KeyIndex): Uint8Array | undefined {
   const { order } = index
   return order.leaf < 0 ? undefined : new Uint8Array(index.keyOf(order.id(order.leaf, order.slot)))
 }
 
-/** The result of `checkNumbers`. */
 export interface CheckedLeaves {
-  /** Whether all numbers have passed. */
   readonly havePassed: boolean
-  /** Whether there was no key that can be read. */
+  /** Whether no live key was seen. */
   readonly isEmpty: boolean
-  /** The key to go on from: `from` itself if there was no such leaf, and undefined when that was all. */
+  /** The key to continue from: `from` itself if no leaf qualified, undefined at the end of the range. */
   readonly next: Uint8Array | undefined
 }
 
 /**
- * Checks one number of each key at the beginning of `[from, to)` that can be read at `atMain`. It ends before a leaf with newer
- * revisions. Of most leaves the bounds of their numbers say enough.
+ * Tests one field of the keys that are live at `atMain`, from the start of `[from, to)`. Stops at a leaf that has
+ * changed after `atMain`. For most leaves, the bounds alone decide.
  *
- * @param test is called with the difference of a number and `given`, and looks only at its sign
- * @param keysMax about so many keys to look at; a leaf whose bounds say enough counts as one
+ * @param test receives `value - given`, and may depend only on its sign
+ * @param keysMax the approximate number of keys to examine; a leaf that its bounds decide counts as one
  */
 export function checkNumbers(
   index: KeyIndex,
@@ -198,7 +196,7 @@ export function checkNumbers(
       isEmpty &&= order.live(leaf) === 0
     } else {
       looked += end - order.slot
-      // If none can be read, the keys may not have their deletions yet.
+      // If the leaf has no live keys, its records may still be waiting for their tombstones.
       for (let { slot } = order; slot < end && order.live(leaf) > 0; slot++) {
         const id = order.id(leaf, slot)
         if (!table.isLive(id)) continue

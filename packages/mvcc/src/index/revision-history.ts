@@ -1,17 +1,17 @@
 /**
- * Stores all revisions of all keys, except the newest of each key, outside the JavaScript heap.
+ * Stores each key's older revisions (all but the latest) outside the JavaScript heap.
  *
  *     slab of slots:   slot = main (float64), sub with TOMBSTONE_BIT (uint32)
- *     block:           2, 4, 8 ... 1024 slots, the first of which is its head:
- *                      main = the block of older revisions or 0; sub = log2 of its slots << 24 | revisions in it
- *     history:         the block of its newest revisions; in a block revisions ascend
+ *     block:           2, 4, 8 ... 1024 slots in ascending revision order, after a header slot:
+ *                      main = the next older block or 0; sub = log2(slots) << 24 | number of revisions
+ *     history:         the slot number of its newest block, or 0 if it is empty
  *
- * A history is known by the number of its first slot, 0 for none. A block that is full moves into one twice its
- * size until it has 1024 slots; then another is put in front. So a search reads a block a thousand revisions.
+ * A full block is replaced by one of twice the size, up to 1,024 slots; after that, a new block is linked in front. A
+ * search therefore visits one block per thousand revisions.
  */
 import { invariant } from './invariant.ts'
 
-/** Set in `sub` of a revision that is a deletion. */
+/** Set in the `sub` of a tombstone. */
 export const TOMBSTONE_BIT = 0x8000_0000
 
 const SLAB_BITS = 16
@@ -20,25 +20,24 @@ const SLOT_MASK = SLAB_SLOTS - 1
 const CLASS_MIN = 1
 const CLASS_MAX = 10
 const COUNT_MASK = 0xff_ffff
-/** Slot 0 stands for no block. */
+/** Slot 0 is reserved to mean "no block". */
 const FIRST_SLOT = 1 << CLASS_MIN
 
 export class RevisionHistory {
   readonly #mains: Float64Array[] = []
   readonly #subs: Uint32Array[] = []
   readonly #free: number[][] = Array.from({ length: CLASS_MAX + 1 }, () => [])
-  /** The first slot never used. */
+  /** The first slot that has never been allocated. */
   #next = FIRST_SLOT
-  /** What `find` and `last` found. */
+  /** The result of `find` and `last`. */
   main = 0
-  /** With TOMBSTONE_BIT. */
+  /** Includes TOMBSTONE_BIT. */
   sub = 0
 
   constructor() {
     this.#addSlab()
   }
 
-  /** Bytes of memory taken. */
   get byteLength(): number {
     return this.#mains.length * SLAB_SLOTS * 12
   }
@@ -52,7 +51,7 @@ export class RevisionHistory {
     const freed = this.#free[sizeClass]!.pop()
     if (freed !== undefined) return freed
     const slots = 1 << sizeClass
-    // A block never crosses into the next slab; it begins at a multiple of its size, so nothing is lost but that.
+    // Blocks are aligned to their size, so none crosses a slab boundary. The alignment gap goes on the free list.
     const block = (this.#next + slots - 1) & -slots
     for (let hole = this.#next; hole < block; hole += 2) this.#free[CLASS_MIN]!.push(hole)
     if (block + slots > this.#mains.length * SLAB_SLOTS) this.#addSlab()
@@ -101,7 +100,7 @@ export class RevisionHistory {
     return target
   }
 
-  /** Adds a revision newer than all others. @returns the history's new number */
+  /** Appends a revision that is newer than all others. @returns the history's new handle */
   push(history: number, main: number, sub: number): number {
     let block = history
     let count = 0
@@ -124,7 +123,7 @@ export class RevisionHistory {
     return block
   }
 
-  /** Finds the newest revision whose main is not above `atMain`. @returns false when there is none */
+  /** Finds the latest revision at or before `atMain`. @returns false if there is none */
   find(history: number, atMain: number): boolean {
     for (let block = history; block !== 0; block = this.#older(block)) {
       const mains = this.#mains[block >>> SLAB_BITS]!
@@ -138,12 +137,11 @@ export class RevisionHistory {
     return false
   }
 
-  /** Finds the newest revision. */
   last(history: number): boolean {
     return this.find(history, Infinity)
   }
 
-  /** Finds the newest revision of that main, other than the newest that `find` gives, that is a deletion. */
+  /** Whether the history has a tombstone with this main revision. */
   hasTombstoneAt(history: number, main: number): boolean {
     for (let block = history; block !== 0; block = this.#older(block)) {
       const mains = this.#mains[block >>> SLAB_BITS]!
@@ -157,10 +155,10 @@ export class RevisionHistory {
   }
 
   /**
-   * Drops what a compaction at `atMain` makes unreadable: everything older than the newest revision whose main is not
-   * above `atMain`, and that one too if it is a deletion before `atMain`.
+   * Drops what a compaction at `atMain` makes unreadable: everything before the latest revision at or before
+   * `atMain`, and that revision too if it is a tombstone before `atMain`.
    *
-   * @returns the history's new number
+   * @returns the history's new handle
    */
   compact(history: number, atMain: number): number {
     let newer = 0
@@ -185,7 +183,10 @@ export class RevisionHistory {
     return history
   }
 
-  /** Keeps the newest `count` revisions of a block without older ones. @returns the block now, 0 for none */
+  /**
+   * Keeps only the newest `count` revisions of the oldest block. @returns the block, which may have moved, or 0 if it
+   * is empty
+   */
   #shrink(block: number, count: number): number {
     if (count === 0) {
       this.#release(block)
@@ -202,7 +203,6 @@ export class RevisionHistory {
     return block
   }
 
-  /** Drops all of a history. */
   free(history: number): void {
     for (let block = history; block !== 0;) {
       const older = this.#older(block)
@@ -253,7 +253,10 @@ export class RevisionHistory {
   }
 }
 
-/** The last of `mains[first, first + count)`, the first of which is not above `atMain`, that is not above it. */
+/**
+ * Returns the index of the last element of `mains[first, first + count)` that is at most `atMain`. The first one must
+ * be.
+ */
 function lastNotAbove(mains: Float64Array, first: number, count: number, atMain: number): number {
   let low = first
   let high = first + count

@@ -1,12 +1,12 @@
 /**
- * The nodes of the key order (key-order.ts), each with up to 128 entries in ascending order of their keys.
+ * The nodes of the key order (key-order.ts), each with up to 128 entries sorted by key.
  *
- *     entry:   key (number of its bytes, key-bytes.ts), value (uint32), head (uint32)
- *     node:    entries, how many, and how many bytes all their keys have in common
- *     head:    the four bytes of the key behind the common ones, big-endian, zeros where the key is shorter
+ *     entry:   key (a handle of key-bytes.ts), value (uint32), head (uint32)
+ *     node:    the entries, their count, and the length of their keys' common prefix
+ *     head:    the four bytes after the common prefix, big-endian, zero-padded
  *
- * A search would miss the processor's cache at each key it looks at. It looks at heads instead, which lie side by
- * side, and at a key only where heads are equal: that of the first entry and one or two more.
+ * Comparing keys would cost a cache miss each. A search compares the heads instead, which are contiguous, and reads
+ * only the first key (for the prefix) and those whose heads are equal.
  */
 import { invariant } from './invariant.ts'
 import type { KeyBytes } from './key-bytes.ts'
@@ -26,21 +26,19 @@ export class SortedNodes {
   #counts = new Uint8Array(SEGMENT_NODES)
   #common = new Uint32Array(SEGMENT_NODES)
   readonly #free: number[] = []
-  /** Nodes have numbers below this. */
+  /** One more than the highest node number. */
   nodeEnd = 0
-  /** `search` found the key itself. */
+  /** Whether the last `search` found an equal key. */
   isExact = false
 
   constructor(bytes: KeyBytes) {
     this.#bytes = bytes
   }
 
-  /** Bytes of memory taken. */
   get byteLength(): number {
     return this.#keys.length * SEGMENT_NODES * NODE_ENTRIES * 12 + this.#counts.length * 5
   }
 
-  /** An empty node. */
   create(): number {
     const node = this.#free.pop() ?? this.nodeEnd++
     if (node >>> SEGMENT_BITS >= this.#keys.length) {
@@ -60,7 +58,6 @@ export class SortedNodes {
     return node
   }
 
-  /** Gives up a node. */
   drop(node: number): void {
     this.#free.push(node)
   }
@@ -77,12 +74,12 @@ export class SortedNodes {
     return this.#keys[node >>> SEGMENT_BITS]![((node & SEGMENT_MASK) << NODE_BITS) + slot]!
   }
 
-  /** The same key at another place in memory. */
+  /** Updates the handle of a key whose bytes have moved. */
   setKey(node: number, slot: number, key: number): void {
     this.#keys[node >>> SEGMENT_BITS]![((node & SEGMENT_MASK) << NODE_BITS) + slot] = key
   }
 
-  /** Another key, still between its neighbours. */
+  /** Replaces a key with another that sorts between the same neighbors. */
   replaceKey(node: number, slot: number, key: number): void {
     this.setKey(node, slot, key)
     const common = this.#commonWith(node, key, slot === 0 ? this.#counts[node]! - 1 : 0)
@@ -90,13 +87,12 @@ export class SortedNodes {
     else this.#setHead(node, slot)
   }
 
-  /** The slot of the entry with this value. */
   slotOfValue(node: number, value: number): number {
     const base = (node & SEGMENT_MASK) << NODE_BITS
     return this.#values[node >>> SEGMENT_BITS]!.indexOf(value, base) - base
   }
 
-  /** The slot of the first entry whose key is not below `bytes[start, start + length)`. */
+  /** Returns the slot of the first key at or after `bytes[start, start + length)`. */
   search(node: number, bytes: Uint8Array, start: number, length: number): number {
     this.isExact = false
     const count = this.#counts[node]!
@@ -137,7 +133,7 @@ export class SortedNodes {
     return low - base
   }
 
-  /** Puts an entry before the one at `slot`; there must be room, and `slot` what `search` says of the key. */
+  /** Inserts an entry at `slot`, which must be the result of `search` for the key. The node must not be full. */
   insert(node: number, slot: number, key: number, value: number): void {
     const segment = node >>> SEGMENT_BITS
     const at = ((node & SEGMENT_MASK) << NODE_BITS) + slot
@@ -156,7 +152,7 @@ export class SortedNodes {
     else this.#setHead(node, slot)
   }
 
-  /** How many of the bytes that a node's keys have in common the key at `slot` has in common with `key`. */
+  /** Returns how much of the node's common prefix `key` shares with the key at `slot`. */
   #commonWith(node: number, key: number, slot: number): number {
     const other = this.key(node, slot)
     const a = this.#bytes.bufferOf(other)
@@ -186,7 +182,7 @@ export class SortedNodes {
     for (let slot = 0; slot < count; slot++) this.#setHead(node, slot)
   }
 
-  /** Finds anew how much the keys of a node have in common. */
+  /** Recomputes a node's common prefix and heads. */
   #refresh(node: number): void {
     const count = this.#counts[node]!
     if (count === 0) return
@@ -204,7 +200,7 @@ export class SortedNodes {
     this.#counts[node]!--
   }
 
-  /** Moves the entries of `from` behind the first `kept` to the end of `to`, whose keys are all lower. */
+  /** Moves all but the first `kept` entries of `from` to the end of `to`, whose keys must all be lower. */
   moveTail(from: number, kept: number, to: number): void {
     const source = ((from & SEGMENT_MASK) << NODE_BITS) + kept
     const target = ((to & SEGMENT_MASK) << NODE_BITS) + this.#counts[to]!

@@ -12,17 +12,16 @@ import { HistoryHash, leftBy } from './hash.ts'
 import type { Mutex } from './mutex.ts'
 import { FINISHED, type Restored, SCHEDULED } from './restore.ts'
 
-/** So many hashes taken by compactions are remembered. */
 const REMEMBERED_HASHES_MAX = 10
 /** The backend hands all rows of a commit to LMDB in one event-loop iteration, so a compaction commits after this many. */
 const COMMIT_ROWS = 2000
 /**
- * A compaction waits for watchers for this long after its request at most. If they cannot keep up with the writes, each
- * compaction would otherwise wait longer than the last, until the database is full.
+ * The longest that a compaction waits for watchers, counted from its request. Without a limit, watchers that cannot
+ * keep up would delay each compaction longer than the last, until the database is full.
  */
 export const WATCHER_WAIT_MS_MAX = 60_000
 
-/** The compactions of a store, which run in the background, one after the other. */
+/** Runs a store's compactions in the background, one at a time. */
 export class Compactions {
   readonly #options: MvccStoreOptions
   readonly #scheduler: Scheduler
@@ -30,17 +29,17 @@ export class Compactions {
   readonly #mutex: Mutex
   readonly #pins: RevisionPins
   #rows!: Rows
-  /** Aborts when the rows are not those of the store any more, or it is closing. */
+  /** Aborts when the store's rows are replaced or the store closes. */
   #signal!: AbortSignal
   #isClosing = false
   #scheduled = -1
   #finished = -1
   #last: Promise<void> = Promise.resolve()
-  /** In the order of their revisions. */
+  /** In revision order. */
   #hashes: HashKvResult[] = []
   /** Revisions below this one cannot be read; -1 before the first compaction. */
   revision = -1
-  /** No read of the history may begin below this revision, or -1. It is below `revision` while compactions wait for readers. */
+  /** The oldest revision that the history still has, or -1. It lags `revision` while a compaction waits for readers. */
   retainedRevision = -1
 
   constructor(options: MvccStoreOptions, scheduler: Scheduler, mutex: Mutex, pins: RevisionPins) {
@@ -50,7 +49,7 @@ export class Compactions {
     this.#pins = pins
   }
 
-  /** Works on `rows` from now on. @param signal aborts when others take their place, or the store is closing */
+  /** Switches to `rows`. @param signal aborts when they are replaced or the store closes */
   adopt(rows: Rows, { scheduled, finished }: Restored, signal: AbortSignal): void {
     this.#rows = rows
     this.#signal = signal
@@ -61,7 +60,7 @@ export class Compactions {
     this.#hashes = []
   }
 
-  /** Continues a compaction that was interrupted. */
+  /** Resumes a compaction that was interrupted. */
   resume(): void {
     if (!this.isDone) void this.#runLater(this.#scheduled, this.#finished, false)
   }
@@ -76,12 +75,7 @@ export class Compactions {
     return this.#hashes
   }
 
-  /**
-   * Makes revisions below `revision` unreadable at once, and removes their rows in the background.
-   *
-   * @returns a promise that resolves when the rows are removed durably, unless the program ends before that
-   * @throws ApiError `compacted`
-   */
+  /** See `MvccStore.compact`. @throws ApiError `compacted` */
   compact(revision: bigint): Promise<void> {
     if (revision <= this.revision) throw new ApiError('compacted')
     const target = Number(revision)
@@ -92,16 +86,16 @@ export class Compactions {
     this.#rows.backend.put('meta', SCHEDULED, revisionKey(target))
     const signal = this.#signal
     const done = this.#runLater(target, previous, previousIsDone).catch(async (error: unknown) => {
-      // Rows that replaced those that it was asked for were asked to be compacted, too.
+      // A snapshot has replaced the rows. It includes this compaction, so wait for that to finish instead.
       if (error !== signal.reason || this.#isClosing) throw error
       await this.#last
       if (this.#isClosing) throw error
     })
-    done.catch(() => undefined) // who asked need not wait
+    done.catch(() => undefined) // the caller need not await it
     return done
   }
 
-  /** @param remember the hash stands for the whole history since `previous` */
+  /** @param remember whether to keep the hash, which is comparable only if the compaction at `previous` had finished */
   #runLater(revision: number, previous: number, remember: boolean): Promise<void> {
     const { clock } = this.#options
     const signal = this.#signal
@@ -186,7 +180,7 @@ export class Compactions {
     if (this.#hashes.length > REMEMBERED_HASHES_MAX) this.#hashes.shift()
   }
 
-  /** Resolves when the compaction under way has stopped; the signal must have aborted. It continues when the store is opened again. */
+  /** Waits for the running compaction to stop; the signal must have aborted. It resumes when the store is reopened. */
   async close(): Promise<void> {
     this.#isClosing = true
     await this.#last

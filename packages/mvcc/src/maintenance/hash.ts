@@ -13,14 +13,14 @@ const NAME = Buffer.from('key')
 /** Rows of `meta` that differ between members with the same data. */
 const UNHASHED_META = new Set(['consistent_index', 'term', 'stateInDoubt'])
 
-/** Which rows below the compaction revision a hash covers. */
+/** Decides which rows at or below the compaction revision a hash covers. */
 export interface KeepRule {
-  /** Nothing is kept; then the hash covers what the compaction left, whether it can be read or not. */
+  /** No row is kept. The hash then covers whatever the compaction left, readable or not. */
   readonly isEmpty: boolean
   keeps(id: number, main: number, sub: number): boolean
 }
 
-/** The rows that a reader at `revision` sees. */
+/** Keeps the rows that are visible at `revision`. */
 function* visibleAt(index: KeyIndex, revision: number): Task<KeepRule> {
   return {
     isEmpty: !(yield* index.hasAnyAt(revision, false)),
@@ -28,7 +28,7 @@ function* visibleAt(index: KeyIndex, revision: number): Task<KeepRule> {
   }
 }
 
-/** The rows that a compaction at `revision` leaves. */
+/** Keeps the rows that survive a compaction at `revision`. */
 export function* leftBy(index: KeyIndex, revision: number): Task<KeepRule> {
   return {
     isEmpty: !(yield* index.hasAnyAt(revision, true)),
@@ -37,10 +37,10 @@ export function* leftBy(index: KeyIndex, revision: number): Task<KeepRule> {
 }
 
 /**
- * Computes the CRC-32C of the history up to a revision. Members with the same history get the same hash. A compaction removes
- * rows at a different time on each member, so below the compaction revision only the rows count that the compaction keeps.
+ * The CRC-32C of the history up to a revision, over the same rows in the same order as in etcd.
  *
- * The hash is etcd's: it covers the same rows in the same order.
+ * Members with the same history must get the same hash, although each removes compacted rows at its own pace. So at
+ * or below the compaction revision, only the rows that the compaction keeps are hashed.
  */
 export class HistoryHash {
   readonly #index: KeyIndex
@@ -57,7 +57,7 @@ export class HistoryHash {
     this.#kept = kept
   }
 
-  /** Takes a row of the bucket `key`; rows come in the order of their keys. */
+  /** Adds a row of the bucket `key`. Rows must be added in key order. */
   add(key: Uint8Array, value: Uint8Array): void {
     const main = readMain(key)
     if (main > this.#revision) return
@@ -74,7 +74,7 @@ export class HistoryHash {
     reader.readKey(value)
     const id = this.#index.find(value, reader.keyAt, reader.keyLength)
     if (id === 0) return false
-    // With nothing to keep etcd takes every row that is there: those that the compaction has left, once it is done.
+    // With an empty keep set, etcd hashes every stored row, which after the compaction means those that survive it.
     if (this.#kept.isEmpty) return this.#index.survives(id, main, readSub(key), this.#compacted)
     return this.#kept.keeps(id, main, isTombstone ? readSub(key) + TOMBSTONE_BIT : readSub(key))
   }
@@ -84,7 +84,7 @@ export class HistoryHash {
   }
 }
 
-/** Computes the CRC-32C of the whole backend, the answer of the Maintenance service's Hash. */
+/** Computes the CRC-32C of the whole backend, for the Maintenance service's Hash. */
 export async function hashBackend(backend: Backend, scheduler: Scheduler): Promise<number> {
   const view = await backend.snapshot()
   try {

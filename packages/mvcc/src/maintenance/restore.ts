@@ -6,20 +6,20 @@ import type { LeaseIndex } from '../lease-index.ts'
 import { KeyValueReader } from '../rows/key-value.ts'
 import { TOMBSTONE_BYTES, checkRevisionKey, readMain, readSub } from '../rows/revision-key.ts'
 
-/** Rows of the bucket `meta`: the revision of the newest compaction that was asked for, and of the newest done. */
+/** Keys in the bucket `meta`: the revisions of the latest requested and the latest finished compaction. */
 export const SCHEDULED = Buffer.from('scheduledCompactRev')
 export const FINISHED = Buffer.from('finishedCompactRev')
 
-/** The facts about a store that its backend records. */
+/** The revisions that a backend records. */
 export interface Restored {
   readonly revision: number
-  /** Revision of the newest compaction that was asked for, -1 for none. */
+  /** The latest requested compaction, or -1. */
   readonly scheduled: number
-  /** Revision of the newest compaction that was done, -1 for none. */
+  /** The latest finished compaction, or -1. */
   readonly finished: number
 }
 
-/** The rows of a backend contradict each other or cannot be read, so the store cannot be opened. */
+/** The rows of a backend are inconsistent or unreadable, so the store cannot be opened. */
 export class DamagedRowsError extends Error {
   override readonly name = 'DamagedRowsError'
 }
@@ -31,17 +31,13 @@ export function compactionRevision(reader: RowReader, name: Uint8Array): number 
   return readMain(row)
 }
 
-/**
- * Builds `index`, which is empty, from the rows of a backend.
- *
- * @throws DamagedRowsError
- */
+/** Fills the empty `index` from the rows of a backend. @throws DamagedRowsError */
 export function* restoreRows(reader: RowReader, index: KeyIndex, limits: Limits): Task<Restored> {
   try {
     const newest = yield* restoreIndex(reader, index, limits)
     const scheduled = compactionRevision(reader, SCHEDULED)
     const finished = compactionRevision(reader, FINISHED)
-    // A compaction may have removed the newest row, a deletion; and one that was not finished may be at the newest.
+    // A compaction may have removed the newest row if it was a tombstone, so the compaction revisions count too.
     return { revision: Math.max(1, newest, scheduled, finished), scheduled, finished }
   } catch (cause) {
     const reason = cause instanceof Error ? cause.message : String(cause)
@@ -91,7 +87,7 @@ function restoreRow(
   return main
 }
 
-/** Tells the lessor which keys hang on its leases. */
+/** Attaches each leased key to its lease, and clears leases that no longer exist. */
 export function* attachLeases(index: KeyIndex, leases: LeaseIndex, { rowsPerStep }: Limits): Task<void> {
   const { table } = index
   for (let id = 1; id < table.idEnd; id++) {

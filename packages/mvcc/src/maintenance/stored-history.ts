@@ -1,4 +1,4 @@
-/** Work on the rows of a store that no member has open. */
+/** Operations on the rows of a store that no member has open, for offline tools. */
 import { mvccpb } from '@etcd-ts/api'
 import type { Row, RowReader } from '@etcd-ts/backend'
 import { type Clock, type Random, Scheduler } from '@etcd-ts/platform'
@@ -17,10 +17,10 @@ import { hashHistory } from './hash.ts'
 import { FINISHED, SCHEDULED, compactionRevision, restoreRows } from './restore.ts'
 
 /**
- * Computes what the member with these rows would answer to HashKV. Nothing is changed.
+ * Computes the HashKV response of a member with these rows, without changing them.
  *
- * @param revision 0 for the newest
- * @param compacted the newest compaction of that member, if it is newer than that of the rows
+ * @param revision 0 for the latest
+ * @param compacted that member's latest compaction, if the rows do not record it yet
  * @throws ApiError `compacted`, `futureRevision`; DamagedRowsError
  */
 export async function hashStoredHistory(
@@ -37,7 +37,7 @@ export async function hashStoredHistory(
   return hashHistory({ backend: rows, index }, revision, view, scheduler, signal)
 }
 
-/** The newest revision that a row of `rows` has; 0 for none. */
+/** Returns the highest revision of any row, or 0 if there are none. */
 export function newestRevision(rows: RowReader): number {
   let low = 0
   let high = Number.MAX_SAFE_INTEGER
@@ -50,7 +50,7 @@ export function newestRevision(rows: RowReader): number {
   return low
 }
 
-/** The revision of a store that is opened on `rows`, where a compaction may have removed the newest one. */
+/** Returns the revision that a store would have if it were opened on `rows`. A compaction may have removed its row. */
 export function storeRevision(rows: RowReader): number {
   const compacted = [SCHEDULED, FINISHED].map((name) => compactionRevision(rows, name))
   return Math.max(1, newestRevision(rows), ...compacted)
@@ -65,23 +65,23 @@ function firstRevisionFrom(rows: RowReader, revision: number): number | undefine
   return found
 }
 
-/** The revision that a row of the bucket `key` belongs to. @throws RevisionKeyError */
+/** Returns the main revision of a key in the bucket `key`. @throws RevisionKeyError */
 export function revisionOf(key: Uint8Array): number {
   checkRevisionKey(key)
   return readMain(key)
 }
 
-/** Whether a row of the bucket `key` is a deletion. @throws RevisionKeyError */
+/** Whether a key in the bucket `key` is that of a tombstone. @throws RevisionKeyError */
 export function isDeletion(key: Uint8Array): boolean {
   checkRevisionKey(key)
   return isTombstoneKey(key)
 }
 
 /**
- * Makes the rows with which `revision` becomes the newest revision, and all before it count as compacted. Clients of a state that
- * a backup has replaced then learn that the history they know is gone, and never see a revision twice.
+ * Creates the rows that bump the store to `revision` and mark everything before it as compacted. After a restore,
+ * clients then learn that their history is gone, and never see a revision reused.
  *
- * @returns a row for the bucket `key`, after all others there, and one for `meta`
+ * @returns a row for the bucket `key`, which sorts after all existing ones, and a row for `meta`
  */
 export function skipTo(revision: number): { readonly key: Row; readonly meta: Row } {
   if (!Number.isSafeInteger(revision)) throw new Error(`revision ${revision} is too high`)
@@ -89,9 +89,9 @@ export function skipTo(revision: number): { readonly key: Row; readonly meta: Ro
 }
 
 /**
- * Makes the row that a change has in the bucket `key` of every member.
+ * Creates the row that every member stores for a change.
  *
- * @param place of the change among those of its revision, from 0 on
+ * @param place the change's sub-revision
  */
 export function rowOfChange(type: mvccpb.EventType, kv: mvccpb.KeyValue, place: number): Row {
   const { key, value, createRevision, modRevision, version, lease } = kv

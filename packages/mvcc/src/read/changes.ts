@@ -4,28 +4,28 @@ import { KeyValueReader, deletedKeyValue, latin1 } from '../rows/key-value.ts'
 import { isTombstoneKey, readMain, revisionKey } from '../rows/revision-key.ts'
 import type { Rows } from '../rows/rows.ts'
 
-/** Limits how much history a call reads. */
+/** Limits on how much history one call reads. */
 export interface ChangeLimits {
-  /** Number of changes that are read. */
+  /** The number of changes to scan. */
   readonly rowsMax: number
-  /** Number and bytes of the changes that are wanted. */
+  /** The number and bytes of the matching changes. */
   readonly changesMax: number
   readonly bytesMax: number
 }
 
-/** Receives the changes of a revision, in the order in which they were made, after the transaction has ended. */
+/** Receives the changes of a revision in order, after its transaction has ended. */
 export type ChangeListener = (revision: number, changes: readonly Change[]) => void
 
-/** Is told of revisions that have too many changes for a list. `readChanges` reads them in steps. */
+/** Notified of revisions whose changes are too many to list. Use `readChanges` to read them incrementally. */
 export interface ManyChangesListener {
   made(): void
-  /** The changes can be read now, which may be later. */
+  /** Called when the changes have become readable, which may be later than `made`. */
   readable(): void
 }
 
-/** Takes a revision with very many wanted changes in parts, so that nobody has an object for each of them at once. */
+/** Receives a large revision in chunks, so that its changes are never all in memory as objects. */
 export interface PartsListener {
-  /** A revision is large if it has more wanted changes than this. It is the only one that its call reads. */
+  /** A revision with more matching changes than this is large. A call that reads one reads nothing else. */
   readonly changesMax: number
   /** Receives the next changes of the revision. */
   take(revision: number, changes: readonly Change[]): Task<void>
@@ -33,13 +33,13 @@ export interface PartsListener {
 
 const reader = new KeyValueReader()
 
-/** Changes of a revision that somebody wants. */
+/** The matching changes of one revision. */
 interface Found {
   readonly revision: number
   readonly changes: Change[]
 }
 
-/** Reads a piece of history. It always consists of whole revisions. */
+/** Reads a span of the history, which always consists of whole revisions. */
 export class ChangeReading {
   readonly #rows: Rows
   readonly #limits: ChangeLimits
@@ -47,10 +47,10 @@ export class ChangeReading {
   readonly #parts: PartsListener | undefined
   readonly #copies = new RowCopies()
   readonly found: Found[] = []
-  /** The revision that is being read, and whether the piece ends with it. */
+  /** The revision being read, and whether a limit ends the span before it. */
   #main = 0
   #isFull = false
-  /** Whether that revision is handed over in parts. */
+  /** Whether that revision is delivered in chunks. */
   #isLarge = false
   #seen = 0
   #count = 0
@@ -63,11 +63,7 @@ export class ChangeReading {
     this.#parts = parts
   }
 
-  /**
-   * Reads the revisions `from` to `to`, oldest first.
-   *
-   * @returns the revision to continue from
-   */
+  /** Reads the revisions `from` to `to` in order. @returns the revision to continue from */
   *read(from: number, to: number, rowsPerStep: number): Task<number> {
     const end = revisionKey(to + 1)
     for (let start: Uint8Array | undefined = revisionKey(from); start !== undefined;) {
@@ -94,7 +90,7 @@ export class ChangeReading {
     return to + 1
   }
 
-  /** @returns false when the piece is large enough, and a row is the first of a new revision */
+  /** @returns false if the row starts a new revision and a limit has been reached */
   #add(key: Uint8Array, value: Uint8Array): boolean {
     if (value.length === 0) return true // a revision that a restored backup skipped
     const revision = readMain(key)
@@ -124,7 +120,7 @@ export class ChangeReading {
 
 const CHUNK_BYTES = 64 * 1024
 
-/** Copies of rows, side by side in chunks: a buffer for each would cost more than the copying. */
+/** Copies rows into shared chunks, because allocating a buffer per row would cost more than the copy. */
 class RowCopies {
   #chunk: Buffer | undefined
   #at = 0

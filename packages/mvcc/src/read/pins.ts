@@ -49,7 +49,7 @@ export class RevisionPins {
 }
 
 /**
- * Runs a task that somebody else schedules, and throws the signal's reason in place of resuming it after an abort.
+ * Wraps a task that is scheduled elsewhere, so that it throws the signal's reason instead of resuming after an abort.
  *
  * @param signal aborts when the store's rows are replaced or the store closes
  */

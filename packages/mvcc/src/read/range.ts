@@ -9,11 +9,7 @@ import { CACHED_RANGE_ROWS_MAX, type Rows } from '../rows/rows.ts'
 const NONE: readonly Uint8Array[] = []
 const reader = new KeyValueReader()
 
-/**
- * The revision that a range asks for.
- *
- * @throws ApiError `futureRevision`, `compacted`
- */
+/** Resolves a request's revision; 0 or less means the current one. @throws ApiError `futureRevision`, `compacted` */
 export function askedRevision(asked: bigint, current: number, compacted: number): number {
   if (asked <= 0n) return current
   if (asked > current) throw new ApiError('futureRevision')
@@ -23,11 +19,11 @@ export function askedRevision(asked: bigint, current: number, compacted: number)
 }
 
 /**
- * Reads a range of keys at one revision. It finds the keys of the range, filters them by revision, sorts them, cuts them to the
- * limit and drops their values, in this order.
+ * Reads a range at one revision. The keys are filtered by revision, sorted, limited and stripped of values, in that
+ * order.
  *
- * @param current revision of the store
- * @param compacted its compaction revision, -1 for none
+ * @param current the store's revision
+ * @param compacted its compaction revision, or -1
  * @throws ApiError `futureRevision`, `compacted`
  */
 export function readRange(
@@ -40,10 +36,7 @@ export function readRange(
 }
 
 /**
- * Does the same as `readRange`, unless that takes long.
- *
- * @param rowsMax gives up when the range has many more rows than this, or large ones
- * @returns undefined when it has given up
+ * Like `readRange`, but returns undefined if the range has many more than `rowsMax` rows, or the equivalent in bytes.
  */
 export function readSmallRange(
   request: etcdserverpb.RangeRequest,
@@ -102,7 +95,7 @@ function siftedRange(
   return undefined
 }
 
-/** Does the same as `readRange`, in steps. Compactions have to wait until it ends. */
+/** Like `readRange`, as a task. The caller must pin the revision. */
 export function* readRangeInSteps(
   request: etcdserverpb.RangeRequest,
   rows: Rows,
@@ -116,12 +109,7 @@ export function* readRangeInSteps(
   return yield* readPacked(request, rows, current, main, { rowsPerStep })
 }
 
-/**
- * Reads a range of any size in steps.
- *
- * @param current revision of the store
- * @param main revision of the range
- */
+/** Reads a range of any size at revision `main`. @param current the store's revision, for the response */
 export function* readPacked(
   request: etcdserverpb.RangeRequest,
   rows: Rows,
@@ -151,21 +139,21 @@ function withoutValue(row: Uint8Array): Uint8Array {
 
 const { SortOrder, SortTarget } = etcdserverpb
 
-/** A step ends at the latest when the rows taken come to so many bytes. */
+/** A step ends once it has emitted this many bytes. */
 const STEP_BYTES = 256 * 1024
 
-/** Takes the next row of an answer: the revision (main, sub) of a key. @returns its size in bytes */
+/** Receives the next row of a response: revision (main, sub) of key `id`. @returns its size in bytes */
 export type TakeRow = (id: number, main: number, sub: number) => number
 
-/** What an answer says beside its rows. */
+/** The fields of a range response other than its rows. */
 export interface RangeEnding {
-  /** Keys in the range, whatever limit and filters say. */
+  /** The number of keys in the range, regardless of limit and filters. */
   readonly count: number
-  /** Whether the limit has cut off rows. */
+  /** Whether the limit excluded any rows. */
   readonly more: boolean
 }
 
-/** A client's int64 where only its order among revisions matters: beyond all of them it is infinite. */
+/** Converts a client's int64 for comparison with revisions. Values beyond the safe integers become infinite. */
 export function toBound(value: bigint): number {
   if (value > Number.MAX_SAFE_INTEGER) return Infinity
   return value < -Number.MAX_SAFE_INTEGER ? -Infinity : Number(value)
@@ -189,18 +177,14 @@ export function isInKeyOrder({ sortOrder, sortTarget }: etcdserverpb.RangeReques
 }
 
 export interface StepOptions {
-  /** Otherwise keys behind the limit are not counted, which takes a while if they are many. Default: true. */
+  /** If false, keys beyond the limit are not counted, which saves time on large ranges. Default: true. */
   readonly countsAll?: boolean
   readonly rowsPerStep?: number | undefined
 }
 
 /**
- * Finds the rows of a range at one revision, in steps: filters them by revision, sorts them, cuts them to the
- * limit, and hands them to `take` in this order.
- *
- * Writes may come in between, but no compaction above `main`.
- *
- * @param main the revision
+ * Finds the rows of a range at revision `main`, filters, sorts and limits them, and passes them to `take` in order.
+ * Writes may run between the steps, but no compaction above `main`.
  */
 export function* readInSteps(
   request: etcdserverpb.RangeRequest,
@@ -253,7 +237,7 @@ export function* readInSteps(
   return { count, more: passed > limit }
 }
 
-/** Without filters, and with no order but that of the keys, etcd reads no more keys than it has to, and sorts only these. */
+/** Like etcd, reads only `limit + 1` keys if there is no filter and no explicit non-key order, and sorts only those. */
 function keysToRead(request: etcdserverpb.RangeRequest, limit: number): number {
   if (request.countOnly) return 0
   const isCut = request.sortOrder === SortOrder.NONE || isInKeyOrder(request)
@@ -279,7 +263,7 @@ function filterOf(
   }
 }
 
-/** A row of the answer, and what it is sorted by: a number, or its value. */
+/** A row of the response with its sort key: a number, or its value. */
 interface Place {
   readonly id: number
   readonly main: number
@@ -290,7 +274,7 @@ interface Place {
 
 const NO_VALUE: Uint8Array = new Uint8Array(0)
 
-/** The sorting of an answer. What is equal stays in the order of the keys, as in etcd (whose sort keeps it so for short lists). */
+/** Sorts a response. Equal rows stay in key order, as in etcd, whose sort is stable for short lists. */
 class Sorting {
   readonly #target: etcdserverpb.SortTarget
   readonly #rows: Rows
@@ -310,7 +294,7 @@ class Sorting {
     )
   }
 
-  /** @returns the bytes that it had to read */
+  /** @returns the number of bytes read */
   consider(id: number, main: number, sub: number): number {
     const place = { id, main, sub, number: this.#numberOf(id, main, sub), value: NO_VALUE }
     if (this.#target === SortTarget.VALUE) place.value = this.#rows.peekValue(id, main, sub)
@@ -345,12 +329,12 @@ class Sorting {
   }
 }
 
-/** The range that has the pairs of a deletion, at the revision before it. */
+/** Returns the range request that reads the key-value pairs that a deletion covers. */
 export function deletedRange({ key, rangeEnd }: KeyRange): etcdserverpb.RangeRequest {
   return etcdserverpb.RangeRequest.create({ key, rangeEnd })
 }
 
-/** Reads the pairs that a deletion has removed. @param before the revision before the deletion */
+/** Reads the key-value pairs that a deletion removed. @param before the revision before the deletion */
 export function* readDeletedPairs(
   range: etcdserverpb.RangeRequest,
   before: number,

@@ -1,11 +1,11 @@
 /**
- * Encodes and decodes the values of the bucket `key`, which are mvccpb.KeyValue messages. These bytes are stored, sent to
- * clients and hashed, so there is only one way to write them, which is etcd's: fields in ascending order, without default
- * values.
+ * Encodes and decodes the values of the bucket `key`, which are mvccpb.KeyValue messages. These bytes are stored,
+ * sent to clients and hashed, so the encoding must be exactly etcd's: fields in ascending order, default values
+ * omitted.
  *
  *     0a len key · 10 create_revision · 18 mod_revision · 20 version · 2a len value · 30 lease
  *
- * A deletion has only the key.
+ * A tombstone has only the key.
  */
 import { sizeOfPayload, sizeOfVarint, sizeOfVarint64, writeVarint, writeVarint64 } from '@etcd-ts/api'
 
@@ -16,7 +16,6 @@ const VERSION_TAG = 0x20
 const VALUE_TAG = 0x2a
 const LEASE_TAG = 0x30
 
-/** The bytes are not a KeyValue. */
 export class KeyValueError extends Error {
   override readonly name = 'KeyValueError'
 }
@@ -25,7 +24,6 @@ function bytesSize(length: number): number {
   return length === 0 ? 0 : 1 + sizeOfPayload(length)
 }
 
-/** Bytes of a KeyValue. */
 export function keyValueSize(
   keyLength: number,
   created: number,
@@ -40,7 +38,7 @@ export function keyValueSize(
   )
 }
 
-/** Writes a KeyValue of `keyValueSize` bytes to `out` at `at`; created, main and version are above 0. */
+/** Writes `keyValueSize` bytes to `out` at `at`. `created`, `main` and `version` must be positive. */
 export function writeKeyValue(
   out: Uint8Array,
   at: number,
@@ -77,17 +75,15 @@ function writeBytes(out: Uint8Array, at: number, tag: number, bytes: Uint8Array)
   return at + length
 }
 
-/** Bytes of what a deletion stores. */
 export function tombstoneSize(keyLength: number): number {
   return bytesSize(keyLength)
 }
 
-/** Writes what a deletion stores, `tombstoneSize` bytes. */
 export function writeTombstone(out: Uint8Array, at: number, key: Uint8Array): void {
   writeBytes(out, at, KEY_TAG, key)
 }
 
-/** The KeyValue of a deletion as a watcher sees it: the key and the revision that deleted it. */
+/** Encodes the KeyValue of a delete event: the key and the revision of the deletion. */
 export function deletedKeyValue(key: Uint8Array, main: number): Uint8Array {
   const out = new Uint8Array(bytesSize(key.length) + 1 + sizeOfVarint(main))
   const at = writeBytes(out, 0, KEY_TAG, key)
@@ -96,7 +92,7 @@ export function deletedKeyValue(key: Uint8Array, main: number): Uint8Array {
   return out
 }
 
-/** Reads KeyValues, one after the other: `read` sets the fields to those of the one it is given. */
+/** A reusable KeyValue decoder that does not allocate. Each `read` overwrites its fields. */
 export class KeyValueReader {
   #bytes: Uint8Array = new Uint8Array(0)
   #at = 0
@@ -121,7 +117,7 @@ export class KeyValueReader {
     while (this.#at < this.#end) this.#readField(bytes[this.#at++]!)
   }
 
-  /** Reads the key alone, which comes first; a row without a value has an empty one. */
+  /** Decodes only the key, which is the first field. An empty row has an empty key. */
   readKey(bytes: Uint8Array): void {
     this.#bytes = bytes
     this.#at = 1
@@ -197,7 +193,7 @@ export class KeyValueReader {
     return this.#bytes[this.#at++]!
   }
 
-  /** A copy of what was read last, a whole array, without its value. */
+  /** Returns the last row that was read, without its value. The row must have been a whole array. */
   withoutValue(): Uint8Array {
     const bytes = this.#bytes
     if (this.valueLength === 0) return bytes
@@ -210,12 +206,12 @@ export class KeyValueReader {
   }
 }
 
-/** Works with every Uint8Array. `toString` needs a Buffer, and making one costs more than reading its text. */
+/** Works on any Uint8Array. `toString` would need a Buffer, and creating one costs more than the conversion. */
 const { latin1Slice } = Buffer.prototype as unknown as {
   readonly latin1Slice: (this: Uint8Array, start: number, end: number) => string
 }
 
-/** Turns `bytes[start, end)` into a string with one character for each byte. Such strings have the same order as the bytes. */
+/** Converts `bytes[start, end)` to a string with one character per byte. Such strings sort like the bytes. */
 export function latin1(bytes: Uint8Array, start = 0, end = bytes.length): string {
   return latin1Slice.call(bytes, start, end)
 }

@@ -4,28 +4,28 @@ import { KeyValueReader } from './key-value.ts'
 /** `kvs` of RangeResponse, and `prev_kvs` of DeleteRangeResponse. */
 export const KVS_TAG = 0x12
 export const PREV_KVS_TAG = 0x1a
-/** Small enough to become JSON in a few milliseconds. */
-const PIECE_BYTES = 64 * 1024
-/** Up to this length a loop is faster, and needs no object for the bytes. */
+/** Small enough to be converted to JSON in a few milliseconds. */
+const CHUNK_BYTES = 64 * 1024
+/** Up to this length, a loop is faster than creating a view to copy from. */
 const LOOP_COPY_BYTES = 100
 
 const reader = new KeyValueReader()
 
 /**
- * The pairs of a large answer as they are in the message, side by side in pieces of memory. An object for each of them would take
- * more memory than they do, and hold everybody up when garbage is collected.
+ * The key-value pairs of a large response, in wire format and packed into chunks. An object per pair would take more
+ * memory than the data, and cause long garbage-collection pauses.
  */
 export class PackedPairs {
-  /** Bytes of all pairs so far. */
+  /** The total encoded size. */
   bytes = 0
   readonly #tag: number
-  readonly #pieces: Uint8Array[] = []
-  #piece: Uint8Array = new Uint8Array(0)
+  readonly #chunks: Uint8Array[] = []
+  #chunk: Uint8Array = new Uint8Array(0)
   #at = 0
-  /** Where the last pair begins in the present piece. */
+  /** The offset of the last pair in the current chunk. */
   #lastAt = 0
 
-  /** @param tag of the field that the pairs are in */
+  /** @param tag the tag of the repeated field */
   constructor(tag: number) {
     this.#tag = tag
   }
@@ -34,38 +34,38 @@ export class PackedPairs {
   push(bytes: Uint8Array, start = 0, end = bytes.length): void {
     const length = end - start
     const size = 1 + sizeOfPayload(length)
-    if (this.#at + size > this.#piece.length) {
-      this.#closePiece()
-      this.#piece = Buffer.allocUnsafeSlow(Math.max(PIECE_BYTES, size))
+    if (this.#at + size > this.#chunk.length) {
+      this.#closeChunk()
+      this.#chunk = Buffer.allocUnsafeSlow(Math.max(CHUNK_BYTES, size))
     }
-    const piece = this.#piece
-    piece[this.#at] = this.#tag
-    let at = writeVarint(piece, this.#at + 1, length)
+    const chunk = this.#chunk
+    chunk[this.#at] = this.#tag
+    let at = writeVarint(chunk, this.#at + 1, length)
     this.#lastAt = at
-    if (length <= LOOP_COPY_BYTES) for (let i = start; i < end; i++) piece[at++] = bytes[i]!
+    if (length <= LOOP_COPY_BYTES) for (let i = start; i < end; i++) chunk[at++] = bytes[i]!
     else {
-      piece.set(new Uint8Array(bytes.buffer, bytes.byteOffset + start, length), at)
+      chunk.set(new Uint8Array(bytes.buffer, bytes.byteOffset + start, length), at)
       at += length
     }
     this.#at = at
     this.bytes += size
   }
 
-  #closePiece(): void {
-    if (this.#at > 0) this.#pieces.push(this.#piece.subarray(0, this.#at))
+  #closeChunk(): void {
+    if (this.#at > 0) this.#chunks.push(this.#chunk.subarray(0, this.#at))
     this.#at = 0
   }
 
-  /** The first key that may follow the last pair; there must be one. */
+  /** Returns the smallest key after the last pair. There must be a pair. */
   nextKey(): Uint8Array {
-    const last = this.#piece.subarray(this.#lastAt, this.#at)
+    const last = this.#chunk.subarray(this.#lastAt, this.#at)
     reader.readKey(last)
     return Buffer.concat([last.subarray(reader.keyAt, reader.keyAt + reader.keyLength), Buffer.of(0)])
   }
 
-  /** All pairs, in pieces that are cut between them. No more may be added. */
+  /** Returns the chunks, each of which holds whole pairs. No pair may be added afterwards. */
   finish(): readonly Uint8Array[] {
-    this.#closePiece()
-    return this.#pieces
+    this.#closeChunk()
+    return this.#chunks
   }
 }

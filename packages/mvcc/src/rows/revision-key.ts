@@ -1,10 +1,10 @@
 /**
- * Encodes and decodes the keys of the bucket `key`. They are big-endian, so their bytes have the same order as the numbers:
+ * Encodes and decodes the keys of the bucket `key`. They are big-endian, so they sort in revision order:
  *
- *     0   8 bytes   main: the store's revision that the change belongs to
+ *     0   8 bytes   main: the store's revision
  *     8   1 byte    '_'
- *     9   8 bytes   sub: place of the change within that revision
- *    17   1 byte    't', for a deletion only
+ *     9   8 bytes   sub: the position of the change within that revision
+ *    17   1 byte    't', only for a tombstone
  */
 
 export const REVISION_BYTES = 17
@@ -13,12 +13,12 @@ const SEPARATOR = 0x5f
 const TOMBSTONE = 0x74
 const TWO_32 = 4_294_967_296
 
-/** The key of a row is not a revision, so nobody knows what the row means. */
+/** A key in the bucket `key` is not a valid revision. */
 export class RevisionKeyError extends Error {
   override readonly name = 'RevisionKeyError'
 }
 
-/** Writes the key of the revision (main, sub) to `out` at `at`; REVISION_BYTES long. */
+/** Writes REVISION_BYTES bytes to `out` at `at`. */
 export function writeRevisionKey(out: Uint8Array, at: number, main: number, sub: number): void {
   writeUint32(out, at, Math.floor(main / TWO_32))
   writeUint32(out, at + 4, main >>> 0)
@@ -27,13 +27,12 @@ export function writeRevisionKey(out: Uint8Array, at: number, main: number, sub:
   writeUint32(out, at + 13, sub)
 }
 
-/** Writes the key of the deletion (main, sub); TOMBSTONE_BYTES long. */
+/** Writes TOMBSTONE_BYTES bytes to `out` at `at`. */
 export function writeTombstoneKey(out: Uint8Array, at: number, main: number, sub: number): void {
   writeRevisionKey(out, at, main, sub)
   out[at + REVISION_BYTES] = TOMBSTONE
 }
 
-/** The key of (main, sub), on its own. */
 export function revisionKey(main: number, sub = 0): Uint8Array {
   const key = new Uint8Array(REVISION_BYTES)
   writeRevisionKey(key, 0, main, sub)
@@ -55,17 +54,15 @@ export function checkRevisionKey(bytes: Uint8Array, at = 0, end = bytes.length):
   }
 }
 
-/** `main` of a checked key, which begins at `at`. */
+/** The key must have passed `checkRevisionKey`. This also applies to the next two functions. */
 export function readMain(key: Uint8Array, at = 0): number {
   return readUint32(key, at) * TWO_32 + readUint32(key, at + 4)
 }
 
-/** `sub` of a checked key, which begins at `at`. */
 export function readSub(key: Uint8Array, at = 0): number {
   return readUint32(key, at + 13)
 }
 
-/** Whether a checked key says that its row is a deletion. */
 export function isTombstoneKey(key: Uint8Array): boolean {
   return key.length === TOMBSTONE_BYTES
 }

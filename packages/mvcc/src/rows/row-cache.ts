@@ -1,39 +1,38 @@
 const CHUNK_BYTES = 1024 * 1024
-/** Distance between the first places of two chunks; the buffers are at most this long. */
+/** The distance between the positions of consecutive chunks, which bounds their length. */
 const CHUNK_PLACES = 2 * CHUNK_BYTES
 
 /**
- * Keeps rows that were written or read recently, so that most reads do not have to search the data file.
+ * Caches recently written or read rows, so that most reads avoid a lookup in the backend.
  *
- * Rows lie in chunks of memory, those of the backend's writes and the cache's own; the cache holds a fixed number of
- * chunks and lets the oldest go. A chunk whose rows have all been forgotten goes at once, so that a few keys, written again and
- * again, take little memory. A row is known by its place, a number that is never used twice; places of chunks that are gone give
- * nothing. Views stay true for as long as somebody holds them: a chunk is never written twice.
+ * Rows live in chunks: either the backend's write buffers or the cache's own. A fixed number of chunks is kept, and
+ * the oldest is evicted first. A chunk whose rows are all superseded is dropped early, so that a few hot keys use
+ * little memory. A row is identified by a position that is never reused, so a stale position simply misses. Chunks
+ * are append-only, so a view stays valid for as long as it is held.
  */
 export class RowCache {
   readonly #chunks: (Buffer | undefined)[]
-  /** How many rows of each are not forgotten. */
+  /** The number of current rows in each chunk. */
   readonly #counts: number[]
-  /** Number of the chunk next to come, from 1. */
+  /** The number of the next chunk. Numbers start at 1. */
   #nextChunk = 1
-  /** The chunk that the backend fills, and the one that rows read are copied to. */
+  /** The chunk that the backend is filling, and the one that read rows are copied to. */
   #written: Buffer | undefined
   #writtenChunk = 0
   #own: Buffer | undefined
   #ownChunk = 0
   #ownNext = 0
-  /** What `find` has found. */
+  /** The result of `find`. */
   chunk: Buffer = Buffer.alloc(0)
   at = 0
 
-  /** @param sizeBytes memory to hold on to */
   constructor(sizeBytes: number) {
     const length = Math.max(2, Math.floor(sizeBytes / CHUNK_BYTES))
     this.#chunks = Array.from<undefined>({ length })
     this.#counts = Array.from({ length }, () => 0)
   }
 
-  /** @param before the chunk that was filled until now */
+  /** @param before the chunk that the new one succeeds */
   #addChunk(chunk: Buffer, before: number): number {
     if (this.#isHeld(before)) this.#dropIfUnused(before)
     const slot = this.#nextChunk % this.#chunks.length
@@ -47,7 +46,7 @@ export class RowCache {
     if (this.#counts[slot] === 0) this.#chunks[slot] = undefined
   }
 
-  /** Takes note of a row that the backend's arena holds. @returns its place, 0 when it is too large to be kept */
+  /** Registers a row in the backend's write buffer. @returns its position, or 0 if it is too large to cache */
   note(bytes: Buffer, at: number): number {
     if (bytes !== this.#written || !this.#isHeld(this.#writtenChunk)) {
       if (bytes.length !== CHUNK_BYTES) return 0
@@ -58,7 +57,7 @@ export class RowCache {
     return this.#writtenChunk * CHUNK_PLACES + at
   }
 
-  /** Copies a row. @returns its place, 0 when it is too large to be kept */
+  /** Copies a row into the cache. @returns its position, or 0 if it is too large to cache */
   copy(row: Uint8Array): number {
     const { length } = row
     if (length > CHUNK_BYTES / 8) return 0
@@ -74,7 +73,7 @@ export class RowCache {
     return this.#ownChunk * CHUNK_PLACES + at
   }
 
-  /** Tells that nobody will look for the row at `place` any more. */
+  /** Marks the row at `place` as superseded. */
   forget(place: number): void {
     const chunk = Math.floor(place / CHUNK_PLACES)
     if (place === 0 || !this.#isHeld(chunk)) return
@@ -86,7 +85,7 @@ export class RowCache {
     return this.#nextChunk - chunk <= this.#chunks.length
   }
 
-  /** Finds the row at `place`: it begins at `at` in `chunk`. @returns false if it is not held any more */
+  /** Sets `chunk` and `at` to the row at `place`. @returns false if it has been evicted */
   find(place: number): boolean {
     const chunk = Math.floor(place / CHUNK_PLACES)
     const bytes = this.#chunks[chunk % this.#chunks.length]
@@ -96,10 +95,10 @@ export class RowCache {
     return true
   }
 
-  /** The row of `length` bytes at `place`, or undefined if it is not held any more. */
+  /** Returns the row of `length` bytes at `place`, or undefined if it has been evicted. */
   view(place: number, length: number): Uint8Array | undefined {
     if (!this.find(place)) return undefined
-    // A range needs hundreds of them, and `subarray` would make Buffers, which takes longer.
+    // `subarray` would create a Buffer, which is slower, and a range needs hundreds of views.
     const { buffer, byteOffset } = this.chunk
     return new Uint8Array(buffer, byteOffset + this.at, length)
   }

@@ -8,7 +8,7 @@ import { REVISION_BYTES, TOMBSTONE_BYTES, writeRevisionKey, writeTombstoneKey } 
 import { RowCache } from './row-cache.ts'
 
 const BUCKET = 'key'
-/** A range of more rows than this leaves the cache as it is. */
+/** Larger ranges bypass the cache, so that a scan does not evict the hot rows. */
 export const CACHED_RANGE_ROWS_MAX = 1000
 
 const reader = new KeyValueReader()
@@ -26,11 +26,7 @@ export class Rows {
     this.#cache = new RowCache(cacheBytes)
   }
 
-  /**
-   * The encoded pair of the revision (main, sub) of a key.
-   *
-   * @param keep remember it for the next read
-   */
+  /** Returns the encoded pair at revision (main, sub) of a key. @param keep whether to cache it */
   at(id: number, main: number, sub: number, keep: boolean): Uint8Array {
     const cached = this.#cached(id, main, sub)
     if (cached !== undefined) return cached
@@ -46,12 +42,12 @@ export class Rows {
     return new Uint8Array(row)
   }
 
-  /** The same as `at`, without a copy: the bytes are valid until the next call of the backend. */
+  /** Like `at`, but without a copy: the bytes are valid only until the next backend call. */
   peek(id: number, main: number, sub: number): Uint8Array {
     return this.#cached(id, main, sub) ?? this.#stored(main, sub)
   }
 
-  /** Copies a row to `pairs`. No object is made for one that is in memory. @returns its size in bytes */
+  /** Appends a row to `pairs`, without allocating if it is cached. @returns its size in bytes */
   pack(id: number, main: number, sub: number, pairs: PackedPairs): number {
     if (this.#isNewest(id, main, sub) && this.#cache.find(this.index.table.float(id, ROW))) {
       const { chunk, at } = this.#cache
@@ -64,21 +60,20 @@ export class Rows {
     return row.length
   }
 
-  /** The value in a revision of a key, valid as long as what `peek` returns. */
+  /** Like `peek`, but returns only the value. */
   peekValue(id: number, main: number, sub: number): Uint8Array {
     const row = this.peek(id, main, sub)
     reader.read(row)
     return row.subarray(reader.valueAt, reader.valueAt + reader.valueLength)
   }
 
-  /** The revision that created a key, of the generation that (main, sub) is in. */
+  /** Returns the create revision of the generation that contains (main, sub). */
   createdOf(id: number, main: number, sub: number): number {
     if (this.#isNewest(id, main, sub)) return this.index.createdOf(id)
     reader.read(this.peek(id, main, sub))
     return reader.createRevision
   }
 
-  /** The version that a key had with (main, sub). */
   versionOf(id: number, main: number, sub: number): number {
     if (this.#isNewest(id, main, sub)) return this.index.versionOf(id)
     reader.read(this.peek(id, main, sub))
@@ -102,12 +97,12 @@ export class Rows {
     return row
   }
 
-  /** The encoded pair of a key that can be read now. */
+  /** Returns the encoded pair of a live key. */
   newest(id: number): Uint8Array {
     return this.at(id, this.index.mainOf(id), this.index.subOf(id), true)
   }
 
-  /** Writes a revision of a key. @returns the slot of its row */
+  /** Writes a new revision of a key. @returns the slot of its row */
   put(
     id: number,
     key: Uint8Array,
@@ -130,7 +125,6 @@ export class Rows {
     return slot
   }
 
-  /** Writes the deletion of a key. */
   tombstone(id: number, key: Uint8Array, main: number, sub: number): void {
     const slot = this.backend.reserve(BUCKET, TOMBSTONE_BYTES, tombstoneSize(key.length))
     writeDeletion(slot, key, main, sub)

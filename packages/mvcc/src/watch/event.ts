@@ -15,12 +15,12 @@ const DELETE = 1
 const KV_TAG = 0x12
 const PREV_KV_TAG = 0x1a
 
-/** Bits that say which changes a watcher wants, and whether with the previous pair. */
+/** A watcher's filters, and whether it wants the previous key-value pair. */
 export const Wants = { prevKv: 1, noPut: 2, noDelete: 4 } as const
 /** Greater than any combination of `Wants`. */
 export const WANTS_END = 8
 
-/** Space before the events of a batch, for the beginning of each watcher's response. */
+/** Headroom before the events of a batch, into which each watcher's response header is written. */
 export const BATCH_HEAD_BYTES = 80
 
 /** Returns the pair that a change replaced or deleted. */
@@ -28,7 +28,6 @@ export type PrevKvReader = (change: Change, revision: number) => Uint8Array | un
 
 const reader = new KeyValueReader()
 
-/** A change of a key. */
 export class WatchEvent implements Change {
   readonly revision: number
   readonly deleted: boolean
@@ -42,14 +41,14 @@ export class WatchEvent implements Change {
     this.kv = kv
   }
 
-  /** The key, one character a byte. */
+  /** The key as a latin1 string. */
   get key(): string {
     const { kv } = this
     reader.readKey(kv)
     return latin1(kv, reader.keyAt, reader.keyAt + reader.keyLength)
   }
 
-  /** The pair before the change, which is read once. */
+  /** Returns the pair before the change, reading it on first use. */
   prevKv(read: PrevKvReader): Uint8Array | undefined {
     if (!this.#isPrevKvRead) {
       this.#isPrevKvRead = true
@@ -59,40 +58,38 @@ export class WatchEvent implements Change {
   }
 }
 
-/** The events of one response, for all watchers of the same keys. */
+/** The events of one response, shared by all watchers of the same keys. */
 export interface WatchBatch {
-  /** What the response's header says. */
+  /** The revision for the response header. */
   readonly revision: number
   readonly count: number
-  /** `bytes[BATCH_HEAD_BYTES, bytes.length)` are the events; what is before them is the receiver's to write. */
+  /** The events start at BATCH_HEAD_BYTES. The receiver may write to the bytes before them. */
   readonly bytes: Uint8Array
   /**
-   * Set if the revision is large: the same events, cut between any two. The receiver may keep them. It should not ask for `bytes`
-   * then, which would have to join them.
+   * For a large revision, the same events in chunks of whole events. The receiver may keep them, and should avoid
+   * `bytes`, which would concatenate them.
    */
   readonly pieces?: readonly Uint8Array[]
-  /** Place of the first event of the round that is not in here any more. */
+  /** The index of the round's first event that is not in this batch. */
   readonly to: number
 }
 
-/** A batch of so many bytes ends with the revision at hand. */
+/** A batch that reaches this size ends after the current revision. */
 const BATCH_BYTES = 256 * 1024
-/** gRPC has no larger messages; a revision that deletes a large store may need one, with the pairs that were there. */
+/** gRPC's maximum message size. Deleting a large store with `prev_kv` can exceed it. */
 export const MESSAGE_BYTES_MAX = 2 ** 31 - 1
 
-/** Events that are encoded in one step. */
 export const EVENTS_PER_STEP = 250
 
-/** Does the same as `encodeBatchInSteps`. */
 export function encodeBatch(...parameters: Parameters<typeof encodeBatchInSteps>): WatchBatch | undefined {
   return runToCompletion(encodeBatchInSteps(...parameters))
 }
 
 /**
- * Encodes those of `events[from, ...)` that watchers with these wants get: whole revisions, as many as a batch holds.
+ * Encodes one batch of whole revisions from `events[from, ...)`, filtered by `wants`.
  *
- * @param revision for the header; that of the last event unless it is given
- * @returns undefined when a revision is too large to be sent
+ * @param revision for the header. Default: that of the last event
+ * @returns undefined if a revision is too large to be sent
  */
 export function* encodeBatchInSteps(
   events: readonly WatchEvent[],
@@ -150,7 +147,7 @@ function writePair(out: Uint8Array, at: number, tag: number, kv: Uint8Array): nu
   return at + kv.length
 }
 
-/** Events that the watchers of a group are told of together, and how they are sent, by `Watcher.batchKind`. */
+/** Events that are delivered to a group's watchers together, with their encoded batches by `Watcher.batchKind`. */
 export interface Round {
   readonly events: WatchEvent[]
   readonly batches: ((WatchBatch | undefined)[] | undefined)[]

@@ -1,4 +1,4 @@
-/** One interval: `[start, end)`, and what is known by it. */
+/** An interval `[start, end)` and its value. */
 interface Node<T> {
   start: string
   end: string
@@ -14,7 +14,7 @@ function heightOf(node: Node<unknown> | undefined): number {
   return node === undefined ? 0 : node.height
 }
 
-/** Restores what a node knows of its subtree from its children. */
+/** Recomputes a node's height and `endMax` from its children. */
 function update(node: Node<unknown>): void {
   const { left, right } = node
   node.height = 1 + Math.max(heightOf(left), heightOf(right))
@@ -42,7 +42,7 @@ function rotateLeft<T>(node: Node<T>): Node<T> {
   return top
 }
 
-/** Updates `node` and brings its children to heights that differ by one at most. @returns the new top */
+/** Restores the AVL invariant at `node`. @returns the new root of the subtree */
 function balance<T>(node: Node<T>): Node<T> {
   update(node)
   const tilt = heightOf(node.left) - heightOf(node.right)
@@ -59,7 +59,7 @@ function balance<T>(node: Node<T>): Node<T> {
   return node
 }
 
-/** Negative when `[start, end)` comes before the node's interval, 0 when it is the same one. */
+/** Orders intervals by start, then by end. */
 function compare(start: string, end: string, node: Node<unknown>): number {
   if (start !== node.start) return start < node.start ? -1 : 1
   if (end === node.end) return 0
@@ -67,9 +67,8 @@ function compare(start: string, end: string, node: Node<unknown>): number {
 }
 
 /**
- * Stores values by intervals of strings, and finds each value whose interval contains a given point in O(log n).
- *
- * It is an AVL tree in the order of the intervals' starts, in which each node knows the greatest end below it.
+ * An interval tree: an AVL tree ordered by start, in which each node records the greatest end in its subtree. It
+ * finds each interval that contains a point in O(log n).
  */
 export class IntervalIndex<T> {
   #root: Node<T> | undefined
@@ -79,7 +78,6 @@ export class IntervalIndex<T> {
     return this.#size
   }
 
-  /** Of the tree. */
   get height(): number {
     return heightOf(this.#root)
   }
@@ -94,7 +92,7 @@ export class IntervalIndex<T> {
     return undefined
   }
 
-  /** Adds an interval that is not there. */
+  /** The interval must not be present. */
   add(start: string, end: string, value: T): void {
     this.#root = this.#insert(this.#root, start, end, value)
     this.#size++
@@ -108,7 +106,7 @@ export class IntervalIndex<T> {
     return balance(node)
   }
 
-  /** Removes an interval that is there. */
+  /** The interval must be present. */
   delete(start: string, end: string): void {
     this.#root = this.#remove(this.#root!, start, end)
     this.#size--
@@ -131,7 +129,7 @@ export class IntervalIndex<T> {
     return balance(node)
   }
 
-  /** Adds to `found` the values of all intervals that hold `point`, in the order of the intervals. */
+  /** Appends to `found` the values of all intervals that contain `point`, in interval order. */
   stab(point: string, found: T[]): void {
     stab(this.#root, point, found)
   }

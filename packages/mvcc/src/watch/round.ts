@@ -11,10 +11,10 @@ import {
 import type { WatchGroup, Watcher } from './watcher.ts'
 
 /**
- * Encodes the first batch that a watcher gets of a round with many events. Its receiver may be full after that one.
+ * Incrementally encodes a watcher's first batch of a large round. Only the first, because it may fill the receiver.
  *
- * @param revision for the header; that of the last event unless it is given
- * @returns the watcher's batches; undefined if nothing has to be encoded before it is sent
+ * @param revision for the header. Default: that of the last event
+ * @returns the watcher's batches, or undefined if nothing needs encoding in advance
  */
 export function* encodeFirstBatch(
   { events, batches }: Round,
@@ -30,10 +30,13 @@ export function* encodeFirstBatch(
   return encoded
 }
 
-/** Bound on the encoded events of a revision, beside those for the first watcher. Overlapping ranges each have a copy. */
+/**
+ * Bounds the encoded events of one revision, not counting the first watcher's. Each overlapping range needs its own
+ * copy.
+ */
 const OTHER_BATCHES_BYTES_MAX = 64 * 1024 * 1024
 
-/** The events of a large revision for the watchers of a group that want the same. */
+/** The events of a large revision, for the watchers of a group that have the same filters. */
 export class LargeBatch implements WatchBatch {
   readonly revision: number
   /** Bits of `Wants`. */
@@ -41,11 +44,10 @@ export class LargeBatch implements WatchBatch {
   readonly pieces: Uint8Array[] = []
   readonly to = Infinity
   count = 0
-  /** Of the pieces. */
   sizeBytes = 0
-  /** Set if no message can hold the events. It has no pieces then. */
+  /** Set if the events exceed the maximum message size. The chunks are then discarded. */
   isTooLarge = false
-  /** Set once a receiver has the pieces. Further ones share them. */
+  /** Set once a receiver holds the chunks, so that further receivers need no memory for them. */
   isSent = false
 
   constructor(revision: number, wants: number) {
@@ -57,7 +59,7 @@ export class LargeBatch implements WatchBatch {
     return Buffer.concat([new Uint8Array(BATCH_HEAD_BYTES), ...this.pieces])
   }
 
-  /** @param part undefined if that alone is too large to be sent */
+  /** @param part undefined if that part alone is too large to be sent */
   add(part: WatchBatch | undefined): void {
     if (part === undefined || this.sizeBytes + part.bytes.length > MESSAGE_BYTES_MAX) {
       this.isTooLarge = true
@@ -72,18 +74,18 @@ export class LargeBatch implements WatchBatch {
 }
 
 /**
- * One revision with very many events, which are encoded as they are read. Objects for a million of them would take ten times the
- * memory, and hold everybody up when garbage is collected.
+ * A revision with very many events, which are encoded as they are read. Keeping them as objects would take ten times
+ * the memory, and cause long garbage-collection pauses.
  */
 export class LargeRound {
   readonly revision: number
-  /** By group and `Watcher.batchKind`. A batch for which there is no memory is taken out. */
+  /** By group and `Watcher.batchKind`. A batch that exceeds the memory bound is dropped. */
   readonly #batches = new Map<WatchGroup, Map<number, LargeBatch>>()
-  /** It is never taken out, so each reading of the revision serves somebody. */
+  /** Never dropped, so that each pass over the revision serves at least one watcher. */
   readonly #first: LargeBatch | undefined
   #otherBytes = 0
 
-  /** @param newest revision of the store, for the headers */
+  /** @param newest the store's revision, for the headers */
   constructor(revision: number, newest: number, watchers: readonly Watcher[]) {
     this.revision = revision
     for (const watcher of watchers) {
@@ -116,7 +118,7 @@ export class LargeRound {
     }
   }
 
-  /** @returns the events for one of the watchers that wait for this revision; undefined if it has to read the revision again */
+  /** @returns the watcher's events, or undefined if it needs another pass over the revision */
   batchOf(group: WatchGroup, { batchKind }: Watcher): LargeBatch | undefined {
     return this.#batches.get(group)?.get(batchKind)
   }

@@ -442,7 +442,7 @@ void test('thousands of overlapping ranges get a busy turn from the history, som
   for (let i = 0; i < 999; i++) put('a')
   store.deleteRange(deleteRequest('a'))
   const reads = context.mock.method(store, 'readChanges').mock
-  hub.tellChanges()
+  hub.deliverPending()
   assert.equal(hub.behind, 2100)
   while (clock.turn());
   assert.equal(reads.callCount(), 2)

@@ -13,36 +13,40 @@ export interface WatchHubOptions {
   readonly clock: Clock
   /** Default: a scheduler of the hub's own. */
   readonly scheduler?: Scheduler
-  /** Is called when the history cannot be read. The member must stop. */
+  /** Called when the history cannot be read. The member must stop. */
   onFailed(error: unknown): void
 }
 
-/** A step through history ends with the revision that reaches one of these. */
+/** A span of history ends with the revision that reaches one of these limits. */
 const STEP_LIMITS = { rowsMax: 3000, changesMax: 1000, bytesMax: 256 * 1024 }
 /** The most watchers that are served in one step. */
 const WATCHERS_PER_STEP = 16
-/** An event takes memory in each range that it belongs to. These bound the ranges of a piece of history, and the matches of a turn. */
-const RANGES_PER_PIECE_MAX = 2048
-const MATCHES_PER_TURN_MAX = 2 ** 21
-/** A receiver is asked whether it has memory for a larger batch. */
+/**
+ * An event takes memory in every range that it matches. These bound the ranges per span, and the matches per
+ * delivery.
+ */
+const RANGES_PER_SPAN_MAX = 2048
+const MATCHES_PER_DELIVERY_MAX = 2 ** 21
+/** Before a larger batch is sent, the receiver is asked whether it has memory for it. */
 const UNASKED_BYTES_MAX = 1024 * 1024
 /**
- * So long in all may the receiver of a watcher be full, from when it was last synced, until compactions stop waiting for it. That is
- * less than the 5 s for which `etcdctl compaction --physical` waits.
+ * The total time for which a formerly synced watcher's receiver may be full before compactions stop waiting for it.
+ * It is below the 5 s timeout of `etcdctl compaction --physical`.
  */
 export const GRACE_MS = 3000
 
 /**
- * Sends the changes of a store to watchers. Each watcher gets every event of its keys from its first revision on, once and in
- * order, with all events of a revision in one batch.
+ * Delivers a store's changes to watchers. Each watcher gets every event for its keys from its start revision, exactly
+ * once and in order, and the events of one revision are never split across batches.
  *
- * Synced watchers get the changes of a turn of the event loop after that turn. All others read the store's history, which is
- * the only queue: watchers that begin in the past, whose receiver was full, for which there was no time, or whose store was
- * replaced. They take turns, and each step reads a piece of history for all watchers that need it.
+ * Synced watchers get the changes of each event-loop iteration at its end. All others catch up from the store's
+ * history, which is the only queue: those that start in the past, whose receiver was full, that did not fit into the
+ * time slice, or whose store was replaced by a snapshot. They are served round-robin, and each span of history is
+ * read once for all watchers that need it.
  *
- * In etcd, a synced watcher has its events queued when they happen, where no compaction can take them. So here compactions do not
- * remove the history of a watcher that was synced until it has caught up, its receiver has been full for `GRACE_MS`, or
- * they have waited for `WATCHER_WAIT_MS_MAX`.
+ * etcd queues a synced watcher's events as they happen, so a compaction cannot lose them. To match that, compactions
+ * here wait for a formerly synced watcher until it has caught up, its receiver has been full for `GRACE_MS`, or
+ * `WATCHER_WAIT_MS_MAX` has passed.
  */
 export class WatchHub {
   readonly #store: MvccStore
@@ -51,19 +55,19 @@ export class WatchHub {
   readonly #watchersPerStep: number
   readonly #onFailed: (error: unknown) => void
   readonly #index = new WatchIndex()
-  /** What was looked for last in the index. */
+  /** Scratch space for index lookups. */
   readonly #found: WatchGroup[] = []
-  /** Changes that synced watchers have not been told of. */
+  /** Changes not yet delivered to synced watchers. */
   #changes: WatchEvent[] = []
-  /** The synced watcher that is told of them next. It may leave while others are told. */
-  #toTell: Watcher | undefined
-  /** The newest revision that is in `#changes` or was. */
+  /** The next synced watcher to deliver to. It is a field because a callback may remove that watcher. */
+  #nextRecipient: Watcher | undefined
+  /** The latest revision that the hub has been notified of. */
   #seen = 0
   /** Set while the catch-up task runs, and aborts it. */
   #history: AbortController | undefined
-  /** The number of the piece of it that is being read. */
-  #piece = 0
-  /** In the order of their turns. */
+  /** The sequence number of the span of history being read. */
+  #span = 0
+  /** Unsynced watchers, in the order in which they are served. */
   readonly #waiting = new Set<Watcher>()
   readonly #held: HeldWatchers
   readonly #pin: MovingPin
@@ -74,12 +78,12 @@ export class WatchHub {
   #resumed: WatchReceiver[] = []
   #scheduled = false
   #stopped = false
-  /** Watchers, and those of them that are not synced. */
+  /** The number of watchers, and of unsynced ones. */
   watchers = 0
   behind = 0
-  /** Of the keys and ends of all watchers, as if none had the same. */
+  /** The total size of all watchers' keys and range ends, counting duplicates. */
   keyBytes = 0
-  /** Events that have been sent. */
+  /** The number of events sent. */
   sent = 0
 
   constructor(options: WatchHubOptions) {
@@ -94,9 +98,9 @@ export class WatchHub {
   }
 
   /**
-   * Adds `watcher`, which gets events from its start revision on, or from now on. It gets nothing before this call returns.
+   * Adds `watcher`, which gets events from its start revision, or from now on. Nothing is delivered during this call.
    *
-   * @param rangeEnd exclusive; empty for the single key, one zero byte for all keys from `key` on
+   * @param rangeEnd exclusive; empty for the single key, a single zero byte for no upper bound
    */
   add(watcher: Watcher, key: Uint8Array, rangeEnd: Uint8Array): void {
     const { revision } = this.#store
@@ -124,14 +128,14 @@ export class WatchHub {
     }
   }
 
-  /** Whether a new watcher would wait for the rows of a large deletion, only to find that nothing has happened to its keys. */
+  /** Whether a new watcher can skip waiting for the tombstones of a large deletion, because its keys are unchanged. */
   #skipsDeferredTombstones(start: number, group: WatchGroup): boolean {
     const store = this.#store
     if (store.readableUntil(start) === store.revision || start < store.compactedRevision) return false
     return !store.mayHaveChanged(group.range, start)
   }
 
-  /** Ends a watcher, unless it has ended. */
+  /** Removes a watcher. It is idempotent. */
   remove(watcher: Watcher): void {
     const { group, state } = watcher
     if (group === undefined) return
@@ -147,23 +151,22 @@ export class WatchHub {
     this.#pin.moved()
   }
 
-  /** Continues with a receiver that was full and now accepts batches again. */
+  /** Resumes delivery to a receiver that was full. */
   resume(receiver: WatchReceiver): void {
     this.#resumed.push(receiver)
     this.#schedule()
   }
 
-  /** The store's. */
   get revision(): number {
     return this.#store.revision
   }
 
-  /** Sends all pending changes to synced watchers now. Afterwards each synced watcher has everything up to `revision`. */
-  tellChanges(): void {
-    this.#guarded(() => this.#tellChanges())
+  /** Delivers the pending changes now, so that every synced watcher has all events up to `revision`. */
+  deliverPending(): void {
+    this.#guarded(() => this.#deliverPending())
   }
 
-  /** Call this when newer rows have replaced those of the store. Watchers then read the changes in between from the history. */
+  /** Must be called when a snapshot has replaced the store's rows. Watchers then catch up from the new history. */
   storeReplaced(): void {
     this.#history?.abort() // it was reading the old rows
     this.#history = undefined
@@ -171,10 +174,10 @@ export class WatchHub {
     this.#schedule()
   }
 
-  /** The store has new revisions, and no list of their changes. */
+  /** Handles new revisions whose changes were not listed. */
   readonly #changedUnlisted = (): void => {
     this.#guarded(() => {
-      this.#tellChanges()
+      this.#deliverPending()
       this.#unsyncChanged(this.#seen + 1)
       this.#seen = this.#store.revision
     })
@@ -214,7 +217,7 @@ export class WatchHub {
     this.#scheduler.beforeSlice('watch', () => {
       this.#scheduled = false
       this.#guarded(() => {
-        this.#tellChanges()
+        this.#deliverPending()
         this.#resumeReceivers()
         this.#catchUp()
       })
@@ -238,7 +241,7 @@ export class WatchHub {
   // ---- synced watchers
 
   /** Delivers the pending changes for at most one slice. The watchers that are left then read them from the history. */
-  #tellChanges(): void {
+  #deliverPending(): void {
     const changes = this.#changes
     if (changes.length === 0) return
     this.#changes = []
@@ -261,10 +264,10 @@ export class WatchHub {
     }
     for (const group of touched) {
       const first = group.events[0]!.revision
-      this.#toTell = group.synced
-      while (this.#toTell !== undefined) {
-        const watcher = this.#toTell
-        this.#toTell = watcher.older
+      this.#nextRecipient = group.synced
+      while (this.#nextRecipient !== undefined) {
+        const watcher = this.#nextRecipient
+        this.#nextRecipient = watcher.older
         if (watcher.next > last) continue
         if (!this.#isOutOfTime && ++served % this.#watchersPerStep === 0) yield
         if (this.#isOutOfTime) {
@@ -284,7 +287,7 @@ export class WatchHub {
     }
   }
 
-  /** Lets the synced watchers whose keys have changed since a revision read that from the history. All others stay synced. */
+  /** Unsyncs the watchers whose keys may have changed at or after `since`. All others stay synced. */
   #unsyncChanged(since: number): void {
     for (const group of this.#index.groups()) {
       if (group.synced === undefined || !this.#store.mayHaveChanged(group.range, since)) continue
@@ -307,7 +310,7 @@ export class WatchHub {
     }
   }
 
-  /** Reads history for all that wait: one step now, and others when it is the turn of long work. */
+  /** Starts the catch-up task: its first step runs now, and the rest in the scheduler. */
   #catchUp(): void {
     if (this.#history !== undefined || this.#waiting.size === 0) return
     this.#history = new AbortController()
@@ -322,21 +325,18 @@ export class WatchHub {
   *#readHistory(): Task<void> {
     let from = this.#firstWanted()
     while (from !== undefined) {
-      yield* this.#readPiece(from)
-      // A compaction may come in between, so it is looked at afterwards where to go on.
+      yield* this.#readSpan(from)
+      // A compaction may run during the yield, so choose the next revision only after it.
       if (this.#waiting.size > 0) yield
       from = this.#firstWanted()
     }
     this.#history = undefined
   }
 
-  /**
-   * Reads on from where the watcher stands whose turn it is, for all that stand in what is read. A revision with very many
-   * changes takes several turns.
-   */
-  *#readPiece(from: number): Task<void> {
+  /** Reads one span of history from `from`, and delivers it to all waiting watchers whose next revision is in it. */
+  *#readSpan(from: number): Task<void> {
     const { revision } = this.#store
-    const readers = this.#beginPiece(from)
+    const readers = this.#beginSpan(from)
     const found: { readonly at: number; readonly made: readonly Change[] }[] = []
     let large: LargeRound | undefined
     const visit = (at: number, made: readonly Change[]): unknown => found.push({ at, made })
@@ -355,7 +355,7 @@ export class WatchHub {
       const header = watcher.headerRevision(revision)
       const batches =
         round === undefined ? undefined : yield* encodeFirstBatch(round, watcher, header, this.#readPrevKv)
-      // Nobody else has changed it meanwhile, except that it may have ended.
+      // The only possible change during the yields is that the watcher was removed.
       if ((watcher.state as WatcherState) !== 'waiting') continue
       this.#removeWaiting(watcher)
       let left: number | undefined
@@ -369,17 +369,17 @@ export class WatchHub {
     }
   }
 
-  /** Chooses the watchers for which the history from a revision on is read, in the order of their turns, and marks their groups. */
-  #beginPiece(from: number): Watcher[] {
+  /** Selects the waiting watchers that the span starting at `from` serves, and marks their groups. */
+  #beginSpan(from: number): Watcher[] {
     const last = this.#store.readableUntil(from)
-    const piece = ++this.#piece
+    const span = ++this.#span
     const readers: Watcher[] = []
     let ranges = 0
     for (const watcher of this.#waiting) {
       if (watcher.next < from || watcher.next > last) continue
       const group = watcher.group!
-      if (group.piece !== piece && group.end !== '' && ++ranges > RANGES_PER_PIECE_MAX) continue
-      group.piece = piece
+      if (group.span !== span && group.end !== '' && ++ranges > RANGES_PER_SPAN_MAX) continue
+      group.span = span
       readers.push(watcher)
     }
     return readers
@@ -391,7 +391,7 @@ export class WatchHub {
     yield* large.add(rounds, this.#readPrevKv)
   }
 
-  /** Does the same as `#send`. */
+  /** Like `#send`, for a large revision. */
   #sendLarge(watcher: Watcher, group: WatchGroup, large: LargeRound): number | undefined {
     if (watcher.next > large.revision) return undefined
     const batch = large.batchOf(group, watcher)
@@ -402,7 +402,7 @@ export class WatchHub {
     return undefined
   }
 
-  /** Gives the changes of a revision to the groups that wait for them. */
+  /** Adds the changes of a revision to the rounds of the marked groups that they match. */
   *#matchHistory(revision: number, changes: readonly Change[], rounds: Map<WatchGroup, Round>): Task<void> {
     for (let i = 0; i < changes.length; i++) {
       const event = new WatchEvent(revision, changes[i]!)
@@ -410,7 +410,7 @@ export class WatchHub {
       found.length = 0
       this.#index.find(event.key, found)
       for (const group of found) {
-        if (!this.#isInPiece(group)) continue
+        if (!this.#isInSpan(group)) continue
         let round = rounds.get(group)
         if (round === undefined) rounds.set(group, (round = { events: [], batches: [] }))
         round.events.push(event)
@@ -423,14 +423,14 @@ export class WatchHub {
     const found = this.#found
     found.length = 0
     this.#index.find(key, found)
-    return found.some(this.#isInPiece)
+    return found.some(this.#isInSpan)
   }
 
-  readonly #isInPiece = ({ piece }: WatchGroup): boolean => piece === this.#piece
+  readonly #isInSpan = ({ span }: WatchGroup): boolean => span === this.#span
 
   /**
-   * Where the first waiting watcher wants to read on, and can. Those that cannot because of a compaction end here; those that have
-   * nothing to read are synced.
+   * Returns the next revision of the first waiting watcher that can make progress. Along the way, it cancels watchers
+   * whose history is compacted, and syncs those that have caught up.
    */
   #firstWanted(): number | undefined {
     const { revision, compactedRevision, retainedRevision } = this.#store
@@ -452,9 +452,9 @@ export class WatchHub {
   // ---- both
 
   /**
-   * Gives each change to the groups of its key that have synced watchers.
+   * Adds each change to the matching groups that have synced watchers.
    *
-   * @returns these groups; undefined if that takes too much memory, and no group has got anything
+   * @returns those groups, or undefined if there are too many matches, in which case no group is changed
    */
   #match(changes: readonly WatchEvent[]): WatchGroup[] | undefined {
     const touched: WatchGroup[] = []
@@ -465,7 +465,7 @@ export class WatchHub {
       found.length = 0
       this.#index.find(change.key, found)
       matches += found.length
-      if (matches > MATCHES_PER_TURN_MAX) {
+      if (matches > MATCHES_PER_DELIVERY_MAX) {
         for (const group of touched) group.endRound()
         return undefined
       }
@@ -483,11 +483,11 @@ export class WatchHub {
   }
 
   /**
-   * Sends the events of the round that the watcher has not had, for as long as its receiver takes them and it is there.
+   * Sends a watcher its outstanding events of the round, until its receiver is full or it is removed.
    *
-   * @param revision for the header; that of each batch unless it is given
-   * @param encoded batches that have been encoded for this watcher
-   * @returns the revision of the first event that was not taken
+   * @param revision for the header. Default: that of each batch
+   * @param encoded batches that are already encoded for this watcher
+   * @returns the revision of the first unsent event, if any
    */
   #send(
     watcher: Watcher,
@@ -534,7 +534,7 @@ export class WatchHub {
   }
 
   #removeSynced(watcher: Watcher, group: WatchGroup): void {
-    if (this.#toTell === watcher) this.#toTell = watcher.older
+    if (this.#nextRecipient === watcher) this.#nextRecipient = watcher.older
     group.removeSynced(watcher)
   }
 

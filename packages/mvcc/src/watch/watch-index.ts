@@ -9,9 +9,9 @@ export class WatchIndex {
   readonly #ranges = new IntervalIndex<WatchGroup>()
 
   /**
-   * The group of a key or range, which is made if need be.
+   * Returns the group for a key or range, creating it if necessary.
    *
-   * @param rangeEnd exclusive; empty for the single key, one zero byte for no end
+   * @param rangeEnd exclusive; empty for the single key, a single zero byte for no upper bound
    */
   join(key: Uint8Array, rangeEnd: Uint8Array): WatchGroup {
     const start = latin1(key)
@@ -32,7 +32,7 @@ export class WatchIndex {
     else this.#ranges.delete(group.key, group.end)
   }
 
-  /** Adds to `found` the groups that `key` belongs to. */
+  /** Appends to `found` the groups that match `key`. */
   find(key: string, found: WatchGroup[]): void {
     const exact = this.#keys.get(key)
     if (exact !== undefined) found.push(exact)

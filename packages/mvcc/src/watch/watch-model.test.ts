@@ -365,7 +365,7 @@ class Run {
   #continueLargeChange(steps: Task<void>): void {
     const { random, store, history } = this
     const isChecked = random.chance(0.7)
-    if (isChecked) this.#hub.tellChanges() // that may let watchers fall behind, too
+    if (isChecked) this.#hub.deliverPending() // that may let watchers fall behind, too
     const synced = this.#receivers.flatMap(({ watchers }) =>
       watchers.filter(({ state }) => state === 'synced'),
     )
@@ -433,7 +433,7 @@ class Run {
 
   /** Those that are not behind have everything, whatever the moment. */
   #checkCurrent(): void {
-    this.#hub.tellChanges()
+    this.#hub.deliverPending()
     for (const receiver of this.#receivers) {
       const behind = receiver.watchers.filter(({ state }) => state === 'waiting' || state === 'held')
       assert.equal(receiver.behind, behind.length)

@@ -2,62 +2,58 @@ import type { KeyRange } from '../index/leaf-ranges.ts'
 import { type Round, WANTS_END, type WatchBatch, type WatchEvent } from './event.ts'
 
 /**
- * The state of a watcher. A `synced` one has every event up to now. A `waiting` one reads history when it is its turn. A `held`
- * one would, too, but its receiver is full. A `moving` one is changing from one of these states to another.
+ * A `synced` watcher has every event so far. A `waiting` one is queued to catch up from the history. A `held` one is
+ * behind too, but its receiver is full. `moving` is the transient state between those.
  */
 export type WatcherState = 'moving' | 'synced' | 'waiting' | 'held' | 'gone'
 
-/** Receives the events of several watchers, for example for one stream. It can be full. */
+/** Receives the events of several watchers, typically those of one stream, and applies backpressure. */
 export abstract class WatchReceiver {
-  /** Whether it accepts no events until `WatchHub.resume` is called. */
+  /** If set, nothing is sent until `WatchHub.resume` is called. */
   isFull = false
-  /** Those of its watchers that are waiting or held. */
+  /** The number of its watchers that are waiting or held. */
   behind = 0
 
   /**
-   * Receives the next events of a watcher. Other watchers share the batch, and it is valid only until this returns.
+   * Receives a watcher's next events. The batch is shared, and valid only during the call.
    *
-   * @returns false if it accepts no more events for now
+   * @returns false if the receiver is now full
    */
   abstract send(watcher: Watcher, batch: WatchBatch): boolean
-  /**
-   * Is called when the next revision is too large to be sent. The receiver has to remove the watcher, which cannot continue.
-   */
+  /** Called when the watcher's next revision is too large to be sent. The receiver must remove the watcher. */
   abstract overflowed(watcher: Watcher): void
-  /** Is called when the watcher has ended, because a compaction at `revision` has removed events that it needs. */
+  /** Called after the watcher was removed, because the compaction at `revision` discarded events that it needs. */
   abstract compacted(watcher: Watcher, revision: number): void
-  /** Is called when the receiver was full and accepts batches again. */
+  /** Called when the hub has processed `resume`. */
   abstract resumed(): void
   /**
-   * Is asked before it gets a batch of more than a megabyte that takes memory of its own.
+   * Called before the receiver gets a batch of more than 1 MiB that no other receiver holds.
    *
-   * @returns false if there is none for it now. The receiver is full then, and has to call `WatchHub.resume` later
+   * @returns false if it has no memory for it. It then counts as full, and must call `WatchHub.resume` later
    */
   hasMemoryFor?(sizeBytes: number): boolean
-  /** Is called when `behind` has become 0. It must not call the hub before it has returned. */
+  /** Called when `behind` drops to 0. It must not call the hub synchronously. */
   caughtUp?(): void
 }
 
-/** Watches the changes of a key or of a range of keys. */
 export class Watcher {
   readonly receiver: WatchReceiver
-  /** The first revision that was asked for; 0 for what follows the creation. */
+  /** The requested start revision; 0 means from now on. */
   readonly start: number
   /** Bits of `Wants`. */
   readonly wants: number
-  /** Nothing before this revision is sent; of a watcher that is not synced, everything from it on is still to come. */
+  /** No event before this revision is sent. For an unsynced watcher, all events from it are outstanding. */
   next = 0
   state: WatcherState = 'moving'
   /**
-   * Positive if it is behind, but counts as synced for its client: it was synced before, and compactions wait for it. This is how
-   * much longer it may be held until that ends.
+   * Positive while a formerly synced watcher is behind, and compactions wait for it: how much longer it may be held.
    */
   graceMs = 0
-  /** Events have been sent since it was set. */
+  /** Cleared whenever events are sent. */
   isQuiet = true
-  /** Set while it is at the hub. */
+  /** Set while the watcher is registered with the hub. */
   group: WatchGroup | undefined = undefined
-  /** Its neighbours among the group's synced ones. */
+  /** Links in the group's list of synced watchers. */
   older: Watcher | undefined = undefined
   newer: Watcher | undefined = undefined
 
@@ -67,35 +63,36 @@ export class Watcher {
     this.wants = wants
   }
 
-  /** Is the same for the watchers of a group that get the same batches from the history. */
+  /** Watchers of a group with the same kind can share encoded batches. */
   get batchKind(): number {
     return this.graceMs > 0 ? this.wants + WANTS_END : this.wants
   }
 
   /**
-   * The revision in the header of events from the history. As in etcd, that is the store's for a watcher that is catching up.
+   * Returns the header revision for events from the history. As in etcd, an unsynced watcher gets the store's
+   * revision.
    *
-   * @returns undefined for that of the last event, which synced watchers get
+   * @returns undefined for the revision of the last event, which synced watchers get
    */
   headerRevision(storeRevision: number): number | undefined {
     return this.graceMs > 0 ? undefined : storeRevision
   }
 }
 
-/** Greater than every key, of which each character is a byte. */
+/** Sorts after every latin1 string. */
 export const NO_END = '\u0100'
 const NO_EVENTS: WatchEvent[] = []
 const NO_BATCHES: (WatchBatch | undefined)[][] = []
 
-/** All watchers of the same key or range, with the present round of its synced ones. */
+/** All watchers of one key or range, and the current round of the synced ones. */
 export class WatchGroup implements Round {
   readonly key: string
   /** Empty for a single key. */
   readonly end: string
-  /** The newest of its synced watchers, which are linked: most groups have a single one, and an array for it would take memory. */
+  /** The head of a linked list of its synced watchers. Most groups have only one, so an array would waste memory. */
   synced: Watcher | undefined = undefined
-  /** The number of the last piece of history that was read for some of its watchers. */
-  piece = 0
+  /** The last span of history that was read for any of its watchers. */
+  span = 0
   members = 0
   events: WatchEvent[] = NO_EVENTS
   batches: ((WatchBatch | undefined)[] | undefined)[] = NO_BATCHES

@@ -1,6 +1,6 @@
 /**
- * Checks everything about a request that does not depend on the state of the store. A member does this before it proposes the
- * request, so that every member can rely on it.
+ * Validates requests independently of the store's state. A member does this before proposing, so apply can rely on
+ * it.
  */
 import { ApiError, etcdserverpb } from '@etcd-ts/api'
 import { latin1 } from '../rows/key-value.ts'
@@ -28,12 +28,12 @@ export function checkDeleteRange(request: etcdserverpb.DeleteRangeRequest): void
 }
 
 /**
- * Checks a txn and everything in it.
+ * Validates a txn recursively.
  *
- * @param opsMax largest number of compares or operations in one list; those that a txn uses are no longer available to nested
- * ones
- * @throws ApiError `tooManyOps`, `emptyKey`, `keyNotFound` (for an empty operation), `duplicateKey`, and the errors of the
- * checks of its operations
+ * @param opsMax the maximum number of compares or operations per list. A txn's own count is subtracted for nested
+ *   ones
+ * @throws ApiError `tooManyOps`, `emptyKey`, `keyNotFound` (for an empty operation), `duplicateKey`, and the errors
+ *   of the checks above
  */
 export function checkTxn(request: etcdserverpb.TxnRequest, opsMax: number): void {
   checkShape(request, opsMax)
@@ -70,7 +70,7 @@ function checkOperation({ request }: etcdserverpb.RequestOp, opsMax: number): vo
 
 interface Deletion {
   readonly from: string
-  /** Exclusive. A range to the end of all keys is here the empty one that its zero byte says, as in etcd. */
+  /** Exclusive. As in etcd, the zero byte of an unbounded range is taken literally here, so the range is empty. */
   readonly to: string
 }
 
@@ -79,13 +79,13 @@ interface Writes {
   readonly deletions: Deletion[]
 }
 
-/** Of an empty list, as most txns have one; nobody adds to them. */
+/** Shared by all empty lists, which most txns have. It must not be mutated. */
 const NO_WRITES: Writes = { puts: new Set(), deletions: [] }
 
 /**
- * Refuses a list of operations in which one key is put twice, or put and lies in a range that is deleted. Of the two
- * branches of a nested txn only one runs, so these may put the same key. Deletions of a nested txn count for the puts
- * of its own list and for nested ones behind it, but not for those before it, as in etcd.
+ * Rejects a list of operations that puts a key twice, or puts a key in a range that it deletes. Only one branch of a
+ * nested txn runs, so both may put the same key. As in etcd, a nested txn's deletions are checked against the puts of
+ * the enclosing list and of later nested txns, but not of earlier ones.
  */
 function checkOverlaps(operations: readonly etcdserverpb.RequestOp[]): Writes {
   if (operations.length === 0) return NO_WRITES
@@ -102,7 +102,7 @@ function checkOverlaps(operations: readonly etcdserverpb.RequestOp[]): Writes {
     const failure = checkOverlaps(request.value.failure)
     for (const key of success.puts) addPut(writes, key)
     for (const key of failure.puts) {
-      if (success.puts.has(key)) refuseDeleted(writes, key)
+      if (success.puts.has(key)) rejectIfDeleted(writes, key)
       else addPut(writes, key)
     }
     writes.deletions.push(...success.deletions, ...failure.deletions)
@@ -115,10 +115,10 @@ function checkOverlaps(operations: readonly etcdserverpb.RequestOp[]): Writes {
 
 function addPut(writes: Writes, key: string): void {
   if (writes.puts.has(key)) throw new ApiError('duplicateKey')
-  refuseDeleted(writes, key)
+  rejectIfDeleted(writes, key)
   writes.puts.add(key)
 }
 
-function refuseDeleted({ deletions }: Writes, key: string): void {
+function rejectIfDeleted({ deletions }: Writes, key: string): void {
   for (const { from, to } of deletions) if (from <= key && key < to) throw new ApiError('duplicateKey')
 }

@@ -8,8 +8,8 @@ import { KeyValueReader } from '../rows/key-value.ts'
 import type { Rows } from '../rows/rows.ts'
 
 const { CompareResult, CompareTarget } = etcdserverpb
-/** To check a number that the index has takes so much less time than other work on a row. */
-const NUMBERS_A_ROW = 16
+/** Checking this many fields in the index costs about as much as other work on one row. */
+const NUMBERS_PER_ROW = 16
 const EMPTY = new Uint8Array(0)
 const reader = new KeyValueReader()
 
@@ -20,16 +20,16 @@ export interface CompareView {
   readonly limits: Limits
 }
 
-/** Which branch of a txn runs, and of each txn nested in that branch, in order. */
+/** The branch that a txn takes, and recursively those of the txns nested in it. */
 export interface Path {
   readonly succeeded: boolean
-  /** How many of its own compares were evaluated. */
+  /** The number of this txn's own compares that were evaluated. */
   readonly compares: number
   readonly operations: readonly etcdserverpb.RequestOp[]
   readonly nested: readonly Path[]
 }
 
-/** Evaluates all compares on the way through `request`; nested ones too see the state before the txn. */
+/** Evaluates the compares along the path that `request` takes. Nested compares also see the state before the txn. */
 export function* choosePath(request: etcdserverpb.TxnRequest, view: CompareView): Task<Path> {
   let succeeded = true
   let compares = 0
@@ -48,7 +48,6 @@ export function* choosePath(request: etcdserverpb.TxnRequest, view: CompareView)
   return { succeeded, compares, operations, nested }
 }
 
-/** Whether a compare of a single key holds. */
 function holdsForKey(compare: etcdserverpb.Compare, { rows, current }: CompareView): boolean {
   const { index } = rows
   const id = index.find(compare.key)
@@ -77,7 +76,7 @@ function* holdsForRange(
         field,
         given,
         test,
-        NUMBERS_A_ROW * rowsPerStep,
+        NUMBERS_PER_ROW * rowsPerStep,
       )
       if (!checked.havePassed) return false
       isEmpty &&= checked.isEmpty
@@ -97,7 +96,7 @@ function* holdsForRange(
   return isEmpty ? holdsWithoutKeys(compare) : true
 }
 
-/** The number of a key that is compared, if the index has it. */
+/** Returns the index field for a compare target, if the index has one. */
 function fieldOf(target: etcdserverpb.CompareTarget): NumberField | undefined {
   switch (target) {
     case CompareTarget.VERSION:
@@ -117,9 +116,10 @@ function holdsWithoutKeys(compare: etcdserverpb.Compare): boolean {
 }
 
 /**
- * @param given what `givenNumber` says
- * @param main with `sub`, the revision of the key that is compared
- * @param keep remember its row, which is likely to be compared again
+ * Evaluates a compare against revision (main, sub) of a key.
+ *
+ * @param given the result of `givenNumber`
+ * @param keep whether to cache the row, which is likely to be compared again
  */
 function holdsFor(
   compare: etcdserverpb.Compare,
@@ -163,7 +163,7 @@ function sign(difference: number): number {
   return difference < 0 ? -1 : difference > 0 ? 1 : 0
 }
 
-/** The number that a compare gives for its target; 0 when it gives one for another target. */
+/** Returns the operand of a numeric compare, or 0 if the operand is for a different target. */
 function givenNumber({ target, targetUnion }: etcdserverpb.Compare): number {
   switch (target) {
     case CompareTarget.VERSION:
@@ -179,7 +179,7 @@ function givenNumber({ target, targetUnion }: etcdserverpb.Compare): number {
   }
 }
 
-/** Tells by the difference of what is stored and what is given whether a compare holds. */
+/** Returns the predicate of a compare, as a function of the stored value minus the operand. */
 function testOf(result: etcdserverpb.CompareResult): (difference: number) => boolean {
   switch (result) {
     case CompareResult.EQUAL:

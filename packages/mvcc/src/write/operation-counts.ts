@@ -2,16 +2,17 @@ import type { etcdserverpb } from '@etcd-ts/api'
 import type { Path } from './compares.ts'
 
 /**
- * What writes and txns have done to a store, counted as etcd does: each compare, and each read of a previous pair, is a range.
- * The store only adds to the fields. Whoever reads a range by itself counts that, because it may take several attempts.
+ * Counts the operations of writes and txns as etcd's metrics do: each compare and each read of a previous pair is a
+ * range. The store only increments the fields. Stand-alone ranges are counted by the caller, because they may take
+ * several attempts.
  */
 export interface OperationCounts {
   ranges: number
   puts: number
   deletes: number
-  /** Groups of more than one operation. The checks of a txn that writes are one group, and its operations another. */
+  /** Groups of more than one operation. A writing txn has two groups: its checks and its operations. */
   txns: number
-  /** Of the keys and values that were put. */
+  /** The total size of the keys and values that were put. */
   putBytes: number
 }
 
@@ -41,7 +42,7 @@ export function countRanges(counts: OperationCounts, ranges: number): void {
   if (ranges > 1) counts.txns++
 }
 
-/** The ranges that a txn reads before it writes. */
+/** Returns the number of ranges that a txn reads before it writes. */
 export function checksOf({ compares, operations, nested }: Path): number {
   let ranges = compares
   for (const { request } of operations)

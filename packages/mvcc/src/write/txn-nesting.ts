@@ -1,10 +1,10 @@
 /**
- * Makes a txn that writes and also reads at a revision fail as a whole.
+ * Makes a writing txn fail atomically if one of its ranges names a compacted or future revision.
  *
- * Up to etcd 3.6, members without a waiting client skip the top-level ranges of a txn. They cannot fail on a compacted or future
- * revision there, so no member may: the writes are made, and old logs must be replayed like that. Every release does check the
- * ranges of nested txns before it writes. So such a range enters the log inside a nested txn of its own, and its response is
- * unwrapped again.
+ * Up to etcd 3.6, members without a waiting client skip the top-level ranges of a txn, so they cannot detect a bad
+ * revision and apply the writes. Every member must do the same, also when it replays old logs. All releases do check
+ * the ranges of nested txns before writing. So each such range is proposed inside its own nested txn, and its
+ * response is unwrapped.
  */
 import type { etcdserverpb } from '@etcd-ts/api'
 import type { TxnResult } from '../results.ts'
@@ -13,7 +13,7 @@ function isRangeAtRevision({ request }: etcdserverpb.RequestOp): boolean {
   return request?.case === 'requestRange' && request.value.revision !== 0n
 }
 
-/** Whether a txn that writes has to be proposed as `nestRanges` returns it. */
+/** Whether a writing txn must be rewritten by `nestRanges` before it is proposed. */
 export function needsNesting({ success, failure }: etcdserverpb.TxnRequest): boolean {
   return success.some(isRangeAtRevision) || failure.some(isRangeAtRevision)
 }

@@ -8,14 +8,14 @@ import { type CompareView, type Path, choosePath } from './compares.ts'
 import { type OperationCounts, checksOf, countOperations, countRanges } from './operation-counts.ts'
 import type { WriteTxn } from './write-txn.ts'
 
-/** What a txn sees of the store before it does anything. */
+/** The state of the store before a txn. */
 export interface TxnView extends CompareView {
   readonly leases: LeaseIndex
   readonly compacted: number
   readonly counts: OperationCounts
 }
 
-/** Whether a txn has only ranges, so that it does not have to go through the log. With a nested txn this is false. */
+/** Whether a txn has only ranges, and so can bypass the log. Any nested txn makes this false. */
 export function isReadOnlyTxn(request: etcdserverpb.TxnRequest): boolean {
   return request.success.every(isRange) && request.failure.every(isRange)
 }
@@ -42,9 +42,9 @@ function checkPut({ key, lease, ignoreValue, ignoreLease }: etcdserverpb.PutRequ
 }
 
 /**
- * Refuses a put that builds on what is stored under its key, when an operation before it deletes just that. Only a
- * deletion without an upper end can: `checkTxn` takes its end literally, as etcd does, and does not see that it meets
- * the put. Such an entry brings etcd down.
+ * Rejects a put with `ignoreValue` or `ignoreLease` whose key an earlier operation deletes. Only an unbounded
+ * deletion gets here, because `checkTxn`, like etcd, takes its end literally and misses the overlap. etcd panics on
+ * such an entry.
  */
 function checkKept({ operations, nested }: Path, deletions: etcdserverpb.DeleteRangeRequest[]): void {
   let next = 0
@@ -58,7 +58,7 @@ function checkKept({ operations, nested }: Path, deletions: etcdserverpb.DeleteR
   }
 }
 
-/** @param depth ranges in fewer txns than this are not checked */
+/** @param depth ranges that are nested less deeply than this are not checked */
 function checkRanges({ operations, nested }: Path, view: TxnView, depth: number): void {
   let next = 0
   for (const { request } of operations) {
@@ -70,7 +70,7 @@ function checkRanges({ operations, nested }: Path, view: TxnView, depth: number)
   }
 }
 
-/** Runs a txn that only reads. @throws ApiError `futureRevision`, `compacted` */
+/** Runs a read-only txn. @throws ApiError `futureRevision`, `compacted` */
 export function* readTxn(request: etcdserverpb.TxnRequest, view: TxnView): Task<TxnResult> {
   const { rows, current, compacted, limits } = view
   const path = yield* choosePath(request, view)
@@ -89,21 +89,21 @@ export function* readTxn(request: etcdserverpb.TxnRequest, view: TxnView): Task<
 /** The result of a txn that may write. */
 export interface WrittenTxn {
   readonly result: TxnResult
-  /** A range could not be read. The writes have been made all the same. */
+  /** The error of a top-level range. The writes were applied regardless. */
   readonly rangeError: ApiError | undefined
   /** Completes `result`, if large reads were left for later. */
   readonly unread: Omit<DeferredRead<TxnResult>, 'revision'> | undefined
 }
 
 /**
- * Runs a txn in `txn`, which has begun and is ended by the caller.
+ * Runs a txn in `txn`, which the caller begins and ends.
  *
- * Everything that can fail it is checked before anything is written - except for the revisions of ranges at its
- * top level. Members that have no client waiting for the answer leave these ranges out, and cannot fail on them; so
- * nobody may, or members would differ (etcd issue 18667). Our members propose no such ranges: see `nestRanges`.
+ * Every failure is detected before the first write, except a bad revision in a top-level range. etcd members without
+ * a waiting client skip those ranges, so failing on them would make members diverge (etcd issue 18667). Our members
+ * never propose such ranges: see `nestRanges`.
  *
- * @param defersReads whether large reads are left for later, where that gives the same result
- * @throws ApiError `keyNotFound`, `leaseNotFound`, `futureRevision`, `compacted`; nothing has been written then
+ * @param defersReads whether to defer large reads where that gives the same result
+ * @throws ApiError `keyNotFound`, `leaseNotFound`, `futureRevision`, `compacted`, in which case nothing was written
  */
 export function* writeTxn(
   request: etcdserverpb.TxnRequest,
@@ -131,17 +131,16 @@ interface DeferredResponse {
   read(after: number): Task<OperationResult>
 }
 
-/** Does the operations of a txn that may write, once they have been checked. */
+/** Executes the operations of a writing txn that has passed its checks. */
 class TxnRun {
   readonly #path: Path
   readonly #txn: WriteTxn
   readonly #view: TxnView
   readonly #defersReads: boolean
   #deferred: DeferredResponse[] | undefined
-  /** Of the first range at the top level that could not be read. */
+  /** The error of the first top-level range that failed. */
   rangeError: ApiError | undefined
 
-  /** @param defersReads whether large reads are left for later, where that gives the same result */
   constructor(path: Path, txn: WriteTxn, view: TxnView, defersReads: boolean) {
     this.#path = path
     this.#txn = txn
@@ -188,7 +187,7 @@ class TxnRun {
           else responses.push(yield* txn.range(inner.value))
           break
         }
-        case undefined: // refused before it was proposed
+        case undefined: // rejected before it was proposed
           break
       }
     }
@@ -221,7 +220,7 @@ class TxnRun {
     })
   }
 
-  /** The history has the state before a txn and the one after it, but none in between. */
+  /** The history has the states before and after a txn, so a range can be deferred unless it needs one in between. */
   *#readMany(
     operation: etcdserverpb.RequestOp,
     request: etcdserverpb.RangeRequest,
@@ -267,7 +266,7 @@ function* complete(result: TxnResult, deferred: readonly DeferredResponse[]): Ta
   return result
 }
 
-/** All operations that run, in their order, with those of nested txns in place of these. */
+/** Flattens the operations of a path, in execution order. */
 function operationsOf({ operations, nested }: Path): etcdserverpb.RequestOp[] {
   let next = 0
   return operations.flatMap((operation) =>
@@ -275,7 +274,7 @@ function operationsOf({ operations, nested }: Path): etcdserverpb.RequestOp[] {
   )
 }
 
-/** A negative revision is no way to ask for the newest one here, as it is in a range by itself. */
+/** In a txn, unlike in a stand-alone range, a negative revision does not mean the current one. */
 function rangeError(
   { revision }: etcdserverpb.RangeRequest,
   { current, compacted }: TxnView,
@@ -285,7 +284,7 @@ function rangeError(
   return revision < compacted ? new ApiError('compacted') : undefined
 }
 
-/** Whether any of the operations, which are no txns, may change a key of `range`. */
+/** Whether any of the flattened operations may change a key of `range`. */
 function mayChange(operations: readonly etcdserverpb.RequestOp[], range: KeyRange): boolean {
   return operations.some(({ request }) => {
     if (request?.case === 'requestPut') return covers(range, request.value.key)

@@ -14,16 +14,15 @@ import type { OperationCounts } from './operation-counts.ts'
 const reader = new KeyValueReader()
 
 export interface TxnListener {
-  /** Is called in the turn of the last step. */
+  /** Called synchronously in the transaction's last step. */
   ended(txn: WriteTxn): void
-  /** Is called when the last rows of a transaction are there, if that is later. */
+  /** Called when a transaction's deferred tombstones have been written. */
   written(): void
 }
 
 /**
- * Makes several changes that become one revision. Reads within the transaction see each of them at once. Everybody else reads
- * at the revision before, until the store ends the transaction; so they may do so while a large one pauses. Nobody else writes
- * meanwhile.
+ * Groups changes into one revision. Reads within the transaction see them immediately. Other readers see the previous
+ * revision until the transaction ends, so they can run between the steps of a large one. There is only one writer.
  */
 export class WriteTxn {
   readonly #rows: Rows
@@ -34,9 +33,9 @@ export class WriteTxn {
   readonly #counts: OperationCounts
   #base = 0
   #compacted = -1
-  /** Keys written and deleted so far; the sub-revision of the next one. */
+  /** The number of changes so far, which is also the next sub-revision. */
   changed = 0
-  /** The changes themselves, if somebody wants them. */
+  /** The list of changes, if the store has a listener. */
   changes: Change[] | undefined
   /** Set once it is known to have more than `largeRows` changes. It then lists no changes, and deletes whole leaves. */
   #isLarge = false
@@ -59,9 +58,8 @@ export class WriteTxn {
   }
 
   /**
-   * Begins anew, on top of `revision`.
-   *
-   * @param wantsChanges keep a list of the changes, unless they are very many
+   * Starts a new transaction on top of `revision`. @param wantsChanges whether to list the changes, unless it is
+   * large
    */
   begin(revision: number, compacted: number, wantsChanges: boolean): void {
     this.#base = revision
@@ -72,7 +70,10 @@ export class WriteTxn {
     this.#defersTombstones = false
   }
 
-  /** Does the steps of the transaction. If the program ends between two of them, the backend forgets what they have written. */
+  /**
+   * Runs the transaction's steps. If the process crashes between two of them, the backend discards the partial
+   * change.
+   */
   *run<Result>(steps: Task<Result>): Task<Result> {
     const { backend } = this.#rows
     let hasBegun = false
@@ -101,7 +102,7 @@ export class WriteTxn {
     return this.#rows.tombstonesOf(this.#base + 1, this.#scheduler, () => this.#listener.written())
   }
 
-  /** The revision that a reader sees: the transaction's own once it has changed anything. */
+  /** The revision that reads within the transaction see: its own, once it has changed anything. */
   get revision(): number {
     return this.changed === 0 ? this.#base : this.#base + 1
   }
@@ -110,7 +111,7 @@ export class WriteTxn {
     return readRangeInSteps(request, this.#rows, this.revision, this.#compacted, this.#rowsPerStep)
   }
 
-  /** @throws ApiError `leaseNotFound`, `keyNotFound`, both before anything is changed */
+  /** @throws ApiError `leaseNotFound`, `keyNotFound`, before anything is changed */
   put(request: etcdserverpb.PutRequest): PutResult {
     const { key, ignoreValue, ignoreLease } = request
     let { value, lease } = request
@@ -178,11 +179,7 @@ export class WriteTxn {
     return { kind: 'deleteRange', revision: this.revision, deleted: this.changed - before, prevKvs }
   }
 
-  /**
-   * Deletes the keys of a lease that lie in a range, and leaves the lease as it is: it ends afterwards.
-   *
-   * @param to one zero byte for no upper end
-   */
+  /** Deletes a lease's keys within `[from, to)` without detaching them, because the lease is revoked next. */
   *deleteLeased(lease: bigint, from: Uint8Array, to: Uint8Array): Task<void> {
     const { index } = this.#rows
     if (this.#isLargeRange(from, to)) this.#becomeLarge()
@@ -199,15 +196,14 @@ export class WriteTxn {
     }
   }
 
-  /** Whether a range has so many keys that nobody makes a list of their changes. */
   #isLargeRange(key: Uint8Array, rangeEnd: Uint8Array): boolean {
     return hasMore(this.#rows.index, key, rangeEnd, this.#scheduler.limits.largeRows)
   }
 
   /**
-   * Deletes whole leaves of the index at the beginning of a range, if it has very many keys.
+   * In a large transaction, deletes whole leaves from the start of a range.
    *
-   * @returns the key to go on from: `from` itself if there was no such leaf, and undefined when that was all
+   * @returns the key to continue from: `from` itself if no leaf qualified, undefined at the end of the range
    */
   #deleteLeaves(from: Uint8Array, to: Uint8Array, leases: LeafLeases): Uint8Array | undefined {
     if (!this.#isLarge) return from
@@ -219,7 +215,7 @@ export class WriteTxn {
     return next
   }
 
-  /** @returns a function that detaches all keys of a range from a lease, once; undefined if the leases cannot do that */
+  /** @returns a function that detaches the range from a lease once, or undefined if the lessor has no `detachRange` */
   #detacher(from: Uint8Array, to: Uint8Array): LeafLeases['losing'] {
     const leases = this.#leases
     if (leases.detachRange === undefined) return undefined
@@ -242,7 +238,7 @@ export class WriteTxn {
     }
   }
 
-  /** Deletes keys that are given in their order. */
+  /** Deletes keys, which must be in key order. */
   #deleteAll(ids: readonly number[]): void {
     const { index } = this.#rows
     const leaf = this.#isLarge ? index.leafWith(ids) : -1

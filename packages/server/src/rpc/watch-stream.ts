@@ -195,7 +195,7 @@ export class WatchStream extends WatchReceiver {
    */
   #answerProgress(): void {
     const { watches } = this.#parts
-    watches.tellChanges()
+    watches.deliverPending()
     if (this.#watchers.size === 0 || this.#compacted.size > 0) return
     for (const { start, state, graceMs } of this.#watchers.values())
       if (start > watches.revision || (state !== 'synced' && graceMs === 0)) return
@@ -220,7 +220,7 @@ export class WatchStream extends WatchReceiver {
 
   #notifyProgress(): void {
     const { watches } = this.#parts
-    watches.tellChanges()
+    watches.deliverPending()
     if (this.isFull) return // they would pile up for as long as the client does not read
     for (const watcher of this.#watchers.values()) {
       const { id, progressNotify, isQuiet, state, start } = watcher
