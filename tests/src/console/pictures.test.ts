@@ -32,7 +32,7 @@ test(
       await page.getByText(ready).first().waitFor()
       await page
         .locator(
-          '.cluster:has(meter):has(.change):not(:has-text("–")), .keys-page:has(.cm-content):has(.history li) .row[aria-selected="true"]',
+          '.cluster:has(meter):has(.change):not(:has-text("–")), .keys-page:has(.cm-line span):has(.history li) .row[aria-selected="true"]',
         )
         .first()
         .waitFor()
