@@ -53,9 +53,9 @@ test('a member that joins later shows its status after a reload', { skip }, asyn
   await page.getByRole('link', { name }).click()
   await page.getByRole('button', { name: 'Reload' }).waitFor()
   const { hash } = new URL(page.url())
-  const anew = await openConsole(t, { url, others: [server.clientUrl], path: hash })
-  await anew.page.getByText('Lag (log entries)').waitFor()
-  assert.equal(await anew.page.getByRole('button', { name: 'Reload' }).count(), 0)
+  const reloaded = await openConsole(t, { url, others: [server.clientUrl], path: hash })
+  await reloaded.page.getByText('Lag (log entries)').waitFor()
+  assert.equal(await reloaded.page.getByRole('button', { name: 'Reload' }).count(), 0)
 })
 
 test('snapshot download, compaction and defragmentation', { skip }, async (t) => {

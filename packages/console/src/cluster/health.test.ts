@@ -38,7 +38,7 @@ const oneAway = new Map([
 ])
 
 for (const [name, facts, health] of [
-  ['all members answer', three, { is: 'healthy', members: 3 }],
+  ['all members are reachable', three, { is: 'healthy', members: 3 }],
   ['a member is away', { ...three, peers: oneAway }, { is: 'down', names: ['m3'], members: 3, spare: 0 }],
   [
     'a new member has not started',
@@ -51,7 +51,7 @@ for (const [name, facts, health] of [
     { is: 'down', names: ['m3'], members: 3, spare: 0 },
   ],
   [
-    'nobody leads',
+    'there is no leader',
     {
       ...three,
       status: { ...status, leaderId: 0n },

@@ -12,7 +12,7 @@ const [a, b, c, learner] = [1n, 2n, 3n, 4n].map((id): Member => ({
 })) as [Member, Member, Member, Member]
 
 const cases: readonly (readonly [string, MemberChange, readonly bigint[], Quorum])[] = [
-  ['a fourth voter helps nobody', { adds: 'voter' }, [], { voters: 4, needed: 3, spare: 0 }],
+  ['a fourth voter adds no fault tolerance', { adds: 'voter' }, [], { voters: 4, needed: 3, spare: 0 }],
   ['a learner changes nothing', { adds: 'learner' }, [], { voters: 3, needed: 2, spare: 1 }],
   ['of three, two remain', { removes: c }, [], { voters: 2, needed: 2, spare: 0 }],
   ['the one that is away goes', { removes: c }, [3n], { voters: 2, needed: 2, spare: 0 }],

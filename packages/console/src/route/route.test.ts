@@ -13,7 +13,7 @@ for (const [name, route, address] of [
   ['a key', { page: 'keys', key: '/config/color' }, '#/keys?key=/config/color'],
   ['a folder', { page: 'keys', folder: '/config/' }, '#/keys?folder=/config/'],
   ['a key as it was', { page: 'keys', key: 'a b', revision: 12 }, '#/keys?key=a%20b&revision=12'],
-  ['a key of API 2', { page: 'keys', api: 2, key: '/a' }, '#/keys?api=2&key=/a'],
+  ['a v2 key', { page: 'keys', api: 2, key: '/a' }, '#/keys?api=2&key=/a'],
   ['a search', { page: 'keys', find: '/a&b=c', key: '%' }, '#/keys?find=/a%26b%3dc&key=%25'],
   ['another alphabet', { page: 'keys', key: '配置' }, '#/keys?key=%e9%85%8d%e7%bd%ae'],
   ['bytes that are no text', { page: 'keys', key: 'a\udcff' }, '#/keys?key=a%ff'],

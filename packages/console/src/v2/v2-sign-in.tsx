@@ -8,14 +8,14 @@ import { send, type V2User, v2User } from './calls.ts'
 
 /** Shows a sign-in form if the v2 API denies access, and `children` otherwise. */
 export function V2SignIn({ children }: { readonly children: ComponentChildren }): VNode {
-  const [refused, setRefused] = useState<{ readonly user: V2User | undefined } | undefined>(undefined)
+  const [denied, setDenied] = useState<{ readonly user: V2User | undefined } | undefined>(undefined)
   const user = v2User.value
   useEffect(() => {
     let isStale = false
     const read = async (): Promise<void> => {
       const { status } = await send('HEAD', '/')
       // Ignore the result if the user has changed in the meantime.
-      if (!isStale) setRefused(status === 401 ? { user } : undefined)
+      if (!isStale) setDenied(status === 401 ? { user } : undefined)
     }
     read().catch(notifyError)
     return () => {
@@ -23,13 +23,13 @@ export function V2SignIn({ children }: { readonly children: ComponentChildren })
     }
   }, [user])
   if (cluster.value?.v2 === 'closed') return <p class="note">{words.v2.isClosed}</p>
-  if (refused === undefined) return <>{children}</>
+  if (denied === undefined) return <>{children}</>
   const signIn = async (name: string, password: string): Promise<void> => {
     v2User.value = { name, password }
   }
   return (
     <>
-      <p class="note">{refused.user === undefined ? words.v2.whySignIn : words.wrongPassword}</p>
+      <p class="note">{denied.user === undefined ? words.v2.whySignIn : words.wrongPassword}</p>
       <SignInForm signIn={signIn} />
     </>
   )

@@ -5,19 +5,22 @@ import { MemoryIo } from './memory-io.ts'
 import { type Pair, type State, pairOf } from './store-model.ts'
 import type { Workbench } from './workbench.ts'
 
-/** The key of a row that deletes has a mark after the revision. */
+/** A tombstone's key has a marker after the revision, and is therefore longer. */
 const REVISION_KEY_BYTES = 17
 
 export interface Restored {
   readonly state: State
-  /** Of the database, or of its rows if no member has opened it. */
+  /** The size of the database, or of its rows if no member has opened it. */
   readonly sizeBytes: number
-  /** 0 for none. */
+  /** The compaction revision, or 0. */
   readonly compacted: number
   readonly stderr: string
 }
 
-/** Reads states from backups as `snapshot restore` makes them, without the conversions, each of which starts a thread. */
+/**
+ * Reads the states that `snapshot restore` would produce from a backup. Avoids repeated conversions, each of which
+ * starts a thread.
+ */
 export class BackupReader {
   readonly #bench: Workbench
   /** The converted snapshots. */
@@ -27,7 +30,7 @@ export class BackupReader {
     this.#bench = bench
   }
 
-  /** @returns undefined if the backups say that they lack the state */
+  /** @returns undefined if the backup reports that it lacks the state */
   async read(
     directory: string,
     target: { revision?: number; timeMs?: number },

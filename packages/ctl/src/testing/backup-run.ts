@@ -1,8 +1,9 @@
 /**
- * One random history of a member under a continuous backup, with outages of the backup and restores of the cluster. Afterwards,
- * states from the backups are compared with the model.
+ * Runs one random history on a member under continuous backup, with backup outages and cluster restores, and then
+ * compares states restored from the backup with the model.
  *
- * The history has epochs. Each ends when the backup has caught up and polled, so that it knows the whole state.
+ * The history consists of epochs. An epoch ends when the backup has caught up and polled, so that it has the complete
+ * state.
  */
 import assert from 'node:assert/strict'
 import { existsSync, readFileSync, readdirSync, writeFileSync } from 'node:fs'
@@ -16,7 +17,10 @@ import { MemoryIo } from './memory-io.ts'
 import { EMPTY, type State, type Write, Writes, difference, stateOf } from './store-model.ts'
 import { type RunningMember, WAIT_MS, Workbench, etcdutl, etcdutlWell } from './workbench.ts'
 
-/** What happens in the epochs of each history, in a random order: whether the backup is stopped or cut off, and the cluster restored. */
+/**
+ * The epochs of each history, run in random order: whether the backup is stopped or disconnected, and whether the
+ * cluster is restored.
+ */
 const EPOCHS = [
   { outage: 'none', restoreChance: 0 },
   { outage: 'stop', restoreChance: 0.3 },
@@ -25,7 +29,7 @@ const EPOCHS = [
 ] as const
 const REVISIONS_PER_EPOCH = 6
 const UNKNOWN_TTL = 3600n
-/** What the pages of a new file may take beyond those of the cluster. */
+/** How much larger than the cluster's database a new file may be. */
 const SIZE_SLACK_BYTES = 64 * 1024
 /** The two formats fill their pages differently. */
 const DEFRAGMENTED_RATIO_MAX = 1.25
@@ -33,15 +37,15 @@ const NEW_HISTORY = /a new history starts/
 const GAP = /compacted before they could be saved/
 
 interface Epoch {
-  /** From the state before its first write on. */
+  /** Starts with the state before the epoch's first write. */
   readonly states: State[]
-  /** The cluster's compaction in each of them. */
+  /** The cluster's compaction revision in each of those states. */
   readonly compactions: number[]
-  /** Counts the restores of the cluster. */
+  /** The number of cluster restores so far. */
   readonly history: number
-  /** Whether the backup must have all of it. */
+  /** Whether the backup must contain the whole epoch. */
   isSaved: boolean
-  /** A time at which the cluster and the backup had the last state. */
+  /** A time at which both the cluster and the backup had the epoch's last state. */
   endMs?: number
 }
 
@@ -60,7 +64,7 @@ class BackupRun {
   readonly #metricsFile: string
   readonly #io = new MemoryIo()
   readonly #epochs: Epoch[] = []
-  /** The last one is in use. */
+  /** The backup directories. The last one is in use. */
   readonly #folders: string[]
   #clientUrl = ''
   #peerUrl = ''
@@ -69,7 +73,7 @@ class BackupRun {
   #link!: ClientLink
   #keeper: { stop(): Promise<void>; failure?: Error } | undefined
   #sizeBytesMax = 0
-  /** Of a database without keys, which depends on the page size of the system. */
+  /** The size of an empty database, which depends on the system's page size. */
   #emptyBytes = 0
 
   constructor(scope: Scope, seed: number) {
@@ -141,7 +145,7 @@ class BackupRun {
     this.#member = await this.#bench.start({ dataDir, ...urls })
   }
 
-  /** @param compactionChance that there are any compactions, which can hide other faults behind a gap */
+  /** @param compactionChance the probability of any compactions. A compaction can cause a gap that hides other bugs */
   async #writeSome(compactionChance: number): Promise<void> {
     const random = this.#random
     const weight = random.chance(compactionChance) ? 3 : 0
@@ -174,7 +178,7 @@ class BackupRun {
     this.#note(write.after, this.#epoch.compactions.at(-1)!)
   }
 
-  /** Makes a write with `etcdctl txn`, with each word quoted in any way that it allows. */
+  /** Writes through `etcdctl txn`, with a random valid quoting for each word. */
   async #type(operations: readonly (readonly string[])[]): Promise<void> {
     const quoted = (word: string): string =>
       this.#random.pick([
@@ -196,7 +200,7 @@ class BackupRun {
     )
   }
 
-  /** The database grows, and an operator makes room as the manual says. */
+  /** Grows the database, and then reclaims the space as the manual describes. */
   async #cleanUp(): Promise<void> {
     await this.#write(this.#writes.rows(this.#state))
     await this.#write(this.#writes.thinOut(this.#state))
@@ -204,7 +208,7 @@ class BackupRun {
     await this.#defragment()
   }
 
-  /** Whatever has happened before, the database is then hardly larger than its rows, which a snapshot has without gaps. */
+  /** Defragments. The database must then be barely larger than a snapshot, which stores the rows without gaps. */
   async #defragment(): Promise<void> {
     const { client, endpoint } = this.#member
     await this.#noteSize()
@@ -236,7 +240,7 @@ class BackupRun {
     this.#epoch.compactions.push(compacted)
   }
 
-  /** Restores the cluster from the backups, which do not see it until it has a history of its own. */
+  /** Restores the cluster from the backup, which reconnects only after the histories have diverged. */
   async #restoreCluster(logFrom: number): Promise<void> {
     const random = this.#random
     const old = this.#state
@@ -282,7 +286,7 @@ class BackupRun {
       client,
       timeoutMs: WAIT_MS,
       folder: this.#folder,
-      // Another snapshot is then soon due.
+      // Sometimes make the next snapshot due soon.
       everyMs: this.#epochs.length > 1 && this.#random.chance(0.3) ? Date.now() - this.#beganMs : 3_600_000,
       keepMs: Infinity,
       pollEveryMs: 60,
@@ -306,13 +310,13 @@ class BackupRun {
     this.#keeper = undefined
   }
 
-  /** Ends the outage and the epoch. @returns whether the backup has refused its directory, so that another one is in use now */
+  /** Ends the outage and the epoch. @returns whether the backup rejected its directory, so that a new one is in use */
   async #catchUp(mayRefuse = false): Promise<boolean> {
     const isStart = this.#keeper === undefined
     if (isStart) this.#startKeeper()
     this.#link.heal()
     try {
-      // The first poll may have begun before the snapshot.
+      // The first poll may have started before the snapshot.
       await this.#polled()
       await this.#polled()
     } catch (error) {
@@ -343,7 +347,7 @@ class BackupRun {
     return false
   }
 
-  /** Resolves when the backup reports that it has everything up to now. */
+  /** Resolves when the backup reports that it is up to date. */
   async #polled(): Promise<void> {
     const nowMs = Date.now()
     await eventually('the backup to catch up', WAIT_MS, () => {
@@ -380,7 +384,10 @@ class BackupRun {
     await this.#checkCorruption()
   }
 
-  /** With a corrupt file of changes, the newest backup is still a state of the cluster, at the revision that `status` reports. */
+  /**
+   * With a corrupt change file, the latest restorable state must still be the cluster's state at the revision that
+   * `status` reports.
+   */
   async #checkCorruption(): Promise<void> {
     const name = this.#random.pick(readdirSync(this.#folder).filter((name) => name.endsWith('.changes')))
     const bytes = readFileSync(join(this.#folder, name))
@@ -406,7 +413,7 @@ class BackupRun {
       `${what} has revision ${state.revision}, not ${model.revision}`,
     )
     const used = new Set([...model.keys.values()].map(({ lease }) => lease))
-    // Nothing tells the backup that the id of a lease without keys was granted again.
+    // The backup cannot detect that a lease ID without keys was granted again.
     const isVague = (id: bigint): boolean => !used.has(id) && this.#writes.ttls.get(id)!.length > 1
     const known = (leases: State['leases']): Map<bigint, unknown> =>
       new Map([...leases].map(([id, ttl]) => [id, isVague(id) || ttl]))
@@ -430,7 +437,10 @@ class BackupRun {
     )
   }
 
-  /** Whatever a directory returns for a revision is the state of one history; that of `epoch` must be there if it was saved. */
+  /**
+   * Any state restored for a revision must belong to a single history. If `epoch` was saved, its state must be
+   * restorable.
+   */
   async #checkRevision(epoch: Epoch, revision: number): Promise<void> {
     const what = `revision ${revision}`
     const epochs = this.#epochs.filter(({ states }) => states.some((state) => state.revision === revision))
@@ -454,7 +464,10 @@ class BackupRun {
     assert.ok(isFound || !epoch.isSaved, `${what} is missing, and the backup has not reported a gap`)
   }
 
-  /** Leases with keys are exact. Those without are as they were at some time of the epochs that have the revision. */
+  /**
+   * Leases with keys must match exactly. A lease without keys may match any state of the epochs that contain the
+   * revision.
+   */
   #assertLeases({ state, stderr }: Restored, epochs: readonly Epoch[], what: string): void {
     const states = epochs.flatMap((epoch) => epoch.states)
     const used = [...state.keys.values()].map(({ lease }) => lease).filter((id) => id !== 0n)

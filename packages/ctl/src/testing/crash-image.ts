@@ -1,4 +1,4 @@
-/** What a crash leaves of a data directory, and damage to that. */
+/** Creates crash images of a data directory, and corrupts them. */
 import {
   closeSync,
   existsSync,
@@ -22,8 +22,8 @@ const DATABASE_HEAD_BYTES = 17 * 1024
 const FRAME_ALIGN = 8
 
 /**
- * Copies the directory of a member that runs in this process, as if the process had been killed. Nothing else runs meanwhile but at
- * most one commit of LMDB, which leaves the pages of the commit before alone.
+ * Copies the directory of an in-process member as a kill would leave it. The copy is synchronous, so at most one LMDB
+ * commit runs concurrently, and that does not touch the pages of the previous commit.
  */
 export function copyImage(dataDir: string, target: string): string {
   const [from, to] = [dataPaths(dataDir), dataPaths(target)]
@@ -44,7 +44,7 @@ export function copyImage(dataDir: string, target: string): string {
   return target
 }
 
-/** Reads a file that may grow meanwhile, up to the chunk that `isLast` chooses. */
+/** Reads a file that may be growing, up to the chunk for which `isLast` is true. */
 function read(path: string, isLast: (chunk: Buffer) => boolean, chunkBytes = CHUNK_BYTES): Buffer {
   const file = openSync(path, 'r')
   try {
@@ -64,7 +64,7 @@ function isZero(bytes: Buffer): boolean {
   return bytes.equals(Buffer.alloc(bytes.length))
 }
 
-/** Changes with each commit of the database, and with each file that comes or goes beside it. */
+/** A value that changes with each database commit, and whenever a file next to the database is created or deleted. */
 export function fingerprint(dataDir: string): string {
   const { snap, db } = dataPaths(dataDir)
   const names = readdirSync(snap).filter((name) => !name.includes('tmp') && !name.endsWith('-lock'))
@@ -89,7 +89,7 @@ function changeLog(dataDir: string, change: (bytes: Buffer, end: number) => void
   writeFileSync(path, bytes)
 }
 
-/** What crashes at other points leave. A member starts on it, and has lost nothing. */
+/** Leftovers of crashes at other points. A member must start on them without losing data. */
 export const leftovers: Readonly<Record<string, Change>> = {
   'torn log end': (dataDir) =>
     changeLog(dataDir, (bytes, end) => {
@@ -109,7 +109,7 @@ function databasesIn(dataDir: string): string[] {
   return readdirSync(snap).flatMap((name) => (/(^|\.)db(\.converted)?$/.test(name) ? join(snap, name) : []))
 }
 
-/** Damage that a tool must notice. */
+/** Corruptions that a tool must detect. */
 export const damages: Readonly<Record<string, Change>> = {
   'lost database': (dataDir) => databasesIn(dataDir).forEach((path) => rmSync(path)),
   'cut database': (dataDir) => {
@@ -119,7 +119,7 @@ export const damages: Readonly<Record<string, Change>> = {
   'overwritten bytes in the log': (dataDir, random) => {
     if (!existsSync(dataPaths(dataDir).wal)) return
     changeLog(dataDir, (bytes, end) => {
-      // Behind the last valid frame, damage cannot be told from a write that was cut off.
+      // Stay before the tail, where corruption is indistinguishable from a torn write.
       const at = random.below(Math.max(1, end - 1024))
       bytes.fill(0xff, at, at + 64)
     })

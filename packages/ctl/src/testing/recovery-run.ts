@@ -1,6 +1,6 @@
 /**
- * One random history of a cluster whose members come and go, with images of what a crash at many points would leave. The offline
- * tools and `recover` work on these, with and without damage, and their results are compared with the model.
+ * Runs one random history on a cluster with membership changes, and takes crash images at many points. The offline
+ * tools and `recover` run on those images, intact and corrupted, and their results are compared with the model.
  */
 import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'
@@ -30,12 +30,12 @@ interface Host {
   member?: RunningMember | undefined
 }
 
-/** What a crash of all hosts has left. */
+/** The images of a simultaneous crash of all hosts. */
 interface Crash {
   readonly images: readonly string[]
-  /** That of the host on which something was under way. */
+  /** The image of the host that had an operation in progress. */
   readonly image: string
-  /** The last acknowledged write: its place among the states, and an entry of the log that is not before it. */
+  /** The last acknowledged write: its position in the model's states, and an upper bound for its log index. */
   readonly acknowledged: { readonly place: number; readonly index: number }
 }
 
@@ -109,7 +109,7 @@ class RecoveryRun {
     const { client, endpoint } = host.member!
     for (let i = 0; i < 2; i++) {
       const written = this.#write(this.#writes.large(this.#state, MANY_KEYS))
-      // The hash waits for rows that are written after the response.
+      // HashKV waits for the rows that are written after the response.
       await this.#crashDuring(
         host,
         written.then(() => client.maintenance.hashKv(endpoint, 0n)),
@@ -133,7 +133,7 @@ class RecoveryRun {
     await this.#noteSizes()
     await host.member?.close()
     host.member = undefined
-    // No write may go to a leader that has left.
+    // A linearizable read waits for the new leader, so that no write goes to the one that left.
     await this.#running[0]!.client.kv.range({ key: Buffer.of(0) })
   }
 
@@ -168,7 +168,7 @@ class RecoveryRun {
     this.#acknowledged = { place: this.#states.push(write.after) - 1, index: raftAppliedIndex }
   }
 
-  /** Takes images of all directories after each step that `work` makes in the files of `host`. */
+  /** Takes images of all directories each time `work` changes the files of `host`. */
   async #crashDuring(host: Host, work: Promise<unknown>): Promise<void> {
     const state = { isDone: false }
     const done = work.finally(() => (state.isDone = true))
@@ -190,7 +190,7 @@ class RecoveryRun {
 
   async check(): Promise<void> {
     const random = this.#random
-    // What needs no member costs little, and is tried after every crash.
+    // Checks that start no member are cheap, so they run for every crash.
     for (const crash of this.#crashes) {
       await this.#checkReading(crash.image)
       await this.#checkIntact(crash)
@@ -203,7 +203,7 @@ class RecoveryRun {
     await this.#checkRecovery(random.pick(this.#crashes), true)
   }
 
-  /** A copy of an image, perhaps with what a crash at another point leaves. */
+  /** Copies an image, and sometimes adds the leftovers of another crash point. */
   #copy(image: string): string {
     const dataDir = copyImage(image, this.#bench.path('copy'))
     if (this.#random.chance(0.5)) return dataDir
@@ -213,7 +213,7 @@ class RecoveryRun {
     return dataDir
   }
 
-  /** The place in the model of a state that a member has. */
+  /** The position of a member's state in the model's states. */
   #placeOf(state: State, what: string): number {
     const alike = this.#states.filter(({ revision }) => revision === state.revision)
     assert.ok(alike.length > 0, `${what} has revision ${state.revision}, which the cluster never had`)
@@ -226,7 +226,7 @@ class RecoveryRun {
     return JSON.parse((await etcdutlWell(...args, '-w', 'json')).stdout) as Result
   }
 
-  /** The tools that read a database in place agree with those that let a member's backend open a copy. */
+  /** Tools that read a database in place must agree with those that open a copy through the backend. */
   async #checkReading(image: string): Promise<void> {
     const { db } = dataPaths(image)
     const copy = this.#bench.path('db')
@@ -243,7 +243,10 @@ class RecoveryRun {
     )
   }
 
-  /** A crash is no damage: `recover` gets as far as the log. If the file `db` does not, the tools that read it say so. */
+  /**
+   * A crash is not corruption: `recover` must reach the end of the WAL. If `db` lags behind, the tools that read it
+   * must warn.
+   */
   async #checkIntact({ image, acknowledged }: Crash): Promise<void> {
     const { code, stdout, stderr } = await etcdutl('recover', this.#copy(image), '-w', 'json')
     assert.ok(code === 0, `recover fails after a crash: ${stderr}`)
@@ -258,12 +261,12 @@ class RecoveryRun {
     assert.ok(lacking <= 0 || status.stderr.includes('not in this file'), text)
   }
 
-  /** What a member has after it has started alone on a directory. */
+  /** The state of a member after it has started alone on a directory. */
   #stateAfterStart(dataDir: string): Promise<State> {
     return this.#bench.withMember({ dataDir, forceNewCluster: true }, ({ client }) => stateOf(client))
   }
 
-  /** The file `db` alone is a state that the cluster had, and the tools say if the log has more. */
+  /** `db` alone must hold a past state of the cluster, and the tools must warn if the WAL has later entries. */
   async #checkFile(image: string, expected: State): Promise<void> {
     const { db } = dataPaths(image)
     const dataDir = this.#bench.path('restored')
@@ -285,7 +288,7 @@ class RecoveryRun {
     assert.ok(place >= whole || stderr.includes('not in this file'), text)
   }
 
-  /** After a tool that takes a directory, a member has what it would have had without it. */
+  /** Running a tool on a directory must not change the state that a member then starts with. */
   async #checkDirectory(image: string, expected: State): Promise<void> {
     const tool = this.#random.pick(['defrag', 'migrate', 'backup', 'recover'])
     const dataDir = this.#copy(image)
@@ -304,7 +307,10 @@ class RecoveryRun {
     )
   }
 
-  /** Recovers from some of the directories, some of them damaged. @param isCarriedOut otherwise only the plan is checked */
+  /**
+   * Recovers from a subset of the directories, some of them corrupted. @param isCarriedOut false to check only the
+   * plan
+   */
   async #checkRecovery({ images, acknowledged }: Crash, isCarriedOut: boolean): Promise<void> {
     const random = this.#random
     const lost = images.length > 1 ? random.below(images.length + 1) : -1
@@ -348,7 +354,7 @@ class RecoveryRun {
     )
     if (!isCarriedOut) return
 
-    // A member that has a data directory starts whatever it advertises, so its usual flags may be outdated.
+    // A member with a data directory starts whatever URLs it advertises, so outdated flags must work too.
     const usual = { initialAdvertisePeerUrls: [await this.#bench.url()] }
     const first = this.#hosts.find(({ name }) => name === report.newCluster.name)
     const options = {
@@ -398,7 +404,7 @@ class RecoveryRun {
   }
 }
 
-/** The flags in a printed step, as options. */
+/** Parses the flags of a printed recovery step into member options. */
 function optionsIn(text: string): MemberOptions {
   const options = [...text.matchAll(/--([a-z-]+)(?:=(\S+))?/g)].map(([, flag = '', value]) => [
     flag.replace(/-(.)/g, (_, letter: string) => letter.toUpperCase()),

@@ -1,4 +1,4 @@
-/** A model of the keys and leases of a cluster, and random writes that go to both. */
+/** A model of a cluster's keys and leases, and a generator of random writes for both the model and the cluster. */
 import assert from 'node:assert/strict'
 import { isDeepStrictEqual } from 'node:util'
 import type { mvccpb } from '@etcd-ts/api'
@@ -6,11 +6,11 @@ import { type Client, prefixEnd } from '@etcd-ts/client'
 import type { SeededRandom } from '@etcd-ts/testkit'
 
 const ALL_KEYS = { key: Buffer.of(0), rangeEnd: Buffer.of(0) }
-/** Enough for a change in several steps, and for a deletion whose rows are written after it. */
+/** Enough keys for a write to be applied in several steps, and for a deletion's tombstones to be deferred. */
 export const MANY_KEYS = 2500
 
 export interface Pair {
-  /** The beginning of the value, and its length. */
+  /** The start of the value, and its length. */
   readonly value: string
   readonly created: number
   readonly modified: number
@@ -31,7 +31,7 @@ export const EMPTY: State = { revision: 1, keys: new Map(), leases: new Map() }
 export interface Write {
   readonly name: string
   readonly after: State
-  /** The words of each operation for `etcdctl txn`, if that can make the request. */
+  /** The same request as operations of `etcdctl txn`, if it can be expressed that way. */
   readonly operations?: readonly (readonly string[])[]
   send(client: Client): Promise<unknown>
 }
@@ -79,7 +79,7 @@ export function assertSameState(found: State, model: State, what: string): void 
   assert.ok(fault === undefined, `${what}: ${fault}`)
 }
 
-/** Makes random writes. Few keys and values recur, so that different histories look alike. */
+/** Generates random writes. It reuses a few keys and values, so that different histories look alike. */
 export class Writes {
   readonly #random: SeededRandom
   /** Every TTL that each id has had. */

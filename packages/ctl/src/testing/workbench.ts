@@ -1,4 +1,4 @@
-/** Members and etcdutl inside the process of a test, on directories and ports of its own. */
+/** Runs members and etcdutl in the test process, with temporary directories and free ports. */
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { Client } from '@etcd-ts/client'
@@ -8,7 +8,7 @@ import { run } from '../utl/main.ts'
 import { MemoryIo } from './memory-io.ts'
 import { MANY_KEYS } from './store-model.ts'
 
-/** Only a fault makes anything take so long. */
+/** Long enough that only a bug reaches it. */
 export const WAIT_MS = 120_000
 
 export interface RunningMember {
@@ -34,7 +34,7 @@ export class Workbench {
     this.#root = makeTempDir(scope, 'model')
   }
 
-  /** A path at which there is nothing yet. */
+  /** A path that does not exist yet. */
   path(name: string): string {
     return join(this.#root, `${name}-${this.#paths++}`)
   }
@@ -68,7 +68,7 @@ export class Workbench {
     return { client, endpoint, dataDir: options.dataDir, close }
   }
 
-  /** Runs a member on a directory for as long as `use` takes. */
+  /** Runs a member on a directory until `use` settles. */
   async withMember<Result>(
     options: MemberOptions & { readonly dataDir: string },
     use: (member: RunningMember) => Promise<Result>,

@@ -156,13 +156,13 @@ const NOT_ETCD = 'client: response is invalid json. The endpoint is probably not
 
 for (const { name, response, exit, stderr } of [
   {
-    name: 'a refusal',
+    name: 'an error response',
     response: { status: 404, body: refused },
     exit: 4,
     stderr: 'Error:  100: Key not found (/k) [4]\n',
   },
   {
-    name: 'an answer of something else',
+    name: 'a response that is not from etcd',
     response: { status: 404, body: '404 page not found\n' },
     exit: 4,
     stderr: `Error:  ${NOT_ETCD}\n`,

@@ -97,7 +97,7 @@ for (const { name, error, text, isConnection = true } of [
     error: { syscall: 'connect', code: 'ENOENT', address: '/run/etcd' },
     text: 'dial unix /run/etcd: connect: no such file or directory',
   },
-  { name: 'closed in place of an answer', error: { code: 'ECONNRESET' }, text: 'EOF', isConnection: false },
+  { name: 'closed without a response', error: { code: 'ECONNRESET' }, text: 'EOF', isConnection: false },
   {
     name: 'a server without TLS',
     error: {

@@ -22,7 +22,7 @@ for (const { text, why } of [
   { text: 'http://a/%zz', why: 'invalid URL escape "%zz"' },
   { text: 'http://[::1', why: "missing ']' in host" },
 ]) {
-  void test(`${text} is refused`, () => {
+  void test(`${text} is rejected`, () => {
     assert.throws(() => parseUrl(text), { message: `parse ${JSON.stringify(text)}: ${why}` })
   })
 }

@@ -19,7 +19,7 @@ export interface HttpUrl {
 /** Parses a URL. Without a scheme, http is assumed and the first segment is the host. @throws Error */
 export function parseUrl(text: string): HttpUrl {
   const invalid = (reason: string): Error => new Error(`parse ${quote(text)}: ${reason}`)
-  // oxlint-disable-next-line no-control-regex -- control characters are what this refuses
+  // oxlint-disable-next-line no-control-regex -- the check is for control characters
   if (/[\x00-\x1f\x7f]/.test(text)) throw invalid('net/url: invalid control character in URL')
   const [prefix = '', typed = ''] = /^([a-zA-Z][a-zA-Z0-9+.-]*):/.exec(text) ?? []
   const [, rest = '', query = ''] = /^([^?#]*)\??([^#]*)/.exec(text.slice(prefix.length))!

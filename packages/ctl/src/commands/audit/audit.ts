@@ -63,7 +63,7 @@ async function run({ args, flags, globals, io }: Invocation): Promise<void> {
 
 /** Formats an entry as `TIME USER ADDRESS: METHOD REQUEST: RESULT`. */
 function formatEntry({ time, user, certificate, address, method, request, ...end }: AuditLine): string {
-  const who = [user ?? certificate ?? 'somebody', ...(address === undefined ? [] : [address])].join(' ')
+  const who = [user ?? certificate ?? 'anonymous', ...(address === undefined ? [] : [address])].join(' ')
   const { result, revision, index, changed } = end
   const change = revision === undefined ? index && `index ${index}` : `revision ${revision}`
   const outcome = changed === false ? 'nothing to change' : result === 'ok' ? (change ?? result) : result
