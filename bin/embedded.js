@@ -1,7 +1,9 @@
-// What programs import as `etcd-ts/server` and `etcd-ts/testing`. It is loaded like the program `etcd`, in half of the time.
+// The entry point of `etcd-ts/server` and `etcd-ts/testing`. It loads the server with its code cache, which halves
+// the load time.
 const { runInThisContext } = require('node:vm')
 
-// Jest gives tests a world of their own, whose errors and arrays are no errors and arrays outside.
+// Jest runs tests in a separate V8 context. Code loaded outside it would create errors and arrays that fail
+// `instanceof` inside.
 const isOutside = runInThisContext('Error') === Error
 const server = isOutside ? require('./program.js').load('server') : require('../dist/server.js')
 

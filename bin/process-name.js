@@ -3,13 +3,15 @@ const { closeSync, openSync, readFileSync, writeSync } = require('node:fs')
 /**
  * Sets the name by which pgrep, pkill, killall and start-stop-daemon find this process. Linux only.
  *
- * @param hidesNode whether the command line begins with the program's path instead of Node's, which pidof needs. The arguments
- *   in /proc/self/cmdline are then joined by spaces, so this is not for programs that read their exact bytes there.
+ * @param hidesNode makes the command line start with the program's path instead of Node's, as pidof requires. This
+ *   joins the arguments in /proc/self/cmdline with spaces, so programs that read their exact bytes there must not use
+ *   it.
  */
 exports.nameProcess = function nameProcess(name, { hidesNode = false } = {}) {
   if (process.platform !== 'linux') return
   try {
-    // Opened first: a title also sets the name, to its first 15 bytes, which must not stay.
+    // Opened first: setting the title also sets the name to the title's first 15 bytes, which must then be
+    // overwritten.
     const comm = openSync('/proc/self/comm', 'w')
     if (hidesNode) process.title = typedCommand()
     writeSync(comm, name)
@@ -19,7 +21,7 @@ exports.nameProcess = function nameProcess(name, { hidesNode = false } = {}) {
   }
 }
 
-/** A title must fit in the place of the original command line, which the absolute path in `process.argv` may not. */
+/** The title must fit in the memory of the original command line, and the absolute path in `process.argv` may not. */
 function typedCommand() {
   const words = readFileSync('/proc/self/cmdline', 'utf8').split('\0').slice(0, -1)
   return words.slice(1 - process.argv.length).join(' ')

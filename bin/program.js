@@ -1,12 +1,12 @@
-// Loads a program that the build has put into one file, with the code that V8 compiled for it in an earlier run: compiling takes
-// half of the time of a short command. Node finds this file through links to the programs, too.
+// Loads a bundled program with the V8 code cache from an earlier run, because compiling takes half the time of a
+// short command. Node resolves this file through symlinks to the programs too.
 const { checkNode, loadAddon } = require('./system.js')
 checkNode()
 const { readFileSync, renameSync, writeFileSync } = require('node:fs')
 const paths = require('node:path')
 const { Script } = require('node:vm')
 
-/** Like `load`, for a program that has the process to itself. */
+/** Like `load`, for a program that owns the process. */
 exports.loadMain = function loadMain(name) {
   process.on('uncaughtException', (error) => {
     if (error && error.code === 'ERR_UNSUPPORTED_SYSTEM') {
@@ -18,7 +18,7 @@ exports.loadMain = function loadMain(name) {
   return exports.load(name)
 }
 
-/** @returns what the program exports */
+/** @returns the program's exports */
 exports.load = function load(name) {
   const path = paths.join(__dirname, '..', 'dist', `${name}.js`)
   const source = readIfThere(path)
@@ -28,7 +28,7 @@ exports.load = function load(name) {
   }
   const compiledPath = `${path}.compiled-${process.version}-${process.arch}`
   const cachedData = compiledOf(source, readIfThere(compiledPath))
-  // esbuild escapes what is not ASCII.
+  // esbuild escapes non-ASCII characters, so Latin-1 is a valid and fast decoding.
   const text = `(function (exports, require, module, __filename, __dirname) {${source.latin1Slice()}\n})`
   const script = new Script(text, { filename: path, cachedData })
   if (cachedData === undefined || script.cachedDataRejected)
@@ -39,7 +39,7 @@ exports.load = function load(name) {
   return module.exports
 }
 
-/** When V8 optimizes a function, by the major version of Node: the usual flag, and the one for a server. */
+/** V8's optimization threshold by Node major version: the default, then the server's value. */
 const optimizing = {
   20: ['--interrupt-budget=67584', '--interrupt-budget=10000'],
   22: ['--invocation-count-for-turbofan=3000', '--invocation-count-for-turbofan=1000'],
@@ -48,19 +48,18 @@ const optimizing = {
 let hasServerFlags = false
 
 /**
- * Sets V8's flags for a server, unless they are set.
+ * Sets V8's flags for a server. Idempotent.
  *
- * V8 optimizes functions sooner than usual. Otherwise a member with few calls takes thousands of them to get fast, because the V8 of
- * these versions has nothing between quick compiling and full optimization.
+ * - Functions are optimized sooner. These V8 versions have no tier between the baseline and the optimizing compiler,
+ *   so a lightly loaded member would need thousands of requests to warm up.
+ * - Scavenges run on the main thread alone and take a few milliseconds. A parallel scavenge waits for its slowest
+ *   helper thread, which on a busy machine may be waiting for a CPU.
+ * - A full collection runs when the heap has tripled. By default a heap this small may grow only a little, and
+ *   request buffers count toward it, so under load V8 would mark it several times a second.
  *
- * The main thread collects young garbage alone, which takes a few milliseconds. If other threads help, it waits for the last of
- * them, and on a busy machine that one may have to wait for a processor.
- *
- * The whole heap is collected when it has three times its size. Usually a heap as small as a server's may grow by little, and the
- * buffers of requests count, too: under load, V8 would look at all of it several times a second.
- *
- * Kept code fits only the flags with which it was made: this comes after `load`, and ends before the code of this run is kept.
- * The same goes for the code of Node's own modules, so a member sets the flags after it has loaded these and started its threads.
+ * A code cache is valid only for the flags that it was created with. So this runs after `load`, and the flags are
+ * reset before the cache is saved. The same holds for Node's own modules, so a member calls this after it has loaded
+ * them and started its threads.
  */
 exports.setServerFlags = function setServerFlags() {
   if (hasServerFlags) return
@@ -89,7 +88,7 @@ function readIfThere(path) {
   }
 }
 
-/** `node:module` takes a while to load, and few commands need a package or another program. */
+/** `node:module` is slow to load, and few commands need a package or another bundle. */
 function requireFrom(path) {
   return (name) => {
     if (name.startsWith('node:')) return require(name)
@@ -99,10 +98,10 @@ function requireFrom(path) {
 }
 
 /**
- * V8 believes what it is given, so that a damaged file, or one of another source, would end the process. The file holds the
- * source and twice the code: comparing them is done before a digest is even loaded.
+ * Validates a cache file. V8 trusts cached data, so a corrupt or stale file would crash the process. The file holds
+ * the source and two copies of the code, because comparing them is faster than loading `node:crypto` for a checksum.
  *
- * @returns undefined when there is none, or it is not whole
+ * @returns undefined if the file is missing, stale or corrupt
  */
 function compiledOf(source, file) {
   if (file === undefined || !file.subarray(0, source.length).equals(source)) return undefined
@@ -112,20 +111,20 @@ function compiledOf(source, file) {
 }
 
 /**
- * Moves the memory of a file into a buffer that nobody has, which V8 frees soon. A quiet member would keep these megabytes until its
- * first full garbage collection. Short commands do without, because Node loads its cryptography for this.
+ * Detaches a buffer, so that V8 frees its memory soon. An idle member would otherwise keep these megabytes until its
+ * first full garbage collection. Short commands skip this, because it makes Node load its crypto module.
  */
 function release({ buffer }) {
   structuredClone(buffer, { transfer: [buffer] })
 }
 
-/** Keeps what was compiled until now. */
+/** Saves the code cache atomically. */
 function keepCompiled(path, source, compiled) {
   const temporary = `${path}.${process.pid}`
   try {
     writeFileSync(temporary, Buffer.concat([source, compiled, compiled]))
     renameSync(temporary, path)
   } catch {
-    // Whoever runs a program need not be allowed to write beside it.
+    // The installation directory may be read-only.
   }
 }

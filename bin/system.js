@@ -1,4 +1,5 @@
-// Tells a user whose system is not supported (docs/operations/systems.md) what is missing. Old releases of Node must be able to parse this file.
+// Explains what is missing on an unsupported system (docs/operations/systems.md). Old Node releases must be able to
+// parse this file.
 
 const NODE_MIN = 20
 const GLIBC_MIN = '2.34'
@@ -18,7 +19,7 @@ exports.checkNode = function checkNode() {
  */
 exports.loadAddon = function loadAddon(name, requirePackage) {
   try {
-    // The addons are built for it, but the log relies on syncing directories and on renaming open files.
+    // The addons have Windows builds, but the WAL relies on syncing directories and on renaming open files.
     if (process.platform === 'win32') throw new Error('Windows is not supported; use WSL 2 or a container')
     return requirePackage(name)
   } catch (cause) {

@@ -1,10 +1,10 @@
-// Adds types to the modules that the build has made, and makes dist/client a package of its own, `@etcd-ts/client`.
-// npm runs this before it packs `etcd-ts`, and when somebody installs from this repository's address.
+// Adds type declarations to the bundles, and turns dist/client into the standalone package `@etcd-ts/client`. npm
+// runs this before it packs `etcd-ts`, and when the package is installed from its Git URL.
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { root, setup } from './setup.mjs'
 
-/** Declarations below `packages` by the file below `dist` that gets them, beside its module. */
+/** Maps each declaration file in `dist` to its entry point, relative to `packages`. */
 const modules = {
   'client/index.d.ts': 'client/dist/index.d.ts',
   'client/web.d.mts': 'client/dist/web/index.d.ts',
@@ -12,8 +12,8 @@ const modules = {
 }
 
 /**
- * Puts the types of each module into one file beside it. That of the server imports those of the client: TypeScript takes two
- * declarations of a class with private fields for two classes.
+ * Bundles each module's types into one file. The server's file imports the client's, because TypeScript treats two
+ * declarations of a class with private fields as different types.
  */
 async function bundleTypes() {
   const { rollup } = await import('rollup')
@@ -40,13 +40,13 @@ async function bundleTypes() {
       file: join(root, 'dist', file),
       format: 'es',
       paths: { '@etcd-ts/client': './client/index.js' },
-      // Programs for Node 20 do not name this library, whose `Symbol.asyncDispose` Node has.
+      // Node 20 has `Symbol.asyncDispose`, but projects that target it do not list this library.
       banner: '/// <reference lib="esnext.disposable" />',
     })
   }
 }
 
-/** The client alone is a package of its own, which needs no other. */
+/** Writes the manifest of the standalone client package, which has no dependencies. */
 function describeClient() {
   const { version, license, engines, keywords } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
   const manifest = {

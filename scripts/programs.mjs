@@ -1,4 +1,4 @@
-// Puts the programs into one file each, below dist, with the code that V8 compiles for them
+// Bundles each program into one file in dist/ and creates its V8 code cache
 // (docs/internals/decisions/0005-bundled-programs.md).
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
@@ -8,7 +8,7 @@ import { dirname, join } from 'node:path'
 
 const server = {
   server: 'server/dist/index.js',
-  // Worker threads are found beside the file that starts them.
+  // Worker scripts are resolved relative to the bundle that starts them.
   'tls-process': 'server/dist/relay/tls-process.js',
   'disk-sync-worker': 'platform/dist/disk-sync-worker.js',
   'closer-worker': 'backend/dist/closer-worker.js',
@@ -26,8 +26,8 @@ const commandLines = {
 }
 
 /**
- * Packages with native addons. They are bundled because they have install scripts, which they do not need, and for which pnpm fails
- * an installation. Each is a directory of its own, where its loader finds the binaries.
+ * Packages with native addons. They are bundled because their install scripts, which they do not need, make a pnpm
+ * installation fail. Each gets its own directory, where its loader finds the binaries.
  */
 const addons = {
   'addons/lmdb/index': '../node_modules/lmdb/node-index.js',
@@ -43,9 +43,9 @@ const webClient = {
 }
 
 /**
- * Builds the programs of the checkout `root`, unless they are up to date, and what they import as `etcd-ts`.
+ * Bundles the programs and the `etcd-ts` modules of the checkout `root`. Only changed files are written.
  *
- * @returns the paths of the files that are bundled
+ * @returns the paths of all bundled input files
  */
 export async function bundlePrograms(root) {
   const { build, stop } = await import('esbuild')
@@ -54,7 +54,7 @@ export async function bundlePrograms(root) {
     bundle(build, root, server, { plugins: [publishedClient] }),
     bundle(build, root, commandLines, { plugins: [ownFiles, loadedWhenUsed, lightClock] }),
   ])
-  // People read this file in their debugger, and bundle it for other places than Node.
+  // Users step through the client in their debugger, and bundle it for runtimes other than Node.
   const readable = { minifyWhitespace: false, sourcemap: false, banner: {}, define: {} }
   await bundle(build, root, client, readable)
   const forBrowsers = {
@@ -64,7 +64,7 @@ export async function bundlePrograms(root) {
     outExtension: { '.js': '.mjs' },
   }
   await bundle(build, root, webClient, { ...readable, ...forBrowsers })
-  // Its process would live as long as this one, which may go on as a member.
+  // esbuild's child process would otherwise live as long as this one, which may continue as a member.
   await stop()
   if (programs.some(({ isChanged }) => isChanged)) await runOnce(root)
   return programs.flatMap(({ inputs }) => inputs)
@@ -79,9 +79,9 @@ async function bundleAddons(build, root) {
   }
   const bundled = await bundle(build, root, addons, options)
   const folder = join(root, 'dist', 'addons')
-  // By this name the loader finds @lmdb/lmdb-SYSTEM, which are optional dependencies in package.json.
+  // The loader derives the names of the optional dependencies @lmdb/lmdb-SYSTEM from this name.
   writeFileSync(join(folder, 'lmdb', 'package.json'), '{"name":"lmdb"}\n')
-  // A binary that a running member has mapped is replaced only if it has changed.
+  // A running member may have the binary mapped, so it is overwritten only if it has changed.
   const [from, to] = [join(root, 'node_modules'), folder].map((parent) => join(parent, 'bcrypt', 'prebuilds'))
   const filter = (source, target) =>
     !source.endsWith('.node') || !existsSync(target) || !readFileSync(source).equals(readFileSync(target))
@@ -108,8 +108,8 @@ const bundledAddons = {
 }
 
 /**
- * An `import()` of an entry loads the entry's file, so that API 2 costs API 3 nothing. What works on data directories has a file
- * of its own, too, which few commands load.
+ * Keeps a dynamic import of another entry point external, so that v3 commands do not load the v2 code. The data-dir
+ * package is a separate bundle too, because few commands need it.
  */
 const ownFiles = {
   name: 'own-files',
@@ -173,10 +173,10 @@ const lightClock = {
 }
 
 /**
- * Puts each entry with what it imports into one file below `dist`.
+ * Bundles each entry point into one file in `dist`.
  *
- * @param entries paths below `packages` by the name of the file
- * @returns `isChanged`: whether a file differs from the last build's; `inputs`: the paths of the files that are bundled
+ * @param entries maps output names to paths relative to `packages`
+ * @returns `isChanged`: whether any output differs from the last build; `inputs`: the paths of the bundled files
  */
 async function bundle(build, root, entries, options = {}) {
   const outdir = join(root, 'dist')
@@ -214,11 +214,11 @@ async function bundle(build, root, entries, options = {}) {
   return { isChanged: changed.length > 0, inputs: Object.keys(metafile.inputs) }
 }
 
-/** Has the programs answer a call, and with it keep their compiled code for all later runs (bin/program.js). */
+/** Runs each program once to create its code cache (bin/program.js). */
 async function runOnce(root) {
   const folder = mkdtempSync(join(tmpdir(), 'etcd-ts-build-'))
   const [client, peer] = ['unix://client:0', 'unix://peer:0']
-  // Ends in the ordinary way, which a signal is not, when its input does.
+  // Exits normally when stdin closes. After a signal, the cache would not be saved.
   const endWithInput = 'data:text/javascript,process.stdin.resume().on("end",()=>process.exit())'
   const server = spawn(
     process.execPath,
@@ -233,7 +233,7 @@ async function runOnce(root) {
     { cwd: folder, env: {}, stdio: ['pipe', 'ignore', 'ignore'] },
   )
   const ended = once(server, 'exit')
-  // The commands that scripts call most, in one process, so that the code of all of them is kept.
+  // Runs the most common commands in one process, so that the cache covers all of them.
   const calls = `
     const { run, main } = require(${JSON.stringify(join(root, 'bin', 'program.js'))}).load('etcdctl')
     const io = { env: {}, out() {}, err() {}, flush: () => Promise.resolve() }

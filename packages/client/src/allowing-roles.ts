@@ -1,15 +1,15 @@
-/** Who may read or write which keys, by the rules of etcd: the permissions of all roles of a user count together. */
+/** Evaluates permissions as etcd does: a user has the union of the permissions of all its roles. */
 import { authpb, compareBytes, compareEnds, isOpenEnd, joinBytes } from '@etcd-ts/api'
 
 const { PermissionType } = authpb
 
-/** What one role allows. */
+/** A role and its permissions. */
 export interface RolePermissions {
   readonly role: string
   readonly permissions: readonly authpb.Permission[]
 }
 
-/** Keys from `from` up to `to`, or without an end. */
+/** The keys in `[from, to)`. An undefined `to` means no upper bound. */
 interface Interval {
   readonly role: string
   readonly from: Uint8Array
@@ -17,10 +17,11 @@ interface Interval {
 }
 
 /**
- * Finds the roles that allow access to keys: one if it is enough, else several that do so together.
+ * Finds the roles that grant access to a key range: a single role if one suffices, otherwise several that cover it
+ * together.
  *
- * @param keys from `key` up to `rangeEnd`; only `key` if that is empty, and without an end if it is one zero byte
- * @returns undefined if some of the keys are not allowed
+ * @param keys `[key, rangeEnd)`; only `key` if `rangeEnd` is empty; no upper bound if it is a single zero byte
+ * @returns the role names, or undefined if any key in the range is not covered
  */
 export function allowingRoles(
   roles: readonly RolePermissions[],
@@ -49,7 +50,7 @@ function intervalOf(
   return { role, from: key, to: isOpenEnd(rangeEnd) ? undefined : rangeEnd }
 }
 
-/** Goes from the first wanted key to the last, each time by the interval that reaches furthest. */
+/** Greedy interval cover: at each step takes the interval that extends furthest. */
 function rolesCovering(wanted: Interval, intervals: readonly Interval[]): readonly string[] | undefined {
   const roles = new Set<string>()
   for (let at = wanted.from; ;) {

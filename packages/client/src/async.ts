@@ -1,6 +1,6 @@
 /**
- * Runs `work` with a signal that aborts as soon as one of `sources` does, and for the same reason. Unlike `AbortSignal.any`, which
- * Node 20.0 lacks, it leaves nothing with sources that live long.
+ * Runs `work` with a signal that aborts, with the same reason, when any of `sources` does. Unlike `AbortSignal.any`,
+ * which Node 20.0 lacks, it retains no memory in long-lived sources.
  */
 export async function withAnySignal<Result>(
   sources: readonly (AbortSignal | undefined)[],
@@ -19,7 +19,7 @@ export async function withAnySignal<Result>(
   }
 }
 
-/** A promise, and the function that resolves it: half of `Promise.withResolvers`, which Node 20 lacks. */
+/** A subset of `Promise.withResolvers`, which Node 20 lacks. */
 export function withResolver<Value>(): {
   readonly promise: Promise<Value>
   readonly resolve: (value: Value) => void

@@ -1,4 +1,4 @@
-/** Decides whether a request is sent again after a member has rejected its credentials. */
+/** Decides whether to retry a request after a member has rejected its auth token. */
 import { ApiError, type ErrorReason } from '@etcd-ts/api'
 
 /** Bounds a wait. */
@@ -21,10 +21,13 @@ export interface TokenSource {
   renew(options: Deadline): Promise<boolean>
 }
 
-/** Repetitions of one request while users and roles keep changing. */
+/** Bounds the retries of one request while users and roles keep changing. */
 const OLD_REVISIONS_MAX = 100
 
-/** Without a user, there was no token, because authentication was off when the client asked for one. */
+/**
+ * Errors that a new token fixes. An empty user means that authentication was still disabled when the client
+ * authenticated.
+ */
 const TOKEN_PROBLEMS: ReadonlySet<ErrorReason> = new Set([
   'invalidAuthToken',
   'adminInvalidToken',
@@ -32,25 +35,27 @@ const TOKEN_PROBLEMS: ReadonlySet<ErrorReason> = new Set([
   'adminUserEmpty',
 ])
 
-/** The retries of one request. A request with one of these errors has had no effect, so that writes are repeated, too. */
+/**
+ * The auth retries of one request. A request that fails authentication has had no effect, so writes are retried too.
+ */
 export class AuthRetry {
   readonly #tokens: TokenSource
   readonly #pause: (options: Deadline) => Promise<void>
   #isRenewed = false
   #oldRevisions = 0
 
-  /** @param pause waits a little, for a time that is partly random */
+  /** @param pause a short delay with jitter */
   constructor(tokens: TokenSource, pause: (options: Deadline) => Promise<void>) {
     this.#tokens = tokens
     this.#pause = pause
   }
 
   /**
-   * Gets a new token if `error` calls for one.
+   * Renews the token if `error` requires it.
    *
    * @param sent the token that the request carried. Default: the current one
-   * @returns whether to send the request again
-   * @throws ApiError or RpcError when the user is rejected or no member answers
+   * @returns whether to retry the request
+   * @throws ApiError or RpcError if the credentials are rejected or no member responds
    */
   async allows(
     error: Error,
@@ -61,20 +66,21 @@ export class AuthRetry {
     if (!isAuthProblem(error)) return false
     if (error.reason === 'authOldRevision') {
       if (++this.#oldRevisions > OLD_REVISIONS_MAX) return false
-      // Without a pause, every repetition could arrive just behind the next change of the same administrator.
+      // Without jitter, each retry could arrive just after the next change in a series of auth changes.
       if (this.#oldRevisions > 1) await this.#pause(options)
-      // Only a JWT contains a revision. With a certificate or a simple token, the member uses its current one.
+      // Only a JWT embeds an auth revision. For a certificate or a simple token, the member uses its current
+      // revision.
       if (token?.split('.').length !== 3) return true
     } else {
       if (this.#isRenewed) return false
       this.#isRenewed = true
     }
-    // Another call may have got a new token meanwhile.
+    // A concurrent call may already have renewed the token.
     return token !== this.#tokens.token || this.#tokens.renew(options)
   }
 }
 
-/** Whether the member wants a newer token, or users and roles have changed while the request was on its way. */
+/** Whether the token is invalid, or users and roles changed while the request was in flight. */
 export function isAuthProblem(error: Error): error is ApiError {
   return error instanceof ApiError && (error.reason === 'authOldRevision' || TOKEN_PROBLEMS.has(error.reason))
 }

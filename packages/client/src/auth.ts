@@ -3,7 +3,7 @@ import type { CallOptions, Caller } from './caller.ts'
 
 const { AuthService } = etcdserverpb
 
-/** Calls of the Auth service. */
+/** The Auth service. Reads are retried; writes only if no member has processed them. */
 export class AuthClient {
   readonly #caller: Caller
 
@@ -11,7 +11,11 @@ export class AuthClient {
     this.#caller = caller
   }
 
-  /** Gets a token for a user and a password. @throws ApiError `authFailed`, or `authNotEnabled` */
+  /**
+   * Exchanges a user name and password for an auth token.
+   *
+   * @throws ApiError `authFailed` or `authNotEnabled`
+   */
   authenticate(
     request: etcdserverpb.AuthenticateRequestInit,
     options?: CallOptions,
@@ -19,17 +23,17 @@ export class AuthClient {
     return this.#caller.call(AuthService.Authenticate, request, 'once', options)
   }
 
-  /** Turns authentication on. The user `root` with the role `root` has to exist. */
+  /** Enables authentication. Requires a user `root` with the role `root`. */
   authEnable(options?: CallOptions): Promise<etcdserverpb.AuthEnableResponse> {
     return this.#caller.call(AuthService.AuthEnable, {}, 'once', options)
   }
 
-  /** Turns authentication off. */
+  /** Disables authentication. */
   authDisable(options?: CallOptions): Promise<etcdserverpb.AuthDisableResponse> {
     return this.#caller.call(AuthService.AuthDisable, {}, 'once', options)
   }
 
-  /** Whether authentication is on; members know that from etcd 3.5 on. */
+  /** Reports whether authentication is enabled. Requires etcd 3.5 or later. */
   authStatus(options?: CallOptions): Promise<etcdserverpb.AuthStatusResponse> {
     return this.#caller.call(AuthService.AuthStatus, {}, 'repeatable', options)
   }
@@ -42,7 +46,7 @@ export class AuthClient {
     return this.#caller.call(AuthService.UserAdd, request, 'once', options)
   }
 
-  /** The roles of a user. */
+  /** Returns a user's roles. */
   userGet(
     request: etcdserverpb.AuthUserGetRequestInit,
     options?: CallOptions,
@@ -50,12 +54,12 @@ export class AuthClient {
     return this.#caller.call(AuthService.UserGet, request, 'repeatable', options)
   }
 
-  /** The names of all users. */
+  /** Lists the names of all users. */
   userList(options?: CallOptions): Promise<etcdserverpb.AuthUserListResponse> {
     return this.#caller.call(AuthService.UserList, {}, 'repeatable', options)
   }
 
-  /** Removes a user. */
+  /** Deletes a user. */
   userDelete(
     request: etcdserverpb.AuthUserDeleteRequestInit,
     options?: CallOptions,
@@ -71,7 +75,7 @@ export class AuthClient {
     return this.#caller.call(AuthService.UserChangePassword, request, 'once', options)
   }
 
-  /** Gives a role to a user. */
+  /** Grants a role to a user. */
   userGrantRole(
     request: etcdserverpb.AuthUserGrantRoleRequestInit,
     options?: CallOptions,
@@ -79,7 +83,7 @@ export class AuthClient {
     return this.#caller.call(AuthService.UserGrantRole, request, 'once', options)
   }
 
-  /** Takes a role away from a user. */
+  /** Revokes a role from a user. */
   userRevokeRole(
     request: etcdserverpb.AuthUserRevokeRoleRequestInit,
     options?: CallOptions,
@@ -95,7 +99,7 @@ export class AuthClient {
     return this.#caller.call(AuthService.RoleAdd, request, 'once', options)
   }
 
-  /** The permissions of a role. */
+  /** Returns a role's permissions. */
   roleGet(
     request: etcdserverpb.AuthRoleGetRequestInit,
     options?: CallOptions,
@@ -103,12 +107,12 @@ export class AuthClient {
     return this.#caller.call(AuthService.RoleGet, request, 'repeatable', options)
   }
 
-  /** The names of all roles. */
+  /** Lists the names of all roles. */
   roleList(options?: CallOptions): Promise<etcdserverpb.AuthRoleListResponse> {
     return this.#caller.call(AuthService.RoleList, {}, 'repeatable', options)
   }
 
-  /** Removes a role. */
+  /** Deletes a role. */
   roleDelete(
     request: etcdserverpb.AuthRoleDeleteRequestInit,
     options?: CallOptions,
@@ -116,7 +120,7 @@ export class AuthClient {
     return this.#caller.call(AuthService.RoleDelete, request, 'once', options)
   }
 
-  /** Lets a role read or write a key or range. */
+  /** Grants a role read or write permission on a key or range. */
   roleGrantPermission(
     request: etcdserverpb.AuthRoleGrantPermissionRequestInit,
     options?: CallOptions,
@@ -124,7 +128,7 @@ export class AuthClient {
     return this.#caller.call(AuthService.RoleGrantPermission, request, 'once', options)
   }
 
-  /** Takes a permission away from a role. */
+  /** Revokes a permission from a role. */
   roleRevokePermission(
     request: etcdserverpb.AuthRoleRevokePermissionRequestInit,
     options?: CallOptions,

@@ -1,35 +1,33 @@
-/** Turns the bytes of a transport's stream into requests and answers. */
+/** Encodes the requests and decodes the responses of a transport stream. */
 import type { GrpcError, StreamListener, TransportStream } from '@etcd-ts/grpc/call'
 import { clientError } from './errors.ts'
 
-/** A method with a stream of answers, as the api package declares it. */
+/** A streaming gRPC method, as the api package declares it. */
 export interface StreamMethod<Init, Response> {
   readonly path: string
   readonly request: { encode(request: Init): Uint8Array }
   readonly response: { decode(bytes: Uint8Array): Response }
 }
 
-/** The events of a stream. */
 export interface StreamHandlers<Response> {
-  /** Every answer, in order. The owner may keep it. */
+  /** Called for each response, in order. The handler may retain it. */
   onResponse(response: Response, sizeBytes: number): void
   /**
-   * The last event, which comes once, with the reason for the end; undefined when the member has ended the stream
-   * without an error. An ApiError for etcd's errors (`contextCanceled` after a cancellation), a RpcError for other
-   * statuses.
+   * Called once, last. `error` is undefined if the member closed the stream with OK, an ApiError for etcd's errors
+   * (`contextCanceled` after `cancel`), and an RpcError for any other status.
    */
   onEnd(error: Error | undefined): void
-  /** `send` may be called again. */
+  /** Called when `send` may be used again. */
   onDrain?(): void
 }
 
-/** An open stream, made by `Caller.stream`. */
+/** A stream that `Caller.stream` has opened. */
 export class CallStream<Init, Response> implements StreamListener {
   readonly #method: StreamMethod<Init, Response>
   readonly #handlers: StreamHandlers<Response>
-  /** Undefined until the transport has opened it, which may be after the first answer. */
+  /** Undefined until the transport has opened the stream, which may be after the first response. */
   #stream: TransportStream | undefined
-  /** An answer that could not be decoded. */
+  /** The error from a response that could not be decoded. */
   #failure: Error | undefined
 
   constructor(method: StreamMethod<Init, Response>, handlers: StreamHandlers<Response>) {
@@ -37,27 +35,27 @@ export class CallStream<Init, Response> implements StreamListener {
     this.#handlers = handlers
   }
 
-  /** Sends one request. @returns false: send no more until `onDrain` */
+  /** @returns false if the caller must wait for `onDrain` before sending more */
   send(request: Init): boolean {
     return this.#stream!.write(this.#method.request.encode(request))
   }
 
-  /** No more requests follow. */
+  /** Signals that no more requests follow. */
   halfClose(): void {
     this.#stream!.halfClose()
   }
 
-  /** Ends the stream, with `contextCanceled` for `onEnd`. */
+  /** Cancels the stream. `onEnd` receives `contextCanceled`. */
   cancel(): void {
     this.#stream?.cancel()
   }
 
-  /** Stops or restarts delivery; flow control holds the member back meanwhile. */
+  /** Pauses or resumes delivery. While paused, flow control stops the member from sending. */
   pause(paused: boolean): void {
     this.#stream!.pause(paused)
   }
 
-  // ---- the transport's side
+  // ---- called by the transport
 
   onOpen(stream: TransportStream): void {
     this.#stream = stream
@@ -68,7 +66,7 @@ export class CallStream<Init, Response> implements StreamListener {
     if (this.#failure !== undefined) return
     let response: Response
     try {
-      // The message is lent, and an answer holds views into it.
+      // Copy first: the transport reuses its buffer, and a decoded response holds views into the bytes.
       response = this.#method.response.decode(Uint8Array.prototype.slice.call(message))
     } catch (error) {
       this.#failure = clientError(error)

@@ -1,6 +1,6 @@
 /**
- * Makes the calls of all services: adds the token, repeats failed calls where that is safe, and turns statuses into
- * errors.
+ * Sends the requests of all services: attaches the auth token, retries where that is safe, and converts gRPC statuses
+ * to errors.
  */
 import { ApiError } from '@etcd-ts/api'
 import {
@@ -23,13 +23,13 @@ import {
 } from './clock.ts'
 import { clientError, statusText } from './errors.ts'
 
-/** Options of every call. */
+/** The options of a unary call of `Client`. */
 export interface CallOptions {
-  /** Limit for the whole call: waiting for a connection, every attempt, the pauses between. Default: none. */
+  /** Timeout for the whole call in milliseconds, including connecting, retries and backoff. Default: none. */
   readonly timeoutMs?: number
-  /** Ends the call with `contextCanceled`. */
+  /** Cancels the call, which then rejects with `contextCanceled`. */
   readonly signal?: AbortSignal
-  /** The member refuses the call (`noLeader`) while its cluster has no leader. Default: false. */
+  /** Makes a member without a leader reject the request with `noLeader` instead of waiting for one. Default: false. */
   readonly requireLeader?: boolean
   /** @internal */
   readonly retry?: ExtraRetries | undefined
@@ -41,10 +41,12 @@ export interface ExtraRetries {
   backOff(error: unknown): Promise<void>
 }
 
-/** Options of a stream; `requireLeader` also ends it when the leader is lost. */
+/**
+ * The options of a streaming call. With `requireLeader`, the member also closes the stream when it loses its leader.
+ */
 export type StreamOptions = Pick<CallOptions, 'signal' | 'requireLeader'>
 
-/** A method with one request and one answer, as the api package declares it. */
+/** A unary gRPC method, as the api package declares it. */
 export interface UnaryMethod<Init, Response> {
   readonly path: string
   readonly request: { encode(request: Init): Uint8Array }
@@ -52,34 +54,44 @@ export interface UnaryMethod<Init, Response> {
 }
 
 /**
- * Whether a call that failed as unavailable may be sent again. `repeatable`: always, since doing it twice does no
- * harm. `once`: only when the member has certainly not seen it.
+ * Whether a request that failed with Unavailable may be retried. `repeatable`: always, because it is idempotent.
+ * `once`: only if the transport guarantees that no member has processed it.
  */
 export type RetryPolicy = 'repeatable' | 'once'
 
-/** One failed attempt of a call, whether or not another follows. */
+/** A failed attempt of a call. It is reported whether or not a retry follows. */
 export interface FailedAttempt {
+  /** The name of the client or endpoint, for logs. */
   readonly target: string
-  /** From 0. */
+  /** The number of the attempt, starting at 0. */
   readonly attempt: number
-  /** The status, in the words of `statusText`. */
+  /** The gRPC status, formatted by `statusText`. */
   readonly text: string
 }
 
 const ATTEMPTS_MAX = 100
 const PAUSE_MS = 25
 
+/** The transport and retry options of `TransportClient`. */
 export interface CallerOptions {
+  /** Sends encoded gRPC requests. It reports a failure by rejecting with a `GrpcError`. */
   readonly transport: Transport
+  /** @internal */
   readonly tokens: TokenSource
-  /** The name of the cluster or member in `FailedAttempt`. Default: none. */
+  /** The value of `FailedAttempt.target`. Default: empty. */
   readonly target?: string
+  /** Called after every failed attempt. */
   readonly onRetry?: ((attempt: FailedAttempt) => void) | undefined
-  /** Attempts that follow each other without a pause: as many as reach more than half of the members. Default: 1. */
+  /** How many attempts follow each other without backoff; usually a majority of the endpoints. Default: 1. */
   readonly quorum?: number
-  /** False: only what failed because of its credentials is tried again, and a stream that breaks ends what depends on it. Default: true. */
+  /**
+   * If false, only requests with a stale auth token are retried, and watchers and keep-alives fail when their stream
+   * breaks. Default: true.
+   */
   readonly retries?: boolean
+  /** The clock for timeouts, backoff and lease renewals. Default: the system clock. */
   readonly clock?: Clock
+  /** The source of jitter for backoff. Default: `Math.random`. */
   readonly random?: Random
 }
 
@@ -106,9 +118,9 @@ export class Caller {
   }
 
   /**
-   * Calls `method`.
+   * Sends a unary request, with retries. This is the client's only retry loop for unary calls.
    *
-   * @throws ApiError for etcd's errors, a timeout and an abort among them; RpcError for any other status
+   * @throws ApiError for etcd's errors, including timeout and cancellation; RpcError for any other status
    */
   async call<Init, Response>(
     method: UnaryMethod<Init, Response>,
@@ -164,11 +176,11 @@ export class Caller {
   }
 
   /**
-   * Opens a stream of `method`, and waits for a connection while there is none. A stream that breaks is not opened
-   * again: its owner knows where to go on, and what to do about rejected credentials (`authRetry`).
+   * Opens a stream, waiting for a connection if necessary. A broken stream is not reopened here: only its owner knows
+   * where to resume, and whether to renew the token (`authRetry`).
    *
-   * @param handlers may be called before this resolves, when the connection ends at the same moment
-   * @throws ApiError or RpcError when `signal` aborts or the client is closed before the stream is open
+   * @param handlers may be called before this resolves, if the connection closes immediately
+   * @throws ApiError or RpcError if `signal` aborts or the client is closed before the stream is open
    */
   async stream<Init, Response>(
     method: StreamMethod<Init, Response>,
@@ -186,22 +198,24 @@ export class Caller {
     return stream
   }
 
-  /** For one request on a stream: what calls do by themselves when their credentials are rejected. */
+  /**
+   * Creates the token-renewal state for one request. Owners of streams need it, because streams are not retried here.
+   */
   authRetry(): AuthRetry {
     return new AuthRetry(this.#tokens, (deadline) => this.#pause(deadline))
   }
 
   /**
-   * Waits before a stream is opened again, at most `pauseMaxMs`, or until `signal` aborts.
+   * Waits with exponential backoff and jitter before a stream is reopened. Resolves early if `signal` aborts.
    *
-   * @param failures streams that broke since a member last answered: each doubles the pause
+   * @param failures the number of streams that have broken since the last response
    */
   async backOff(failures: number, pauseMaxMs: number, signal: AbortSignal): Promise<void> {
     const pauseMs = Math.min(PAUSE_MS * 2 ** failures, pauseMaxMs)
     await sleep(this.clock, pauseMs * factorBetween(0.5, 1, this.#random), signal)
   }
 
-  /** Made property by property: of every call, so that it counts. */
+  /** Hot path: assigns properties one by one, which is cheaper than conditional spreads. */
   #transportOptions(
     { signal, requireLeader }: Pick<Call, 'signal' | 'requireLeader'>,
     deadlineMs = Infinity,
@@ -214,7 +228,7 @@ export class Caller {
     return options
   }
 
-  /** The same for all calls with the same token. */
+  /** Cached per token, so that calls share one encoded list. */
   #metadataFor(requireLeader: boolean): MetadataList | undefined {
     const { token } = this.#tokens
     if (token === undefined && !requireLeader) return undefined
@@ -227,7 +241,11 @@ export class Caller {
     }))
   }
 
-  /** Waits between two attempts. @throws ApiError when `limitMs` have passed or `signal` aborts */
+  /**
+   * Waits between two attempts.
+   *
+   * @throws ApiError if the deadline passes or the signal aborts
+   */
   async #pause({ timeoutMs = Infinity, signal }: Deadline): Promise<void> {
     const pauseMs = PAUSE_MS * factorBetween(0.9, 1.1, this.#random)
     if (!(await sleep(this.clock, Math.min(pauseMs, timeoutMs), signal)))
@@ -256,7 +274,7 @@ function mayRetry(error: GrpcError, policy: RetryPolicy): boolean {
   return error.code === Code.Unavailable && (policy === 'repeatable' || error.unprocessed)
 }
 
-/** Whether the member has refused the call because it is a learner. Others may take it. */
+/** A learner rejects the request without executing it, so another member may be tried. */
 function isFromLearner(error: Error): boolean {
   return error instanceof ApiError && error.reason === 'notSupportedForLearner'
 }

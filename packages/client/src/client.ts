@@ -1,4 +1,3 @@
-/** The client over sockets. */
 import { USER_AGENT } from '@etcd-ts/api'
 import { dialerOf } from '@etcd-ts/platform/tls'
 import type { FailedAttempt } from './caller.ts'
@@ -10,27 +9,34 @@ import { SocketTransport } from './sockets/socket-transport.ts'
 import type { Credentials } from './tokens.ts'
 import { TransportClient } from './transport-client.ts'
 
-/** How to reach a cluster. */
+/** The options of `Client`. */
 export interface ClientOptions {
-  /** `host:port`, `http://host:port`, `https://host:port`, `unix://path`. */
+  /** The members' client addresses: `host:port`, `http://host:port`, `https://host:port` or `unix://path`. */
   readonly endpoints: readonly string[]
-  /** Certificates; an empty object for the CAs of the system. Default: TLS only for endpoints with `https`. */
+  /**
+   * Enables TLS for all endpoints except `http` and `unix` ones. `{}` uses the system's CAs. Default: TLS only for
+   * `https` and `unixs`.
+   */
   readonly tls?: TlsOptions | undefined
-  /** A user with a password: `{ name, password }`. Default: none. */
+  /** `{ username, password }` or `{ token }`. Default: none. */
   readonly credentials?: Credentials | undefined
-  /** Limit for making one connection, and for the first authentication. Default: 5 s. */
+  /** Timeout in milliseconds for one connection attempt, and for one authentication. Default: 5,000. */
   readonly dialTimeoutMs?: number | undefined
-  /** Pings on a quiet connection while calls wait. Members refuse more than one in 5 s, so 10 s is the least. */
+  /**
+   * HTTP/2 pings on an idle connection with open calls, in milliseconds. `intervalMs` is raised to at least 10,000,
+   * because members close connections that ping more than once in 5 s. Default: off for `Client`; 10,000 and 5,000
+   * for `Etcd`.
+   */
   readonly keepalive?: { readonly intervalMs: number; readonly timeoutMs: number } | undefined
-  /** Largest message to send. Default: 2 MiB. */
+  /** The largest request in bytes. Default: 2 MiB. */
   readonly maxSendBytes?: number | undefined
-  /** Largest message to receive. Default: what gRPC can frame. */
+  /** The largest response in bytes. Default: 2 GiB - 1. */
   readonly maxReceiveBytes?: number | undefined
-  /** Called for every attempt that failed. */
+  /** Called after every failed attempt. */
   readonly onRetry?: ((attempt: FailedAttempt) => void) | undefined
-  /** Called with what happens to connections. */
+  /** Called with a log line when a connection attempt succeeds or fails. */
   readonly onLog?: ((text: string) => void) | undefined
-  /** Default: the machine's clock. */
+  /** The clock for timeouts, backoff and lease renewals. Default: the system clock. */
   readonly clock?: Clock | undefined
 }
 
@@ -39,12 +45,16 @@ const RECEIVE_BYTES_MAX = 2 ** 31 - 1
 const KEEPALIVE_INTERVAL_MIN_MS = 10_000
 const DIAL_TIMEOUT_MS = 5_000
 
-/** A client of an etcd cluster. */
+/**
+ * The low-level client. Its methods take and return etcd's protobuf messages, with keys and values as bytes. Most
+ * applications use `Etcd` instead.
+ */
 export class Client extends TransportClient {
   /**
-   * Makes a client whose user is authenticated; other connections are made when they are needed.
+   * Creates a client and authenticates, if `credentials` has a password. Otherwise connections are opened on first
+   * use.
    *
-   * @throws ApiError when the user is refused or no member answers in time, Error without endpoints
+   * @throws ApiError if the credentials are rejected or no member responds in time; otherwise as `create`
    */
   static async connect(options: ClientOptions): Promise<Client> {
     const client = Client.create(options)
@@ -58,15 +68,15 @@ export class Client extends TransportClient {
   }
 
   /**
-   * Makes a client at once; the first call authenticates the user.
+   * Creates a client without connecting. The first call connects and authenticates.
    *
-   * @throws Error without endpoints or for a certificate or key that cannot be used, TypeError for misspelt options
+   * @throws Error if `endpoints` is empty or a certificate or key is unusable; TypeError for a misspelt option
    */
   static create(options: ClientOptions): Client {
     rejectMisspelt(options)
     const { endpoints, clock = defaultClock, dialTimeoutMs = DIAL_TIMEOUT_MS, credentials } = options
     if (endpoints.length === 0) throw new Error('etcdclient: no available endpoints')
-    // Fails now, and not in each attempt to connect.
+    // Report unusable TLS options now rather than on every connection attempt.
     if (options.tls !== undefined) dialerOf(options.tls)
     const sockets = socketOptions(options, clock, dialTimeoutMs)
     const transports: SocketTransport[] = []
@@ -83,7 +93,7 @@ export class Client extends TransportClient {
       onClose: () => {
         for (const transport of transports) transport.close()
       },
-      // The form of etcd's own clients.
+      // The format that etcd's Go client logs.
       target: `endpoint://client-${clientName()}/${endpoints[0]}`,
       quorum: Math.floor(endpoints.length / 2) + 1,
       onRetry: options.onRetry,
@@ -93,7 +103,7 @@ export class Client extends TransportClient {
   }
 }
 
-/** A name in the form of a UUID. It only has to tell clients apart in a log. */
+/** Looks like a UUID, but only has to distinguish clients in a log. */
 function clientName(): string {
   return '########-####-4###-a###-############'.replace(/#/g, () => defaultRandom.below(16).toString(16))
 }

@@ -1,22 +1,25 @@
-/** Time and chance as clients see them. A simulation passes its own: the `Clock` and `Random` of etcd-ts members fit. */
+/**
+ * The client's sources of time and randomness. Simulations inject the server's `Clock` and `Random`, which are
+ * compatible.
+ */
 
-/** A pending call of a function; `cancel` may come late, or twice. */
+/** A pending timer. */
 export interface Timer {
-  /** Keeps the function from being called. */
+  /** Cancels the timer. Has no effect if it has already fired or been cancelled. */
   cancel(): void
 }
 
-/** Where a client takes the time from. */
+/** A source of time. Tests pass a simulated one, such as `TestCluster.clock`. */
 export interface Clock {
-  /** Milliseconds since an arbitrary start, with fractions; never goes back. */
+  /** Fractional milliseconds since an arbitrary origin. Never decreases. */
   monotonicMs(): number
-  /** Calls `run` once, `delayMs` milliseconds from now or later; soon when that is below zero. */
+  /** Calls `run` once, after at least `delayMs` milliseconds. A negative delay counts as 0. */
   setTimer(delayMs: number, run: () => void): Timer
 }
 
 /**
- * The machine's clock. Its timers keep the process alive: a program that only waits for its next attempt, or for the renewal of
- * a lease, is not done.
+ * The system clock. Its timers are not unref'ed: a process that is only waiting for a retry or a lease renewal must
+ * not exit.
  */
 export const defaultClock: Clock = {
   monotonicMs: () => performance.now(),
@@ -26,10 +29,10 @@ export const defaultClock: Clock = {
   },
 }
 
-/** A timer of the machine cannot count further; a longer limit is none. */
+/** The longest delay that `setTimeout` supports. Longer timeouts are treated as infinite. */
 export const TIMER_MS_MAX = 2 ** 31 - 1
 
-/** Resolves to true after `delayMs`, or to false at once when `signal` aborts. */
+/** Resolves to true after `delayMs`, or to false as soon as `signal` aborts. */
 export function sleep(clock: Clock, delayMs: number, signal?: AbortSignal): Promise<boolean> {
   return new Promise((resolve) => {
     const onAbort = (): void => {
@@ -45,15 +48,16 @@ export function sleep(clock: Clock, delayMs: number, signal?: AbortSignal): Prom
   })
 }
 
+/** A source of randomness. Simulations pass a seeded one. */
 export interface Random {
-  /** A whole number in `[0, bound)`. */
+  /** Returns a random integer in `[0, bound)`. */
   below(bound: number): number
 }
 
-/** Good enough to spread attempts in time; no secret depends on it. */
+/** Used for jitter only, so it need not be cryptographically secure. */
 export const defaultRandom: Random = { below: (bound) => Math.floor(Math.random() * bound) }
 
-/** A random factor between `from` and `to`, for a pause that many clients make at the same time. */
+/** A jitter factor in `[from, to)`, which keeps clients from retrying in lockstep. */
 export function factorBetween(from: number, to: number, random: Random): number {
   const steps = 1000
   return from + ((to - from) * random.below(steps)) / steps

@@ -4,7 +4,10 @@ import { checkPeerUrls } from './peer-urls.ts'
 
 const { ClusterService } = etcdserverpb
 
-/** The members of the cluster. Changes are sent only once, because repeating one would be another change. */
+/**
+ * The Cluster service. Membership changes are not idempotent, so they are retried only if no member has processed
+ * them.
+ */
 export class ClusterClient {
   readonly #caller: Caller
 
@@ -12,7 +15,7 @@ export class ClusterClient {
     this.#caller = caller
   }
 
-  /** All members. */
+  /** Lists all members. */
   memberList(
     request: etcdserverpb.MemberListRequestInit,
     options?: CallOptions,
@@ -21,10 +24,10 @@ export class ClusterClient {
   }
 
   /**
-   * Adds a member, which has to be started afterwards.
+   * Adds a member to the cluster. Start its process afterwards.
    *
-   * @param request `isLearner`: it has no vote until it is promoted
-   * @throws Error for a bad URL
+   * @param request with `isLearner`, the member joins as a non-voting learner
+   * @throws Error if a peer URL is invalid
    */
   async memberAdd(
     request: etcdserverpb.MemberAddRequestInit,
@@ -34,7 +37,7 @@ export class ClusterClient {
     return this.#caller.call(ClusterService.MemberAdd, request, 'once', options)
   }
 
-  /** Removes a member, which stops by itself. */
+  /** Removes a member. Its process then exits. */
   memberRemove(
     request: etcdserverpb.MemberRemoveRequestInit,
     options?: CallOptions,
@@ -42,7 +45,11 @@ export class ClusterClient {
     return this.#caller.call(ClusterService.MemberRemove, request, 'once', options)
   }
 
-  /** Replaces the peer URLs of a member. @throws Error for a bad URL */
+  /**
+   * Replaces a member's peer URLs.
+   *
+   * @throws Error if a peer URL is invalid
+   */
   async memberUpdate(
     request: etcdserverpb.MemberUpdateRequestInit,
     options?: CallOptions,
@@ -51,7 +58,7 @@ export class ClusterClient {
     return this.#caller.call(ClusterService.MemberUpdate, request, 'once', options)
   }
 
-  /** Gives a learner its vote. */
+  /** Promotes a learner to a voting member. */
   memberPromote(
     request: etcdserverpb.MemberPromoteRequestInit,
     options?: CallOptions,

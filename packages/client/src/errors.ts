@@ -4,15 +4,15 @@ import { Code, GrpcError } from '@etcd-ts/grpc/call'
 const codeNames: Readonly<Record<number, string>> = {
   ...Object.fromEntries(Object.entries(Code).map(([name, code]) => [code, name])),
   [Code.Ok]: 'OK',
-  [Code.Cancelled]: 'Canceled', // one l: the words are those of Go's clients
+  [Code.Cancelled]: 'Canceled', // Go's spelling
 }
 
-/** The error of a call that failed with a status that is none of etcd's own errors. */
+/** Thrown by `Client` for a gRPC status that is not one of etcd's own errors. */
 export class RpcError extends Error {
   override readonly name = 'RpcError'
-  /** gRPC status code. */
+  /** The gRPC status code. */
   readonly code: number
-  /** The status message. */
+  /** The gRPC status message. */
   readonly detail: string
 
   constructor(code: number, detail: string, options?: ErrorOptions) {
@@ -22,12 +22,12 @@ export class RpcError extends Error {
   }
 }
 
-/** A status in the words that etcd's users and their logs know. */
+/** Formats a gRPC status as Go clients do: `rpc error: code = Unavailable desc = ...`. */
 export function statusText(code: number, detail: string): string {
   return `rpc error: code = ${codeNames[code] ?? `Code(${code})`} desc = ${detail}`
 }
 
-/** The error that a failed call throws: an ApiError for etcd's errors, a RpcError for other statuses. */
+/** Converts a transport error to an ApiError if it is one of etcd's errors, and otherwise to an RpcError. */
 export function clientError(error: unknown): Error {
   if (!(error instanceof GrpcError)) return error instanceof Error ? error : new Error(String(error))
   if (error.code === Code.DeadlineExceeded) return new ApiError('contextDeadlineExceeded', { cause: error })

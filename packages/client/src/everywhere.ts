@@ -1,4 +1,4 @@
-/** What programs and pages of a browser import alike. */
+/** The exports that the Node and browser entry points share. */
 export { TransportClient, type TransportClientOptions } from './transport-client.ts'
 export { GrpcError } from '@etcd-ts/grpc/call'
 export { RpcError, statusText } from './errors.ts'

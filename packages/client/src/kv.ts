@@ -4,7 +4,7 @@ import type { CallOptions, Caller, StreamOptions } from './caller.ts'
 
 const { KVService } = etcdserverpb
 
-/** Keys and values. Reads may be repeated; writes are sent again only if no member has seen them. */
+/** The KV service. Reads are retried; writes only if no member has processed them. */
 export class KvClient {
   readonly #caller: Caller
 
@@ -18,11 +18,11 @@ export class KvClient {
   }
 
   /**
-   * A range in parts of one revision, as they come. The last part has the header, `more` and `count`; the others have pairs alone.
-   * While nobody takes a part, the member waits with the next ones.
+   * Streams a range in chunks, all from one revision. The last chunk has `header`, `more` and `count`; the others
+   * have only `kvs`. A slow consumer applies backpressure to the member.
    *
-   * @throws ApiError `compacted` when a compaction overtakes the reader; RpcError when the member does not know the call,
-   * which etcd has since 3.7
+   * @throws ApiError `compacted` if the revision is compacted before the last chunk; RpcError before etcd 3.7, which
+   *   added the method
    */
   async *rangeStream(
     request: etcdserverpb.RangeRequestInit,
@@ -45,12 +45,12 @@ export class KvClient {
     return this.#caller.call(KVService.DeleteRange, request, 'once', options)
   }
 
-  /** Compares, and makes one of two lists of operations as one. */
+  /** Evaluates the compares, then executes the `success` or the `failure` operations atomically. */
   txn(request: etcdserverpb.TxnRequestInit, options?: CallOptions): Promise<etcdserverpb.TxnResponse> {
     return this.#caller.call(KVService.Txn, request, 'once', options)
   }
 
-  /** Forgets the history before a revision. */
+  /** Compacts the history before a revision. */
   compact(
     request: etcdserverpb.CompactionRequestInit,
     options?: CallOptions,
@@ -60,8 +60,8 @@ export class KvClient {
 }
 
 /**
- * The `rangeEnd` for all keys that begin with `prefix`: the smallest key above them, or one zero byte ("no end") when
- * there is none.
+ * Returns the `rangeEnd` that selects all keys with `prefix`: the smallest key greater than all of them, or a single
+ * zero byte (no upper bound) if there is none.
  */
 export function prefixEnd(prefix: Uint8Array): Uint8Array {
   const last = prefix.findLastIndex((byte) => byte < 0xff)

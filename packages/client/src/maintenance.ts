@@ -4,10 +4,10 @@ import { responsesTo } from './server-stream.ts'
 
 const { AlarmAction, AlarmResponse, MaintenanceService } = etcdserverpb
 
-/** Gives the caller of one endpoint. */
+/** Returns the caller for a single endpoint. */
 export type CallerAt = (endpoint: string) => Caller
 
-/** Maintenance of members. Calls that concern one member take its endpoint. */
+/** The Maintenance service. Methods that address a single member take its endpoint. */
 export class MaintenanceClient {
   readonly #caller: Caller
   readonly #at: CallerAt
@@ -17,22 +17,29 @@ export class MaintenanceClient {
     this.#at = at
   }
 
-  /** How a member is. */
+  /** Returns a member's version, database size, leader and Raft state. */
   status(endpoint: string, options?: CallOptions): Promise<etcdserverpb.StatusResponse> {
     return this.#at(endpoint).call(MaintenanceService.Status, {}, 'repeatable', options)
   }
 
-  /** Hash over the keys and their history up to `revision`; 0n stands for the newest. */
+  /** Returns the hash of a member's key history up to `revision`; `0n` means the current revision. */
   hashKv(endpoint: string, revision: bigint, options?: CallOptions): Promise<etcdserverpb.HashKVResponse> {
     return this.#at(endpoint).call(MaintenanceService.HashKV, { revision }, 'repeatable', options)
   }
 
-  /** Gives free space of a member's database back to the disk; the member answers nobody meanwhile. */
+  /**
+   * Defragments a member's database, returning free space to the file system. The member may block requests until it
+   * has finished.
+   */
   defragment(endpoint: string, options?: CallOptions): Promise<etcdserverpb.DefragmentResponse> {
     return this.#at(endpoint).call(MaintenanceService.Defragment, {}, 'once', options)
   }
 
-  /** The database of a member, as `etcdctl snapshot save` writes it to a file. @throws ApiError, RpcError */
+  /**
+   * Streams a snapshot of a member's database, followed by its SHA-256: the file that `etcdctl snapshot save` writes.
+   *
+   * @throws ApiError or RpcError if the stream breaks
+   */
   async *snapshot(
     endpoint: string,
     options?: Pick<CallOptions, 'signal'>,
@@ -41,7 +48,7 @@ export class MaintenanceClient {
       yield blob
   }
 
-  /** Transfers the leadership from the member at `endpoint`, which must be the leader, to the member `targetID`. */
+  /** Transfers leadership from the member at `endpoint`, which must be the leader, to the member `targetID`. */
   moveLeader(
     endpoint: string,
     targetID: bigint,
@@ -50,7 +57,7 @@ export class MaintenanceClient {
     return this.#at(endpoint).call(MaintenanceService.MoveLeader, { targetID }, 'repeatable', options)
   }
 
-  /** Checks, begins or cancels a downgrade of the cluster to the version `major.minor` of the request. */
+  /** Validates, enables or cancels a downgrade of the cluster to the `major.minor` version in the request. */
   downgrade(
     request: etcdserverpb.DowngradeRequestInit,
     options?: CallOptions,
@@ -58,7 +65,7 @@ export class MaintenanceClient {
     return this.#caller.call(MaintenanceService.Downgrade, request, 'once', options)
   }
 
-  /** The active alarms of all members. */
+  /** Lists the active alarms of all members. */
   alarms(options?: CallOptions): Promise<etcdserverpb.AlarmResponse> {
     const request = { action: AlarmAction.GET }
     return this.#caller.call(MaintenanceService.Alarm, request, 'repeatable', options)
@@ -73,7 +80,7 @@ export class MaintenanceClient {
     return this.#caller.call(MaintenanceService.Alarm, request, 'repeatable', options)
   }
 
-  /** Clears every active alarm, with one call each. The answer lists them and has no header. */
+  /** Clears all active alarms, with one request each. The response lists them and has no header. */
   async disarmAll(options?: CallOptions): Promise<etcdserverpb.AlarmResponse> {
     const cleared = AlarmResponse.create()
     for (const alarm of (await this.alarms(options)).alarms) {

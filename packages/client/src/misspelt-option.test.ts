@@ -12,11 +12,11 @@ interface Case {
 }
 
 const refused: readonly Case[] = [
-  { options: { endpoint: 'db1:2379' }, error: 'there is no option "endpoint"; did you mean "endpoints"?' },
-  { options: { endpoints, timeout: 5 }, error: 'there is no option "timeout"; did you mean "timeoutMs"?' },
+  { options: { endpoint: 'db1:2379' }, error: 'unknown option "endpoint"; did you mean "endpoints"?' },
+  { options: { endpoints, timeout: 5 }, error: 'unknown option "timeout"; did you mean "timeoutMs"?' },
   {
     options: { endpoints, keepAlive: {} },
-    error: 'there is no option "keepAlive"; did you mean "keepalive"?',
+    error: 'unknown option "keepAlive"; did you mean "keepalive"?',
   },
 ]
 for (const { options, error } of refused)

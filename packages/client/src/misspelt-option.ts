@@ -1,14 +1,15 @@
 import { editDistance } from '@etcd-ts/api'
 
-/** Options whose names are long enough to tell a misspelt one from one that a program keeps for itself. */
+/** Only long names are checked. A near miss of a short name may well be one of the application's own options. */
 const NAMES = ['endpoints', 'credentials', 'keepalive', 'dialTimeoutMs', 'maxSendBytes', 'maxReceiveBytes']
 const TYPING_ERRORS_MAX = 2
 
 /**
- * Refuses `endpoint` in place of `endpoints`, which would silently lead to another member. Other unknown options are ignored.
+ * Rejects near misses such as `endpoint` for `endpoints`, which would silently connect to the default endpoint. Other
+ * unknown options are ignored.
  *
- * @param more names of further options
- * @throws TypeError that names both
+ * @param more additional option names
+ * @throws TypeError with the given and the intended name
  */
 export function rejectMisspelt(options: object, ...more: readonly string[]): void {
   const names = [...NAMES, ...more]
@@ -17,6 +18,6 @@ export function rejectMisspelt(options: object, ...more: readonly string[]): voi
   for (const name of given) {
     if (names.includes(name)) continue
     const meant = missing.find((known) => editDistance(name, known) <= TYPING_ERRORS_MAX)
-    if (meant !== undefined) throw new TypeError(`there is no option "${name}"; did you mean "${meant}"?`)
+    if (meant !== undefined) throw new TypeError(`unknown option "${name}"; did you mean "${meant}"?`)
   }
 }

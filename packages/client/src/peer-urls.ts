@@ -1,11 +1,11 @@
 /**
- * Checks the peer URLs of a member before they are sent. A member refuses bad ones, too, but does not say why. The
- * error texts here give the reason, in the words of etcd's own clients.
+ * Validates peer URLs on the client, because a member rejects invalid ones without saying why. The messages are those
+ * of etcd's Go client.
  */
 
 const SCHEMES = new Set(['http', 'https', 'unix', 'unixs'])
 
-/** @throws Error when one of them is not `scheme://host:port` or a socket file's address */
+/** @throws Error unless every URL is `scheme://host:port` or the address of a Unix socket */
 export function checkPeerUrls(urls: readonly string[]): void {
   if (urls.length === 0) throw new Error('no valid URLs given')
   for (const url of urls) checkPeerUrl(url)
@@ -30,7 +30,7 @@ function checkPeerUrl(url: string): void {
   if (path !== '') throw new Error(`URL must not contain a path: ${url}`)
 }
 
-/** The error of Go's URL parser for this text, in its words; undefined when it accepts it. */
+/** The message that Go's URL parser would return, or undefined if it accepts the URL. */
 function syntaxError(scheme: string, rest: string, host: string): string | undefined {
   if (scheme === '' && rest.startsWith(':')) return 'missing protocol scheme'
   if (scheme === '' && !rest.startsWith('/') && /^[^/]*:/.test(rest)) {

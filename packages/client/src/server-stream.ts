@@ -1,14 +1,15 @@
-/** The answers to one request, as a stream that waits for its reader. */
+/** Server-streaming calls as async generators, with backpressure. */
 import type { CallStream, StreamMethod } from './call-stream.ts'
 import type { Caller, StreamOptions } from './caller.ts'
 
-/** With so much unread the member is held back. */
+/** The stream is paused while this many bytes are unread. */
 const UNREAD_BYTES_MAX = 1024 * 1024
 
 /**
- * Sends one request, and returns the answers as they come. Like a call, it is sent again if its credentials are rejected.
+ * Sends one request and yields the responses. If the auth token is rejected before the first response, renews it and
+ * retries.
  *
- * @throws ApiError or RpcError when the stream breaks before all have come
+ * @throws ApiError or RpcError if the stream breaks
  */
 export async function* responsesTo<Init, Response>(
   caller: Caller,

@@ -9,7 +9,7 @@ export type Credentials =
   | { readonly name: string; readonly password: string }
   | { readonly token: string }
 
-/** Keeps the token of the client's user. */
+/** Obtains and caches the client's auth token. */
 export class Tokens implements TokenSource {
   token: string | undefined
   isFirstMissing: boolean
@@ -17,12 +17,12 @@ export class Tokens implements TokenSource {
   readonly #auth: () => AuthClient
   readonly #timeoutMs: number
   readonly #clock: Clock
-  /** The current renewal, which all calls that need one share. */
+  /** The authentication in flight. Concurrent calls share it. */
   #renewal: Promise<boolean> | undefined
 
   /**
-   * @param auth makes its calls without a token
-   * @param timeoutMs limit for one authentication
+   * @param auth a client that sends no token
+   * @param timeoutMs timeout for one authentication
    */
   constructor(credentials: Credentials | undefined, auth: () => AuthClient, timeoutMs: number, clock: Clock) {
     this.#credentials = credentials
@@ -49,7 +49,7 @@ export class Tokens implements TokenSource {
       this.token = token
     } catch (error) {
       if (!(error instanceof ApiError && error.reason === 'authNotEnabled')) throw error
-      // Members want no token then, and etcd 3.4 refuses old ones.
+      // With authentication disabled no token is needed, and etcd 3.4 rejects a stale one.
       this.token = undefined
     }
     this.isFirstMissing = false
@@ -58,7 +58,9 @@ export class Tokens implements TokenSource {
 }
 
 /**
- * Waits for `shared`, but no longer than the call with these options may. @throws ApiError on its timeout or abort
+ * Waits for `shared` within one caller's deadline, without cancelling it for the others.
+ *
+ * @throws ApiError on timeout or cancellation
  */
 function within<Result>(
   shared: Promise<Result>,

@@ -1,4 +1,3 @@
-/** The client over any transport. */
 import type { Transport } from '@etcd-ts/grpc/call'
 import type { TokenSource } from './auth-retry.ts'
 import { AuthClient } from './auth.ts'
@@ -12,23 +11,24 @@ import { Tokens, type Credentials } from './tokens.ts'
 import { WatchClient } from './watch/watch-client.ts'
 import type { Watcher, WatchOptions, WatchRequest } from './watch/watch-types.ts'
 
-/** How a client reaches a cluster over a transport of its own. */
+/** The options of `TransportClient`. */
 export interface TransportClientOptions extends Omit<CallerOptions, 'tokens'> {
-  /** Where the members listen, for transports that lead to several. Default: none. */
+  /** The members' endpoints, if the transport has any. Default: none. */
   readonly endpoints?: readonly string[]
   /**
-   * Reaches the member at one endpoint, for calls that concern it alone. Default: `transport`, whatever the endpoint.
+   * Returns a transport to one endpoint, for maintenance calls that address a single member. Default: `transport` for
+   * all.
    */
   readonly transportAt?: (endpoint: string) => Transport
-  /** A user with a password, or a token. Default: none. */
+  /** `{ username, password }` or `{ token }`. Default: none. */
   readonly credentials?: Credentials
-  /** Limit for one authentication. Default: none. */
+  /** Timeout in milliseconds for one authentication. Default: none. */
   readonly authTimeoutMs?: number
-  /** Bytes that wait for the reader of a watcher before its stream is held up. Default: 1 MiB. */
+  /** How many unread bytes a watcher buffers before it applies backpressure to its stream. Default: 1 MiB. */
   readonly watchBufferBytes?: number
   /** Alias of `random`. */
   readonly chance?: Random
-  /** Ends the transports. */
+  /** Called by `close` to close the transports. */
   readonly onClose?: () => void
 }
 
@@ -38,25 +38,31 @@ const noToken: TokenSource = {
   renew: () => Promise.resolve(false),
 }
 
-/** A client of an etcd cluster, over any transport. `Client` is the one over sockets. */
+/**
+ * The low-level client over any transport. `Client` extends it with connection management.
+ *
+ * Calls reject with an error named `ApiError`, which has `reason` and `code`, for etcd's own errors, timeouts and
+ * cancellation, and with `RpcError` for any other gRPC status. Idempotent requests are retried while members are
+ * unavailable, for up to 100 attempts. Other requests are retried only if no member has processed them.
+ */
 export class TransportClient {
-  /** Calls about keys, as etcd defines them. */
+  /** The KV service. */
   readonly kv: KvClient
-  /** Calls about leases, and leases that are kept alive. */
+  /** The Lease service, including keep-alive. */
   readonly lease: LeaseClient
-  /** Calls about the members of the cluster. */
+  /** The Cluster service: membership. */
   readonly cluster: ClusterClient
-  /** Status, alarms, hashes and snapshots. */
+  /** The Maintenance service: status, alarms, hashes and snapshots. */
   readonly maintenance: MaintenanceClient
-  /** Calls about users and roles. */
+  /** The Auth service: users and roles. */
   readonly auth: AuthClient
-  /** The clock of `Granted.askedMs`. */
+  /** The clock for timeouts and backoff. `Granted.askedMs` is measured with it. */
   readonly clock: Clock
-  /** Spreads attempts in time. */
+  /** The source of jitter for backoff. */
   readonly random: Random
   /** Alias of `random`. */
   readonly chance: Random
-  /** As they were given; empty for a transport without any. */
+  /** The configured endpoints; empty if the transport has none. */
   readonly endpoints: readonly string[]
   protected readonly tokens: Tokens
   readonly #watches: WatchClient
@@ -91,21 +97,22 @@ export class TransportClient {
     this.#watches = new WatchClient(caller, options.watchBufferBytes)
   }
 
-  /** Watches a key or a range. Does not throw: a failure ends the watcher. */
+  /** Watches a key or range. Never throws: errors are reported by iterating the watcher. */
   watch(request: WatchRequest, options?: WatchOptions): Watcher {
     return this.#watches.watch(request, options)
   }
 
   /**
-   * Asks for progress of all watchers that share streams: those without a stream of their own that were given the
-   * same `options`. A member answers when none of them has changes waiting, else not at all. Before etcd 3.4.25 and
-   * 3.5.8 it answers at once, so that changes up to the revision in the answer may still follow.
+   * Requests a progress notification for all watchers that share a stream and were created with the same `options`.
+   *
+   * A member responds only if none of them has pending events. Before etcd 3.4.25 and 3.5.8 it responds immediately,
+   * so events up to the reported revision may still follow.
    */
   requestProgress(options: Pick<WatchOptions, 'requireLeader' | 'endWithoutLeader'> = {}): void {
     this.#watches.requestProgress(options)
   }
 
-  /** Ends all connections; open calls and watchers fail. */
+  /** Closes all connections. Pending calls and watchers fail. */
   close(): void {
     this.#onClose?.()
   }

@@ -1,7 +1,9 @@
 /**
- * The queue of locks and elections. Mutexes, etcd's own clients and the lock and election services of members all
- * stand in the same one: each contender has one key, NAME/LEASE with the lease in hexadecimal, attached to its lease.
- * The order of the queue is that of the keys' create revisions, and the first in the queue is the owner.
+ * The wait queue behind locks and elections. It is compatible with etcd's Go client and with the Lock and Election
+ * services.
+ *
+ * Each contender owns one key, NAME/LEASE, with the lease ID in hexadecimal, attached to that lease. Keys are ordered
+ * by create revision, and the oldest key is the owner.
  */
 import { ApiError, bytesOf, etcdserverpb, joinBytes, mvccpb } from '@etcd-ts/api'
 import type { ExtraRetries } from '../caller.ts'
@@ -12,12 +14,12 @@ import { CompactedError } from '../watch/watch-types.ts'
 const { CompareResult, CompareTarget, FilterType, SortOrder, SortTarget } = etcdserverpb
 const { EventType } = mvccpb
 
-/** Time for leaving the queue after a failure. */
+/** Timeout for deleting the key after a failure. */
 const LEAVE_TIMEOUT_MS = 5_000
 
-/** A contender's place in the queue. */
+/** A contender's position in the queue. */
 export interface QueuePosition {
-  /** Create revision of its key. Contenders with smaller ones come first. */
+  /** The create revision of its key. Lower revisions are ahead in the queue. */
   readonly createRevision: number
   /** The value of its key. */
   readonly value: Uint8Array
@@ -25,18 +27,18 @@ export interface QueuePosition {
   readonly header: etcdserverpb.ResponseHeader
 }
 
-/** The range of all keys in the queue `name`. */
+/** The key range of the queue `name`. */
 export function queueOf(name: Uint8Array): { readonly key: Uint8Array; readonly rangeEnd: Uint8Array } {
   const key = joinBytes([name, bytesOf('/')])
   return { key, rangeEnd: prefixEnd(key) }
 }
 
-/** The request that finds the owner of the queue `name`. */
+/** The range request that returns the owner of the queue `name`. */
 export function ownerRange(name: Uint8Array): etcdserverpb.RangeRequestInit {
   return { ...queueOf(name), sortTarget: SortTarget.CREATE, sortOrder: SortOrder.ASCEND, limit: 1n }
 }
 
-/** A compare that is true while `key` has this create revision; with 0, while there is no such key. */
+/** A compare that holds while `key` has this create revision. With 0, it holds while the key does not exist. */
 export function isCreatedAt(key: Uint8Array, createRevision: bigint): etcdserverpb.CompareInit {
   return {
     key,
@@ -46,7 +48,10 @@ export function isCreatedAt(key: Uint8Array, createRevision: bigint): etcdserver
   }
 }
 
-/** One contender in the queue `name`, known by its lease. */
+/**
+ * A participant in the wait queue of a lock or election, identified by its lease. `Mutex` and `Election` are built on
+ * it.
+ */
 export class Contender {
   readonly key: Uint8Array
   readonly #client: TransportClient
@@ -60,7 +65,7 @@ export class Contender {
     this.key = joinBytes([queueOf(name).key, bytesOf(leaseId.toString(16))])
   }
 
-  /** Puts the key, unless it is there. */
+  /** Joins the queue by creating the key, unless it already exists. Idempotent. */
   async enter(value: Uint8Array, signal?: AbortSignal, retry?: ExtraRetries): Promise<QueuePosition> {
     const range = (value: etcdserverpb.RangeRequestInit): etcdserverpb.RequestOpInit => {
       return { request: { case: 'requestRange', value } }
@@ -84,11 +89,11 @@ export class Contender {
   }
 
   /**
-   * Waits until nobody is in front of a place, then reads its key once more: the lease may have ended meanwhile.
+   * Waits until no contender is ahead, then rereads the key, because the lease may have expired during the wait.
    *
    * @returns the header of that read
-   * @throws ApiError `sessionExpired` when the key is gone, `contextCanceled` when `signal` aborts; whatever a call
-   * throws
+   * @throws ApiError `sessionExpired` if the key is gone, `contextCanceled` if `signal` aborts, or the error of a
+   *   request
    */
   async waitForTurn(
     { createRevision }: QueuePosition,
@@ -113,19 +118,19 @@ export class Contender {
     return header!
   }
 
-  /** Leaves the queue. */
+  /** Leaves the queue by deleting the key. */
   async leave(options?: { readonly signal?: AbortSignal; readonly timeoutMs?: number }): Promise<void> {
     await this.#client.kv.deleteRange({ key: this.key }, options)
   }
 
-  /** Leaves the queue because of `error`, and throws it. */
+  /** Leaves the queue and rethrows `error`. */
   async giveUp(error: unknown): Promise<never> {
-    // Without an answer the key stays until its lease ends; the error at hand is the one that matters.
+    // Best effort: if the delete fails, the key expires with its lease. The original error is the one to report.
     await this.leave({ timeoutMs: LEAVE_TIMEOUT_MS }).catch(() => undefined)
     throw error
   }
 
-  /** Resolves when `key` has been deleted since `startRevision`, or may have been. */
+  /** Resolves when `key` is deleted at or after `startRevision`, or when a compaction may have hidden its deletion. */
   async #deletion(key: Uint8Array, startRevision: number, signal: AbortSignal): Promise<void> {
     const request = { key, startRevision: BigInt(startRevision), filters: [FilterType.NOPUT] }
     const options = { signal, requireLeader: true, noGap: true }

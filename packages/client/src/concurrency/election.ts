@@ -6,10 +6,14 @@ import type { Session } from './session.ts'
 
 type Options = Pick<CallOptions, 'signal'>
 
-/** The key that a leader holds, with its create revision, `rev`, and its lease. */
+/** Identifies a leader: its key, the key's create revision `rev`, and its lease. */
 export type LeaderKey = Pick<v3electionpb.LeaderKey, 'key' | 'rev' | 'lease'>
 
-/** Replaces a leader's proposal. @throws ApiError `electionNotLeader` when the key is gone; whatever a call throws */
+/**
+ * Replaces the leader's value without a new election.
+ *
+ * @throws ApiError `electionNotLeader` if the key is gone, or the error of the request
+ */
 export async function proclaim(
   client: TransportClient,
   { key, rev, lease }: LeaderKey,
@@ -25,7 +29,7 @@ export async function proclaim(
   return header!
 }
 
-/** Deletes a leader's key, unless it is gone. */
+/** Deletes the leader's key. Does nothing if it is already gone. */
 export async function resign(
   client: TransportClient,
   { key, rev }: Omit<LeaderKey, 'lease'>,
@@ -42,8 +46,8 @@ export async function resign(
 }
 
 /**
- * An election among sessions, which lead one after the other in the order of their candidacies. A leader may be
- * replaced before it knows: see `Mutex` for how to guard whatever two leaders must not do at once.
+ * A leader election among sessions, which are elected in the order in which they campaigned. A leader may be replaced
+ * before it notices; see `Mutex` for fencing.
  */
 export class Election {
   readonly #session: Session
@@ -55,27 +59,26 @@ export class Election {
     this.#contender = new Contender(session.client, name, session.leaseId)
   }
 
-  /** The session's key: NAME/LEASE. */
+  /** The session's key in the election: `NAME/LEASE`. */
   get key(): Uint8Array {
     return this.#contender.key
   }
 
-  /** Create revision of the key, undefined when not elected. It grows from leader to leader. */
+  /** The key's create revision, which increases with each leader; undefined unless elected. */
   get createRevision(): number | undefined {
     return this.#position?.createRevision
   }
 
-  /** The header of the answer to the candidacy. */
+  /** The response header of the request that joined the election; undefined unless elected. */
   get header(): etcdserverpb.ResponseHeader | undefined {
     return this.#position?.header
   }
 
   /**
-   * Becomes a candidate, with `value` as the proposal, and waits until elected. If that fails, the session is no
-   * candidate any more.
+   * Campaigns with `value` and waits until elected. On failure, the session leaves the election.
    *
-   * @throws ApiError `sessionExpired` when the session is lost, `contextCanceled` when `signal` aborts; whatever a
-   * call throws
+   * @throws ApiError `sessionExpired` if the session is lost, `contextCanceled` if `signal` aborts, or the error of a
+   *   request
    */
   async campaign(value: Uint8Array, { signal }: Options = {}): Promise<void> {
     const enqueue = async (signal: AbortSignal): Promise<QueuePosition> => {
@@ -92,9 +95,9 @@ export class Election {
   }
 
   /**
-   * Replaces the leader's proposal.
+   * Replaces the leader's value without a new election.
    *
-   * @throws ApiError `electionNotLeader` when not elected, or not any more
+   * @throws ApiError `electionNotLeader` if this session is not the leader
    */
   async proclaim(value: Uint8Array, options?: Pick<CallOptions, 'signal' | 'timeoutMs'>): Promise<void> {
     if (this.#position === undefined) throw new ApiError('electionNotLeader')
@@ -106,7 +109,7 @@ export class Election {
     }
   }
 
-  /** Gives up the leadership. Does nothing when not elected, or not any more. */
+  /** Gives up leadership. Does nothing if this session is not the leader. */
   async resign(options?: Pick<CallOptions, 'signal' | 'timeoutMs'>): Promise<void> {
     if (this.#position === undefined) return
     await resign(this.#session.client, this.#leaderKey(this.#position), options)

@@ -8,9 +8,9 @@ const { FilterType, RangeResponse } = etcdserverpb
 const { EventType } = mvccpb
 
 /**
- * The leader of the election `name`: its key, and its proposal as the value.
+ * Returns the key and value of the current leader of the election `name`.
  *
- * @throws ApiError `electionNoLeader` when there is none
+ * @throws ApiError `electionNoLeader` if there is none
  */
 export async function leaderOf(
   client: TransportClient,
@@ -23,12 +23,11 @@ export async function leaderOf(
 }
 
 /**
- * Follows the leaders of the election `name` and their proposals. It yields the newest proposal of each leader that
- * it finds, then all later ones in order while that leader stays. Each answer has one pair; `more` and `count` mean
- * nothing.
+ * Observes the election `name`. For each leader that it finds, yields the current value and then every later one, in
+ * order. Each response has one key-value; ignore `more` and `count`.
  *
- * @param options `signal` ends it with `contextCanceled`
- * @throws ApiError or RpcError as a watcher does, but for compacted history, which is skipped
+ * @param options `signal` stops it with `contextCanceled`
+ * @throws ApiError or RpcError as a watcher does, except that compacted history is skipped
  */
 export async function* observeLeaders(
   client: TransportClient,
@@ -42,7 +41,7 @@ export async function* observeLeaders(
     const found = read.kvs.length > 0 ? read : await firstCandidate(client, name, read, options)
     const leader = found?.kvs[0]
     if (found === undefined || leader === undefined) continue
-    // After a compaction the same proposal may be found again.
+    // After a compaction, the read may return a value that was already yielded.
     if (!isSame(leader, shown)) yield RangeResponse.create({ header: found.header, kvs: [leader] })
     shown = leader
     const request = { key: leader.key, startRevision: BigInt(found.header!.revision + 1) }
@@ -50,7 +49,7 @@ export async function* observeLeaders(
       changes: for await (const { header, events } of client.watch(request, watchOptions)) {
         for (const { type, kv } of events) {
           if (type === EventType.DELETE) break changes
-          // With the other fields of the first read, like the answers of etcd's own clients.
+          // Like etcd's Go client, keep the other fields of the first read.
           yield { ...read, header, kvs: [kv!] }
           shown = kv
         }
@@ -65,7 +64,11 @@ function isSame(one: mvccpb.KeyValue, other: mvccpb.KeyValue | undefined): boole
   return one.modRevision === other?.modRevision && compareBytes(one.key, other.key) === 0
 }
 
-/** Waits for the first candidate. @returns undefined when a compaction may have hidden it */
+/**
+ * Waits for the first candidate.
+ *
+ * @returns undefined if a compaction may have hidden it
+ */
 async function firstCandidate(
   client: TransportClient,
   name: Uint8Array,
@@ -80,7 +83,7 @@ async function firstCandidate(
   try {
     for await (const { header, events } of client.watch(request, { ...options, requireLeader: true })) {
       const kv = events[0]?.kv
-      // More candidates may have come in the same response.
+      // The response may contain later candidates too, so report the revision of this event.
       if (kv !== undefined)
         return RangeResponse.create({ header: { ...header, revision: kv.modRevision }, kvs: [kv] })
     }

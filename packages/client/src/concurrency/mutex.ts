@@ -13,13 +13,12 @@ interface Held {
 const NOTHING = new Uint8Array()
 
 /**
- * A lock that one session at a time holds, in the order in which sessions asked for it. Mutexes of one session with
- * the same name are the same lock.
+ * A distributed lock that is granted to sessions in request order. Two mutexes with the same session and name are the
+ * same lock.
  *
- * A session may be lost while its owner still believes that it holds the lock. Guard whatever two holders must not do
- * at once: in etcd, by a transaction with `isOwner()` among its compares; elsewhere, by `createRevision` as a fencing
- * token, which grows from holder to holder. The guarded resource then refuses a token that is smaller than one it has
- * seen.
+ * A session can expire while its owner still believes that it holds the lock, so protected work needs fencing. In
+ * etcd, add `isOwner()` to the compares of a transaction. For other resources, use `createRevision` as a fencing
+ * token: it increases with each holder, and the resource rejects tokens lower than the highest that it has seen.
  */
 export class Mutex {
   readonly #session: Session
@@ -31,25 +30,25 @@ export class Mutex {
     this.#contender = new Contender(session.client, name, session.leaseId)
   }
 
-  /** The session's key: NAME/LEASE. */
+  /** The session's key in the lock's queue: `NAME/LEASE`. */
   get key(): Uint8Array {
     return this.#contender.key
   }
 
-  /** Create revision of the key; undefined while the lock is not held. */
+  /** The key's create revision, usable as a fencing token; undefined unless the lock is held. */
   get createRevision(): number | undefined {
     return this.#held?.createRevision
   }
 
-  /** The header of the answer that gave us the lock. Its revision grows from holder to holder, too. */
+  /** The header of the response that granted the lock. Its revision also increases with each holder. */
   get header(): etcdserverpb.ResponseHeader | undefined {
     return this.#held?.header
   }
 
   /**
-   * A compare for transactions that is true as long as we hold the lock.
+   * Returns a transaction compare that holds while this session owns the lock.
    *
-   * @throws Error when neither `lock` nor `tryLock` has got it
+   * @throws Error if the lock has not been acquired
    */
   isOwner(): etcdserverpb.CompareInit {
     if (this.#held === undefined) throw new Error('the mutex is not locked')
@@ -57,10 +56,10 @@ export class Mutex {
   }
 
   /**
-   * Waits for the lock. If that fails, the session leaves the queue.
+   * Waits for the lock. On failure, the session leaves the queue.
    *
-   * @throws ApiError `sessionExpired` when the session is lost, `contextCanceled` when `signal` aborts; whatever a
-   * call throws
+   * @throws ApiError `sessionExpired` if the session is lost, `contextCanceled` if `signal` aborts, or the error of a
+   *   request
    */
   async lock({ signal }: Options = {}): Promise<void> {
     const wait = async (signal: AbortSignal): Promise<Held> => {
@@ -75,10 +74,10 @@ export class Mutex {
   }
 
   /**
-   * Gets the lock unless another session has it.
+   * Acquires the lock unless another session holds it.
    *
-   * @returns whether it has got it
-   * @throws as `lock` does
+   * @returns whether it was acquired
+   * @throws the same errors as `lock`
    */
   async tryLock({ signal }: Options = {}): Promise<boolean> {
     const enter = (signal: AbortSignal) => this.#contender.enter(NOTHING, signal)

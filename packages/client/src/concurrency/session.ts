@@ -4,21 +4,21 @@ import type { KeptLease } from '../lease/kept-lease.ts'
 import { withAnySignal } from '../async.ts'
 import type { TransportClient } from '../transport-client.ts'
 
-/** The lease of a session. */
+/** The options of `Session.open`. */
 export interface SessionOptions extends Pick<CallOptions, 'signal'> {
-  /** Default: 60. Members may grant more, never less. */
+  /** The lease's TTL in seconds. The cluster may grant more, never less. Default: 60. */
   readonly ttlSeconds?: bigint
-  /** An existing lease, which makes `ttlSeconds` meaningless. Default: a new lease. */
+  /** An existing lease to keep alive; `ttlSeconds` is then ignored. Default: a new lease. */
   readonly leaseId?: bigint
 }
 
 const TTL_SECONDS = 60n
 
 /**
- * A lease that is kept alive as long as its owner lives. The keys of its mutexes and elections end with it.
+ * A lease that is kept alive for mutexes and elections. Their keys are deleted when it expires or is revoked.
  *
- * If the process stalls or is cut off for longer than the lease lives, members give its locks to others. The process
- * may notice that too late: see `Mutex` for how to guard whatever two holders must not do at once.
+ * If the process stalls or is partitioned for longer than the TTL, other sessions acquire its locks, possibly before
+ * it notices. See `Mutex` for fencing.
  */
 export class Session {
   readonly client: TransportClient
@@ -32,9 +32,9 @@ export class Session {
   }
 
   /**
-   * Opens a session, with a lease that it renews from now on.
+   * Opens a session and starts renewing its lease.
    *
-   * @throws ApiError `leaseNotFound` for a lease that does not exist; whatever a call throws
+   * @throws ApiError `leaseNotFound` if `leaseId` does not exist, or the error of a request
    */
   static async open(
     client: TransportClient,
@@ -53,33 +53,31 @@ export class Session {
     return this.#lease.id
   }
 
-  /** True while the lease has certainly not expired. See `KeptLease.live`. */
+  /** True while the lease cannot have expired. See `KeptLease.live`. */
   get live(): boolean {
     return this.#lease.live
   }
 
-  /** Aborts when the session is lost: others may hold its locks now. */
+  /** Aborts when the session is lost. Other sessions may hold its locks from then on. */
   get lost(): AbortSignal {
     return this.#lease.lost
   }
 
-  /**
-   * Resolves when the session has ended: with the reason for its loss, or undefined when it was closed or orphaned.
-   */
+  /** Resolves when the session ends: with the error if it was lost, or with undefined after `close` or `orphan`. */
   get done(): Promise<Error | undefined> {
     return this.#lease.ended
   }
 
-  /** Stops renewing the lease, which then expires by itself. */
+  /** Stops renewing the lease without revoking it. It expires after its TTL. */
   orphan(): void {
     this.#lease.stop()
   }
 
   /**
-   * Ends the session, its lease and all keys of the lease.
+   * Revokes the lease, which deletes its keys.
    *
-   * @param options default of `timeoutMs`: the lease's time to live
-   * @throws whatever a call throws; the lease then expires by itself
+   * @param options `timeoutMs` defaults to the lease's TTL
+   * @throws the error of the request; the lease then expires after its TTL
    */
   async close({
     timeoutMs = Number(this.#ttlSeconds) * 1000,
@@ -94,9 +92,10 @@ export class Session {
   }
 
   /**
-   * Runs `work`, whose signal aborts when `signal` does and when the session is lost.
+   * Runs `work` with a signal that aborts when `signal` does or the session is lost.
    *
-   * @throws ApiError `sessionExpired` when the session is lost before `work` has ended; whatever `work` throws
+   * @throws ApiError `sessionExpired` if the session is lost before `work` has finished; otherwise whatever `work`
+   *   throws
    */
   async run<Result>(
     work: (signal: AbortSignal) => Promise<Result>,

@@ -1,6 +1,6 @@
 /**
- * How locks and elections are won: in the queue that etcd's own clients and `etcdctl lock` and `elect` stand in, too. Everybody in
- * it has a key NAME/LEASE that ends with its lease, and the oldest key wins.
+ * Acquires locks and leaderships in the same queue as etcd's Go client, `etcdctl lock` and `etcdctl elect`. Each
+ * contender has a key NAME/LEASE attached to its lease, and the oldest key wins.
  */
 import { Contender, type QueuePosition } from '../concurrency/contender.ts'
 import { withAnySignal } from '../async.ts'
@@ -9,32 +9,32 @@ import { EtcdError } from './errors.ts'
 import { Lease } from './lease.ts'
 import type { Claim } from './txn-types.ts'
 
-/** Of calls that wait for their turn. */
+/** The options of calls that wait to acquire something: locks, elections and recipes. */
 export interface AcquireOptions extends Limits {
-  /** Seconds until others go on when this process has died. Default: 10. */
+  /** The TTL of the underlying lease in seconds: how long others wait after this process dies. Default: 10. */
   readonly ttl?: number | undefined
   /**
-   * Milliseconds to wait for the turn. Default: as long as it takes, though a member has to be reached within the client's
+   * How long to wait, in milliseconds. Default: indefinitely, although a member must be reachable within the client's
    * `timeoutMs`.
    */
   readonly timeoutMs?: number | undefined
 }
 
-/** A place at the head of the queue, held by a lease of its own. */
+/** The head of the queue, held with a dedicated lease. */
 export interface Acquired extends Claim {
   readonly lease: Lease
 }
 
 const TTL_SECONDS = 10
-/** To leave the queue on the way out of a failure. */
+/** Timeout for revoking the lease after a failure. */
 const LEAVE_TIMEOUT_MS = 5_000
 
 /**
- * Stands in the queue until it is our turn; when the lease is lost meanwhile, once more with another one.
+ * Joins the queue and waits to reach its head. If the lease is lost during the wait, joins again with a new one.
  *
- * @param options default of `timeoutMs`: none
- * @param waits whether to wait for those in front
- * @returns undefined when there is somebody in front, and we do not wait
+ * @param options there is no default timeout
+ * @param waits whether to wait for contenders that are ahead
+ * @returns undefined if another contender is ahead and `waits` is false
  * @throws EtcdError
  */
 export function acquire(
@@ -61,7 +61,7 @@ export function acquire(
       } catch (error) {
         const isKeyGone = error instanceof EtcdError && error.reason === 'sessionExpired'
         const isLost = isKeyGone || lease.signal.aborted
-        // Where this fails the place in the queue ends with the lease.
+        // Best effort: if this fails, the key is deleted when the lease expires.
         lease.revoke({ timeoutMs: LEAVE_TIMEOUT_MS }).catch(() => undefined)
         if (signal.aborted || !isLost) throw error
       }

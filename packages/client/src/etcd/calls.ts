@@ -6,38 +6,43 @@ import { withAnySignal } from '../async.ts'
 import type { TransportClient } from '../transport-client.ts'
 import { errorOf, EtcdError, withUnknownOutcome, type Reason } from './errors.ts'
 
-/** What every call takes. */
+/** The cancellation and timeout options that every call of `Etcd` accepts. */
 export interface Limits {
-  /** Ends the call, whatever it is doing. */
+  /** Cancels the call, which then rejects with `contextCanceled`. */
   readonly signal?: AbortSignal | undefined
-  /** Milliseconds for the whole call, with every attempt. Default: the client's `timeoutMs`. */
+  /** Timeout for the whole call in milliseconds, including retries. Default: the client's `timeoutMs`. */
   readonly timeoutMs?: number | undefined
 }
 
-/** Of a call. */
 interface RequestTerms extends Limits {
-  /** A member without a leader may answer, too; others refuse at once then, and another one is asked. Default: false. */
+  /**
+   * Lets a member without a leader serve the request. Otherwise it rejects immediately and the client fails over.
+   * Default: false.
+   */
   readonly serializable?: boolean | undefined
 }
 
-/** An attempt of a call, made through the core. */
+/** Sends the request through the low-level client. It must pass `options` on, because they carry the retry policy. */
 type Attempt<Response> = (options: CallOptions) => Promise<Response>
 
 /**
- * How often a call may be made while nobody knows what became of an attempt: any number of times, or once, or until the
- * function says from the answer that it was not made because of its own condition.
+ * Whether a request may be retried after an unknown outcome: always (`repeatable`), never (`once`), or because it is
+ * conditional, in which case the function tells from the response whether the condition held.
  */
 type Effect<Response> = 'repeatable' | 'once' | ((response: Response) => boolean)
 
-/** Limit for calls of a client that names none. */
+/** The default of `EtcdOptions.timeoutMs`. */
 export const TIMEOUT_MS = 10_000
 const PAUSE_FIRST_MS = 25
 const PAUSE_MAX_MS = 500
 
-/** Refusals that pass, beside those that say that a member is unavailable. */
+/** Errors that are worth retrying although their status is not Unavailable. */
 const TRANSIENT: ReadonlySet<Reason> = new Set(['proposalDropped', 'tooManyRequests'])
 
-/** Makes the calls of the public client through the core: within their limits, and again where that does no harm. */
+/**
+ * Runs the requests of `Etcd` on the low-level client (`core`), adding default timeouts, a retry policy and
+ * EtcdErrors.
+ */
 export class Calls {
   readonly core: TransportClient
   readonly clock: Clock
@@ -56,9 +61,9 @@ export class Calls {
     return this.#isClosed
   }
 
-  /** Gives back what is held, and ends all that waits, then the connections. */
+  /** Releases held resources and cancels all waits, then closes the connections. */
   async close(): Promise<void> {
-    // First, so that nobody whose lease ends now gets another one.
+    // Set first, so that a recipe whose lease is revoked below cannot grant another.
     this.#isClosed = true
     const returned = Array.from(this.#held, (release) => release())
     for (const abort of this.#waiting) abort.abort()
@@ -67,10 +72,10 @@ export class Calls {
   }
 
   /**
-   * Has something given back when the client is closed.
+   * Registers a resource to release when the client is closed.
    *
-   * @param giveBack uses the core: the calls here are over then
-   * @returns a function that forgets it
+   * @param release must use `core` directly, because this object rejects calls by then
+   * @returns a function that unregisters it
    */
   hold(release: () => Promise<void>): () => void {
     this.#held.add(release)
@@ -78,10 +83,10 @@ export class Calls {
   }
 
   /**
-   * Runs what may wait for long: with a signal that aborts when one of `limits` says so, or the client is closed.
+   * Runs a long wait with a signal that aborts on cancellation, on timeout, or when the client is closed. There is no
+   * default timeout.
    *
-   * @param limits default of `timeoutMs`: none
-   * @throws EtcdError when it takes too long, else what `work` throws
+   * @throws EtcdError on timeout; otherwise whatever `work` throws
    */
   async waiting<Result>(
     { signal, timeoutMs = Infinity }: Limits,
@@ -100,38 +105,42 @@ export class Calls {
       return await withAnySignal([signal, abort.signal], work)
     } catch (error) {
       if (!isLate) throw error
-      throw new EtcdError('contextDeadlineExceeded', 'not in time', { code: Code.DeadlineExceeded })
+      throw new EtcdError('contextDeadlineExceeded', 'deadline exceeded', { code: Code.DeadlineExceeded })
     } finally {
       timer?.cancel()
       this.#waiting.delete(abort)
     }
   }
 
-  /** The limits of a call that is made of several: each time with what is left of its time. */
+  /** Shares one deadline among several requests. The returned function yields the time that remains. */
   sharedLimits({ signal, timeoutMs = this.#timeoutMs }: Limits = {}): () => Limits {
     const endMs = this.clock.monotonicMs() + timeoutMs
     return () => ({ signal, timeoutMs: endMs - this.clock.monotonicMs() })
   }
 
-  /** Makes a call that does no harm when it is made twice. @throws EtcdError */
+  /**
+   * Sends an idempotent request.
+   *
+   * @throws EtcdError
+   */
   repeatable<Response>(terms: RequestTerms | undefined, attempt: Attempt<Response>): Promise<Response> {
     return this.#make(terms, attempt, 'repeatable')
   }
 
   /**
-   * Makes a change, and does not make it again when an attempt has ended without an answer.
+   * Sends a write. It is never retried after an attempt with an unknown outcome.
    *
-   * @throws EtcdError whose `outcome` says whether the change may have been made
+   * @throws EtcdError whose `outcome` says whether the write may have been applied
    */
   once<Response>(terms: RequestTerms | undefined, attempt: Attempt<Response>): Promise<Response> {
     return this.#make(terms, attempt, 'once')
   }
 
   /**
-   * Makes a change that ends the condition that it carries, so that it cannot be made twice: it is sent again when an attempt
-   * has ended without an answer. If the condition does not hold then, nobody can tell whether that is our own doing.
+   * Sends a write that invalidates its own condition and so cannot be applied twice. It is retried even after an
+   * attempt with an unknown outcome. If the condition then fails, the outcome remains unknown.
    *
-   * @param isMade tells from the answer whether the condition held
+   * @param succeeded whether the condition held, according to the response
    * @throws EtcdError as `once` does
    */
   conditional<Response>(
@@ -167,10 +176,10 @@ export class Calls {
   }
 
   /**
-   * Why a call or a stream has failed.
+   * Converts the failure of a call or stream to an EtcdError.
    *
-   * @param signal its own
-   * @param changes whether it was to change something
+   * @param signal the call's signal
+   * @param changes whether the call was a write
    */
   errorOf(cause: unknown, signal: AbortSignal | undefined, changes = false): EtcdError {
     if (cause instanceof EtcdError) return cause

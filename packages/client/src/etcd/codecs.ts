@@ -1,34 +1,33 @@
-/** How values are written as bytes and read again: as text, as bytes, as JSON, or by a codec of one's own. */
 import { bytesOf, textOf } from '@etcd-ts/api'
 
 /**
- * Turns the values of a store into bytes and back. Whatever `decode` or `encode` throws ends the call with an EtcdError
- * whose `reason` is `invalidValue`.
- *
- * `Written` is what `put` takes, `Read` what `get` gives.
+ * Converts a store's values to bytes and back. `Written` is the type that `put` takes and `Read` the type that `get`
+ * returns. If `encode` or `decode` throws, the call rejects with the reason `invalidValue`.
  */
 export interface Codec<Read, Written = Read> {
-  /** What is stored. */
+  /** Returns the bytes to store. */
   encode(value: Written): Uint8Array
-  /** What is read. The bytes are lent: what is kept of them has to be copied. */
+  /** Decodes stored bytes. `bytes` is a view into a shared buffer: copy whatever the result keeps. */
   decode(bytes: Uint8Array): Read
 }
 
-/** UTF-8. Bytes that are none are kept as lone surrogates, so that a value that is written back is the same. */
+/**
+ * UTF-8 text, the default codec. Invalid bytes are decoded as lone surrogates, so every value survives a round trip.
+ */
 export const text: Codec<string, string | Uint8Array> = {
   encode: bytesOfValue,
   decode: textOf,
 }
 
-/** The bytes as they are. */
+/** Raw bytes. */
 export const bytes: Codec<Uint8Array, string | Uint8Array> = {
   encode: bytesOfValue,
-  // Also so that `value.buffer` holds the value and nothing else.
+  // A copy, which also ensures that `value.buffer` contains nothing else.
   decode: (value) => Uint8Array.prototype.slice.call(value),
 }
 
 /**
- * JSON, of a type that is only claimed: nothing checks what is read.
+ * JSON without validation: `Value` is only asserted.
  *
  * ```ts
  * const ports = etcd.at('/ports/', json<number>())
@@ -36,14 +35,14 @@ export const bytes: Codec<Uint8Array, string | Uint8Array> = {
  */
 export function json<Value>(): Codec<Value>
 /**
- * JSON, checked by a schema of any validator that follows Standard Schema (Zod, Valibot, ArkType, ...): a value that does not fit
- * is refused, both when it is written and when it is read.
+ * JSON, validated on every write and read by a Standard Schema (Zod, Valibot, ArkType and others). Asynchronous
+ * schemas are not supported.
  *
  * ```ts
  * const users = etcd.at('/users/', json(z.object({ name: z.string(), born: z.coerce.date() })))
  * ```
  *
- * What is stored is the schema's input; its defaults and transformations are applied on reading.
+ * The schema's input is stored. Defaults and transformations are applied when it is read.
  */
 export function json<Read, Written>(schema: StandardSchema<Written, Read>): Codec<Read, Written>
 export function json(schema?: StandardSchema<unknown, unknown>): Codec<unknown> {
@@ -52,14 +51,14 @@ export function json(schema?: StandardSchema<unknown, unknown>): Codec<unknown> 
     encode(value) {
       check(value)
       const written = JSON.stringify(value) as string | undefined
-      if (written === undefined) throw new TypeError(`JSON has no form for ${typeof value}`)
+      if (written === undefined) throw new TypeError(`cannot serialize a value of type ${typeof value} as JSON`)
       return bytesOf(written)
     },
     decode: (value) => check(JSON.parse(textOf(value))),
   }
 }
 
-/** What `json` needs of a validator: version 1 of Standard Schema (https://standardschema.dev). */
+/** The part of Standard Schema version 1 (https://standardschema.dev) that `json` uses. */
 export interface StandardSchema<Input, Output> {
   readonly '~standard': {
     readonly version: 1
@@ -79,7 +78,7 @@ export interface SchemaIssue {
 
 function checked(schema: StandardSchema<unknown, unknown>, value: unknown): unknown {
   const result = schema['~standard'].validate(value)
-  if (result instanceof Promise) throw new TypeError('a schema with asynchronous checks cannot be used here')
+  if (result instanceof Promise) throw new TypeError('asynchronous schemas are not supported')
   if (result.issues === undefined) return result.value
   throw new TypeError(result.issues.map(issueText).join('; '), { cause: result.issues })
 }
@@ -93,6 +92,6 @@ function bytesOfValue(value: string | Uint8Array): Uint8Array {
   if (typeof value === 'string') return bytesOf(value)
   if (value instanceof Uint8Array) return value
   throw new TypeError(
-    `a value is a string or a Uint8Array, not ${typeof value}; etcd.at(.., json()) takes others`,
+    `value must be a string or a Uint8Array, not ${typeof value}; use etcd.at(prefix, json()) for other types`,
   )
 }

@@ -12,20 +12,23 @@ import { txn } from './txn.ts'
 import type { Claim } from './txn-types.ts'
 
 /**
- * The leadership in an election, until we give it up or lose it. As with a lock, what must never be done by two leaders has to be
- * guarded: by `holding`, or by `revision`.
+ * Leadership in an election, held until it is resigned or lost. Like a lock, it needs fencing: pass it as `holding`,
+ * or use `revision` as a fencing token.
  */
 export class Leadership<Written = string | Uint8Array> implements Claim, AsyncDisposable {
-  /** Greater than that of every leader before. */
+  /** A fencing token: greater than that of every earlier leader. */
   readonly revision: number
-  /** Aborts when we no longer lead: before another can, because the lease could not be renewed in time, and also after `resign`. */
+  /**
+   * Aborts after `resign`, or when the lease could not be renewed in time. In that case it aborts before another
+   * candidate can be elected.
+   */
   readonly signal: AbortSignal
-  /** For `holding`. */
+  /** The key and create revision that `holding` checks. */
   readonly claim: Claim['claim']
   readonly #scope: Scope<unknown, Written>
   readonly #acquired: Acquired
 
-  /** @internal Programs get theirs from `Store.campaign`. */
+  /** @internal Use `Store.campaign`. */
   constructor(scope: Scope<unknown, Written>, acquired: Acquired) {
     this.claim = acquired.claim
     this.revision = acquired.claim.created
@@ -34,7 +37,11 @@ export class Leadership<Written = string | Uint8Array> implements Claim, AsyncDi
     this.#acquired = acquired
   }
 
-  /** Tells those who follow the election another value. @throws EtcdError `lost` when we do not lead any more */
+  /**
+   * Publishes a new value to observers without a new election.
+   *
+   * @throws EtcdError `lost` if this is no longer the leader
+   */
   async proclaim(value: Written, limits?: Limits): Promise<void> {
     const key = this.#scope.space.nameOf(this.claim.key)
     const { lease } = this.#acquired
@@ -43,15 +50,15 @@ export class Leadership<Written = string | Uint8Array> implements Claim, AsyncDi
       { if: [{ holding: this }], do: [{ put: key, value, lease }] },
       limits,
     )
-    if (!succeeded) throw new EtcdError('lost', 'the leadership is lost')
+    if (!succeeded) throw new EtcdError('lost', 'leadership was lost')
   }
 
-  /** Lets the next candidate lead. Where no member can be reached, that takes the `ttl` of the leadership. */
+  /** Gives up leadership. If no member is reachable, resolves after the lease's TTL. */
   resign(limits?: Limits): Promise<void> {
     return this.#acquired.lease.revoke(limits)
   }
 
-  /** As `resign`, for `await using`. */
+  /** Calls `resign`, for `await using`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.resign()
   }
@@ -65,11 +72,10 @@ export async function campaign<Read, Written>(
 ): Promise<Leadership<Written>> {
   const { calls, space } = scope
   const acquired = await acquire(calls, space.keyOf(name), space.encode(name, value), options, true)
-  // It is undefined only where nobody waits.
+  // `acquire` returns undefined only if it does not wait.
   return new Leadership(scope, acquired!)
 }
 
-/** The leader's entry: its value is what it proclaims. */
 export async function leader<Read, Written>(
   { calls, space }: Scope<Read, Written>,
   name: Key,
@@ -82,7 +88,6 @@ export async function leader<Read, Written>(
     : space.entryOf(kvs[0])
 }
 
-/** The entries of the leaders as they come, and of the values that they proclaim. */
 export async function* leaders<Read, Written>(
   { calls, space }: Scope<Read, Written>,
   name: Key,

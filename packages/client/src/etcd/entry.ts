@@ -1,25 +1,25 @@
-/** A key that is there. */
+/** A key with its value and metadata. */
 export interface Entry<Value = string> {
-  /** As the store names it: below a prefix without the prefix. */
+  /** The key, relative to the store's prefix. */
   readonly key: string
-  /** As the store's codec reads it; text by default. */
+  /** The value, decoded by the store's codec. */
   readonly value: Value
-  /** Of the newest change; to be handed to `ifRevision`. */
+  /** The mod revision: the revision of the key's last change. Pass it to `ifRevision`. */
   readonly revision: number
-  /** Revision at which the key was created; deleting ends it. */
+  /** The create revision. A key that is deleted and put again gets a new one. */
   readonly created: number
-  /** How many times it has been put since it was created: 1 for a new key. */
+  /** The number of puts since the key was created, starting at 1. */
   readonly version: number
-  /** The lease that it ends with; 0n: none. */
+  /** The ID of the attached lease, or `0n`. */
   readonly lease: bigint
 }
 
 /**
- * A key that is not there. It is an object like an entry, and so counts as true: ask for `value === undefined`, or use
- * `exists()`. Its revision 0 says "must not exist" to `ifRevision`.
+ * The result of reading a key that does not exist. It is an object and therefore truthy: test `value === undefined`,
+ * or use `exists`. Passing its `revision` of 0 to `ifRevision` requires that the key still does not exist.
  */
 export interface Missing {
-  /** As the store names it. */
+  /** The key, relative to the store's prefix. */
   readonly key: string
   readonly value: undefined
   readonly revision: 0

@@ -4,38 +4,42 @@ import { RpcError } from '../errors.ts'
 import type { Entry, Missing } from './entry.ts'
 
 /**
- * Why a call failed: the name of the error in etcd's own table (`compacted`, `permissionDenied`, `noSpace`, ...); of the
- * gRPC status where etcd has no error (`unavailable`, `unimplemented`, ...); or what this client found out itself:
- * `conflict` (a key had changed), `lost` (a lease, lock or leadership is not ours any more), `invalidValue` (a codec refused a value),
- * `closed` (the client was closed).
+ * The cause of an `EtcdError`. It is one of:
+ *
+ * - the name of an etcd error, such as `compacted`, `permissionDenied` or `noSpace`;
+ * - the name of the gRPC status, such as `unavailable`, if etcd has no specific error;
+ * - `conflict`: the key did not have the revision in `ifRevision`;
+ * - `lost`: a lease, lock or leadership is no longer held;
+ * - `invalidValue`: a codec rejected a value;
+ * - `closed`: the client was closed.
  */
 export type Reason =
   ErrorReason | Uncapitalize<keyof typeof Code> | 'conflict' | 'lost' | 'invalidValue' | 'closed'
 
-/** `failed`: nothing was changed. `unknown`: the change may have been made, or may still be. */
+/** `failed`: the request had no effect. `unknown`: the write may have been applied, or may still be. */
 export type Outcome = 'failed' | 'unknown'
 
-/** What an error says beside its text. */
+/** The optional fields of a new `EtcdError`. */
 export interface EtcdErrorOptions {
   /** Default: FailedPrecondition. */
   readonly code?: number
   readonly endpoint?: string | undefined
   /** Default: `failed`. */
   readonly outcome?: Outcome
-  /** What lies behind it: a signal's reason, what a codec has thrown. */
+  /** The underlying cause, such as an abort reason or a codec's error. */
   readonly cause?: unknown
 }
 
-/** Any failure of a call. Tell them apart by `reason`; the text may change. */
+/** The error of every failed call of `Etcd`. Match on `reason`; the message may change. */
 export class EtcdError extends Error {
   override readonly name: string = 'EtcdError'
-  /** The name of the error: `permissionDenied`, `compacted`, `unavailable`, `conflict`, ... */
+  /** The cause, such as `permissionDenied`, `compacted`, `unavailable` or `conflict`. */
   readonly reason: Reason
-  /** gRPC status code. */
+  /** The gRPC status code. */
   readonly code: number
-  /** Host and port of the member that the call went to, where it got to one. */
+  /** The `host:port` of the member that received the request; undefined if it reached none. */
   readonly endpoint: string | undefined
-  /** What became of the change that was asked for; a call that only reads has always `failed`. */
+  /** Whether the write may have been applied. Always `failed` for reads. */
   readonly outcome: Outcome
 
   /** Also matches errors from a second installed copy of the client, such as `@etcd-ts/client` next to `etcd-ts/testing`. */
@@ -57,20 +61,20 @@ export class EtcdError extends Error {
 }
 
 /**
- * The same failure, after an attempt of which nobody knows what became. It is no method, because a bundler renames a class that names
- * itself, and people would read `_EtcdError` above their stack traces.
+ * Copies an error with the outcome `unknown`. Not a method: esbuild renames a class that refers to itself, and stack
+ * traces would show `_EtcdError`.
  */
 export function withUnknownOutcome({ reason, message, code, endpoint, cause }: EtcdError): EtcdError {
   return new EtcdError(reason, message, { code, endpoint, outcome: 'unknown', cause })
 }
 
-/** The key has changed since the revision that `ifRevision` names, or was there and should not be. Nothing was changed. */
+/** Thrown when `ifRevision` does not match the key's revision. Nothing was written. */
 export class ConflictError extends EtcdError {
   override readonly name = 'ConflictError'
-  /** What is there instead: with a `revision` that another attempt can name. */
+  /** The key's current state. Its `revision` can be passed to the next attempt. */
   readonly current: Entry<unknown> | Missing
 
-  /** Errors of another copy of this module count, too. */
+  /** Also matches errors from a second installed copy of the client. */
   static override [Symbol.hasInstance](error: unknown): error is ConflictError {
     return isNamed(error, 'ConflictError')
   }
@@ -86,12 +90,12 @@ function isNamed(error: unknown, name: string): boolean {
   return error instanceof Error && error.name === name && 'outcome' in error
 }
 
-/** The name of a status that is none of etcd's own errors. */
+/** Reasons for the gRPC statuses that are not etcd errors. */
 const statusReasons: ReadonlyMap<number, Reason> = new Map(
   Object.entries(Code).map(([name, code]) => [code, (name[0]!.toLowerCase() + name.slice(1)) as Reason]),
 )
 
-/** Statuses with which a member refuses a change before it has made any of it. */
+/** Status codes that a member returns only before it has applied any part of a write. */
 const REJECTION_CODES: ReadonlySet<number> = new Set([
   Code.InvalidArgument,
   Code.NotFound,
@@ -105,7 +109,7 @@ const REJECTION_CODES: ReadonlySet<number> = new Set([
   Code.Unauthenticated,
 ])
 
-/** The same for errors whose status says less. */
+/** Errors with the same guarantee, but a less specific status code. */
 const REJECTION_REASONS: ReadonlySet<Reason> = new Set([
   'noLeader',
   'notCapable',
@@ -117,10 +121,9 @@ const REJECTION_REASONS: ReadonlySet<Reason> = new Set([
 ])
 
 /**
- * Why a call of the core has failed.
+ * Converts an error of the low-level client and determines its outcome.
  *
- * @param changes whether the call was to change something
- * @param signal of the call
+ * @param changes whether the call was a write
  */
 export function errorOf(error: unknown, changes: boolean, signal: AbortSignal | undefined): EtcdError {
   if (!(error instanceof ApiError || error instanceof RpcError)) {
@@ -131,16 +134,16 @@ export function errorOf(error: unknown, changes: boolean, signal: AbortSignal | 
   const { code } = error
   const reason = error instanceof ApiError ? error.reason : (statusReasons.get(code) ?? 'unknown')
   const outcome = changes && !isRejection(error, reason) ? 'unknown' : 'failed'
-  // The core's error says nothing that is not said here.
+  // The low-level error adds no information, so it is not kept as the cause.
   const cause: unknown = reason === 'contextCanceled' ? signal?.reason : undefined
   const endpoint = error.cause instanceof GrpcError ? error.cause.authority : undefined
   return new EtcdError(reason, textOf(error), { code, endpoint, outcome, cause })
 }
 
 function isRejection({ code, cause }: ApiError | RpcError, reason: Reason): boolean {
-  // Given up before anything was sent, or while waiting to send it again after a refusal.
+  // Without a status from a member, the call ended before it was sent or while backing off after a rejection.
   if (!(cause instanceof GrpcError) || cause.unprocessed) return true
-  // A member that runs out of space may say so after it has made the change.
+  // A member may report NOSPACE after it has applied the write.
   return (REJECTION_CODES.has(code) && reason !== 'noSpace') || REJECTION_REASONS.has(reason)
 }
 
@@ -151,9 +154,9 @@ function textOf(error: ApiError | RpcError): string {
     case 'contextCanceled':
       return 'the call was aborted'
     case 'contextDeadlineExceeded': {
-      // The core's words, which are those of etcd's own clients.
+      // The balancer's message has the format of etcd's Go client.
       const [, reason] = /last connection error: (.+)$/s.exec(detail) ?? []
-      return reason === undefined ? 'no answer in time' : `no member could be reached in time: ${reason}`
+      return reason === undefined ? 'timed out waiting for a response' : `timed out connecting to the cluster: ${reason}`
     }
     default:
       return error.message

@@ -9,25 +9,25 @@ import { rootKeyspace } from './keyspace.ts'
 import { Store } from './store.ts'
 import { Users } from './users.ts'
 
-/** What a member knows of a lease. */
+/** The state of a lease. */
 export interface TimeToLive {
-  /** Seconds until it ends, if nobody renews it. */
+  /** The remaining TTL in seconds. */
   readonly left: number
-  /** Seconds that each renewal gives it. */
+  /** The granted TTL in seconds, which each renewal restores. */
   readonly granted: number
-  /** Whole names of the keys that end with it. */
+  /** The full names of the keys attached to the lease. */
   readonly keys: readonly string[]
 }
 
-/** A client of an etcd cluster, however it reaches the members. */
+/** The part of `Etcd` that is the same in Node and in browsers. */
 export class EtcdBase extends Store {
-  /** Adds, removes and lists members. */
+  /** Cluster membership. */
   readonly members: Members
-  /** Status, alarms, backups and what else looks after members. */
+  /** Status, alarms, defragmentation and snapshots. */
   readonly maintenance: Maintenance
   /** Users and their passwords. */
   readonly users: Users
-  /** Roles, which say who may read and write what. */
+  /** Roles and their permissions. */
   readonly roles: Roles
   readonly #calls: Calls
 
@@ -41,7 +41,7 @@ export class EtcdBase extends Store {
     this.roles = new Roles(calls)
   }
 
-  /** What a member knows of a lease, ours or not; undefined when there is none. */
+  /** Returns the state of any lease, or undefined if it does not exist. */
   async timeToLive(
     lease: { readonly id: bigint } | bigint,
     limits?: Limits,
@@ -59,12 +59,12 @@ export class EtcdBase extends Store {
     }
   }
 
-  /** Ends a lease, ours or not, and deletes its keys. */
+  /** Revokes any lease and deletes its keys. Succeeds if the lease does not exist. */
   revoke(lease: { readonly id: bigint } | bigint, limits?: Limits): Promise<void> {
     return revoke(this.#calls, typeof lease === 'bigint' ? lease : lease.id, limits)
   }
 
-  /** Turns authentication on or off. Before, the user `root` has to exist and have the role `root`. */
+  /** Enables or disables authentication. Enabling requires a user `root` with the role `root`. */
   async setAuthentication(on: boolean, limits?: Limits): Promise<void> {
     const { auth } = this.#calls.core
     await this.#calls.once<unknown>(limits, (options) =>
@@ -73,10 +73,10 @@ export class EtcdBase extends Store {
   }
 
   /**
-   * Forgets all history before a revision; what the keys are then stays. Reads and watches of what is forgotten fail with
-   * `compacted`.
+   * Compacts the history before `revision`. Current values are unaffected. Reads and watches of earlier revisions
+   * then fail with `compacted`.
    *
-   * @param options `physical`: the call ends when the space is free, too. Default: false
+   * @param options `physical`: also wait until the old revisions are removed from the database. Default: false
    */
   async compact(revision: number, options: Limits & { readonly physical?: boolean } = {}): Promise<void> {
     const request = { revision: BigInt(revision), physical: options.physical }
@@ -84,14 +84,14 @@ export class EtcdBase extends Store {
   }
 
   /**
-   * Gives back leases, locks and leaderships, for two seconds at most, and ends everything else: calls fail, loops over changes
-   * end. Nothing keeps the process alive afterwards.
+   * Revokes the client's leases, which releases its locks and leaderships, waiting at most two seconds. Pending calls
+   * then fail and watch loops finish. Afterwards the client does not keep the process alive.
    */
   close(): Promise<void> {
     return this.#calls.close()
   }
 
-  /** As `close`, for `await using`. */
+  /** Calls `close`, for `await using`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close()
   }

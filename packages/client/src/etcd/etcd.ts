@@ -5,24 +5,24 @@ import { TransportClient } from '../transport-client.ts'
 import { EtcdBase } from './etcd-base.ts'
 import { Calls, TIMEOUT_MS } from './calls.ts'
 
-/** Where the members are, and how to reach them. `new Etcd('localhost:2379')` needs none of it. */
+/** The options of `Etcd`. */
 export interface EtcdOptions extends Partial<Omit<ClientOptions, 'endpoints'>> {
   /**
-   * Members: `host`, `host:port`, `https://host:port`, `unix://path`, in an array or separated by commas. Default: `localhost`;
-   * default port: 2379.
+   * The members' client addresses, as an array or a comma-separated string: `host`, `host:port`, `https://host:port`
+   * or `unix://path`. The default port is 2379. Default: `localhost`.
    */
   readonly endpoints?: string | readonly string[] | undefined
-  /** Milliseconds for every call that has no limit of its own; Infinity: none. Default: 10,000. */
+  /** The default timeout of a call in milliseconds, or `Infinity` for none. Default: 10,000. */
   readonly timeoutMs?: number | undefined
 }
 
 const PORT = 2379
 const PORT_MAX = 65_535
-/** A connection that is gone without a word is noticed after so long, and watches go on elsewhere. */
+/** Detects a silently dropped connection, so that watches fail over. */
 const KEEPALIVE = { intervalMs: 10_000, timeoutMs: 5_000 }
 
 /**
- * A client of an etcd cluster, and the store of all its keys.
+ * A client for an etcd cluster. It is also the `Store` of all keys.
  *
  * ```ts
  * const etcd = new Etcd('localhost:2379')
@@ -31,12 +31,12 @@ const KEEPALIVE = { intervalMs: 10_000, timeoutMs: 5_000 }
  * await etcd.close()
  * ```
  *
- * It connects when that is first needed, and again whenever a connection is lost. One client is enough for a program.
+ * It connects on first use and reconnects automatically. One instance per application is enough.
  */
 export class Etcd extends EtcdBase {
   /**
-   * @param target endpoints or options; or a client of the lower layer, which then ends with this one
-   * @throws TypeError for what is no endpoint, and for misspelt options
+   * @param target endpoints, options, or a low-level client, which `close` then closes too
+   * @throws TypeError for an invalid endpoint or a misspelt option
    */
   constructor(target: string | readonly string[] | EtcdOptions | TransportClient = {}) {
     super(callsTo(target))
@@ -53,7 +53,7 @@ function callsTo(target: string | readonly string[] | EtcdOptions | TransportCli
   return new Calls(Client.create({ ...rest, keepalive, endpoints: list.map(withDefaultPort) }), timeoutMs)
 }
 
-/** An endpoint with its port. @throws TypeError */
+/** @throws TypeError if the endpoint is invalid */
 function withDefaultPort(text: string): string {
   const endpoint = text.trim()
   const given = parseEndpoint(endpoint)
@@ -62,6 +62,6 @@ function withDefaultPort(text: string): string {
   const { host, port } = parseEndpoint(whole)
   if (host !== '' && port > 0 && port <= PORT_MAX) return whole
   throw new TypeError(
-    `${JSON.stringify(text)} is no endpoint; these are: localhost, 10.0.0.1:2379, [::1]:2379, https://example.com:2379`,
+    `${JSON.stringify(text)} is not a valid endpoint; examples: localhost, 10.0.0.1:2379, [::1]:2379, https://example.com:2379`,
   )
 }

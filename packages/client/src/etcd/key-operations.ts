@@ -1,4 +1,4 @@
-/** Calls about one key. */
+/** The reads and writes of `Store` on a single key or a range. */
 import type { Limits } from './calls.ts'
 import type { Entry } from './entry.ts'
 import { ConflictError, EtcdError } from './errors.ts'
@@ -21,24 +21,27 @@ import type { Scope } from './keyspace.ts'
 import type { Claim, Condition, ResultsOf, Step } from './txn-types.ts'
 import { txn } from './txn.ts'
 
-/** Of `get` and `exists`. */
+/** The options of `get` and `exists`. */
 export interface GetOptions extends ReadOptions, Limits {}
 
-/** Of `put`. */
+/** The options of `put`. */
 export interface PutOptions extends WriteOptions, Guards, Limits {
-  /** Seconds until the key is deleted, unless it is put again before: it gets a lease of its own. */
+  /**
+   * Deletes the key after this many seconds unless it is put again. Grants a dedicated lease, so it cannot be
+   * combined with `lease`.
+   */
   readonly ttl?: number | undefined
 }
 
-/** Of `delete`. */
+/** The options of `delete`. */
 export interface DeleteOptions extends Guards, Limits {
-  /** The result holds what was there before. Default: false. */
+  /** Includes the previous state in the result. Default: false. */
   readonly previous?: boolean | undefined
 }
 
-/** Of `update`. */
+/** The options of `update`. */
 export interface UpdateOptions extends Pick<Guards, 'holding'>, Limits {
-  /** The lease that the key ends with. Default: the one that it has. */
+  /** The lease to attach. Default: the key keeps its current lease. */
   readonly lease?: WriteOptions['lease']
 }
 
@@ -80,13 +83,13 @@ async function putWithTtl<Read, Written>(
   ttl: number,
 ): Promise<PutResult & { readonly previous?: Found<Read> }> {
   const { calls } = scope
-  if (options.lease !== undefined) throw new TypeError('a key with a ttl gets a lease of its own')
+  if (options.lease !== undefined) throw new TypeError('ttl and lease cannot be used together')
   const limits = calls.sharedLimits(options)
   const { id } = await grant(calls, ttl, limits())
   try {
     return await putKey(scope, key, value, { ...options, ...limits(), lease: id })
   } catch (error) {
-    // Where this fails, too, the lease ends by itself.
+    // Best effort: if this fails too, the unused lease expires.
     if (error instanceof EtcdError && error.outcome === 'failed') revoke(calls, id).catch(() => undefined)
     throw error
   }
@@ -125,7 +128,7 @@ export async function remove<Read, Written>(
   return deleteResult(response.header!.revision, response, gone)
 }
 
-/** What `update` makes of a value: undefined leaves the key as it is. */
+/** Computes the new value for `update`. Returning undefined leaves the key unchanged. */
 export type Updater<Read, Written> = (
   value: Read | undefined,
   entry: Found<Read>,
@@ -160,7 +163,6 @@ export async function update<Read, Written>(
   }
 }
 
-/** Calls about many keys at once. */
 
 export async function count<Read, Written>(
   { calls, space }: Scope<Read, Written>,
@@ -172,7 +174,7 @@ export async function count<Read, Written>(
   return count
 }
 
-/** Of `deleteAll`. */
+/** The options of `deleteAll`. */
 export interface DeleteAllOptions extends Limits {
   /** The result holds what was there before. Default: false. */
   readonly previous?: boolean | undefined
@@ -189,14 +191,14 @@ export async function deleteAll<Read, Written>(
   return deleteResult(response.header!.revision, response, gone)
 }
 
-/** What must be true for a change to be made. Otherwise the call throws, and nothing was changed. */
+/** Preconditions of a write. If one fails, nothing is written and the call rejects. */
 export interface Guards {
   /**
-   * The key was last changed at that revision, which is what `get` and `put` give; 0: it does not exist. Otherwise the call
-   * throws a ConflictError.
+   * Compare-and-swap: the key's `revision` must equal this, where 0 means that the key must not exist. Otherwise the
+   * call rejects with a `ConflictError`.
    */
   readonly ifRevision?: number
-  /** This lock or leadership is still ours. Otherwise the call throws an EtcdError `lost`. */
+  /** Fencing: this lock or leadership must still be held. Otherwise the call rejects with the reason `lost`. */
   readonly holding?: Claim | undefined
 }
 
@@ -205,9 +207,9 @@ function isGuarded(options: Guards): boolean {
 }
 
 /**
- * Makes the steps of a change of `key` if its guards allow it.
+ * Executes `steps` in a transaction that is conditional on the guards.
  *
- * @throws ConflictError, EtcdError
+ * @throws ConflictError or EtcdError
  */
 async function changeIf<Read, Written, const Steps extends readonly Step<Written>[]>(
   scope: Scope<Read, Written>,
@@ -223,5 +225,5 @@ async function changeIf<Read, Written, const Steps extends readonly Step<Written
   if (response.succeeded) return response.results
   const [current] = response.results
   if ('ifRevision' in options && current.revision !== ifRevision) throw new ConflictError(current)
-  throw new EtcdError('lost', 'the lock or leadership that the change depends on is lost')
+  throw new EtcdError('lost', 'the lock or leadership in `holding` was lost')
 }

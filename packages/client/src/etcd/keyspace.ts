@@ -5,18 +5,17 @@ import type { Entry } from './entry.ts'
 import { EtcdError } from './errors.ts'
 import { bytesOfKey, endOfPrefix, isKeys, type Key, type Keys } from './keys.ts'
 
-/** As requests of etcd name keys. */
+/** A key range as etcd's requests encode it. */
 export interface WireRange {
   readonly key: Uint8Array
   readonly rangeEnd: Uint8Array
 }
 
-/** In requests: the smallest key; as the end of a range: no end. */
+/** As `key`, the smallest possible key. As `rangeEnd`, no upper bound. */
 const ZERO = Uint8Array.of(0)
 
-/** Where the keys of a store lie, and how its values are written: between what a program says and what etcd is asked. */
+/** A key prefix and a codec. Translates between the application's keys and values and those on the wire. */
 export class Keyspace<Read, Written> {
-  /** What its keys begin with. */
   readonly prefix: Uint8Array
   readonly #codec: Codec<Read, Written>
 
@@ -25,7 +24,11 @@ export class Keyspace<Read, Written> {
     this.#codec = codec
   }
 
-  /** The space below `prefix` in this one. @param codec default: the same */
+  /**
+   * Returns a nested keyspace.
+   *
+   * @param codec default: this keyspace's codec
+   */
   below(prefix: Key, codec?: Codec<unknown, never>): Keyspace<unknown, never> {
     return new Keyspace(this.keyOf(prefix), codec ?? this.#codec)
   }
@@ -34,26 +37,26 @@ export class Keyspace<Read, Written> {
     return this.#prefixed(bytesOfKey(key))
   }
 
-  /** One key, or many. */
+  /** The `key` and `rangeEnd` of a request for a single key or a range. */
   selectionOf(keys: Key | Keys): Partial<WireRange> {
     return isKeys(keys) ? this.rangeOf(keys) : { key: this.keyOf(keys) }
   }
 
   rangeOf(keys: Keys): WireRange {
     if (!isKeys(keys))
-      throw new TypeError('a string is one key; many are prefix(..), range(..) or everything')
+      throw new TypeError('expected a range, not a single key: use prefix(), range() or everything')
     const { from, to } = keys
     const key = this.#prefixed(from)
     const rangeEnd = to === undefined ? endOfPrefix(this.prefix) : this.#prefixed(to)
     return { key: key.length === 0 ? ZERO : key, rangeEnd: rangeEnd ?? ZERO }
   }
 
-  /** The name of a key in this space. */
+  /** Strips the prefix from a full key. */
   nameOf(key: Uint8Array): string {
     return textOf(this.prefix.length === 0 ? key : key.subarray(this.prefix.length))
   }
 
-  /** @throws EtcdError `invalidValue` when the codec refuses it */
+  /** @throws EtcdError `invalidValue` if the codec rejects the value */
   encode(key: Key, value: Written): Uint8Array {
     try {
       return this.#codec.encode(value)
@@ -66,14 +69,14 @@ export class Keyspace<Read, Written> {
   }
 
   /**
-   * @param name the key's, where it is known
-   * @throws EtcdError `invalidValue` when the codec refuses the value
+   * @param name the relative key, if the caller already has it
+   * @throws EtcdError `invalidValue` if the codec rejects the value
    */
   entryOf(pair: mvccpb.KeyValue, name = this.nameOf(pair.key)): Entry<Read> {
     return entry(pair, name, this.#decode(pair, name))
   }
 
-  /** An entry whose value was not asked for. */
+  /** An entry from a `keysOnly` read. */
   keyEntryOf(pair: mvccpb.KeyValue): Entry<undefined> {
     return entry(pair, this.nameOf(pair.key), undefined)
   }
@@ -98,7 +101,7 @@ export class Keyspace<Read, Written> {
   }
 }
 
-/** The keys and values of a whole cluster. */
+/** The keyspace without a prefix. */
 export function rootKeyspace<Read, Written>(codec: Codec<Read, Written>): Keyspace<Read, Written> {
   return new Keyspace(EMPTY, codec)
 }
@@ -112,7 +115,7 @@ function textOfError(error: unknown): string {
   return error instanceof Error ? error.message : String(error)
 }
 
-/** Where a call goes, and what the names and values in it mean. */
+/** The client and keyspace that an operation runs in. */
 export interface Scope<Read, Written> {
   readonly calls: Calls
   readonly space: Keyspace<Read, Written>

@@ -3,32 +3,36 @@ import type { KeptLease } from '../lease/kept-lease.ts'
 import type { Calls, Limits } from './calls.ts'
 import { EtcdError } from './errors.ts'
 
-/** A lease counts as lost when this part of its time to live is left, at most a second, so that its owner has time to stop. */
+/**
+ * A lease counts as lost when this fraction of its TTL remains (at most `MARGIN_MAX_MS`), so that its owner can stop
+ * before it expires.
+ */
 const MARGIN = 0.1
 const MARGIN_MAX_MS = 1_000
 const CLOSE_TIMEOUT_MS = 2_000
 
-/** Statuses of members that cannot be reached in time. */
+/** The statuses of a request that reached no member in time. */
 const TRANSIENT: ReadonlySet<number> = new Set([Code.Unavailable, Code.DeadlineExceeded])
 
 /**
- * A lease that is kept alive. Keys that are put with it are deleted together when it ends: at the latest `ttl` seconds after
- * this process has died.
+ * A lease that the client renews automatically. Its keys are deleted together when it is revoked, or when it expires
+ * `ttl` seconds after its last renewal.
  *
  * ```ts
  * const lease = await etcd.lease(10)
  * await etcd.put('/servers/a', 'http://10.0.0.1', { lease })
- * lease.signal.addEventListener('abort', () => console.log('nobody sees this server any more'))
+ * lease.signal.addEventListener('abort', () => console.log('no longer registered'))
  * ```
  */
 export class Lease implements AsyncDisposable {
-  /** As `etcdctl lease list` shows it, which writes it in hexadecimal. */
+  /** The lease ID. `etcdctl` prints it in hexadecimal. */
   readonly id: bigint
-  /** Seconds that it lives without being renewed. Members may grant more than was asked for. */
+  /** The granted TTL in seconds, which may be longer than requested. */
   readonly ttl: number
   /**
-   * Aborts when the lease ends: before a member can delete its keys because they could not be renewed in time, and also when it
-   * is revoked. It goes by a clock that nobody sets, and `aborted` is true to the moment, even after the process has stood still.
+   * Aborts when the lease is revoked or could not be renewed in time. In the second case it aborts before the cluster
+   * can delete the keys. Reading `aborted` checks a monotonic clock, so it is accurate even right after the process
+   * has stalled.
    */
   readonly signal: AbortSignal
   readonly #calls: Calls
@@ -55,7 +59,7 @@ export class Lease implements AsyncDisposable {
     })
   }
 
-  /** @internal Programs get theirs from `Store.lease`. */
+  /** @internal Use `Store.lease`. */
   static async grant(calls: Calls, seconds: number, limits?: Limits): Promise<Lease> {
     const askedMs = calls.clock.monotonicMs()
     const { id, ttl } = await grant(calls, seconds, limits)
@@ -65,9 +69,10 @@ export class Lease implements AsyncDisposable {
   }
 
   /**
-   * Ends the lease and deletes its keys. Where no member can be reached, that takes `ttl` seconds: then it has ended by itself.
+   * Revokes the lease and deletes its keys. If no member is reachable, resolves after `ttl` seconds, when the lease
+   * has expired.
    *
-   * @throws EtcdError when it is refused, or `signal` or `timeoutMs` end the call
+   * @throws EtcdError if a member rejects the request, `signal` aborts, or an explicit `timeoutMs` passes
    */
   async revoke({ signal, timeoutMs }: Limits = {}): Promise<void> {
     this.#stop()
@@ -76,14 +81,14 @@ export class Lease implements AsyncDisposable {
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error
       const isExpired = timeoutMs === undefined && TRANSIENT.has(error.code)
-      // The end of the client has given it back.
+      // Closing the client revokes the lease.
       if (!isExpired && error.reason !== 'closed') throw error
     } finally {
       this.#forget()
     }
   }
 
-  /** As `revoke`, for `await using`. */
+  /** Calls `revoke`, for `await using`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.revoke()
   }
@@ -98,7 +103,11 @@ export class Lease implements AsyncDisposable {
   }
 }
 
-/** A new lease. @param ttl seconds, rounded up */
+/**
+ * Grants a lease without renewing it.
+ *
+ * @param ttl in seconds, rounded up
+ */
 export async function grant(
   calls: Calls,
   ttl: number,
@@ -109,7 +118,7 @@ export async function grant(
   return { id: ID, ttl: Number(TTL) }
 }
 
-/** Ends a lease, unless it has ended, and deletes its keys. */
+/** Revokes a lease. Succeeds if it does not exist. */
 export async function revoke(calls: Calls, id: bigint, limits?: Limits): Promise<void> {
   try {
     await calls.repeatable(limits, (options) => calls.core.lease.revoke({ ID: id }, options))
@@ -119,10 +128,10 @@ export async function revoke(calls: Calls, id: bigint, limits?: Limits): Promise
 }
 
 /**
- * The signal of something that is lost by the passing of time. After the process has stood still, other code may run before the
- * timer that aborts the signal: so each look at `aborted` looks at the time, too.
+ * Makes `aborted` and `throwIfAborted` check a deadline first. After the process has stalled, application code may
+ * run before the timer that would abort the signal.
  *
- * @param look aborts the signal if it is time
+ * @param look aborts the signal if the deadline has passed
  */
 function deadlineSignal({ signal }: AbortController, look: () => void): AbortSignal {
   Object.defineProperty(signal, 'aborted', {

@@ -6,20 +6,21 @@ import type { Keys } from './keys.ts'
 import type { Scope } from './keyspace.ts'
 import { entriesOf, type ListOptions, listRequest } from './requests.ts'
 
-/** The first page is small, since nobody knows yet how large the values are; the next ones aim at so many bytes. */
+/** The first page is small because the size of the values is unknown. Later pages aim for `PAGE_BYTES`. */
 const PAGE_ENTRIES_FIRST = 256
 const PAGE_ENTRIES_MAX = 10_000
 const PAGE_BYTES = 1024 * 1024
 
 /**
- * Entries that are read while they are iterated, a page at a time, and all as they were at one revision:
+ * The result of `Store.list`. Entries are fetched page by page during iteration, and all pages come from one
+ * revision.
  *
  * ```ts
  * for await (const { key, value } of etcd.list(prefix('/config/'))) console.log(key, value)
  * const entries = await etcd.list(prefix('/config/')).all()
  * ```
  *
- * `timeoutMs` is the limit for each page, and for the whole of `all()`.
+ * `timeoutMs` applies to each page when iterating, and to the whole of `all()`.
  */
 export class Listing<Value> implements AsyncIterable<Entry<Value>> {
   readonly #scope: Scope<Value, never>
@@ -33,17 +34,24 @@ export class Listing<Value> implements AsyncIterable<Entry<Value>> {
     this.#options = options
   }
 
-  /** Of the state that is listed, undefined until the first page has come. A watch from the next one on misses nothing. */
+  /**
+   * The revision of the listing; undefined until the first page has arrived. A watch from `revision + 1` misses
+   * nothing.
+   */
   get revision(): number | undefined {
     return this.#revision
   }
 
-  /** Reads it from the beginning. @throws EtcdError; `compacted` when the revision has been compacted before the last page was read */
+  /**
+   * Iterates from the first entry.
+   *
+   * @throws EtcdError `compacted` if the revision is compacted before the last page is read
+   */
   async *[Symbol.asyncIterator](): AsyncGenerator<Entry<Value>, void, undefined> {
     for await (const page of this.#pages(() => this.#options)) yield* page
   }
 
-  /** All of them in an array. @throws EtcdError */
+  /** Returns all entries as an array. Restarts at a newer revision after a compaction, unless `revision` was given. */
   async all(): Promise<Entry<Value>[]> {
     const limits = this.#scope.calls.sharedLimits(this.#options)
     for (;;) {
@@ -52,7 +60,7 @@ export class Listing<Value> implements AsyncIterable<Entry<Value>> {
         for await (const page of this.#pages(limits)) pages.push(page)
         return pages.flat()
       } catch (error) {
-        // Nobody has seen any of it yet, so that it can be read anew at a newer revision.
+        // The caller has seen no entry yet, so the listing can restart at a newer revision.
         const isOld = error instanceof EtcdError && error.reason === 'compacted'
         if (!isOld || this.#options.revision !== undefined) throw error
       }
@@ -73,7 +81,7 @@ export class Listing<Value> implements AsyncIterable<Entry<Value>> {
       )
       const revision = Number(request.revision ?? header!.revision)
       this.#revision = revision
-      // Where only keys are asked for, `Value` is undefined.
+      // With `keysOnly`, `Value` is undefined.
       yield entriesOf(space, kvs, keysOnly) as Entry<Value>[]
       left -= kvs.length
       const last = kvs.at(-1)
@@ -89,7 +97,7 @@ function bytesOf(pairs: readonly mvccpb.KeyValue[]): number {
   return pairs.reduce((sum, { key, value }) => sum + key.length + value.length, 0)
 }
 
-/** The smallest key above `key`. */
+/** The smallest key greater than `key`. */
 function keyAfter(key: Uint8Array): Uint8Array {
   const next = new Uint8Array(key.length + 1)
   next.set(key)

@@ -8,12 +8,15 @@ import type { Scope } from './keyspace.ts'
 import { txn } from './txn.ts'
 import { type Changes, Watch, type Change } from './watch.ts'
 
-/** How long `reached` waits for a change before it asks whether there is any; twice as long each time. */
+/**
+ * How long `waitForRevision` waits for an event before it checks whether the range has changed at all. Doubles each
+ * time.
+ */
 const POLL_FIRST_MS = 20
 const POLL_MAX_MS = 1_000
 
 /**
- * The values of many keys, kept right by a watch: reading them takes no call.
+ * A local cache of a key range that a watch keeps up to date. Reads are synchronous.
  *
  * ```ts
  * const config = await etcd.at('/config/').live()
@@ -21,15 +24,16 @@ const POLL_MAX_MS = 1_000
  * for await (const { events } of config.changes()) console.log(events)
  * ```
  *
- * It is a little behind the cluster; `reached` waits until it knows of a change. It lasts until it is closed, over lost connections
- * and compaction, unless it cannot be kept right: when a member refuses the watch, or the codec a value.
+ * The map lags slightly behind the cluster; use `waitForRevision` to read your own writes. It survives lost
+ * connections and compactions. It stops updating when it is closed, a member rejects the watch, or the codec rejects
+ * a value.
  */
 export class LiveMap<Value> implements ReadonlyMap<string, Value>, AsyncDisposable {
   readonly #scope: Scope<Value, never>
   readonly #keys: Keys
   readonly #entries = new Map<string, Entry<Value>>()
   readonly #readers = new Set<ChangeReader<Value>>()
-  /** Wakes those that wait for a later revision. */
+  /** Callbacks that wait for the revision to advance. */
   readonly #waiting = new Set<() => void>()
   readonly #ended = new AbortController()
   #watch: Watch<Value> | undefined
@@ -40,7 +44,7 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value>, AsyncDisposab
     this.#keys = keys
   }
 
-  /** @internal Programs get theirs from `Store.live`. */
+  /** @internal Use `Store.live`. */
   static async open<Value>(scope: Scope<Value, never>, keys: Keys, limits: Limits): Promise<LiveMap<Value>> {
     const map = new LiveMap(scope, keys)
     await map.#load(limits)
@@ -49,70 +53,70 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value>, AsyncDisposab
     return map
   }
 
-  /** Of the state that it shows. */
+  /** The revision that the map reflects. */
   get revision(): number {
     return this.#revision
   }
 
-  /** Aborts when it is closed, or cannot be kept right any more. */
+  /** Aborts when the map is closed or can no longer be updated. */
   get signal(): AbortSignal {
     return this.#ended.signal
   }
 
-  // ---- as a map of values
+  // ---- ReadonlyMap
 
-  /** How many keys there are. */
+  /** The number of keys. */
   get size(): number {
     return this.#entries.size
   }
 
-  /** The value of a key; undefined where there is none. */
+  /** Returns a key's value, or undefined if the key does not exist. */
   get(key: string): Value | undefined {
     return this.#entries.get(key)?.value
   }
 
-  /** Whether there is such a key. */
+  /** Whether the key exists. */
   has(key: string): boolean {
     return this.#entries.has(key)
   }
 
-  /** The keys, in no order that means anything. */
+  /** Iterates over the keys, in no particular order. */
   keys(): MapIterator<string> {
     return this.#entries.keys()
   }
 
-  /** The values, in the order of `keys`. */
+  /** Iterates over the values, in the order of `keys`. */
   *values(): MapIterator<Value> {
     for (const { value } of this.#entries.values()) yield value
   }
 
-  /** Pairs of key and value; `entry` gives more about one. */
+  /** Iterates over `[key, value]` pairs. Use `entry` for a key's metadata. */
   *entries(): MapIterator<[string, Value]> {
     for (const { key, value } of this.#entries.values()) yield [key, value]
   }
 
-  /** As `entries`. */
+  /** The same as `entries`. */
   [Symbol.iterator](): MapIterator<[string, Value]> {
     return this.entries()
   }
 
-  /** Calls a function for each key. */
+  /** Calls `call` for each key. */
   forEach(call: (value: Value, key: string, map: ReadonlyMap<string, Value>) => void): void {
     for (const { key, value } of this.#entries.values()) call(value, key, this)
   }
 
-  /** The entry of a key, as `Store.get` gives it. */
+  /** Returns a key with its metadata, like `Store.get`. */
   entry(key: string): Found<Value> {
     return this.#entries.get(key) ?? missing(key)
   }
 
-  // ---- as something that changes
+  // ---- changes
 
   /**
-   * Tells what has changed since it was asked last, from now on: of each key the newest change, with what was there before. It ends
-   * with the map.
+   * Iterates over the changes from now on. Changes are coalesced: each step has the latest change of every key that
+   * changed since the previous step, with its earlier state in `previous`. Finishes when the map is closed.
    *
-   * @throws EtcdError when the map cannot be kept right any more
+   * @throws EtcdError if the map can no longer be updated
    */
   changes(): AsyncIterableIterator<Changes<Value>, undefined> {
     const reader = new ChangeReader<Value>()
@@ -121,10 +125,9 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value>, AsyncDisposab
   }
 
   /**
-   * Resolves when the map knows of a revision: after `await config.reached(revision)` it shows what a `put` with that revision has
-   * written.
+   * Resolves once the map reflects `revision`, for example the revision that a `put` returned.
    *
-   * @throws EtcdError when it takes longer than `timeoutMs`, or the map is over
+   * @throws EtcdError on timeout, or if the map is closed or has failed
    */
   async waitForRevision(revision: number, limits?: Limits): Promise<void> {
     const { calls } = this.#scope
@@ -143,20 +146,20 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value>, AsyncDisposab
     return this.waitForRevision(revision, limits)
   }
 
-  /** Ends it: its values no longer change, and loops over its changes end. */
+  /** Stops updating the map and finishes all `changes` loops. */
   close(): void {
     this.#end(new EtcdError('closed', 'the live map is closed'))
   }
 
-  /** As `close`, for `await using`. */
+  /** Calls `close`, for `await using`. */
   [Symbol.asyncDispose](): Promise<void> {
     this.close()
     return Promise.resolve()
   }
 
-  // ---- kept right
+  // ---- synchronization
 
-  /** Reads all keys, and finds what has changed. */
+  /** Lists the range and applies the difference to the map. */
   async #load(limits: Limits): Promise<void> {
     const listing = new Listing(this.#scope, this.#keys, limits)
     const entries = await listing.all()
@@ -169,12 +172,12 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value>, AsyncDisposab
     this.#moveTo(listing.revision!)
   }
 
-  /** Follows the watch until the end. Does not throw. */
+  /** Applies watch events until the map is closed. Never rejects. */
   async #follow(watch: Watch<Value>): Promise<void> {
     try {
       for await (const { revision, events, gap } of watch) {
         if (gap) await this.#load({ signal: this.signal, timeoutMs: Infinity })
-        // What it tells up to there was in what has been read.
+        // The listing already includes these events.
         if (gap || revision <= this.#revision) continue
         for (const event of events) {
           if (event.type === 'delete') this.#delete(event.key)
@@ -205,7 +208,7 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value>, AsyncDisposab
     for (const wake of this.#waiting) wake()
   }
 
-  /** Resolves when the map has moved on, or else after `delayMs`, or when `signal` aborts. */
+  /** Resolves when the revision advances, after `delayMs`, or when `signal` aborts. */
   #advance(delayMs: number, signal: AbortSignal): Promise<void> {
     return new Promise((resolve) => {
       const wake = (): void => {
@@ -220,7 +223,10 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value>, AsyncDisposab
     })
   }
 
-  /** Moves on to the revision of now if none of the keys has changed since ours: a watch does not tell of other keys. */
+  /**
+   * Advances to the current revision if no key in the range has changed. The watch does not report revisions that
+   * only touch other keys.
+   */
   async #skipAhead(limits: Limits): Promise<void> {
     const known = this.#revision
     const { succeeded, revision, results } = await txn(
@@ -228,7 +234,7 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value>, AsyncDisposab
       { if: [{ key: this.#keys, below: { revision: known + 1 } }], do: [{ count: this.#keys }] },
       limits,
     )
-    // A key that was deleted is missing from the count.
+    // The condition cannot see deleted keys, but the count does.
     const isSame = succeeded && results[0] === this.#entries.size
     if (isSame && this.#revision === known) this.#moveTo(revision)
   }
@@ -256,7 +262,7 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value>, AsyncDisposab
   }
 }
 
-/** Without what makes it a change. */
+/** Strips the event's `type` and `previous`. */
 function entryOf<Value>({ key, value, revision, created, version, lease }: Entry<Value>): Entry<Value> {
   return { key, value, revision, created, version, lease }
 }
@@ -266,31 +272,31 @@ function isClosed({ reason }: AbortSignal): boolean {
 }
 
 /**
- * What a reader of a live map has not seen yet: of each key the newest change alone, so that a slow reader costs no more memory
- * than the map itself.
+ * The changes that one consumer of a live map has yet to read. Only the latest change of each key is kept, so a slow
+ * consumer costs no more memory than the map itself.
  */
 class ChangeReader<Value> {
   readonly #changes = new Map<string, Change<Value>>()
   #wake: () => void = () => undefined
 
-  /** @param previous what the map has had */
+  /** @param previous the map's entry before the change */
   add(change: Change<Value>, previous: Entry<Value> | undefined): void {
     const unseen = this.#changes.get(change.key)
-    // What was there when the reader looked last.
+    // `previous` must be the state that the consumer saw last.
     const before = unseen === undefined ? previous : unseen.previous
     this.#changes.delete(change.key)
     this.#changes.set(change.key, before === undefined ? change : { ...change, previous: before })
     this.#wake()
   }
 
-  /** All of them, which are none then. */
+  /** Returns and clears the pending changes. */
   take(): Change<Value>[] {
     const changes = Array.from(this.#changes.values())
     this.#changes.clear()
     return changes
   }
 
-  /** Resolves when something has been added, or `wake` is called. */
+  /** Resolves on the next `add` or `wake`. */
   changed(): Promise<void> {
     return new Promise((resolve) => {
       this.#wake = resolve

@@ -7,11 +7,11 @@ import type { Claim } from './txn-types.ts'
 const NOTHING = new Uint8Array()
 
 /**
- * A lock that we have. Others who ask for it wait, in the order in which they came: also `etcdctl lock`, and etcd's clients for
- * other languages.
+ * A held lock. Waiters acquire it in request order, including `etcdctl lock` and clients that use the same recipe as
+ * etcd's Go client.
  *
- * No lock can stop a process that stands still and goes on later. What must never be done by two has to be guarded: changes in
- * etcd with `holding`, others with `revision`, which is greater for each new owner, so that a service can refuse the smaller one.
+ * A process that stalls can lose the lock without noticing, so protected work needs fencing. For writes to etcd, pass
+ * the lock as `holding`. For other resources, use `revision` as a fencing token.
  *
  * ```ts
  * const lock = await etcd.lock('/jobs/nightly')
@@ -23,18 +23,21 @@ const NOTHING = new Uint8Array()
  * ```
  */
 export class Lock implements Claim, AsyncDisposable {
-  /** Greater than that of every owner before. */
+  /**
+   * A fencing token: greater than that of every earlier holder. A resource should reject tokens lower than the
+   * highest that it has seen.
+   */
   readonly revision: number
   /**
-   * Aborts when the lock is not ours any more: before others can have it, because its lease could not be renewed in time, and also
-   * after `unlock`.
+   * Aborts after `unlock`, or when the lease could not be renewed in time. In that case it aborts before another
+   * client can acquire the lock.
    */
   readonly signal: AbortSignal
-  /** For `holding`. */
+  /** The key and create revision that `holding` checks. */
   readonly claim: Claim['claim']
   readonly #acquired: Acquired
 
-  /** @internal Programs get theirs from `Store.lock`. */
+  /** @internal Use `Store.lock`. */
   constructor(acquired: Acquired) {
     this.claim = acquired.claim
     this.revision = acquired.claim.created
@@ -42,12 +45,12 @@ export class Lock implements Claim, AsyncDisposable {
     this.#acquired = acquired
   }
 
-  /** Gives the lock to the next who waits. Where no member can be reached, that takes the `ttl` of the lock. */
+  /** Releases the lock. If no member is reachable, resolves after the lease's TTL. */
   unlock(limits?: Limits): Promise<void> {
     return this.#acquired.lease.revoke(limits)
   }
 
-  /** As `unlock`, for `await using`. */
+  /** Calls `unlock`, for `await using`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.unlock()
   }
@@ -58,7 +61,7 @@ export async function lock<Read, Written>(
   name: Key,
   options: AcquireOptions = {},
 ): Promise<Lock> {
-  // It is undefined only where nobody waits.
+  // `acquire` returns undefined only if it does not wait.
   return new Lock((await acquire(calls, space.keyOf(name), NOTHING, options, true))!)
 }
 

@@ -4,43 +4,49 @@ import { EtcdError } from './errors.ts'
 
 const { AlarmType } = etcdserverpb
 
-/** How a member is. */
+/** The status of one member. */
 export interface Status {
-  /** Of the member's program. */
+  /** The member's etcd version. */
   readonly version: string
-  /** Of the member that was asked. */
+  /** The ID of the member that responded. */
   readonly memberId: bigint
-  /** Of the member that leads; 0n: there is none. */
+  /** The ID of the leader, or `0n` if the member knows of none. */
   readonly leaderId: bigint
-  /** A learner gets all data but has no vote. */
+  /** Whether it is a learner, which replicates the log but does not vote. */
   readonly isLearner: boolean
-  /** Of the database file. */
+  /** The size of the database file. */
   readonly sizeBytes: number
-  /** How much of the file holds data: `defragment` gives the rest back. */
+  /** The part of the file that is in use. `defragment` frees the rest. */
   readonly usedBytes: number
-  /** Of the newest change that the member knows. */
+  /** The member's current store revision. */
   readonly revision: number
-  /** Grows with each election. */
+  /** The current Raft term. */
   readonly raftTerm: number
-  /** Of the last entry in its log that is agreed on. */
+  /** The Raft commit index. */
   readonly raftIndex: number
-  /** Of the last entry that it has applied: less than `raftIndex` while it is behind. */
+  /** The index of the last applied entry. It trails `raftIndex` while the member catches up. */
   readonly appliedIndex: number
-  /** What is wrong with the member, in its own words. */
+  /** The problems that the member reports, such as active alarms. */
   readonly errors: readonly string[]
 }
 
-/** Something that is wrong with a member until it is cleared. */
+/** An alarm. It stays active until it is cleared with `disarm`. */
 export interface Alarm {
-  /** Of the member that has raised it. */
+  /** The ID of the affected member. */
   readonly memberId: bigint
-  /** `noSpace`: the member takes no writes until there is room and the alarm is cleared. `corrupt`: its data differ from the others'. */
+  /**
+   * `noSpace`: the database has reached its quota, and writes are rejected. `corrupt`: the member's data differs from
+   * its peers'.
+   */
   readonly type: 'noSpace' | 'corrupt'
 }
 
 const alarmTypes = { noSpace: AlarmType.NOSPACE, corrupt: AlarmType.CORRUPT } as const
 
-/** What looks after the members. Calls that concern one member take its endpoint; by default the first of the client. */
+/**
+ * Maintenance operations. Methods that address a single member take its endpoint, which defaults to the client's
+ * first.
+ */
 export class Maintenance {
   readonly #calls: Calls
 
@@ -48,7 +54,7 @@ export class Maintenance {
     this.#calls = calls
   }
 
-  /** How a member is: it answers even without a leader. @param endpoint default: the first of the client */
+  /** Returns a member's status. Works without a leader. */
   async status(endpoint?: string, limits?: Limits): Promise<Status> {
     const response = await this.#calls.repeatable({ ...limits, serializable: true }, (options) => {
       return this.#calls.core.maintenance.status(this.#endpointOr(endpoint), options)
@@ -68,7 +74,7 @@ export class Maintenance {
     }
   }
 
-  /** Alarms that are on, of all members. */
+  /** Lists the active alarms of all members. */
   async alarms(limits?: Limits): Promise<Alarm[]> {
     const { alarms } = await this.#calls.repeatable(limits, (options) =>
       this.#calls.core.maintenance.alarms(options),
@@ -79,16 +85,17 @@ export class Maintenance {
     }))
   }
 
-  /** Clears an alarm, as `alarms` gives it. */
+  /** Clears an alarm that `alarms` returned. */
   async disarm({ memberId, type }: Alarm, limits?: Limits): Promise<void> {
     const request = { memberID: memberId, alarm: alarmTypes[type] }
     await this.#calls.repeatable(limits, (options) => this.#calls.core.maintenance.disarm(request, options))
   }
 
   /**
-   * Gives free space of a member's database back to the disk. The member answers nobody meanwhile.
+   * Defragments a member's database, returning free space to the file system. The member may block requests until it
+   * has finished.
    *
-   * @param limits default of `timeoutMs`: none
+   * @param limits there is no default timeout
    */
   async defragment(endpoint?: string, limits: Limits = {}): Promise<void> {
     const unlimited = { timeoutMs: Infinity, ...limits, serializable: true }
@@ -97,25 +104,29 @@ export class Maintenance {
     })
   }
 
-  /** Hands the leadership of the cluster to another member. @throws EtcdError `notLeader` unless the client knows the leader's endpoint */
+  /**
+   * Transfers leadership to another member.
+   *
+   * @throws EtcdError `notLeader` if the current leader is not among the client's endpoints
+   */
   async moveLeader(memberId: bigint, limits?: Limits): Promise<void> {
     const left = this.#calls.sharedLimits(limits)
     const { core } = this.#calls
     for (const endpoint of core.endpoints) {
       const status = await this.status(endpoint, left())
-      // The leader alone can do it.
+      // Only the leader accepts this request.
       if (status.leaderId !== status.memberId) continue
       await this.#calls.repeatable(left(), (options) =>
         core.maintenance.moveLeader(endpoint, memberId, options),
       )
       return
     }
-    throw new EtcdError('notLeader', "none of the client's endpoints is that of the leader")
+    throw new EtcdError('notLeader', "the leader is not among the client's endpoints")
   }
 
   /**
-   * The database of a member as it is now, for a backup: written to a file, it is what `etcdctl snapshot save` writes. A slow
-   * reader holds the member back.
+   * Streams a snapshot of a member's database in the format of `etcdctl snapshot save`. A slow consumer applies
+   * backpressure to the member.
    *
    * ```ts
    * await pipeline(etcd.maintenance.snapshot(), createWriteStream('backup.db'))

@@ -3,19 +3,19 @@ import type { Calls, Limits } from './calls.ts'
 
 /** A member of the cluster. */
 export interface Member {
-  /** As `etcdctl member list` shows it, which writes it in hexadecimal. */
+  /** The member ID. `etcdctl` prints it in hexadecimal. */
   readonly id: bigint
-  /** Empty until it has started. */
+  /** Empty until the member has started. */
   readonly name: string
-  /** Where other members reach it. */
+  /** The URLs that other members connect to. */
   readonly peerUrls: readonly string[]
-  /** Where clients reach it; empty until it has started. */
+  /** The URLs that clients connect to; empty until the member has started. */
   readonly clientUrls: readonly string[]
-  /** A learner gets all data but has no vote. */
+  /** Whether it is a learner, which replicates the log but does not vote. */
   readonly isLearner: boolean
 }
 
-/** The members of the cluster. */
+/** Cluster membership. */
 export class Members {
   readonly #calls: Calls
 
@@ -23,7 +23,9 @@ export class Members {
     this.#calls = calls
   }
 
-  /** All members, also those that are away. A member before etcd 3.5 answers with what it knows itself, and may be behind. */
+  /**
+   * Lists all members, including those that are down. Before etcd 3.5 the list is not linearizable and may be stale.
+   */
   async list(limits?: Limits): Promise<Member[]> {
     const request = { linearizable: true }
     const { members } = await this.#calls.repeatable(limits, (options) => {
@@ -33,9 +35,10 @@ export class Members {
   }
 
   /**
-   * Adds a member, which is to be started then with `--initial-cluster-state existing`.
+   * Adds a member. Start its process afterwards with `--initial-cluster-state existing`.
    *
-   * @param options `learner`: without a vote until it is promoted, so that it cannot hold up the others. Default: false
+   * @param options `learner`: adds a non-voting member, which does not count toward the quorum until it is promoted.
+   *   Default: false
    */
   async add(
     peerUrls: string | readonly string[],
@@ -47,18 +50,22 @@ export class Members {
     return memberOf(member!)
   }
 
-  /** Removes a member; it stops by itself. */
+  /** Removes a member. Its process then exits. */
   async remove(id: bigint, limits?: Limits): Promise<void> {
     await this.#calls.once(limits, (options) => this.#calls.core.cluster.memberRemove({ ID: id }, options))
   }
 
-  /** Tells the others where a member is to be reached from now on. */
+  /** Replaces a member's peer URLs. */
   async update(id: bigint, peerUrls: string | readonly string[], limits?: Limits): Promise<void> {
     const request = { ID: id, peerURLs: urls(peerUrls) }
     await this.#calls.once(limits, (options) => this.#calls.core.cluster.memberUpdate(request, options))
   }
 
-  /** Gives a learner its vote. @throws EtcdError `learnerNotReady` until it has caught up */
+  /**
+   * Promotes a learner to a voting member.
+   *
+   * @throws EtcdError `learnerNotReady` until it has caught up with the leader
+   */
   async promote(id: bigint, limits?: Limits): Promise<void> {
     await this.#calls.once(limits, (options) => this.#calls.core.cluster.memberPromote({ ID: id }, options))
   }

@@ -1,6 +1,6 @@
 /**
- * The four things that can be asked of etcd about keys, and what its answers mean: the same in a call of their own and
- * within a transaction.
+ * Builds get, list, put and delete requests and decodes their responses, for both standalone calls and transaction
+ * steps.
  */
 import { etcdserverpb, type mvccpb, textOf } from '@etcd-ts/api'
 import { type Entry, type Missing, missing } from './entry.ts'
@@ -9,51 +9,57 @@ import type { Keyspace } from './keyspace.ts'
 
 const { SortOrder, SortTarget } = etcdserverpb
 
-/** What a read may see. */
+/** The consistency options of a read. */
 export interface ReadOptions {
-  /** The state at that revision. Default: the newest. */
+  /** Reads the state at this revision. Default: the current one. */
   readonly revision?: number | undefined
-  /** The member answers from its own state, at once and without a leader, but it may be behind. Default: false. */
+  /**
+   * Reads the member's local state without contacting the leader. This is faster and works without a quorum, but may
+   * be stale. Default: false (linearizable).
+   */
   readonly serializable?: boolean | undefined
 }
 
-/** Of `list`. */
+/** The options of `list`. */
 export interface ListOptions extends ReadOptions {
-  /** No more entries than that, at least 1. Default: all. */
+  /** The maximum number of entries, at least 1. Default: no limit. */
   readonly limit?: number | undefined
-  /** Order of the entries. Other orders than by key come in one answer, however many there are. Default: `key`. */
+  /**
+   * The sort order. Only ascending key order is paginated; any other order returns all entries in one response.
+   * Default: `key`.
+   */
   readonly sort?: 'key' | 'value' | 'created' | 'revision' | 'version' | undefined
-  /** The last one first. Default: false. */
+  /** Sorts in descending order. Default: false. */
   readonly reverse?: boolean | undefined
-  /** Leaves the values away: they are undefined. Default: false. */
+  /** Omits the values, which are then undefined. Default: false. */
   readonly keysOnly?: boolean | undefined
 }
 
-/** Of a `put`, also within a transaction. */
+/** The options that `put` shares with the put steps of transactions. */
 export interface WriteOptions {
-  /** The lease that the key ends with: a `Lease`, or its id. Default: none, also where the key had one. */
+  /** The lease to attach: a `Lease` or its ID. Default: none, which also detaches the key's current lease. */
   readonly lease?: { readonly id: bigint } | bigint | undefined
-  /** The key, which has to exist, keeps the lease that it has. Default: false. */
+  /** Keeps the key's current lease. The key must exist. Default: false. */
   readonly keepLease?: boolean | undefined
-  /** The result holds what was there before. Default: false. */
+  /** Includes the previous state in the result. Default: false. */
   readonly previous?: boolean | undefined
 }
 
-/** What a `put` gives. */
+/** The result of `put`. */
 export interface PutResult {
-  /** Of this change: what `ifRevision` of the next one takes. */
+  /** The revision of the write. Pass it to `ifRevision` of the next one. */
   readonly revision: number
 }
 
-/** What a deletion gives. */
+/** The result of `delete` and `deleteAll`. */
 export interface DeleteResult {
-  /** Of the store after the call. */
+  /** The store's revision after the call. */
   readonly revision: number
-  /** How many keys there were to delete. */
+  /** The number of keys that were deleted. */
   readonly deleted: number
 }
 
-/** What a read of one key gives. */
+/** The result of reading a single key. */
 export type Found<Value> = Entry<Value> | Missing
 
 // ---- one key
@@ -100,7 +106,7 @@ export function putResult<Read>(
   return previous === true ? { revision, previous: found(space, key, prevKv) } : { revision }
 }
 
-// ---- one key or many
+// ---- a single key or a range
 
 export function deleteResult<Previous>(
   revision: number,
@@ -123,8 +129,9 @@ export function listRequest(
   keys: Keys,
   { revision, serializable, limit, sort = 'key', reverse = false, keysOnly }: ListOptions,
 ): etcdserverpb.RangeRequestInit {
-  if (limit !== undefined && !(limit >= 1)) throw new RangeError(`a limit of ${limit} entries`)
-  // Keys are in order as they are; asked to sort them, a member would read all before it counts to the limit.
+  if (limit !== undefined && !(limit >= 1)) throw new RangeError(`limit must be at least 1, not ${limit}`)
+  // Key order is the default. Requesting it explicitly would make etcd read the whole range before applying the
+  // limit.
   const isSorted = sort === 'key' && !reverse
   return {
     ...space.rangeOf(keys),

@@ -6,11 +6,10 @@ import { rootKeyspace } from './keyspace.ts'
 
 const { PermissionType } = authpb
 
-/** What a role may do with a key, or with many. */
+/** A permission on a key or range. */
 export interface Permission {
-  /** Whole names: `prefix('/app/')`, say. */
+  /** The full key or range, such as `prefix('/app/')`. */
   readonly keys: Key | Keys
-  /** What it may do with them. */
   readonly access: 'read' | 'write' | 'readwrite'
 }
 
@@ -30,23 +29,35 @@ export class Roles {
     this.#calls = calls
   }
 
-  /** The names of all roles. */
+  /** Lists the names of all roles. */
   async list(limits?: Limits): Promise<string[]> {
     const { auth } = this.#calls.core
     return (await this.#calls.repeatable(limits, (options) => auth.roleList(options))).roles
   }
 
-  /** Adds a role, which may do nothing yet. @throws EtcdError `roleAlreadyExist` */
+  /**
+   * Adds a role without permissions.
+   *
+   * @throws EtcdError `roleAlreadyExist`
+   */
   async add(name: string, limits?: Limits): Promise<void> {
     await this.#calls.once(limits, (options) => this.#calls.core.auth.roleAdd({ name }, options))
   }
 
-  /** Removes a role, also from its users. @throws EtcdError `roleNotFound` */
+  /**
+   * Deletes a role and revokes it from all users.
+   *
+   * @throws EtcdError `roleNotFound`
+   */
   async remove(name: string, limits?: Limits): Promise<void> {
     await this.#calls.once(limits, (options) => this.#calls.core.auth.roleDelete({ role: name }, options))
   }
 
-  /** What a role may do. @throws EtcdError `roleNotFound` */
+  /**
+   * Lists a role's permissions.
+   *
+   * @throws EtcdError `roleNotFound`
+   */
   async permissions(name: string, limits?: Limits): Promise<Permission[]> {
     const { auth } = this.#calls.core
     const { perm } = await this.#calls.repeatable(limits, (options) => auth.roleGet({ role: name }, options))
@@ -54,7 +65,7 @@ export class Roles {
   }
 
   /**
-   * Lets a role read or write keys.
+   * Grants a permission to a role.
    *
    * ```ts
    * await etcd.roles.grant('app', { keys: prefix('/app/'), access: 'readwrite' })
@@ -65,7 +76,11 @@ export class Roles {
     await this.#calls.once(limits, (options) => this.#calls.core.auth.roleGrantPermission(request, options))
   }
 
-  /** Takes a permission away. @param keys exactly as they were granted */
+  /**
+   * Revokes a permission from a role.
+   *
+   * @param keys must be exactly the key or range that was granted
+   */
   async revoke(name: string, keys: Key | Keys, limits?: Limits): Promise<void> {
     const request = { role: name, ...whole.selectionOf(keys) }
     await this.#calls.once(limits, (options) => this.#calls.core.auth.roleRevokePermission(request, options))

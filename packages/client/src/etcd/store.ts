@@ -31,38 +31,38 @@ import { txn } from './txn.ts'
 import { Watch, type StoreWatchOptions } from './watch.ts'
 
 /**
- * Keys and their values: all of a cluster's (`Etcd` is such a store), or those below a prefix, with values of one type.
+ * A view of the key-value store: all keys (`Etcd` extends this class), or the keys under a prefix with values of one
+ * type (`at`).
  *
- * Every call may be given a `signal` and a `timeoutMs`, and throws an EtcdError when it fails.
+ * Every request accepts `signal` and `timeoutMs`, and rejects with an `EtcdError` on failure.
  */
 export class Store<Read = string, Written = string | Uint8Array> {
   readonly #scope: Scope<Read, Written>
 
-  /** @internal Programs get theirs from `at`. */
+  /** @internal Use `at`. */
   constructor(calls: Calls, space: Keyspace<Read, Written>) {
     this.#scope = { calls, space }
   }
 
   /**
-   * The store of the keys that begin with `prefix`, with values as here. It names its keys without the prefix; calls about many
-   * keys mean all of them when they name none.
+   * Returns a namespace: a store whose keys are relative to `prefix`. It inherits this store's codec.
    *
    * ```ts
    * const config = etcd.at('/config/')
-   * await config.put('color', 'blue')          // the key /config/color
+   * await config.put('color', 'blue') // the key /config/color
    * const all = await config.list().all()
    * ```
    */
   at(prefix: Key): Store<Read, Written>
   /**
-   * The store of the keys that begin with `prefix`, with values of another type.
+   * Returns a namespace with its own value type.
    *
    * ```ts
    * const ports = etcd.at('/ports/', json<number>())
-   * await ports.put('web', 8080)               // the key /ports/web
+   * await ports.put('web', 8080) // the key /ports/web
    * ```
    *
-   * @param codec how its values are written: `text`, `bytes`, `json<Type>()`, `json(schema)`, or one of your own
+   * @param codec `text`, `bytes`, `json<Type>()`, `json(schema)`, or a custom `Codec`
    */
   at<InnerRead, InnerWritten>(
     prefix: Key,
@@ -75,76 +75,84 @@ export class Store<Read = string, Written = string | Uint8Array> {
   // ---- one key
 
   /**
-   * The entry of a key. Where there is none, `value` is undefined and `revision` 0.
+   * Reads a key. If it does not exist, `value` is undefined and `revision` is 0.
    *
-   * The result is always an object, so that `if (await etcd.get(key))` always holds: ask `exists`, or look at the value.
+   * The result is always an object, so `if (await etcd.get(key))` is always true. Test `value`, or use `exists`.
    */
   get(key: Key, options?: GetOptions): Promise<Found<Read>> {
     return get(this.#scope, key, options)
   }
 
-  /** Whether there is such a key. */
+  /** Whether the key exists. Does not transfer its value. */
   exists(key: Key, options?: GetOptions): Promise<boolean> {
     return exists(this.#scope, key, options)
   }
 
-  /** Sets the value of a key, and gives what was there before. */
+  /** Sets a key's value and returns its previous state. */
   put(
     key: Key,
     value: Written,
     options: PutOptions & { readonly previous: true },
   ): Promise<PutResult & { readonly previous: Found<Read> }>
   /**
-   * Sets the value of a key.
+   * Sets a key's value.
    *
    * ```ts
    * const color = await etcd.get('/color')
-   * await etcd.put('/color', 'green', { ifRevision: color.revision }) // unless somebody was faster
-   * await etcd.put('/visitors/7', 'Ada', { ttl: 60 })                 // for a minute
+   * await etcd.put('/color', 'green', { ifRevision: color.revision }) // compare-and-swap
+   * await etcd.put('/visitors/7', 'Ada', { ttl: 60 }) // expires after a minute
    * ```
    *
-   * @throws ConflictError when `ifRevision` does not hold. An error whose `outcome` is `unknown`, as after a lost connection,
-   * leaves open whether the value was set
+   * @throws ConflictError if `ifRevision` does not match. After an error whose `outcome` is `unknown`, such as a lost
+   *   connection, the value may or may not have been set
    */
   put(key: Key, value: Written, options?: PutOptions): Promise<PutResult>
   put(key: Key, value: Written, options?: PutOptions): Promise<PutResult> {
     return put(this.#scope, key, value, options)
   }
 
-  /** Deletes a key, and gives what was there before. @throws as `put` does */
+  /**
+   * Deletes a key and returns its previous state.
+   *
+   * @throws the same errors as `put`
+   */
   delete(
     key: Key,
     options: DeleteOptions & { readonly previous: true },
   ): Promise<DeleteResult & { readonly previous: Found<Read> }>
-  /** Deletes a key; one that is not there is no error: `deleted` is 0 then. @throws as `put` does */
+  /**
+   * Deletes a key. If it does not exist, `deleted` is 0.
+   *
+   * @throws the same errors as `put`
+   */
   delete(key: Key, options?: DeleteOptions): Promise<DeleteResult>
   delete(key: Key, options?: DeleteOptions): Promise<DeleteResult> {
     return remove(this.#scope, key, options)
   }
 
   /**
-   * Changes a value by what it is now, and tries again when somebody else was faster: `change` may be called several times.
+   * Atomic read-modify-write. Retries on conflict, so `change` may be called more than once.
    *
    * ```ts
    * const visits = await etcd.at('/visits/', json<number>()).update('today', (count = 0) => count + 1)
    * ```
    *
-   * @param change gives the new value, or undefined to leave the key as it is
-   * @returns the entry as it is now
+   * @param change returns the new value, or undefined to leave the key unchanged
+   * @returns the key's resulting state
    */
   update(key: Key, change: Updater<Read, Written>, options?: UpdateOptions): Promise<Found<Read>> {
     return update(this.#scope, key, change, options)
   }
 
-  // ---- many keys
+  // ---- ranges
 
-  /** The entries of many keys without their values. */
+  /** Lists the keys of a range without their values. */
   list(
     keys: Keys | undefined,
     options: ListOptions & Limits & { readonly keysOnly: true },
   ): Listing<undefined>
   /**
-   * The entries of many keys, all as they were at one revision, read page by page.
+   * Lists a range, by default the whole store. Entries are fetched page by page, all from one revision.
    *
    * ```ts
    * for await (const { key, value } of etcd.list(prefix('/config/'))) console.log(key, value)
@@ -156,46 +164,48 @@ export class Store<Read = string, Written = string | Uint8Array> {
     return new Listing(this.#scope, keys, options)
   }
 
-  /** How many of the keys there are. */
+  /** Counts the keys in a range, by default the whole store. */
   count(keys: Keys = everything, options?: ReadOptions & Limits): Promise<number> {
     return count(this.#scope, keys, options)
   }
 
-  /** Deletes many keys at once, and gives what was there before. */
+  /** Deletes a range atomically and returns the deleted entries. */
   deleteAll(
     keys: Keys,
     options: DeleteAllOptions & { readonly previous: true },
   ): Promise<DeleteResult & { readonly previous: readonly Entry<Read>[] }>
-  /** Deletes many keys at once: `await etcd.deleteAll(prefix('/config/'))`. */
+  /** Deletes a range atomically: `await etcd.deleteAll(prefix('/config/'))`. */
   deleteAll(keys: Keys, options?: DeleteAllOptions): Promise<DeleteResult>
   deleteAll(keys: Keys, options?: DeleteAllOptions): Promise<DeleteResult> {
     return deleteAll(this.#scope, keys, options)
   }
 
-  // ---- what happens
+  // ---- watches
 
   /**
-   * Watches a key, or many, and tells of each change once, in order, a revision at a time.
+   * Watches a key or range, by default the whole store. Each change is delivered once and in order, grouped by
+   * revision.
    *
    * ```ts
    * for await (const { revision, events } of etcd.watch(prefix('/config/'))) console.log(revision, events)
    * ```
    *
-   * What happens from now on is told; `from` begins earlier: with `list(..)` and `from: listing.revision + 1` nothing is missed.
+   * Without `from`, only future changes are delivered. To list and then watch without a gap, pass `from:
+   * listing.revision + 1`.
    */
   watch(keys: Key | Keys = everything, options: StoreWatchOptions = {}): Watch<Read> {
     return new Watch(this.#scope, keys, options)
   }
 
   /**
-   * Loads many keys into a map that is kept right by a watch.
+   * Loads a range into a local map that a watch keeps up to date.
    *
    * ```ts
    * const config = await etcd.at('/config/').live()
-   * config.get('color')                            // at any time, without a call
+   * config.get('color') // synchronous, no request
    * ```
    *
-   * @param limits of loading it
+   * @param limits apply to the initial load
    */
   live(keys: Keys = everything, limits: Limits = {}): Promise<LiveMap<Read>> {
     return LiveMap.open(this.#scope, keys, limits)
@@ -204,8 +214,8 @@ export class Store<Read = string, Written = string | Uint8Array> {
   // ---- transactions
 
   /**
-   * Makes steps as one: those of `do` when all conditions hold, else those of `else`. The results have the types of their
-   * steps.
+   * Executes a transaction atomically: the steps in `do` if all conditions hold, otherwise those in `else`. The types
+   * of the results are inferred from the steps.
    *
    * ```ts
    * const { succeeded, results } = await etcd.txn({
@@ -220,19 +230,21 @@ export class Store<Read = string, Written = string | Uint8Array> {
   }
 
   /**
-   * Runs a function that reads and writes as if it were alone: its reads all see one revision, its writes are made together
-   * when it ends, and if something that it has read was changed meanwhile, it runs again. So it should do nothing else.
+   * Runs `work` as a serializable transaction (software transactional memory). Its reads see one revision, and its
+   * writes are committed atomically when it returns. If anything that it read has changed by then, it runs again, so
+   * it should have no other side effects.
    *
    * ```ts
    * await etcd.at('/balance/', json<number>()).transact(async (tx) => {
    *   const { value: ada = 0 } = await tx.get('ada')
-   *   if (ada < 10) throw new Error('Ada is poor')
+   *   if (ada < 10) throw new Error('insufficient funds')
    *   tx.put('ada', ada - 10)
    *   tx.put('bob', ((await tx.get('bob')).value ?? 0) + 10)
    * })
    * ```
    *
-   * @returns what the function returns; whatever it throws ends the transaction, and nothing is written
+   * @returns the result of `work`
+   * @throws whatever `work` throws; nothing is written then
    */
   transact<Result>(
     work: (tx: Transaction<Read, Written>) => Promise<Result>,
@@ -241,10 +253,10 @@ export class Store<Read = string, Written = string | Uint8Array> {
     return transact(this.#scope, work, limits)
   }
 
-  // ---- within limits
+  // ---- deadlines
 
   /**
-   * Runs several calls that share their limits.
+   * Runs several calls under one timeout and signal.
    *
    * ```ts
    * const [color, size] = await etcd.within({ timeoutMs: 2_000 }, (signal) => {
@@ -252,29 +264,29 @@ export class Store<Read = string, Written = string | Uint8Array> {
    * })
    * ```
    *
-   * @param limits default of `timeoutMs`: none
-   * @param work gets a signal that aborts with that in `limits`, when the time is over, or when the client is closed
-   * @throws EtcdError `contextDeadlineExceeded` when the time is over, else what `work` throws
+   * @param limits there is no default timeout
+   * @param work receives a signal that aborts on timeout, when `limits.signal` aborts, or when the client is closed
+   * @throws EtcdError `contextDeadlineExceeded` on timeout; otherwise whatever `work` throws
    */
   within<Result>(limits: Limits, work: (signal: AbortSignal) => Promise<Result>): Promise<Result> {
     return this.#scope.calls.waiting(limits, work)
   }
 
-  // ---- as long as this process lives
+  // ---- leases
 
   /**
-   * A lease that is kept alive until it is revoked or the client is closed.
+   * Grants a lease and renews it until it is revoked or the client is closed.
    *
-   * @param ttl seconds that its keys outlive this process; members raise less than about two
+   * @param ttl in seconds, rounded up. The cluster raises it to its minimum, which is 2 by default
    */
   lease(ttl: number, limits?: Limits): Promise<Lease> {
     return Lease.grant(this.#scope.calls, ttl, limits)
   }
 
-  // ---- one at a time
+  // ---- locks and elections
 
   /**
-   * Waits for a lock and takes it. All who ask for the same name wait in one queue, those with `etcdctl lock` among them.
+   * Acquires a lock, waiting in the same queue as `etcdctl lock`.
    *
    * ```ts
    * const lock = await etcd.lock('/jobs/nightly')
@@ -285,34 +297,34 @@ export class Store<Read = string, Written = string | Uint8Array> {
    * }
    * ```
    *
-   * @param options `ttl`: seconds until others get the lock when this process has died, default 10; `timeoutMs`: how long to wait
-   * at most, default: as long as it takes
+   * @param options `ttl`: seconds until the lock is released if this process dies, default 10; `timeoutMs`: how long
+   *   to wait, default indefinitely
    */
   lock(name: Key, options?: AcquireOptions): Promise<Lock> {
     return lock(this.#scope, name, options)
   }
 
-  /** Takes a lock if nobody has it, else gives undefined at once. */
+  /** Acquires a lock if it is free. Otherwise returns undefined without waiting. */
   tryLock(name: Key, options?: AcquireOptions): Promise<Lock | undefined> {
     return tryLock(this.#scope, name, options)
   }
 
   /**
-   * Stands for election and waits until we lead. Candidates of `etcdctl elect` stand in the same elections.
+   * Campaigns in an election and resolves once elected. Compatible with `etcdctl elect`.
    *
-   * @param value what the leader tells those who follow the election: its address, say
+   * @param value what observers of the election see, such as the leader's address
    * @param options as for `lock`
    */
   campaign(name: Key, value: Written, options?: AcquireOptions): Promise<Leadership<Written>> {
     return campaign(this.#scope, name, value, options)
   }
 
-  /** The leader of an election; without one the `value` is undefined. */
+  /** Returns the current leader of an election. `value` is undefined if there is none. */
   leader(name: Key, limits?: Limits): Promise<Found<Read>> {
     return leader(this.#scope, name, limits)
   }
 
-  /** Follows an election: the leader of now, then each new one, and each new value that a leader proclaims. */
+  /** Observes an election: yields the current leader, then each new leader and each proclaimed value. */
   leaders(name: Key, options?: Pick<Limits, 'signal'>): AsyncIterable<Entry<Read>> {
     return leaders(this.#scope, name, options)
   }

@@ -10,8 +10,8 @@ import type { Condition, Step } from './txn-types.ts'
 import { txn } from './txn.ts'
 
 /**
- * What a function given to `transact` reads and writes through. All reads see the same revision, and what the transaction has
- * written itself; nothing is written before the function has ended.
+ * The argument of the function passed to `Store.transact`. All reads see one revision plus the transaction's own
+ * writes. Writes are buffered until the function returns.
  */
 export class Transaction<Read = string, Written = string | Uint8Array> {
   readonly #attempt: Attempt
@@ -23,9 +23,9 @@ export class Transaction<Read = string, Written = string | Uint8Array> {
     this.#space = space
   }
 
-  /** The same transaction among the keys below a prefix. */
+  /** Returns a view of this transaction whose keys are relative to `prefix`. */
   at(prefix: Key): Transaction<Read, Written>
-  /** The same transaction among the keys below a prefix, with values of another type. */
+  /** Returns a view of this transaction whose keys are relative to `prefix` and whose values use `codec`. */
   at<InnerRead, InnerWritten>(
     prefix: Key,
     codec: Codec<InnerRead, InnerWritten>,
@@ -34,29 +34,32 @@ export class Transaction<Read = string, Written = string | Uint8Array> {
     return new Transaction(this.#attempt, this.#space.below(prefix, codec))
   }
 
-  /** The entry of a key. Of one that the transaction has written itself, the value alone means something. */
+  /** Reads a key. For a key that this transaction has written, only `value` is meaningful. */
   async get(key: Key): Promise<Found<Read>> {
     return found(this.#space, key, await this.#attempt.get(this.#space.keyOf(key)))
   }
 
-  /** The entries of many keys, in the order of their keys. One transaction can depend on about a hundred. */
+  /**
+   * Reads a range in key order. Each key becomes a condition of the commit, and by default a member accepts 128
+   * (`--max-txn-ops`).
+   */
   async list(keys: Keys = everything): Promise<Entry<Read>[]> {
     const pairs = await this.#attempt.list(this.#space.rangeOf(keys))
     return pairs.map((pair) => this.#space.entryOf(pair))
   }
 
-  /** Sets a value when the transaction is made. */
+  /** Sets a key's value on commit. */
   put(key: Key, value: Written, options: Omit<WriteOptions, 'previous'> = {}): void {
     this.#attempt.put(this.#space.keyOf(key), { ...options, value: this.#space.encode(key, value) })
   }
 
-  /** Deletes a key when the transaction is made. */
+  /** Deletes a key on commit. */
   delete(key: Key): void {
     this.#attempt.delete(this.#space.keyOf(key))
   }
 }
 
-/** Runs `work` until what it has read is still true when its changes are made. */
+/** Optimistic concurrency control: reruns `work` until its reads are still current at commit. */
 export async function transact<Read, Written, Result>(
   { calls, space }: Scope<Read, Written>,
   work: (tx: Transaction<Read, Written>) => Promise<Result>,
@@ -69,13 +72,13 @@ export async function transact<Read, Written, Result>(
       const result = await work(new Transaction(attempt, space))
       if (await attempt.commit()) return result
     } catch (error) {
-      // The revision that was read is gone; a newer one is as good.
+      // The revision being read was compacted. Start again at a newer one.
       if (!(error instanceof EtcdError && error.reason === 'compacted')) throw error
     }
   }
 }
 
-/** One run of a function that was given to `transact`: what it has read, and what it is to write. Keys are whole here. */
+/** The read set and write set of one run of a `transact` function. Keys include their prefix here. */
 
 const whole = rootKeyspace(bytes)
 
@@ -83,19 +86,19 @@ interface Put extends Pick<WriteOptions, 'lease' | 'keepLease'> {
   readonly value: Uint8Array
 }
 
-/** A key that the function has read or written, or both. */
+/** A key in the read set, the write set, or both. */
 interface Known {
   readonly key: Uint8Array
-  /** Undefined: not read by its name, nor as one of many. */
+  /** Undefined if the key has not been read, alone or in a range. */
   read?: { readonly pair: mvccpb.KeyValue | undefined }
-  /** Undefined: not written. */
+  /** Undefined if the key has not been written. An undefined `put` is a deletion. */
   written?: { readonly put: Put | undefined }
 }
 
 class Attempt {
   readonly #calls: Calls
   readonly #limits: () => Limits
-  /** What all reads see; the first of them decides. */
+  /** The revision of all reads, fixed by the first. */
   #revision: Promise<number> | undefined
   readonly #known = new Map<string, Known>()
   readonly #ranges: WireRange[] = []
@@ -132,7 +135,11 @@ class Attempt {
       .flatMap((known) => keyValueOf(known) ?? [])
   }
 
-  /** Makes the changes, if what was read is still true. @returns false when it is not */
+  /**
+   * Applies the writes if the read set is unchanged.
+   *
+   * @returns false on a conflict
+   */
   async commit(): Promise<boolean> {
     const steps: Step<Uint8Array>[] = []
     const conditions: Condition<Uint8Array>[] = []
@@ -140,7 +147,7 @@ class Attempt {
       if (written !== undefined) steps.push(written.put ? { put: key, ...written.put } : { delete: key })
       if (read !== undefined) conditions.push({ key, revision: read.pair?.modRevision ?? 0 })
     }
-    // All reads have seen one revision, so that without changes there is nothing to make sure of.
+    // All reads come from one revision, so a read-only transaction needs no validation.
     if (steps.length === 0) return true
     const revision = (await this.#revision) ?? 0
     for (const { key: from, rangeEnd: to } of this.#ranges) {
@@ -172,12 +179,12 @@ class Attempt {
     if (this.#revision !== undefined) return read(BigInt(await this.#revision))
     const first = read()
     this.#revision = first.then(({ header }) => header!.revision)
-    this.#revision.catch(() => undefined) // the failure is that of `first`
+    this.#revision.catch(() => undefined) // reported through `first`
     return first
   }
 }
 
-/** What a key is to the function: as it has written it, else as it was read. */
+/** The key as the transaction sees it: its own write if there is one, otherwise what it read. */
 function keyValueOf({ key, read, written }: Known): mvccpb.KeyValue | undefined {
   if (written === undefined) return read?.pair
   return written.put && { ...mvccpb.KeyValue.create({ ...read?.pair, key }), value: written.put.value }

@@ -1,4 +1,4 @@
-/** Conditions of transactions, as etcd compares: one fact of a key, or of each key of many, at a time. */
+/** Translates conditions to etcd's compares, each of which tests one field of a key or of every key in a range. */
 import { etcdserverpb } from '@etcd-ts/api'
 import { isKeys, type Key, type Keys } from './keys.ts'
 import { leaseIdOf } from './requests.ts'
@@ -10,7 +10,10 @@ const { CompareResult, CompareTarget } = etcdserverpb
 type Compare = etcdserverpb.CompareInit
 type Fact = Pick<Compare, 'target' | 'targetUnion'>
 
-/** @throws TypeError for what is undefined or says nothing, so that no condition turns into none without a word */
+/**
+ * @throws TypeError if the condition is empty or has an undefined field, which would silently make the transaction
+ *   unconditional
+ */
 export function comparesOf<Written>(
   space: Keyspace<unknown, Written>,
   condition: Condition<Written>,
@@ -32,7 +35,7 @@ export function comparesOf<Written>(
     ...compares(CompareResult.GREATER, factsOf(space, key, above)),
     ...compares(CompareResult.LESS, factsOf(space, key, below)),
   ]
-  if (all.length === 0) throw new TypeError('a condition says nothing about its key')
+  if (all.length === 0) throw new TypeError('a condition must compare at least one field')
   return all
 }
 
@@ -46,7 +49,7 @@ function factsOf<Written>(
   return factNames
     .filter((name) => name in facts)
     .map((name) => {
-      if (facts[name] === undefined) throw new TypeError(`a condition has an undefined ${name}`)
+      if (facts[name] === undefined) throw new TypeError(`${name} in a condition must not be undefined`)
       return factOf(space, key, name, facts)
     })
 }

@@ -1,52 +1,55 @@
-/** Transactions as data: what a program writes down, and what type its results have. */
+/** The types of declarative transactions, and of the results inferred from them. */
 import type { Entry } from './entry.ts'
 import type { Key, Keys } from './keys.ts'
 import type { DeleteResult, Found, ListOptions, PutResult, ReadOptions, WriteOptions } from './requests.ts'
 
-/** What can be said of a key. Of a key that does not exist all numbers are 0, and nothing is true of its value. */
+/**
+ * The fields of a key that a condition can compare. For a missing key, all numbers are 0 and every comparison of
+ * `value` fails.
+ */
 export interface Facts<Written> {
-  /** Compared as bytes: `above` and `below` mean their order. */
+  /** The value, compared as encoded bytes. */
   readonly value?: Written | undefined
-  /** Of its newest change. */
+  /** The mod revision. */
   readonly revision?: number | undefined
-  /** Revision at which it was created. */
+  /** The create revision. */
   readonly created?: number | undefined
-  /** How many times it has been put since it was created. */
+  /** The number of puts since the key was created. */
   readonly version?: number | undefined
-  /** The lease that it ends with; 0n: none. */
+  /** The attached lease, or `0n` for none. */
   readonly lease?: { readonly id: bigint } | bigint | undefined
 }
 
 /**
- * What must be true of a key, or of each key of many:
+ * A condition on a key, or on every key in a range. Fields at the top level are compared for equality.
  *
  * ```ts
- * { key: '/color', revision: 7 }                 // not changed since
- * { key: prefix('/jobs/'), exists: false }       // none at all
+ * { key: '/color', revision: 7 } // unchanged since revision 7
+ * { key: prefix('/jobs/'), exists: false } // the range is empty
  * { key: '/color', not: { value: 'red' }, above: { version: 3 } }
- * { holding: lock }                              // the lock is still ours
+ * { holding: lock } // the lock is still held
  * ```
  */
 export type Condition<Written> =
   | (Facts<Written> & {
-      /** One key, or many: then it must be true of each. */
+      /** For a range, the condition must hold for every key. */
       readonly key: Key | Keys
       readonly exists?: boolean | undefined
-      /** Each differs from that. */
+      /** Each of these fields must differ from the given value. */
       readonly not?: Facts<Written> | undefined
-      /** Each is greater than that. */
+      /** Each of these fields must be greater than the given value. */
       readonly above?: Facts<Written> | undefined
-      /** Each is less than that. */
+      /** Each of these fields must be less than the given value. */
       readonly below?: Facts<Written> | undefined
     })
   | { readonly holding: Claim }
 
-/** What a lock or an election gives to whoever has it: a key that exists, created at that revision, for just as long. */
+/** Proof of holding a lock or leadership. It is valid while the key exists with this create revision. */
 export interface Claim {
   readonly claim: { readonly key: Uint8Array; readonly created: number }
 }
 
-/** One step of a transaction, named by what it does. */
+/** One operation of a transaction. */
 export type Step<Written> =
   | ({ readonly get: Key } & ReadOptions)
   | ({ readonly list: Keys } & ListOptions)
@@ -55,17 +58,20 @@ export type Step<Written> =
   | { readonly delete: Key | Keys; readonly previous?: boolean | undefined }
   | { readonly txn: Txn<Written> }
 
-/** A transaction: conditions, and the steps that follow from them. */
+/** A transaction for `Store.txn`. */
 export interface Txn<Written> {
-  /** All of them have to hold for `do`. Default: nothing, which always holds. */
+  /** The conditions, all of which must hold. Default: none, so `do` always runs. */
   readonly if?: readonly Condition<Written>[] | undefined
-  /** Steps to make when the conditions hold. Default: none. */
+  /** The steps to execute if the conditions hold. Default: none. */
   readonly do?: readonly Step<Written>[] | undefined
-  /** Steps to make when not. Default: none. */
+  /** The steps to execute otherwise. Default: none. */
   readonly else?: readonly Step<Written>[] | undefined
 }
 
-/** What the steps of a transaction have given, in their order. Without conditions it always succeeds. */
+/**
+ * The result of a transaction. `results` has one element per executed step, in order. A transaction without `if`
+ * always succeeds.
+ */
 export type TxnResult<Read, Done extends Txn<unknown>> =
   | { readonly succeeded: true; readonly revision: number; readonly results: ResultsOf<Read, Done['do']> }
   | ('if' extends keyof Done
@@ -76,10 +82,12 @@ export type TxnResult<Read, Done extends Txn<unknown>> =
         }
       : never)
 
+/** The results of a list of steps. */
 export type ResultsOf<Read, Steps> = Steps extends readonly unknown[]
   ? { readonly [Index in keyof Steps]: ResultOf<Read, Steps[Index]> }
   : readonly []
 
+/** The result of one step: what the `Store` method of the same name returns, with an array for `list`. */
 type ResultOf<Read, Done> = Done extends { readonly get: Key }
   ? Found<Read>
   : Done extends { readonly list: Keys; readonly keysOnly: true }

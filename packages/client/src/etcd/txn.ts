@@ -1,4 +1,4 @@
-/** Transactions: conditions, and steps that are made as one when all of them hold, or others when not. */
+/** Executes declarative transactions. */
 import type { etcdserverpb } from '@etcd-ts/api'
 import type { CallOptions } from '../caller.ts'
 import type { Limits } from './calls.ts'
@@ -32,7 +32,7 @@ export async function txn<Read, Written, const Request extends Txn<Written>>(
     : invalidatesItsCondition(spec)
       ? await calls.conditional(limits, attempt, ({ succeeded }) => succeeded)
       : await calls.once(limits, attempt)
-  // The types of the results follow from the types of the steps, which is more than the compiler can see here.
+  // The result types depend on the step types in a way that the compiler cannot verify here.
   return txnResult(space, spec, response, response.header!.revision) as TxnResult<Read, Request>
 }
 
@@ -42,7 +42,10 @@ function onlyReads(spec: Txn<unknown>): boolean {
   })
 }
 
-/** Whether `do` changes a key of which `if` says that it has not changed: then it can be made only once. */
+/**
+ * Whether `do` modifies a key that `if` requires to be unchanged. Such a transaction can succeed only once, so it is
+ * safe to retry.
+ */
 function invalidatesItsCondition(spec: Txn<unknown>): boolean {
   return (spec.if ?? []).some((condition) => {
     if (!('key' in condition)) return false
@@ -80,7 +83,7 @@ function wireStep<Written>(space: Keyspace<unknown, Written>, step: Step<Written
     return { request: { case: 'requestDeleteRange', value } }
   }
   if ('txn' in step) return { request: { case: 'requestTxn', value: txnRequest(space, step.txn) } }
-  throw new TypeError('a step has one of get, list, count, put, delete and txn')
+  throw new TypeError('a step must have one of get, list, count, put, delete or txn')
 }
 
 function txnResult<Read>(
@@ -117,7 +120,7 @@ function resultOf<Read>(
   if ('txn' in step && response?.case === 'responseTxn') {
     return txnResult(space, step.txn, response.value, revision)
   }
-  throw new Error(`a transaction was answered with a ${response?.case}`)
+  throw new Error(`unexpected ${response?.case} in a transaction response`)
 }
 
 function previousOf<Read>(

@@ -1,6 +1,6 @@
 import type { Calls, Limits } from './calls.ts'
 
-/** Users, who get their permissions by roles. Members look at them while authentication is on (`Roles`). */
+/** User management. Users get their permissions from roles, which are enforced while authentication is enabled. */
 export class Users {
   readonly #calls: Calls
 
@@ -8,16 +8,16 @@ export class Users {
     this.#calls = calls
   }
 
-  /** The names of all users. */
+  /** Lists the names of all users. */
   async list(limits?: Limits): Promise<string[]> {
     const { auth } = this.#calls.core
     return (await this.#calls.repeatable(limits, (options) => auth.userList(options))).users
   }
 
   /**
-   * Adds a user, who may do nothing until `grant` gives a role.
+   * Adds a user without roles.
    *
-   * @param password without one the user is known by the CommonName of a client certificate alone
+   * @param password if omitted, the user can authenticate only with a client certificate whose Common Name is `name`
    * @throws EtcdError `userAlreadyExist`
    */
   async add(name: string, password?: string, limits?: Limits): Promise<void> {
@@ -25,30 +25,50 @@ export class Users {
     await this.#calls.once(limits, (options) => this.#calls.core.auth.userAdd(request, options))
   }
 
-  /** Removes a user. @throws EtcdError `userNotFound` */
+  /**
+   * Deletes a user.
+   *
+   * @throws EtcdError `userNotFound`
+   */
   async remove(name: string, limits?: Limits): Promise<void> {
     await this.#calls.once(limits, (options) => this.#calls.core.auth.userDelete({ name }, options))
   }
 
-  /** Changes a password. @throws EtcdError `userNotFound` */
+  /**
+   * Changes a user's password.
+   *
+   * @throws EtcdError `userNotFound`
+   */
   async setPassword(name: string, password: string, limits?: Limits): Promise<void> {
     const request = { name, password }
     await this.#calls.once(limits, (options) => this.#calls.core.auth.userChangePassword(request, options))
   }
 
-  /** The names of a user's roles. @throws EtcdError `userNotFound` */
+  /**
+   * Lists the names of a user's roles.
+   *
+   * @throws EtcdError `userNotFound`
+   */
   async roles(name: string, limits?: Limits): Promise<string[]> {
     const { auth } = this.#calls.core
     return (await this.#calls.repeatable(limits, (options) => auth.userGet({ name }, options))).roles
   }
 
-  /** Gives a role to a user. @throws EtcdError `userNotFound`, `roleNotFound` */
+  /**
+   * Grants a role to a user.
+   *
+   * @throws EtcdError `userNotFound` or `roleNotFound`
+   */
   async grant(name: string, role: string, limits?: Limits): Promise<void> {
     const request = { user: name, role }
     await this.#calls.once(limits, (options) => this.#calls.core.auth.userGrantRole(request, options))
   }
 
-  /** Takes a role away from a user. @throws EtcdError `userNotFound`, `roleNotGranted` */
+  /**
+   * Revokes a role from a user.
+   *
+   * @throws EtcdError `userNotFound` or `roleNotGranted`
+   */
   async revoke(name: string, role: string, limits?: Limits): Promise<void> {
     const request = { name, role }
     await this.#calls.once(limits, (options) => this.#calls.core.auth.userRevokeRole(request, options))

@@ -8,43 +8,43 @@ import type { Scope, Keyspace } from './keyspace.ts'
 const { FilterType } = etcdserverpb
 const { EventType } = mvccpb
 
-/** Of `watch`. */
+/** The options of `Store.watch`. */
 export interface StoreWatchOptions {
-  /** The first revision to tell of. Default: what happens from now on. */
+  /** The first revision to deliver. Default: only future changes. */
   readonly from?: number | undefined
-  /** Only puts, or only deletions. Default: both. */
+  /** Delivers only puts or only deletions. Default: both. */
   readonly only?: 'put' | 'delete' | undefined
-  /** Events hold what was there before, unless that has been compacted. Default: false. */
+  /** Includes each key's previous entry, unless it has been compacted. Default: false. */
   readonly previous?: boolean | undefined
-  /** Also tells, every ten minutes, up to which revision nothing was missed when nothing happens. Default: false. */
+  /** Also delivers progress notifications while the keys are idle, by default every ten minutes. Default: false. */
   readonly progress?: boolean | undefined
-  /** Ends the watch; its loop throws then. */
+  /** Cancels the watch, whose iteration then throws. */
   readonly signal?: AbortSignal | undefined
 }
 
-/** What one revision has changed among the keys that are watched. */
+/** The changes to the watched keys at one revision. */
 export interface Changes<Value> {
-  /** A watch that goes on later asks for `from: revision + 1`. */
+  /** To resume later, watch with `from: revision + 1`. */
   readonly revision: number
-  /** One for each key, in the order in which they were made. Empty for progress, and for a gap. */
+  /** One event per key, in the order of the writes. Empty for a progress notification or a gap. */
   readonly events: readonly Change<Value>[]
   /**
-   * True: changes up to this revision may be missing, because the history was compacted before it could be read. Whoever has
-   * to know the state reads the keys again; the watch goes on with the next revision.
+   * True if changes up to this revision were compacted before they could be delivered. List the keys again to recover
+   * the state. The watch continues with the next revision.
    */
   readonly gap: boolean
 }
 
-/** A key that was put, or is not there any more. */
+/** A put or delete event. */
 export type Change<Value> = (
   ({ readonly type: 'put' } & Entry<Value>) | ({ readonly type: 'delete' } & Missing)
 ) & {
-  /** What was there before, if it was asked for and is still known. */
+  /** The key's previous entry, if it was requested and has not been compacted. */
   readonly previous?: Entry<Value>
 }
 
 /**
- * The changes of keys, each once and in order, a revision at a time:
+ * An async iterator over changes. Each is delivered once and in order, grouped by revision.
  *
  * ```ts
  * for await (const { events } of etcd.watch(prefix('/config/'))) {
@@ -52,9 +52,9 @@ export type Change<Value> = (
  * }
  * ```
  *
- * It begins when it is made, not when it is first read. Lost connections, members that go away and changes of the leader are
- * got over unseen. A reader that is slow holds the member back, and loses nothing unless it is compacted meanwhile, which is
- * told as a `gap`. Leaving the loop ends the watch, and so does closing the client.
+ * The watch starts when it is created, not when it is first read. It resumes automatically after lost connections,
+ * member failures and leader changes. A slow consumer applies backpressure and misses nothing, unless the history is
+ * compacted, which is reported as a `gap`. Leaving the loop or closing the client cancels the watch.
  */
 export class Watch<Value> implements AsyncIterableIterator<Changes<Value>, undefined> {
   readonly #scope: Scope<Value, never>
@@ -62,7 +62,7 @@ export class Watch<Value> implements AsyncIterableIterator<Changes<Value>, undef
   readonly #options: StoreWatchOptions
   readonly #changes: AsyncGenerator<Changes<Value>, undefined>
   #watcher: Watcher
-  /** Resolves when a member watches: what is changed after that will be told. */
+  /** Resolves once a member has created the watch. Every later change will be delivered. */
   readonly ready: Promise<void>
 
   constructor(scope: Scope<Value, never>, keys: Key | Keys, options: StoreWatchOptions) {
@@ -74,12 +74,20 @@ export class Watch<Value> implements AsyncIterableIterator<Changes<Value>, undef
     this.#changes = this.#follow()
   }
 
-  /** @throws EtcdError when the member refuses the watch, a codec a value, or `signal` aborts */
+  /**
+   * Waits for the next changes.
+   *
+   * @throws EtcdError if a member rejects the watch, the codec rejects a value, or `signal` aborts
+   */
   next(): Promise<IteratorResult<Changes<Value>, undefined>> {
     return this.#changes.next()
   }
 
-  /** Waits for the next changes and ends the watch. @throws EtcdError, also when the watch ends without any */
+  /**
+   * Waits for the next changes, then cancels the watch.
+   *
+   * @throws EtcdError as `next` does, or `closed` if the watch is closed first
+   */
   async first(): Promise<Changes<Value>> {
     const { value } = await this.next()
     await this.return()
@@ -87,23 +95,23 @@ export class Watch<Value> implements AsyncIterableIterator<Changes<Value>, undef
     return value
   }
 
-  /** Ends the watch: whoever waits for changes learns that there are no more. */
+  /** Cancels the watch. Pending `next` calls resolve as done. */
   close(): void {
     this.#watcher.cancel()
   }
 
-  /** As `close`: what leaving a loop calls. */
+  /** Cancels the watch. Called when a `for await` loop is left. */
   async return(): Promise<IteratorResult<Changes<Value>, undefined>> {
     this.close()
     return this.#changes.return(undefined)
   }
 
-  /** Itself: a loop that was left has ended it. */
+  /** Returns the watch itself, so it can be iterated only once. */
   [Symbol.asyncIterator](): this {
     return this
   }
 
-  /** As `close`, for `await using`. */
+  /** Calls `close`, for `await using`. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.return()
   }
@@ -117,7 +125,7 @@ export class Watch<Value> implements AsyncIterableIterator<Changes<Value>, undef
         startRevision: BigInt(from ?? 0),
         prevKv: previous,
         fragment: true,
-        // Whatever was asked for: it moves the place from which a quiet watch would have to go on.
+        // Always on: notifications advance the revision from which an idle watch would resume, ahead of compactions.
         progressNotify: true,
         filters: only && [only === 'put' ? FilterType.NODELETE : FilterType.NOPUT],
       },
@@ -148,7 +156,7 @@ export class Watch<Value> implements AsyncIterableIterator<Changes<Value>, undef
   }
 }
 
-/** A response of a member, which holds whole revisions. */
+/** Groups the events of one response by revision. A response never splits a revision. */
 function revisionsOf<Value>(
   space: Keyspace<Value, never>,
   events: readonly mvccpb.Event[],

@@ -2,23 +2,25 @@ import { compareBytes, type mvccpb } from '@etcd-ts/api'
 import type { KvClient } from '../kv.ts'
 import { type KeyRange, keyValuesAt } from './key-values-at.ts'
 
-/** A key whose value, or lease, is another than before. */
+/** A key whose value or lease differs between two revisions. */
 export interface KeyChange {
   readonly key: Uint8Array
-  /** Undefined if there was no such key. */
+  /** The key at the first revision; undefined if it did not exist. */
   readonly before: mvccpb.KeyValue | undefined
+  /** The key at the second revision; undefined if it did not exist. */
   readonly after: mvccpb.KeyValue | undefined
 }
 
-/** The two revisions of the store that are compared. */
+/** The two revisions to compare. */
 export interface Revisions {
   readonly from: bigint
-  /** Default: the newest. */
+  /** Default: the current revision. */
   readonly to?: bigint
 }
 
 /**
- * Compares the keys of a range at two revisions, in the order of the keys. It reads both side by side, so the range may be large.
+ * Yields the keys of a range that differ between two revisions, in key order. Both revisions are read page by page,
+ * so the range may be large.
  *
  * @throws ApiError `compacted` or `futureRevision` if a revision cannot be read
  */

@@ -6,14 +6,13 @@ import { type KeyRange, keyValuesAt } from './key-values-at.ts'
 
 type HistoryClient = Pick<TransportClient, 'kv' | 'watch' | 'clock'>
 
-/** Members of etcd look every 100 ms which watchers have to catch up. */
+/** Longer than the 100 ms interval at which etcd catches up unsynced watchers. */
 const ROUND_MS = 150
 
 /**
- * Every change of a range of keys up to now that is not compacted, in the order of the revisions: deletions, and the changes of
- * deleted keys, too. Of the time before a compaction, each key has the last value that it had then.
- *
- * It needs etcd 3.4 or later.
+ * Yields every uncompacted event of a range in revision order, including deletions and the history of deleted keys.
+ * If the history is compacted, it starts with each key's value at the compaction revision. Requires etcd 3.4 or
+ * later.
  *
  * @throws ApiError; CompactedError if a compaction overtakes the reader
  */
@@ -37,7 +36,7 @@ export async function* historyOf(
   }
 }
 
-/** The changes that a compaction has kept, because their values were the last ones. */
+/** The key-values that were current at the compaction revision, as put events. */
 async function keptBy(
   { kv }: HistoryClient,
   range: KeyRange,
@@ -50,7 +49,7 @@ async function keptBy(
   return kept.sort((a, b) => a.kv!.modRevision - b.kv!.modRevision)
 }
 
-/** The changes from one revision to another, both included. */
+/** Yields the events from revision `from` to `end`, inclusive. */
 async function* changesFrom(
   client: HistoryClient,
   range: KeyRange,
@@ -78,8 +77,11 @@ async function* changesFrom(
 }
 
 /**
- * Asks again and again whether the watcher has got everything. Two answers without a change between them say so: members of etcd
- * before 3.4.25 and 3.5.8 answer ahead of changes. They create no watcher, though, while they read changes for others.
+ * Requests progress notifications until `signal` aborts. The watcher has caught up once two arrive with no event
+ * between them.
+ *
+ * One is not enough, because etcd before 3.4.25 and 3.5.8 sends them ahead of pending events. Creating a second
+ * watcher acts as a barrier: those versions create none while they are reading events for unsynced watchers.
  */
 async function pollProgress(
   client: HistoryClient,

@@ -1,7 +1,7 @@
 import { joinBytes, type mvccpb } from '@etcd-ts/api'
 import type { KvClient } from '../kv.ts'
 
-/** The keys of a range request: `key`, or `[key, rangeEnd)`. */
+/** A single `key`, or the range `[key, rangeEnd)`. */
 export interface KeyRange {
   readonly key: Uint8Array
   readonly rangeEnd?: Uint8Array
@@ -10,8 +10,8 @@ export interface KeyRange {
 const PAGE_KEYS = 1000n
 
 /**
- * The pairs of a range at one revision (0: the newest), in the order of their keys. It reads a page at a time, so the range may be
- * large.
+ * Yields the key-values of a range at `revision` (0 for the current one), in key order. Reads page by page, so the
+ * range may be large.
  *
  * @throws ApiError `compacted` or `futureRevision` if the revision cannot be read
  */
@@ -28,7 +28,7 @@ export async function* keyValuesAt(
     yield* kvs
     const last = kvs.at(-1)
     if (!more || last === undefined) return
-    // The next key after the last one, in the state that the first page has shown.
+    // Continue after the last key, at the revision of the first page.
     from = joinBytes([last.key, Uint8Array.of(0)])
     if (at === 0n) at = BigInt(header?.revision ?? 0)
   }

@@ -5,26 +5,26 @@ import type { KeyChange } from './changes-between.ts'
 
 const { CompareResult, CompareTarget } = etcdserverpb
 
-/** The default of `--max-txn-ops` is 128. */
+/** Below the default of `--max-txn-ops`, 128. */
 const CHANGES_MAX = 100
-/** The default of `--max-request-bytes` is 1.5 MiB. */
+/** Below the default of `--max-request-bytes`, 1.5 MiB. */
 const BYTES_MAX = 1024 * 1024
 
-/** How many keys `undoChanges` has put back, and how many it has left alone. */
+/** The key counts that `undoChanges` returns. */
 export interface UndoResult {
-  /** Keys that are as they were. */
+  /** Keys that were restored. */
   readonly restored: number
-  /** Keys that were left alone, because another program has changed one of them since the comparison. */
+  /** Keys that were skipped because a key in the same transaction had changed since the comparison. */
   readonly refused: number
-  /** Keys that were left alone, because the lease that they had has ended, and would have taken them with it. */
+  /** Keys that were skipped because their former lease no longer exists, so they would have expired anyway. */
   readonly expired: number
 }
 
 /**
- * Puts keys back as they were before `changes`. Each transaction takes up to 100 keys, and changes none of them if one has another
- * revision than in `changes`.
+ * Restores keys to their `before` state, in transactions of up to 100 keys. A transaction writes nothing if any of
+ * its keys no longer has its `after` revision.
  *
- * @throws ApiError, RpcError
+ * @throws ApiError or RpcError
  */
 export async function undoChanges(
   { kv, lease }: { readonly kv: Pick<KvClient, 'txn'>; readonly lease: Pick<LeaseClient, 'list'> },
@@ -59,7 +59,7 @@ export async function undoChanges(
   return undone
 }
 
-/** Holds while the key is as the comparison found it. A key that does not exist has revision 0. */
+/** A compare that holds while the key is in its `after` state. A missing key has mod revision 0. */
 function unchanged({ key, after }: KeyChange): etcdserverpb.CompareInit {
   return {
     key,

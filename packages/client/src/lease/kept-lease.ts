@@ -2,29 +2,35 @@ import { ApiError, type etcdserverpb } from '@etcd-ts/api'
 import { type Clock, TIMER_MS_MAX, type Timer } from '../clock.ts'
 import { withResolver } from '../async.ts'
 
-/** How a lease is kept alive. */
+/** The options of `LeaseClient.keepAlive`. */
 export interface KeepAliveOptions {
-  /** Called with the answer to every renewal, while the lease is live. */
+  /** Called with each keep-alive response while the lease is live. */
   readonly onRenewed?: (response: etcdserverpb.LeaseKeepAliveResponse) => void
-  /** The time to live, if it is known. Otherwise the first renewal is sent at once, and the lease counts as live from then on. */
+  /**
+   * The lease's TTL, if known. Otherwise the first renewal is sent immediately, and `live` is false until it
+   * succeeds.
+   */
   readonly granted?: Granted
-  /** Gives up with the error of the members after they have refused to renew it for this long. Default: never. */
+  /**
+   * After this many milliseconds, the next error from a member ends the keep-alive instead of being retried. Default:
+   * `Infinity`.
+   */
   readonly retryTimeoutMs?: number
   /** Alias of `retryTimeoutMs`. */
   readonly patienceMs?: number
-  /** Time before the end of its life at which the lease already counts as lost. Default: 0. */
+  /** Treats the lease as lost this many milliseconds before it could expire. Default: 0. */
   readonly marginMs?: number
 }
 
-/** A time to live that a member has granted. */
+/** A TTL that the cluster has granted. */
 export interface Granted {
-  /** As the answer to a grant or a renewal says it. */
+  /** The TTL in the grant or keep-alive response. */
   readonly ttlSeconds: bigint
-  /** When it was asked for, by the client's clock (`monotonicMs`; by default that of `performance.now()`). */
+  /** When the request was sent, by the client's `clock.monotonicMs()`, which defaults to `performance.now()`. */
   readonly askedMs: number
 }
 
-/** The error of a lease that could not be renewed in time. Members may or may not still have it. */
+/** Reports that a lease could not be renewed within its TTL. It may or may not still exist in the cluster. */
 export class LeaseExpiredError extends Error {
   override readonly name = 'LeaseExpiredError'
   readonly leaseId: bigint
@@ -35,42 +41,45 @@ export class LeaseExpiredError extends Error {
   }
 }
 
-/** A lease that is kept alive. */
+/** A lease that `LeaseClient.keepAlive` is renewing. */
 export interface KeptLease {
   readonly id: bigint
   /**
-   * True while the lease has certainly not expired. Its life counts from the moment at which the last successful
-   * renewal was sent, so the answer is right even after the process has stalled. A lease that somebody else has
-   * revoked counts as live until its next renewal, at most a third of its time to live later.
+   * True while the lease cannot have expired. The TTL counts from when the last successful renewal was sent, so this
+   * is accurate even after the process has stalled. A revocation by another client is noticed only at the next
+   * renewal, at most a third of the TTL later.
    */
   readonly live: boolean
-  /** Aborts as soon as the lease cannot be relied on any more; its reason is the error of `ended`. */
+  /** Aborts as soon as the lease may have ended. Its reason is the error of `ended`. */
   readonly lost: AbortSignal
   /**
-   * Resolves once, at the end: undefined after `stop`; ApiError `leaseNotFound` when a member knows no such lease, or
-   * it was revoked by this client; LeaseExpiredError when it could not be renewed in time; ApiError or RpcError when
-   * members refuse to renew it or the client is closed.
+   * Resolves when the keep-alive ends, with:
+   *
+   * - undefined after `stop`;
+   * - ApiError `leaseNotFound` if the lease does not exist or this client revoked it;
+   * - LeaseExpiredError if it could not be renewed in time;
+   * - another ApiError or RpcError if members reject the renewal or the client is closed.
    */
   readonly ended: Promise<Error | undefined>
   /** Stops renewing the lease. */
   stop(): void
 }
 
-/** The answer to a renewal is late after a third of the time to live, but never earlier than this. */
+/** A keep-alive response is overdue after a third of the TTL, but no sooner than this. */
 const RESPONSE_TIMEOUT_MIN_MS = 1_000
-/** The same while the time to live is not known. */
+/** The response timeout while the TTL is unknown. */
 const RESPONSE_TIMEOUT_FIRST_MS = 5_000
 
-/** The requests of a lease to the object that renews it. */
+/** The callbacks from a lease to the stream that renews it. */
 export interface Renewer {
-  /** The lease has to be renewed. */
+  /** A renewal is due. */
   onDue(lease: RenewedLease): void
-  /** The answer to the renewal is late. */
+  /** The response to a renewal is overdue. */
   onOverdue(lease: RenewedLease): void
   onEnded(lease: RenewedLease): void
 }
 
-/** The state of a KeptLease: when it has to be renewed, and until when its owner can rely on it. */
+/** Tracks when a lease must be renewed and until when its owner can rely on it. */
 export class RenewedLease implements KeptLease {
   readonly id: bigint
   readonly ended: Promise<Error | undefined>
@@ -80,13 +89,13 @@ export class RenewedLease implements KeptLease {
   readonly #lost = new AbortController()
   readonly #resolveEnded: (error: Error | undefined) => void
   readonly #marginMs: number
-  /** A refusal after this time ends the lease. */
+  /** An error from a member after this time ends the keep-alive. */
   readonly #retriesUntilMs: number
-  /** Undefined while the time to live is not known. */
+  /** The TTL minus the margin; undefined until it is known. */
   #ttlMs: number | undefined
   #liveUntilMs = 0
   #over = false
-  /** The next renewal, or the answer that it waits for. */
+  /** Fires when the next renewal is due or, while one is in flight, when its response is overdue. */
   #renewTimer: Timer | undefined
   #expiryTimer: Timer | undefined
 
@@ -126,7 +135,7 @@ export class RenewedLease implements KeptLease {
     return this.#over
   }
 
-  /** False until the first renewal, unless the time to live was given. */
+  /** False until the first renewal, unless `granted` was given. */
   get isTtlKnown(): boolean {
     return this.#ttlMs !== undefined
   }
@@ -135,14 +144,14 @@ export class RenewedLease implements KeptLease {
     this.#end(undefined)
   }
 
-  /** Ends it: it cannot be relied on any more. */
+  /** Marks the lease as lost and stops renewing it. */
   lose(error: Error): void {
     this.#end(error)
   }
 
   // ---- renewals
 
-  /** A renewal has been sent. */
+  /** Starts the response timeout. */
   onSent(): void {
     const timeoutMs =
       this.#ttlMs === undefined
@@ -151,12 +160,12 @@ export class RenewedLease implements KeptLease {
     this.#setRenewTimer(timeoutMs, () => this.#renewer.onOverdue(this))
   }
 
-  /** A member cannot renew it now. */
+  /** A member has reported a transient error. */
   onRejected(error: ApiError): void {
     if (this.#clock.monotonicMs() >= this.#retriesUntilMs) this.lose(error)
   }
 
-  /** A renewal that was sent at `sentMs` has been answered. */
+  /** Handles the response to the renewal that was sent at `sentMs`. */
   onResponse(response: etcdserverpb.LeaseKeepAliveResponse, sentMs: number): void {
     if (this.#over) return
     if (response.TTL <= 0n) {
@@ -164,7 +173,7 @@ export class RenewedLease implements KeptLease {
       return
     }
     this.#extend({ ttlSeconds: response.TTL, askedMs: sentMs })
-    // The process may have stalled for longer than the lease lives.
+    // The process may have stalled for longer than the TTL.
     if (this.live) this.#onRenewed?.(response)
     else this.#expire()
   }

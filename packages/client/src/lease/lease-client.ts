@@ -5,20 +5,20 @@ import { Renewals } from './renewals.ts'
 
 const { LeaseService } = etcdserverpb
 
-/** An election takes less time. */
+/** Long enough to outlast a leader election. */
 const ONCE_RETRY_TIMEOUT_MS = 5_000
 
-/** Leases. */
+/** The Lease service. */
 export class LeaseClient {
   readonly #caller: Caller
-  /** The leases on the current stream; undefined while no lease is kept alive. */
+  /** Undefined while no lease is being kept alive. */
   #renewals: Renewals | undefined
 
   constructor(caller: Caller) {
     this.#caller = caller
   }
 
-  /** Creates a lease. The call may be repeated, because a second lease would expire by itself. */
+  /** Grants a lease. The request is retried, because a duplicate lease is harmless and expires. */
   grant(
     request: etcdserverpb.LeaseGrantRequestInit,
     options?: CallOptions,
@@ -27,11 +27,11 @@ export class LeaseClient {
   }
 
   /**
-   * Ends a lease and deletes its keys. After the answer, no KeptLease of this client reports a success for it any
-   * more.
+   * Revokes a lease and deletes its keys. After the response, no `KeptLease` of this client reports another renewal
+   * of it.
    *
-   * @throws ApiError `leaseNotFound` when there is none; also when a repetition of the call finds that the first one
-   * has ended it
+   * @throws ApiError `leaseNotFound` if the lease does not exist, including when a retry finds that the first attempt
+   *   revoked it
    */
   async revoke(
     request: etcdserverpb.LeaseRevokeRequestInit,
@@ -49,7 +49,10 @@ export class LeaseClient {
     }
   }
 
-  /** The remaining time of a lease, with `TTL` -1 when there is none; with `keys`, also the keys that are attached to it. */
+  /**
+   * Returns a lease's remaining TTL in seconds, or -1 if it does not exist. With `keys`, also returns the attached
+   * keys.
+   */
   timeToLive(
     request: etcdserverpb.LeaseTimeToLiveRequestInit,
     options?: CallOptions,
@@ -57,15 +60,14 @@ export class LeaseClient {
     return this.#caller.call(LeaseService.LeaseTimeToLive, request, 'repeatable', options)
   }
 
-  /** All leases, beginning with the one that expires first. */
+  /** Lists all leases, ordered by expiry. */
   list(options?: CallOptions): Promise<etcdserverpb.LeaseLeasesResponse> {
     return this.#caller.call(LeaseService.LeaseLeases, {}, 'repeatable', options)
   }
 
   /**
-   * Keeps a lease alive: renews it whenever a third of its time to live has passed, until `stop` or the end of the
-   * lease. All leases of a client share one stream, which moves to another member when it breaks or is silent, or
-   * when its member has lost the leader.
+   * Renews a lease every third of its TTL until `stop` is called or the lease ends. All leases of a client share one
+   * stream, which fails over when it breaks, stops responding, or its member loses the leader.
    */
   keepAlive(leaseId: bigint, options: KeepAliveOptions = {}): KeptLease {
     this.#renewals ??= new Renewals(this.#caller, () => {
@@ -77,8 +79,8 @@ export class LeaseClient {
   /**
    * Renews a lease once.
    *
-   * @throws ApiError `leaseNotFound` when there is none, `contextCanceled` when `signal` aborts, `noLeader` when the
-   * members have had none for 5 seconds; whatever else ends a KeptLease
+   * @throws ApiError `leaseNotFound` if it does not exist, `contextCanceled` if `signal` aborts, `noLeader` after 5
+   *   seconds without a leader, or any other error of `KeptLease.ended`
    */
   keepAliveOnce(
     leaseId: bigint,

@@ -14,7 +14,7 @@ const { LeaseKeepAlive } = etcdserverpb.LeaseService
 
 const PAUSE_MAX_MS = 500
 
-/** Statuses that any other member would return, too. */
+/** Statuses that every member would return, so failover cannot help. */
 const FINAL: ReadonlySet<number> = new Set([
   Code.InvalidArgument,
   Code.PermissionDenied,
@@ -22,29 +22,29 @@ const FINAL: ReadonlySet<number> = new Set([
   Code.Unimplemented,
 ])
 
-/** A renewal that has not been answered. */
+/** A renewal in flight. */
 interface Sent {
   readonly lease: RenewedLease
   readonly sentMs: number
 }
 
 /**
- * Leases that are renewed over one stream. Answers come in the order of the requests. When the stream breaks or is
- * silent, a new one replaces it, on another member if there is one, and renewals without an answer are sent again.
+ * Renews leases over one keep-alive stream, whose responses arrive in request order. A stream that breaks or stops
+ * responding is replaced, on another member if possible, and the renewals in flight are sent again.
  */
 export class Renewals implements Renewer {
   readonly #caller: Caller
   readonly #onIdle: () => void
   readonly #stop = new AbortController()
   readonly #leases = new Set<RenewedLease>()
-  /** To be renewed as soon as there is a stream. */
+  /** Leases to renew as soon as a stream is open. */
   readonly #due = new Set<RenewedLease>()
   #stream: Stream | undefined
   #sent: Sent[] = []
-  /** Streams that broke since a member last answered. */
+  /** The number of streams that have broken since the last response. */
   #failures = 0
 
-  /** @param onIdle no lease is left, and none may be added */
+  /** @param onIdle called when the last lease has ended; `add` must not be called afterwards */
   constructor(caller: Caller, onIdle: () => void) {
     this.#caller = caller
     this.#onIdle = onIdle
@@ -58,7 +58,7 @@ export class Renewals implements Renewer {
     return lease
   }
 
-  /** There is no such lease any more. */
+  /** Reports that the lease no longer exists. */
   onGone(leaseId: bigint): void {
     for (const lease of this.#leases) if (lease.id === leaseId) lease.lose(new ApiError('leaseNotFound'))
   }
@@ -71,7 +71,7 @@ export class Renewals implements Renewer {
   }
 
   onOverdue(lease: RenewedLease): void {
-    // Otherwise it waits for a new stream already.
+    // A lease with no renewal in flight is already waiting for a new stream.
     if (this.#sent.some((sent) => sent.lease === lease)) this.#stream?.cancel()
   }
 
@@ -83,9 +83,9 @@ export class Renewals implements Renewer {
     this.#stop.abort()
   }
 
-  // ---- streams, one after the other
+  // ---- stream lifecycle
 
-  /** Keeps a stream open until no lease is left, or until members refuse it for good. Does not throw. */
+  /** Keeps a stream open until no lease is left or an error is permanent. Never rejects. */
   async #run(): Promise<void> {
     const { signal } = this.#stop
     for (;;) {
@@ -95,16 +95,16 @@ export class Renewals implements Renewer {
         for (const lease of this.#leases) lease.lose(error)
         return
       }
-      // If we have cancelled the stream ourselves, its end says nothing about the lease.
+      // A stream that this client cancelled says nothing about the leases.
       if (error instanceof ApiError && error.reason !== 'contextCanceled') {
         for (const lease of this.#leases) lease.onRejected(error)
       }
-      // Aborted by the last lease that ends.
+      // `signal` aborts when the last lease ends.
       await this.#caller.backOff(this.#failures++, PAUSE_MAX_MS, signal)
     }
   }
 
-  /** Serves one stream from its opening to its end. @returns the reason for the end */
+  /** Opens one stream and resolves with its error when it closes. */
   async #serve(): Promise<{ readonly error: Error | undefined; readonly final: boolean }> {
     const { promise: ended, resolve: onEnd } = withResolver<Error | undefined>()
     const onResponse = (response: Response): void => this.#onResponse(response)
@@ -128,7 +128,7 @@ export class Renewals implements Renewer {
       try {
         return !(await this.#caller.authRetry().allows(error, { signal: this.#stop.signal }))
       } catch {
-        return true // the refusal of the old token says enough
+        return true // report the original rejection
       }
     }
     return (error instanceof ApiError || error instanceof RpcError) && FINAL.has(error.code)
@@ -144,6 +144,6 @@ export class Renewals implements Renewer {
     this.#failures = 0
     const sent = this.#sent.shift()
     if (sent?.lease.id === response.ID) sent.lease.onResponse(response, sent.sentMs)
-    else this.#stream?.cancel() // answers that cannot be told apart are worth nothing
+    else this.#stream?.cancel() // responses no longer match requests
   }
 }

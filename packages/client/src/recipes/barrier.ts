@@ -4,7 +4,7 @@ import type { Store } from '../etcd/store.ts'
 import { withLease } from './with-lease.ts'
 
 /**
- * Holds processes up until enough of them have come; from then on it is open.
+ * A single-use barrier. It blocks processes until `count` of them are waiting, and then stays open.
  *
  * ```ts
  * await new Barrier(etcd.at('/import/17/ready/'), 5).wait()
@@ -15,15 +15,18 @@ export class Barrier {
   readonly #count: number
 
   /**
-   * @param store has nothing else below its prefix; another round needs another one
-   * @param count how many have to come
+   * @param store a dedicated prefix; use a new one for each round
+   * @param count the number of processes to wait for
    */
   constructor(store: Store, count: number) {
     this.#store = store
     this.#count = count
   }
 
-  /** Comes, and waits for the others. One whose process dies before there are enough does not count. */
+  /**
+   * Joins the barrier and waits for it to open. A process that dies before then stops counting when its lease
+   * expires.
+   */
   async wait(options: AcquireOptions = {}): Promise<void> {
     const lease = await withLease(this.#store, options, async (lease, limits) => {
       const opened = this.#store.watch('open', { ...limits, only: 'put' })
@@ -31,7 +34,7 @@ export class Barrier {
         await opened.ready
         const waiting = this.#store.at('waiting/')
         await waiting.put(String(lease.id), '', { ...limits, lease })
-        // Each counts after it has come, so that the last one sees all.
+        // Every process counts after it has registered, so the last one sees them all.
         if ((await waiting.count(everything, limits)) >= this.#count) {
           await this.#store.put('open', '', limits)
         }

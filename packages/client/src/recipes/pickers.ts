@@ -1,18 +1,22 @@
-/** Ways to choose one of several that offer the same. */
+/** Load-balancing strategies for `Services.discover`. */
 import type { Entry } from '../etcd/entry.ts'
 
-/** Chooses one of at least one. */
+/** Picks one instance from a non-empty list. */
 export type Picker<Value> = (entries: readonly Entry<Value>[]) => Entry<Value>
 
-/** One after the other. */
+/** Picks instances round-robin. */
 export function roundRobin<Value>(): Picker<Value> {
   let turn = 0
   return (entries) => entries[turn++ % entries.length]!
 }
 
-/** Each as often as its weight says, and spread evenly. @param weightOf above 0 */
+/**
+ * Picks instances in proportion to their weights, evenly interleaved (smooth weighted round-robin).
+ *
+ * @param weightOf must return a positive number
+ */
 export function weighted<Value>(weightOf: (value: Value) => number): Picker<Value> {
-  // Each gets its weight each time, and whoever is chosen pays what all have got.
+  // On each pick, every instance earns its weight in credits, and the chosen one pays the total.
   let credits = new Map<string, number>()
   return (entries) => {
     const total = entries.reduce((sum, { value }) => sum + weightOf(value), 0)
@@ -25,7 +29,7 @@ export function weighted<Value>(weightOf: (value: Value) => number): Picker<Valu
   }
 }
 
-/** The one with the least to do, by what it says itself. */
+/** Picks the instance with the lowest self-reported load. */
 export function leastLoaded<Value>(loadOf: (value: Value) => number): Picker<Value> {
   return (entries) => greatest(entries, ({ value }) => -loadOf(value))
 }

@@ -2,7 +2,7 @@ import { EtcdError } from '../etcd/errors.ts'
 import type { PutOptions } from '../etcd/key-operations.ts'
 import type { Store } from '../etcd/store.ts'
 
-/** Puts a value once, under a name that nobody else will choose. */
+/** Puts a value exactly once, under a random key. */
 export async function putNew<Read, Written>(
   store: Store<Read, Written>,
   value: Written,
@@ -11,11 +11,11 @@ export async function putNew<Read, Written>(
   const parts = crypto.getRandomValues(new Uint32Array(4))
   const name = Array.from(parts, (part) => part.toString(16).padStart(8, '0')).join('')
   try {
-    // The condition lets the call be made again when nobody knows what became of it.
+    // The condition makes the put safe to retry after an unknown outcome.
     await store.put(name, value, { ...options, ifRevision: 0 })
   } catch (error) {
     const isOutcomeUnknown = error instanceof EtcdError && error.outcome === 'unknown'
-    // If it is there, an earlier attempt was ours.
+    // No other client uses this key, so if it exists, an earlier attempt succeeded.
     if (!isOutcomeUnknown || !(await store.exists(name).catch(() => false))) throw error
   }
 }

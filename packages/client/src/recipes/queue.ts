@@ -9,7 +9,8 @@ import { putNew } from './put-new.ts'
 import { withLease } from './with-lease.ts'
 
 /**
- * Tasks for whoever has time, the oldest first. One process works on each; if it dies or loses touch, another one gets the task.
+ * A FIFO work queue. Each task is held by one worker at a time, and is redelivered if that worker dies or loses its
+ * connection for longer than its TTL.
  *
  * ```ts
  * const mails = new Queue(etcd.at('/mails/', json<Mail>()))
@@ -20,25 +21,25 @@ import { withLease } from './with-lease.ts'
  * await task.done()
  * ```
  *
- * All tasks are read to find the next one: it is made for hundreds that wait, not for millions.
+ * `take` reads all pending tasks, so the queue suits hundreds of them, not millions.
  */
 export class Queue<Read, Written> {
   readonly #tasks: Store<Read, Written>
-  /** Both: `tasks/NAME`, and `taken/NAME` while somebody works on it, which ends with its worker. */
+  /** Contains `tasks/NAME`, and `taken/NAME` on the worker's lease while the task is held. */
   readonly #all: Store
 
-  /** @param store has nothing else below its prefix */
+  /** @param store a dedicated prefix */
   constructor(store: Store<Read, Written>) {
     this.#tasks = store.at('tasks/')
     this.#all = store.at('', text)
   }
 
-  /** Adds a task at the end. */
+  /** Appends a task. */
   add(value: Written, limits: Limits = {}): Promise<void> {
     return putNew(this.#tasks, value, limits)
   }
 
-  /** Waits for a task that nobody works on, and takes it. */
+  /** Waits for the oldest unclaimed task and claims it. */
   take(options: AcquireOptions = {}): Promise<Task<Read>> {
     return withLease(this.#all, options, async (lease, limits) => {
       for (;;) {
@@ -70,17 +71,17 @@ export class Queue<Read, Written> {
   }
 }
 
-/** A task that is ours until it is done or given back. */
+/** A claimed task. It is held until `done` or `release` is called, or its lease is lost. */
 export class Task<Value> implements AsyncDisposable {
-  /** As it was added. */
+  /** The value that was added. */
   readonly value: Value
-  /** Aborts when it is not ours any more. */
+  /** Aborts when the task is no longer held. */
   readonly signal: AbortSignal
   readonly #queue: Store
   readonly #name: string
   readonly #lease: Lease
 
-  /** @internal Programs get theirs from `Queue.take`. */
+  /** @internal Use `Queue.take`. */
   constructor(queue: Store, name: string, value: Value, lease: Lease) {
     this.value = value
     this.signal = lease.signal
@@ -89,7 +90,11 @@ export class Task<Value> implements AsyncDisposable {
     this.#lease = lease
   }
 
-  /** Takes it off the queue. @throws EtcdError `lost` when it may have been given to another one */
+  /**
+   * Acknowledges the task and removes it from the queue.
+   *
+   * @throws EtcdError `lost` if another worker may have claimed it
+   */
   async done(limits?: Limits): Promise<void> {
     const { succeeded } = await this.#queue.txn(
       {
@@ -99,10 +104,10 @@ export class Task<Value> implements AsyncDisposable {
       limits,
     )
     await this.#lease.revoke(limits)
-    if (!succeeded) throw new EtcdError('lost', 'the task is not ours any more')
+    if (!succeeded) throw new EtcdError('lost', 'the task is no longer held by this worker')
   }
 
-  /** Leaves it to the next one who takes a task. */
+  /** Returns the task to the queue for another worker. */
   release(limits?: Limits): Promise<void> {
     return this.#lease.revoke(limits)
   }
@@ -112,7 +117,7 @@ export class Task<Value> implements AsyncDisposable {
     return this.release(limits)
   }
 
-  /** Gives it back, unless it is done. */
+  /** Calls `release`, for `await using`. Has no effect after `done`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.release()
   }

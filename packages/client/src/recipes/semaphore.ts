@@ -5,8 +5,7 @@ import type { Store } from '../etcd/store.ts'
 import { withLease } from './with-lease.ts'
 
 /**
- * Lets a few at a time do something, wherever they run. Each who wants to puts a key that ends with its process, and those whose
- * keys are the oldest may.
+ * A distributed counting semaphore. Each waiter creates a key on its own lease, and the oldest keys hold the permits.
  *
  * ```ts
  * const downloads = new Semaphore(etcd.at('/downloads/'), 3)
@@ -23,15 +22,19 @@ export class Semaphore {
   readonly #permits: number
 
   /**
-   * @param store has nothing else below its prefix
-   * @param permits how many at a time; the same number wherever the semaphore is used
+   * @param store a dedicated prefix
+   * @param permits the maximum number of holders; all users of the prefix must pass the same number
    */
   constructor(store: Store, permits: number) {
     this.#store = store
     this.#permits = permits
   }
 
-  /** Waits for a permit. @returns a lease: to be revoked for the next one to go on */
+  /**
+   * Waits for a permit.
+   *
+   * @returns the permit's lease; revoke it to release the permit
+   */
   acquire(options: AcquireOptions = {}): Promise<Lease> {
     return withLease(this.#store, options, async (lease, limits) => {
       const name = String(lease.id)
@@ -44,7 +47,7 @@ export class Semaphore {
           keysOnly: true,
         })
         if ((await oldest.all()).some(({ key }) => key === name)) return lease
-        // Whoever leaves, there may be room then.
+        // Any deletion may free a permit.
         const left = { ...limits, from: oldest.revision! + 1, only: 'delete' } as const
         await this.#store.watch(everything, left).first()
       }

@@ -10,28 +10,28 @@ import { type Picker, roundRobin } from './pickers.ts'
 import { withLease } from './with-lease.ts'
 
 /**
- * Who offers a service, for those who look for it.
+ * Service registration and discovery.
  *
  * ```ts
  * const servers = new Services(etcd.at('/servers/', json<Server>()))
- * await servers.register('a', { url: 'http://10.0.0.1' })    // where it runs
- * const found = await servers.discover()                     // where it is needed
+ * await servers.register('a', { url: 'http://10.0.0.1' }) // in the service
+ * const found = await servers.discover() // in its clients
  * await fetch(found.pick().value.url)
  * ```
  */
 export class Services<Read, Written> {
   readonly #store: Store<Read, Written>
 
-  /** @param store has nothing else below its prefix */
+  /** @param store a dedicated prefix */
   constructor(store: Store<Read, Written>) {
     this.#store = store
   }
 
   /**
-   * Offers a service until it is withdrawn or the client is closed, and `ttl` seconds longer when the process dies. After an outage
-   * that has lasted longer than that it is offered again.
+   * Registers an instance until it is deregistered or the client is closed. If the process dies, the registration
+   * expires after `ttl` seconds. If an outage lets it expire, the instance is registered again automatically.
    *
-   * @param options limits of this call; `ttl`: default 10
+   * @param options `signal` and `timeoutMs` apply to this call only; `ttl` defaults to 10
    */
   async register(name: string, value: Written, options: AcquireOptions = {}): Promise<Registration> {
     const offer = (options: AcquireOptions): Promise<Lease> => {
@@ -45,25 +45,25 @@ export class Services<Read, Written> {
   }
 
   /**
-   * Follows who is there.
+   * Loads the registered instances and keeps the list up to date.
    *
-   * @param pick how one of them is chosen. Default: one after the other
-   * @param limits of this call
+   * @param pick the load-balancing strategy. Default: `roundRobin()`
+   * @param limits apply to the initial load
    */
   async discover(pick: Picker<Read> = roundRobin(), limits?: Limits): Promise<Discovery<Read>> {
     return new Discovery(await this.#store.live(everything, limits), pick)
   }
 }
 
-/** A service that is offered. */
+/** A registered service instance. */
 export class Registration implements AsyncDisposable {
-  /** Aborts when it is not offered any more: withdrawn, or refused by the members. */
+  /** Aborts when the instance is deregistered or could not be registered again. */
   readonly signal: AbortSignal
   readonly #registerAgain: () => Promise<Lease>
   readonly #over = new AbortController()
   #lease: Lease
 
-  /** @internal Programs get theirs from `Services.register`. */
+  /** @internal Use `Services.register`. */
   constructor(lease: Lease, registerAgain: () => Promise<Lease>) {
     this.signal = this.#over.signal
     this.#lease = lease
@@ -71,9 +71,9 @@ export class Registration implements AsyncDisposable {
     this.#follow(lease)
   }
 
-  /** Stops offering it. */
+  /** Removes the registration. */
   async deregister(limits?: Limits): Promise<void> {
-    this.#over.abort(new EtcdError('lost', 'the service was withdrawn'))
+    this.#over.abort(new EtcdError('lost', 'the service was deregistered'))
     await this.#lease.revoke(limits)
   }
 
@@ -82,7 +82,7 @@ export class Registration implements AsyncDisposable {
     return this.deregister(limits)
   }
 
-  /** As `withdraw`. */
+  /** Calls `deregister`, for `await using`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.deregister()
   }
@@ -93,7 +93,7 @@ export class Registration implements AsyncDisposable {
     })
   }
 
-  /** Does not throw. */
+  /** Registers again after the lease was lost. Never rejects. */
   async #renew(): Promise<void> {
     try {
       this.#lease = await this.#registerAgain()
@@ -105,31 +105,35 @@ export class Registration implements AsyncDisposable {
   }
 }
 
-/** Those who offer a service at the moment. */
+/** A live list of a service's instances. */
 export class Discovery<Value> implements AsyncDisposable {
-  /** By name. */
+  /** The instances, keyed by name. */
   readonly services: LiveMap<Value>
   readonly #pick: Picker<Value>
 
-  /** @internal Programs get theirs from `Services.discover`. */
+  /** @internal Use `Services.discover`. */
   constructor(services: LiveMap<Value>, pick: Picker<Value>) {
     this.services = services
     this.#pick = pick
   }
 
-  /** One of them. @throws EtcdError `unavailable` when there is none */
+  /**
+   * Picks an instance.
+   *
+   * @throws EtcdError `unavailable` if none is registered
+   */
   pick(): Entry<Value> {
     const entries = Array.from(this.services.keys(), (name) => this.services.entry(name) as Entry<Value>)
-    if (entries.length === 0) throw new EtcdError('unavailable', 'nobody offers the service')
+    if (entries.length === 0) throw new EtcdError('unavailable', 'no instance of the service is registered')
     return this.#pick(entries)
   }
 
-  /** Stops following them. */
+  /** Stops updating the list. */
   close(): void {
     this.services.close()
   }
 
-  /** As `close`. */
+  /** Calls `close`, for `await using`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.services[Symbol.asyncDispose]()
   }

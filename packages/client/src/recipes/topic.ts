@@ -7,58 +7,61 @@ import { putNew } from './put-new.ts'
 
 /** A message of a topic. */
 export interface Message<Value> {
-  /** As it was published. */
+  /** The value that was published. */
   readonly value: Value
-  /** Its place in the topic: `from` of the next one is one more. */
+  /** The message's position in the topic. To resume after it, read with `from: revision + 1`. */
   readonly revision: number
 }
 
-/** Where a reader of a topic begins. */
+/** The options of `Topic.read`. */
 export interface TopicOptions {
-  /** The first revision to read. Default: messages that come from now on. */
+  /** The first revision to read. Ignored if `consumer` has a stored offset. Default: only future messages. */
   readonly from?: number | undefined
-  /** A name whose place the topic remembers: it goes on behind the last message that was worked off, wherever it runs. */
+  /**
+   * A name under which the read offset is stored in etcd. A consumer with this name, in any process, resumes after
+   * the last message processed.
+   */
   readonly consumer?: string | undefined
   /** Alias of `consumer`. */
   readonly reader?: string | undefined
-  /** Ends the reading; its loop throws then. */
+  /** Cancels the read, whose iteration then throws. */
   readonly signal?: AbortSignal | undefined
 }
 
-/** Of `publish`. */
+/** The options of `Topic.publish`. */
 export interface PublishOptions extends Limits {
-  /** Seconds until the message is deleted. Default: it stays. */
+  /** Deletes the message after this many seconds. Default: it is kept. */
   readonly ttl?: number | undefined
 }
 
 /**
- * Messages for all who read them, in one order for all.
+ * Publish-subscribe. All consumers receive all messages in the same order.
  *
  * ```ts
  * const news = new Topic(etcd.at('/news/', json<News>()))
  * await news.publish({ title: 'Hello' }, { ttl: 86_400 })
- * for await (const { value } of news.read({ reader: 'mailer' })) await mail(value)
+ * for await (const { value } of news.read({ consumer: 'mailer' })) await mail(value)
  * ```
  */
 export class Topic<Read, Written> {
   readonly #messages: Store<Read, Written>
-  /** By reader: the revision of the last message that it has worked off. */
+  /** For each named consumer, the revision of the last message that it processed. */
   readonly #offsets: Store
 
-  /** @param store has nothing else below its prefix */
+  /** @param store a dedicated prefix */
   constructor(store: Store<Read, Written>) {
     this.#messages = store.at('messages/')
     this.#offsets = store.at('readers/', text)
   }
 
-  /** Adds a message behind all others. */
+  /** Appends a message. */
   publish(value: Written, options: PublishOptions = {}): Promise<void> {
     return putNew(this.#messages, value, options)
   }
 
   /**
-   * Reads messages until the loop is left. A `reader` has worked a message off when it asks for the next one; one that dies before
-   * gets the message again.
+   * Yields messages until the loop is left. For a named `consumer`, delivery is at least once: a message's offset is
+   * committed when the next message is requested.
    */
   async *read({ from, reader, consumer = reader, signal }: TopicOptions = {}): AsyncGenerator<
     Message<Read>,
@@ -68,7 +71,7 @@ export class Topic<Read, Written> {
     let last = await this.#offsetOf(consumer, signal)
     if (last === undefined) {
       last = from === undefined ? await this.#newest(signal) : from - 1
-      // Also before the first message, so that those are not missed that come while the reader is away.
+      // Commit the start offset now, so that a consumer that stops before its first message misses nothing.
       await this.#commit(consumer, last, signal)
     }
     for await (const message of this.#after(last, signal)) {
@@ -95,7 +98,7 @@ export class Topic<Read, Written> {
     try {
       await this.#offsets.put(consumer, String(revision), { signal, timeoutMs: Infinity })
     } catch (error) {
-      // At worst the message is read again: the place after the next one is remembered, too.
+      // At worst the message is delivered again. The next commit supersedes this one.
       if (!(error instanceof EtcdError && error.outcome === 'unknown')) throw error
     }
   }
@@ -107,7 +110,7 @@ export class Topic<Read, Written> {
     const watch = this.#messages.watch(everything, { from: last + 1, only: 'put', signal })
     for await (const { revision, events, gap } of watch) {
       if (gap) {
-        // The history of changes is gone; the messages are there all the same.
+        // The events were compacted, but the messages still exist as keys.
         const messages = this.#messages.list(everything, { sort: 'created', signal, timeoutMs: Infinity })
         for (const { value, revision } of await messages.all()) if (revision > last) yield { value, revision }
         last = messages.revision!

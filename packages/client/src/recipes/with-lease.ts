@@ -6,10 +6,10 @@ import type { Store } from '../etcd/store.ts'
 import { withAnySignal } from '../async.ts'
 
 /**
- * Runs `work` with a lease of its own, and again with another one when that lease was lost, or nobody knows what became of a
- * change: what is left of the earlier attempt ends with its lease.
+ * Runs `work` with a dedicated lease. If the lease is lost or a write has an unknown outcome, starts again with a new
+ * lease. Revoking the old one removes whatever the earlier attempt wrote.
  *
- * @param work gets limits for its calls, which end when the lease is lost
+ * @param work receives limits for its calls, whose signal aborts when the lease is lost
  */
 export function withLease<Read, Written, Result>(
   store: Store<Read, Written>,
@@ -26,7 +26,7 @@ export function withLease<Read, Written, Result>(
       } catch (error) {
         const isOutcomeUnknown = error instanceof EtcdError && error.outcome === 'unknown'
         const isFinal = signal.aborted || !(isOutcomeUnknown || lease.signal.aborted)
-        // Where no member can be reached, it ends by itself.
+        // Best effort: if no member is reachable, the lease expires.
         lease.revoke().catch(() => undefined)
         if (isFinal) throw error
       }

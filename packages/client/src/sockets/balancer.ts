@@ -1,13 +1,12 @@
-/** Chooses the connection of each call. */
 import { Code, GrpcClient, GrpcError, type GrpcClientOptions } from '@etcd-ts/grpc'
 import { type Clock, defaultRandom, type Timer, factorBetween } from '../clock.ts'
 import { dial, type DialOptions } from './dial.ts'
 import { authorityOf, parseEndpoint, type Endpoint } from './endpoint.ts'
 
 export interface BalancerOptions extends DialOptions {
-  /** Options of every connection. */
+  /** Applied to every connection. */
   readonly grpc: Omit<GrpcClientOptions, 'connect' | 'authority'>
-  /** Called with what happens to connections. */
+  /** Called with a log line when a connection attempt succeeds or fails. */
   readonly onLog?: (text: string) => void
   /** A failed connection attempt fails the waiting calls with Unavailable, and the next call dials again. Default: false. */
   readonly failFast?: boolean
@@ -31,8 +30,8 @@ interface Link {
 }
 
 /**
- * Spreads calls over the endpoints that can be reached, one after the other. The first call makes the connections.
- * While there is none, calls wait, and the balancer goes on dialling with growing pauses.
+ * Balances calls round-robin over the connected endpoints. The first call dials all of them. While none is connected,
+ * calls wait and the balancer redials with exponential backoff.
  */
 export class Balancer {
   readonly #links: readonly Link[]
@@ -43,7 +42,7 @@ export class Balancer {
   #waiters: Waiter[] = []
   #next = 0
   #closed = false
-  /** The reason why the last attempt to connect has failed. */
+  /** Included in the error of a call that times out waiting for a connection. */
   #lastError = ''
 
   constructor(endpoints: readonly string[], { grpc, onLog, failFast = false, ...options }: BalancerOptions) {
@@ -58,7 +57,9 @@ export class Balancer {
     })
   }
 
-  /** The client of the next connection; undefined while there is none. Missing ones are being made. */
+  /**
+   * Returns the next connected client, or undefined if there is none. Also dials the endpoints that are disconnected.
+   */
   ready(): GrpcClient | undefined {
     const client = this.#nextConnected()
     this.#dialMissing()
@@ -66,9 +67,9 @@ export class Balancer {
   }
 
   /**
-   * Waits until there is a connection. @returns its client
+   * Waits for a connection and returns its client.
    *
-   * @throws GrpcError DeadlineExceeded after `timeoutMs`, Cancelled when `signal` aborts
+   * @throws GrpcError DeadlineExceeded after `timeoutMs`; Cancelled if `signal` aborts
    */
   pick(timeoutMs: number, signal?: AbortSignal): Promise<GrpcClient> {
     const ready = this.ready()
@@ -94,7 +95,7 @@ export class Balancer {
     })
   }
 
-  /** Ends all connections; calls that still wait fail. */
+  /** Closes all connections and fails the calls that are waiting for one. */
   close(): void {
     this.#closed = true
     for (const timer of this.#timers) timer.cancel()

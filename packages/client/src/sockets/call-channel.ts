@@ -1,25 +1,28 @@
 /**
- * Calls are reported to the subscribers of `etcd-ts:call` in `node:diagnostics_channel`, for traces and metrics: the program that
- * makes them need not know.
+ * Publishes calls on the `etcd-ts:call` channel of `node:diagnostics_channel`, so that tracing and metrics need no
+ * changes to the application.
  */
 import { channel } from 'node:diagnostics_channel'
 import { Code, GrpcError } from '@etcd-ts/grpc'
 
-/** The message of each call that got to a member, when it has ended. A call that is made again is several. */
+/**
+ * The message on the diagnostics channel `etcd-ts:call`. One is published for each unary attempt that was sent to a
+ * member, when it completes.
+ */
 export interface CallReport {
-  /** `/etcdserverpb.KV/Range`, say. */
+  /** The gRPC method, such as `/etcdserverpb.KV/Range`. */
   readonly path: string
-  /** Host and port of the member. */
+  /** The member's `host:port`. */
   readonly endpoint: string
-  /** With the wait for a connection. */
+  /** The latency in milliseconds, including the wait for a connection. */
   readonly durationMs: number
-  /** gRPC status code; 0: success. */
+  /** The gRPC status code; 0 on success. */
   readonly code: number
 }
 
 export const callChannel = channel('etcd-ts:call')
 
-/** Reports a call when it has ended. @param reportOf makes the message */
+/** Publishes a report when `call` settles. */
 export async function reported<Response>(
   call: Promise<Response>,
   reportOf: (code: number) => CallReport,

@@ -1,4 +1,3 @@
-/** Makes the sockets, plain or TLS. */
 import { connect as connectPlain, Socket } from 'node:net'
 import { type ClientTlsOptions, dialerOf } from '@etcd-ts/platform/tls'
 import type { Clock } from '../clock.ts'
@@ -12,17 +11,17 @@ export interface TlsOptions extends ClientTlsOptions {
 
 export interface DialOptions {
   readonly tls?: TlsOptions
-  /** Time for making the connection. */
+  /** Timeout for connecting, including the TLS handshake. */
   readonly timeoutMs: number
   readonly clock: Clock
 }
 
-/** Is `endpoint` reached over TLS? */
+/** Whether a client with these TLS options connects to `endpoint` over TLS. */
 export function isSecure(endpoint: Endpoint, tls: TlsOptions | undefined): boolean {
   return endpoint.tls ?? (tls !== undefined && tls.onlyOnRequest !== true)
 }
 
-/** A socket that is connecting to `endpoint`; it fails with an error when that takes too long. */
+/** Returns a socket that is connecting to `endpoint`. The socket is destroyed with an error on timeout. */
 export function dial(endpoint: Endpoint, { tls, timeoutMs, clock }: DialOptions): Socket {
   if (endpoint.path === undefined && endpoint.port === 0) {
     const missing = new Error(`dial tcp: address ${endpoint.text}: missing port in address`)

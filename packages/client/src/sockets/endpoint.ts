@@ -1,17 +1,17 @@
-/** The address of a member, as people write it: `host:port`, `http://host:port`, `https://...`, `unix://path`. */
+/** A parsed endpoint: `host:port`, `http://host:port`, `https://host:port` or `unix://path`. */
 export interface Endpoint {
-  /** As it was written. */
+  /** The original string. */
   readonly text: string
-  /** Undefined when the client's TLS options decide. */
+  /** Whether the scheme requires TLS; undefined without a scheme, in which case the client's TLS options decide. */
   readonly tls: boolean | undefined
   readonly host: string
-  /** 0 without a port. There is no default, so such an endpoint cannot be reached. */
+  /** 0 if the endpoint has no port. `Client` has no default port and cannot connect to such an endpoint. */
   readonly port: number
-  /** A socket in the file system; then host and port mean nothing. */
+  /** The path of a Unix socket. If it is set, `host` and `port` are unused. */
   readonly path: string | undefined
 }
 
-/** Reads an endpoint. Ignores user and password before the host, and a path behind the port. */
+/** Parses an endpoint. Ignores user info before the host and a path after the port. */
 export function parseEndpoint(text: string): Endpoint {
   const [, written, rest] = /^(?:(https?|unixs?):(?:\/\/)?)?(.*)$/is.exec(text)!
   const scheme = written?.toLowerCase()
@@ -23,14 +23,14 @@ export function parseEndpoint(text: string): Endpoint {
   return {
     text,
     tls: scheme === undefined ? undefined : scheme === 'https',
-    // In a URL, the percent sign before the zone of an IPv6 address is escaped.
+    // In a URL, the percent sign before an IPv6 zone is escaped.
     host: (scheme === undefined ? bracketed : bracketed?.replace('%25', '%')) ?? plain ?? address,
     port: Number(port ?? 0),
     path: undefined,
   }
 }
 
-/** Host and port, the `:authority` of calls to the endpoint. */
+/** The `:authority` header of requests to the endpoint. */
 export function authorityOf(endpoint: Endpoint): string {
   if (endpoint.path !== undefined) return 'localhost'
   const host = endpoint.host.includes(':') ? `[${endpoint.host}]` : endpoint.host

@@ -1,4 +1,3 @@
-/** The transport over sockets: HTTP/2 connections to all endpoints, over which calls and streams are spread. */
 import { setMaxListeners } from 'node:events'
 import {
   type CallOptions,
@@ -12,7 +11,10 @@ import type { Clock } from '../clock.ts'
 import { Balancer, type BalancerOptions } from './balancer.ts'
 import { callChannel, reported } from './call-channel.ts'
 
-/** While no endpoint can be reached, calls wait until their deadline or the end of the transport. */
+/**
+ * gRPC over one HTTP/2 connection per endpoint. While no endpoint is reachable, calls wait until their deadline or
+ * `close`.
+ */
 export class SocketTransport implements Transport {
   readonly #balancer: Balancer
   readonly #clock: Clock
@@ -28,7 +30,7 @@ export class SocketTransport implements Transport {
     return client === undefined ? this.#unary(path, request, options) : client.unary(path, request, options)
   }
 
-  /** A call that may have to wait for a connection, or is reported. */
+  /** The slow path: waits for a connection, and reports to the diagnostics channel. */
   async #unary(path: string, request: Uint8Array, options: CallOptions): Promise<Uint8Array> {
     const { deadlineMs = Infinity, signal } = options
     const startMs = this.#clock.monotonicMs()
@@ -55,13 +57,13 @@ export class SocketTransport implements Transport {
     return stream
   }
 
-  /** Ends all connections; open calls and streams fail. */
+  /** Closes all connections. Pending calls and streams fail. */
   close(): void {
     this.#balancer.close()
   }
 }
 
-/** Node warns of a leak when a signal has more than ten listeners. Calls have one each, and remove it when they end. */
+/** Node warns of a leak when a signal has more than ten listeners. Each call adds one and removes it on completion. */
 function allowListeners(signal: AbortSignal): void {
   setMaxListeners(0, signal)
 }

@@ -6,7 +6,7 @@ import { GrpcServer, type Method, type StreamCall, type UnaryCall } from '@etcd-
 export type Handler = (call: UnaryCall, request: Uint8Array) => void
 export type StreamHandler = (call: StreamCall) => void
 
-/** A member that answers as the test says. */
+/** A gRPC server whose responses the test scripts. */
 export class StubMember {
   readonly #server: Server
   readonly #grpc: GrpcServer
@@ -26,7 +26,7 @@ export class StubMember {
     })
   }
 
-  /** @param handlers by path, as are `streams` */
+  /** @param handlers keyed by method path, like `streams` */
   static async start(
     t: TestContext,
     handlers: Readonly<Record<string, Handler>>,
@@ -47,14 +47,14 @@ export class StubMember {
     return `127.0.0.1:${(this.#server.address() as AddressInfo).port}`
   }
 
-  /** Breaks every connection; new ones are taken. */
+  /** Destroys all connections but keeps accepting new ones. */
   breakConnections(): void {
     for (const socket of this.#sockets) socket.resetAndDestroy()
     this.#sockets.clear()
   }
 }
 
-/** Answers a call with one of etcd's errors. */
+/** Fails a call with one of etcd's errors. */
 export function refuse(call: UnaryCall, reason: ErrorReason): void {
   const { code, text } = errorTable[reason]
   call.fail({ code, message: text })

@@ -19,15 +19,15 @@ interface StubWatcher {
   readonly request: etcdserverpb.WatchCreateRequest
 }
 
-/** As much of a member as queues of sessions need, with a client of it. */
+/** The subset of a member that locks and elections need. */
 export class StubStore {
   readonly txns: etcdserverpb.TxnRequest[] = []
   readonly ranges: etcdserverpb.RangeRequest[] = []
   readonly watches: etcdserverpb.WatchCreateRequest[] = []
-  /** Watchers of revisions up to this one are refused as compacted. */
+  /** Watches that start at or before this revision fail as compacted. */
   compacted = 0
   revision = 1
-  /** Renewals are answered. */
+  /** Whether keep-alive requests get a response. */
   renews = true
   #pairs: mvccpb.KeyValue[] = []
   #leases = new Set<bigint>()
@@ -35,7 +35,7 @@ export class StubStore {
   readonly #changes: mvccpb.Event[] = []
   readonly #onWatch = new Set<() => void>()
 
-  /** A client of a member of its own. */
+  /** Starts a stub member on this store and connects a client to it. */
   async connect(t: TestContext, clock?: Clock): Promise<Client> {
     const on = <Message>({ path, request }: Codec<Message>, answer: (message: Message) => Uint8Array) => {
       const handle: Handler = (call, bytes) => call.respond(answer(request.decode(Buffer.from(bytes))))
@@ -94,7 +94,7 @@ export class StubStore {
     this.#tell(mvccpb.Event.create({ type: EventType.PUT, kv }))
   }
 
-  /** @returns how many there were: 0 or 1 */
+  /** @returns the number of deleted keys: 0 or 1 */
   delete(key: Uint8Array): number {
     const pair = this.#find(key)
     if (pair === undefined) return 0
@@ -104,7 +104,7 @@ export class StubStore {
     return 1
   }
 
-  /** Ends a lease and its keys. @returns whether it was there */
+  /** Revokes a lease and deletes its keys. @returns whether it existed */
   revoke(leaseId: bigint): boolean {
     for (const { key, lease } of this.#pairs) if (lease === leaseId) this.delete(key)
     return this.#leases.delete(leaseId)

@@ -4,7 +4,7 @@ import type { StreamHandler } from './stub-member.ts'
 
 const { Watch } = etcdserverpb.WatchService
 
-/** A queue that can be waited for. */
+/** An asynchronous queue. */
 class Arrivals<Item> {
   readonly #items: Item[] = []
   readonly #takers: ((item: Item) => void)[] = []
@@ -28,7 +28,7 @@ class Arrivals<Item> {
   }
 }
 
-/** A member's end of one watch stream; the test answers. */
+/** The server side of one watch stream. The test sends the responses. */
 export class StubWatch {
   readonly call: StreamCall
   readonly cancelled: Promise<CancelReason>
@@ -42,7 +42,7 @@ export class StubWatch {
     })
   }
 
-  /** No request is waiting to be taken. */
+  /** Whether the test has consumed all requests. */
   get quiet(): boolean {
     return this.#requests.empty
   }
@@ -57,7 +57,7 @@ export class StubWatch {
     return request.value
   }
 
-  /** Takes a creation and grants it. */
+  /** Waits for a create request and confirms it. */
   async create(watchId: bigint, revision: number): Promise<etcdserverpb.WatchCreateRequest> {
     const creation = await this.creation()
     this.send({ watchId, created: true, header: { revision } })
@@ -74,7 +74,7 @@ export class StubWatch {
   }
 }
 
-/** The watch streams of stub members, in the order of their opening. */
+/** The watch streams of stub members, in the order in which they were opened. */
 export class StubWatches {
   readonly #streams = new Arrivals<StubWatch>()
 
@@ -88,7 +88,7 @@ export class StubWatches {
   }
 }
 
-/** A change of key `k`. */
+/** A put event for key `k`. */
 export function put(
   modRevision: number,
   value = '',

@@ -3,14 +3,14 @@ import { WatchStream, type WatchStreamOptions } from './watch-stream.ts'
 import type { Watcher, WatchOptions, WatchRequest } from './watch-types.ts'
 
 const BUFFER_BYTES = 1024 * 1024
-/** Members of etcd-ts take twice as many on one stream. */
+/** Half of what an etcd-ts member accepts on one stream. */
 const WATCHERS_PER_STREAM = 5_000
 
-/** The watchers of a client. Those with the same options share streams, each of which is open as long as it has any. */
+/** Multiplexes watchers with the same options onto shared streams. A stream closes with its last watcher. */
 export class WatchClient {
   readonly #caller: Caller
   readonly #bufferBytes: number
-  /** By what their options say. */
+  /** Keyed by `shareOf(options)`. */
   readonly #shared = new Map<string, Set<WatchStream>>()
 
   /** @param bufferBytes see `TransportClientOptions.watchBufferBytes` */

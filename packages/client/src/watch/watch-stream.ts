@@ -12,7 +12,7 @@ type WatchResponse = etcdserverpb.WatchResponse
 
 const { Watch } = etcdserverpb.WatchService
 
-/** The id in answers that concern no single watcher. */
+/** The watch ID of responses that belong to no single watcher. */
 const NO_WATCHER = -1n
 const PAUSE_MAX_MS = 1_000
 
@@ -21,17 +21,17 @@ export interface WatchStreamOptions extends Pick<
   'requireLeader' | 'endWithoutLeader' | 'resume'
 > {
   readonly caller: Caller
-  /** Bytes that may wait for the reader of a watcher before the stream is held up. */
+  /** How many unread bytes a watcher buffers before the stream is paused. */
   readonly bufferBytes: number
-  /** No watcher is left, and none may be added. */
+  /** Called when the last watcher has ended. None may be added afterwards. */
   readonly onIdle?: () => void
-  /** Takes away a watcher whose reader would hold up the others. Default: the stream waits for it. */
+  /** Takes over a watcher whose slow consumer would block the others. Default: the stream is paused for it. */
   readonly onSlow?: (watcher: BufferedWatcher) => void
 }
 
 /**
- * Watchers that share one stream. They are created one after the other, because the answer to a creation does not say
- * which watcher it means. When the stream breaks, a new one replaces it, and each watcher goes on where it was.
+ * Watchers that share one stream. At most one create request is in flight, because its response does not identify the
+ * request. A broken stream is replaced, and each watcher resumes from its own next revision.
  */
 export class WatchStream implements WatcherOwner {
   readonly #options: WatchStreamOptions
@@ -39,17 +39,17 @@ export class WatchStream implements WatcherOwner {
   #stream: CallStream<etcdserverpb.WatchRequestInit, WatchResponse> | undefined
   /** The number of watchers that have not ended. */
   #count = 0
-  /** To be created. */
+  /** Watchers that have yet to be created on the current stream. */
   #queue = new Set<BufferedWatcher>()
-  /** The one that is being created. */
+  /** The watcher whose create request is in flight. */
   #creating: BufferedWatcher | undefined
-  /** Those that are created, by their ids on the current stream. */
+  /** Created watchers by their ID on the current stream. */
   readonly #watchers = new Map<bigint, BufferedWatcher>()
-  /** Ids whose cancellation has not been answered. */
+  /** IDs whose cancel request is in flight. */
   readonly #cancelled = new Set<bigint>()
   readonly #full = new Set<BufferedWatcher>()
   #progressWanted = false
-  /** Streams that broke since a member last answered. */
+  /** The number of streams that have broken since the last response. */
   #failures = 0
 
   constructor(options: WatchStreamOptions) {
@@ -57,7 +57,6 @@ export class WatchStream implements WatcherOwner {
     void this.#run()
   }
 
-  /** How many have not ended. */
   get watchers(): number {
     return this.#count
   }
@@ -72,7 +71,7 @@ export class WatchStream implements WatcherOwner {
     return watcher
   }
 
-  /** Takes over a watcher whose reader is slow. */
+  /** Takes over a slow watcher from a shared stream. */
   adopt(watcher: BufferedWatcher): void {
     watcher.owner = this
     this.#count++
@@ -81,15 +80,15 @@ export class WatchStream implements WatcherOwner {
     this.#advance()
   }
 
-  /** Asks for progress, as soon as all present watchers are created. */
+  /** Sends a progress request once all current watchers are created. */
   requestProgress(): void {
     this.#progressWanted = true
     this.#advance()
   }
 
-  // ---- streams, one after the other
+  // ---- stream lifecycle
 
-  /** Keeps a stream open until no watcher is left, or until members refuse it for good. Does not throw. */
+  /** Keeps a stream open until no watcher is left or an error is permanent. Never rejects. */
   async #run(): Promise<void> {
     const { signal } = this.#stop
     for (;;) {
@@ -99,12 +98,15 @@ export class WatchStream implements WatcherOwner {
         for (const watcher of this.#queue) watcher.end(error)
         return
       }
-      // Aborted by the last watcher that leaves.
+      // `signal` aborts when the last watcher ends.
       await this.#options.caller.backOff(this.#failures++, PAUSE_MAX_MS, signal)
     }
   }
 
-  /** Serves one stream from its opening to its end. @returns the reason for the end; all watchers must be created again */
+  /**
+   * Opens one stream and resolves with its error when it closes. By then, all watchers are queued to be created
+   * again.
+   */
   async #serve(): Promise<Error | undefined> {
     const { caller, requireLeader = false } = this.#options
     const { promise: ended, resolve: onEnd } = withResolver<Error | undefined>()
@@ -136,13 +138,13 @@ export class WatchStream implements WatcherOwner {
     if (!this.#options.caller.retries) return true
     if (error instanceof ApiError) {
       if (error.reason === 'noLeader') return this.#options.endWithoutLeader === true
-      // `Cancelled` comes from a member that stops, or from us when the stream needs a new token.
+      // Cancelled comes from a member that is shutting down, or from `#retryRejected`.
       return error.code !== Code.Unavailable && error.code !== Code.Cancelled
     }
     return !(error instanceof RpcError) || (error.code !== Code.Unavailable && error.code !== Code.Internal)
   }
 
-  /** Sends what may be sent now. */
+  /** Sends the next create request, or else a pending progress request. */
   #advance(): void {
     if (this.#stream === undefined || this.#creating !== undefined) return
     const [next] = this.#queue
@@ -162,7 +164,7 @@ export class WatchStream implements WatcherOwner {
     this.#stream?.send({ requestUnion: { case: 'cancelRequest', value: { watchId } } })
   }
 
-  // ---- answers
+  // ---- responses
 
   #onResponse(response: WatchResponse, sizeBytes: number): void {
     this.#failures = 0
@@ -200,7 +202,7 @@ export class WatchStream implements WatcherOwner {
   }
 
   #onCanceled(response: WatchResponse, watcher: BufferedWatcher | undefined): void {
-    // After a compaction the id stays in use until the client cancels the watcher, too.
+    // After a compaction, the member keeps the ID until the client cancels it too.
     if (response.compactRevision === 0) {
       this.#watchers.delete(response.watchId)
       this.#cancelled.delete(response.watchId)
@@ -209,8 +211,8 @@ export class WatchStream implements WatcherOwner {
   }
 
   /**
-   * Gets a new token if that helps, and then a new stream, because a stream keeps its first token. The refused watcher stays the
-   * one that is being created, so that no other request is sent meanwhile. Does not throw.
+   * Renews the token and replaces the stream, because a stream keeps the token that it was opened with. The rejected
+   * watcher stays in `#creating`, which holds back other requests. Never rejects.
    */
   async #retryRejected(watcher: BufferedWatcher, rejection: Error): Promise<void> {
     watcher.authRetry ??= this.#options.caller.authRetry()
@@ -250,7 +252,11 @@ export class WatchStream implements WatcherOwner {
     this.#stream?.pause(this.#full.size > 0)
   }
 
-  /** Hands over a watcher whose reader would hold up others. @returns false when it is alone on the stream */
+  /**
+   * Hands a slow watcher to `onSlow`.
+   *
+   * @returns false if this is a dedicated stream
+   */
   #moveAway(watcher: BufferedWatcher): boolean {
     const { onSlow } = this.#options
     if (onSlow === undefined) return false
@@ -263,10 +269,10 @@ export class WatchStream implements WatcherOwner {
   }
 }
 
-/** Members send some reasons as the text of an error, others as the text of a whole status. */
+/** Members send some cancel reasons as a plain error message and others as a formatted gRPC status. */
 const STATUS_TEXT = /^rpc error: code = \w+ desc = /
 
-/** The error for a watcher that a member has ended. */
+/** The error for a watcher that the member has cancelled. */
 function cancelError(response: WatchResponse): Error {
   if (response.compactRevision !== 0) return new CompactedError(response)
   const cause = new Error(response.cancelReason)

@@ -1,66 +1,70 @@
 import { ApiError, type etcdserverpb } from '@etcd-ts/api'
 
 /**
- * The keys of a watcher (`key`, or `[key, rangeEnd)`) and its first revision, `startRevision`; 0 stands for the
- * changes after its creation. There is no `watchId`: watchers share streams, so the member chooses it.
+ * Selects the keys to watch (`key` or `[key, rangeEnd)`) and the first revision. A `startRevision` of 0 watches
+ * future changes. There is no `watchId`: watchers share streams, so the member assigns it.
  */
 export type WatchRequest = Omit<etcdserverpb.WatchCreateRequestInit, 'watchId'>
 
-/** How a watcher follows its keys. */
+/** The options of `TransportClient.watch`. */
 export interface WatchOptions {
-  /** Ends the watcher with `contextCanceled`. */
+  /** Cancels the watcher, whose iteration then throws `contextCanceled`. */
   readonly signal?: AbortSignal
-  /**
-   * A member that has lost its leader ends the watcher's stream, and the watcher goes on at another. Default: false.
-   */
+  /** Fails over to another member when the current one loses its leader. Default: false. */
   readonly requireLeader?: boolean
-  /** With `requireLeader`: a lost leader ends the watcher with `noLeader`. */
+  /** With `requireLeader`, fails with `noLeader` instead of failing over. Default: false. */
   readonly endWithoutLeader?: boolean
-  /** A stream of its own from the beginning. Default: false. */
+  /** Uses a dedicated stream instead of a shared one. Default: false. */
   readonly ownStream?: boolean
   /**
-   * Refuses to begin at the revision of a compaction, as if it were compacted, too: members have forgotten the keys
-   * that were deleted there. Default: false. A watcher that goes on after a broken connection always does so.
+   * Treats a `startRevision` equal to the compaction revision as compacted, because deletions at that revision are no
+   * longer reported. A watcher that resumes on a new stream always does so. Default: false.
    */
   readonly noGap?: boolean
   /**
-   * False: once the watcher is created, a broken stream ends the iteration, after the responses that have arrived. Such a watcher
-   * has a stream of its own. Default: true.
+   * If false, the watcher gets a dedicated stream, and once it is created a broken stream finishes the iteration
+   * after the buffered responses. Default: true.
    */
   readonly resume?: boolean
 }
 
 /**
- * The changes of a key or range, in order, each once: `for await (const response of client.watch(..))`.
+ * An async iterator over the watch responses for a key or range. Each event is delivered once and in order, and a
+ * response never splits a revision.
  *
- * A response holds whole revisions. One without events reports progress (`progressNotify`, `Client.requestProgress`):
- * nothing has been missed up to the revision in its header. A watcher survives broken connections and members that go
- * away: it goes on elsewhere, from the revision after the last response.
+ * A response without events is a progress notification (`progressNotify`, `requestProgress`): no event up to its
+ * header's revision was missed. After a connection or member fails, the watcher resumes from the revision after its
+ * last response.
  *
- * Watchers of a client share a stream. One whose reader lags behind by about 1 MiB moves to a stream of its own,
- * which then waits for it, so that readers may wait for each other. A slow reader misses nothing, unless the history
- * is compacted meanwhile.
+ * Watchers share streams. One whose consumer falls about 1 MiB behind moves to a dedicated stream with backpressure,
+ * so consumers never block each other. A slow consumer misses nothing unless the history is compacted.
  *
- * After the last response, iterating throws: CompactedError when the history that the watcher needs next is
- * compacted; ApiError or Error when a member refuses the watcher; ApiError `contextCanceled` when the signal aborts;
- * ApiError or RpcError for a status that another attempt would not change.
+ * After the buffered responses, iteration throws:
+ *
+ * - CompactedError if the next revision has been compacted;
+ * - ApiError or Error if a member rejects the watcher;
+ * - ApiError `contextCanceled` if the signal aborts;
+ * - ApiError or RpcError for any status that is not retryable.
  */
 export interface Watcher extends AsyncIterableIterator<etcdserverpb.WatchResponse, undefined> {
-  /** Resolves when a member has created the watcher, which then sees all later changes; also when the watcher has ended. */
+  /**
+   * Resolves once a member has created the watcher, which then sees all later changes. Also resolves if the watcher
+   * ends first.
+   */
   readonly created: Promise<void>
-  /** The next response. */
+  /** Waits for the next response. */
   next(): Promise<IteratorResult<etcdserverpb.WatchResponse, undefined>>
-  /** Asks for progress of all watchers on its stream. See `TransportClient.requestProgress`. */
+  /** Requests a progress notification for all watchers on this stream. See `TransportClient.requestProgress`. */
   requestProgress(): void
-  /** Ends the watcher, like leaving a loop over it. */
+  /** Cancels the watcher, as leaving a `for await` loop does. */
   cancel(): void
 }
 
-/** The history that a watcher needs is compacted. */
+/** Thrown when the revision that a watcher needs next has been compacted. Its `reason` is `compacted`. */
 export class CompactedError extends ApiError {
-  /** The first revision that can be watched. */
+  /** The oldest revision that can still be watched. */
   readonly compactRevision: number
-  /** The header of the response that reported it. */
+  /** The header of the response that reported the compaction. */
   readonly header: etcdserverpb.ResponseHeader | undefined
 
   constructor({ compactRevision, header }: etcdserverpb.WatchResponse) {

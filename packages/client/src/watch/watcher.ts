@@ -6,14 +6,14 @@ import type { Watcher, WatchOptions, WatchRequest } from './watch-types.ts'
 type WatchResponse = etcdserverpb.WatchResponse
 type Result = IteratorResult<WatchResponse, undefined>
 
-/** Added to the encoded size of each response that waits for its reader. */
+/** The estimated memory of a buffered response beyond its encoded size. */
 const RESPONSE_OVERHEAD_BYTES = 256
 
-/** The events that a watcher reports to its stream. */
+/** The callbacks from a watcher to its stream. */
 export interface WatcherOwner {
-  /** The watcher has ended, for whatever reason. */
+  /** The watcher has ended, for any reason. */
   onEnded(watcher: BufferedWatcher): void
-  /** It should be given no more, or may be again. */
+  /** The watcher's buffer has become full, or has drained. */
   onFull(watcher: BufferedWatcher, full: boolean): void
   requestProgress(): void
 }
@@ -29,27 +29,30 @@ interface Reader {
 }
 
 export interface BufferOptions extends Pick<WatchOptions, 'noGap'> {
-  /** With this many bytes waiting, the stream is not read any further until half of them are left. */
+  /** The high-water mark. The stream is paused at this many buffered bytes and resumed at half. */
   readonly bufferBytes: number
 }
 
-/** One watcher. A stream puts responses in, a reader takes them out, and the watcher knows from where a new stream has to go on. */
+/**
+ * Buffers a watcher's responses between stream and consumer, and tracks the revision from which a new stream must
+ * resume.
+ */
 export class BufferedWatcher implements Watcher {
   readonly created: Promise<void>
-  /** Its id on the current stream, once it is created there. */
+  /** The watch ID on the current stream; undefined until the watcher is created there. */
   id: bigint | undefined
-  /** Set once its credentials have been rejected since the watcher was last created. */
+  /** Set if its token has been rejected since it was last created. */
   authRetry: AuthRetry | undefined
   owner: WatcherOwner
   readonly #request: WatchRequest
   readonly #bufferBytes: number
   readonly #resolveCreated: () => void
   #signal: AbortSignal | undefined
-  /** The first revision that has not been delivered; 0 before the creation of a watcher without a start. */
+  /** The first revision that has not been delivered. Without a start revision, it is 0 until the watcher is created. */
   #nextRevision: bigint
-  /** Whether a member has to prove that it has all history from that revision on. */
+  /** Whether the next create request must fail if any event from `#nextRevision` on may have been compacted. */
   #mustDetectGap: boolean
-  /** The beginning of a response that comes in fragments. */
+  /** The fragments received so far of an incomplete response. */
   #partial: { readonly response: WatchResponse; readonly sizeBytes: number } | undefined
   #waiting: Waiting[] = []
   #taken = 0
@@ -74,12 +77,12 @@ export class BufferedWatcher implements Watcher {
     return this.#over
   }
 
-  // ---- the stream's side
+  // ---- called by the stream
 
-  /** The request that creates it on the current stream, from the first revision that has not been delivered. */
+  /** The request that creates the watcher on the current stream, starting at the first undelivered revision. */
   get createRequest(): etcdserverpb.WatchCreateRequestInit {
-    // Members take watchers from the revision that they have compacted at, although they have forgotten the keys that were
-    // deleted there. A watcher from the revision before is refused then, and else its first revision is dropped.
+    // A member accepts a watch that starts at the compaction revision, although deletions at that revision are gone.
+    // Starting one revision earlier makes it fail in that case; otherwise `#dropKnown` discards the extra revision.
     const isEarlier = this.#mustDetectGap && this.#nextRevision > 1n
     return { ...this.#request, startRevision: this.#nextRevision - (isEarlier ? 1n : 0n) }
   }
@@ -88,12 +91,12 @@ export class BufferedWatcher implements Watcher {
     this.id = watchId
     this.authRetry = undefined
     this.#mustDetectGap = true
-    // The watcher must see all later changes, even if the stream breaks before the first one.
+    // Pin the start revision now, so that no event is missed if the stream breaks before the first one.
     if (this.#nextRevision === 0n) this.#nextRevision = BigInt(header?.revision ?? 0) + 1n
     this.#resolveCreated()
   }
 
-  /** Takes a response. One that comes in fragments is delivered, and counts, when it is complete. */
+  /** Fragments are reassembled. Only a complete response is delivered and advances `#nextRevision`. */
   onResponse(response: WatchResponse, sizeBytes: number): void {
     const { response: whole, sizeBytes: before } = this.#partial ?? { response, sizeBytes: 0 }
     if (whole !== response) for (const event of response.events) whole.events.push(event)
@@ -106,7 +109,11 @@ export class BufferedWatcher implements Watcher {
     this.#deliver(whole, before + sizeBytes)
   }
 
-  /** Drops events that were delivered before, or not asked for. @returns false when none is left */
+  /**
+   * Drops the events before `#nextRevision`.
+   *
+   * @returns false if none is left
+   */
   #dropKnown(events: mvccpb.Event[]): boolean {
     const isNew = ({ kv }: mvccpb.Event): boolean => BigInt(kv!.modRevision) >= this.#nextRevision
     if (isNew(events[0]!)) return true
@@ -115,25 +122,28 @@ export class BufferedWatcher implements Watcher {
     return events.length > 0
   }
 
-  /** Takes a progress report for the whole stream. Old members send it ahead of events, so the watcher cannot go on from there. */
+  /**
+   * Delivers a stream-wide progress notification. Older members send it ahead of pending events, so it must not
+   * advance `#nextRevision`.
+   */
   onStreamProgress(response: WatchResponse, sizeBytes: number): void {
     this.#deliver(response, sizeBytes)
   }
 
-  /** The stream is gone, and with it the beginning of an unfinished response. */
+  /** Discards the ID and any incomplete response, which belong to the broken stream. */
   onStreamLost(): void {
     this.id = undefined
     this.#partial = undefined
   }
 
-  /** Ends it. The reader gets the responses that wait, then the error, if any. */
+  /** Ends the watcher. The consumer receives the buffered responses and then `error`, if any. */
   end(error?: Error): void {
     this.#close(error)
   }
 
-  // ---- the reader's side
+  // ---- called by the consumer
 
-  /** Ends it when `signal` aborts. */
+  /** Cancels the watcher when `signal` aborts. */
   endOn(signal: AbortSignal): void {
     this.#signal = signal
     if (signal.aborted) this.#onAbort()
@@ -201,7 +211,7 @@ export class BufferedWatcher implements Watcher {
     this.owner.onFull(this, full)
   }
 
-  /** Ends it, and drops the responses that have not been read. */
+  /** Ends the watcher and discards its buffered responses. */
   #abandon(error: Error | undefined): void {
     this.#waiting = []
     this.#taken = 0
@@ -220,7 +230,7 @@ export class BufferedWatcher implements Watcher {
     this.#dismissReaders()
   }
 
-  /** The first reader behind the last response gets the error; all others learn that there are no more. */
+  /** The first pending `next()` rejects with the error, if any; the others resolve as done. */
   #dismissReaders(): void {
     for (const { resolve, reject } of this.#readers) {
       const error = this.#error

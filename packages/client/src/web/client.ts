@@ -5,31 +5,35 @@ import type { Credentials } from '../tokens.ts'
 import { TransportClient, type TransportClientOptions } from '../transport-client.ts'
 import { WebTransport } from './web-transport.ts'
 
-/** How a page reaches a cluster. */
+/** The options of `Client` in a browser. */
 export interface ClientOptions {
   /**
-   * URLs of members, of which the first is asked first: `https://10.0.0.1:2379`, with a path where a proxy has the member below one.
-   * Default: the member that serves the page below `/ui/`.
+   * The members' URLs, tried in order, such as `https://10.0.0.1:2379`. A URL may have a path if a reverse proxy
+   * serves the member under one. Default: the member that serves the current page under `/ui/`.
    */
   readonly endpoints?: readonly string[] | undefined
-  /** A user with a password, or a token. They stay in the memory of the page. Default: none. */
+  /** `{ username, password }` or `{ token }`. They are kept in memory only. Default: none. */
   readonly credentials?: Credentials | undefined
-  /** Called when calls go to another member from now on, because the one before does not answer. */
+  /** Called with the new endpoint after a failover. */
   readonly onEndpoint?: ((endpoint: string) => void) | undefined
-  /** Called for every attempt that failed. */
+  /** Called after every failed attempt. */
   readonly onRetry?: ((attempt: FailedAttempt) => void) | undefined
-  /** Default: the browser's clock. */
+  /** The clock for timeouts, backoff and lease renewals. Default: the browser's clock. */
   readonly clock?: Clock | undefined
 }
 
-/** Of a browser: Node does not declare it. */
+/** A browser global that Node's types do not declare. */
 declare const location: { readonly href: string }
 
-/** A client of an etcd cluster in a browser. */
+/** The low-level client for browsers. It uses the members' JSON gateway. */
 export class Client extends TransportClient {
   readonly #transport: WebTransport
 
-  /** Makes a client; the first call authenticates the user. @throws TypeError when an endpoint is no URL or an option is misspelt */
+  /**
+   * Creates a client without connecting. The first call authenticates.
+   *
+   * @throws TypeError if an endpoint is not a URL or an option is misspelt
+   */
   static create(options: ClientOptions = {}): Client {
     rejectMisspelt(options)
     const { clock = defaultClock, credentials, onEndpoint, onRetry } = options
@@ -59,12 +63,15 @@ export class Client extends TransportClient {
     this.#transport = transport
   }
 
-  /** The member that calls go to. */
+  /** The endpoint that currently receives the requests. */
   get endpoint(): string {
     return this.#transport.endpoint
   }
 
-  /** Chooses among these members from now on: a page knows one at first, and asks it for the others. */
+  /**
+   * Replaces the list of endpoints, for example with the client URLs from `memberList`. The current endpoint stays in
+   * use if it is listed.
+   */
   setEndpoints(endpoints: readonly string[]): void {
     this.#transport.setEndpoints(endpoints)
   }

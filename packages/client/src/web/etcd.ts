@@ -4,14 +4,14 @@ import { rejectMisspelt } from '../misspelt-option.ts'
 import { TransportClient } from '../transport-client.ts'
 import { Client, type ClientOptions } from './client.ts'
 
-/** Where the members are, and how to reach them. */
+/** The options of `Etcd` in a browser. */
 export interface EtcdOptions extends ClientOptions {
-  /** Milliseconds for every call that has no limit of its own; Infinity: none. Default: 10,000. */
+  /** The default timeout of a call in milliseconds, or `Infinity` for none. Default: 10,000. */
   readonly timeoutMs?: number | undefined
 }
 
 /**
- * A client of an etcd cluster in a browser, and the store of all its keys. All that programs can do with theirs, pages can, too.
+ * A client for an etcd cluster in a browser, with the same methods as in Node.
  *
  * ```ts
  * const etcd = new Etcd({ endpoints: ['https://10.0.0.1:2379'] })
@@ -19,10 +19,10 @@ export interface EtcdOptions extends ClientOptions {
  * for await (const { events } of etcd.watch(prefix('/config/'))) console.log(events)
  * ```
  *
- * It needs members with a JSON gateway, and for a page of another address one that `--cors` allows.
+ * The members must serve the JSON gateway, and `--cors` must allow the page's origin.
  */
 export class Etcd extends EtcdBase {
-  /** @param target options, or a client of the lower layer, which then ends with this one */
+  /** @param target options, or a low-level client, which `close` then closes too */
   constructor(target: EtcdOptions | TransportClient = {}) {
     super(callsTo(target))
   }

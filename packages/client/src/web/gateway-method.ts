@@ -1,12 +1,12 @@
-/** Calls as the JSON gateway of a member takes them: messages are bytes on this side, and JSON on the other. */
+/** Translates between the client's protobuf bytes and the JSON of a member's gateway. */
 import { gatewayMethods, JsonError, type JsonValue, type ServiceMethod } from '@etcd-ts/api'
 import { Code, GrpcError } from '@etcd-ts/grpc/call'
 
 const methods = new Map<string, GatewayMethod>()
 
-/** A method that the gateway has. */
+/** A gRPC method that the gateway serves. */
 export class GatewayMethod {
-  /** Where it is, behind the URL of a member. */
+  /** The route, relative to the member's URL. */
   readonly target: string
   readonly #method: ServiceMethod
 
@@ -15,10 +15,13 @@ export class GatewayMethod {
     this.#method = method
   }
 
-  /** @param path `/package.Service/Method` @throws GrpcError when the gateway does not have it */
+  /**
+   * @param path `/package.Service/Method`
+   * @throws GrpcError if the gateway has no route for it
+   */
   static at(path: string): GatewayMethod {
     if (methods.size === 0) {
-      // Of two places, the first is the newer one.
+      // If a method has two routes, the first is the newer one and must win.
       for (const [target, method] of Array.from(gatewayMethods).reverse())
         methods.set(method.path, new GatewayMethod(target, method))
     }
@@ -33,12 +36,12 @@ export class GatewayMethod {
     return JSON.stringify(request.toJson(request.decode(message)))
   }
 
-  /** The answer in the text of a call that has one; undefined when it is none. */
+  /** Encodes the body of a unary response; undefined if it is not a valid response. */
   responseIn(text: string): Uint8Array | undefined {
     return this.#encodeResponse(parsed(text))
   }
 
-  /** The answer in a message of a stream; undefined when it is an error, or nothing of a gateway. */
+  /** Encodes the `result` of a stream message; undefined if the message is an error or does not come from a gateway. */
   resultIn(text: string): Uint8Array | undefined {
     const message = parsed(text)
     return isObject(message) ? this.#encodeResponse(message['result']) : undefined
@@ -56,14 +59,14 @@ export class GatewayMethod {
   }
 }
 
-/** HTTP statuses of proxies that do not reach the member. */
+/** The HTTP statuses with which a proxy reports that it cannot reach the member. */
 const BAD_GATEWAY: ReadonlySet<number> = new Set([502, 503, 504])
 
 /**
- * The status in an answer that is an error, or in the last message of a stream.
+ * Extracts the gRPC status from an error response or from the last message of a stream.
  *
- * @param text JSON of the gateway, or what a proxy or another server says
- * @param httpStatus of the answer; a stream has none
+ * @param text the gateway's JSON, or the body from a proxy or another server
+ * @param httpStatus 0 for a stream
  */
 export function errorIn(text: string, authority: string, httpStatus = 0): GrpcError {
   const json = parsed(text)
@@ -81,7 +84,7 @@ function parsed(text: string): JsonValue | undefined {
   try {
     return JSON.parse(text) as JsonValue
   } catch {
-    return undefined // plain text or a page, whose words say more than an error about its syntax
+    return undefined // plain text or HTML, which the caller quotes instead
   }
 }
 

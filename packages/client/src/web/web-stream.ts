@@ -1,22 +1,22 @@
 import { Code, GrpcError, type StreamListener, type TransportStream } from '@etcd-ts/grpc/call'
 import { errorIn, type GatewayMethod } from './gateway-method.ts'
 
-/** RFC 6455: the purpose of the connection is fulfilled. */
+/** The close code of a stream that has completed (RFC 6455 section 7.4.1). */
 const NORMAL_CLOSURE = 1000
-/** Characters that may wait while delivery is paused. A browser goes on reading whatever happens to what it has read. */
+/** Bounds the characters buffered while delivery is paused. A browser's WebSocket has no backpressure. */
 const WAITING_LENGTH_MAX = 32 * 1024 * 1024
 
 export interface WebStreamOptions {
   readonly method: GatewayMethod
-  /** Host and port of the member. */
+  /** The member's `host:port`. */
   readonly authority: string
-  /** Each of them ends the stream. */
+  /** Any of these cancels the stream. */
   readonly signals: readonly (AbortSignal | undefined)[]
-  /** The connection has ended before the stream. */
+  /** Called if the connection closes abnormally. */
   readonly onLost: () => void
 }
 
-/** A stream over a WebSocket that is open: each message is a request or an answer as JSON. */
+/** A gRPC stream over an open WebSocket. Each message is one request or response in JSON. */
 export class WebStream implements TransportStream {
   readonly #socket: WebSocket
   readonly #listener: StreamListener
@@ -25,7 +25,7 @@ export class WebStream implements TransportStream {
   #waitingLength = 0
   #isPaused = false
   #isDelivering = false
-  /** The reason for the end, once all that waits has been delivered. */
+  /** The final status, reported after all buffered messages have been delivered. */
   #end: { readonly error: GrpcError | undefined } | undefined
   #hasEnded = false
 
@@ -43,7 +43,7 @@ export class WebStream implements TransportStream {
     return true
   }
 
-  /** The gateway knows no end of requests before that of the stream. */
+  /** The gateway's WebSocket protocol has no half-close. */
   halfClose(): void {}
 
   cancel(): void {
@@ -64,9 +64,9 @@ export class WebStream implements TransportStream {
     this.#waiting.push(text)
     this.#waitingLength += text.length
     this.#deliver()
-    // The owner gets what waits, and then asks another stream for the rest.
+    // The owner receives the buffered messages and then resumes on a new stream.
     if (this.#waitingLength > WAITING_LENGTH_MAX)
-      this.#close(this.#lost('was closed, since its reader is too slow'))
+      this.#close(this.#lost('was closed because its consumer is too slow'))
   }
 
   #onClose(code: number): void {
@@ -75,7 +75,7 @@ export class WebStream implements TransportStream {
       this.#close(undefined)
       return
     }
-    this.#close(this.#lost('has been lost'))
+    this.#close(this.#lost('was lost'))
     this.#options.onLost()
   }
 
@@ -90,7 +90,7 @@ export class WebStream implements TransportStream {
     this.#deliver()
   }
 
-  /** Hands over what waits, one after the other, until the owner pauses. */
+  /** Delivers buffered messages in order until the owner pauses. */
   #deliver(): void {
     if (this.#isDelivering) return
     this.#isDelivering = true

@@ -1,6 +1,6 @@
 /**
- * The transport of browsers: the JSON gateway of a member, by `fetch` for calls with one answer and by a WebSocket for each stream.
- * Calls go to one member for as long as it answers, and to the next one then.
+ * The browser transport. It uses the JSON gateway: `fetch` for unary calls and one WebSocket per stream. Requests
+ * stay with one member until it fails to respond, then fail over to the next.
  */
 import {
   type CallOptions,
@@ -18,14 +18,13 @@ import { WebStream } from './web-stream.ts'
 
 export interface WebTransportOptions {
   readonly clock: Clock
-  /** Called when calls go to another member from now on. */
+  /** Called with the new endpoint after a failover. */
   readonly onEndpoint?: ((endpoint: string) => void) | undefined
 }
 
-/** How long a member may take to open a WebSocket. */
 const OPEN_TIMEOUT_MS = 5_000
 
-/** A stream that no member has opened: its owner has been told. */
+/** Returned when no member accepted the WebSocket. The listener receives the error. */
 const NO_STREAM: TransportStream = {
   write: () => true,
   halfClose: () => undefined,
@@ -38,36 +37,35 @@ export class WebTransport implements Transport {
   readonly #options: WebTransportOptions
   readonly #closing = new AbortController()
   #endpoint = ''
-  /** Ends the streams of the present member when calls go on to another: a browser does not notice that a host is gone. */
+  /** Aborted on failover to close the streams to the previous member, because a browser does not detect a dead host. */
   #leaving = new AbortController()
 
-  /** @throws as `useEndpoints` does */
+  /** @throws the same errors as `setEndpoints` */
   constructor(endpoints: readonly string[], options: WebTransportOptions) {
     this.#options = options
     this.setEndpoints(endpoints)
   }
 
-  /** URLs of the members to choose from. */
   get endpoints(): readonly string[] {
     return this.#endpoints
   }
 
-  /** The member that calls go to. */
+  /** The endpoint that currently receives the requests. */
   get endpoint(): string {
     return this.#endpoint
   }
 
   /**
-   * Chooses among these members from now on, and stays with the present one if it is among them.
+   * Replaces the list of endpoints. The current endpoint stays in use if it is listed.
    *
-   * @throws Error without endpoints, TypeError when one is no URL
+   * @throws Error if the list is empty; TypeError if an endpoint is not a URL
    */
   setEndpoints(endpoints: readonly string[]): void {
     const [first] = endpoints
     if (first === undefined) throw new Error('etcdclient: no available endpoints')
     const bad = endpoints.find((endpoint) => !/^https?:\/\/[^/]/.test(endpoint) || !URL.canParse(endpoint))
     if (bad !== undefined)
-      throw new TypeError(`${JSON.stringify(bad)} is no URL of a member; this is one: https://10.0.0.1:2379`)
+      throw new TypeError(`${JSON.stringify(bad)} is not a valid member URL; example: https://10.0.0.1:2379`)
     this.#endpoints.splice(0, Infinity, ...endpoints)
     if (!endpoints.includes(this.#endpoint)) this.#endpoint = first
   }
@@ -104,7 +102,7 @@ export class WebTransport implements Transport {
     for (let left = this.#endpoints.length; left > 0; left--) {
       const endpoint = this.#endpoint
       const url = urlOf(endpoint, method, metadata).replace(/^http/, 'ws')
-      // In place of a protocol's name, the gateway takes a token: browsers send no header of ours here.
+      // Browsers cannot set headers on a WebSocket, so the gateway accepts the token as a subprotocol.
       const socket = new WebSocket(url, token === undefined ? [] : ['Bearer', token])
       const signals = [signal, this.#closing.signal, this.#leaving.signal]
       const isOpen = await withAnySignal(signals, (signal) => opens(socket, signal, this.#options.clock))
@@ -121,19 +119,19 @@ export class WebTransport implements Transport {
     return NO_STREAM
   }
 
-  /** Ends all calls and streams. */
+  /** Cancels all calls and streams. */
   close(): void {
     this.#closing.abort()
   }
 
   #throwIfEnded(signal: AbortSignal | undefined): void {
     if (signal?.aborted === true) throw new GrpcError(Code.Cancelled, 'context canceled')
-    // In words that end whoever would try again.
+    // The same message as the socket transport's, so that callers do not retry.
     if (this.#closing.signal.aborted)
       throw new GrpcError(Code.Cancelled, 'grpc: the client connection is closing', { unprocessed: true })
   }
 
-  /** Goes on to the next member, unless another call has done so. */
+  /** Fails over from `endpoint` to the next one, unless a concurrent call already has. */
   #leave(endpoint: string): void {
     if (endpoint !== this.#endpoint || this.#endpoints.length < 2) return
     const next = (this.#endpoints.indexOf(endpoint) + 1) % this.#endpoints.length
@@ -160,7 +158,7 @@ async function post(
     response = await fetch(urlOf(endpoint, method, metadata), { method: 'POST', headers, body, signal })
     text = await response.text()
   } catch (cause) {
-    // Browsers do not tell a script why.
+    // Browsers hide the cause of a network error from scripts.
     throw new GrpcError(Code.Unavailable, `${authority} cannot be reached`, { authority, cause })
   }
   const message = response.ok ? method.responseIn(text) : undefined
@@ -168,7 +166,7 @@ async function post(
   return message
 }
 
-/** Resolves to whether a WebSocket has opened. */
+/** Resolves to true once the WebSocket is open, or to false if it closes first. */
 function opens(socket: WebSocket, signal: AbortSignal, clock: Clock): Promise<boolean> {
   const timer = clock.setTimer(OPEN_TIMEOUT_MS, () => socket.close())
   return new Promise((resolve) => {
@@ -178,13 +176,13 @@ function opens(socket: WebSocket, signal: AbortSignal, clock: Clock): Promise<bo
     }
     socket.addEventListener('open', () => settle(true))
     socket.addEventListener('close', () => settle(false))
-    socket.addEventListener('error', () => undefined) // it closes
+    socket.addEventListener('error', () => undefined) // a close event follows
     signal.addEventListener('abort', () => socket.close())
     if (signal.aborted) socket.close()
   })
 }
 
-/** Where a member takes a call. What is a header elsewhere is a part of the address here, since a WebSocket has none of ours. */
+/** `hasleader` travels in the query instead of a header, because browsers cannot set headers on a WebSocket. */
 function urlOf(endpoint: string, { target }: GatewayMethod, metadata: Metadata | undefined): string {
   return `${endpoint.replace(/\/+$/, '')}${target}${metadata?.get('hasleader') === undefined ? '' : '?hasleader=true'}`
 }

@@ -12,9 +12,8 @@ import {
 } from '../membership/version.ts'
 
 /**
- * Whether this member can join the cluster: at least one other member reports the cluster version, and no one reports an
- * incompatible version. Members without an answer are ignored. All are asked at the same time, so that there is one timeout at
- * most.
+ * Whether this member may join: at least one peer reports the cluster version, and none reports an incompatible one.
+ * Unreachable peers are ignored. All peers are queried concurrently, so the wait is at most one timeout.
  *
  * @param members all members of the cluster, including this one
  */
@@ -63,7 +62,10 @@ export async function isCompatible(
 const VERSION_LENGTH_MAX = 64
 const DOWNGRADE_MS_MAX = 3_000
 
-/** The versions that this member can join. During a downgrade, the cluster is one minor version above the new members. */
+/**
+ * The cluster versions that this member can join. During a downgrade, the cluster is one minor version ahead of new
+ * members.
+ */
 function versionRange(isDowngraded: boolean): { lowest: Version; highest: Version } {
   const own = knownVersion(COMPAT_CLUSTER_VERSION)
   if (!isDowngraded) return { lowest: knownVersion(MIN_CLUSTER_VERSION), highest: own }
@@ -71,22 +73,22 @@ function versionRange(isDowngraded: boolean): { lowest: Version; highest: Versio
   return { lowest: above, highest: above }
 }
 
-/** Without a quorum, for example while the cluster waits for this member, the others do not answer this question. */
+/** The downgrade query blocks without a quorum, for example while the cluster is waiting for this very member. */
 function hasQuorum(up: readonly Member[], members: readonly Member[]): boolean {
   const votersIn = (list: readonly Member[]): number => list.filter((member) => !member.isLearner).length
   return votersIn(up) * 2 > votersIn(members)
 }
 
 /**
- * Asks all members at the same time whether a downgrade is running, and takes the first answer, because it is valid for the
- * whole cluster. Members before 3.5 do not know the question; without any answer, there is no downgrade.
+ * Queries all peers concurrently and takes the first response, because a downgrade is cluster-wide. Members before
+ * 3.5 lack the route, so no response means no downgrade.
  */
 async function isDowngrading(others: readonly Member[], question: VersionRequestOptions): Promise<boolean> {
   const requests = others.map((member) => fetchDowngradeEnabled(member, question))
   return Promise.any(requests).catch(() => false)
 }
 
-/** @throws Error if the member does not answer */
+/** @throws Error if none of the member's peer URLs responds */
 async function fetchDowngradeEnabled(
   { id, peerUrls }: Member,
   { peerHttp, logger, requestTimeoutMs }: VersionRequestOptions,
@@ -98,7 +100,7 @@ async function fetchDowngradeEnabled(
       const { status, body } = await peerHttp.request({ url, timeoutMs })
       const text = status === 200 ? body.toString('latin1').trim() : ''
       if (text === 'true' || text === 'false') return text === 'true'
-      throw new Error(status === 200 ? 'the answer is neither true nor false' : `unexpected status ${status}`)
+      throw new Error(status === 200 ? 'the response is neither true nor false' : `unexpected status ${status}`)
     } catch (error) {
       logger.warn('failed to get downgrade enabled status', {
         address: url,
@@ -107,5 +109,5 @@ async function fetchDowngradeEnabled(
       })
     }
   }
-  throw new Error('the member did not answer')
+  throw new Error('the member did not respond')
 }

@@ -32,35 +32,37 @@ import { isCompatible } from './cluster-compatibility.ts'
 import { type RemoteCluster, fetchMembers } from './remote-cluster.ts'
 import { during } from './start-failure.ts'
 
-/** The start of a member without a log. */
+/** How a member without a WAL starts. */
 export interface Start {
-  /** `new`: the log begins with an entry for each member. `join`: it begins empty, and the leader fills it. */
+  /**
+   * `new`: the log starts with a configuration change for each member. `join`: it starts empty and is replicated from
+   * the leader.
+   */
   readonly kind: 'new' | 'join'
   readonly memberId: bigint
   readonly clusterId: bigint
-  /** All members by ascending id. Those of a running cluster are as the cluster describes them. */
+  /** All members, sorted by ID. When joining, they are as the running cluster reports them. */
   readonly members: readonly Member[]
 }
 
-/** Access to the outside world for the decision. */
 export interface StartPorts {
   readonly clock: Clock
   readonly logger: Logger
   readonly peerHttp: PeerHttp
   /** Default: the system's resolver. */
   readonly resolver?: Resolver
-  /** Contains the certificates for a discovery service. */
+  /** For reading the TLS files of a discovery service. */
   readonly disk: Pick<Disk, 'readFile'>
 }
 
-/** Time limit for an existing cluster to answer. Without an answer, the cluster is new. */
+/** Timeout for probing whether the cluster already exists. Without a response, it is taken to be new. */
 const NEW_CLUSTER_MS = 1_000
 const EXISTING_CLUSTER_MS = 10_000
 
 /**
- * Determines the identity and the cluster of a new member from its configuration and from the other members.
+ * Determines a new member's ID and cluster from its configuration and from its peers.
  *
- * @throws ConfigError or Error with etcd's text if the member must not start
+ * @throws ConfigError or Error, with etcd's message, if the member must not start
  */
 export async function decideStart(config: ServerConfig, ports: StartPorts): Promise<Start> {
   const joins = config.initialClusterState === 'existing'
@@ -72,11 +74,11 @@ export async function decideStart(config: ServerConfig, ports: StartPorts): Prom
 
 interface Configured {
   readonly cluster: InitialCluster
-  /** Part of the members' ids. */
+  /** The cluster token, which is hashed into the member IDs. */
   readonly token: string
 }
 
-/** The members that are known without asking other servers. With discovery by a token, this is only the member itself. */
+/** The initial cluster from the flags or from DNS. With token discovery, it contains only this member. */
 async function configuredCluster(config: ServerConfig, ports: StartPorts): Promise<Configured> {
   const { name, advertisePeerUrls, discovery, initialClusterToken } = config
   const alone = new Map([[name, advertisePeerUrls]])
@@ -91,7 +93,7 @@ async function configuredCluster(config: ServerConfig, ports: StartPorts): Promi
   return { cluster: parseInitialCluster(text), token: initialClusterToken }
 }
 
-/** All members that have registered with the token, including this one. */
+/** Registers with the discovery service and returns the complete initial cluster. */
 async function discoverCluster(
   config: ServerConfig,
   cluster: InitialCluster,
@@ -146,7 +148,7 @@ async function startNew(
   const members = newMembers(cluster, token)
   const self = memberNamed(config.name, members)
   const known = await fetchMembers(ports.peerHttp, otherUrls(cluster, config.name), NEW_CLUSTER_MS).catch(
-    () => undefined, // without an answer, the cluster is new
+    () => undefined, // no response: the cluster is new
   )
   if (known !== undefined) rejectIfBootstrapped(self.id, known)
   if (!usesToken(config)) return startOf(self, members)
@@ -167,7 +169,10 @@ function startOf(self: Member, members: readonly Member[]): Start {
   return { kind: 'new', memberId: self.id, clusterId: clusterIdOf(members.map(({ id }) => id)), members }
 }
 
-/** Refuses a member that has published client URLs, because it had a log. With an empty log it could vote twice in a term. */
+/**
+ * A member that has published client URLs once had a WAL. Restarting it with an empty one could make it vote twice in
+ * a term.
+ */
 function rejectIfBootstrapped(id: bigint, { members }: RemoteCluster): void {
   const known = members.find((member) => member.id === id)
   if (known !== undefined && known.clientUrls.length > 0) {
@@ -199,10 +204,10 @@ async function joinExisting(
 }
 
 /**
- * Matches the members of a running cluster with the configured names by their URLs.
+ * Matches the members of a running cluster to the names in `--initial-cluster` by their peer URLs.
  *
- * @returns the member of the running cluster that has `name`
- * @throws ConfigError if a member has no match
+ * @returns the member that matches `name`
+ * @throws ConfigError if any member has no match
  */
 async function findSelf(
   name: string,
@@ -219,7 +224,7 @@ async function findSelf(
     names.set(member.id, itsName)
     left.delete(itsName)
   }
-  // Equal texts need no DNS query.
+  // Match identical URLs first, which needs no DNS lookup.
   for (const member of running.members) {
     const same = [...left].find(([, urls]) => isSameText(member.peerUrls, urls))
     if (same !== undefined) pair(member, same[0])
@@ -263,7 +268,7 @@ async function differenceTo(
   return comparer.difference(itsUrls, urls)
 }
 
-/** Formats a cluster like etcd's log. */
+/** Formats a cluster as etcd does in this error message. */
 function describeCluster({ clusterId, members }: RemoteCluster): string {
   const shown = members.map(
     ({ id, peerUrls, isLearner, name, clientUrls }) =>
@@ -273,7 +278,7 @@ function describeCluster({ clusterId, members }: RemoteCluster): string {
   return `{ClusterID:${hexId(clusterId)} Members:[${shown.join(' ')}] RemovedMemberIDs:[]}`
 }
 
-/** The URLs of all other members, sorted. */
+/** The peer URLs of all other members, sorted. */
 function otherUrls(cluster: InitialCluster, name: string): string[] {
   return [...cluster]
     .flatMap(([itsName, urls]) => (itsName === name ? [] : urls.map((url) => url.text)))

@@ -41,48 +41,47 @@ import { removeReceivedDatabases } from '../snapshots/received-database.ts'
 import { wallNs } from '../v2/wall-time.ts'
 import { decideStart } from './decide-start.ts'
 
-/** The content of a data directory, existing or new. */
+/** An open data directory, either existing or newly created. */
 export interface OpenStorage {
   readonly memberId: bigint
   readonly cluster: Cluster
-  /** Whether the log existed before. */
+  /** Whether the WAL already existed. */
   readonly isRestart: boolean
-  /** The other members of a cluster that this member joins. `cluster` does not contain them yet. */
+  /** The peers of a member that is joining. `cluster` does not contain them until their entries are applied. */
   readonly remotes: readonly Member[]
   readonly wal: Wal
   readonly snapshotStore: SnapshotStore
-  /** Where the `.snap` files and the states are. */
+  /** The directory of the `.snap` files and received databases. */
   readonly snapshotFolder: string
-  /** The folder around it, of all that this member keeps. */
+  /** Its parent, the `member` directory. */
   readonly memberFolder: string
   readonly backend: Backend
-  /** The log in memory, from the WAL and the newest snapshot. */
+  /** The in-memory Raft log, rebuilt from the latest snapshot and the WAL. */
   readonly log: MemoryStorage
-  /** Index of the newest snapshot, 0 for none. */
+  /** The index of the latest snapshot, or 0. */
   readonly snapshotIndex: number
   readonly confState: ConfState
   readonly consistent: ConsistentIndex
   close(): Promise<void>
 }
 
-/** Access to the outside world. */
 export interface StoragePorts {
   readonly disk: Disk
   readonly clock: Clock
   readonly scheduler: Scheduler
   readonly logger: Logger
   readonly metrics: Counters
-  /** Size of a segment of the log. Default: etcd's. */
+  /** The WAL segment size. Default: etcd's. */
   readonly walSegmentBytes?: number
   /** Opens or creates the database. @throws BackendError */
   readonly openBackend: (options: LmdbBackendOptions) => Backend
-  /** Converts a database of etcd. */
+  /** Converts etcd's bbolt database. */
   readonly importBackend: BackendImporter
-  /** For questions to other members if there is no log yet. */
+  /** Used to query peers if there is no WAL yet. */
   readonly peerHttp: PeerHttp
-  /** Ends the wait for a folder that is in use. */
+  /** Cancels the wait for a locked data directory. */
   readonly giveUp?: AbortSignal | undefined
-  /** Called when the backend cannot write any more. The member must then stop. */
+  /** Called after a failed backend write. The member must stop. */
   writeFailed(error: Error): void
 }
 
@@ -112,8 +111,8 @@ export async function openStorage(config: ServerConfig, ports: StoragePorts): Pr
 }
 
 /**
- * Like etcd, waits until another process releases the directory, because a restart may overlap with the previous run. A member of
- * this very process would be waited for in vain.
+ * Like etcd, waits for another process to release the directory, because a restart may overlap with the previous run.
+ * Fails immediately if this process holds the lock, since waiting would deadlock.
  */
 async function waitForLock(
   paths: DataPaths,
@@ -140,7 +139,7 @@ async function openLocked(config: ServerConfig, ports: StoragePorts, lock: Membe
   const { disk, clock, logger } = ports
   const paths = dataPaths(config.dataDir, config.walDir)
   const hasLog = Wal.exists(disk, paths.wal)
-  // All checks of a new member come before the first file is created.
+  // A new member passes all checks before it creates its WAL or database.
   const start = hasLog ? undefined : await decideStart(config, ports)
   if (!hasLog && !removeUnusedDatabase(paths, disk)) throw missingLog(paths)
   const snapshots = new SnapshotStore(disk, paths.snap, ports.scheduler)
@@ -232,7 +231,7 @@ interface OpenedLog {
   readonly snapshotIndex: number
 }
 
-/** Opens the log, and fills `log` and the cluster from it. */
+/** Opens the WAL and rebuilds `log` and the membership from it. */
 function restore(
   paths: DataPaths,
   disk: Disk,
@@ -256,8 +255,8 @@ function restore(
 }
 
 /**
- * Completes the installation of a received snapshot after a crash: if the snapshot is in the log, its database replaces the
- * current one. Received databases without a snapshot in the log are deleted.
+ * Completes a snapshot installation that a crash interrupted: if the WAL records the snapshot, the received database
+ * replaces the current one. Received databases that the WAL does not record are deleted.
  */
 async function useReceivedState(
   backend: Backend,
@@ -276,7 +275,7 @@ async function useReceivedState(
   await backend.install(received)
 }
 
-/** Defragments the database if that frees as much as `--bootstrap-defrag-threshold-megabytes` says. */
+/** Defragments the database if that frees at least `--bootstrap-defrag-threshold-megabytes`. */
 async function defragmentIfWorthwhile(
   { bootstrapDefragThresholdMegabytes }: ServerConfig,
   backend: Backend,
@@ -298,7 +297,7 @@ async function defragmentIfWorthwhile(
   logger.info('finished defragment', { 'current-db-size-bytes': backend.size() })
 }
 
-/** Makes this member the only one in its cluster (`--force-new-cluster`) by entries at the end of the log. */
+/** Implements `--force-new-cluster` by appending configuration changes that remove all other members. */
 async function makeNewCluster(opened: OpenedLog, log: MemoryStorage, logger: Logger): Promise<void> {
   const { hardState, confState } = log.initialState()
   const lastIndex = log.lastIndex()
@@ -316,8 +315,9 @@ async function makeNewCluster(opened: OpenedLog, log: MemoryStorage, logger: Log
 }
 
 /**
- * Raises the commit index to that of the backend: applied entries were committed, even if the log did not record it before a
- * power failure. Otherwise a leader might wait for former members, and could not send its state to others.
+ * Raises the commit index to the backend's consistent index. Applied entries are committed, even if a power failure
+ * kept the WAL from recording it. Otherwise a leader could wait for members that were already removed, and could not
+ * send a snapshot.
  */
 function raiseCommitIndex(log: MemoryStorage, index: number): void {
   const { hardState } = log.initialState()
@@ -325,14 +325,15 @@ function raiseCommitIndex(log: MemoryStorage, index: number): void {
 }
 
 /**
- * Whether `snapshot restore` has created the directory, and no member has run on it yet: nothing else makes a snapshot of the
- * entries that add the members, and of no more. That of etcd 3.4 leaves the members of the old cluster in the backend.
+ * Whether the directory comes straight from `snapshot restore`. Only a restore creates a snapshot that covers exactly
+ * the entries that add the members. The restore of etcd 3.4 leaves the old cluster's members in the backend, so
+ * `checkSameCluster` would fail.
  */
 function isRestored({ cluster, snapshotIndex }: OpenedLog, { index }: ConsistentIndex): boolean {
   return index === snapshotIndex && cluster.members().length === snapshotIndex
 }
 
-/** Refuses a log and a database that do not belong together, or of which one has lost entries. */
+/** Rejects a WAL and a backend that do not belong together, or of which one has lost entries. */
 function checkMatch(
   backend: Backend,
   consistent: ConsistentIndex,
@@ -347,7 +348,7 @@ function checkMatch(
     )
   }
   if (!isRestored(opened, consistent)) checkSameCluster(backend, opened.memberId, log, paths)
-  // Entries are applied after they are durable in the log, so a log that ends earlier is incomplete.
+  // An entry is applied only after it is durable in the WAL, so a WAL that ends earlier is truncated.
   if (index > log.lastIndex()) {
     throw new Error(
       `the log in ${paths.wal} ends at entry ${log.lastIndex()}, but the backend (${paths.db}) contains entry ${index}: the log has lost entries`,
@@ -356,8 +357,8 @@ function checkMatch(
 }
 
 /**
- * Rejects a log of another cluster. The backend knows this member, unless the member has joined and stopped before it applied its
- * own addition: then it knows earlier members of the same log.
+ * Rejects a WAL from another cluster. The backend must list this member or, if the member joined and stopped before
+ * applying its own addition, an earlier member from the same log.
  */
 function checkSameCluster(backend: Backend, memberId: bigint, log: MemoryStorage, paths: DataPaths): void {
   const isKnown = (id: bigint): boolean => {
@@ -370,7 +371,7 @@ function checkSameCluster(backend: Backend, memberId: bigint, log: MemoryStorage
   )
 }
 
-/** The members that the snapshot and the membership changes of a log name. */
+/** The member IDs in the log's snapshot and configuration changes. */
 function memberIdsIn(log: MemoryStorage): bigint[] {
   const { voters, learners } = log.snapshot().metadata.confState
   const entries =

@@ -4,21 +4,21 @@ import { messageOf } from '@etcd-ts/platform'
 import type { Logger } from '../log/index.ts'
 import type { PeerHttp, PeerResponse } from '../membership/peer-http.ts'
 
-/** A running cluster, described by one of its members. */
+/** A running cluster, as one of its members reports it. */
 export interface RemoteCluster {
   readonly clusterId: bigint
-  /** By ascending id. */
+  /** Sorted by ID. */
   readonly members: readonly Member[]
 }
 
 const ID_MAX = (1n << 64n) - 1n
 
 /**
- * Asks one URL after another for the members of the cluster, until there is a valid answer.
+ * Requests the member list from each URL in turn and returns the first valid response.
  *
- * @param timeoutMs time limit for each URL
- * @param logger logs why a URL was not useful; undefined for no log
- * @throws Error with etcd's text if there is no valid answer
+ * @param timeoutMs timeout for each URL
+ * @param logger receives a warning for each URL that fails
+ * @throws Error, with etcd's message, if no URL returns a valid list
  */
 export async function fetchMembers(
   peerHttp: PeerHttp,
@@ -26,7 +26,7 @@ export async function fetchMembers(
   timeoutMs: number,
   logger?: Logger,
 ): Promise<RemoteCluster> {
-  // A member that is only just joining has none to tell, but another one may.
+  // A member that is still joining returns an empty list, so keep trying the others.
   let hasJoining = false
   for (const url of urls) {
     const address = `${url}/members`
@@ -66,14 +66,14 @@ function membersIn({ status, body }: PeerResponse): readonly Member[] {
   if (status !== 200) throw new Error(`unexpected status ${status}`)
   const value = parseJson(body.toString('utf8'))
   if (value === null) return []
-  if (!Array.isArray(value)) throw new Error('the answer is not a list of members')
+  if (!Array.isArray(value)) throw new Error('the response is not a list of members')
   const members = value.map(memberOf).sort((a, b) => (a.id < b.id ? -1 : 1))
   const twice = members.find((member, index) => member.id === members[index + 1]?.id)
   if (twice !== undefined) throw new Error(`member ${hexId(twice.id)} is listed twice`)
   return members
 }
 
-/** Stricter than for data of this member, because any server may have answered. */
+/** Validates more strictly than for local data, because the URL may belong to any server. */
 function memberOf(value: JsonValue): Member {
   if (typeof value !== 'object' || value === null || Array.isArray(value) || value instanceof JsonNumber) {
     throw new Error('an entry is not a member')
@@ -81,7 +81,7 @@ function memberOf(value: JsonValue): Member {
   const fields = value as Readonly<Record<string, JsonValue | undefined>>
   const { name = '', isLearner = false } = fields
   if (typeof name !== 'string' || typeof isLearner !== 'boolean') {
-    throw new Error('a member has fields of other types')
+    throw new Error('a member has a field of the wrong type')
   }
   return {
     id: idOf(fields['id']),
@@ -104,5 +104,5 @@ function idOf(value: JsonValue | undefined): bigint {
 function textsOf(value: JsonValue | undefined): string[] {
   if (value === undefined || value === null) return []
   if (Array.isArray(value) && value.every((entry) => typeof entry === 'string')) return [...value]
-  throw new Error('a member has URLs that are not text')
+  throw new Error('a member has URLs that are not strings')
 }

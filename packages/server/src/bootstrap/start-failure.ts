@@ -1,17 +1,17 @@
-/** Names the cause of a failed start for the log, and says what to do about it. */
+/** Maps a start-up failure to a log message and advice for the operator. */
 import { BackendError } from '@etcd-ts/backend'
 import { DamagedRowsError } from '@etcd-ts/mvcc'
 import { errorCode } from '@etcd-ts/platform'
 import { WalError } from '@etcd-ts/wal'
 
 export interface StartFailure {
-  /** The constant text of the log line. */
+  /** The log message, without variable parts. */
   readonly message: string
-  /** Undefined for an unforeseen error. */
+  /** Undefined for an unexpected error. */
   readonly advice: string | undefined
 }
 
-/** The steps of a start, each with the advice for errors that have none of their own. */
+/** The start-up steps. A step's advice applies unless the error has more specific advice. */
 const steps = {
   tls: {
     message: 'failed to load the TLS configuration',
@@ -54,7 +54,7 @@ export type StartStep = keyof typeof steps
 const CORRUPTION_ADVICE =
   'keep a copy of the directory; replace the member if the cluster has a quorum, otherwise run "etcdutl recover" on it'
 
-/** By the code of a system error. */
+/** Advice by errno code. */
 const systemAdvice: Readonly<Record<string, string>> = {
   EADDRINUSE: 'stop the process that uses this address, or choose another one in the --listen-*-urls flags',
   EADDRNOTAVAIL: 'use an address of this machine, or 0.0.0.0, in the --listen-*-urls flags',
@@ -65,10 +65,12 @@ const systemAdvice: Readonly<Record<string, string>> = {
   EMFILE: 'raise the limit on open files (ulimit -n, LimitNOFILE)',
 }
 
-/** Kept beside the errors, so that programs that embed a member still catch them by their own classes. */
+/** A side table instead of a wrapper error, so that embedding applications can still catch errors by their class. */
 const failedSteps = new WeakMap<Error, StartStep>()
 
-/** Runs a step of the start, and notes that step for an error that it throws or rejects with. Of nested steps the innermost counts. */
+/**
+ * Runs a start-up step and attributes any error that it throws or rejects with to that step. The innermost step wins.
+ */
 export function during<T>(step: StartStep, work: () => T): T {
   const note = (error: unknown): never => {
     if (error instanceof Error && !failedSteps.has(error)) failedSteps.set(error, step)
@@ -82,7 +84,7 @@ export function during<T>(step: StartStep, work: () => T): T {
   }
 }
 
-/** Describes an error that ended the start of a member. */
+/** Returns the log message and advice for an error that aborted start-up. */
 export function describeStartFailure(error: unknown): StartFailure {
   const step = error instanceof Error ? failedSteps.get(error) : undefined
   const { message, advice } =

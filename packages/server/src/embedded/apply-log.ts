@@ -6,7 +6,7 @@ import { Member } from '../member/member.ts'
 import type { MemberPorts } from '../member/member-ports.ts'
 import { Counters } from '../metrics/index.ts'
 
-/** The network of a member that nobody can reach. */
+/** Ports for a member that neither sends nor receives peer traffic. */
 const noNetwork: Pick<MemberPorts, 'openTransport' | 'peerHttp'> = {
   openTransport: () => ({
     addPeer: () => undefined,
@@ -24,12 +24,10 @@ const noNetwork: Pick<MemberPorts, 'openTransport' | 'peerHttp'> = {
 }
 
 /**
- * Applies the whole log in a data directory to the database there. For this, a member without any socket runs on it for a moment,
- * as the only one of its cluster.
+ * Applies a data directory's whole WAL to its backend, by briefly running a single-member cluster on it without any
+ * listener. The result is not synced to disk: the caller is expected to copy it.
  *
- * The result is meant to be copied: it is not synced to the disk.
- *
- * @returns the store of API 2 as JSON
+ * @returns the v2 store as JSON
  * @throws Error if the directory cannot be used
  */
 export async function applyLog(dataDir: string): Promise<string> {
@@ -48,7 +46,7 @@ export async function applyLog(dataDir: string): Promise<string> {
       metrics: new Counters(false),
       openBackend: openLmdbBackend,
       importBackend: importBbolt,
-      removed: () => undefined, // it never leaves its own cluster
+      removed: () => undefined, // the only member cannot be removed
       fatal: (error) => failure.abort(error),
     })
     try {

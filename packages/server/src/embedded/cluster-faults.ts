@@ -1,10 +1,10 @@
-/** What befalls the store of a cluster in operation, and what programs must be ready for. */
+/** Cluster-wide faults that `TestCluster` injects. Each goes through Raft, like the real event. */
 import { ApiError, etcdserverpb } from '@etcd-ts/api'
 import type { MemberParts } from '../member/parts.ts'
 
 const { AlarmAction, AlarmType } = etcdserverpb
 
-/** Ends all leases, as the leader does with those that nobody has renewed. */
+/** Revokes all leases, as the leader does when they expire. */
 export async function expireLeases({ lessor, proposer }: MemberParts): Promise<void> {
   const expire = async (id: bigint): Promise<void> => {
     try {
@@ -16,17 +16,17 @@ export async function expireLeases({ lessor, proposer }: MemberParts): Promise<v
   await Promise.all(lessor.list().map(({ id }) => expire(id)))
 }
 
-/** Forgets the history up to now. */
+/** Compacts the history up to the current revision. */
 export async function compact({ store, proposer }: MemberParts): Promise<void> {
   await proposer.compaction(store.revision)
 }
 
-/** Sets off the alarm of a database that has reached its quota. */
+/** Raises the alarm of a database that has reached its quota. */
 export async function raiseNoSpaceAlarm({ memberId, proposer }: MemberParts): Promise<void> {
   await proposer.alarm({ action: AlarmAction.ACTIVATE, memberID: memberId, alarm: AlarmType.NOSPACE })
 }
 
-/** Turns such alarms off, whichever member has set them off. */
+/** Clears the NOSPACE alarms of all members. */
 export async function clearNoSpaceAlarm({ alarms, proposer }: MemberParts): Promise<void> {
   for (const alarm of alarms.list(AlarmType.NOSPACE))
     await proposer.alarm({ action: AlarmAction.DEACTIVATE, ...alarm })

@@ -9,51 +9,54 @@ interface Link {
 }
 
 /**
- * The connections between the members of a cluster in one process, which can be cut. Members find each other here, too: their
- * ports are free ones, so that nobody knows the cluster before all of them are bound.
+ * The peer connections of an in-process cluster, which tests can partition. Members also exchange their peer URLs
+ * here: they bind to port 0, so the initial cluster is known only after all of them are listening.
  */
 export class ClusterLinks {
   readonly #peerUrls: (readonly string[] | undefined)[]
   readonly #links = new Map<Socket, Link>()
-  /** Before, a member asks whether its cluster is an old one. Nobody could answer, and it would wait. */
+  /**
+   * Members that have opened their storage. The connections of any other member are cut: it is probing for an
+   * existing cluster, and would wait for peers that cannot respond yet.
+   */
   readonly #opened = new Set<number>()
   readonly #abort = new AbortController()
   readonly #complete: Promise<void>
   #allBound: () => void = () => undefined
   #groups: readonly (readonly number[])[] = []
 
-  /** @param count members, which are known by their places from 0 on */
+  /** @param count the number of members, which are identified by their index */
   constructor(count: number) {
     this.#peerUrls = Array.from({ length: count }, () => undefined)
     this.#complete = new Promise((resolve, reject) => {
       this.#allBound = resolve
       this.aborted.addEventListener('abort', () => reject(this.aborted.reason as Error))
     })
-    this.#complete.catch(() => undefined) // a member that does not wait for the others need not know
+    this.#complete.catch(() => undefined) // not every member awaits it
   }
 
-  /** Aborts when a member could not be started, so that the others do not wait for it. */
+  /** Aborts if a member fails to start, so that the others stop waiting for it. */
   get aborted(): AbortSignal {
     return this.#abort.signal
   }
 
-  /** @throws `error` */
+  /** Aborts the start of all members and rethrows `error`. */
   giveUp(error: unknown): never {
     this.#abort.abort(error)
     throw error
   }
 
-  /** Where a member listens for the others; undefined before its first start. */
+  /** A member's peer URLs; undefined before its first start. */
   urlsOf(index: number): readonly string[] | undefined {
     return this.#peerUrls[index]
   }
 
-  /** The network as one of the members sees it. */
+  /** The network hooks of one member. */
   networkOf(index: number): MemberNetwork {
     return {
       complete: (config) => this.#completed(index, config),
       opened: ({ parts }) => {
-        // When they start again, there may be a leader.
+        // After a restart, the cluster may already have a leader.
         if (index === 0 && !parts.storage.isRestart) parts.tasks.track(campaignWhenConnected(parts))
         this.#opened.add(index)
       },
@@ -61,7 +64,7 @@ export class ClusterLinks {
         const to = this.#peerUrls.findIndex((urls) => urls?.includes(url))
         this.#links.set(socket, { from: index, to })
         socket.once('close', () => this.#links.delete(socket))
-        // Whoever has dialled listens for errors from then on.
+        // Deferred until the dialler has attached its error listener.
         process.nextTick(() => this.#cut())
       },
     }
@@ -102,8 +105,8 @@ export class ClusterLinks {
 const POLL_MS = 2
 
 /**
- * Lets a member of a new cluster stand for election as soon as it has reached the others. Otherwise all wait for an election
- * timeout, because there might be a leader: here it is known that there is none.
+ * Starts an election as soon as a member of a new cluster is connected to all others. No leader can exist yet, so
+ * waiting for an election timeout would only slow down the test.
  */
 async function campaignWhenConnected(parts: MemberParts): Promise<void> {
   const { memberId, cluster, transport, node, loop, clock, tasks } = parts

@@ -9,34 +9,39 @@ import { SlowDisk } from './slow-disk.ts'
 import { PauseControl } from './pause-control.ts'
 import { type MemberOptions, openLog } from './start-member.ts'
 
-/** A member of a cluster for tests. */
+/** A member of a `TestCluster`. */
 export interface ClusterMember {
-  /** `m0`, `m1`, ... */
+  /** `m0`, `m1`, and so on. */
   readonly name: string
-  /** Its client URLs, which stay the same when it starts again. */
+  /** The member's client URLs. They stay the same across restarts. */
   readonly endpoints: readonly string[]
+  /** False after `kill`, or if the member has stopped on its own. A paused member is running. */
   readonly isRunning: boolean
-  /** A new client of this member alone. It ends with the cluster. @throws Error while the member does not run */
+  /**
+   * Creates a client that connects only to this member. It is closed with the cluster.
+   *
+   * @throws Error if the member is not running
+   */
   client(): Etcd
-  /** Stops the member without a word to the others: they find out by themselves, as after a crash. */
+  /** Stops the member abruptly, as in a crash: it does not transfer leadership or notify its peers. */
   kill(): Promise<void>
-  /** Starts it again with its data. Resolves once it answers, which needs a majority. */
+  /** Restarts the member with its data. Resolves once it serves requests, which requires a quorum. */
   start(): Promise<void>
   /**
-   * Lets the member stand still, as if the system had stopped its process: connections stay open, and nobody gets an answer. The
-   * others find out when it has been silent for an election timeout. Does nothing while the member does not run.
+   * Freezes the member, like SIGSTOP: its connections stay open, but it sends nothing. Its peers notice after an
+   * election timeout. Does nothing if the member is not running.
    */
   pause(): void
-  /** Lets it go on, with what has arrived meanwhile. */
+  /** Resumes a paused member, which then processes what arrived during the pause. */
   resume(): void
   /**
-   * Gives the member a slow disk, until it is killed: each sync of its log takes `delayMs` more, and it acknowledges nothing
-   * before. 0 makes the disk fast again.
+   * Adds `delayMs` milliseconds to every WAL sync, which delays the member's acknowledgements. Lasts until the member
+   * is killed or this is called with 0.
    */
   slowDisk(delayMs: number): void
 }
 
-/** What a member shares with the others of its cluster. */
+/** The state that all members of a test cluster share. */
 export interface ClusterContext {
   readonly directory: string
   readonly options: Omit<MemberOptions, 'signal'>
@@ -56,7 +61,6 @@ export class EmbeddedClusterMember implements ClusterMember {
   #pauseControl: PauseControl | undefined
   #disk: SlowDisk | undefined
 
-  /** @param place from 0 on */
   constructor(index: number, context: ClusterContext) {
     this.name = `m${index}`
     this.#index = index
@@ -67,13 +71,13 @@ export class EmbeddedClusterMember implements ClusterMember {
     return this.#running !== undefined && !this.#running.signal.aborted
   }
 
-  /** The parts of the member while it acts: neither killed nor paused. */
+  /** Undefined while the member is killed or paused. */
   get activeParts(): MemberParts | undefined {
     return this.isRunning && this.#pauseControl?.isPaused !== true ? this.#running?.parts : undefined
   }
 
   client(): Etcd {
-    if (this.#running === undefined) throw new Error(`${this.name} does not run`)
+    if (this.#running === undefined) throw new Error(`${this.name} is not running`)
     return this.#context.connect(this.endpoints)
   }
 

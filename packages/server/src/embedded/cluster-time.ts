@@ -1,29 +1,32 @@
 import { type Clock, SimClock, systemClock, type Timer } from '@etcd-ts/platform'
 
-/** The time of a cluster for tests. */
+/** The time source of a test cluster. */
 export interface ClusterTime {
   readonly clock: Clock
-  /** Lets time pass, with all that happens meanwhile. */
+  /** Advances the clock and runs the timers that become due. */
   advance(deltaMs: number): Promise<void>
-  /** Lets time pass as it does outside until `work` has ended. */
+  /** Advances the clock at the real rate until `work` settles. */
   during<Result>(work: Promise<Result>): Promise<Result>
 }
 
 export const realTime: ClusterTime = {
   clock: systemClock,
   advance: () =>
-    Promise.reject(new Error("the time of this cluster is real: start it with { time: 'simulated' }")),
+    Promise.reject(new Error("advance() needs simulated time: start the cluster with { time: 'simulated' }")),
   during: (work) => work,
 }
 
-/** How far members get in one turn: a message between them takes one, and so does what follows from it. */
+/**
+ * Event-loop iterations to run after each timer. A message between members takes one, and so does each reaction to
+ * it.
+ */
 const ITERATIONS = 8
 const STEP_MS = 5
 
-/** Time that stands still until the test lets it pass. What members do without waiting, they do at any time. */
+/** A clock that advances only when the test says so. Work that needs no timer still runs immediately. */
 export class SimulatedTime extends SimClock implements ClusterTime {
   #passing = Promise.resolve()
-  /** What needs time to pass as it does outside. */
+  /** The number of `during` calls in progress. */
   #pending = 0
   #isRunning = false
 
@@ -53,9 +56,9 @@ export class SimulatedTime extends SimClock implements ClusterTime {
   }
 
   override advance(deltaMs: number): Promise<void> {
-    // Several callers may let time pass at once.
+    // Serializes concurrent callers.
     const passed = this.#passing.then(() => super.advance(deltaMs))
-    this.#passing = passed.catch(() => undefined) // whoever let time pass gets the error
+    this.#passing = passed.catch(() => undefined) // reported through `passed`
     return passed
   }
 
@@ -72,7 +75,7 @@ export class SimulatedTime extends SimClock implements ClusterTime {
 
   async #run(): Promise<void> {
     this.#isRunning = true
-    // On a busy machine it passes more slowly.
+    // Fixed steps, so that simulated time slows down on a busy machine.
     while (this.#pending > 0) {
       await this.advance(STEP_MS)
       await systemClock.sleep(STEP_MS)
@@ -80,7 +83,7 @@ export class SimulatedTime extends SimClock implements ClusterTime {
     this.#isRunning = false
   }
 
-  /** The members have done what follows from a timer, also by messages to each other. */
+  /** Waits until the members have handled a timer's consequences, including the messages that it causes. */
   protected override async settled(): Promise<void> {
     for (let iteration = 0; iteration < ITERATIONS; iteration++) await super.settled()
   }

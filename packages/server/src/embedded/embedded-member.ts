@@ -1,4 +1,4 @@
-/** What `startMember` and `startCluster` have in common: a member in this process, its clients, and its end. */
+/** The lifecycle of an in-process member and its clients, shared by `startMember` and `startCluster`. */
 import { Etcd, GrpcError as ClientGrpcError, TransportClient } from '@etcd-ts/client'
 import { GrpcError, type StreamListener, type Transport } from '@etcd-ts/grpc'
 import { systemClock } from '@etcd-ts/platform'
@@ -9,36 +9,44 @@ import type { MemberParts } from '../member/parts.ts'
 
 /** A member that runs in this process. */
 export interface EmbeddedMember {
-  /** The client addresses as URLs, for clients elsewhere: `new Etcd(member.endpoints)`. */
+  /** The member's client URLs, for example for `new Etcd(member.endpoints)`. */
   readonly endpoints: readonly string[]
-  /** The folder with its data. */
+  /** The path of the data directory. */
   readonly dataDir: string
   /**
-   * Aborts when the member ends by itself: its disk has failed, or it was removed from its cluster. `signal.reason` says why.
-   * It has closed everything then, or is about to.
+   * Aborts if the member stops on its own, because its disk failed or it was removed from the cluster.
+   * `signal.reason` is the error. The member then closes itself.
    */
   readonly signal: AbortSignal
-  /** A new client of this member that needs no socket. It ends with the member, if it is not closed before. */
+  /**
+   * Creates a client that calls the member directly, without a socket. It is closed with the member.
+   *
+   * @throws Error if the member is closed
+   */
   client(): Etcd
-  /** Hands over leadership, ends clients, and closes all sockets, files and threads; removes a temporary folder. */
+  /**
+   * Closes the member's clients, transfers leadership, and releases all sockets, files and threads. Removes a
+   * temporary data directory.
+   */
   close(): Promise<void>
+  /** Calls `close`, for `await using`. */
   [Symbol.asyncDispose](): Promise<void>
 }
 
-/** Such a member with an end that its cluster does not notice at once, as in a crash. */
+/** Adds `kill`, which stops the member without notifying its cluster, as in a crash. */
 export interface KillableMember extends EmbeddedMember {
   readonly parts: MemberParts
   kill(): Promise<void>
 }
 
-/** What is around such a member. */
+/** What the embedding code provides to a member. */
 export interface HostOptions extends Pick<MemberHost, 'logger' | 'network' | 'clock' | 'disk' | 'connected'> {
-  /** Called once the member is closed. */
+  /** Called after the member has closed. */
   close(): Promise<void> | void
   readonly signal: AbortSignal | undefined
 }
 
-/** Starts a member, and resolves once it answers. */
+/** Starts a member and resolves once it serves requests. */
 export async function runMember(config: ServerConfig, host: HostOptions): Promise<KillableMember> {
   const lost = new AbortController()
   const clients = new Map<Etcd, LocalTransport>()
@@ -46,7 +54,7 @@ export async function runMember(config: ServerConfig, host: HostOptions): Promis
   let closing: Promise<void> | undefined
   const closeAll = async (isAbrupt: boolean): Promise<void> => {
     try {
-      // There is nobody any more to whom clients could give back their leases.
+      // Close the transports first, so that the clients do not wait to revoke their leases on a member that is gone.
       if (isAbrupt) for (const transport of clients.values()) transport.close()
       await Promise.all([...clients.keys()].map((client) => client.close()))
       await served?.close(isAbrupt)
@@ -56,7 +64,7 @@ export async function runMember(config: ServerConfig, host: HostOptions): Promis
   }
   const close = (isAbrupt = false): Promise<void> => (closing ??= closeAll(isAbrupt))
   const end = (): void => {
-    // Whoever calls `close` gets the error.
+    // A later `close` call returns the same promise and so reports the error.
     if (served !== undefined) close(true).catch(() => undefined)
   }
   const lose = (reason: unknown): void => {
@@ -81,7 +89,7 @@ export async function runMember(config: ServerConfig, host: HostOptions): Promis
     host.signal?.throwIfAborted()
     lost.signal.throwIfAborted()
   } catch (error) {
-    await close(true).catch(() => undefined) // the first error says more
+    await close(true).catch(() => undefined) // report the original error
     throw lost.signal.aborted ? lost.signal.reason : error
   } finally {
     host.signal?.removeEventListener('abort', end)
@@ -94,7 +102,7 @@ export async function runMember(config: ServerConfig, host: HostOptions): Promis
       transport.close()
       clients.delete(etcd)
     }
-    // Its own clock, unlike the member's, keeps a program alive that waits for the client.
+    // The client uses its default clock, whose timers, unlike the member's, keep the process alive during a call.
     const etcd = new Etcd(new TransportClient({ transport: withClientErrors(transport), endpoints, onClose }))
     clients.set(etcd, transport)
     return etcd

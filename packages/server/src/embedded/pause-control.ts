@@ -2,15 +2,16 @@ import type { Socket } from 'node:net'
 import type { Clock, Timer } from '@etcd-ts/platform'
 
 /**
- * Lets a member stand still as if the system had stopped its process: its timers and turns wait, and what it says to others
- * stays inside. Connections stay open, and what arrives is dealt with afterwards. Time goes on, as the member then finds out.
+ * Simulates SIGSTOP for an in-process member. While it is paused, its timers and scheduled callbacks are deferred and
+ * its sockets are corked. Connections stay open and the clock keeps advancing, so the member sees a jump in time when
+ * it resumes.
  */
 export class PauseControl {
-  /** The member's clock. */
+  /** The clock to give to the member. */
   readonly clock: Clock
   readonly #time: Clock
   readonly #sockets = new Set<Socket>()
-  /** What the clock would have called meanwhile, in order. */
+  /** The callbacks that became due during the pause, in order. */
   readonly #due = new Set<() => void>()
   #isPaused = false
 
@@ -18,7 +19,7 @@ export class PauseControl {
     return this.#isPaused
   }
 
-  /** @param time which goes on for everybody else */
+  /** @param time the cluster's clock, which is not paused */
   constructor(time: Clock) {
     this.#time = time
     this.clock = {
@@ -30,7 +31,7 @@ export class PauseControl {
     }
   }
 
-  /** Takes in a connection of the member. */
+  /** Registers one of the member's sockets. */
   readonly connected = (socket: Socket): void => {
     this.#sockets.add(socket)
     socket.once('close', () => this.#sockets.delete(socket))
@@ -50,7 +51,7 @@ export class PauseControl {
     this.#time.soon(() => this.#catchUp())
   }
 
-  /** Ends the standstill of a member that is killed in it: what it has not said by now is lost. */
+  /** Ends the pause of a member that is being killed. Its corked output is discarded. */
   kill(): void {
     if (this.#isPaused) for (const socket of this.#sockets) socket.destroy()
     this.resume()

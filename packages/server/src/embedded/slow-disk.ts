@@ -1,6 +1,6 @@
 import { type Clock, type DiskFile, type OpenMode, SystemDisk } from '@etcd-ts/platform'
 
-/** A disk for data that need not survive a loss of power, whose syncs take as long as a test wants. */
+/** A disk that skips fsync and instead delays each sync by a configurable time. */
 export class SlowDisk extends SystemDisk {
   readonly #clock: Clock
   #delayMs = 0
@@ -11,7 +11,7 @@ export class SlowDisk extends SystemDisk {
     this.#clock = clock
   }
 
-  /** @param delayMs of each sync of a file from now on. Those that wait end at once. */
+  /** Sets the delay of later syncs. Syncs that are already waiting complete immediately. */
   setDelay(delayMs: number): void {
     this.#delayMs = delayMs
     this.#change.abort()

@@ -15,7 +15,7 @@ void test('a cluster goes on without a killed member, which catches up when it i
   const { endpoints } = killed!
   await killed!.kill()
   assert.ok(!killed!.isRunning)
-  assert.throws(() => killed!.client(), /m0 does not run/)
+  assert.throws(() => killed!.client(), /m0 is not running/)
   await etcd.put('color', 'green')
   await killed!.start()
   assert.deepEqual(killed!.endpoints, endpoints)

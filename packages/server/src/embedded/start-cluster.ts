@@ -1,4 +1,3 @@
-/** A cluster for tests: real members in this process, and the faults that a program must survive. */
 import { type Clock, Etcd } from '@etcd-ts/client'
 import { expireLeases, raiseNoSpaceAlarm, compact, clearNoSpaceAlarm } from './cluster-faults.ts'
 import { ClusterLinks } from './cluster-links.ts'
@@ -8,43 +7,55 @@ import type { MemberParts } from '../member/parts.ts'
 import type { MemberOptions } from './start-member.ts'
 import { makeTemporaryDirectory } from './temporary-directory.ts'
 
-/** Options of every member, beside those that the cluster settles itself. */
+/**
+ * The options of `startCluster`. Those of `MemberOptions` apply to every member; names, directories and URLs are
+ * chosen by the cluster.
+ */
 export interface ClusterOptions extends Omit<
   MemberOptions,
   'name' | 'dataDir' | 'walDir' | 'initialCluster' | 'listenClientUrls' | 'listenPeerUrls' | 'signal'
 > {
-  /** Default: 3. */
+  /** The number of members. Default: 3. */
   readonly members?: number | undefined
-  /** `simulated`: time stands still until `advance` lets it pass. Default: `real` */
+  /** With `simulated`, the members' clock advances only through `TestCluster.advance`. Default: `real`. */
   readonly time?: 'real' | 'simulated' | undefined
 }
 
+/** An in-process cluster with fault injection. */
 export interface TestCluster {
+  /** All members, including those that are killed or paused. */
   readonly members: readonly ClusterMember[]
-  /** The member that leads; undefined while there is none. */
+  /** The current leader; undefined if no running, unpaused member is the leader. */
   readonly leader: ClusterMember | undefined
   /** The client URLs of all members. */
   readonly endpoints: readonly string[]
-  /** The time of the members and of `client()`: `new Etcd({ endpoints, clock })` is a client that goes by it, too. */
+  /** The clock of the members and of `client()`. Pass it to other clients with `new Etcd({ endpoints, clock })`. */
   readonly clock: Clock
-  /** A new client that goes on at another member when one fails. It ends with the cluster. */
+  /** Creates a client that connects to all members and fails over between them. It is closed with the cluster. */
   client(): Etcd
   /**
-   * Lets simulated time pass, with everything that happens meanwhile: elections, renewals, leases that expire.
+   * Advances simulated time by `ms` milliseconds, running the elections, renewals and lease expiries that become due.
    *
-   * @throws Error when the time is real
+   * @throws Error if the cluster uses real time
    */
   advance(ms: number): Promise<void>
-  /** Cuts the connections between members of different groups, given by their places in `members`, until `heal`. */
+  /**
+   * Partitions the network until `heal` is called. Each group is a list of indexes into `members`; members of
+   * different groups cannot reach each other.
+   */
   partition(...groups: readonly (readonly number[])[]): void
+  /** Ends the partition. */
   heal(): void
-  /** Ends all leases, as if nobody had renewed them in time: their keys are deleted, and their owners find out. */
+  /** Expires all leases and deletes their keys. Owners notice at their next renewal. */
   expireLeases(): Promise<void>
-  /** Signs all users out, as if their tokens had not been used for long: clients have to sign in again. */
+  /** Expires all auth tokens, so that clients must authenticate again. */
   expireTokens(): void
-  /** Forgets all history up to now: who has missed changes cannot read them any more. */
+  /** Compacts the history up to the current revision. Watches that are behind report a gap. */
   compact(): Promise<void>
-  /** Lets all writes but deletions fail with `noSpace`, as when a database has reached its quota, until `makeRoom`. */
+  /**
+   * Raises a NOSPACE alarm, as if a database had reached its quota. Writes other than deletions then fail with
+   * `noSpace`.
+   */
   raiseNoSpaceAlarm(): Promise<void>
   /** Clears the NOSPACE alarms of all members. */
   clearNoSpaceAlarm(): Promise<void>
@@ -52,16 +63,17 @@ export interface TestCluster {
   fillUp(): Promise<void>
   /** Alias of `clearNoSpaceAlarm`. */
   makeRoom(): Promise<void>
-  /** Ends clients and members, and removes their data. */
+  /** Closes the clients and members and removes their data. */
   close(): Promise<void>
+  /** Calls `close`, for `await using`. */
   [Symbol.asyncDispose](): Promise<void>
 }
 
-/** Shorter than etcd's, so that a test need not wait a second for a new leader, and long enough for a busy machine. */
+/** Shorter than etcd's defaults, for faster failover in tests, but long enough for a busy machine. */
 const TIMINGS = { heartbeatInterval: 50, electionTimeout: 500 }
 
 /**
- * Starts a cluster whose members run in this process.
+ * Starts a cluster of real members in this process, for tests.
  *
  * ```ts
  * const cluster = await startCluster({ members: 3 })
@@ -71,7 +83,8 @@ const TIMINGS = { heartbeatInterval: 50, electionTimeout: 500 }
  * await cluster.close()
  * ```
  *
- * @returns it once every member answers
+ * @returns the cluster, once every member serves requests
+ * @throws RangeError or TypeError if `members` or `time` is invalid; otherwise as `startMember`
  */
 export async function startCluster({
   members: count = 3,
@@ -79,9 +92,9 @@ export async function startCluster({
   ...options
 }: ClusterOptions = {}): Promise<TestCluster> {
   if (!Number.isInteger(count) || count < 1)
-    throw new RangeError(`a cluster has 1 member or more, not ${count}`)
+    throw new RangeError(`members must be a positive integer, not ${count}`)
   if (kind !== 'real' && kind !== 'simulated')
-    throw new TypeError(`time is 'real' or 'simulated', not ${JSON.stringify(kind)}`)
+    throw new TypeError(`time must be 'real' or 'simulated', not ${JSON.stringify(kind)}`)
   const time = kind === 'real' ? realTime : new SimulatedTime()
   const directory = await makeTemporaryDirectory()
   const links = new ClusterLinks(count)
@@ -110,10 +123,10 @@ export async function startCluster({
   const endpoints = members.flatMap((member) => member.endpoints)
   const leader = (): EmbeddedClusterMember | undefined =>
     members.find((member) => member.activeParts?.loop.isLeader === true)
-  /** Has a member do something to the whole cluster. */
+  /** Injects a cluster-wide fault through the leader, or through any active member if there is none. */
   const inject = (fault: (parts: MemberParts) => Promise<void>): Promise<void> => {
     const parts = (leader() ?? members.find((member) => member.activeParts !== undefined))?.activeParts
-    if (parts === undefined) throw new Error('no member runs')
+    if (parts === undefined) throw new Error('no member is running')
     return time.during(fault(parts))
   }
   return {

@@ -1,15 +1,18 @@
-/** A member inside of another program. It leaves the program's signals, exit code and environment variables alone. */
+/** A member embedded in an application. It does not touch the process's signal handlers, exit code or environment. */
 import { systemClock } from '@etcd-ts/platform'
 import { type FlagOptions, type ServerConfig, isLogOption, readMemberOptions } from '../config/index.ts'
 import { type EmbeddedMember, runMember } from './embedded-member.ts'
 import { type Logger, type ProgramLogger, createLogger, loggerInto, silentLogger } from '../log/index.ts'
 import { makeTemporaryDirectory } from './temporary-directory.ts'
 
-/** `etcd`'s flags in camel case, and what only a program can give. */
+/** The options of `startMember`: every server flag in camel case (`--data-dir` is `dataDir`), plus the following. */
 export interface MemberOptions extends Omit<FlagOptions, 'logger'> {
-  /** Takes the member's log from `logLevel` on, like `console`. Default: `logOutputs`; without any option for the log there is none. */
+  /**
+   * Receives log lines at `logLevel` and above; `console` works. Without it, the member logs to `logOutputs` if any
+   * log option is set, and otherwise not at all.
+   */
   readonly logger?: ProgramLogger | undefined
-  /** Ends the start: a member waits for the others of its cluster for as long as that takes. */
+  /** Cancels the start. Without it, a member waits indefinitely for a quorum. */
   readonly signal?: AbortSignal | undefined
 }
 
@@ -24,11 +27,11 @@ const ANY_PORT = ['http://127.0.0.1:0']
  * await member.close()
  * ```
  *
- * Without `dataDir` its data is in a temporary folder, is not synced to the disk, and is gone after `close()`. Without addresses it
- * listens on this machine alone, on free ports.
+ * Without `dataDir`, the member uses a temporary directory, skips fsync, and removes the data on `close()`. Without
+ * listen URLs, it listens on free ports of 127.0.0.1.
  *
- * @returns it once it answers
- * @throws Error that names a wrong option, an address that is taken, or what is wrong with the folder
+ * @returns the member, once it serves requests
+ * @throws ConfigError or Error if an option is invalid, an address is in use, or the data directory cannot be opened
  */
 export async function startMember(options: MemberOptions = {}): Promise<EmbeddedMember> {
   const { logger: target, signal, ...flags } = options
@@ -46,7 +49,7 @@ export async function startMember(options: MemberOptions = {}): Promise<Embedded
   return runMember(unsynced, { logger: log.logger, close, signal })
 }
 
-/** Where the log goes: to the program, where the options say, or nowhere. */
+/** Logs to `target` if it is given, otherwise as the log options say, otherwise nowhere. */
 export function openLog(
   target: ProgramLogger | undefined,
   flags: FlagOptions,

@@ -1,12 +1,12 @@
-/** Folders for data that ends with its member. Those that dead processes have left are removed on the way. */
-// oxlint-disable-next-line no-restricted-imports -- the folder is the program's, not a member's
+/** Temporary data directories. Creating one also removes those that dead processes have left behind. */
+// oxlint-disable-next-line no-restricted-imports -- the directory belongs to the host, not to a simulated member
 import { mkdtemp, readdir, rm, stat } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { isLockFileName, systemClock, systemDisk } from '@etcd-ts/platform'
 
 const PREFIX = 'etcd-ts-embedded-'
-/** The holder of a folder touches its lock file once a second. */
+/** The owner of a directory touches its lock file once a second. */
 const STALE_MS = 10_000
 
 export interface TemporaryDirectory {
@@ -31,11 +31,11 @@ export async function makeTemporaryDirectory(): Promise<TemporaryDirectory> {
 async function removeAbandoned(): Promise<void> {
   const names = await readdir(tmpdir())
   const paths = names.filter((name) => name.startsWith(PREFIX)).map((name) => join(tmpdir(), name))
-  // What cannot be looked at or removed belongs to another user, or somebody else is removing it.
+  // A failure means that the directory belongs to another user or is being removed concurrently.
   await Promise.allSettled(paths.map(removeIfAbandoned))
 }
 
-/** @throws DirectoryInUseError when a live process has the folder */
+/** @throws DirectoryInUseError if a live process holds the directory */
 async function removeIfAbandoned(path: string): Promise<void> {
   const mark = (await readdir(path)).find(isLockFileName)
   if (mark === undefined) return

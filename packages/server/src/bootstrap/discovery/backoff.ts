@@ -4,7 +4,7 @@ import type { LogFields, Logger } from '../../log/index.ts'
 
 const EXPONENT_MAX = 8
 
-/** Repeats requests to a discovery service, with growing pauses: 2, 4, 8 and up to 256 seconds. */
+/** Retries discovery requests with exponential backoff, from 2 to 256 seconds. */
 export class Backoff {
   readonly #clock: Clock
   readonly #logger: Logger
@@ -19,10 +19,10 @@ export class Backoff {
   }
 
   /**
-   * Repeats `ask` until it succeeds.
+   * Retries `request` until it succeeds.
    *
-   * @param step name of the request for the log
-   * @param failed called with each error; throws if a retry is useless
+   * @param step the request's name in the log
+   * @param failed called with each error; throws if the error is permanent
    */
   async retried<T>(step: string, request: () => Promise<T>, failed: (error: unknown) => void): Promise<T> {
     for (;;) {

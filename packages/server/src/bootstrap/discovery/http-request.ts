@@ -16,7 +16,7 @@ export interface Exchange {
   readonly method: 'GET' | 'PUT'
   /** The form in the body of a PUT request. */
   readonly form?: URLSearchParams
-  /** Time limit for the whole request. */
+  /** Timeout for one request, including its response body. */
   readonly timeoutMs: number
   /** An HTTP proxy; undefined for a direct connection. */
   readonly proxy: URL | undefined
@@ -29,7 +29,6 @@ export interface ExchangeResponse {
   readonly body: string
 }
 
-/** The time limit has passed. */
 export class ExchangeTimeoutError extends Error {
   override readonly name = 'ExchangeTimeoutError'
 }
@@ -40,7 +39,8 @@ const REDIRECTS_MAX = 10
 /**
  * Sends a request and follows redirects.
  *
- * @throws ExchangeTimeoutError, or Error if there is no answer, a too large one, or too many redirects
+ * @throws ExchangeTimeoutError; Error if the connection fails, the response is too large, or there are too many
+ *   redirects
  */
 export async function exchange(request: Exchange): Promise<ExchangeResponse> {
   let { url } = request
@@ -90,7 +90,7 @@ function exchangeOnce({ url, method, form, timeoutMs, proxy, clock }: Exchange):
       tunnel.once('connect', ({ statusCode }, socket: Socket) => {
         open.add(socket)
         if (statusCode !== 200) {
-          settle(new Error(`the proxy ${proxy.host} answers CONNECT with status ${statusCode}`))
+          settle(new Error(`the proxy ${proxy.host} responded to CONNECT with status ${statusCode}`))
           return
         }
         send(
@@ -127,7 +127,7 @@ function openTunnel(proxy: URL, url: URL): ClientRequest {
   })
 }
 
-/** A connection for one request. */
+/** Options for a dedicated connection, without pooling. */
 function connectionTo(url: URL): RequestOptions {
   return url.protocol === 'https:' ? dialerOf().requestOptions(hostOf(url)) : { agent: false }
 }

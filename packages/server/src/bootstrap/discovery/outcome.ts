@@ -1,4 +1,4 @@
-/** Reasons for a failed discovery, with etcd's texts. */
+/** Discovery failures, with etcd's messages. */
 const discoveryReasons = {
   badEndpoint: 'discovery: bad discovery endpoint',
   badSizeKey: 'discovery: size key is bad',
@@ -11,7 +11,7 @@ const discoveryReasons = {
 } as const
 export type DiscoveryReason = keyof typeof discoveryReasons
 
-/** A final answer of the discovery service: a retry is useless. */
+/** A permanent discovery failure, which is not retried. */
 export class DiscoveryError extends Error {
   override readonly name = 'DiscoveryError'
   readonly reason: DiscoveryReason
@@ -25,12 +25,12 @@ export class DiscoveryError extends Error {
 import { parseInitialCluster } from '../../config/index.ts'
 
 /**
- * Builds the list of members from their registrations.
+ * Builds the initial cluster from the members' registrations.
  *
- * @param values NAME=URL,… of each member
- * @param fault reason to report for an invalid registration
- * @returns the members in the form of `--initial-cluster`
- * @throws DiscoveryError if a registration is invalid, or if two members have the same name
+ * @param values `NAME=URL,…` for each member
+ * @param reason the error to report for an invalid registration
+ * @returns the members in the format of `--initial-cluster`
+ * @throws DiscoveryError if a registration is invalid or two members have the same name
  */
 export function clusterOf(values: readonly string[], reason: 'invalidUrl' | 'invalidPeerUrl'): string {
   const text = values.join(',')

@@ -8,12 +8,12 @@ import type { Logger } from '../../log/index.ts'
 type Self = Pick<ServerConfig, 'name' | 'advertisePeerUrls' | 'discovery'>
 
 /**
- * Reads the members from the SRV records of a domain: first `_etcd-server-ssl._tcp` for members with TLS, then
- * `_etcd-server._tcp`. A record with an address that this member advertises stands for this member. The others get numbers as
- * names.
+ * Builds the initial cluster from a domain's SRV records: first `_etcd-server-ssl._tcp` for TLS peers, then
+ * `_etcd-server._tcp`. A record that resolves to one of this member's advertised addresses gets this member's name;
+ * the others are numbered.
  *
- * @returns the members in the form of `--initial-cluster`
- * @throws ConfigError with etcd's text if there is no record, or none for this member
+ * @returns the members in the format of `--initial-cluster`
+ * @throws ConfigError, with etcd's message, if there are no records or none for this member
  */
 export async function clusterFromRecords(self: Self, resolver: Resolver, logger: Logger): Promise<string> {
   const { srvDomain, srvName } = self.discovery
@@ -78,7 +78,7 @@ async function membersAt(
       continue
     }
     const ownUrl = own.get(joinHostPort(address, port))
-    // Host names in records end in a dot, which URLs do not have.
+    // SRV targets end in a dot, which the URL omits.
     const url = `${scheme}://${joinHostPort(target.replace(/\.$/, ''), port)}`
     const name = ownUrl === undefined ? String(strangers++) : self.name
     if (ownUrl === undefined || ownUrl.startsWith(`${scheme}://`)) members.push(`${name}=${url}`)

@@ -14,7 +14,6 @@ import {
   V2_NODE_EXISTS,
 } from './v2-keys.ts'
 
-/** Parameters of a discovery with a v2 token. */
 export interface V2DiscoveryOptions {
   /** URL of the service, with the token as its path. */
   readonly url: string
@@ -27,29 +26,29 @@ export interface V2DiscoveryOptions {
   readonly logger: Logger
 }
 
-/** The directory with the size of the cluster. All other keys under the token are members. */
+/** The directory that holds the cluster size. Every other key under the token is a member. */
 const CONFIG = '_config'
-/** Pause before the next request if the service does not return this member's registration yet. */
+/** Delay before polling again if the service does not list this member's registration yet. */
 const CATCH_UP_MS = 500
 
 interface Registered {
-  /** By age. */
+  /** Oldest first. */
   readonly nodes: readonly V2Node[]
   readonly size: number
-  /** Of the store, when it was asked. */
+  /** The v2 store's index at the time of the read. */
   readonly index: number
 }
 
 /**
- * Registers this member with the service, and waits until the cluster is complete.
+ * Registers this member with the service and waits until the cluster is complete.
  *
- *     TOKEN/_config/size   number of members in the new cluster
- *     TOKEN/ID             NAME=URL,… of a member; the oldest ones form the cluster
+ *     TOKEN/_config/size   the number of members in the new cluster
+ *     TOKEN/ID             a member's NAME=URL,…; the oldest registrations form the cluster
  *
- * Requests are repeated without limit while the service is not reachable.
+ * Requests are retried indefinitely while the service is unreachable.
  *
- * @returns the members in the form of `--initial-cluster`
- * @throws DiscoveryError, V2Error, V2AnswerError, ConfigError
+ * @returns the members in the format of `--initial-cluster`
+ * @throws DiscoveryError, V2Error, V2ResponseError or ConfigError
  */
 export async function joinByV2Token(search: V2DiscoveryOptions): Promise<string> {
   const discovery = new V2Discovery(search)

@@ -12,11 +12,11 @@ export interface V2Node {
 
 export interface V2Response {
   readonly node: V2Node
-  /** Index of the whole store at the time of the answer. */
+  /** The store's index at the time of the response. */
   readonly index: number
 }
 
-/** An error of the store, with etcd's code (105: the key exists). */
+/** An error from the v2 store, with etcd's error code (105: key already exists). */
 export class V2Error extends Error {
   override readonly name = 'V2Error'
   readonly code: number
@@ -27,12 +27,12 @@ export class V2Error extends Error {
   }
 }
 
-/** No server can answer now; a retry may help. */
+/** A transient failure, which may be retried. */
 export class V2UnavailableError extends Error {
   override readonly name = 'V2UnavailableError'
 }
 
-/** The answer does not come from a v2 store. */
+/** The response does not come from a v2 store. */
 export class V2ResponseError extends Error {
   override readonly name = 'V2ResponseError'
 }
@@ -42,7 +42,7 @@ const INDEX_CLEARED = 401
 
 const NOT_JSON = 'client: response is invalid json. The endpoint is probably not valid etcd cluster endpoint.'
 const REQUEST_MS = 5_000
-/** Time limit of a watch, because a connection may be lost unnoticed. */
+/** Bounds a watch, because its connection may be dropped silently. */
 const WATCH_MS = 60_000
 
 /** Reads and writes keys in a v2 store over HTTP. A key is the path of its URL. */
@@ -58,13 +58,17 @@ export class V2Keys {
     this.#clock = clock
   }
 
-  /** @throws V2Error, V2UnavailableError, V2AnswerError */
+  /** @throws V2Error, V2UnavailableError or V2ResponseError */
   async get(key: string): Promise<V2Response> {
     const url = this.#url(key, { quorum: 'false', recursive: 'false', sorted: 'false' })
     return read(await this.#send({ url, method: 'GET', timeoutMs: REQUEST_MS }))
   }
 
-  /** Creates a key that must not exist. @throws V2Error, V2UnavailableError, V2AnswerError */
+  /**
+   * Creates a key that must not exist yet.
+   *
+   * @throws V2Error, V2UnavailableError or V2ResponseError
+   */
   async create(key: string, value: string): Promise<void> {
     const url = this.#url(key, { prevExist: 'false' })
     const form = new URLSearchParams({ value })
@@ -72,9 +76,9 @@ export class V2Keys {
   }
 
   /**
-   * Waits for the first change of `key` or a key below it after `index`, for at most a minute.
+   * Waits up to a minute for a change to `key` or its descendants after `index`.
    *
-   * @throws V2Error, V2UnavailableError, V2AnswerError
+   * @throws V2Error, V2UnavailableError or V2ResponseError
    */
   async changed(key: string, index: number): Promise<void> {
     const url = this.#url(key, { recursive: 'true', wait: 'true', waitIndex: String(index + 1) })
@@ -85,12 +89,12 @@ export class V2Keys {
       if (error instanceof Error && error.cause instanceof ExchangeTimeoutError) return
       throw error
     }
-    // The body is empty if the server ends the watch.
+    // The body is empty if the server closes the watch.
     if (response.body === '') return
     try {
       read(response)
     } catch (error) {
-      // The store no longer has the events since `index`, so there was a change.
+      // If the event history no longer reaches back to `index`, treat that as a change.
       if (!(error instanceof V2Error && error.code === INDEX_CLEARED)) throw error
     }
   }
@@ -128,7 +132,7 @@ function unavailable(text: string, options?: ErrorOptions): V2UnavailableError {
   )
 }
 
-/** @throws V2Error, V2AnswerError */
+/** @throws V2Error or V2ResponseError */
 function read({ status, headers, body }: ExchangeResponse): V2Response {
   let value: JsonValue
   try {

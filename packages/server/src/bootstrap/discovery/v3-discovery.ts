@@ -7,7 +7,6 @@ import { Backoff } from './backoff.ts'
 import { clusterOf, DiscoveryError } from './outcome.ts'
 import { type Registered, Registry, type RegistryConfig } from './registry.ts'
 
-/** Parameters of a discovery with a token in another etcd cluster. */
 export interface V3DiscoveryOptions {
   readonly registry: RegistryConfig
   readonly memberId: bigint
@@ -19,20 +18,20 @@ export interface V3DiscoveryOptions {
 }
 
 const ROOT = '/_etcd/registry'
-/** Time between requests for new registrations. */
+/** The polling interval for new registrations. */
 const POLL_MS = 500
 
 /**
- * Registers this member, and waits until the cluster is complete.
+ * Registers this member in another etcd cluster and waits until the new cluster is complete.
  *
- *     /_etcd/registry/TOKEN/_config/size   number of members in the new cluster
- *     /_etcd/registry/TOKEN/members/ID     NAME=URL,… of a member; the oldest ones form the cluster
+ *     /_etcd/registry/TOKEN/_config/size   the number of members in the new cluster
+ *     /_etcd/registry/TOKEN/members/ID     a member's NAME=URL,…; the oldest registrations form the cluster
  *
- * Failed requests are repeated without limit. New registrations are found by polling; etcd uses a watch. There are few keys,
- * and polling cannot miss one.
+ * Failed requests are retried indefinitely. Where etcd uses a watch, this polls: there are few keys, and a poll
+ * cannot miss one.
  *
- * @returns the members in the form of `--initial-cluster`
- * @throws DiscoveryError, ConfigError
+ * @returns the members in the format of `--initial-cluster`
+ * @throws DiscoveryError or ConfigError
  */
 export async function joinByV3Token(options: V3DiscoveryOptions): Promise<string> {
   const registry = new Registry(options.registry, options.clock, options.disk)

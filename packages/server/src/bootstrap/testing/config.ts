@@ -1,6 +1,6 @@
 import { type DiscoveryConfig, type ServerConfig, parseServerArguments } from '../../config/index.ts'
 
-/** The configuration for a command line. @param line words with spaces between */
+/** Parses a space-separated command line. */
 export function configOf(line: string): ServerConfig {
   const words = line.split(' ').filter((word) => word !== '')
   const parsed = parseServerArguments(words, {}, () => {

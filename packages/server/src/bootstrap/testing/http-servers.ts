@@ -19,7 +19,7 @@ function urlOf(server: Server): string {
   return typeof address === 'object' && address !== null ? `http://127.0.0.1:${address.port}` : ''
 }
 
-/** Answers fixed paths, and 404 for all others. */
+/** Serves fixed paths, and 404 for all others. */
 export function answering(answers: Readonly<Record<string, string | RequestListener>>): RequestListener {
   return (request, response) => {
     const answer = answers[(request.url ?? '').split('?', 1)[0] ?? '']

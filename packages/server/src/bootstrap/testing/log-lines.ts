@@ -5,7 +5,7 @@ export class LogLines implements Logger {
   readonly lines: { readonly message: string; readonly fields: LogFields }[] = []
 
   debug(): void {
-    // Nobody asks for these.
+    // No test inspects these.
   }
 
   info(message: string, fields: LogFields = {}): void {

@@ -1,0 +1,263 @@
+// The reference of the JavaScript modules, from the compiled declarations and their docstrings. The files are only parsed, not
+// type-checked, which would take several seconds.
+import { readFileSync } from 'node:fs'
+import { createRequire } from 'node:module'
+import { dirname, join, relative, sep } from 'node:path'
+import { code, table } from '../markdown.mjs'
+import { root } from '../setup.mjs'
+
+// `import` would first scan all of the compiler's source for its export names.
+const ts = createRequire(import.meta.url)('typescript')
+const packages = join(root, 'packages')
+
+export const path = 'docs/reference/client-api.md'
+
+const entries = ['client/dist/index.d.ts', 'client/dist/web/index.d.ts', 'server/dist/embedded/index.d.ts']
+
+/** Types that a public signature mentions are listed even if they are not exported, provided that they are declared here. */
+const FOLLOWED = /^(client\/|server\/dist\/embedded\/|platform\/dist\/tls\/dialer)/
+
+/** Each declaration goes into the first section with a matching path prefix, and is ordered by that prefix. */
+const sections = {
+  'Etcd and stores': 'etcd/etcd etcd/store etcd/calls etcd/keys. etcd/entry etcd/key-op etcd/requests etcd/listing etcd/codecs',
+  Transactions: 'etcd/txn etcd/transaction',
+  Watches: 'etcd/watch etcd/live-map',
+  'Leases, locks and elections': 'etcd/lease etcd/acquire etcd/lock etcd/election',
+  Administration: 'etcd/members etcd/maintenance etcd/users etcd/roles',
+  Errors: 'etcd/errors',
+  Recipes: 'recipes/',
+  Connections: 'tokens sockets/ platform/ clock',
+  'Low-level client': 'client. transport-client caller kv watch/ lease/ cluster maintenance auth errors grpc/',
+  'Low-level locks and elections': 'concurrency/',
+  'History and permissions': 'history/ allowing-roles',
+  Browsers: 'web/etcd web/',
+  'Embedded members': 'server/dist/embedded/start-member server/dist/embedded/embedded-member server/dist/log data-dir/',
+  'Test clusters': 'server/dist/embedded/start-cluster server/',
+}
+
+const INTRODUCTION = `# Client API
+
+| module | exports |
+| --- | --- |
+| \`etcd-ts\`, \`@etcd-ts/client\` | everything from [Etcd and stores](#etcd-and-stores) to [History and permissions](#history-and-permissions) |
+| \`etcd-ts/web\`, \`@etcd-ts/client/web\` | the same, except for the names marked Node only; \`Etcd\` and \`Client\` are those under [Browsers](#browsers) |
+| \`etcd-ts/server\`, \`etcd-ts/testing\` | [Embedded members](#embedded-members) and [Test clusters](#test-clusters); the two modules are identical |
+
+The tutorials on the [client](../tutorial/client.md) and on [embedding](../tutorial/embedding.md) show these APIs in use. Types such as
+\`etcdserverpb.RangeResponse\` are etcd's protobuf messages, defined in [packages/api/proto](../../packages/api/proto), with field names in
+camel case. In the request types that end in \`Init\`, every field is optional. The options of \`startMember\` include all
+[server flags](flags.md).`
+
+// ---- reading declarations
+
+const files = new Map()
+
+function parse(file) {
+  if (!files.has(file))
+    files.set(file, ts.createSourceFile(file, readFileSync(file, 'utf8'), ts.ScriptTarget.Latest, true))
+  return files.get(file)
+}
+
+/** The file that an import or export statement refers to; undefined for third-party and Node modules. */
+function targetOf(statement) {
+  const specifier = statement.moduleSpecifier.text
+  if (specifier.startsWith('.'))
+    return parse(join(dirname(statement.getSourceFile().fileName), specifier.replace(/\.[jt]s$/, '.d.ts')))
+  const [, name, subpath] = /^@etcd-ts\/([^/]+)(.*)$/.exec(specifier) ?? []
+  if (name === undefined) return undefined
+  const { exports } = JSON.parse(readFileSync(join(packages, name, 'package.json'), 'utf8'))
+  return parse(join(packages, name, exports[`.${subpath}`].types))
+}
+
+function nameOf(node) {
+  return (ts.isVariableStatement(node) ? node.declarationList.declarations[0] : node).name?.getText()
+}
+
+function pathOf(node) {
+  return relative(packages, node.getSourceFile().fileName).replaceAll(sep, '/')
+}
+
+/** The statement that declares `name` as it is known in `file`. For an overloaded function, the first. */
+function resolve(file, name) {
+  if (file === undefined) return undefined
+  for (const statement of file.statements) {
+    if (nameOf(statement) === name) return statement
+    if (statement.moduleSpecifier === undefined) continue
+    const bindings = statement.exportClause ?? statement.importClause?.namedBindings
+    const element = bindings?.elements?.find((element) => element.name.text === name)
+    if (element !== undefined) return resolve(targetOf(statement), (element.propertyName ?? element.name).text)
+    const found = ts.isExportDeclaration(statement) && !bindings && resolve(targetOf(statement), name)
+    if (found) return found
+  }
+  return undefined
+}
+
+function exportsOf(file) {
+  return file.statements.filter(ts.isExportDeclaration).flatMap((statement) => {
+    if (statement.exportClause === undefined) return exportsOf(targetOf(statement))
+    return statement.exportClause.elements.map(({ name, isTypeOnly }) => ({
+      name: name.text,
+      node: resolve(file, name.text),
+      isValue: !isTypeOnly && !statement.isTypeOnly,
+    }))
+  })
+}
+
+/** The members that users can access. A class that is exported only as a type cannot be constructed. */
+function membersOf({ node, isValue }) {
+  return (node.members ?? []).filter((member) => {
+    const isHidden = ts.getCombinedModifierFlags(member) & ts.ModifierFlags.NonPublicAccessibilityModifier
+    if (isHidden || nameOf(member) === '#private' || docOf(member).includes('@internal')) return false
+    return isValue || !ts.isConstructorDeclaration(member)
+  })
+}
+
+/** The declarations that the public part of an item refers to. */
+function referencesOf(item) {
+  const found = new Set()
+  const visit = (node) => {
+    const name = node.typeName ?? (ts.isExpressionWithTypeArguments(node) ? node.expression : undefined)
+    if (name !== undefined && ts.isIdentifier(name)) found.add(resolve(node.getSourceFile(), name.text))
+    ts.forEachChild(node, visit)
+  }
+  const { node } = item
+  const parts = node.members === undefined ? [node] : [...(node.heritageClauses ?? []), ...membersOf(item)]
+  for (const part of parts) visit(part)
+  return [...found].filter((other) => other !== undefined && other !== node)
+}
+
+/** Everything to document, by its declaration. */
+function collectItems() {
+  const items = new Map()
+  const itemOf = (node) => {
+    if (!items.has(node)) items.set(node, { node, names: new Set(), entries: new Set(), isValue: false })
+    return items.get(node)
+  }
+  for (const entry of entries) {
+    for (const { name, node, isValue } of exportsOf(parse(join(packages, entry)))) {
+      const item = itemOf(node)
+      item.names.add(name)
+      item.entries.add(entry)
+      item.isValue ||= isValue
+    }
+  }
+  // Also visits the items that it adds.
+  for (const item of items.values())
+    for (const node of referencesOf(item)) if (FOLLOWED.test(pathOf(node))) itemOf(node)
+  return items
+}
+
+// ---- writing Markdown
+
+function docOf(node) {
+  const comment = node.jsDoc?.at(-1)?.getText() ?? ''
+  return comment.replace(/^\/\*\*|\*\/$/g, '').replace(/^ *\* ?/gm, '').trim()
+}
+
+const oneLine = (text) => text.replace(/\s+/g, ' ').trim()
+
+/** A docstring with its tags as a list. */
+function describe(node) {
+  const [text, ...tags] = docOf(node).split(/(?:^|\s)@(?=(?:param|returns|throws)\b)/)
+  const list = tags.map((tag) =>
+    oneLine(tag)
+      .replace(/^param (\w+)/, '- `$1`:')
+      .replace(/^returns/, '- Returns')
+      .replace(/^throws/, '- Throws'),
+  )
+  return [text.trim(), list.join('\n')]
+}
+
+const printer = ts.createPrinter({ removeComments: true })
+
+function sourceOf(node) {
+  const text = printer.printNode(ts.EmitHint.Unspecified, node, node.getSourceFile())
+  return oneLine(text)
+    .replace(/^(export )?(declare )?|;$|\breadonly (?=\w+\??:)/g, '')
+    .replaceAll('; }', ' }')
+}
+
+const fenced = (text) => `\`\`\`ts\n${text}\n\`\`\``
+
+/** One parameter per line if the signature is long. */
+function signatureOf(node) {
+  const text = sourceOf(node)
+  const parameters = (node.parameters ?? []).map(sourceOf)
+  if (text.length <= 110 || parameters.length === 0) return fenced(text)
+  return fenced(text.replace(`(${parameters.join(', ')})`, () => `(\n  ${parameters.join(',\n  ')},\n)`))
+}
+
+function titleOf(node) {
+  return nameOf(node) + (pathOf(node).startsWith('client/dist/web/') ? ' (web)' : '')
+}
+
+function linkTo(node) {
+  const anchor = titleOf(node).toLowerCase().replace(/[()]/g, '').replace(' ', '-')
+  return `[${code(nameOf(node))}](#${anchor})`
+}
+
+function notesOf({ node, names, entries: exporters }) {
+  const aliases = [...names].filter((name) => name !== nameOf(node))
+  return [
+    names.size === 0 && 'Not exported by name.',
+    exporters.size === 1 && exporters.has(entries[0]) && 'Node only.',
+    aliases.length > 0 && `Also exported as ${aliases.map(code).join(', ')}.`,
+  ].filter(Boolean)
+}
+
+function renderMembers(item) {
+  const { node } = item
+  const members = membersOf(item).filter((member) => nameOf(member) !== '[Symbol.hasInstance]')
+  const isProperty = (member) => member.parameters === undefined || ts.isGetAccessor(member)
+  const rows = members.filter(isProperty).map((member) => [
+    code(nameOf(member) + (member.questionToken ? '?' : '')),
+    code(sourceOf(member.type ?? member.initializer).replace(member.questionToken ? / \| undefined$/ : /$/, '')),
+    oneLine(docOf(member)),
+  ])
+  const methods = members.filter((member) => !isProperty(member))
+  return [
+    rows.length > 0 && table(['property', 'type', 'description'], rows),
+    ...methods.flatMap((method, index) => {
+      const name = nameOf(method)
+      const isOverload = index > 0 && name === nameOf(methods[index - 1])
+      const title = name === undefined ? `new ${nameOf(node)}` : `${nameOf(node)}.${name}`.replace('.[', '[')
+      return [!isOverload && `#### ${code(title)}`, signatureOf(method), ...describe(method)]
+    }),
+  ]
+}
+
+function renderDeclaration(node) {
+  if (node.members !== undefined) {
+    const head = node.getText().slice(0, node.members.pos - node.getStart() - 1)
+    return [fenced(oneLine(head).replace(/^(export )?(declare )?/, '')), ...describe(node)]
+  }
+  if (ts.isTypeAliasDeclaration(node)) return [fenced(node.getText().replace(/^export /, '')), ...describe(node)]
+  const overloads = node.parent.statements.filter((other) => nameOf(other) === nameOf(node))
+  return overloads.flatMap((overload) => [signatureOf(overload), ...describe(overload)])
+}
+
+function renderItem(item, items) {
+  const links = referencesOf(item).filter((node) => items.has(node)).map(linkTo)
+  const notes = [...notesOf(item), ...(links.length > 0 ? [`See ${links.join(', ')}.`] : [])]
+  return [`### ${titleOf(item.node)}`, ...renderDeclaration(item.node), notes.join(' '), ...renderMembers(item)]
+}
+
+export function render() {
+  const items = collectItems()
+  const left = new Set(items.values())
+  // Within a file: classes and functions first, then the types that they use.
+  const rank = ({ node }) => Number(ts.isInterfaceDeclaration(node) || ts.isTypeAliasDeclaration(node))
+  const take = (prefix) =>
+    [...left]
+      .filter(({ node }) => pathOf(node).replace('client/dist/', '').startsWith(prefix))
+      .filter((item) => left.delete(item))
+      .sort((a, b) => rank(a) - rank(b))
+  const grouped = Object.entries(sections).map(([title, prefixes]) => [title, prefixes.split(' ').flatMap(take)])
+  for (const { node } of left) throw new Error(`no section for ${nameOf(node)} in ${pathOf(node)}`)
+  const index = grouped.map(([title, list]) => [
+    title,
+    list.filter(({ names }) => names.size > 0).map(({ node }) => linkTo(node)).join(', '),
+  ])
+  const body = grouped.flatMap(([title, list]) => [`## ${title}`, ...list.flatMap((item) => renderItem(item, items))])
+  return [INTRODUCTION, table(['section', 'names'], index), ...body].filter(Boolean).join('\n\n')
+}
