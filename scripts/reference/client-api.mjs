@@ -19,7 +19,8 @@ const FOLLOWED = /^(client\/|server\/dist\/embedded\/|platform\/dist\/tls\/diale
 
 /** Each declaration goes into the first section with a matching path prefix, and is ordered by that prefix. */
 const sections = {
-  'Etcd and stores': 'etcd/etcd etcd/store etcd/calls etcd/keys. etcd/entry etcd/key-op etcd/requests etcd/listing etcd/codecs',
+  'Etcd and stores':
+    'etcd/etcd etcd/store etcd/calls etcd/keys. etcd/entry etcd/key-op etcd/requests etcd/listing etcd/codecs',
   Transactions: 'etcd/txn etcd/transaction',
   Watches: 'etcd/watch etcd/live-map',
   'Leases, locks and elections': 'etcd/lease etcd/acquire etcd/lock etcd/election',
@@ -27,11 +28,13 @@ const sections = {
   Errors: 'etcd/errors',
   Recipes: 'recipes/',
   Connections: 'tokens sockets/ platform/ clock',
-  'Low-level client': 'client. transport-client caller kv watch/ lease/ cluster maintenance auth errors grpc/',
+  'Low-level client':
+    'client. transport-client caller kv watch/ lease/ cluster maintenance auth errors grpc/',
   'Low-level locks and elections': 'concurrency/',
   'History and permissions': 'history/ allowing-roles',
   Browsers: 'web/etcd web/',
-  'Embedded members': 'server/dist/embedded/start-member server/dist/embedded/embedded-member server/dist/log data-dir/',
+  'Embedded members':
+    'server/dist/embedded/start-member server/dist/embedded/embedded-member server/dist/log data-dir/',
   'Test clusters': 'server/dist/embedded/start-cluster server/',
 }
 
@@ -85,7 +88,8 @@ function resolve(file, name) {
     if (statement.moduleSpecifier === undefined) continue
     const bindings = statement.exportClause ?? statement.importClause?.namedBindings
     const element = bindings?.elements?.find((element) => element.name.text === name)
-    if (element !== undefined) return resolve(targetOf(statement), (element.propertyName ?? element.name).text)
+    if (element !== undefined)
+      return resolve(targetOf(statement), (element.propertyName ?? element.name).text)
     const found = ts.isExportDeclaration(statement) && !bindings && resolve(targetOf(statement), name)
     if (found) return found
   }
@@ -151,7 +155,10 @@ function collectItems() {
 
 function docOf(node) {
   const comment = node.jsDoc?.at(-1)?.getText() ?? ''
-  return comment.replace(/^\/\*\*|\*\/$/g, '').replace(/^ *\* ?/gm, '').trim()
+  return comment
+    .replace(/^\/\*\*|\*\/$/g, '')
+    .replace(/^ *\* ?/gm, '')
+    .trim()
 }
 
 const oneLine = (text) => text.replace(/\s+/g, ' ').trim()
@@ -209,11 +216,18 @@ function renderMembers(item) {
   const { node } = item
   const members = membersOf(item).filter((member) => nameOf(member) !== '[Symbol.hasInstance]')
   const isProperty = (member) => member.parameters === undefined || ts.isGetAccessor(member)
-  const rows = members.filter(isProperty).map((member) => [
-    code(nameOf(member) + (member.questionToken ? '?' : '')),
-    code(sourceOf(member.type ?? member.initializer).replace(member.questionToken ? / \| undefined$/ : /$/, '')),
-    oneLine(docOf(member)),
-  ])
+  const rows = members
+    .filter(isProperty)
+    .map((member) => [
+      code(nameOf(member) + (member.questionToken ? '?' : '')),
+      code(
+        sourceOf(member.type ?? member.initializer).replace(
+          member.questionToken ? / \| undefined$/ : /$/,
+          '',
+        ),
+      ),
+      oneLine(docOf(member)),
+    ])
   const methods = members.filter((member) => !isProperty(member))
   return [
     rows.length > 0 && table(['property', 'type', 'description'], rows),
@@ -231,15 +245,23 @@ function renderDeclaration(node) {
     const head = node.getText().slice(0, node.members.pos - node.getStart() - 1)
     return [fenced(oneLine(head).replace(/^(export )?(declare )?/, '')), ...describe(node)]
   }
-  if (ts.isTypeAliasDeclaration(node)) return [fenced(node.getText().replace(/^export /, '')), ...describe(node)]
+  if (ts.isTypeAliasDeclaration(node))
+    return [fenced(node.getText().replace(/^export /, '')), ...describe(node)]
   const overloads = node.parent.statements.filter((other) => nameOf(other) === nameOf(node))
   return overloads.flatMap((overload) => [signatureOf(overload), ...describe(overload)])
 }
 
 function renderItem(item, items) {
-  const links = referencesOf(item).filter((node) => items.has(node)).map(linkTo)
+  const links = referencesOf(item)
+    .filter((node) => items.has(node))
+    .map(linkTo)
   const notes = [...notesOf(item), ...(links.length > 0 ? [`See ${links.join(', ')}.`] : [])]
-  return [`### ${titleOf(item.node)}`, ...renderDeclaration(item.node), notes.join(' '), ...renderMembers(item)]
+  return [
+    `### ${titleOf(item.node)}`,
+    ...renderDeclaration(item.node),
+    notes.join(' '),
+    ...renderMembers(item),
+  ]
 }
 
 export function render() {
@@ -252,12 +274,21 @@ export function render() {
       .filter(({ node }) => pathOf(node).replace('client/dist/', '').startsWith(prefix))
       .filter((item) => left.delete(item))
       .sort((a, b) => rank(a) - rank(b))
-  const grouped = Object.entries(sections).map(([title, prefixes]) => [title, prefixes.split(' ').flatMap(take)])
+  const grouped = Object.entries(sections).map(([title, prefixes]) => [
+    title,
+    prefixes.split(' ').flatMap(take),
+  ])
   for (const { node } of left) throw new Error(`no section for ${nameOf(node)} in ${pathOf(node)}`)
   const index = grouped.map(([title, list]) => [
     title,
-    list.filter(({ names }) => names.size > 0).map(({ node }) => linkTo(node)).join(', '),
+    list
+      .filter(({ names }) => names.size > 0)
+      .map(({ node }) => linkTo(node))
+      .join(', '),
   ])
-  const body = grouped.flatMap(([title, list]) => [`## ${title}`, ...list.flatMap((item) => renderItem(item, items))])
+  const body = grouped.flatMap(([title, list]) => [
+    `## ${title}`,
+    ...list.flatMap((item) => renderItem(item, items)),
+  ])
   return [INTRODUCTION, table(['section', 'names'], index), ...body].filter(Boolean).join('\n\n')
 }

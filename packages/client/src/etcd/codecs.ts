@@ -51,7 +51,8 @@ export function json(schema?: StandardSchema<unknown, unknown>): Codec<unknown> 
     encode(value) {
       check(value)
       const written = JSON.stringify(value) as string | undefined
-      if (written === undefined) throw new TypeError(`cannot serialize a value of type ${typeof value} as JSON`)
+      if (written === undefined)
+        throw new TypeError(`cannot serialize a value of type ${typeof value} as JSON`)
       return bytesOf(written)
     },
     decode: (value) => check(JSON.parse(textOf(value))),

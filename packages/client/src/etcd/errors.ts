@@ -156,7 +156,9 @@ function textOf(error: ApiError | RpcError): string {
     case 'contextDeadlineExceeded': {
       // The balancer's message has the format of etcd's Go client.
       const [, reason] = /last connection error: (.+)$/s.exec(detail) ?? []
-      return reason === undefined ? 'timed out waiting for a response' : `timed out connecting to the cluster: ${reason}`
+      return reason === undefined
+        ? 'timed out waiting for a response'
+        : `timed out connecting to the cluster: ${reason}`
     }
     default:
       return error.message

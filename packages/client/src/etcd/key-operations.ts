@@ -163,7 +163,6 @@ export async function update<Read, Written>(
   }
 }
 
-
 export async function count<Read, Written>(
   { calls, space }: Scope<Read, Written>,
   keys: Keys,

@@ -100,7 +100,9 @@ async function fetchDowngradeEnabled(
       const { status, body } = await peerHttp.request({ url, timeoutMs })
       const text = status === 200 ? body.toString('latin1').trim() : ''
       if (text === 'true' || text === 'false') return text === 'true'
-      throw new Error(status === 200 ? 'the response is neither true nor false' : `unexpected status ${status}`)
+      throw new Error(
+        status === 200 ? 'the response is neither true nor false' : `unexpected status ${status}`,
+      )
     } catch (error) {
       logger.warn('failed to get downgrade enabled status', {
         address: url,
