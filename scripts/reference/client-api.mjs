@@ -212,9 +212,13 @@ function notesOf({ node, names, entries: exporters }) {
   ].filter(Boolean)
 }
 
+function isErrorBoilerplate(member) {
+  return nameOf(member.parent).endsWith('Error') && ['name', '[Symbol.hasInstance]'].includes(nameOf(member))
+}
+
 function renderMembers(item) {
   const { node } = item
-  const members = membersOf(item).filter((member) => nameOf(member) !== '[Symbol.hasInstance]')
+  const members = membersOf(item).filter((member) => !isErrorBoilerplate(member))
   const isProperty = (member) => member.parameters === undefined || ts.isGetAccessor(member)
   const rows = members
     .filter(isProperty)

@@ -65,7 +65,7 @@ void test('the compiler accepts the calls that these pages recommend', async (t)
       "import { bytes, Client, Etcd, json, type Leadership, type Lease, type Lock, prefix, Queue, range, type Watch } from 'etcd-ts'",
       'declare const [client, etcd, leadership]: [Client, Etcd, Leadership]',
       'declare const [lease, lock, watch]: [Lease, Lock, Watch<string>]',
-      'declare const [authorities, certificate, key]: [string, string, string]',
+      'declare const [ca, cert, key]: [string, string, string]',
       'declare const work: () => Promise<void>',
       'void [bytes, json, Queue]',
       ...recommended.map((code) => `void (async () => { ${code} })`),

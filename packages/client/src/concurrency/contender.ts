@@ -23,7 +23,9 @@ export interface QueuePosition {
   readonly createRevision: number
   /** The value of its key. */
   readonly value: Uint8Array
+  /** Whether the contender is at the head of the queue. */
   readonly isFirst: boolean
+  /** The response header of the request that joined the queue. */
   readonly header: etcdserverpb.ResponseHeader
 }
 
@@ -53,6 +55,7 @@ export function isCreatedAt(key: Uint8Array, createRevision: bigint): etcdserver
  * it.
  */
 export class Contender {
+  /** The contender's key: `NAME/LEASE`. */
   readonly key: Uint8Array
   readonly #client: TransportClient
   readonly #name: Uint8Array
@@ -65,7 +68,7 @@ export class Contender {
     this.key = joinBytes([queueOf(name).key, bytesOf(leaseId.toString(16))])
   }
 
-  /** Joins the queue by creating the key, unless it already exists. Idempotent. */
+  /** Joins the queue by creating the key, unless it already exists. Idempotent. `retry` is for use by `Etcd`. */
   async enter(value: Uint8Array, signal?: AbortSignal, retry?: ExtraRetries): Promise<QueuePosition> {
     const range = (value: etcdserverpb.RangeRequestInit): etcdserverpb.RequestOpInit => {
       return { request: { case: 'requestRange', value } }

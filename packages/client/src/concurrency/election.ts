@@ -4,8 +4,6 @@ import type { TransportClient } from '../transport-client.ts'
 import { Contender, isCreatedAt, type QueuePosition } from './contender.ts'
 import type { Session } from './session.ts'
 
-type Options = Pick<CallOptions, 'signal'>
-
 /** Identifies a leader: its key, the key's create revision `rev`, and its lease. */
 export type LeaderKey = Pick<v3electionpb.LeaderKey, 'key' | 'rev' | 'lease'>
 
@@ -80,7 +78,7 @@ export class Election {
    * @throws ApiError `sessionExpired` if the session is lost, `contextCanceled` if `signal` aborts, or the error of a
    *   request
    */
-  async campaign(value: Uint8Array, { signal }: Options = {}): Promise<void> {
+  async campaign(value: Uint8Array, { signal }: Pick<CallOptions, 'signal'> = {}): Promise<void> {
     const enqueue = async (signal: AbortSignal): Promise<QueuePosition> => {
       const position = await this.#contender.enter(value, signal)
       if (compareBytes(position.value, value) !== 0)

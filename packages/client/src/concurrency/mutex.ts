@@ -3,8 +3,6 @@ import type { CallOptions } from '../caller.ts'
 import { Contender, isCreatedAt } from './contender.ts'
 import type { Session } from './session.ts'
 
-type Options = Pick<CallOptions, 'signal'>
-
 interface Held {
   readonly createRevision: number
   readonly header: etcdserverpb.ResponseHeader
@@ -61,7 +59,7 @@ export class Mutex {
    * @throws ApiError `sessionExpired` if the session is lost, `contextCanceled` if `signal` aborts, or the error of a
    *   request
    */
-  async lock({ signal }: Options = {}): Promise<void> {
+  async lock({ signal }: Pick<CallOptions, 'signal'> = {}): Promise<void> {
     const wait = async (signal: AbortSignal): Promise<Held> => {
       const position = await this.#contender.enter(NOTHING, signal)
       if (position.isFirst) return position
@@ -79,7 +77,7 @@ export class Mutex {
    * @returns whether it was acquired
    * @throws the same errors as `lock`
    */
-  async tryLock({ signal }: Options = {}): Promise<boolean> {
+  async tryLock({ signal }: Pick<CallOptions, 'signal'> = {}): Promise<boolean> {
     const enter = (signal: AbortSignal) => this.#contender.enter(NOTHING, signal)
     this.#held = undefined
     const position = await this.#session

@@ -175,7 +175,7 @@ export async function count<Read, Written>(
 
 /** The options of `deleteAll`. */
 export interface DeleteAllOptions extends Limits {
-  /** The result holds what was there before. Default: false. */
+  /** Includes the deleted entries in the result. Default: false. */
   readonly previous?: boolean | undefined
 }
 

@@ -10,6 +10,7 @@ export type Key = string | Uint8Array
 
 /** The key range `[from, to)` in byte order. Create one with `prefix` or `range`, or use `everything`. */
 export interface Keys {
+  /** The inclusive lower bound. */
   readonly from: Uint8Array
   /** The exclusive upper bound; undefined for none. */
   readonly to: Uint8Array | undefined

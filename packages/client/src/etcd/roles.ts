@@ -10,6 +10,7 @@ const { PermissionType } = authpb
 export interface Permission {
   /** The full key or range, such as `prefix('/app/')`. */
   readonly keys: Key | Keys
+  /** The operations that are allowed on them. */
   readonly access: 'read' | 'write' | 'readwrite'
 }
 

@@ -34,6 +34,7 @@ export type Condition<Written> =
   | (Facts<Written> & {
       /** For a range, the condition must hold for every key. */
       readonly key: Key | Keys
+      /** Whether the key must exist. */
       readonly exists?: boolean | undefined
       /** Each of these fields must differ from the given value. */
       readonly not?: Facts<Written> | undefined

@@ -13,8 +13,9 @@ export interface KeyChange {
 
 /** The two revisions to compare. */
 export interface Revisions {
+  /** The first revision. */
   readonly from: bigint
-  /** Default: the current revision. */
+  /** The second revision. Default: the current one. */
   readonly to?: bigint
 }
 

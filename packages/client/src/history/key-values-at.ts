@@ -4,6 +4,7 @@ import type { KvClient } from '../kv.ts'
 /** A single `key`, or the range `[key, rangeEnd)`. */
 export interface KeyRange {
   readonly key: Uint8Array
+  /** The exclusive upper bound; a single zero byte for none. Default: only `key`. */
   readonly rangeEnd?: Uint8Array
 }
 

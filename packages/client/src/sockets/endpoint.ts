@@ -4,6 +4,7 @@ export interface Endpoint {
   readonly text: string
   /** Whether the scheme requires TLS; undefined without a scheme, in which case the client's TLS options decide. */
   readonly tls: boolean | undefined
+  /** The host name or IP address, without brackets. */
   readonly host: string
   /** 0 if the endpoint has no port. `Client` has no default port and cannot connect to such an endpoint. */
   readonly port: number
