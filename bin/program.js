@@ -23,7 +23,7 @@ exports.load = function load(name) {
   const path = paths.join(__dirname, '..', 'dist', `${name}.js`)
   const source = readIfThere(path)
   if (source === undefined) {
-    console.error(`${name} is not built yet: run \`npm run build\` in its folder`)
+    console.error(`${name} is not built yet: run \`npm run build\` in its directory`)
     process.exit(1)
   }
   const compiledPath = `${path}.compiled-${process.version}-${process.arch}`

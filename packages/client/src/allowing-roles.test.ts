@@ -44,7 +44,7 @@ for (const { name, access = 'read', key, end = '', allowed } of [
   end?: string
   allowed: string[] | undefined
 }[]) {
-  void test(`who allows it: ${name}`, () => {
+  void test(`allowingRoles: ${name}`, () => {
     const keys = { key: Buffer.from(key), rangeEnd: Buffer.from(end) }
     assert.deepEqual(allowingRoles(roles, access, keys), allowed)
   })

@@ -21,7 +21,7 @@ const tokens = new Tokens(
   defaultClock,
 )
 
-/** A stream to a member that handles it as `handle` says, what came of it, and its end. */
+/** Opens a stream to a member that runs `handle`, and collects its responses and final status. */
 async function open(
   t: TestContext,
   handle: StreamHandler,
@@ -49,7 +49,7 @@ async function open(
   return { stream, answers, end }
 }
 
-/** Answers every request with its id, and ends when the client does. */
+/** Echoes the ID of each request, and closes the stream when the client does. */
 function echo(call: StreamCall): void {
   call.onMessage = (bytes) => {
     const { ID } = LeaseKeepAlive.request.decode(bytes)
@@ -58,7 +58,7 @@ function echo(call: StreamCall): void {
   call.onHalfClose = () => call.end()
 }
 
-void test('a stream carries requests and answers, and ends when the server does', async (t) => {
+void test('a stream carries requests and responses until the server closes it', async (t) => {
   const { stream, answers, end } = await open(t, echo)
   stream.send({ ID: 1n })
   stream.send({ ID: 2n })
@@ -70,7 +70,7 @@ void test('a stream carries requests and answers, and ends when the server does'
   )
 })
 
-void test('a stream carries the token, and the wish for a leader', async (t) => {
+void test('a stream sends the token and the require-leader flag', async (t) => {
   const seen: (string | undefined)[] = []
   const note: StreamHandler = (call) => {
     seen.push(call.metadata.get('token'), call.metadata.get('hasleader'))
@@ -85,7 +85,7 @@ void test('a stream carries the token, and the wish for a leader', async (t) => 
   assert.deepEqual(seen, ['secret', undefined, 'secret', 'true'])
 })
 
-void test("a stream that ends with one of etcd's errors says which", async (t) => {
+void test('a stream that fails with an etcd error reports its reason', async (t) => {
   const { code, text } = errorTable.noLeader
   const { end } = await open(t, (call) => call.end({ code, message: text }))
   const error = await end
@@ -93,14 +93,14 @@ void test("a stream that ends with one of etcd's errors says which", async (t) =
   assert.equal(error.reason, 'noLeader')
 })
 
-void test('a stream whose connection breaks is unavailable', async (t) => {
+void test('a stream whose connection breaks fails with Unavailable', async (t) => {
   const { end } = await open(t, (call) => call.socket!.destroy())
   const error = await end
   assert(error instanceof RpcError)
   assert.equal(error.code, Code.Unavailable)
 })
 
-void test('an abort ends a stream', async (t) => {
+void test('an abort cancels a stream', async (t) => {
   const abort = new AbortController()
   const { end } = await open(t, () => abort.abort(), { signal: abort.signal })
   const error = await end
@@ -108,7 +108,7 @@ void test('an abort ends a stream', async (t) => {
   assert.equal(error.reason, 'contextCanceled')
 })
 
-void test('an answer that cannot be decoded ends a stream', async (t) => {
+void test('a response that cannot be decoded fails the stream', async (t) => {
   const { answers, end } = await open(t, (call) => call.write(Buffer.of(0xff)))
   assert.match(String(await end), /DecodeError/)
   assert.deepEqual(answers, [])

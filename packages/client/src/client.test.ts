@@ -7,7 +7,7 @@ import { Code, type UnaryCall } from '@etcd-ts/grpc'
 import { Client, type ClientOptions } from './client.ts'
 import { RpcError } from './errors.ts'
 import type { CallReport } from './sockets/call-channel.ts'
-import { refuse, StubMember, type Handler } from './testing/stub-member.ts'
+import { failWith, StubMember, type Handler } from './testing/stub-member.ts'
 
 const { AuthService, KVService, MaintenanceService } = etcdserverpb
 
@@ -19,14 +19,14 @@ async function connect(t: TestContext, options: ClientOptions): Promise<Client> 
 
 const key = Buffer.from('foo')
 
-function answerRange(call: UnaryCall, count = 1): void {
+function respondToRange(call: UnaryCall, count = 1): void {
   call.respond(KVService.Range.response.encode({ count }))
 }
 
-void test('a read is sent again while members are unavailable', async (t) => {
+void test('a read is retried while members are unavailable', async (t) => {
   let calls = 0
   const member = await StubMember.start(t, {
-    [KVService.Range.path]: (call) => (++calls < 3 ? refuse(call, 'noLeader') : answerRange(call)),
+    [KVService.Range.path]: (call) => (++calls < 3 ? failWith(call, 'noLeader') : respondToRange(call)),
   })
   const attempts: number[] = []
   const client = await connect(t, {
@@ -37,12 +37,12 @@ void test('a read is sent again while members are unavailable', async (t) => {
   assert.deepEqual(attempts, [0, 1])
 })
 
-void test('a write that a member has seen is not sent again', async (t) => {
+void test('a write that a member has received is not retried', async (t) => {
   let calls = 0
   const member = await StubMember.start(t, {
     [KVService.Put.path]: (call) => {
       calls++
-      refuse(call, 'timeout')
+      failWith(call, 'timeout')
     },
   })
   const client = await connect(t, { endpoints: [member.endpoint] })
@@ -53,9 +53,9 @@ void test('a write that a member has seen is not sent again', async (t) => {
   assert.equal(calls, 1)
 })
 
-void test('a write that a learner has refused goes to another member', async (t) => {
+void test('a write that a learner rejects fails over to another member', async (t) => {
   const learner = await StubMember.start(t, {
-    [KVService.Put.path]: (call) => refuse(call, 'notSupportedForLearner'),
+    [KVService.Put.path]: (call) => failWith(call, 'notSupportedForLearner'),
   })
   const voter = await StubMember.start(t, {
     [KVService.Put.path]: (call) => call.respond(KVService.Put.response.encode({})),
@@ -67,7 +67,7 @@ void test('a write that a learner has refused goes to another member', async (t)
   await assert.rejects(alone.kv.put({ key }), { reason: 'notSupportedForLearner' })
 })
 
-void test("an error that is none of etcd's keeps its status", async (t) => {
+void test('a status that is not an etcd error is thrown as an RpcError', async (t) => {
   const member = await StubMember.start(t, {
     [KVService.Put.path]: (call) => call.fail({ code: Code.ResourceExhausted, message: 'too much' }),
   })
@@ -92,7 +92,7 @@ async function deadEndpoint(): Promise<string> {
   return `127.0.0.1:${port}`
 }
 
-void test('calls go to the endpoints that can be reached', async (t) => {
+void test('unreachable endpoints are skipped', async (t) => {
   const member = await StubMember.start(t, { [KVService.Put.path]: (call) => call.respond(new Uint8Array()) })
   const client = await connect(t, { endpoints: [await deadEndpoint(), member.endpoint] })
   await client.kv.put({ key })
@@ -112,10 +112,10 @@ void test('without a reachable endpoint a call waits until its deadline', async 
   )
 })
 
-void test('calls are seen by whoever subscribes to them', async (t) => {
+void test('calls are published on the diagnostics channel', async (t) => {
   const member = await StubMember.start(t, {
-    [KVService.Range.path]: (call) => answerRange(call),
-    [KVService.Put.path]: (call) => refuse(call, 'noSpace'),
+    [KVService.Range.path]: (call) => respondToRange(call),
+    [KVService.Put.path]: (call) => failWith(call, 'noSpace'),
   })
   const seen: unknown[] = []
   const onCall = (message: unknown): void => {
@@ -138,17 +138,17 @@ void test('many calls may share a signal', async (t) => {
   const warnings: Error[] = []
   const onWarning = (warning: Error): void => void warnings.push(warning)
   process.on('warning', onWarning)
-  const member = await StubMember.start(t, { [KVService.Range.path]: (call) => answerRange(call) })
+  const member = await StubMember.start(t, { [KVService.Range.path]: (call) => respondToRange(call) })
   const client = await connect(t, { endpoints: [member.endpoint] })
   const { signal } = new AbortController()
   await Promise.all(Array.from({ length: 50 }, () => client.kv.range({ key }, { signal })))
-  // A warning comes a turn later.
+  // Node emits a warning in the next event-loop iteration.
   await new Promise(setImmediate)
   process.off('warning', onWarning)
   assert.deepEqual(warnings, [])
 })
 
-void test('an abort ends a call that waits for a connection', async (t) => {
+void test('an abort cancels a call that is waiting for a connection', async (t) => {
   const client = await connect(t, { endpoints: [await deadEndpoint()] })
   const abort = new AbortController()
   const call = client.kv.range({ key }, { signal: abort.signal })
@@ -156,14 +156,14 @@ void test('an abort ends a call that waits for a connection', async (t) => {
   await assert.rejects(call, (error) => error instanceof ApiError && error.reason === 'contextCanceled')
 })
 
-void test('closing the client ends a call that waits for a connection', async (t) => {
+void test('closing the client fails a call that is waiting for a connection', async (t) => {
   const client = await connect(t, { endpoints: [await deadEndpoint()] })
   const call = client.kv.range({ key })
   client.close()
   await assert.rejects(call, /closing/)
 })
 
-void test('calls carry the token of the user, and a new one when it has expired', async (t) => {
+void test('calls carry an auth token, which is renewed when it expires', async (t) => {
   let issued = 0
   const seen: (string | undefined)[] = []
   const member = await StubMember.start(t, {
@@ -174,8 +174,8 @@ void test('calls carry the token of the user, and a new one when it has expired'
     },
     [KVService.Range.path]: (call) => {
       seen.push(call.metadata.get('token'))
-      if (issued < 2) refuse(call, 'invalidAuthToken')
-      else answerRange(call)
+      if (issued < 2) failWith(call, 'invalidAuthToken')
+      else respondToRange(call)
     },
   })
   const credentials = { name: 'root', password: 'pw' }
@@ -184,7 +184,7 @@ void test('calls carry the token of the user, and a new one when it has expired'
   assert.deepEqual(seen, ['token.1', 'token.2'])
 })
 
-void test('a call whose token has been replaced meanwhile gets no other', async (t) => {
+void test('a call does not renew a token that a concurrent call has already renewed', async (t) => {
   let issued = 0
   let refuseFirst: (() => void) | undefined
   const member = await StubMember.start(t, {
@@ -192,9 +192,9 @@ void test('a call whose token has been replaced meanwhile gets no other', async 
       call.respond(AuthService.Authenticate.response.encode({ token: `token.${++issued}` }))
     },
     [KVService.Range.path]: (call) => {
-      if (call.metadata.get('token') !== 'token.1') answerRange(call)
-      else if (refuseFirst === undefined) refuseFirst = () => refuse(call, 'invalidAuthToken')
-      else refuse(call, 'invalidAuthToken')
+      if (call.metadata.get('token') !== 'token.1') respondToRange(call)
+      else if (refuseFirst === undefined) refuseFirst = () => failWith(call, 'invalidAuthToken')
+      else failWith(call, 'invalidAuthToken')
     },
   })
   const credentials = { name: 'root', password: 'pw' }
@@ -206,7 +206,7 @@ void test('a call whose token has been replaced meanwhile gets no other', async 
   assert.equal(issued, 2)
 })
 
-void test('the first call of a client that was not connected authenticates, for all that wait', async (t) => {
+void test('concurrent first calls share one authentication', async (t) => {
   let onAsked: (answer: () => void) => void = () => undefined
   const asked = new Promise<() => void>((resolve) => {
     onAsked = resolve
@@ -218,7 +218,7 @@ void test('the first call of a client that was not connected authenticates, for 
     },
     [KVService.Range.path]: (call) => {
       seen.push(call.metadata.get('token'))
-      answerRange(call)
+      respondToRange(call)
     },
   })
   const client = Client.create({
@@ -242,12 +242,12 @@ void test('the first call of a client that was not connected authenticates, for 
   assert.deepEqual(seen, ['token'])
 })
 
-void test('a call that needs a leader says so', async (t) => {
+void test('requireLeader is sent as metadata', async (t) => {
   const seen: (string | undefined)[] = []
   const member = await StubMember.start(t, {
     [KVService.Range.path]: (call) => {
       seen.push(call.metadata.get('hasleader'))
-      answerRange(call)
+      respondToRange(call)
     },
   })
   const client = await connect(t, { endpoints: [member.endpoint] })
@@ -256,19 +256,19 @@ void test('a call that needs a leader says so', async (t) => {
   assert.deepEqual(seen, [undefined, 'true'])
 })
 
-void test('a user is no obstacle where authentication is off', async (t) => {
+void test('credentials are ignored if authentication is disabled', async (t) => {
   const member = await StubMember.start(t, {
-    [AuthService.Authenticate.path]: (call) => refuse(call, 'authNotEnabled'),
-    [KVService.Range.path]: (call) => answerRange(call),
+    [AuthService.Authenticate.path]: (call) => failWith(call, 'authNotEnabled'),
+    [KVService.Range.path]: (call) => respondToRange(call),
   })
   const credentials = { name: 'root', password: 'pw' }
   const client = await connect(t, { endpoints: [member.endpoint], credentials })
   await client.kv.range({ key })
 })
 
-void test('a wrong password is refused when the client is made', async (t) => {
+void test('connect rejects a wrong password', async (t) => {
   const member = await StubMember.start(t, {
-    [AuthService.Authenticate.path]: (call) => refuse(call, 'authFailed'),
+    [AuthService.Authenticate.path]: (call) => failWith(call, 'authFailed'),
   })
   const credentials = { name: 'root', password: 'no' }
   await assert.rejects(
@@ -277,7 +277,7 @@ void test('a wrong password is refused when the client is made', async (t) => {
   )
 })
 
-void test('maintenance of one member asks its endpoint', async (t) => {
+void test('a maintenance call goes to the given endpoint', async (t) => {
   const answers = (leader: bigint): Record<string, Handler> => ({
     [MaintenanceService.Status.path]: (call) => {
       call.respond(MaintenanceService.Status.response.encode({ leader }))

@@ -6,7 +6,7 @@ import { Etcd, type EtcdOptions } from './etcd/etcd.ts'
 const endpoints = ['127.0.0.1:2379']
 
 interface Case {
-  /** As programs without types may pass them. */
+  /** As untyped JavaScript may pass them. */
   readonly options: EtcdOptions & Readonly<Record<string, unknown>>
   readonly error: string
 }
@@ -20,7 +20,7 @@ const refused: readonly Case[] = [
   },
 ]
 for (const { options, error } of refused)
-  void test(`refused: ${JSON.stringify(options)}`, () => {
+  void test(`rejected: ${JSON.stringify(options)}`, () => {
     assert.throws(() => new Etcd(options), { name: 'TypeError', message: error })
   })
 
@@ -31,9 +31,9 @@ const accepted: readonly Case['options'][] = [
   { endpoints, prefix: '/app/', retries: 3, ttl: 10, lock: true },
 ]
 for (const options of accepted)
-  void test(`ignored, as ever: ${JSON.stringify(options)}`, () => new Etcd(options).close())
+  void test(`ignored: ${JSON.stringify(options)}`, () => new Etcd(options).close())
 
-void test('the client of the lower layer names the option, too', () => {
+void test('the low-level client rejects misspelt options too', () => {
   const options = { endpoint: 'db1:2379' } as unknown as { endpoints: string[] }
   assert.throws(() => Client.create(options), /did you mean "endpoints"/)
 })

@@ -27,12 +27,12 @@ for (const { url, text } of [
   { url: 'http://a b:1', text: 'parse "http://a b:1": invalid character " " in host name' },
   { url: 'http://a:1/', text: 'URL must not contain a path: http://a:1/' },
 ]) {
-  void test(`peer URL ${JSON.stringify(url)} is ${text === undefined ? 'taken' : 'refused'}`, () => {
+  void test(`peer URL ${JSON.stringify(url)} is ${text === undefined ? 'accepted' : 'rejected'}`, () => {
     if (text === undefined) checkPeerUrls([url])
     else assert.throws(() => checkPeerUrls(['http://a:1', url]), { message: text })
   })
 }
 
-void test('no peer URL is refused', () => {
+void test('an empty list of peer URLs is rejected', () => {
   assert.throws(() => checkPeerUrls([]), { message: 'no valid URLs given' })
 })

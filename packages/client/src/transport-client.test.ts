@@ -13,7 +13,7 @@ function failure(reason: ErrorReason): GrpcError {
   return new GrpcError(code, text)
 }
 
-/** A clock that stands until a test moves it, and then runs the timers that are due. */
+/** A clock that advances only when the test says so, and then runs the timers that are due. */
 class SteppingClock implements Clock {
   #nowMs = 0
   #timers: { readonly atMs: number; readonly run: () => void }[] = []
@@ -34,7 +34,11 @@ class SteppingClock implements Clock {
     }
   }
 
-  /** Waits until somebody waits, then lets that much time pass. @returns for how long the first of them wanted to */
+  /**
+   * Waits for a timer to be set, then advances the clock by `ms`.
+   *
+   * @returns the delay of the earliest timer
+   */
   async pass(ms: number): Promise<number> {
     while (this.#timers.length === 0) await new Promise<void>((resolve) => (this.#onTimer = resolve))
     const delayMs = Math.min(...this.#timers.map(({ atMs }) => atMs)) - this.#nowMs
@@ -46,7 +50,7 @@ class SteppingClock implements Clock {
   }
 }
 
-/** A way to a member that answers calls as a test says; streams are refused by `refusal`. */
+/** A transport with scripted unary responses. Every stream fails with `refusal`. */
 class StubTransport implements Transport {
   calls = 0
   streams = 0
@@ -70,7 +74,7 @@ class StubTransport implements Transport {
   }
 }
 
-void test('any transport will do, and pauses between attempts are those of the given clock', async () => {
+void test('backoff between attempts uses the given clock', async () => {
   const clock = new SteppingClock()
   const transport = new StubTransport((attempt) => {
     if (attempt < 2) throw failure('noLeader')
@@ -83,7 +87,7 @@ void test('any transport will do, and pauses between attempts are those of the g
   assert.equal(transport.calls, 3)
 })
 
-void test('without retries a failed call is not sent again', async () => {
+void test('with retries off, a failed call is not retried', async () => {
   const transport = new StubTransport(() => {
     throw failure('noLeader')
   })
@@ -95,7 +99,7 @@ void test('without retries a failed call is not sent again', async () => {
   assert.equal(transport.calls, 1)
 })
 
-void test('without retries a watcher ends with its stream, and a lease that is kept alive, too', async () => {
+void test('with retries off, watchers and keep-alives fail with their stream', async () => {
   const transport = new StubTransport(() => new Uint8Array())
   const client = new TransportClient({ transport, clock: new SteppingClock(), retries: false })
   const isNoLeader = (error: unknown): boolean => error instanceof ApiError && error.reason === 'noLeader'
@@ -104,7 +108,7 @@ void test('without retries a watcher ends with its stream, and a lease that is k
   assert.equal(transport.streams, 2)
 })
 
-void test('a watcher opens its stream again after pauses that grow', async () => {
+void test('a watcher reopens its stream with exponential backoff', async () => {
   const clock = new SteppingClock()
   const transport = new StubTransport(() => new Uint8Array())
   const client = new TransportClient({ transport, clock, chance: { below: () => 0 } })
@@ -116,7 +120,7 @@ void test('a watcher opens its stream again after pauses that grow', async () =>
   assert.deepEqual(await watcher.next(), { done: true, value: undefined })
 })
 
-void test('calls about one member go where its endpoint is', async () => {
+void test('a maintenance call uses the transport of its endpoint', async () => {
   const { response } = etcdserverpb.MaintenanceService.Status
   const transports = [1n, 2n].map((leader) => new StubTransport(() => response.encode({ leader })))
   const client = new TransportClient({

@@ -44,7 +44,7 @@ onServers('transactions', ({ connect, storeFor }) => {
     const step = { putt: 'a', value: '1' } as unknown as { put: string; value: string }
     await assert.rejects(storeFor(t).txn({ do: [step] }), {
       name: 'TypeError',
-      message: /^a step has one of/,
+      message: /^a step must have one of/,
     })
   })
 

@@ -34,14 +34,14 @@ function text(bytes: Uint8Array | undefined): string {
   return Buffer.from(bytes ?? []).toString()
 }
 
-/** Does the store do what only the owner may? */
+/** Whether a transaction guarded by `isOwner` succeeds. */
 async function isOwner(client: Client, mutex: Mutex): Promise<boolean> {
   return (await client.kv.txn({ compare: [mutex.isOwner()] })).succeeded
 }
 
 // ---- sessions
 
-void test('a session keeps a lease alive, and ends it when it is closed', async (t) => {
+void test('a session keeps its lease alive and revokes it on close', async (t) => {
   const { store, client, sessions } = await setUp(t)
   const [session] = sessions
   store.put(Buffer.from('k'), Buffer.from('v'), session!.leaseId)
@@ -54,7 +54,7 @@ void test('a session keeps a lease alive, and ends it when it is closed', async 
   await session!.close()
 })
 
-void test('a session may have a lease that exists', async (t) => {
+void test('a session can use an existing lease', async (t) => {
   const { client, sessions } = await setUp(t)
   const session = await Session.open(client, { leaseId: sessions[0]!.leaseId })
   assert.equal(session.live, true)
@@ -62,7 +62,7 @@ void test('a session may have a lease that exists', async (t) => {
   await assert.rejects(Session.open(client, { leaseId: 7n }), reasonIs('leaseNotFound'))
 })
 
-void test('a session that members do not know any more is lost at its next renewal', async (t) => {
+void test('a session whose lease no longer exists is lost at its next renewal', async (t) => {
   const { store, sessions } = await setUp(t)
   store.revoke(sessions[0]!.leaseId)
   assert.ok(reasonIs('leaseNotFound')(await sessions[0]!.done))
@@ -71,7 +71,7 @@ void test('a session that members do not know any more is lost at its next renew
 
 // ---- mutexes
 
-void test('a lock is a key with the lease in its name, put unless it is there', async (t) => {
+void test('a lock creates a key named after its lease, unless the key exists', async (t) => {
   const { store, client, sessions } = await setUp(t)
   const mutex = new Mutex(sessions[0]!, name)
   await mutex.lock()
@@ -97,12 +97,12 @@ void test('a lock is a key with the lease in its name, put unless it is there', 
   assert.throws(() => mutex.isOwner(), /not locked/)
 })
 
-void test('a session with a negative lease has a minus in its key', async (t) => {
+void test('the key of a negative lease ID has a minus sign', async (t) => {
   const { client } = await setUp(t)
   assert.equal(text(new Mutex({ client, leaseId: -0x12n } as Session, name).key), 'm/-12')
 })
 
-void test('each waits for the one before, and reads its own key in the end', async (t) => {
+void test('a waiter watches its predecessor, then rereads its own key', async (t) => {
   const { store, sessions } = await setUp(t, 3)
   const [first, second, third] = sessions.map((session) => new Mutex(session, name))
   await first!.lock()
@@ -117,7 +117,7 @@ void test('each waits for the one before, and reads its own key in the end', asy
       ['m/a1', 4n],
     ],
   )
-  // The key in the middle is deleted: whoever is behind waits for the first, and the one whose key it was gets nothing.
+  // Delete the middle key: the third waiter now watches the first, and the second never gets the lock.
   store.delete(second!.key)
   while (store.watches.length < 3) await new Promise(setImmediate)
   await first!.unlock()
@@ -128,7 +128,7 @@ void test('each waits for the one before, and reads its own key in the end', asy
   assert.deepEqual([third!.createRevision, third!.header?.revision], [4, store.revision])
 })
 
-void test('an abort ends the wait, and the place in the queue with it', async (t) => {
+void test('an abort cancels the wait and leaves the queue', async (t) => {
   const { store, sessions } = await setUp(t, 2)
   const [holder, waiter] = sessions.map((session) => new Mutex(session, name))
   await holder!.lock()
@@ -146,7 +146,7 @@ for (const { how, lose } of [
   { how: 'is revoked', lose: (store: StubStore) => void store.revoke(0xa1n) },
   { how: 'cannot be renewed', lose: (store: StubStore) => void (store.renews = false) },
 ]) {
-  void test(`whoever waits learns that the lease ${how}`, async (t) => {
+  void test(`a waiter learns that the lease ${how}`, async (t) => {
     const { store, sessions } = await setUp(t, 2)
     const [holder, waiter] = sessions.map((session) => new Mutex(session, name))
     await holder!.lock()
@@ -159,7 +159,7 @@ for (const { how, lose } of [
   })
 }
 
-void test('no lock is got by a session that stood still for longer than its lease lives', async (t) => {
+void test('a session that stalled for longer than its TTL does not acquire the lock', async (t) => {
   const { store, sessions } = await setUp(t)
   const locking = new Mutex(sessions[0]!, name).lock()
   const until = performance.now() + 2_050
@@ -168,7 +168,7 @@ void test('no lock is got by a session that stood still for longer than its leas
   assert.deepEqual(store.keys, [])
 })
 
-void test('a session that is closed gets no lock', async (t) => {
+void test('a closed session cannot acquire a lock', async (t) => {
   const { store, sessions } = await setUp(t)
   sessions[0]!.orphan()
   await assert.rejects(new Mutex(sessions[0]!, name).lock(), reasonIs('sessionExpired'))
@@ -176,7 +176,7 @@ void test('a session that is closed gets no lock', async (t) => {
   assert.deepEqual(store.keys, [])
 })
 
-void test('a compacted history is no reason to wait on', async (t) => {
+void test('a waiter rechecks the queue after a compaction', async (t) => {
   const { store, sessions } = await setUp(t, 2)
   const [holder, waiter] = sessions.map((session) => new Mutex(session, name))
   await holder!.lock()
@@ -187,7 +187,7 @@ void test('a compacted history is no reason to wait on', async (t) => {
   await waiting
 })
 
-void test('a lock is tried', async (t) => {
+void test('tryLock does not wait', async (t) => {
   const { store, sessions } = await setUp(t, 2)
   const [first, second] = sessions.map((session) => new Mutex(session, name))
   assert.equal(await first!.tryLock(), true)
@@ -198,7 +198,7 @@ void test('a lock is tried', async (t) => {
   assert.equal(await second!.tryLock(), true)
 })
 
-void test('who holds a lock that was lost does nothing guarded with it', async (t) => {
+void test('isOwner fences the writes of a holder that has lost the lock', async (t) => {
   const { store, client, sessions } = await setUp(t, 2)
   const [first, second] = sessions.map((session) => new Mutex(session, name))
   await first!.lock()
@@ -211,7 +211,7 @@ void test('who holds a lock that was lost does nothing guarded with it', async (
 
 // ---- elections
 
-void test('leaders follow each other, and observers see them and what they say', async (t) => {
+void test('observers see each leader and its proclaimed values', async (t) => {
   const { store, client, sessions } = await setUp(t, 2)
   const [first, second] = sessions.map((session) => new Election(session, name))
   await assert.rejects(leaderOf(client, name), reasonIs('electionNoLeader'))
@@ -239,13 +239,13 @@ void test('leaders follow each other, and observers see them and what they say',
   assert.deepEqual(seen, ['m/a0=one@2', 'm/a0=more@4', 'm/a0=again@5', 'm/a1=two@6', 'm/a1=end@7'])
 })
 
-void test('whoever does not lead proclaims nothing and resigns nothing', async (t) => {
+void test('a non-leader can neither proclaim nor resign', async (t) => {
   const { store, sessions } = await setUp(t)
   const election = new Election(sessions[0]!, name)
   await assert.rejects(election.proclaim(Buffer.from('x')), reasonIs('electionNotLeader'))
   await election.resign()
   await election.campaign(Buffer.from('a'))
-  // Somebody has removed the key, and it is another's now.
+  // The key is deleted and then created again by another client.
   store.delete(election.key)
   store.put(election.key, Buffer.from('b'))
   await assert.rejects(election.proclaim(Buffer.from('x')), reasonIs('electionNotLeader'))
@@ -253,7 +253,7 @@ void test('whoever does not lead proclaims nothing and resigns nothing', async (
   assert.deepEqual(store.keys, ['m/a0'])
 })
 
-void test('a candidate that leaves does not stand any more', async (t) => {
+void test('a cancelled campaign leaves the election', async (t) => {
   const { store, sessions } = await setUp(t, 2)
   const [leader, candidate] = sessions.map((session) => new Election(session, name))
   await leader!.campaign(Buffer.from('a'))
@@ -265,7 +265,7 @@ void test('a candidate that leaves does not stand any more', async (t) => {
   assert.deepEqual(store.keys, ['m/a0'])
 })
 
-void test('observers skip compacted history, and show nothing twice', async (t) => {
+void test('observers skip compacted history without duplicates', async (t) => {
   const { store, client, sessions } = await setUp(t)
   const election = new Election(sessions[0]!, name)
   await election.campaign(Buffer.from('a'))

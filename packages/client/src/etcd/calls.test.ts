@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
 import { type ErrorReason, etcdserverpb } from '@etcd-ts/api'
-import { refuse, StubMember } from '../testing/stub-member.ts'
+import { failWith, StubMember } from '../testing/stub-member.ts'
 import { ConflictError, EtcdError } from './errors.ts'
 import { Etcd } from './etcd.ts'
 
@@ -9,13 +9,13 @@ const { KVService } = etcdserverpb
 const header = { revision: 7 }
 
 /**
- * A client of a member that ends the first attempts of writes with `refusals` and then answers.
+ * A client of a member that fails the first attempts with `errors` and then succeeds.
  *
- * @param succeeded what the member says of the conditions of transactions
+ * @param succeeded whether the member reports that transaction conditions held
  */
 async function setUp(
   t: TestContext,
-  refusals: ErrorReason[],
+  errors: ErrorReason[],
   succeeded = true,
 ): Promise<{ readonly etcd: Etcd; readonly attempts: () => number }> {
   let attempts = 0
@@ -29,11 +29,11 @@ async function setUp(
     [Range.path]: Range.response.encode({ header }),
   }
   const handlers = Object.entries(answers).map(([path, answer]) => {
-    const handle = (call: Parameters<typeof refuse>[0]): void => {
+    const handle = (call: Parameters<typeof failWith>[0]): void => {
       attempts++
-      const reason = refusals.shift()
+      const reason = errors.shift()
       if (reason === undefined) call.respond(answer)
-      else refuse(call, reason)
+      else failWith(call, reason)
     }
     return [path, handle] as const
   })
@@ -43,39 +43,39 @@ async function setUp(
   return { etcd, attempts: () => attempts }
 }
 
-void test('a write that may have been made is not made again', async (t) => {
+void test('a write with an unknown outcome is not retried', async (t) => {
   const { etcd, attempts } = await setUp(t, ['timeout'])
   await assert.rejects(etcd.put('a', '1'), { reason: 'timeout', outcome: 'unknown' })
   assert.equal(attempts(), 1)
 })
 
-void test('a write that was refused in passing is made again', async (t) => {
+void test('a write that was rejected with a transient error is retried', async (t) => {
   const { etcd, attempts } = await setUp(t, ['noLeader', 'proposalDropped', 'tooManyRequests'])
   assert.deepEqual(await etcd.put('a', '1'), { revision: 7 })
   assert.equal(attempts(), 4)
 })
 
-void test('a write whose condition keeps it from being made twice is made again', async (t) => {
+void test('a write that invalidates its own condition is retried after an unknown outcome', async (t) => {
   const { etcd, attempts } = await setUp(t, ['timeout', 'stopped'])
   assert.deepEqual(await etcd.put('a', '1', { ifRevision: 0 }), { revision: 7 })
   assert.equal(attempts(), 3)
 })
 
-void test('whoever finds the condition broken after that cannot know by whom', async (t) => {
+void test('if the condition fails on such a retry, the outcome stays unknown', async (t) => {
   const { etcd } = await setUp(t, ['timeout'], false)
   const put = etcd.put('a', '1', { ifRevision: 3 })
   await assert.rejects(put, { reason: 'timeout', outcome: 'unknown' })
   await assert.rejects(etcd.put('a', '1', { ifRevision: 3 }), { reason: 'conflict', outcome: 'failed' })
 })
 
-void test('a transaction whose conditions outlive it is not made again', async (t) => {
+void test('a transaction that leaves its conditions true is not retried', async (t) => {
   const { etcd, attempts } = await setUp(t, ['timeout'])
   const txn = etcd.txn({ if: [{ key: 'a', exists: true }], do: [{ put: 'b', value: '' }] })
   await assert.rejects(txn, { outcome: 'unknown' })
   assert.equal(attempts(), 1)
 })
 
-void test('a doubt remains when the attempts after it fail for sure', async (t) => {
+void test('an unknown outcome persists even if later attempts definitely fail', async (t) => {
   const { etcd } = await setUp(t, ['timeout', 'permissionDenied'])
   await assert.rejects(etcd.put('a', '1', { ifRevision: 0 }), {
     reason: 'permissionDenied',
@@ -83,10 +83,10 @@ void test('a doubt remains when the attempts after it fail for sure', async (t) 
   })
 })
 
-void test('time and signal end the attempts, and so does closing the client', async (t) => {
-  const refusals = Array.from({ length: 1_000 }, () => 'noLeader' as const)
-  const { etcd } = await setUp(t, refusals)
-  // Whether the last attempt is refused or not answered in time is up to the machine.
+void test('retries stop on timeout, on abort and when the client is closed', async (t) => {
+  const errors = Array.from({ length: 1_000 }, () => 'noLeader' as const)
+  const { etcd } = await setUp(t, errors)
+  // The last attempt may be rejected or time out, depending on the machine's speed.
   await assert.rejects(etcd.put('a', '1', { timeoutMs: 50 }), { name: 'EtcdError' })
   const abort = new AbortController()
   const aborted = etcd.put('a', '1', { signal: abort.signal })

@@ -186,7 +186,8 @@ export async function deleteAll<Read, Written>(
 ): Promise<DeleteResult & { readonly previous?: readonly Entry<Read>[] }> {
   const request = { ...space.rangeOf(keys), prevKv: options.previous }
   const response = await calls.once(options, (limits) => calls.core.kv.deleteRange(request, limits))
-  const gone = options.previous === true ? response.prevKvs.map((pair) => space.entryOf(pair)) : undefined
+  const gone =
+    options.previous === true ? response.prevKvs.map((keyValue) => space.entryOf(keyValue)) : undefined
   return deleteResult(response.header!.revision, response, gone)
 }
 

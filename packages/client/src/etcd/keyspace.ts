@@ -72,13 +72,13 @@ export class Keyspace<Read, Written> {
    * @param name the relative key, if the caller already has it
    * @throws EtcdError `invalidValue` if the codec rejects the value
    */
-  entryOf(pair: mvccpb.KeyValue, name = this.nameOf(pair.key)): Entry<Read> {
-    return entry(pair, name, this.#decode(pair, name))
+  entryOf(keyValue: mvccpb.KeyValue, name = this.nameOf(keyValue.key)): Entry<Read> {
+    return entry(keyValue, name, this.#decode(keyValue, name))
   }
 
   /** An entry from a `keysOnly` read. */
-  keyEntryOf(pair: mvccpb.KeyValue): Entry<undefined> {
-    return entry(pair, this.nameOf(pair.key), undefined)
+  keyEntryOf(keyValue: mvccpb.KeyValue): Entry<undefined> {
+    return entry(keyValue, this.nameOf(keyValue.key), undefined)
   }
 
   #decode({ value, modRevision }: mvccpb.KeyValue, name: string): Read {
@@ -106,8 +106,8 @@ export function rootKeyspace<Read, Written>(codec: Codec<Read, Written>): Keyspa
   return new Keyspace(EMPTY, codec)
 }
 
-function entry<Value>(pair: mvccpb.KeyValue, key: string, value: Value): Entry<Value> {
-  const { modRevision: revision, createRevision: created, version, lease } = pair
+function entry<Value>(keyValue: mvccpb.KeyValue, key: string, value: Value): Entry<Value> {
+  const { modRevision: revision, createRevision: created, version, lease } = keyValue
   return { key, value, revision, created, version, lease }
 }
 

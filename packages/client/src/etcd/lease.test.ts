@@ -5,7 +5,7 @@ import { StubStore } from '../testing/stub-store.ts'
 import { EtcdError } from './errors.ts'
 import { Etcd } from './etcd.ts'
 
-/** The machine's clock, ahead of its timers as after the process has stood still. */
+/** The system clock, running ahead of its timers as it does after the process has stalled. */
 class LateClock implements Clock {
   aheadMs = 0
 
@@ -18,7 +18,7 @@ class LateClock implements Clock {
   }
 }
 
-void test('the signal of a lease knows before any timer that its time is over', async (t) => {
+void test('the signal of a lease reports expiry before its timer fires', async (t) => {
   const store = new StubStore()
   store.renews = false
   const clock = new LateClock()
@@ -27,7 +27,7 @@ void test('the signal of a lease knows before any timer that its time is over', 
   let events = 0
   lease.signal.addEventListener('abort', () => events++)
   lease.signal.throwIfAborted()
-  // A second is left for its owner to stop.
+  // One second of the TTL is reserved for the owner to stop.
   clock.aheadMs = 98_000
   assert.equal(lease.signal.aborted, false)
   clock.aheadMs = 99_000
@@ -37,7 +37,7 @@ void test('the signal of a lease knows before any timer that its time is over', 
   await etcd.close()
 })
 
-void test('a lease that was revoked is over at once, and for others, too', async (t) => {
+void test('revoking a lease takes effect immediately, also for other clients', async (t) => {
   const store = new StubStore()
   const etcd = new Etcd(await store.connect(t))
   const lease = await etcd.lease(2)

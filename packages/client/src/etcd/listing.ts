@@ -93,8 +93,8 @@ export class Listing<Value> implements AsyncIterable<Entry<Value>> {
   }
 }
 
-function bytesOf(pairs: readonly mvccpb.KeyValue[]): number {
-  return pairs.reduce((sum, { key, value }) => sum + key.length + value.length, 0)
+function bytesOf(keyValues: readonly mvccpb.KeyValue[]): number {
+  return keyValues.reduce((sum, { key, value }) => sum + key.length + value.length, 0)
 }
 
 /** The smallest key greater than `key`. */

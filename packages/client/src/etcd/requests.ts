@@ -75,10 +75,10 @@ export function getRequest(
 export function found<Read>(
   space: Keyspace<Read, never>,
   key: Key,
-  pair: mvccpb.KeyValue | undefined,
+  keyValue: mvccpb.KeyValue | undefined,
 ): Found<Read> {
   const name = typeof key === 'string' ? key : textOf(key)
-  return pair === undefined ? missing(name) : space.entryOf(pair, name)
+  return keyValue === undefined ? missing(name) : space.entryOf(keyValue, name)
 }
 
 export function putRequest<Written>(
@@ -148,10 +148,10 @@ export function listRequest(
 
 export function entriesOf<Read>(
   space: Keyspace<Read, never>,
-  pairs: readonly mvccpb.KeyValue[],
+  keyValues: readonly mvccpb.KeyValue[],
   keysOnly = false,
 ): Entry<Read | undefined>[] {
-  return pairs.map((pair) => (keysOnly ? space.keyEntryOf(pair) : space.entryOf(pair)))
+  return keyValues.map((keyValue) => (keysOnly ? space.keyEntryOf(keyValue) : space.entryOf(keyValue)))
 }
 
 export function leaseIdOf(lease: WriteOptions['lease']): bigint | undefined {

@@ -44,8 +44,8 @@ export class Transaction<Read = string, Written = string | Uint8Array> {
    * (`--max-txn-ops`).
    */
   async list(keys: Keys = everything): Promise<Entry<Read>[]> {
-    const pairs = await this.#attempt.list(this.#space.rangeOf(keys))
-    return pairs.map((pair) => this.#space.entryOf(pair))
+    const keyValues = await this.#attempt.list(this.#space.rangeOf(keys))
+    return keyValues.map((keyValue) => this.#space.entryOf(keyValue))
   }
 
   /** Sets a key's value on commit. */
@@ -90,7 +90,7 @@ interface Put extends Pick<WriteOptions, 'lease' | 'keepLease'> {
 interface Known {
   readonly key: Uint8Array
   /** Undefined if the key has not been read, alone or in a range. */
-  read?: { readonly pair: mvccpb.KeyValue | undefined }
+  read?: { readonly keyValue: mvccpb.KeyValue | undefined }
   /** Undefined if the key has not been written. An undefined `put` is a deletion. */
   written?: { readonly put: Put | undefined }
 }
@@ -120,7 +120,7 @@ class Attempt {
     const known = this.#knownAt(key)
     if (known.written === undefined && known.read === undefined) {
       const { kvs } = await this.#range({ key })
-      known.read = { pair: kvs[0] }
+      known.read = { keyValue: kvs[0] }
     }
     return keyValueOf(known)
   }
@@ -128,7 +128,7 @@ class Attempt {
   async list(range: WireRange): Promise<mvccpb.KeyValue[]> {
     const { kvs } = await this.#range(range)
     this.#ranges.push(range)
-    for (const pair of kvs) this.#knownAt(pair.key).read = { pair }
+    for (const keyValue of kvs) this.#knownAt(keyValue.key).read = { keyValue }
     return Array.from(this.#known.values())
       .filter(({ key }) => isIn(range, key))
       .toSorted((one, other) => compareBytes(one.key, other.key))
@@ -145,7 +145,7 @@ class Attempt {
     const conditions: Condition<Uint8Array>[] = []
     for (const { key, read, written } of this.#known.values()) {
       if (written !== undefined) steps.push(written.put ? { put: key, ...written.put } : { delete: key })
-      if (read !== undefined) conditions.push({ key, revision: read.pair?.modRevision ?? 0 })
+      if (read !== undefined) conditions.push({ key, revision: read.keyValue?.modRevision ?? 0 })
     }
     // All reads come from one revision, so a read-only transaction needs no validation.
     if (steps.length === 0) return true
@@ -186,8 +186,8 @@ class Attempt {
 
 /** The key as the transaction sees it: its own write if there is one, otherwise what it read. */
 function keyValueOf({ key, read, written }: Known): mvccpb.KeyValue | undefined {
-  if (written === undefined) return read?.pair
-  return written.put && { ...mvccpb.KeyValue.create({ ...read?.pair, key }), value: written.put.value }
+  if (written === undefined) return read?.keyValue
+  return written.put && { ...mvccpb.KeyValue.create({ ...read?.keyValue, key }), value: written.put.value }
 }
 
 function isIn({ key: from, rangeEnd: to }: WireRange, key: Uint8Array): boolean {

@@ -128,5 +128,5 @@ function previousOf<Read>(
   keys: Key | Keys,
   { prevKvs }: etcdserverpb.DeleteRangeResponse,
 ): Found<Read> | readonly Entry<Read>[] {
-  return isKeys(keys) ? prevKvs.map((pair) => space.entryOf(pair)) : found(space, keys, prevKvs[0])
+  return isKeys(keys) ? prevKvs.map((keyValue) => space.entryOf(keyValue)) : found(space, keys, prevKvs[0])
 }

@@ -4,7 +4,7 @@ import type { Entry, Missing } from './entry.ts'
 import type { Etcd } from './etcd.ts'
 import { everything, prefix } from './keys.ts'
 
-// What the compiler says of programs; nothing here is run.
+// Compile-time checks of the public types. Nothing here runs.
 
 type Equal<One, Other> =
   (<Type>() => Type extends One ? 1 : 2) extends <Type>() => Type extends Other ? 1 : 2 ? true : false

@@ -177,9 +177,8 @@ function revisionsOf<Value>(
 }
 
 function changeOf<Value>(space: Keyspace<Value, never>, { type, kv, prevKv }: mvccpb.Event): Change<Value> {
-  const pair = kv!
   const previous = prevKv && { previous: space.entryOf(prevKv) }
   return type === EventType.PUT
-    ? { type: 'put', ...space.entryOf(pair), ...previous }
-    : { type: 'delete', ...missing(space.nameOf(pair.key)), ...previous }
+    ? { type: 'put', ...space.entryOf(kv!), ...previous }
+    : { type: 'delete', ...missing(space.nameOf(kv!.key)), ...previous }
 }

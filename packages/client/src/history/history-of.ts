@@ -43,8 +43,8 @@ async function keptBy(
   compactRevision: number,
 ): Promise<mvccpb.Event[]> {
   const kept: mvccpb.Event[] = []
-  for await (const pair of keyValuesAt(kv, range, BigInt(compactRevision))) {
-    kept.push(mvccpb.Event.create({ type: mvccpb.EventType.PUT, kv: pair }))
+  for await (const keyValue of keyValuesAt(kv, range, BigInt(compactRevision))) {
+    kept.push(mvccpb.Event.create({ type: mvccpb.EventType.PUT, kv: keyValue }))
   }
   return kept.sort((a, b) => a.kv!.modRevision - b.kv!.modRevision)
 }

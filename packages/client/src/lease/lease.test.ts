@@ -5,19 +5,19 @@ import { ApiError, errorTable, etcdserverpb, type ErrorReason } from '@etcd-ts/a
 import type { StreamCall } from '@etcd-ts/grpc'
 import { Client } from '../client.ts'
 import { type Clock, defaultClock } from '../clock.ts'
-import { refuse, StubMember, type Handler } from '../testing/stub-member.ts'
+import { failWith, StubMember, type Handler } from '../testing/stub-member.ts'
 import { type KeepAliveOptions, type KeptLease, LeaseExpiredError } from './kept-lease.ts'
 
 const { LeaseService, AuthService } = etcdserverpb
 const { LeaseGrant, LeaseKeepAlive, LeaseLeases, LeaseRevoke, LeaseTimeToLive } = LeaseService
 
-/** Says what a renewal is answered with; undefined: nothing. */
+/** Returns the TTL to respond with, or undefined for no response. */
 type Renewing = (leaseId: bigint, call: StreamCall) => bigint | undefined
 
 interface Setup {
   readonly client: Client
   readonly member: StubMember
-  /** The leases that were to be renewed, in order. */
+  /** The lease IDs of the keep-alive requests, in order. */
   readonly renewed: bigint[]
   /** Streams that were opened. */
   readonly streams: StreamCall[]
@@ -46,7 +46,7 @@ async function setUp(
   return { client, member, renewed, streams }
 }
 
-/** A lease that is kept alive, and its renewals as they come. */
+/** Keeps a lease alive and exposes its renewals. */
 function keep(
   client: Client,
   leaseId: bigint,
@@ -73,7 +73,7 @@ function reasonIs(reason: ErrorReason): (error: unknown) => boolean {
   return (error) => error instanceof ApiError && error.reason === reason
 }
 
-void test('leases are granted, looked at, listed and revoked', async (t) => {
+void test('leases can be granted, inspected, listed and revoked', async (t) => {
   const { client } = await setUp(t, undefined, {
     [LeaseGrant.path]: (call, bytes) => {
       const { ID, TTL } = LeaseGrant.request.decode(bytes)
@@ -87,7 +87,7 @@ void test('leases are granted, looked at, listed and revoked', async (t) => {
     [LeaseLeases.path]: (call) => call.respond(LeaseLeases.response.encode({ leases: [{ ID: -7n }] })),
     [LeaseRevoke.path]: (call, bytes) => {
       if (LeaseRevoke.request.decode(bytes).ID === -7n) call.respond(LeaseRevoke.response.encode({}))
-      else refuse(call, 'leaseNotFound')
+      else failWith(call, 'leaseNotFound')
     },
   })
   const granted = await client.lease.grant({ ID: -7n, TTL: 10n })
@@ -109,7 +109,7 @@ void test('a lease is renewed once', async (t) => {
   await assert.rejects(client.lease.keepAliveOnce(2n), reasonIs('leaseNotFound'))
 })
 
-void test('an abort ends a renewal that is not answered', async (t) => {
+void test('an abort cancels a renewal that gets no response', async (t) => {
   const { client } = await setUp(t, () => undefined)
   const renewal = client.lease.keepAliveOnce(1n, { signal: AbortSignal.timeout(20) })
   await assert.rejects(renewal, reasonIs('contextCanceled'))
@@ -119,13 +119,13 @@ void test('an abort ends a renewal that is not answered', async (t) => {
   )
 })
 
-void test('a lease that members refuse to renew is given up after its patience', async (t) => {
+void test('a keep-alive that members keep rejecting fails after its retry timeout', async (t) => {
   let nowMs = 0
-  const refuse = (_: bigint, call: StreamCall): undefined => {
+  const failWith = (_: bigint, call: StreamCall): undefined => {
     if (streams.length > 1) nowMs = 100
     end(call, 'noLeader')
   }
-  const { client, streams } = await setUp(t, refuse, {}, { ...defaultClock, monotonicMs: () => nowMs })
+  const { client, streams } = await setUp(t, failWith, {}, { ...defaultClock, monotonicMs: () => nowMs })
   const impatient = client.lease.keepAlive(1n, { patienceMs: 100 })
   const patient = client.lease.keepAlive(2n)
   assert.ok(reasonIs('noLeader')(await impatient.ended))
@@ -134,7 +134,7 @@ void test('a lease that members refuse to renew is given up after its patience',
   patient.stop()
 })
 
-void test('all leases are renewed over one stream, each after a third of its time', async (t) => {
+void test('all leases are renewed over one stream, each after a third of its TTL', async (t) => {
   const { client, renewed, streams } = await setUp(t, (leaseId) => leaseId)
   const leases = [keep(client, 2n), keep(client, 60n), keep(client, 61n)]
   await Promise.all(leases.map(({ first }) => first))
@@ -143,7 +143,7 @@ void test('all leases are renewed over one stream, each after a third of its tim
     [2n, 60n, 61n],
   )
   while (renewed.length < 5) await sleep(20)
-  // Those of a minute have not been due again.
+  // The leases with a TTL of a minute are not due yet.
   assert.deepEqual(renewed.slice(3, 5), [2n, 2n])
   assert.equal(streams.length, 1)
   for (const { kept } of leases) {
@@ -155,7 +155,7 @@ void test('all leases are renewed over one stream, each after a third of its tim
   }
 })
 
-void test('a lease whose time is known is not renewed before a third of it', async (t) => {
+void test('a lease with a known TTL is first renewed after a third of it', async (t) => {
   const { client, renewed } = await setUp(t, () => 2n)
   const began = performance.now()
   const { kept, first } = keep(client, 1n, { granted: { ttlSeconds: 2n, askedMs: began - 300 } })
@@ -166,7 +166,7 @@ void test('a lease whose time is known is not renewed before a third of it', asy
   kept.stop()
 })
 
-void test('a lease that is gone is lost at once', async (t) => {
+void test('a lease that does not exist is lost immediately', async (t) => {
   const { client } = await setUp(t, () => 0n)
   const { kept, renewals } = keep(client, 1n)
   assert.ok(reasonIs('leaseNotFound')(await kept.ended))
@@ -181,7 +181,7 @@ for (const outcome of ['ended it', 'does not find it'] as const) {
     const { client, renewed } = await setUp(
       t,
       (_, call) => {
-        // The second renewal is answered behind the revocation, by a member that does not know of it yet.
+        // The second renewal gets its response after the revocation, from a member that has not applied it yet.
         if (renewed.length < 2) return 1n
         answer = () => call.write(LeaseKeepAlive.response.encode({ ID: 1n, TTL: 1n }))
         return undefined
@@ -189,7 +189,7 @@ for (const outcome of ['ended it', 'does not find it'] as const) {
       {
         [LeaseRevoke.path]: (call) => {
           if (outcome === 'ended it') call.respond(LeaseRevoke.response.encode({}))
-          else refuse(call, 'leaseNotFound')
+          else failWith(call, 'leaseNotFound')
         },
       },
     )
@@ -207,7 +207,7 @@ for (const outcome of ['ended it', 'does not find it'] as const) {
   })
 }
 
-void test('a lease that cannot be renewed is lost when its time has passed', async (t) => {
+void test('a lease that cannot be renewed is lost after its TTL', async (t) => {
   let silent = false
   const { client } = await setUp(t, (leaseId) => {
     if (silent) return undefined
@@ -226,9 +226,9 @@ void test('a lease that cannot be renewed is lost when its time has passed', asy
   assert.match(String(await longer.kept.ended), /lease ac /)
 })
 
-void test('a renewal that is answered after its time is no success', async (t) => {
+void test('a keep-alive response that arrives after the TTL does not count', async (t) => {
   const { client } = await setUp(t, () => {
-    // As if the process had stood still between the renewal and its answer.
+    // Simulates a stall between the renewal and its response.
     const until = performance.now() + 1_050
     while (performance.now() < until);
     return 1n
@@ -238,7 +238,7 @@ void test('a renewal that is answered after its time is no success', async (t) =
   assert.deepEqual(renewals, [])
 })
 
-void test('a lease counts as live by the clock, not by its timers', async (t) => {
+void test('liveness depends on the clock, not on timers', async (t) => {
   const { client } = await setUp(t, () => 1n)
   const { kept, first } = keep(client, 1n)
   await first
@@ -249,7 +249,7 @@ void test('a lease counts as live by the clock, not by its timers', async (t) =>
   assert.ok((await kept.ended) instanceof LeaseExpiredError)
 })
 
-void test('a broken stream is replaced, and unanswered renewals are sent again', async (t) => {
+void test('a broken stream is replaced, and the renewals in flight are sent again', async (t) => {
   let broken = 0
   const { client, member, streams } = await setUp(t, (_, call) => {
     if (++broken > 3) return 60n
@@ -265,7 +265,7 @@ void test('a broken stream is replaced, and unanswered renewals are sent again',
   kept.stop()
 })
 
-void test('a member that does not answer is left for another', async (t) => {
+void test('keep-alives fail over from a member that does not respond', async (t) => {
   const silent = await setUp(t, () => undefined)
   const good = await setUp(t, () => 3n)
   const client = await Client.connect({ endpoints: [silent.member.endpoint, good.member.endpoint] })
@@ -274,11 +274,11 @@ void test('a member that does not answer is left for another', async (t) => {
   await first
   assert.equal(kept.live, true)
   kept.stop()
-  // It may have begun with the good one.
+  // The first stream may have gone to the healthy member.
   assert.ok(good.renewed.length > 0)
 })
 
-void test('a member that refuses to renew ends it', async (t) => {
+void test('a permanent error ends the keep-alive', async (t) => {
   const { client } = await setUp(t, (_, call) => {
     end(call, 'permissionDenied')
     return undefined
@@ -287,7 +287,7 @@ void test('a member that refuses to renew ends it', async (t) => {
   assert.ok(reasonIs('permissionDenied')(await kept.ended))
 })
 
-void test('closing the client ends what it keeps alive', async (t) => {
+void test('closing the client ends its keep-alives', async (t) => {
   const { client } = await setUp(t)
   const { kept, first } = keep(client, 1n)
   await first
@@ -295,7 +295,7 @@ void test('closing the client ends what it keeps alive', async (t) => {
   assert.match(String(await kept.ended), /closing/)
 })
 
-void test('a refused token is renewed', async (t) => {
+void test('a rejected token is renewed', async (t) => {
   const tokens: (string | undefined)[] = []
   const member = await StubMember.start(
     t,

@@ -6,8 +6,8 @@ export type Picker<Value> = (entries: readonly Entry<Value>[]) => Entry<Value>
 
 /** Picks instances round-robin. */
 export function roundRobin<Value>(): Picker<Value> {
-  let turn = 0
-  return (entries) => entries[turn++ % entries.length]!
+  let picks = 0
+  return (entries) => entries[picks++ % entries.length]!
 }
 
 /**

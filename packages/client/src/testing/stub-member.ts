@@ -55,7 +55,7 @@ export class StubMember {
 }
 
 /** Fails a call with one of etcd's errors. */
-export function refuse(call: UnaryCall, reason: ErrorReason): void {
+export function failWith(call: UnaryCall, reason: ErrorReason): void {
   const { code, text } = errorTable[reason]
   call.fail({ code, message: text })
 }

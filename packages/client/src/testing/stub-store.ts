@@ -3,7 +3,7 @@ import { etcdserverpb, mvccpb } from '@etcd-ts/api'
 import type { StreamCall } from '@etcd-ts/grpc'
 import { Client } from '../client.ts'
 import type { Clock } from '../clock.ts'
-import { refuse, StubMember, type Handler } from './stub-member.ts'
+import { failWith, StubMember, type Handler } from './stub-member.ts'
 
 const { KVService, LeaseService, WatchService, SortOrder } = etcdserverpb
 const { EventType } = mvccpb
@@ -45,7 +45,7 @@ export class StubStore {
     const { LeaseGrant, LeaseRevoke, LeaseKeepAlive } = LeaseService
     const revoke: Handler = (call, bytes) => {
       if (this.revoke(LeaseRevoke.request.decode(bytes).ID)) call.respond(new Uint8Array())
-      else refuse(call, 'leaseNotFound')
+      else failWith(call, 'leaseNotFound')
     }
     const handlers = Object.fromEntries([
       on(Range, (request) => {

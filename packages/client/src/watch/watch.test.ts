@@ -51,7 +51,7 @@ function reasonIs(reason: string): (error: unknown) => boolean {
   return (error) => error instanceof ApiError && error.reason === reason
 }
 
-void test('a watcher is created as asked for, and gives what the member sends', async (t) => {
+void test('a watcher sends its create request and yields the responses', async (t) => {
   const { client, streams } = await setUp(t)
   const watcher = client.watch({ key, rangeEnd: Buffer.from('l'), startRevision: 5n, prevKv: true })
   const stream = await streams.next()
@@ -76,7 +76,7 @@ void test('a watcher is created as asked for, and gives what the member sends', 
   assert.deepEqual(await revisions(watcher), [10])
 })
 
-void test('watchers share a stream and are created one after the other', async (t) => {
+void test('watchers share a stream and are created one at a time', async (t) => {
   const { client, streams } = await setUp(t)
   const [first, second] = [client.watch({ key }), client.watch({ key })]
   const stream = await streams.next()
@@ -91,7 +91,7 @@ void test('watchers share a stream and are created one after the other', async (
   assert.deepEqual(await revisions(second), [2])
 })
 
-void test("watchers that need a leader have a stream that says so, and a stream of its own is nobody else's", async (t) => {
+void test('requireLeader and ownStream each get a separate stream', async (t) => {
   const { client, streams } = await setUp(t)
   const asked: (string | undefined)[] = []
   for (const options of [{}, { requireLeader: true }, { requireLeader: true, ownStream: true }]) {
@@ -101,7 +101,7 @@ void test("watchers that need a leader have a stream that says so, and a stream 
   assert.deepEqual(asked, [undefined, 'true', 'true'])
 })
 
-void test('fragments are joined', async (t) => {
+void test('fragments are reassembled', async (t) => {
   const { client, streams } = await setUp(t)
   const watcher = client.watch({ key, fragment: true })
   const stream = await streams.next()
@@ -120,7 +120,7 @@ interface BrokenCase {
   readonly name: string
   readonly startRevision?: bigint
   readonly sent: readonly etcdserverpb.WatchResponseInit[]
-  /** One revision before that where it goes on, which it drops: a member that has it has forgotten nothing since. */
+  /** The start revision after the failure: one early, which proves that no later event was compacted. */
   readonly resumed: bigint
 }
 
@@ -156,13 +156,13 @@ const brokenCases: readonly BrokenCase[] = [
 ]
 
 for (const { name, startRevision = 0n, sent, resumed } of brokenCases) {
-  void test(`a watcher whose stream broke goes on; ${name}`, async (t) => {
+  void test(`a watcher whose stream broke resumes: ${name}`, async (t) => {
     const { client, streams, members } = await setUp(t)
     const watcher = client.watch({ key, startRevision })
     const stream = await streams.next()
     await stream.create(0n, 7)
     for (const response of sent) stream.send(response)
-    // What arrives in order behind it tells that all of it has been taken.
+    // Responses arrive in order, so this watcher's creation proves that all earlier ones were received.
     const other = client.watch({ key })
     await stream.create(1n, 7)
     await other.created
@@ -179,7 +179,7 @@ for (const { name, startRevision = 0n, sent, resumed } of brokenCases) {
   })
 }
 
-void test('a watcher of a member that has lost its leader goes on at another', async (t) => {
+void test('a watcher fails over when its member loses the leader', async (t) => {
   const { client, streams } = await setUp(t, { members: 2 })
   const watcher = client.watch({ key }, { requireLeader: true })
   const first = await streams.next()
@@ -193,7 +193,7 @@ void test('a watcher of a member that has lost its leader goes on at another', a
   assert.deepEqual(await revisions(watcher), [8])
 })
 
-void test('a watcher that does not resume ends with its stream, after the responses that have arrived', async (t) => {
+void test('without resume, a watcher finishes with its stream, after the buffered responses', async (t) => {
   const { client, streams } = await setUp(t)
   const watcher = client.watch({ key }, { resume: false })
   const stream = await streams.next()
@@ -204,7 +204,7 @@ void test('a watcher that does not resume ends with its stream, after the respon
   assert.deepEqual(await watcher.next(), { done: true, value: undefined })
 })
 
-void test('a lost leader ends a watcher that wants to know', async (t) => {
+void test('with endWithoutLeader, a lost leader fails the watcher', async (t) => {
   const { client, streams } = await setUp(t)
   const watcher = client.watch({ key }, { requireLeader: true, endWithoutLeader: true })
   const stream = await streams.next()
@@ -216,7 +216,7 @@ void test('a lost leader ends a watcher that wants to know', async (t) => {
   assert.deepEqual(await watcher.next(), { done: true, value: undefined })
 })
 
-void test('a watcher of compacted history learns where history begins, and the others go on', async (t) => {
+void test('a compacted watcher reports the compaction revision, and the others continue', async (t) => {
   const { client, streams } = await setUp(t)
   const [watcher, other] = [client.watch({ key, startRevision: 2n }), client.watch({ key })]
   const stream = await streams.next()
@@ -229,13 +229,13 @@ void test('a watcher of compacted history learns where history begins, and the o
     assert.equal(error.header?.memberId, 3n)
     return error.compactRevision === 5
   })
-  // Its id stays taken until it is given back.
+  // The member keeps the ID until the client cancels it.
   assert.deepEqual(await stream.request(), { case: 'cancelRequest', value: { watchId: 0n } })
   stream.send({ watchId: 1n, events: [put(10)] })
   assert.deepEqual(await revisions(other), [10])
 })
 
-void test('a watcher that would have to go on from compacted history ends', async (t) => {
+void test('a watcher fails if it would have to resume from a compacted revision', async (t) => {
   const { client, streams, members } = await setUp(t)
   const watcher = client.watch({ key })
   await (await streams.next()).create(0n, 9)
@@ -247,7 +247,7 @@ void test('a watcher that would have to go on from compacted history ends', asyn
   await assert.rejects(watcher.next(), reasonIs('compacted'))
 })
 
-void test('a watcher may ask for proof that no deletion is missing at its start', async (t) => {
+void test('noGap detects deletions that were compacted at the start revision', async (t) => {
   const { client, streams } = await setUp(t)
   const watcher = client.watch({ key, startRevision: 5n }, { noGap: true })
   const stream = await streams.next()
@@ -258,17 +258,17 @@ void test('a watcher may ask for proof that no deletion is missing at its start'
   assert.equal((await stream.create(1n, 9)).startRevision, 1n)
 })
 
-void test('a watcher from below zero ends as compacted, too', async (t) => {
+void test('a negative start revision also fails as compacted', async (t) => {
   const { client, streams } = await setUp(t)
   const watcher = client.watch({ key, startRevision: -3n })
   const stream = await streams.next()
   await stream.create(0n, 9)
-  // As members before 3.4.38 say it while nothing has been compacted.
+  // The response of etcd before 3.4.38 when nothing has been compacted.
   stream.send({ watchId: 0n, canceled: true, compactRevision: -1 })
   await assert.rejects(watcher.next(), reasonIs('compacted'))
 })
 
-void test('a watcher that is refused says why, and the others go on', async (t) => {
+void test('a rejected watcher reports the reason, and the others continue', async (t) => {
   const { client, streams } = await setUp(t)
   const [denied, empty, other] = [client.watch({ key }), client.watch({ key }), client.watch({ key })]
   const stream = await streams.next()
@@ -283,7 +283,7 @@ void test('a watcher that is refused says why, and the others go on', async (t) 
   assert.deepEqual(await revisions(other), [10])
 })
 
-void test('a refused token is renewed, once', async (t) => {
+void test('a rejected token is renewed once', async (t) => {
   let issued = 0
   const authenticate: Handler = (call) =>
     call.respond(AuthService.Authenticate.response.encode({ token: `token.${++issued}` }))
@@ -307,7 +307,7 @@ void test('a refused token is renewed, once', async (t) => {
   await assert.rejects(watcher.next(), reasonIs('invalidAuthToken'))
 })
 
-void test('a slow reader holds its member back, loses nothing, and holds up no other stream', async (t) => {
+void test('a slow consumer applies backpressure, loses nothing and blocks no other stream', async (t) => {
   const { client, streams } = await setUp(t)
   const count = 256
   const value = 'x'.repeat(32 * 1024)
@@ -327,12 +327,12 @@ void test('a slow reader holds its member back, loses nothing, and holds up no o
     }
   }
   await readAll(quick.watcher)
-  // The window of 4 MiB and 1 MiB of responses are all that the client takes of 8.
+  // Of the 8 MiB sent, the client accepts only its 4 MiB window and 1 MiB of buffered responses.
   assert(slow.stream.call.bufferedBytes > 2 * 1024 * 1024)
   await readAll(slow.watcher)
 })
 
-void test('a slow reader of a shared stream goes on with one of its own, and holds nobody up', async (t) => {
+void test('a slow consumer moves from a shared stream to a dedicated one', async (t) => {
   const { client, streams } = await setUp(t)
   const [slow, quick] = [client.watch({ key }), client.watch({ key })]
   const shared = await streams.next()
@@ -344,7 +344,7 @@ void test('a slow reader of a shared stream goes on with one of its own, and hol
   assert.deepEqual(await revisions(quick), [5])
   assert.deepEqual(await shared.request(), { case: 'cancelRequest', value: { watchId: 0n } })
   const own = await streams.next()
-  // Two responses are as much as the client keeps.
+  // The client buffers only two responses.
   assert.equal((await own.create(0n, 5)).startRevision, 3n)
   for (const revision of [3, 4, 5]) own.send({ watchId: 0n, events: [put(revision, value)] })
   for (const revision of [2, 3, 4, 5]) assert.deepEqual(await revisions(slow), [revision])
@@ -354,14 +354,14 @@ void test('a slow reader of a shared stream goes on with one of its own, and hol
   assert.equal(await own.cancelled, 'cancelled')
 })
 
-void test('a slow reader leaves a shared stream as soon as another needs it', async (t) => {
+void test('a slow consumer leaves a shared stream when another watcher joins it', async (t) => {
   const { client, streams } = await setUp(t)
   const slow = client.watch({ key })
   const shared = await streams.next()
   await shared.create(0n, 1)
   const value = 'x'.repeat(1024 * 1024)
   shared.send({ watchId: 0n, events: [put(2, value)] })
-  // The stream is held up by now, or will be.
+  // The stream is paused by now, or soon will be.
   const quick = client.watch({ key })
   const own = await streams.next()
   await own.create(0n, 2)
@@ -373,7 +373,7 @@ void test('a slow reader leaves a shared stream as soon as another needs it', as
   assert.deepEqual([await revisions(slow), await revisions(slow)], [[2], [3]])
 })
 
-void test('cancelled watchers are cancelled at the member, and the last ends the stream', async (t) => {
+void test('cancelling sends a cancel request, and the last watcher closes the stream', async (t) => {
   const { client, streams } = await setUp(t)
   const [first, second] = [client.watch({ key }), client.watch({ key })]
   const stream = await streams.next()
@@ -383,7 +383,7 @@ void test('cancelled watchers are cancelled at the member, and the last ends the
   first.cancel()
   assert.deepEqual(await first.next(), { done: true, value: undefined })
   assert.deepEqual(await stream.request(), { case: 'cancelRequest', value: { watchId: 0n } })
-  // What was under way is dropped.
+  // Responses that were in flight are dropped.
   stream.send({ watchId: 0n, events: [put(2)] })
   stream.send({ watchId: 0n, canceled: true })
   stream.send({ watchId: 1n, events: [put(2)] })
@@ -397,7 +397,7 @@ void test('cancelled watchers are cancelled at the member, and the last ends the
   await third.created
 })
 
-void test('a watcher that is cancelled before its member has created it leaves nothing there', async (t) => {
+void test('a watcher that is cancelled before its creation is also cancelled on the member', async (t) => {
   const { client, streams } = await setUp(t)
   const [watcher, other] = [client.watch({ key }), client.watch({ key })]
   const stream = await streams.next()
@@ -409,7 +409,7 @@ void test('a watcher that is cancelled before its member has created it leaves n
   await other.created
 })
 
-void test('progress is asked for when the watchers have been created', async (t) => {
+void test('a progress request waits until the watchers are created', async (t) => {
   const { client, streams } = await setUp(t)
   const watchers = [client.watch({ key }), client.watch({ key })]
   client.requestProgress()
@@ -425,7 +425,7 @@ void test('progress is asked for when the watchers have been created', async (t)
   }
 })
 
-void test('an abort ends a watcher, even one that was never created', async (t) => {
+void test('an abort cancels a watcher, even before its creation', async (t) => {
   const { client, streams } = await setUp(t)
   const abort = new AbortController()
   const watcher = client.watch({ key }, { signal: abort.signal })

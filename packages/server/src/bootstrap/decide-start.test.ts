@@ -13,7 +13,7 @@ import { configOf } from './testing/config.ts'
 import { answering, serve } from './testing/http-servers.ts'
 import { LogLines } from './testing/log-lines.ts'
 
-/** Time runs ten times faster, so that limits are reached, but not by a busy machine. */
+/** Runs ten times faster: timeouts expire quickly, but not merely because the machine is busy. */
 const hurriedClock: Clock = {
   ...systemClock,
   setTimer: (delayMs, run) => systemClock.setTimer(delayMs / 10, run),
@@ -58,7 +58,7 @@ function withId(body: string, clusterId = CLUSTER_ID): RequestListener {
   return (_, response) => response.setHeader('X-Etcd-Cluster-ID', clusterId).end(body)
 }
 
-/** A member that describes its cluster, and is compatible unless told. */
+/** A peer that reports its cluster and, by default, a compatible version. */
 async function memberOf(
   context: TestContext,
   members: (ownUrl: string) => string,
@@ -103,7 +103,7 @@ void test('the token is part of the ids, and the name is not', async () => {
   assert.notEqual(await idWith('a', 'other'), 0x6e4ddde757677b80n)
 })
 
-void test('a new member that its cluster knows already is refused', async (context) => {
+void test('a new member that has already been bootstrapped is rejected', async (context) => {
   const fresh = await start('new', ['http://127.0.0.1:2'], { peerHttp: silentPeers })
   const known = (urls: string): string => `[{"id":${fresh.memberId},"peerURLs":["http://x:1"]${urls}}]`
   const notStarted = await memberOf(context, () => known(''))
@@ -139,7 +139,7 @@ void test('a member joins under the ids of the running cluster', async (context)
   })
 })
 
-void test('URLs of the running cluster may be written otherwise, and learners are learners', async (context) => {
+void test('peer URLs match by address, and learners stay learners', async (context) => {
   const members = (url: string): string =>
     `[{"id":1,"peerURLs":["${url.replace('127.0.0.1', 'first')}"]},` +
     '{"id":2,"peerURLs":["http://127.0.0.1:1"],"isLearner":true}]'
@@ -148,7 +148,7 @@ void test('URLs of the running cluster may be written otherwise, and learners ar
     ...noNames,
     address: (name) => (name === 'first' ? Promise.resolve('127.0.0.1') : noNames.address(name)),
   }
-  // The member is asked for its version at the name that the cluster knows, which only the test resolves.
+  // The version request goes to the host name in the member list, which only this test can resolve.
   const real = systemPeerHttp(undefined)
   const peerHttp: PeerHttp = {
     request: (request) => real.request({ ...request, url: request.url.replace('first', '127.0.0.1') }),
@@ -165,7 +165,7 @@ void test('URLs of the running cluster may be written otherwise, and learners ar
   )
 })
 
-void test('joining asks the next URL when one is no use, and says why', async (context) => {
+void test('joining logs a URL that fails and tries the next', async (context) => {
   const logger = new LogLines()
   const useless = await Promise.all(
     [
@@ -215,7 +215,7 @@ const neverAnswer: RequestListener = (_, response: ServerResponse) => {
   response.write('[')
 }
 
-void test('a cluster without members is none', async (context) => {
+void test('an empty member list is rejected', async (context) => {
   const url = await memberOf(context, () => '[]')
   await assert.rejects(start('existing', [url]), {
     message:
@@ -261,7 +261,7 @@ void test('a member that has been part of the cluster may not join without its l
   await assert.rejects(start('existing', [url]), { message: 'member 2 has already been bootstrapped' })
 })
 
-/** Of which one is up, and enough for a quorum: this one is to be a learner. */
+/** One voter is up, which is a quorum because this member joins as a learner. */
 const withLearner = (url: string): string =>
   twoMembers(url).replace('"http://127.0.0.1:1"]}', '"http://127.0.0.1:1"],"isLearner":true}')
 
@@ -304,7 +304,7 @@ for (const { name, answers, compatible } of [
     compatible: true,
   },
 ]) {
-  void test(`${compatible ? 'joined' : 'refused'}: ${name}`, async (context) => {
+  void test(`${compatible ? 'joined' : 'rejected'}: ${name}`, async (context) => {
     const url = await memberOf(context, withLearner, answers)
     const joining = start('existing', [url])
     if (compatible) assert.equal((await joining).kind, 'join')
@@ -312,13 +312,13 @@ for (const { name, answers, compatible } of [
   })
 }
 
-void test('a cluster that waits for this member is not asked whether it is downgraded', async (context) => {
+void test('the downgrade status is not queried without a quorum', async (context) => {
   const downgrade = { '/downgrade/enabled': () => assert.fail('it cannot tell') }
   const url = await memberOf(context, twoMembers, downgrade)
   assert.equal((await start('existing', [url])).kind, 'join')
 })
 
-void test('a token of a discovery service is for new clusters', () =>
+void test('a discovery token is rejected when joining an existing cluster', () =>
   assert.rejects(
     decideStart(
       configOf('-discovery http://127.0.0.1:1/token -initial-cluster-state existing'),
@@ -327,7 +327,7 @@ void test('a token of a discovery service is for new clusters', () =>
     { message: 'discovery URL should not be set when joining existing initial cluster' },
   ))
 
-void test('members are found by the records of a domain', async () => {
+void test('members are discovered from SRV records', async () => {
   const resolver: Resolver = {
     address: (name) => Promise.resolve(name.startsWith('m1.') ? '10.0.0.1' : '10.0.0.2'),
     services: (name) =>

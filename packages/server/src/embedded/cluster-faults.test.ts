@@ -6,7 +6,7 @@ import { startCluster } from '../index.ts'
 
 const reasonOf = (error: unknown): string => (error as EtcdError).reason
 
-void test('all leases of a cluster can be ended, with what depends on them', async (t) => {
+void test('expireLeases deletes leased keys and releases locks', async (t) => {
   const cluster = await startCluster({ members: 1, time: 'simulated' })
   freeAfter(t, () => cluster.close())
   const etcd = cluster.client()
@@ -14,12 +14,12 @@ void test('all leases of a cluster can be ended, with what depends on them', asy
   await etcd.put('online', 'yes', { lease: await etcd.lease(60) })
   await cluster.expireLeases()
   assert.equal(await etcd.count(everything), 0)
-  // Owners find out when they renew theirs.
+  // Owners notice at their next renewal.
   await cluster.advance(10_000)
   assert.ok(lock.signal.aborted)
 })
 
-void test('what was before a compaction cannot be read any more', async (t) => {
+void test('compact makes earlier revisions unreadable', async (t) => {
   const cluster = await startCluster({ members: 1 })
   freeAfter(t, () => cluster.close())
   const etcd = cluster.client()
@@ -30,7 +30,7 @@ void test('what was before a compaction cannot be read any more', async (t) => {
   assert.equal((await etcd.get('color')).value, 'green')
 })
 
-void test('a full cluster can be read and emptied, and takes writes again when there is room', async (t) => {
+void test('a NOSPACE alarm rejects puts, but not reads or deletions, until it is cleared', async (t) => {
   const cluster = await startCluster({ members: 1 })
   freeAfter(t, () => cluster.close())
   const etcd = cluster.client()
@@ -43,7 +43,7 @@ void test('a full cluster can be read and emptied, and takes writes again when t
   await etcd.put('color', 'green')
 })
 
-void test('users have to sign in again when their tokens have expired', async (t) => {
+void test('clients authenticate again after expireTokens', async (t) => {
   const cluster = await startCluster({ members: 1 })
   freeAfter(t, () => cluster.close())
   const anybody = cluster.client()
@@ -63,7 +63,7 @@ void test('users have to sign in again when their tokens have expired', async (t
   cluster.expireTokens()
   assert.equal((await root.get('color')).value, 'blue')
   assert.match(refusals.join(), /invalid auth token/)
-  // The members do this by themselves, whoever is signed in.
+  // Faults are injected inside the members, so they need no authentication.
   await cluster.compact()
   await cluster.fillUp()
   await assert.rejects(root.put('color', 'green'), { reason: 'noSpace' })
@@ -71,7 +71,7 @@ void test('users have to sign in again when their tokens have expired', async (t
   await root.put('color', 'green')
 })
 
-void test('a member with a slow disk acknowledges late, and others do without it', async (t) => {
+void test('a slow disk delays writes only if the quorum needs that member', async (t) => {
   const cluster = await startCluster({ members: 3, time: 'simulated' })
   freeAfter(t, () => cluster.close())
   const [one, another, fast] = cluster.members

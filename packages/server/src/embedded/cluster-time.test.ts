@@ -4,13 +4,13 @@ import { Etcd } from '@etcd-ts/client'
 import { freeAfter } from '@etcd-ts/testkit'
 import { startCluster } from '../index.ts'
 
-void test('leases and elections pass when the test says so, and not before', async (t) => {
+void test('leases expire and elections happen only when simulated time advances', async (t) => {
   const cluster = await startCluster({ time: 'simulated' })
   freeAfter(t, () => cluster.close())
   const etcd = cluster.client()
   const kept = await etcd.lease(10)
   await etcd.put('kept', '', { lease: kept })
-  // Nobody renews this one.
+  // This lease is not renewed.
   await etcd.put('left', '', { ttl: 60 })
   await cluster.advance(59_000)
   assert.ok(await etcd.exists('left'))
@@ -29,7 +29,7 @@ void test('leases and elections pass when the test says so, and not before', asy
   assert.ok(!kept.signal.aborted)
 })
 
-void test('a client of its own goes by the time of the cluster', async (t) => {
+void test('a client that the test creates can use the simulated clock', async (t) => {
   const cluster = await startCluster({ members: 1, time: 'simulated' })
   const { endpoints, clock } = cluster
   const etcd = new Etcd({ endpoints, clock })
@@ -42,8 +42,8 @@ void test('a client of its own goes by the time of the cluster', async (t) => {
   assert.ok(!lease.signal.aborted)
 })
 
-void test('real time passes by itself', async (t) => {
+void test('advance is rejected with real time', async (t) => {
   const cluster = await startCluster({ members: 1 })
   freeAfter(t, () => cluster.close())
-  await assert.rejects(cluster.advance(1), /start it with { time: 'simulated' }/)
+  await assert.rejects(cluster.advance(1), /start the cluster with { time: 'simulated' }/)
 })

@@ -1,4 +1,4 @@
-/** What programs import from `etcd-ts/server` and `etcd-ts/testing`. */
+/** The exports of `etcd-ts/server` and `etcd-ts/testing`. */
 export { ConfigError } from '../config/index.ts'
 export type { ProgramLogger } from '../log/index.ts'
 export type { EmbeddedMember } from './embedded-member.ts'

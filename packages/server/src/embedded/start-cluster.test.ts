@@ -6,7 +6,7 @@ import { freeAfter } from '@etcd-ts/testkit'
 import { startCluster } from '../index.ts'
 import type { EmbeddedClusterMember } from './cluster-member.ts'
 
-void test('a cluster goes on without a killed member, which catches up when it is back', async (t) => {
+void test('a cluster survives a killed member, which catches up after a restart', async (t) => {
   const cluster = await startCluster()
   freeAfter(t, () => cluster.close())
   const etcd = cluster.client()
@@ -22,7 +22,7 @@ void test('a cluster goes on without a killed member, which catches up when it i
   assert.equal((await killed!.client().get('color')).value, 'green')
 })
 
-void test('members keep the end of the log in memory, and one that lacks more gets the state', async (t) => {
+void test('a member that is behind the in-memory log catches up from a snapshot', async (t) => {
   const cluster = await startCluster({ snapshotCatchupEntries: 5 })
   freeAfter(t, () => cluster.close())
   const killed = cluster.members.find((member) => member !== cluster.leader)!
@@ -38,7 +38,7 @@ void test('members keep the end of the log in memory, and one that lacks more ge
   for (const i of [0, 23]) assert.equal((await killed.client().get(`color/${i}`)).value, value)
 })
 
-void test('a member that is cut off answers again once the network is whole', async (t) => {
+void test('a partitioned member responds again after heal', async (t) => {
   const cluster = await startCluster({ members: 3 })
   freeAfter(t, () => cluster.close())
   const [alone, other] = cluster.members.map((member) => member.client())
@@ -49,7 +49,7 @@ void test('a member that is cut off answers again once the network is whole', as
   assert.equal((await alone!.get('color')).value, 'blue')
 })
 
-void test('a paused leader gives no answer and is replaced, and catches up when it goes on', async (t) => {
+void test('a paused leader does not respond, is replaced, and catches up after resume', async (t) => {
   const cluster = await startCluster()
   freeAfter(t, () => cluster.close())
   const clients = cluster.members.map((member) => member.client())
@@ -58,7 +58,7 @@ void test('a paused leader gives no answer and is replaced, and catches up when 
   const [paused, other] = [clients[place]!, clients[(place + 1) % 3]!]
   await paused.put('color', 'blue')
   cluster.members[place]!.pause()
-  // Even what it could answer alone.
+  // Not even a serializable read gets a response.
   await assert.rejects(paused.get('color', { serializable: true, timeoutMs: 200 }), EtcdError)
   // A read waits for the next leader. A write might go to the paused one, and is never sent twice.
   assert.equal((await other.get('color')).value, 'blue')
@@ -77,7 +77,7 @@ void test('a paused member can be killed and started again', async (t) => {
   await member!.client().put('color', 'blue')
 })
 
-void test('a lease expires while no member answers', async (t) => {
+void test('a lease expires while no member responds', async (t) => {
   const cluster = await startCluster({ members: 1 })
   freeAfter(t, () => cluster.close())
   const etcd = cluster.client()
@@ -93,7 +93,7 @@ void test('a lease expires while no member answers', async (t) => {
   )
 })
 
-void test('wrong options of a cluster are refused by name', async () => {
+void test('an invalid cluster option is rejected by name', async () => {
   await assert.rejects(startCluster({ electionTimeout: 1 }), /^ConfigError: electionTimeout\[1ms\]/)
   await assert.rejects(startCluster({ members: 0 }), RangeError)
 })

@@ -17,7 +17,7 @@ async function start(t: TestContext, options?: MemberOptions): Promise<EmbeddedM
   return member
 }
 
-void test('a member without options answers with and without a socket, and leaves no folder', async (t) => {
+void test('a member without options serves clients with and without a socket, and removes its directory', async (t) => {
   const member = await start(t)
   await member.client().put('color', 'blue')
   const etcd = new Etcd(member.endpoints)
@@ -29,7 +29,7 @@ void test('a member without options answers with and without a socket, and leave
   assert.throws(() => member.client(), /the member is closed/)
 })
 
-void test('data in a folder of the program outlives the member, and has one member at a time', async (t) => {
+void test('a data directory outlives its member, and is locked by one member at a time', async (t) => {
   const dataDir = join(makeTempDir(t), 'data')
   const first = await start(t, { dataDir })
   await first.client().put('color', 'blue')
@@ -39,7 +39,7 @@ void test('data in a folder of the program outlives the member, and has one memb
   assert.equal((await second.client().get('color')).value, 'blue')
 })
 
-void test('two members of a process share neither data, log, metrics nor what the process is set to', async (t) => {
+void test('two members in one process share no data, log or metrics, and leave process settings alone', async (t) => {
   process.env['ETCD_NAME'] = 'from-the-environment'
   freeAfter(t, () => void delete process.env['ETCD_NAME'])
   const signalListeners = (): number => process.listenerCount('SIGTERM') + process.listenerCount('SIGINT')
@@ -70,7 +70,7 @@ void test('two members of a process share neither data, log, metrics nor what th
   }
 })
 
-void test('a program ends by itself after it has closed its member', (t) => {
+void test('a process exits after it has closed its member', (t) => {
   const program = join(makeTempDir(t), 'program.mjs')
   const text = `
     import { startMember } from ${JSON.stringify(new URL('../index.js', import.meta.url).href)}
@@ -86,7 +86,7 @@ void test('a program ends by itself after it has closed its member', (t) => {
   assert.equal(execFileSync(process.execPath, [program], { encoding: 'utf8' }), 'nothing is left\n')
 })
 
-void test('a member that is removed from its cluster says so and closes itself', async (t) => {
+void test('a member that is removed from its cluster aborts its signal and closes', async (t) => {
   const ports = await reservePorts(t, 2)
   const urls = ports.map((port) => `http://127.0.0.1:${port}`)
   const initialCluster = `m0=${urls[0]},m1=${urls[1]}`
@@ -109,14 +109,14 @@ void test('a member that is removed from its cluster says so and closes itself',
   assert.ok(!staying!.signal.aborted)
 })
 
-/** The id of a member, by its own word. */
+/** The ID that the member reports. */
 async function memberOf({ endpoints }: EmbeddedMember): Promise<{ readonly id: string }> {
   const answer = await fetch(`${endpoints[0]}/v3/maintenance/status`, { method: 'POST', body: '{}' })
   const { header } = (await answer.json()) as { readonly header: { readonly member_id: string } }
   return { id: header.member_id }
 }
 
-void test('a member that waits for its cluster can be given up, and frees its port', async (t) => {
+void test('aborting a start that waits for a quorum frees the port', async (t) => {
   const [port, missing] = await reservePorts(t, 2)
   const listenPeerUrls = [`http://127.0.0.1:${port}`]
   const initialCluster = `default=${listenPeerUrls[0]},missing=http://127.0.0.1:${missing}`
@@ -128,7 +128,7 @@ void test('a member that waits for its cluster can be given up, and frees its po
     logLevel: 'debug',
     logger: {
       ...silent,
-      // It asks for votes, and nobody answers.
+      // It campaigns, but no peer responds.
       debug: (message) => {
         if (message.includes('became pre-candidate')) waiting.abort(new Error('waited long enough'))
       },
@@ -138,7 +138,7 @@ void test('a member that waits for its cluster can be given up, and frees its po
   await start(t, { listenPeerUrls })
 })
 
-void test('a data folder that cannot be made is named', async () => {
+void test('the error names a data directory that cannot be created', async () => {
   const dataDir = join(process.execPath, 'data')
   const message = `cannot access data directory: mkdir ${dataDir}: not a directory`
   await assert.rejects(startMember({ dataDir }), { name: 'ConfigError', message })
@@ -176,7 +176,7 @@ for (const { name, options, error } of [
     error: /^unknown autoCompactionMode "never"$/,
   },
 ]) {
-  void test(`${name} is refused like the flag, by the name of the option`, async () => {
+  void test(`${name} is rejected like the flag, with the option's name`, async () => {
     await assert.rejects(startMember(options as MemberOptions), (thrown: Error) => {
       assert.match(thrown.message, error)
       return true

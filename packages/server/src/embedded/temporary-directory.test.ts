@@ -11,7 +11,7 @@ const program = `
   const member = await startMember()
   console.log(member.dataDir)`
 
-void test('what a killed program has left goes with the next start, and a live one keeps its data', async (t) => {
+void test('the next start removes the directory of a killed process, but not that of a live one', async (t) => {
   const options = { env: { ...process.env, TMPDIR: makeTempDir(t) } }
   const argumentsFor = (text: string): string[] => ['--input-type=module', '--eval', text]
   const start = async (): Promise<{ readonly folder: string; kill(): Promise<void> }> => {
@@ -27,7 +27,7 @@ void test('what a killed program has left goes with the next start, and a live o
   }
   const [killed, living] = [await start(), await start()]
   await killed.kill()
-  // As if both had been silent for long.
+  // Makes both lock files look stale.
   for (const { folder } of [killed, living])
     for (const name of readdirSync(folder)) utimesSync(join(folder, name), 0, 0)
   execFileSync(process.execPath, argumentsFor(`${program}\nawait member.close()`), options)

@@ -58,7 +58,7 @@ void test('the record at the advertised address is this member, the others are n
   )
 })
 
-void test('records of both services come together', async () => {
+void test('the records of both services are combined', async () => {
   const services = { '_etcd-server-ssl._tcp.example.test': [m1], '_etcd-server._tcp.example.test': [m2] }
   assert.equal(
     await find(services, { advertised: 'https://m1.example.test:2380' }),
@@ -66,7 +66,7 @@ void test('records of both services come together', async () => {
   )
 })
 
-void test('the service may have a name of its own', async () => {
+void test('the service name is configurable', async () => {
   const discovery = { srvName: 'blue' }
   assert.equal(
     await find({ '_etcd-server-blue._tcp.example.test': [m1] }, { discovery }),
@@ -74,7 +74,7 @@ void test('the service may have a name of its own', async () => {
   )
 })
 
-void test('a target without an address is left out', async () => {
+void test('a target that does not resolve is skipped', async () => {
   assert.equal(
     await find({ '_etcd-server._tcp.example.test': [nowhere, m1] }),
     'm1=http://m1.example.test:2380',
@@ -110,5 +110,5 @@ for (const { name, services, error } of [
       'error querying DNS SRV records for _etcd-server lookup _etcd-server._tcp.example.test: no such host',
   },
 ]) {
-  void test(`refused: ${name}`, () => assert.rejects(find(services), { message: error }))
+  void test(`rejected: ${name}`, () => assert.rejects(find(services), { message: error }))
 }

@@ -8,7 +8,7 @@ import { answering, serve } from '../testing/http-servers.ts'
 import { LogLines } from '../testing/log-lines.ts'
 import { joinByV2Token } from './v2-discovery.ts'
 
-/** As much of a v2 store as discovery uses: keys below folders, `prevExist=false`, and waiting. */
+/** The subset of a v2 store that discovery uses: directories, `prevExist=false` and watches. */
 class V2Store {
   readonly #keys = new Map<string, { value: string; createdIndex: number }>()
   #waiting: (() => void)[] = []
@@ -81,7 +81,7 @@ async function storeFor(context: TestContext, size: string): Promise<{ store: V2
   return { store, url: `${await serve(context, store.handle)}/v2/keys/token` }
 }
 
-void test('three members find each other, oldest first, and the log tells of them', async (context) => {
+void test('three members discover each other, oldest first, and are logged', async (context) => {
   const { url } = await storeFor(context, '3\n') // as curl sends a file
   const logger = new LogLines()
   const first = join(url, 0xabcn, { logger })
@@ -114,7 +114,7 @@ function turn(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve))
 }
 
-void test('two members of one name make no cluster', async (context) => {
+void test('duplicate member names are rejected', async (context) => {
   const { url } = await storeFor(context, '2')
   const first = join(url, 1n, { self: 'same=http://127.0.0.1:1' })
   const second = join(url, 2n, { self: 'same=http://127.0.0.1:2' })
@@ -122,7 +122,7 @@ void test('two members of one name make no cluster', async (context) => {
   await assert.rejects(second, { message: 'discovery: found duplicate name' })
 })
 
-void test('a member that registered nonsense makes no cluster', async (context) => {
+void test('an invalid registration is rejected', async (context) => {
   const { store, url } = await storeFor(context, '2')
   store.set('/v2/keys/token/9', 'nonsense')
   await assert.rejects(join(url, 1n), { message: 'discovery: invalid URL' })
@@ -134,13 +134,13 @@ for (const { size, error } of [
   { size: '0', error: 'discovery: size key is bad' },
   { size: '99999999999999999999', error: 'discovery: size key is bad' },
 ]) {
-  void test(`refused: the size ${size}`, async (context) => {
+  void test(`rejected: the size ${size}`, async (context) => {
     const { url } = await storeFor(context, size)
     await assert.rejects(join(url, 1n), { message: error })
   })
 }
 
-void test('refused: a token that the service does not know', async (context) => {
+void test('rejected: a token that the service does not know', async (context) => {
   const { url } = await storeFor(context, '3\n') // as curl sends a file
   await assert.rejects(join(`${url}2`, 1n), {
     message: '100: Key not found (/v2/keys/token2/_config/size) [7]',
@@ -158,7 +158,7 @@ for (const { name, handle } of [
     }),
   },
 ]) {
-  void test(`refused: a service that answers with ${name}`, async (context) => {
+  void test(`rejected: a service that responds with ${name}`, async (context) => {
     const url = await serve(context, handle)
     await assert.rejects(join(`${url}/token`, 1n), { message: 'discovery: bad discovery endpoint' })
   })
@@ -168,10 +168,10 @@ for (const { url, error } of [
   { url: 'nonsense', error: 'parse "nonsense": not a URL of a discovery service' },
   { url: 'ftp://host/token', error: 'parse "ftp://host/token": not a URL of a discovery service' },
 ]) {
-  void test(`refused: the URL ${url}`, () => assert.rejects(join(url, 1n), { message: error }))
+  void test(`rejected: the URL ${url}`, () => assert.rejects(join(url, 1n), { message: error }))
 }
 
-void test('a service that is down is asked again, less and less often', async (context) => {
+void test('an unreachable service is retried with backoff', async (context) => {
   const { store, url } = await storeFor(context, '1')
   let failures = 10
   const flaky = await serve(context, (request, response) => {
@@ -189,7 +189,7 @@ void test('a service that is down is asked again, less and less often', async (c
   assert.deepEqual(line?.fields, { url: flaky, reason: 'cluster status check', backoff: '2s' })
 })
 
-void test('a watch that the service ends is begun again', async (context) => {
+void test('a watch that the service closes is restarted', async (context) => {
   const { store, url } = await storeFor(context, '2')
   let cut = 0
   const impatient = await serve(context, (request, response) => {
@@ -208,7 +208,7 @@ void test('a watch that the service ends is begun again', async (context) => {
   )
 })
 
-void test('redirects are followed, but not without end', async (context) => {
+void test('redirects are followed up to a limit', async (context) => {
   const { url } = await storeFor(context, '1')
   const redirecting = await serve(context, (request, response) => {
     const location = new URL(url).origin + (request.url ?? '')
@@ -229,7 +229,7 @@ void test('redirects are followed, but not without end', async (context) => {
   assert.match(String(logger.lines[0]?.fields['error']), /too many redirects$/)
 })
 
-void test('a proxy is asked for the whole URL', async (context) => {
+void test('a plain request goes to the proxy with its absolute URL', async (context) => {
   const { url, store } = await storeFor(context, '1')
   const asked: string[] = []
   const proxy = await serve(context, (request, response) => {
@@ -242,7 +242,7 @@ void test('a proxy is asked for the whole URL', async (context) => {
   assert.equal(asked[0], `Basic dXNlcjpzZWNyZXQ= ${url}/_config/size`)
 })
 
-void test('a proxy is asked for a tunnel to a service with TLS', async (context) => {
+void test('a TLS request is tunnelled through the proxy', async (context) => {
   const asked: string[] = []
   let clientHello: Buffer | undefined
   const proxy = createServer()
@@ -263,7 +263,7 @@ void test('a proxy is asked for a tunnel to a service with TLS', async (context)
   const address = proxy.address()
   const port = typeof address === 'object' && address !== null ? address.port : 0
   const logger = new LogLines()
-  // A clock that stops the test once both answers have been seen.
+  // A clock that stops the test once both responses have been seen.
   class Enough extends FastClock {
     override sleep(delayMs: number): Promise<boolean> {
       return asked.length < 2 ? super.sleep(delayMs) : Promise.reject(new Error('enough'))
@@ -283,7 +283,7 @@ void test('a proxy is asked for a tunnel to a service with TLS', async (context)
   assert.equal(errors.length, 2)
 })
 
-void test('a service that takes the connection and says nothing is given up, and asked again', async (context) => {
+void test('a request to a service that never responds times out and is retried', async (context) => {
   const { store, url } = await storeFor(context, '1')
   let asked = 0
   const sleepy = await serve(context, (request, response) => {

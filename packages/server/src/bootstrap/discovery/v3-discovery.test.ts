@@ -19,16 +19,16 @@ interface Row {
   readonly createRevision: number
 }
 
-/** As much of an etcd cluster as discovery uses: keys, and a user. */
+/** The subset of an etcd cluster that discovery uses: keys and one user. */
 class RegistryStub {
   readonly #rows = new Map<string, Row>()
   #revision = 1
   /** The token that calls must carry; undefined when there are no users. */
   token: string | undefined
   password = 'secret'
-  /** What calls fail with, one after the other. */
+  /** The statuses with which the next calls fail, in order. */
   readonly failures: Status[] = []
-  /** Called before an answer. */
+  /** Called before each range response. */
   onRange: () => void = () => undefined
 
   set(key: string, value: string): void {
@@ -142,7 +142,7 @@ function join(endpoints: readonly string[], memberId: bigint, options: Options =
 
 const SIZE = '/_etcd/registry/token/_config/size'
 
-void test('three members find each other, oldest first, and the log tells of them', async (context) => {
+void test('three members discover each other, oldest first, and are logged', async (context) => {
   const stub = new RegistryStub()
   stub.set(SIZE, '3')
   const endpoint = await serve(context, stub)
@@ -173,20 +173,20 @@ function turn(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve))
 }
 
-void test('refused: a token without a size', async (context) => {
+void test('rejected: a token without a size', async (context) => {
   const endpoint = await serve(context, new RegistryStub())
   await assert.rejects(join([endpoint], 1n), { message: 'discovery: size key not found' })
 })
 
 for (const size of ['', '0', '-3', 'three', '1e3', '99999999999999999999']) {
-  void test(`refused: the size '${size}'`, async (context) => {
+  void test(`rejected: the size '${size}'`, async (context) => {
     const stub = new RegistryStub()
     stub.set(SIZE, size)
     await assert.rejects(join([await serve(context, stub)], 1n), { message: 'discovery: size key is bad' })
   })
 }
 
-void test('what is no member is left out, and URLs that are none make no cluster', async (context) => {
+void test('keys that are not members are ignored, and invalid URLs are rejected', async (context) => {
   const stub = new RegistryStub()
   stub.set(SIZE, '2')
   stub.set('/_etcd/registry/token/members/7', 'nonsense')
@@ -202,7 +202,7 @@ void test('what is no member is left out, and URLs that are none make no cluster
   await assert.rejects(join([endpoint], 1n), { message: 'discovery: invalid peer URL' })
 })
 
-void test('two members of one name make no cluster', async (context) => {
+void test('duplicate member names are rejected', async (context) => {
   const stub = new RegistryStub()
   stub.set(SIZE, '2')
   stub.set('/_etcd/registry/token/members/8', 'same=http://127.0.0.1:8')
@@ -212,7 +212,7 @@ void test('two members of one name make no cluster', async (context) => {
   })
 })
 
-void test('the next endpoint is asked when one is down, and all again after a pause', async (context) => {
+void test('discovery fails over to the next endpoint, and retries all of them after a backoff', async (context) => {
   const stub = new RegistryStub()
   stub.set(SIZE, '1')
   const closed = createServer()
@@ -247,7 +247,7 @@ void test('an endpoint that accepts connections but never responds is skipped wi
   assert.deepEqual([requests, logger.count('retry connecting to discovery service')], [1, 0])
 })
 
-void test('a user is authenticated, and again when the token is not good any more', async (context) => {
+void test('discovery authenticates, and again when its token is invalid', async (context) => {
   const stub = new RegistryStub()
   stub.set(SIZE, '1')
   stub.token = 'first'
@@ -281,7 +281,7 @@ for (const { name, endpoints, registry, error } of [
     error: '--discovery-cacert ca.pem: no such file',
   },
 ]) {
-  void test(`refused: ${name}`, async () => {
+  void test(`rejected: ${name}`, async () => {
     await assert.rejects(join(endpoints, 1n, registry === undefined ? {} : { registry }), { message: error })
   })
 }
