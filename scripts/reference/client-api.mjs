@@ -278,19 +278,19 @@ export function render() {
       .filter(({ node }) => pathOf(node).replace('client/dist/', '').startsWith(prefix))
       .filter((item) => left.delete(item))
       .sort((a, b) => rank(a) - rank(b))
-  const grouped = Object.entries(sections).map(([title, prefixes]) => [
+  const grouped = Object.entries(sections).map(([title, prefixes]) => ({
     title,
-    prefixes.split(' ').flatMap(take),
-  ])
+    list: prefixes.split(' ').flatMap(take),
+  }))
   for (const { node } of left) throw new Error(`no section for ${nameOf(node)} in ${pathOf(node)}`)
-  const index = grouped.map(([title, list]) => [
+  const index = grouped.map(({ title, list }) => [
     title,
     list
       .filter(({ names }) => names.size > 0)
       .map(({ node }) => linkTo(node))
       .join(', '),
   ])
-  const body = grouped.flatMap(([title, list]) => [
+  const body = grouped.flatMap(({ title, list }) => [
     `## ${title}`,
     ...list.flatMap((item) => renderItem(item, items)),
   ])

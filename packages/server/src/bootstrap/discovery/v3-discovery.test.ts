@@ -1,11 +1,14 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
+import { readFileSync } from 'node:fs'
 import { createServer, type Socket } from 'node:net'
 import { type TestContext, test } from 'node:test'
+import { createServer as createTlsServer, type TlsOptions } from 'node:tls'
 import { etcdserverpb } from '@etcd-ts/api'
 import { Code, GrpcServer, type Method, type Status } from '@etcd-ts/grpc'
-import { type Clock, systemClock } from '@etcd-ts/platform'
+import { type Clock, type Disk, systemClock, systemDisk } from '@etcd-ts/platform'
 import { FastClock } from '@etcd-ts/testkit'
+import { Authority } from '../../listen/testing/authority.ts'
 import { configOf } from '../testing/config.ts'
 import { LogLines } from '../testing/log-lines.ts'
 import type { RegistryConfig } from './registry.ts'
@@ -96,13 +99,18 @@ class RegistryStub {
 }
 
 /** Serves until the test ends. @returns `host:port` */
-async function serve(context: TestContext, stub: Pick<RegistryStub, 'services'>): Promise<string> {
+async function serve(
+  context: TestContext,
+  stub: Pick<RegistryStub, 'services'>,
+  tls?: TlsOptions,
+): Promise<string> {
   const grpc = new GrpcServer({ services: stub.services })
   const sockets = new Set<Socket>()
-  const server = createServer((socket) => {
+  const accept = (socket: Socket): void => {
     sockets.add(socket)
     grpc.handle(socket)
-  })
+  }
+  const server = tls === undefined ? createServer(accept) : createTlsServer(tls, accept)
   server.listen(0, '127.0.0.1')
   await once(server, 'listening')
   context.after(() => {
@@ -125,6 +133,7 @@ interface Options {
   readonly self?: string
   readonly logger?: LogLines
   readonly clock?: Clock
+  readonly disk?: Pick<Disk, 'readFile'>
 }
 
 function join(endpoints: readonly string[], memberId: bigint, options: Options = {}): Promise<string> {
@@ -136,7 +145,7 @@ function join(endpoints: readonly string[], memberId: bigint, options: Options =
     self,
     clock,
     logger,
-    disk: noFiles,
+    disk: options.disk ?? noFiles,
   })
 }
 
@@ -245,6 +254,21 @@ void test('an endpoint that accepts connections but never responds is skipped wi
   const options = { clock: systemClock, logger, registry: { requestTimeoutMs: 2_000 } }
   assert.equal(await join(endpoints, 1n, options), 'm1=http://127.0.0.1:1')
   assert.deepEqual([requests, logger.count('retry connecting to discovery service')], [1, 0])
+})
+
+void test('discovery sends its client certificate, and skips an endpoint with an untrusted one', async (context) => {
+  const [ca, otherCa] = [new Authority(context, 'ca'), new Authority(context, 'other')]
+  const serveTls = (issuer: Authority, size: string): Promise<string> => {
+    const stub = new RegistryStub()
+    stub.set(SIZE, size)
+    const { certFile, keyFile } = issuer.issue('registry', ['127.0.0.1'])
+    const files = { cert: readFileSync(certFile), key: readFileSync(keyFile), ca: readFileSync(ca.caFile) }
+    return serve(context, stub, { ...files, requestCert: true, ALPNProtocols: ['h2'] })
+  }
+  const endpoints = [await serveTls(otherCa, 'invalid'), await serveTls(ca, '1')]
+  const { certFile, keyFile } = ca.issue('member', [])
+  const registry = { insecureTransport: false, trustedCaFile: ca.caFile, certFile, keyFile }
+  assert.equal(await join(endpoints, 1n, { registry, disk: systemDisk }), 'm1=http://127.0.0.1:1')
 })
 
 void test('discovery authenticates, and again when its token is invalid', async (context) => {
