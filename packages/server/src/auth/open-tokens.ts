@@ -9,7 +9,7 @@ import { Tokens } from './tokens.ts'
 
 export interface OpenTokensParts extends Omit<SimpleTokensParts, 'ttlSeconds' | 'tokenPath'> {
   /** The `member` directory within the data directory. */
-  readonly memberFolder: string
+  readonly memberDirectory: string
   readonly config: Pick<ServerConfig, 'authToken' | 'authTokenTtlSeconds'>
 }
 
@@ -19,7 +19,7 @@ type Jwt = Extract<AuthToken, { readonly kind: 'jwt' }>
 export function openTokens(parts: OpenTokensParts): Tokens {
   const { authToken, authTokenTtlSeconds: ttlSeconds } = parts.config
   if (authToken.kind === 'simple')
-    return new SimpleTokens({ ...parts, ttlSeconds, tokenPath: join(parts.memberFolder, 'tokens') })
+    return new SimpleTokens({ ...parts, ttlSeconds, tokenPath: join(parts.memberDirectory, 'tokens') })
   if (authToken.kind === 'none') return new NoTokens()
   const keys = keysOf(authToken, parts.disk)
   if (keys.signingKey !== undefined && authToken.ttlMs < TTL_MS_MIN)

@@ -34,7 +34,7 @@ void test('simple tokens survive a restart unless the password has changed', asy
       clock,
       random: systemRandom,
       logger: silentLogger,
-      memberFolder: '/member',
+      memberDirectory: '/member',
       cluster: { version: '3.5.0' },
       loop: { appliedIndex: 9, catchUp: () => Promise.resolve() },
       config: { authToken: { kind: 'simple' }, authTokenTtlSeconds: 300 },
@@ -77,7 +77,7 @@ function signed(
     random: systemRandom,
     logger: silentLogger,
     disk: new SystemDisk({ isSynced: false }),
-    memberFolder: folder,
+    memberDirectory: folder,
     cluster: { version: '3.5.0' },
     loop: { appliedIndex: 9, catchUp: () => Promise.resolve() },
     config: {

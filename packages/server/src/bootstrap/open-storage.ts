@@ -52,9 +52,9 @@ export interface OpenStorage {
   readonly wal: Wal
   readonly snapshotStore: SnapshotStore
   /** The directory of the `.snap` files and received databases. */
-  readonly snapshotFolder: string
+  readonly snapshotDirectory: string
   /** Its parent, the `member` directory. */
-  readonly memberFolder: string
+  readonly memberDirectory: string
   readonly backend: Backend
   /** The in-memory Raft log, rebuilt from the latest snapshot and the WAL. */
   readonly log: MemoryStorage
@@ -185,8 +185,8 @@ async function openLocked(config: ServerConfig, ports: StoragePorts, lock: Membe
       isRestart: hasLog,
       remotes: start?.kind === 'join' ? start.members.filter((member) => member.id !== opened.memberId) : [],
       snapshotStore: snapshots,
-      snapshotFolder: paths.snap,
-      memberFolder: paths.member,
+      snapshotDirectory: paths.snap,
+      memberDirectory: paths.member,
       backend,
       log,
       confState: log.initialState().confState,

@@ -12,11 +12,11 @@ import { Counters } from '../metrics/index.ts'
 import { ReceivedSnapshots } from './received-snapshots.ts'
 
 void test('no further database is stored while a snapshot waits for a slow entry', async (t) => {
-  const snapshotFolder = makeTempDir(t, 'received')
+  const snapshotDirectory = makeTempDir(t, 'received')
   const loop = { appliedIndex: 1, holdsSnapshot: false, receive: () => void (loop.holdsSnapshot = true) }
   let sentIndex = 0
   const inbox = new ReceivedSnapshots({
-    snapshotFolder,
+    snapshotDirectory,
     disk: systemDisk,
     clock: systemClock,
     metrics: new Counters(false),
@@ -35,10 +35,10 @@ void test('no further database is stored while a snapshot waits for a slow entry
 
   await send(10)
   await send(11)
-  assert.deepEqual(readdirSync(snapshotFolder), [receivedDatabaseName(10)])
+  assert.deepEqual(readdirSync(snapshotDirectory), [receivedDatabaseName(10)])
   const asked = await inbox.receivedFrom(2n, () => send(12))
   assert.equal(asked?.last.index, 12, 'a database that this member has asked for is stored')
   loop.holdsSnapshot = false
   await send(13)
-  assert.deepEqual(readdirSync(snapshotFolder).sort(), [10, 12, 13].map(receivedDatabaseName))
+  assert.deepEqual(readdirSync(snapshotDirectory).sort(), [10, 12, 13].map(receivedDatabaseName))
 })

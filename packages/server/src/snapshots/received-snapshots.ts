@@ -9,7 +9,7 @@ import type { RaftLoop } from '../raft/raft-loop.ts'
 
 export interface ReceivedSnapshotsParts {
   /** The directory of the `.snap` files and received databases. */
-  readonly snapshotFolder: string
+  readonly snapshotDirectory: string
   readonly disk: Disk
   readonly clock: Clock
   readonly metrics: Counters
@@ -60,7 +60,7 @@ export class ReceivedSnapshots implements SnapshotInbox {
    *   then removed
    */
   async receive(message: Message, database: AsyncIterable<Uint8Array>): Promise<void> {
-    const { snapshotFolder: folder, disk, loop } = this.#parts
+    const { snapshotDirectory: folder, disk, loop } = this.#parts
     const { index = 0, term = 0 } = message.snapshot?.metadata ?? {}
     const asked = this.#asked?.id === message.from ? this.#asked : undefined
     if (this.#isReceiving) throw new Error('another snapshot is being received')
@@ -82,7 +82,7 @@ export class ReceivedSnapshots implements SnapshotInbox {
   }
 
   async #store(index: number, database: AsyncIterable<Uint8Array>): Promise<void> {
-    const { snapshotFolder: folder, disk, importBackend, clock, metrics } = this.#parts
+    const { snapshotDirectory: folder, disk, importBackend, clock, metrics } = this.#parts
     const path = join(folder, receivedDatabaseName(index))
     const draft = join(folder, `tmp.${receivedDatabaseName(index)}`)
     const beganMs = clock.monotonicMs()

@@ -30,7 +30,7 @@ const LOG_PER_SNAPSHOT = 2
 
 export interface SnapshotsParts extends StateParts {
   /** The directory of the `.snap` files and received databases. */
-  readonly snapshotFolder: string
+  readonly snapshotDirectory: string
   readonly disk: Disk
   readonly snapshotStore: SnapshotStore
   readonly wal: Wal
@@ -107,7 +107,7 @@ export class Snapshots implements SnapshotKeeper {
     const { confState } = applier
     const { bytesWritten } = wal
     // Raft ignores a received snapshot if the log has caught up in the meantime, which orphans its database.
-    removeReceivedDatabases(this.#parts.disk, this.#parts.snapshotFolder, (other) => other > index)
+    removeReceivedDatabases(this.#parts.disk, this.#parts.snapshotDirectory, (other) => other > index)
     const beganMs = clock.monotonicMs()
     const data = await this.#parts.scheduler.run(encodeV2Snapshot(cluster.v2.image()), {
       priority: 'background',
@@ -194,19 +194,19 @@ export class Snapshots implements SnapshotKeeper {
 
   /** Replaces the member's state with a received snapshot, which the WAL already records. */
   async install(snapshot: Snapshot): Promise<void> {
-    const { snapshotFolder, disk, logger, wal, memberId, loop, metrics } = this.#parts
+    const { snapshotDirectory, disk, logger, wal, memberId, loop, metrics } = this.#parts
     const { index } = snapshot.metadata
     logger.info('applying snapshot', {
       'current-applied-index': loop.appliedIndex,
       'incoming-leader-snapshot-index': index,
     })
     metrics.server.snapshotApplyInProgress = true
-    await installState(this.#parts, join(snapshotFolder, receivedDatabaseName(index)), snapshot)
+    await installState(this.#parts, join(snapshotDirectory, receivedDatabaseName(index)), snapshot)
     metrics.server.snapshotApplyInProgress = false
     this.#index = index
     wal.releaseTo(index)
     // Databases of older snapshots that Raft ignored may remain.
-    removeReceivedDatabases(disk, snapshotFolder, (other) => other > index)
+    removeReceivedDatabases(disk, snapshotDirectory, (other) => other > index)
     logger.info('applied snapshot', { 'local-member-id': hexId(memberId), 'snapshot-index': index })
   }
 }
