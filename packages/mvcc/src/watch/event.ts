@@ -69,7 +69,7 @@ export interface WatchBatch {
    * For a large revision, the same events in chunks of whole events. The receiver may keep them, and should avoid
    * `bytes`, which would concatenate them.
    */
-  readonly pieces?: readonly Uint8Array[]
+  readonly chunks?: readonly Uint8Array[]
   /** The index of the round's first event that is not in this batch. */
   readonly to: number
 }

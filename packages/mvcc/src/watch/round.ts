@@ -41,7 +41,7 @@ export class LargeBatch implements WatchBatch {
   readonly revision: number
   /** Bits of `Wants`. */
   readonly wants: number
-  readonly pieces: Uint8Array[] = []
+  readonly chunks: Uint8Array[] = []
   readonly to = Infinity
   count = 0
   sizeBytes = 0
@@ -56,17 +56,17 @@ export class LargeBatch implements WatchBatch {
   }
 
   get bytes(): Uint8Array {
-    return Buffer.concat([new Uint8Array(BATCH_HEAD_BYTES), ...this.pieces])
+    return Buffer.concat([new Uint8Array(BATCH_HEAD_BYTES), ...this.chunks])
   }
 
   /** @param part undefined if that part alone is too large to be sent */
   add(part: WatchBatch | undefined): void {
     if (part === undefined || this.sizeBytes + part.bytes.length > MESSAGE_BYTES_MAX) {
       this.isTooLarge = true
-      this.pieces.length = 0
+      this.chunks.length = 0
       this.sizeBytes = 0
     } else if (part.count > 0) {
-      this.pieces.push(part.bytes.subarray(BATCH_HEAD_BYTES))
+      this.chunks.push(part.bytes.subarray(BATCH_HEAD_BYTES))
       this.count += part.count
       this.sizeBytes += part.bytes.length - BATCH_HEAD_BYTES
     }

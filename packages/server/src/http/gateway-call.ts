@@ -81,7 +81,7 @@ export class GatewayCall implements LocalCaller {
     return false
   }
 
-  async onPieces(chunks: readonly Uint8Array[]): Promise<void> {
+  async onChunks(chunks: readonly Uint8Array[]): Promise<void> {
     try {
       const body = await this.#sendChunks('', chunks)
       if (body !== undefined) this.#exchange.end({ status: 200, body, trailers: this.call.trailers })
@@ -90,7 +90,7 @@ export class GatewayCall implements LocalCaller {
     }
   }
 
-  onMessageInPieces(chunks: readonly Uint8Array[]): void {
+  onChunkedMessage(chunks: readonly Uint8Array[]): void {
     this.#sendLater(async () => {
       const rest = await this.#sendChunks('{"result":', chunks)
       if (rest !== undefined) this.#exchange.write(`${rest}}`, this.call.headers)

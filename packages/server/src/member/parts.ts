@@ -32,7 +32,7 @@ import { FIRST_COUNTER_LIMIT, RequestIds } from '../raft/request-id.ts'
 import type { Tasks } from '../raft/tasks.ts'
 import { timingOf } from '../raft/timeouts.ts'
 import { OpenStreams } from '../rpc/open-streams.ts'
-import { answerSize } from '../rpc/response-writer.ts'
+import { responseSize } from '../rpc/response-writer.ts'
 import { ReceivedSnapshots } from '../snapshots/received-snapshots.ts'
 import { Snapshots } from '../snapshots/snapshots.ts'
 import { Resync } from '../snapshots/resync.ts'
@@ -112,7 +112,7 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
   const quota = new Quota(config.quotaBackendBytes, storage.backend)
   const spaceAlarm = new SpaceAlarm({ ...member, quota })
   const duties = { leaseExpiry, versionMonitor, versionGate, spaceAlarm }
-  const slowApplies = new SlowApplies({ ...member, sizeOf: answerSize })
+  const slowApplies = new SlowApplies({ ...member, sizeOf: responseSize })
   const isForcedNew = config.forceNewCluster && storage.isRestart
   const applier = new Applier({ ...member, ...duties, alarms, quota, slowApplies, isForcedNew })
   const watches = new WatchHub({ ...member, onFailed: (error) => tasks.fail(error) })

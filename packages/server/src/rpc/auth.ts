@@ -10,7 +10,6 @@ import type { RaftLoop } from '../raft/raft-loop.ts'
 import { type HeaderSource, fullHeader } from './header.ts'
 import { unaryAsync } from './respond.ts'
 
-/** The parts of a member behind the Auth service. */
 export interface AuthParts extends HeaderSource {
   readonly authStore: AuthStore
   readonly passwords: Passwords
@@ -21,7 +20,7 @@ export interface AuthParts extends HeaderSource {
   readonly proposer: Pick<Proposer, 'proposeAndWait'>
 }
 
-interface Answer {
+interface HeaderResponse {
   readonly header: etcdserverpb.ResponseHeader
 }
 
@@ -30,19 +29,20 @@ export function authService(parts: AuthParts): [path: string, method: Method][] 
   const { authStore, requesters, proposer, loop } = parts
   const service = etcdserverpb.AuthService
 
-  /** Proposes a change. Whether the caller may make it is decided where it is applied. */
-  const change = async (call: CallContext, request: ProposedRequest): Promise<Answer> => {
+  /** Proposes a change. The caller's permission is checked when the entry is applied. */
+  const change = async (call: CallContext, request: ProposedRequest): Promise<HeaderResponse> => {
     const { revision } = await proposer.proposeAndWait(request, requesters.of(call))
     return { header: fullHeader(parts, revision) }
   }
   /**
-   * Waits for the newest state, and checks that the caller is an administrator there.
-   * @param isOwn tells whether the request is about the user who asks, who may do that, too
+   * Waits for a read index, and then requires the root role.
+   *
+   * @param isOwn whether the request concerns the given user, who may then make it without that role
    */
   const checked = async (
     call: CallContext,
     isOwn: (user: string) => boolean = () => false,
-  ): Promise<Answer> => {
+  ): Promise<HeaderResponse> => {
     await loop.catchUp()
     const requester = requesters.of(call)
     if (requester === undefined || !isOwn(requester.user)) authStore.checkRoot(requester)
@@ -58,7 +58,7 @@ export function authService(parts: AuthParts): [path: string, method: Method][] 
       return { header: fullHeader(parts), enabled, authRevision }
     }),
     unaryAsync(service.Authenticate, async ({ name, password }, call) => {
-      const { result: token, revision } = await signIn(parts, name, password, call)
+      const { result: token, revision } = await authenticateUser(parts, name, password, call)
       return { header: fullHeader(parts, revision), token }
     }),
 
@@ -77,12 +77,12 @@ export function authService(parts: AuthParts): [path: string, method: Method][] 
     unaryAsync(service.UserGrantRole, (authUserGrantRole, call) => change(call, { authUserGrantRole })),
     unaryAsync(service.UserRevokeRole, (authUserRevokeRole, call) => change(call, { authUserRevokeRole })),
     unaryAsync(service.UserGet, async ({ name }, call) => {
-      const answer = await checked(call, (user) => user === name)
-      return { ...answer, roles: authStore.rolesOf(name) }
+      const response = await checked(call, (user) => user === name)
+      return { ...response, roles: authStore.rolesOf(name) }
     }),
     unaryAsync(service.UserList, async (_, call) => {
-      const answer = await checked(call)
-      return { ...answer, users: authStore.userNames() }
+      const response = await checked(call)
+      return { ...response, users: authStore.userNames() }
     }),
 
     unaryAsync(service.RoleAdd, (authRoleAdd, call) => change(call, { authRoleAdd })),
@@ -95,23 +95,23 @@ export function authService(parts: AuthParts): [path: string, method: Method][] 
       change(call, { authRoleRevokePermission }),
     ),
     unaryAsync(service.RoleGet, async ({ role }, call) => {
-      const answer = await checked(call, (user) => authStore.findUser(user)?.roles.includes(role) === true)
-      return { ...answer, perm: authStore.permissionsOf(role) }
+      const response = await checked(call, (user) => authStore.findUser(user)?.roles.includes(role) === true)
+      return { ...response, perm: authStore.permissionsOf(role) }
     }),
     unaryAsync(service.RoleList, async (_, call) => {
-      const answer = await checked(call)
-      return { ...answer, roles: authStore.roleNames() }
+      const response = await checked(call)
+      return { ...response, roles: authStore.roleNames() }
     }),
   ]
 }
 
 /**
- * Checks a password and has all members learn of the sign-in.
+ * Verifies a password, and replicates the new token to all members.
  *
  * @returns the token
  * @throws ApiError `authNotEnabled`, `authFailed`, `passwordForNoPasswordUser`, `tooManyRequests`
  */
-async function signIn(
+async function authenticateUser(
   parts: AuthParts,
   name: string,
   password: string,
@@ -123,12 +123,12 @@ async function signIn(
   for (;;) {
     if (!authStore.isEnabled) throw new ApiError('authNotEnabled')
     const hash = hashOf(authStore, name)
-    // Who has an empty password has none that protects him.
-    const isRight = (await passwords.check(password, hash, client)) && password !== ''
-    if (!isRight) throw new ApiError('authFailed')
+    // An empty password never authenticates, even if it matches the stored hash.
+    const isValid = (await passwords.check(password, hash, client)) && password !== ''
+    if (!isValid) throw new ApiError('authFailed')
     const authenticate = { name, simpleToken: tokens.newPrefix() }
     const { result, revision } = await proposer.proposeAndWait<Authentication>({ authenticate })
-    // Otherwise the password was changed while it was checked, and nobody gets this token.
+    // If the password changed during the check, discard the token and check again.
     if (hashOf(authStore, name) === hash) return { result: await tokens.issue(result), revision }
   }
 }
@@ -139,7 +139,7 @@ function hashOf(authStore: AuthStore, name: string): string | undefined {
   return user && Buffer.from(user.password).toString()
 }
 
-/** The fields of a request in the log that set a password. Members of 3.4 know only the password itself. */
+/** Returns the fields of a log entry that set a password. etcd 3.4 members understand only the plaintext field. */
 async function hashFor(
   { passwords, cluster }: AuthParts,
   password: string,
@@ -153,7 +153,10 @@ async function hashFor(
   }
 }
 
-/** The same for a hash that the client has made, in base64. Members must not be able to read it in different ways. */
+/**
+ * Like `hashFor`, for a base64 hash from the client. Only canonical base64 is accepted, so that all members decode it
+ * alike.
+ */
 function givenHash({ cluster }: AuthParts, hashedPassword: string): { hashedPassword: string } {
   if (isBefore35(cluster.version))
     throw new Error('auth: hashedPassword needs the cluster version 3.5 or later; send the password instead')

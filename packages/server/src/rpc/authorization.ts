@@ -14,10 +14,10 @@ export interface AuthorizationParts {
 
 const { AuthService, MaintenanceService } = etcdserverpb
 
-/** Anybody can make a member keep such requests while they wait for their password check. */
+/** These requests are unauthenticated and stay in memory until their password check, so their size is limited. */
 const AUTHENTICATE_BYTES_MAX = 16 * 1024
 
-/** The refusals of some calls have other codes and texts, as in etcd up to 3.5. */
+/** As in etcd up to 3.5, these methods report authorization errors with different codes and texts. */
 const withPlainErrors: ReadonlySet<string> = new Set([
   MaintenanceService.Defragment.path,
   MaintenanceService.Hash.path,
@@ -32,8 +32,8 @@ const plainReasons: Partial<Record<ErrorReason, ErrorReason>> = {
 }
 
 /**
- * Checks, once authentication is on, who may make a call at all (`auth/access-table.ts`). What depends on the keys in a request
- * is checked by its service. Changes of users and roles are checked where they are applied (`apply/auth-applier.ts`).
+ * Enforces `auth/access-table.ts` for each method while authentication is enabled. Permissions on keys are checked by
+ * the services, and changes to users and roles at apply time (`apply/auth-applier.ts`).
  *
  * @throws Error if a method has no row in the table
  */
@@ -104,7 +104,7 @@ function authorizeStream(path: string, method: StreamMethod, parts: Authorizatio
   return { kind: 'stream', handle }
 }
 
-/** What to check before a call, whatever its request is; undefined for nothing. */
+/** Returns the check that precedes every call of a method, if it needs one. */
 function checkOf(
   path: string,
   { authStore, requesters }: AuthorizationParts,

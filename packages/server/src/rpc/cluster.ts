@@ -8,7 +8,6 @@ import type { RaftLoop } from '../raft/raft-loop.ts'
 import { type HeaderSource, memberHeader } from './header.ts'
 import { unaryAsync } from './respond.ts'
 
-/** The parts of a member behind the Cluster service. */
 export interface ClusterParts extends HeaderSource {
   readonly cluster: Cluster
   readonly loop: Pick<RaftLoop, 'term' | 'catchUp'>
@@ -25,11 +24,10 @@ function memberMessage(member: Member): etcdserverpb.Member {
   }
 }
 
-/** The Cluster service. */
 export function clusterService(parts: ClusterParts): [path: string, method: Method][] {
   const { cluster, loop, reconfiguration } = parts
   const service = etcdserverpb.ClusterService
-  const answer = (
+  const response = (
     members: readonly Member[],
   ): { header: etcdserverpb.ResponseHeader; members: etcdserverpb.Member[] } => ({
     header: memberHeader(parts),
@@ -38,18 +36,18 @@ export function clusterService(parts: ClusterParts): [path: string, method: Meth
   return [
     unaryAsync(service.MemberAdd, async (request) => {
       const { member, members } = await reconfiguration.add(request.peerURLs, request.isLearner)
-      return { ...answer(members), member: memberMessage(member) }
+      return { ...response(members), member: memberMessage(member) }
     }),
-    unaryAsync(service.MemberRemove, async (request) => answer(await reconfiguration.remove(request.ID))),
+    unaryAsync(service.MemberRemove, async (request) => response(await reconfiguration.remove(request.ID))),
     unaryAsync(service.MemberUpdate, async (request) =>
-      answer(await reconfiguration.update(request.ID, request.peerURLs)),
+      response(await reconfiguration.update(request.ID, request.peerURLs)),
     ),
     unaryAsync(service.MemberPromote, async ({ ID }, call) =>
-      answer(await reconfiguration.promote(ID, tokenOf(call))),
+      response(await reconfiguration.promote(ID, tokenOf(call))),
     ),
     unaryAsync(service.MemberList, async (request) => {
       if (request.linearizable) await loop.catchUp()
-      return answer(cluster.members())
+      return response(cluster.members())
     }),
   ]
 }

@@ -30,9 +30,9 @@ function wantsLeader(call: CallContext): boolean {
 }
 
 /**
- * Checks before each call what etcd checks, in the same order: the cluster has a version, a learner answers few calls, and
- * a client that requires a leader (`hasleader: true`) gets no answer from a member without one. The streams of such a client
- * end when the member has been without a leader for a while, and all streams end when the member stops.
+ * Applies etcd's preconditions to each call, in etcd's order: the cluster has a version, a learner serves only a few
+ * methods, and a client that requires a leader (`hasleader: true`) is rejected by a member without one. The streams
+ * of such a client are closed after a while without a leader, and all streams when the member stops.
  */
 export function guarded(
   methods: Iterable<readonly [path: string, method: Method]>,
@@ -44,9 +44,9 @@ export function guarded(
   ])
 }
 
-/** @param isForVoters this member is a learner, and learners do not answer this call @throws ApiError */
+/** @param isForVoters whether this member is a learner that must not serve the call @throws ApiError */
 function check(call: CallContext, isForVoters: boolean, { cluster, loop, tasks }: GuardParts): void {
-  // The state of a member that has ended must not be touched any more.
+  // The backend of a stopped member is closed, and must not be read.
   if (tasks.isStopped) throw new ApiError('stopped')
   if (cluster.version === undefined) throw new ApiError('notCapable')
   if (isForVoters) throw new ApiError('notSupportedForLearner')

@@ -3,7 +3,7 @@ import type { MvccStore } from '@etcd-ts/mvcc'
 import type { Cluster } from '../membership/cluster.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 
-/** The parts of a member that the header of every answer describes. */
+/** The state that a response header reports. */
 export interface HeaderSource {
   readonly memberId: bigint
   readonly cluster: Pick<Cluster, 'id'>
@@ -12,9 +12,8 @@ export interface HeaderSource {
 }
 
 /**
- * A header with all four fields.
- *
- * @param revision at which the work of the request happened. The default is right only in the same synchronous run as that work
+ * @param revision the revision at which the request took effect. The default is correct only if no await lies between
+ *   that and this call
  */
 export function fullHeader(
   source: HeaderSource,
@@ -23,7 +22,7 @@ export function fullHeader(
   return { ...memberHeader(source), revision }
 }
 
-/** A header without a revision, as in the answers about membership. */
+/** Returns a header without a revision, as membership responses have. */
 export function memberHeader(source: HeaderSource): etcdserverpb.ResponseHeader {
   return {
     clusterId: source.cluster.id,
@@ -59,7 +58,7 @@ function writeNumber(out: Uint8Array, at: number, tag: number, value: number): n
   return writeVarint(out, at + 1, value)
 }
 
-/** Writes the first field of every answer: `0a len`, cluster_id, member_id, revision, raft_term. */
+/** Writes the first field of every response: `0a len`, cluster_id, member_id, revision, raft_term. */
 export class HeaderWriter {
   /** `cluster_id` and `member_id`, which are the same in every header. */
   readonly #identity: Uint8Array
@@ -70,7 +69,6 @@ export class HeaderWriter {
     writeId(this.#identity, at, MEMBER_ID_TAG, memberId)
   }
 
-  /** Size of the field in bytes. */
   size(revision: number, term: number): number {
     return 2 + this.#identity.length + numberSize(revision) + numberSize(term)
   }

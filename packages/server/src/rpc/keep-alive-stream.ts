@@ -15,14 +15,14 @@ export interface KeepAliveParts extends HeaderSource {
   readonly loop: Pick<RaftLoop, 'term' | 'deadlineMs'>
 }
 
-/** With this many renewals under way, the stream is not read any further. */
+/** With this many renewals in flight, the stream stops reading. */
 const RENEWALS_MAX = 256
 
-/** A LeaseKeepAlive stream: it answers each renewal, in the order in which they came. */
+/** A LeaseKeepAlive stream. Renewals run concurrently, but their responses are sent in request order. */
 export class KeepAliveStream {
   readonly call: StreamCall
   readonly #parts: KeepAliveParts
-  /** The renewals without an answer, oldest first. */
+  /** The renewals that await a response, oldest first. */
   #renewals: KeepAlive[] = []
   #isBlocked = false
   #isPaused = false
@@ -34,11 +34,11 @@ export class KeepAliveStream {
     call.onMessage = (message) => this.#renew(message)
     call.onHalfClose = () => {
       this.#isHalfClosed = true
-      this.answer()
+      this.respond()
     }
     call.onDrain = () => {
       this.#isBlocked = false
-      this.answer()
+      this.respond()
     }
   }
 
@@ -47,7 +47,7 @@ export class KeepAliveStream {
       const { ID } = etcdserverpb.LeaseKeepAliveRequest.decode(message)
       const { access, requesters } = this.#parts
       access.writeLease(requesters.of(this.call), ID)
-      // The header is made before the renewal, so that no revocation seems to be older than the renewal.
+      // Take the header before renewing, so that a later revocation never has a lower revision than this response.
       const renewal = new KeepAlive(this, ID, fullHeader(this.#parts), this.#parts.loop.deadlineMs())
       this.#renewals.push(renewal)
       this.#parts.leaseRouter.renew(ID, renewal)
@@ -57,8 +57,8 @@ export class KeepAliveStream {
     }
   }
 
-  /** Answers the renewals that are done, up to the first that is not. */
-  answer(): void {
+  /** Responds to the finished renewals, up to the first unfinished one. */
+  respond(): void {
     const { call } = this
     let count = 0
     while (!this.#isBlocked && !call.ended) {
@@ -91,7 +91,6 @@ export class KeepAliveStream {
   }
 }
 
-/** One renewal of a stream. */
 class KeepAlive implements RenewalWaiter {
   readonly leaseId: bigint
   readonly header: etcdserverpb.ResponseHeader
@@ -118,11 +117,11 @@ class KeepAlive implements RenewalWaiter {
 
   renewed(ttl: number): void {
     this.ttl = ttl
-    this.#stream.answer()
+    this.#stream.respond()
   }
 
   failed(error: unknown): void {
     this.error = error
-    this.#stream.answer()
+    this.#stream.respond()
   }
 }

@@ -1,4 +1,4 @@
-/** Calls of the KV service that are answered later: when an entry has been applied, or a read index has come. */
+/** KV calls that respond asynchronously: after their entry is applied, or their read index is confirmed. */
 import { ApiError, type etcdserverpb } from '@etcd-ts/api'
 import type { UnaryCall } from '@etcd-ts/grpc'
 import {
@@ -21,7 +21,6 @@ import type { RangeResponder } from './range-responder.ts'
 import { CALLER_GONE, finish, onBehalfOf, statusOf } from './respond.ts'
 import type { ResponseWriter } from './response-writer.ts'
 
-/** The parts that a call needs until it is answered. */
 export interface CallParts {
   readonly store: MvccStore
   readonly access: Access
@@ -57,7 +56,7 @@ abstract class PendingCall<Request> {
   }
 }
 
-/** A call that waits for its proposal to be applied. Its request is that of `Waiter`. */
+/** A call that waits for its proposal to be applied. */
 abstract class WriteCall<Result, Request = unknown> extends PendingCall<Request> implements Waiter<Result> {
   entry: Uint8Array | undefined
 
@@ -112,7 +111,7 @@ export class TxnCall extends WriteCall<TxnResult> {
   }
 }
 
-/** A txn that was proposed as `nestRanges` returns it. */
+/** A txn that was rewritten by `nestRanges`. */
 export class NestedTxnCall extends TxnCall {
   readonly #original: etcdserverpb.TxnRequest
 
@@ -134,7 +133,7 @@ export class CompactionCall extends WriteCall<CompactionResult, etcdserverpb.Com
     }
     result.done.then(
       () => this.#respond(result.revision),
-      // Only a member that stops leaves the removal to its next run.
+      // This fails only when the member stops. The compaction resumes after the restart.
       () => this.failed(new ApiError('stopped')),
     )
   }
@@ -180,27 +179,29 @@ export class ReadTxnCall extends ReadCall<etcdserverpb.TxnRequest> {
   protected override respond(): void {
     const { writer, loop, scheduler, ranges } = this.parts
     const { call } = this
-    const asked = rangesOf(this.request)
+    const requested = rangesOf(this.request)
     const write = (result: TxnResult): void => writer.txn(result, loop.term)
-    const beganMs = this.parts.clock.monotonicMs()
+    const startedMs = this.parts.clock.monotonicMs()
     try {
       this.#checkPermissions()
     } catch (error) {
-      this.#count(false, beganMs)
+      this.#count(false, startedMs)
       throw error
     }
-    if (!ranges.areSmall(call, asked)) {
-      const read = (): Promise<TxnResult> => scheduler.run(this.#read(beganMs, true), onBehalfOf(call))
-      ranges.respondLarge(call, { ranges: asked, read, write }).catch((error: unknown) => this.failed(error))
+    if (!ranges.areSmall(call, requested)) {
+      const read = (): Promise<TxnResult> => scheduler.run(this.#read(startedMs, true), onBehalfOf(call))
+      ranges
+        .respondLarge(call, { ranges: requested, read, write })
+        .catch((error: unknown) => this.failed(error))
       return
     }
-    finish(call, scheduler, this.#read(beganMs, false), (result) => {
+    finish(call, scheduler, this.#read(startedMs, false), (result) => {
       write(result)
       void writer.respondTo(call)
     })
   }
 
-  *#read(beganMs: number, hasWaited: boolean): Task<TxnResult> {
+  *#read(startedMs: number, hasWaited: boolean): Task<TxnResult> {
     let success = false
     try {
       if (hasWaited) this.#checkPermissions() // they may have changed meanwhile
@@ -208,14 +209,14 @@ export class ReadTxnCall extends ReadCall<etcdserverpb.TxnRequest> {
       success = true
       return result
     } finally {
-      this.#count(success, beganMs)
+      this.#count(success, startedMs)
     }
   }
 
-  /** As in etcd, the wait for the read index is left out. */
-  #count(success: boolean, beganMs: number): void {
+  /** As in etcd, the duration excludes the wait for the read index. */
+  #count(success: boolean, startedMs: number): void {
     const { clock, metrics } = this.parts
-    metrics.requests.ofType('ReadonlyTxn').observe(success, clock.monotonicMs() - beganMs)
+    metrics.requests.ofType('ReadonlyTxn').observe(success, clock.monotonicMs() - startedMs)
   }
 
   #checkPermissions(): void {
@@ -224,7 +225,7 @@ export class ReadTxnCall extends ReadCall<etcdserverpb.TxnRequest> {
   }
 }
 
-/** The ranges of both branches of a txn that only reads. */
+/** Returns the ranges of both branches of a read-only txn. */
 function rangesOf({ success, failure }: etcdserverpb.TxnRequest): etcdserverpb.RangeRequest[] {
   return [...success, ...failure].flatMap(({ request }) =>
     request?.case === 'requestRange' ? request.value : [],

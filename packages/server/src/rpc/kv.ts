@@ -34,7 +34,6 @@ import { rangeStream } from './range-stream.ts'
 import { ResponseWriter } from './response-writer.ts'
 import { statusOf, unary } from './respond.ts'
 
-/** The parts of a member behind the KV service. */
 export interface KvParts extends RangeParts {
   readonly memberId: bigint
   readonly cluster: Pick<Cluster, 'id'>
@@ -77,7 +76,7 @@ export function kvService(parts: KvParts): [path: string, method: Method][] {
     const request = etcdserverpb.RangeRequest.decode(bytes)
     checkRange(request)
     if (request.serializable && ranges.tryRange(call, request)) return
-    // The request's bytes are gone when it is answered later.
+    // `bytes` is valid only during this call, so decode a copy for the asynchronous path.
     const kept = etcdserverpb.RangeRequest.decode(Buffer.from(bytes))
     if (request.serializable) ranges.largeRange(call, kept)
     else loop.read(new RangeCall(call, callParts, kept))
@@ -120,7 +119,8 @@ export function kvService(parts: KvParts): [path: string, method: Method][] {
       if (isSerializable(request)) read.ready()
       else loop.read(read)
     } else if (alarms.noSpace && hasOnlyNestedPuts(request)) {
-      // Members of older etcd releases would apply it. The alarm may have been disarmed through another member, though.
+      // Older etcd members would apply this txn despite the alarm, so reject it before the proposal. Catch up first:
+      // the alarm may have been disarmed through another member.
       loop
         .catchUp()
         .then(() => {

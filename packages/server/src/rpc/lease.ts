@@ -16,7 +16,6 @@ import { fullHeader } from './header.ts'
 import { type KeepAliveParts, KeepAliveStream } from './keep-alive-stream.ts'
 import { finish, statusOf, unary, unaryAsync } from './respond.ts'
 
-/** The parts of a member behind the Lease service. */
 export interface LeaseParts extends KeepAliveParts {
   readonly authStore: AuthStore
   readonly access: Access
@@ -31,24 +30,22 @@ export interface LeaseParts extends KeepAliveParts {
 
 const INT64_MAX = 2n ** 63n - 1n
 
-/** Items in one piece of a long list. */
-const ITEMS_PER_PIECE = 1000
+const ITEMS_PER_CHUNK = 1000
 
-/** An answer with a list, which may be very long. @param encode makes a message of a part of the list */
+/** Encodes a response with a long list in chunks. @param encode encodes a slice of the list as a message */
 function* withList<Item>(
   head: Uint8Array,
   items: readonly Item[],
   encode: (part: readonly Item[]) => Uint8Array,
 ): Task<Uint8Array[]> {
-  const pieces = [head]
-  for (let i = 0; i < items.length; i += ITEMS_PER_PIECE) {
+  const chunks = [head]
+  for (let i = 0; i < items.length; i += ITEMS_PER_CHUNK) {
     if (i > 0) yield
-    pieces.push(encode(items.slice(i, i + ITEMS_PER_PIECE)))
+    chunks.push(encode(items.slice(i, i + ITEMS_PER_CHUNK)))
   }
-  return pieces
+  return chunks
 }
 
-/** Lists all leases. */
 function* leases(call: UnaryCall, parts: LeaseParts): Task<Uint8Array[]> {
   const { LeaseLeasesResponse } = etcdserverpb
   const { lessor, access, requesters } = parts
@@ -62,41 +59,41 @@ function* leases(call: UnaryCall, parts: LeaseParts): Task<Uint8Array[]> {
 }
 
 /**
- * Asks the leader about a lease. One that does not exist has the TTL -1.
+ * Queries the leader for a lease's TTL, which is -1 if it does not exist.
  *
- * @param disputed the lease that this member had after the leader's last response
+ * @param disputed the lease that this member still had after the leader's previous response
  */
-async function lifeOf(
+async function queryLease(
   request: etcdserverpb.LeaseTimeToLiveRequest,
   call: UnaryCall,
   parts: LeaseParts,
   disputed?: Lease,
 ): Promise<TimeToLive> {
   const { leaseRouter, lessor, loop, store } = parts
-  const life = await leaseRouter.timeToLive(request, call)
-  if (life !== undefined && life.revision > 0) return life
-  // The leader has named no revision, and this member's own may be older than what it has reported.
+  const ttl = await leaseRouter.timeToLive(request, call)
+  if (ttl !== undefined && ttl.revision > 0) return ttl
+  // The leader reported no revision, and ours may be older than the state that it described.
   await loop.catchUp()
-  // It may have been granted since. If the leader denies the same lease twice, their data differs, and the leader decides.
-  const own = life === undefined ? lessor.find(request.ID) : undefined
-  if (own !== undefined && own !== disputed) return lifeOf(request, call, parts, own)
-  return { ID: request.ID, TTL: -1n, grantedTTL: 0n, keys: [], ...life, revision: store.revision }
+  // The lease may have been granted since, so ask again. If the leader denies the same lease twice, its response
+  // stands.
+  const own = ttl === undefined ? lessor.find(request.ID) : undefined
+  if (own !== undefined && own !== disputed) return queryLease(request, call, parts, own)
+  return { ID: request.ID, TTL: -1n, grantedTTL: 0n, keys: [], ...ttl, revision: store.revision }
 }
 
-/** Tells how long a lease will live, and which keys it has. */
-function* timeToLive(call: UnaryCall, life: TimeToLive, parts: LeaseParts): Task<Uint8Array[]> {
+/** Encodes a LeaseTimeToLive response, checking the caller's permission for each key. */
+function* timeToLive(call: UnaryCall, ttl: TimeToLive, parts: LeaseParts): Task<Uint8Array[]> {
   const { LeaseTimeToLiveResponse } = etcdserverpb
   const { authStore, requesters } = parts
   const requester = requesters.of(call)
-  const head = LeaseTimeToLiveResponse.encode({ ...life, keys: [], header: fullHeader(parts, life.revision) })
-  return yield* withList(head, life.keys, (names) => {
+  const head = LeaseTimeToLiveResponse.encode({ ...ttl, keys: [], header: fullHeader(parts, ttl.revision) })
+  return yield* withList(head, ttl.keys, (names) => {
     const keys = names.map((name) => Buffer.from(name, 'latin1'))
     for (const key of keys) authStore.checkRead(requester, key)
     return LeaseTimeToLiveResponse.encode({ keys })
   })
 }
 
-/** The Lease service. */
 export function leaseService(parts: LeaseParts): [path: string, method: Method][] {
   const { proposer, requestIds, spaceAlarm, requesters, scheduler } = parts
   const service = etcdserverpb.LeaseService
@@ -106,10 +103,10 @@ export function leaseService(parts: LeaseParts): [path: string, method: Method][
       if (leaseId !== 0n) return leaseId
     }
   }
-  const answer = (call: UnaryCall, steps: Task<Uint8Array[]>): void =>
-    finish(call, scheduler, steps, (pieces) => {
-      if (pieces.length > 2) void call.respondChunks(pieces)
-      else call.respond(Buffer.concat(pieces))
+  const respond = (call: UnaryCall, steps: Task<Uint8Array[]>): void =>
+    finish(call, scheduler, steps, (chunks) => {
+      if (chunks.length > 2) void call.respondChunks(chunks)
+      else call.respond(Buffer.concat(chunks))
     })
   return [
     unaryAsync(service.LeaseGrant, async ({ ID, TTL }, call) => {
@@ -127,8 +124,8 @@ export function leaseService(parts: LeaseParts): [path: string, method: Method][
       service.LeaseTimeToLive.path,
       unary((call, bytes) => {
         const request = service.LeaseTimeToLive.request.decode(bytes)
-        lifeOf(request, call, parts)
-          .then((life) => answer(call, timeToLive(call, life, parts)))
+        queryLease(request, call, parts)
+          .then((ttl) => respond(call, timeToLive(call, ttl, parts)))
           .catch((error: unknown) => call.fail(statusOf(error)))
       }),
     ],
@@ -136,7 +133,7 @@ export function leaseService(parts: LeaseParts): [path: string, method: Method][
       service.LeaseLeases.path,
       unary((call, bytes) => {
         service.LeaseLeases.request.decode(bytes)
-        answer(call, leases(call, parts))
+        respond(call, leases(call, parts))
       }),
     ],
     [

@@ -13,39 +13,35 @@ import {
 import type { Clock, Timer } from '@etcd-ts/platform'
 import type { CallObserver, GrpcMetrics } from '../metrics/index.ts'
 
-/** A timer cannot wait longer; a deadline beyond that is none. */
+/** The longest delay that a timer supports. A later deadline counts as none. */
 const TIMER_MS_MAX = 2 ** 31 - 1
 
-/** Who made a call: where its answer goes. */
+/** The side of a local call that receives the response. */
 export interface LocalCaller {
   /**
-   * One message of the answer; a view that is valid until the function returns.
+   * Receives one response message, which is valid only during the call.
    *
-   * @returns false to ask the service to stop until `LocalCall.drained`
+   * @returns false to pause the service until `LocalCall.drained`
    */
   onMessage(message: Uint8Array): boolean
   /**
-   * The whole answer of a unary call, in place of `onMessage` and `onEnd`, if it is large. Without this function it comes as one
-   * message.
+   * Receives a large unary response in chunks, instead of `onMessage` and `onEnd`. If omitted, the chunks are
+   * concatenated.
    *
-   * @param pieces are cut between fields of the answer, or of messages in it
-   * @returns a promise that resolves when the caller has taken them, or has gone
+   * @param chunks split at field boundaries, possibly of nested messages
+   * @returns a promise that resolves when the caller has consumed them or disconnected
    */
-  onPieces?(pieces: readonly Uint8Array[]): Promise<void>
+  onChunks?(chunks: readonly Uint8Array[]): Promise<void>
   /**
-   * One large message of a stream, in place of `onMessage`. The service stops until `LocalCall.drained`. Without this function the
-   * pieces are joined.
+   * Receives a large stream message in chunks, and pauses the service until `LocalCall.drained`. If omitted, they are
+   * concatenated.
    */
-  onMessageInPieces?(pieces: readonly Uint8Array[]): void
-  /** Bytes of the answer that are still on their way. */
+  onChunkedMessage?(chunks: readonly Uint8Array[]): void
+  /** The response bytes that the client has not read yet. */
   bufferedBytes(): number
-  /**
-   * Nothing follows; not called after `cancel`.
-   *
-   * @param byService false when the deadline has passed
-   */
+  /** The last callback. It is not called after `cancel`. @param byService false if the deadline expired */
   onEnd(status: Status, byService: boolean): void
-  /** The service takes messages again, or for the first time. */
+  /** Called whenever the service starts or resumes accepting messages. */
   onResume(): void
 }
 
@@ -53,23 +49,22 @@ export interface LocalCallOptions {
   /** `/package.Service/Method`. */
   readonly path: string
   readonly metadata: Metadata
-  /** The connection of the client whom the call is made for, if it has one. */
+  /** The connection of the client on whose behalf the call is made, if any. */
   readonly socket?: Socket | undefined
-  /** Milliseconds that the call may take; undefined for any time. */
+  /** Undefined for no timeout. */
   readonly timeoutMs: number | undefined
   readonly clock: Clock
-  /** Counts the call. Those that a member makes for itself have none. */
+  /** Omitted for the calls that a member makes for itself. */
   readonly metrics?: GrpcMetrics | undefined
 }
 
-/** A call of a service by a caller in the same process: what the service sees, and the caller's side of it. */
+/** An in-process call of a service. It implements both the service's and the caller's side. */
 export class LocalCall implements UnaryCall, StreamCall, ResponseReader {
   readonly path: string
   readonly metadata: Metadata
   readonly socket: Socket | undefined
-  /** Response metadata, in the order set. */
+  /** Response headers and trailers, in the order in which they were set. */
   readonly headers: (readonly [name: string, value: string])[] = []
-  /** Trailing metadata, in the order set. */
   readonly trailers: (readonly [name: string, value: string])[] = []
 
   onCancel: ((reason: CancelReason) => void) | undefined
@@ -83,7 +78,7 @@ export class LocalCall implements UnaryCall, StreamCall, ResponseReader {
   readonly #timer: Timer | undefined
   readonly #held: Uint8Array[] = []
   readonly #metrics: GrpcMetrics | undefined
-  /** Set once the service has the call. */
+  /** Set when the call starts. */
   #observer: CallObserver | undefined
   #startedMs = 0
   #started = false
@@ -103,7 +98,7 @@ export class LocalCall implements UnaryCall, StreamCall, ResponseReader {
     this.#timer = clock.setTimer(timeoutMs, () => this.#expire())
   }
 
-  // What the service sees.
+  // The service's side.
 
   get ended(): boolean {
     return this.#ended
@@ -147,12 +142,12 @@ export class LocalCall implements UnaryCall, StreamCall, ResponseReader {
     this.#end({ code: Code.Ok, message: '' }, true)
   }
 
-  async respondChunks(pieces: readonly Uint8Array[]): Promise<void> {
-    if (this.#caller.onPieces === undefined) this.respond(Buffer.concat(pieces))
+  async respondChunks(chunks: readonly Uint8Array[]): Promise<void> {
+    if (this.#caller.onChunks === undefined) this.respond(Buffer.concat(chunks))
     else if (!this.#ended) {
-      this.#observer?.sent(lengthOf(pieces))
+      this.#observer?.sent(lengthOf(chunks))
       this.#close(Code.Ok)
-      await this.#caller.onPieces(pieces)
+      await this.#caller.onChunks(chunks)
     }
   }
 
@@ -166,11 +161,11 @@ export class LocalCall implements UnaryCall, StreamCall, ResponseReader {
     return this.#caller.onMessage(bytes.subarray(start, end))
   }
 
-  writeChunks(pieces: readonly Uint8Array[]): boolean {
+  writeChunks(chunks: readonly Uint8Array[]): boolean {
     if (this.#ended) return true
-    if (this.#caller.onMessageInPieces === undefined) return this.write(Buffer.concat(pieces))
-    this.#observer?.sent(lengthOf(pieces))
-    this.#caller.onMessageInPieces(pieces)
+    if (this.#caller.onChunkedMessage === undefined) return this.write(Buffer.concat(chunks))
+    this.#observer?.sent(lengthOf(chunks))
+    this.#caller.onChunkedMessage(chunks)
     return false
   }
 
@@ -187,14 +182,15 @@ export class LocalCall implements UnaryCall, StreamCall, ResponseReader {
 
   // The caller's side.
 
-  /** Ends the call if its deadline has passed, which a timer may be late to see. @returns whether it has ended */
+  /**
+   * Expires the call if its deadline has passed, because the timer may fire late. @returns whether the call has ended
+   */
   expireIfDue(): boolean {
     const remainingMs = this.remainingMs()
     if (remainingMs !== undefined && remainingMs <= 0) this.#expire()
     return this.#ended
   }
 
-  /** Hands a unary call and its request to the method. */
   startUnary(method: UnaryMethod, request: Uint8Array): void {
     if (this.#ended) return
     this.#countStart()
@@ -202,7 +198,7 @@ export class LocalCall implements UnaryCall, StreamCall, ResponseReader {
     this.#guard(() => method.handle(this, request))
   }
 
-  /** Hands a streaming call to the method; its messages follow. */
+  /** Starts a streaming call. Its messages follow through `deliver`. */
   startStream(method: StreamMethod): void {
     if (this.#ended) return
     this.#started = true
@@ -212,29 +208,27 @@ export class LocalCall implements UnaryCall, StreamCall, ResponseReader {
     if (!this.paused) this.#caller.onResume()
   }
 
-  /** Whether the service takes no messages now; what is delivered all the same is held back. */
+  /** Whether the service is not accepting messages. Messages delivered while it is paused are queued. */
   get paused(): boolean {
     return this.#paused || !this.#started
   }
 
-  /** Gives the service a message of a streaming call. The bytes are the call's from now on. */
+  /** Passes a stream message to the service, taking ownership of the bytes. */
   deliver(message: Uint8Array): void {
     this.#held.push(message)
     this.#deliverHeld()
   }
 
-  /** Tells the service that no message follows. */
   halfClose(): void {
     this.#halfClosed = true
     this.#deliverHeld()
   }
 
-  /** Tells the service that it may write again. */
+  /** Resumes a service that `onMessage` had paused. */
   drained(): void {
     if (!this.#ended) this.onDrain?.()
   }
 
-  /** Ends the call because its caller is gone. */
   cancel(reason: CancelReason): void {
     if (this.#ended) return
     this.#close(Code.Cancelled)
@@ -262,7 +256,7 @@ export class LocalCall implements UnaryCall, StreamCall, ResponseReader {
     }
   }
 
-  /** What a service throws is the end of this call and of nothing else. */
+  /** An exception in a service fails only this call. */
   #guard(work: () => void): void {
     try {
       work()
@@ -291,6 +285,6 @@ export class LocalCall implements UnaryCall, StreamCall, ResponseReader {
   }
 }
 
-function lengthOf(pieces: readonly Uint8Array[]): number {
-  return pieces.reduce((sum, { length }) => sum + length, 0)
+function lengthOf(chunks: readonly Uint8Array[]): number {
+  return chunks.reduce((sum, { length }) => sum + length, 0)
 }

@@ -1,4 +1,4 @@
-/** The transport inside a member: a call is a function call of the member's service, without a socket in between. */
+/** A client transport that calls a member's services directly, without a socket. */
 import {
   type CallContext,
   type CallOptions,
@@ -16,7 +16,7 @@ import {
 import type { Clock } from '@etcd-ts/platform'
 import { LocalCall, type LocalCaller } from './local-call.ts'
 
-/** Somebody who has made a call himself: its metadata and connection say who. */
+/** The identity of a client on whose behalf calls are made. */
 type Caller = Pick<CallContext, 'metadata' | 'socket'>
 
 export class LocalTransport implements Transport {
@@ -27,8 +27,8 @@ export class LocalTransport implements Transport {
   #isClosed = false
 
   /**
-   * @param services asked at each call, since services may themselves make calls
-   * @param caller somebody else, for whom all calls are made; his metadata take the place of their own
+   * @param services looked up for each call, because services themselves use this transport
+   * @param caller if set, its metadata replaces that of every call
    */
   constructor(services: () => ServiceTable, clock: Clock, caller?: Caller) {
     this.#services = services
@@ -39,15 +39,15 @@ export class LocalTransport implements Transport {
   unary(path: string, request: Uint8Array, options: CallOptions = {}): Promise<Uint8Array> {
     return new Promise((resolve, reject) => {
       const method = this.#method(path, 'unary')
-      let answer = new Uint8Array()
+      let response = new Uint8Array()
       const sink: Sink = {
         onMessage: (bytes) => {
-          answer = new Uint8Array(bytes)
+          response = new Uint8Array(bytes)
           return true
         },
         bufferedBytes: () => 0,
         onResume: () => undefined,
-        onEnd: (error) => (error === undefined ? resolve(answer) : reject(error)),
+        onEnd: (error) => (error === undefined ? resolve(response) : reject(error)),
       }
       new CancellableCall(path, this.#callOptions(options), sink).call.startUnary(method, request)
     })
@@ -60,7 +60,7 @@ export class LocalTransport implements Transport {
     return stream
   }
 
-  /** Cancels open calls, and takes no new ones. */
+  /** Cancels the open calls, and rejects new ones. */
   close(): void {
     this.#isClosed = true
     for (const call of this.#open) call.cancel()
@@ -89,17 +89,16 @@ interface LocalOptions extends Caller {
   readonly timeoutMs: number | undefined
   readonly signal: AbortSignal | undefined
   readonly clock: Clock
-  /** Holds the call until it ends. */
+  /** Contains the call while it is open. */
   readonly open: Set<CancellableCall>
 }
 
-/** Where an answer goes. */
 interface Sink extends Omit<LocalCaller, 'onEnd'> {
-  /** The last event, which comes once. @param isCancelled the caller has ended the call, not the service */
+  /** Called exactly once, last. @param isCancelled whether the caller, rather than the service, ended the call */
   onEnd(error: GrpcError | undefined, isCancelled: boolean): void
 }
 
-/** A call that its caller, or the caller's signal, may cancel. */
+/** A call that the caller can cancel, directly or through a signal. */
 class CancellableCall {
   readonly call: LocalCall
   readonly #sink: Sink
@@ -137,13 +136,13 @@ class CancellableCall {
   }
 }
 
-/** A stream whose reader may pause: what the service sends meanwhile waits here, and the service is asked to stop. */
+/** A stream with backpressure: while its reader is paused, messages are buffered and the service is asked to stop. */
 class LocalStream implements TransportStream, Sink {
   readonly #call: CancellableCall
   readonly #listener: StreamListener
   #paused = false
   #waiting: Uint8Array[] = []
-  /** What the service has ended it with, behind the messages that wait. */
+  /** The final status, which is delivered after the buffered messages. */
   #end: { readonly error: GrpcError | undefined } | undefined
 
   constructor(path: string, options: LocalOptions, listener: StreamListener) {

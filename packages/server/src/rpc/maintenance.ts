@@ -17,7 +17,6 @@ import { type HeaderSource, fullHeader } from './header.ts'
 import { unaryAsync } from './respond.ts'
 import { serveSnapshot } from './snapshot-stream.ts'
 
-/** The parts of a member behind the Maintenance service. */
 export interface MaintenanceParts extends HeaderSource {
   readonly cluster: Cluster
   readonly loop: RaftLoop
@@ -35,12 +34,11 @@ export interface MaintenanceParts extends HeaderSource {
   readonly metrics: Counters
 }
 
-/** An alarm in the text form of its message, as `Status.errors` shows it. */
+/** Formats an alarm as protobuf text, for `Status.errors`. */
 function alarmText(alarm: etcdserverpb.AlarmMember): string {
   return `memberID:${alarm.memberID} alarm:${alarmName(alarm.alarm)} `
 }
 
-/** The Maintenance service. */
 export function maintenanceService(parts: MaintenanceParts): [path: string, method: Method][] {
   const { memberId, cluster, loop, proposer, store, backend, alarms, authStore, requesters } = parts
   const { downgrades, leaderTransfer, logger, clock, metrics } = parts
@@ -74,10 +72,10 @@ export function maintenanceService(parts: MaintenanceParts): [path: string, meth
     unaryAsync(service.Defragment, async () => {
       logger.info('starting defragment', { 'local-member-id': hexId(memberId) })
       const before = backend.size()
-      const beganMs = clock.monotonicMs()
+      const startedMs = clock.monotonicMs()
       metrics.disk.defragmentations++
       await backend.defragment().finally(() => metrics.disk.defragmentations--)
-      metrics.disk.backendDefragSeconds.observe((clock.monotonicMs() - beganMs) / 1000)
+      metrics.disk.backendDefragSeconds.observe((clock.monotonicMs() - startedMs) / 1000)
       logger.info('finished defragment', {
         'local-member-id': hexId(memberId),
         'current-db-size-bytes': backend.size(),
@@ -87,14 +85,14 @@ export function maintenanceService(parts: MaintenanceParts): [path: string, meth
     }),
 
     unaryAsync(service.Hash, async () => {
-      // The hash covers the state of this moment, however long it takes.
+      // Take the header first: the hash covers the state at its start.
       const header = fullHeader(parts)
       return { header, hash: await store.hash() }
     }),
 
     unaryAsync(service.HashKV, async (request) => {
       const { hash, revision, compactRevision } = await store.hashKv(request.revision)
-      // Writes go on meanwhile, and whoever asks for the newest revision has to learn which one that was.
+      // Writes continue during the hash, so for revision 0 the header must report which revision was hashed.
       const header = fullHeader(parts, request.revision === 0n ? revision : store.revision)
       return { header, hash, compactRevision }
     }),

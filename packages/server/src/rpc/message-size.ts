@@ -1,7 +1,7 @@
-/** How much larger than the largest request a gRPC message may be. */
+/** The allowance for gRPC overhead on top of `--max-request-bytes`. */
 const OVERHEAD_BYTES = 512 * 1024
 
-/** The largest message that a client may send, and the largest fragment of a watch response that it gets. */
+/** Returns the size limit for a client's message, which is also that of a watch fragment. */
 export function messageBytesMax({ maxRequestBytes }: { readonly maxRequestBytes: number }): number {
   return maxRequestBytes + OVERHEAD_BYTES
 }

@@ -4,21 +4,21 @@ import type { Clock } from '@etcd-ts/platform'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import { statusOf } from './respond.ts'
 
-/** After this many checks in a row without a leader, the streams that require one end. */
+/** After this many consecutive checks without a leader, the streams that require one are closed. */
 const CHECKS_WITHOUT_LEADER = 3
 
-/** The open streams of clients, which end when the member loses its leader for too long, or stops. */
+/** Tracks client streams, to close them when the member stops or has had no leader for too long. */
 export class OpenStreams {
   readonly #clock: Clock
   readonly #intervalMs: number
   readonly #loop: Pick<RaftLoop, 'leader'>
-  /** The streams, of which some may have ended, and whether each requires a leader. */
+  /** Whether each stream requires a leader. Ended streams are removed lazily. */
   readonly #streams = new Map<StreamCall, boolean>()
   #checksWithoutLeader = 0
   #isChecking = false
   #isOver = false
 
-  /** @param intervalMs time between two checks: an election timeout */
+  /** @param intervalMs the time between checks: one election timeout */
   constructor(clock: Clock, intervalMs: number, loop: Pick<RaftLoop, 'leader'>) {
     this.#clock = clock
     this.#intervalMs = intervalMs
@@ -32,7 +32,7 @@ export class OpenStreams {
     this.#checkLater()
   }
 
-  /** Ends all streams: the member stops. */
+  /** Closes all streams because the member is stopping. */
   end(): void {
     this.#isOver = true
     this.#endThose(() => true, new ApiError('stopped'))
@@ -56,9 +56,9 @@ export class OpenStreams {
     else this.#checksWithoutLeader = 0
   }
 
-  #endThose(isMeant: (wantsLeader: boolean) => boolean, error: ApiError): void {
+  #endThose(matches: (wantsLeader: boolean) => boolean, error: ApiError): void {
     for (const [call, wantsLeader] of this.#streams) {
-      if (!isMeant(wantsLeader)) continue
+      if (!matches(wantsLeader)) continue
       this.#streams.delete(call)
       if (call.ended) continue
       const { onCancel } = call

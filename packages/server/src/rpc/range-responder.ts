@@ -13,7 +13,7 @@ import { SharedWork } from './shared-work.ts'
 
 const NOT_READING: Status = {
   code: Code.ResourceExhausted,
-  message: 'the client does not read, and there is no memory for another answer that waits for it',
+  message: 'the client does not read, and there is no memory for another response that waits for it',
 }
 
 /** The client of a write must not conclude from the error that nothing happened. */

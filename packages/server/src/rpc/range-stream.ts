@@ -10,9 +10,9 @@ import type { ResponseWriter } from './response-writer.ts'
 
 /** `range_response` of RangeStreamResponse. */
 const RESPONSE_TAG = 0x0a
-/** Like in etcd, the first chunk has so many keys, and the next ones grow to about the size of the largest request. */
+/** As in etcd, the first chunk has this many keys, and later ones grow to about the maximum request size. */
 const FIRST_CHUNK_KEYS = 10
-/** Small keys would otherwise come in messages that take a client long to decode. */
+/** Without this limit, chunks of small keys would take a client long to decode. */
 const CHUNK_KEYS_MAX = 5000
 /** The status of a call that ends without a request. */
 const NO_REQUEST: Status = { code: Code.Unknown, message: 'EOF' }
@@ -23,8 +23,9 @@ export interface RangeStreamParts extends RangeParts {
 }
 
 /**
- * The call RangeStream of etcd 3.7: a range in chunks of one revision. Each chunk is read when the client has taken the one
- * before, so a slow client takes no more memory than that. A compaction does not wait for it, but ends the stream.
+ * etcd 3.7's RangeStream: a range at one revision, in chunks. Each chunk is read only after the client has consumed
+ * the previous one, so a slow client holds one chunk of memory. A compaction does not wait for the stream, but fails
+ * it.
  */
 export function rangeStream(parts: RangeStreamParts, writer: ResponseWriter): Method {
   const handle = (call: StreamCall): void => {
@@ -33,13 +34,13 @@ export function rangeStream(parts: RangeStreamParts, writer: ResponseWriter): Me
       call.onMessage = undefined
       call.onHalfClose = undefined
       const request = etcdserverpb.RangeRequest.decode(Buffer.from(bytes))
-      answer(call, request, parts, writer).catch((error: unknown) => call.end(statusOf(error)))
+      respond(call, request, parts, writer).catch((error: unknown) => call.end(statusOf(error)))
     }
   }
   return { kind: 'stream', handle }
 }
 
-async function answer(
+async function respond(
   call: StreamCall,
   request: etcdserverpb.RangeRequest,
   parts: RangeStreamParts,
@@ -47,19 +48,22 @@ async function answer(
 ): Promise<void> {
   const { store, loop, scheduler, config, clock, metrics } = parts
   checkRange(request)
-  const refusal = refusalOf(request)
-  if (refusal !== undefined) {
-    call.end(refusal)
+  const rejection = rejectionOf(request)
+  if (rejection !== undefined) {
+    call.end(rejection)
     return
   }
   if (!request.serializable) await loop.catchUp()
-  /** The store's revision at the first read. The header names it, and the data is of it unless the request names another. */
+  /**
+   * The store's revision at the first read. It goes into the header, and is the one read unless the request names
+   * another.
+   */
   let revision: number | undefined
   function* read(part: Partial<etcdserverpb.RangeRequest>): Task<RangeResult<PackedPairs>> {
     checkPermission(call, request, parts)
     revision ??= store.revision
     const pinned = request.revision > 0n ? request.revision : BigInt(revision)
-    const beganMs = clock.monotonicMs()
+    const startedMs = clock.monotonicMs()
     let success = false
     try {
       const result = yield* store.rangeInSteps(
@@ -70,7 +74,7 @@ async function answer(
       return result
     } finally {
       metrics.mvcc.ranges++
-      metrics.requests.rangeReads.observe(success, clock.monotonicMs() - beganMs)
+      metrics.requests.rangeReads.observe(success, clock.monotonicMs() - startedMs)
     }
   }
   let { key } = request
@@ -94,29 +98,29 @@ async function answer(
     { ...counted, revision: revision!, more: last?.more ?? false, kvs: last?.kvs ?? [] },
     loop.term,
   )
-  write(call, writer.takePieces())
+  write(call, writer.takeChunks())
   call.end()
 }
 
-/** What etcd refuses, in its words. */
-function refusalOf(request: etcdserverpb.RangeRequest): Status | undefined {
-  const refused = (what: string): Status => {
+/** Returns etcd's error for options that RangeStream does not support. */
+function rejectionOf(request: etcdserverpb.RangeRequest): Status | undefined {
+  const unsupported = (what: string): Status => {
     return { code: Code.Unimplemented, message: `RangeStream does not support ${what}` }
   }
-  if (!isInKeyOrder(request)) return refused('custom sort orders')
-  return hasFilter(request) ? refused('revision filters') : undefined
+  if (!isInKeyOrder(request)) return unsupported('custom sort orders')
+  return hasFilter(request) ? unsupported('revision filters') : undefined
 }
 
-/** Sends a RangeResponse that is in pieces. @returns false when the client has to read first */
-function write(call: StreamCall, pieces: readonly Uint8Array[]): boolean {
-  const length = pieces.reduce((sum, piece) => sum + piece.length, 0)
+/** Sends a chunked RangeResponse. @returns false if the stream's buffer is full */
+function write(call: StreamCall, chunks: readonly Uint8Array[]): boolean {
+  const length = chunks.reduce((sum, chunk) => sum + chunk.length, 0)
   const prefix = new Uint8Array(1 + sizeOfVarint(length))
   prefix[0] = RESPONSE_TAG
   writeVarint(prefix, 1, length)
-  return writeChunked(call, [prefix, ...pieces])
+  return writeChunked(call, [prefix, ...chunks])
 }
 
-/** Resolves when the client has read, or has gone. */
+/** Resolves when the buffer has drained or the call is cancelled. */
 function drained(call: StreamCall): Promise<void> {
   return new Promise((resolve) => {
     call.onDrain = resolve

@@ -11,7 +11,7 @@ export function statusOf(error: unknown): Status {
   return { code: Code.Unknown, message: error instanceof Error ? error.message : String(error) }
 }
 
-/** A unary method. Errors that `handle` throws become the status of the call. */
+/** Creates a unary method. An error that `handle` throws becomes the call's status. */
 export function unary(handle: (call: UnaryCall, request: Uint8Array) => void): Method {
   return {
     kind: 'unary',
@@ -25,7 +25,7 @@ export function unary(handle: (call: UnaryCall, request: Uint8Array) => void): M
   }
 }
 
-/** A unary method that is called rarely: `handle` takes the decoded request and returns the response message, or throws. */
+/** Like `unary`, for methods off the hot path: `handle` takes the decoded request and returns the response message. */
 export function unaryAsync<Request, RequestInit, Response, ResponseInit>(
   method: {
     readonly path: string

@@ -115,7 +115,7 @@ void test('packed pairs make the same answer, in pieces that begin with the head
   writer.header(revision, 2)
   const headerBytes = written()
   const check = (expected: Buffer): void => {
-    const pieces = writer.takePieces()
+    const pieces = writer.takeChunks()
     assert.deepEqual(Buffer.from(pieces[0]!), headerBytes)
     assert.ok(Buffer.concat(pieces).equals(expected))
   }

@@ -1,6 +1,6 @@
 /**
- * Writes the answers of the KV calls straight from stored bytes: a key-value pair is copied from the store as it is, so a
- * range neither decodes nor encodes it. Field numbers as in `proto/etcdserverpb/rpc.proto`:
+ * Encodes KV responses directly from stored bytes: a key-value pair is copied as it is, never decoded or re-encoded.
+ * The field numbers are those of `proto/etcdserverpb/rpc.proto`:
  *
  *     ResponseHeader       1 cluster_id, 2 member_id, 3 revision, 4 raft_term
  *     RangeResponse        1 header, 2 kvs*, 3 more, 4 count
@@ -29,7 +29,7 @@ const TAG_3_VARINT = 0x18
 const TAG_4_VARINT = 0x20
 
 const SCRATCH_BYTES = 64 * 1024
-/** A buffer that has grown beyond this for one large answer is released afterwards. */
+/** A buffer that a large response has grown beyond this is released afterwards. */
 const SCRATCH_KEPT_BYTES = 4 * 1024 * 1024
 
 function fieldSize(length: number): number {
@@ -48,22 +48,22 @@ function pairsSize(pairs: Pairs): number {
 }
 
 /**
- * Writes answers into one buffer that it reuses: `bytes[0, length)` holds the answer until the next call. Packed pairs are not
- * copied; an answer that has any is in pieces, which `respondTo` sends.
+ * Encodes responses into a reused buffer: `bytes[0, length)` is valid until the next call. Packed pairs are not
+ * copied, so a response that has any consists of chunks, and must be sent with `respondTo`.
  */
 export class ResponseWriter {
   readonly #header: HeaderWriter
   bytes: Uint8Array = Buffer.allocUnsafe(SCRATCH_BYTES)
   length = 0
   #at = 0
-  /** What comes before `bytes` in an answer with packed pairs. The first one is the header. */
-  #pieces: Uint8Array[] = []
+  /** In a response with packed pairs, the chunks that precede `bytes`. The first is the header. */
+  #chunks: Uint8Array[] = []
 
   constructor(clusterId: bigint, memberId: bigint) {
     this.#header = new HeaderWriter(clusterId, memberId)
   }
 
-  /** Writes an answer that is nothing but its header. */
+  /** Encodes a response that has only a header. */
   header(revision: number, term: number): void {
     this.#begin(this.#header.size(revision, term))
     this.#writeHeader(revision, term)
@@ -96,28 +96,28 @@ export class ResponseWriter {
     this.length = this.#at
   }
 
-  /** Ends a call with the answer. @returns a promise as `UnaryCall.respondChunks` does */
+  /** Sends the response and ends the call. @returns the promise of `UnaryCall.respondChunks` */
   respondTo(call: UnaryCall): Promise<void> {
-    if (this.#pieces.length > 0) return call.respondChunks(this.takePieces())
+    if (this.#chunks.length > 0) return call.respondChunks(this.takeChunks())
     call.respond(this.bytes, 0, this.length)
     return Promise.resolve()
   }
 
-  /** The answer in pieces, which are the caller's. */
-  takePieces(): readonly Uint8Array[] {
+  /** Returns the response as chunks, which the caller then owns. */
+  takeChunks(): readonly Uint8Array[] {
     this.#cut()
-    const pieces = this.#pieces
-    this.#pieces = []
-    return pieces
+    const chunks = this.#chunks
+    this.#chunks = []
+    return chunks
   }
 
-  /** Ends a piece here. */
+  /** Ends the current chunk. */
   #cut(): void {
-    if (this.#at > 0) this.#pieces.push(Uint8Array.prototype.slice.call(this.bytes, 0, this.#at))
+    if (this.#at > 0) this.#chunks.push(Uint8Array.prototype.slice.call(this.bytes, 0, this.#at))
     this.#at = 0
   }
 
-  /** Writes the header, for which there is always a piece of its own if there are any. */
+  /** Writes the header. In a chunked response, it is always a chunk of its own. */
   #beginResult(result: OperationResult, bodySize: number, term: number): void {
     const packed = packedBytes(result)
     this.#begin(this.#header.size(result.revision, term) + bodySize - packed)
@@ -130,7 +130,7 @@ export class ResponseWriter {
       this.bytes = Buffer.allocUnsafe(Math.max(size, SCRATCH_BYTES))
     }
     this.#at = 0
-    if (this.#pieces.length > 0) this.#pieces = []
+    if (this.#chunks.length > 0) this.#chunks = []
   }
 
   #writeHeader(revision: number, term: number): void {
@@ -158,7 +158,7 @@ export class ResponseWriter {
     if (pairs instanceof PackedPairs) {
       if (pairs.bytes === 0) return
       this.#cut()
-      for (const piece of pairs.finish()) this.#pieces.push(piece)
+      for (const chunk of pairs.finish()) this.#chunks.push(chunk)
     } else for (let i = 0; i < pairs.length; i++) this.#writeBytes(tag, pairs[i] as Uint8Array)
   }
 
@@ -190,7 +190,7 @@ export class ResponseWriter {
     }
   }
 
-  /** The headers inside a txn hold only a revision, and those of nested txns not even that. */
+  /** The header of an operation in a txn has only the revision, and that of a nested txn is empty. */
   #writeInnerHeader(operation: OperationResult): void {
     const revision = innerRevision(operation)
     this.bytes[this.#at++] = TAG_1_BYTES
@@ -203,7 +203,6 @@ function innerRevision(operation: OperationResult): number {
   return operation.kind === 'txn' ? 0 : operation.revision
 }
 
-/** Bytes of the packed pairs in a result. */
 function packedBytes(result: OperationResult): number {
   switch (result.kind) {
     case 'range':
@@ -230,8 +229,8 @@ function deleteBodySize(result: DeleteRangeResult): number {
   return numberFieldSize(result.deleted) + pairsSize(result.prevKvs)
 }
 
-/** Bytes of an answer with nothing but a revision in its header, which is how etcd counts them in its log. */
-export function answerSize(result: OperationResult): number {
+/** Returns the size of a response whose header has only the revision, which is the size that etcd logs. */
+export function responseSize(result: OperationResult): number {
   return operationContentSize(result) + (result.kind === 'txn' ? numberFieldSize(result.revision) : 0)
 }
 

@@ -31,14 +31,14 @@ export class SharedWork {
       return joined.result as Promise<Result>
     }
     const callers = [caller]
-    const everybody = {
+    const allCallers = {
       get ended(): boolean {
         // The scheduler reads this just before the first step. A later caller must not join: it could miss a completed write.
         if (queued.get(name)?.callers === callers) queued.delete(name)
         return callers.every(({ ended }) => ended)
       },
     }
-    const result = this.#scheduler.run(create(), onBehalfOf(everybody))
+    const result = this.#scheduler.run(create(), onBehalfOf(allCallers))
     queued.set(name, { callers, result })
     return result
   }

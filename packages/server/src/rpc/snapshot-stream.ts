@@ -47,11 +47,11 @@ async function send(call: StreamCall, parts: Dependencies): Promise<void> {
     }
     for await (const chunk of database.chunks()) {
       if (call.ended) return
-      const beganMs = clock.monotonicMs()
+      const startedMs = clock.monotonicMs()
       digest.update(chunk)
       remainingBytes -= chunk.length
       const written = write(chunk)
-      const workMs = clock.monotonicMs() - beganMs
+      const workMs = clock.monotonicMs() - startedMs
       await written
       await scheduler.rest(REST_PER_WORK * workMs)
     }

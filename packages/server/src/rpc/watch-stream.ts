@@ -11,7 +11,6 @@ import type { Counters } from '../metrics/index.ts'
 import { statusOf } from './respond.ts'
 import { type WatchId, type WatchWriter, watchIdOf } from './watch-writer.ts'
 
-/** What watch streams share. */
 export interface WatchStreamParts {
   readonly watches: WatchHub
   readonly authStore: Pick<AuthStore, 'checkRead'>
@@ -29,9 +28,9 @@ export interface WatchStreamParts {
 
 const WATCHERS_PER_STREAM_MAX = 10_000
 const WATCHERS_PER_MEMBER_MAX = 100_000
-/** Bound on the bytes of all keys that a member's watchers wait for. */
+/** Limits the total size of the keys that a member's watchers watch. */
 const KEY_BYTES_MAX = 256 * 1024 * 1024
-/** The id in answers that belong to no watcher. */
+/** The id in responses that belong to no watcher. */
 const NO_WATCHER = -1n
 const FROM_ZERO = Uint8Array.of(0)
 
@@ -63,13 +62,13 @@ function wantsOf({ prevKv, filters }: etcdserverpb.WatchCreateRequest): number {
   )
 }
 
-/** One watch stream of a client, on which it creates and cancels watchers, and asks for their progress. */
+/** A client's watch stream, which multiplexes its watchers and progress requests. */
 export class WatchStream extends WatchReceiver {
   readonly #call: StreamCall
   readonly #parts: WatchStreamParts
   readonly #watchers = new Map<WatchId, StreamWatcher>()
   #nextId = 0
-  /** Watchers that a compaction has ended, until the client cancels them. */
+  /** Watchers that a compaction has cancelled. Their ids stay taken until the client cancels them too. */
   readonly #compacted = new Set<WatchId>()
   #progressTimer: Timer | undefined
   /** Set while progress requests wait for watchers that are behind. One response serves them all. */
@@ -113,16 +112,16 @@ export class WatchStream extends WatchReceiver {
         this.#cancel(request.value.watchId)
         break
       case 'progressRequest':
-        this.#answerProgress()
+        this.#respondToProgress()
     }
   }
 
   // ---- requests
 
   #create(request: etcdserverpb.WatchCreateRequest): void {
-    const refusal = this.#refusal(request)
-    if (refusal !== undefined) {
-      this.#write({ watchId: NO_WATCHER, created: true, canceled: true, cancelReason: refusal })
+    const rejection = this.#rejection(request)
+    if (rejection !== undefined) {
+      this.#write({ watchId: NO_WATCHER, created: true, canceled: true, cancelReason: rejection })
       return
     }
     const watcher = new StreamWatcher(this, this.#takeId(request.watchId), request)
@@ -133,8 +132,8 @@ export class WatchStream extends WatchReceiver {
     if (watcher.progressNotify) this.#startProgress()
   }
 
-  /** The reason not to create a watcher, in etcd's words, or undefined. */
-  #refusal({ key, rangeEnd, watchId, startRevision }: etcdserverpb.WatchCreateRequest): string | undefined {
+  /** Returns etcd's cancel reason if the watcher cannot be created. */
+  #rejection({ key, rangeEnd, watchId, startRevision }: etcdserverpb.WatchCreateRequest): string | undefined {
     const first = key.length === 0 ? FROM_ZERO : key
     const denial = this.#denial(first, rangeEnd)
     if (denial !== undefined) return denial
@@ -152,7 +151,7 @@ export class WatchStream extends WatchReceiver {
     return undefined
   }
 
-  /** Why the client may not watch the range, or undefined. */
+  /** Returns the error text if the client lacks permission to watch the range. */
   #denial(key: Uint8Array, rangeEnd: Uint8Array): string | undefined {
     const { authStore, requesters, audit } = this.#parts
     try {
@@ -170,9 +169,9 @@ export class WatchStream extends WatchReceiver {
     return this.#watchers.has(id) || this.#compacted.has(id)
   }
 
-  /** The requested id, or the next that is free on this stream. */
-  #takeId(asked: bigint): WatchId {
-    if (asked !== 0n) return watchIdOf(asked)
+  /** Returns the requested id, or the next free one on this stream. */
+  #takeId(requested: bigint): WatchId {
+    if (requested !== 0n) return watchIdOf(requested)
     while (this.#isTaken(this.#nextId)) this.#nextId++
     return this.#nextId++
   }
@@ -190,10 +189,10 @@ export class WatchStream extends WatchReceiver {
   }
 
   /**
-   * Like etcd, it ignores the request unless all watchers have started and are synced. Those that have only just fallen behind
-   * would be synced there, so the response waits for their events.
+   * Like etcd, ignores the request unless all watchers have started and are synced. A watcher in its grace period
+   * would be synced in etcd, so the response waits until it has caught up.
    */
-  #answerProgress(): void {
+  #respondToProgress(): void {
     const { watches } = this.#parts
     watches.deliverPending()
     if (this.#watchers.size === 0 || this.#compacted.size > 0) return
@@ -203,7 +202,7 @@ export class WatchStream extends WatchReceiver {
     else this.#write({ watchId: NO_WATCHER })
   }
 
-  // ---- progress notices
+  // ---- progress notifications
 
   #startProgress(): void {
     if (this.#progressTimer !== undefined) return
@@ -230,7 +229,7 @@ export class WatchStream extends WatchReceiver {
     }
   }
 
-  // ---- news from the hub
+  // ---- callbacks from the hub
 
   override send(watcher: StreamWatcher, batch: WatchBatch): boolean {
     const { writer, fragmentBytes } = this.#parts
@@ -242,7 +241,10 @@ export class WatchStream extends WatchReceiver {
     return accepts || this.#pause()
   }
 
-  /** Large responses wait while unread ones take up the member's budget. Waiting there makes it drop stalled streams sooner. */
+  /**
+   * Large responses wait while unread ones exhaust the member's budget. Queuing there makes it drop stalled streams
+   * sooner.
+   */
   override hasMemoryFor(sizeBytes: number): boolean {
     const { responseBudget, watches } = this.#parts
     if (!responseBudget.isExhausted) return true
@@ -278,7 +280,7 @@ export class WatchStream extends WatchReceiver {
   override caughtUp(): void {
     if (!this.#owesProgress) return
     this.#owesProgress = false
-    this.#parts.clock.soon(() => this.#answerProgress())
+    this.#parts.clock.soon(() => this.#respondToProgress())
   }
 
   #write(response: etcdserverpb.WatchResponseInit, headerRevision?: number): void {
@@ -291,7 +293,7 @@ export class WatchStream extends WatchReceiver {
     this.#pause()
   }
 
-  /** Stops reading from a client that does not read itself. */
+  /** Stops reading requests from a client that is not reading its responses. */
   #pause(): false {
     this.#call.pause(true)
     return false

@@ -6,8 +6,8 @@ import { type HeaderSource, HeaderWriter, memberHeader } from './header.ts'
 const { WatchResponse } = etcdserverpb
 
 /**
- * The id of a watcher on its stream: a number, which a `Map` finds sooner and which takes no memory, unless the client has chosen
- * one that a number cannot hold.
+ * A watcher's id on its stream. It is a number, which needs no allocation and hashes faster, unless the client chose
+ * one outside the safe integers.
  */
 export type WatchId = number | bigint
 
@@ -17,22 +17,23 @@ export function watchIdOf(id: bigint): WatchId {
 
 const WATCH_ID_TAG = 0x10
 const EVENT_LENGTH_AT = 1
-/** `created`, which is true. */
+/** The encoded field `created: true`. */
 const CREATED = [0x18, 1] as const
-/** `fragment`, which is true. */
+/** The encoded field `fragment: true`. */
 const FRAGMENT = [0x38, 1] as const
 
 /**
- * Writes the responses of watch streams (`proto/etcdserverpb/rpc.proto`):
+ * Encodes the responses of watch streams (`proto/etcdserverpb/rpc.proto`):
  *
  *     WatchResponse  1 header, 2 watch_id, 3 created, 4 canceled, 5 compact_revision, 6 cancel_reason, 7 fragment, 11 events*
  *
- * The events of a batch are written once for all its watchers. Only the beginning differs, and is written before them.
+ * A batch's events are encoded once for all its watchers. Only the header and id differ, and are written into the
+ * headroom.
  */
 export class WatchWriter {
   readonly #source: HeaderSource
   readonly #header: HeaderWriter
-  /** Where the answers to new watchers are written: header and id before `CREATED`. */
+  /** A reused buffer for creation responses: headroom, then `CREATED`. */
   readonly #created = Buffer.from([...new Uint8Array(BATCH_HEAD_BYTES), ...CREATED])
 
   constructor(source: HeaderSource) {
@@ -40,7 +41,7 @@ export class WatchWriter {
     this.#header = new HeaderWriter(source.cluster.id, source.memberId)
   }
 
-  /** Confirms a new watcher. A client that comes back has tens of thousands of them. */
+  /** Confirms a new watcher. This is a hot path: a reconnecting client may create tens of thousands. */
   created(call: StreamCall, watchId: WatchId): boolean {
     const out = this.#created
     const start = this.#writeHead(out, BATCH_HEAD_BYTES, watchId, this.#source.store.revision)
@@ -58,10 +59,10 @@ export class WatchWriter {
     )
   }
 
-  /** Sends a batch in one response. @returns what `StreamCall.write` does */
+  /** Sends a batch in one response. @returns the result of `StreamCall.write` */
   batch(call: StreamCall, watchId: WatchId, batch: WatchBatch): boolean {
-    if (batch.pieces !== undefined)
-      return writeChunked(call, [this.#head(watchId, batch, false), ...batch.pieces])
+    if (batch.chunks !== undefined)
+      return writeChunked(call, [this.#head(watchId, batch, false), ...batch.chunks])
     const { bytes, revision } = batch
     const start = this.#writeHead(bytes, BATCH_HEAD_BYTES, watchId, revision)
     return call.write(bytes, start, bytes.length)
@@ -69,21 +70,21 @@ export class WatchWriter {
 
   /** Sends a batch in responses below `bytesMax`, unless a single event is larger. */
   fragments(call: StreamCall, watchId: WatchId, batch: WatchBatch, bytesMax: number): boolean {
-    const { pieces } = batch
-    if (pieces === undefined && batch.bytes.length < bytesMax) return this.batch(call, watchId, batch)
+    const { chunks } = batch
+    if (chunks === undefined && batch.bytes.length < bytesMax) return this.batch(call, watchId, batch)
     const fragments = fragmentsOf(
-      pieces ?? [batch.bytes.subarray(BATCH_HEAD_BYTES)],
+      chunks ?? [batch.bytes.subarray(BATCH_HEAD_BYTES)],
       bytesMax - BATCH_HEAD_BYTES,
     )
     let accepts = true
     for (const fragment of fragments) {
       const response = [this.#head(watchId, batch, fragment !== fragments.at(-1)), ...fragment]
-      accepts = pieces === undefined ? call.write(Buffer.concat(response)) : writeChunked(call, response)
+      accepts = chunks === undefined ? call.write(Buffer.concat(response)) : writeChunked(call, response)
     }
     return accepts
   }
 
-  /** @returns what comes before the events of a response */
+  /** Returns the fields that precede the events of a response. */
   #head(watchId: WatchId, { revision }: WatchBatch, isFragment: boolean): Uint8Array {
     const out = new Uint8Array(BATCH_HEAD_BYTES)
     const end = isFragment ? BATCH_HEAD_BYTES - FRAGMENT.length : BATCH_HEAD_BYTES
@@ -91,7 +92,7 @@ export class WatchWriter {
     return out.subarray(this.#writeHead(out, end, watchId, revision))
   }
 
-  /** Writes header and id so that they end at `end`. @returns where they begin */
+  /** Writes the header and id so that they end at `end`. @returns their start offset */
   #writeHead(out: Uint8Array, end: number, watchId: WatchId, revision: number): number {
     const { term } = this.#source.loop
     const idSize = watchId === 0 ? 0 : 1 + sizeOfId(watchId)
@@ -109,11 +110,11 @@ function sizeOfId(watchId: WatchId): number {
   return typeof watchId === 'number' ? sizeOfVarint(watchId) : sizeOfVarint64(watchId)
 }
 
-/** Divides events into fragments below `bytesMax`, each of which has at least one. Nothing is copied. */
-function fragmentsOf(pieces: readonly Uint8Array[], bytesMax: number): Uint8Array[][] {
+/** Splits events into fragments below `bytesMax`, each with at least one event. Nothing is copied. */
+function fragmentsOf(chunks: readonly Uint8Array[], bytesMax: number): Uint8Array[][] {
   const fragments: Uint8Array[][] = [[]]
   let room = bytesMax
-  for (let rest of pieces) {
+  for (let rest of chunks) {
     while (rest.length > 0) {
       const fragment = fragments.at(-1)!
       let end = rest.length < room ? rest.length : fragment.length === 0 ? eventEnd(rest, 0) : 0
@@ -131,7 +132,7 @@ function fragmentsOf(pieces: readonly Uint8Array[], bytesMax: number): Uint8Arra
   return fragments
 }
 
-/** Where the event ends that begins at `at`. */
+/** Returns the end offset of the event that starts at `at`. */
 function eventEnd(bytes: Uint8Array, at: number): number {
   at += EVENT_LENGTH_AT
   let length = 0

@@ -6,7 +6,6 @@ import { messageBytesMax } from './message-size.ts'
 import { WatchStream, type WatchStreamParts } from './watch-stream.ts'
 import { WatchWriter } from './watch-writer.ts'
 
-/** The parts of a member behind the Watch service. */
 export interface WatchParts
   extends
     HeaderSource,
@@ -17,7 +16,6 @@ export interface WatchParts
   readonly config: Pick<ServerConfig, 'watchProgressNotifyIntervalMs' | 'maxRequestBytes'>
 }
 
-/** The Watch service. */
 export function watchService(parts: WatchParts): [path: string, method: Method][] {
   const { watches, authStore, requesters, audit, responseBudget, clock, random, metrics, config } = parts
   const streamParts: WatchStreamParts = {

@@ -17,7 +17,7 @@ import { Alarms } from '../alarms.ts'
 import { Applier } from '../applier.ts'
 import { SlowApplies } from '../slow-applies.ts'
 import { Quota } from '../../quota/quota.ts'
-import { answerSize } from '../../rpc/response-writer.ts'
+import { responseSize } from '../../rpc/response-writer.ts'
 
 const rethrow = (error: unknown): never => {
   throw error
@@ -94,7 +94,7 @@ export class World {
         config,
         logger,
         metrics,
-        sizeOf: answerSize,
+        sizeOf: responseSize,
       }),
       consistent: { index: 0, term: 0 },
       confState: emptyConfState(),
