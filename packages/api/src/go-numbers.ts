@@ -31,7 +31,6 @@ export class NumberError extends Error {
   }
 }
 
-/** @throws NumberError */
 export function parseInteger(text: string, { base, signed, bits = 64 }: IntegerOptions): bigint {
   const name = signed ? 'ParseInt' : 'ParseUint'
   const sign = signed ? /^[+-]/.exec(text)?.[0] : undefined
@@ -60,7 +59,6 @@ function unsigned(text: string, base: 0 | 10 | 16): bigint | undefined {
 const TRUE = new Set(['1', 't', 'T', 'TRUE', 'true', 'True'])
 const FALSE = new Set(['0', 'f', 'F', 'FALSE', 'false', 'False'])
 
-/** @throws NumberError */
 export function parseBool(text: string): boolean {
   if (TRUE.has(text)) return true
   if (FALSE.has(text)) return false
@@ -130,7 +128,6 @@ function decimal(value: bigint, places: number): string {
   return digits.slice(0, -places) + (fraction === '' ? '' : `.${fraction}`)
 }
 
-/** A duration in milliseconds, for timers. */
 export function milliseconds(nanoseconds: bigint): number {
   return Number(nanoseconds) / 1e6
 }

@@ -5,7 +5,6 @@
  * Numbers keep their literal text, because `JSON.parse` would round 64-bit integers.
  */
 
-/** A number as it was written. */
 export class JsonNumber {
   readonly text: string
 
@@ -28,11 +27,9 @@ export class JsonError extends Error {
   override readonly name = 'JsonError'
 }
 
-/** Characters that must be escaped in a string. */
 // oxlint-disable-next-line no-control-regex -- control characters are what it is about
 const NOT_PLAIN = /[\\\u0000-\u001f]/
 
-/** The maximum nesting depth of arrays and objects. */
 const DEPTH_MAX = 1000
 
 /**
@@ -236,11 +233,7 @@ function quote(point: number): string {
   return `'${String.fromCharCode(byte)}'`
 }
 
-/**
- * Parses a text that is one JSON value.
- *
- * @throws JsonError
- */
+/** Parses a text that is one JSON value. @throws JsonError */
 export function parseJson(text: string): JsonValue {
   const endsEarly = 'unexpected end of JSON input'
   // The appended space terminates a number. As in Go, it is the character reported when a literal or escape is
@@ -252,7 +245,6 @@ export function parseJson(text: string): JsonValue {
   return value
 }
 
-/** Characters that must be escaped in a string. */
 // oxlint-disable-next-line no-control-regex -- control characters are what it is about
 const NEEDS_ESCAPE = /[\u0000-\u001f"\\<>&\u2028\u2029\ud800-\udfff]/
 

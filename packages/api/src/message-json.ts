@@ -10,7 +10,6 @@ import { EMPTY } from './wire.ts'
 
 type Properties = Record<string, unknown>
 
-/** What `Codec.toJson` does. */
 export function toJson(codec: AnyCodec, message: unknown): JsonValue {
   const json: Record<string, JsonValue> = {}
   for (const field of codec.fields) {
@@ -64,7 +63,6 @@ function scalarToJson(field: Field, value: unknown): JsonValue {
   }
 }
 
-/** What `Codec.fromJson` does. */
 export function fromJson<Message>(codec: Codec<Message, never>, value: JsonValue): Message {
   const created = codec.create()
   if (value === null) return created

@@ -11,7 +11,6 @@ import { HealthService } from './generated/grpc-health-v1.ts'
 import { ElectionService } from './generated/v3electionpb.ts'
 import { LockService } from './generated/v3lockpb.ts'
 
-/** Every service of an etcd member by its full name. */
 export const services: Readonly<Record<string, Service>> = {
   'etcdserverpb.KV': KVService,
   'etcdserverpb.Watch': WatchService,

@@ -13,12 +13,10 @@
 
 import { bytesOf, textOf } from './byte-text.ts'
 
-/** The bytes are not a message of the expected type. */
 export class DecodeError extends Error {
   override readonly name = 'DecodeError'
 }
 
-/** The value of every bytes field that is empty. */
 export const EMPTY = new Uint8Array(0)
 
 /** Messages nested deeper than this are refused: their depth is the sender's choice, our stack is not. */
@@ -107,7 +105,6 @@ function halvesToBigint(): bigint {
   return cell[0]!
 }
 
-/** Reads a uint64. */
 export function readUint64(bytes: Uint8Array, at: number, end: number): bigint {
   if (bytes[at] === 0) {
     next = at + 1
@@ -119,7 +116,6 @@ export function readUint64(bytes: Uint8Array, at: number, end: number): bigint {
   return cell[0]!
 }
 
-/** Reads an int64. */
 export function readInt64(bytes: Uint8Array, at: number, end: number): bigint {
   if (bytes[at] === 0) {
     next = at + 1
@@ -258,7 +254,6 @@ export function tooDeep(name: string): DecodeError {
   return new DecodeError(`${name}: messages nested deeper than ${DEPTH_MAX}`)
 }
 
-/** Whether `bytes[start, end)` equals `other`. */
 export function sameBytes(bytes: Uint8Array, start: number, end: number, other: Uint8Array): boolean {
   if (end - start !== other.length) return false
   for (let i = 0; i < other.length; i++) if (bytes[start + i] !== other[i]) return false
@@ -395,7 +390,6 @@ const SLAB_SHARE_BYTES_MAX = 4096
 let slab = new ArrayBuffer(SLAB_BYTES)
 let slabUsed = 0
 
-/** Returns a buffer of `size` bytes to encode into. */
 export function allocate(size: number): Uint8Array {
   if (size === 0) return EMPTY
   if (size > SLAB_SHARE_BYTES_MAX) return new Uint8Array(size)

@@ -9,7 +9,6 @@ const ENABLED = Buffer.from('authEnabled')
 const REVISION = Buffer.from('authRevision')
 const NO_BYTES = new Uint8Array(0)
 
-/** The authenticated user of a request. */
 export interface Requester {
   readonly user: string
   /**
@@ -150,7 +149,6 @@ export class AuthStore {
 
   // ---- users
 
-  /** Names of all users, sorted. */
   userNames(): string[] {
     return [...this.#users.keys()].sort(compareNames)
   }
@@ -226,7 +224,6 @@ export class AuthStore {
 
   // ---- roles
 
-  /** Names of all roles, sorted. */
   roleNames(): string[] {
     return [...this.#roles.keys()].sort(compareNames)
   }

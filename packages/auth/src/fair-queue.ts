@@ -5,7 +5,6 @@ const WAITING_MAX = 256
 /** With this many waiters in total, each address may queue only one. Also the maximum number of queues. */
 const OVERLOAD_THRESHOLD = 2048
 
-/** The client on whose behalf a job runs. */
 export interface Client {
   /** Clients with the same address share a queue. */
   readonly address: string
@@ -55,7 +54,6 @@ export class FairQueue {
     return new Promise((end) => queue.push({ client, end }))
   }
 
-  /** @returns whether a waiter was admitted */
   #admitNext(): boolean {
     for (const [address, queue] of this.#queues) {
       this.#queues.delete(address)

@@ -78,7 +78,6 @@ export class Passwords {
   readonly #cost: number
   readonly #key = randomBytes(32)
   readonly #cache = new Map<string, Buffer>()
-  /** Checks in flight, by address and digest. */
   readonly #checks = new Map<string, SharedCheck>()
   readonly #queue = new FairQueue()
 

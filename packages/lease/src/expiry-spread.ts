@@ -13,7 +13,6 @@ export class ExpirySpread {
   /** Maps a full second to a later candidate. `#firstFree` compresses the chains. */
   readonly #later = new Map<number, number>()
 
-  /** @param leases the total number of leases */
   constructor(leases: number) {
     this.#isNeeded = leases >= SPREAD_FROM
   }

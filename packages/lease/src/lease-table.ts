@@ -16,7 +16,6 @@ export interface ReadingOptions {
   readonly rowsPerStep?: number
 }
 
-/** The leases and their attached keys, in memory. */
 export class LeaseTable {
   readonly leases = new Map<bigint, Lease>()
 

@@ -92,7 +92,6 @@ export class Lessor {
     return this.#leases.size
   }
 
-  /** Whether this lessor tracks expiry, which only the leader's does. */
   get isPrimary(): boolean {
     return this.#isPrimary
   }
@@ -300,7 +299,6 @@ export class Lessor {
     if (this.#isCurrent(lease) && this.#isStarted(lease)) this.#schedule(lease)
   }
 
-  /** Returns up to `countMax` checkpoints that are due. */
   takeCheckpoints(countMax: number): Checkpoint[] {
     const nowMs = this.#options.clock.monotonicMs()
     return this.#checkpoints.take(nowMs, countMax, (lease) => this.#isCurrent(lease))

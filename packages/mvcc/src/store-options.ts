@@ -11,12 +11,10 @@ export interface MvccStoreOptions {
   readonly scheduler?: Scheduler
   /** Seeds the key table's hash function. It has no observable effect. */
   readonly random: Random
-  /** The lessor. Without it there are no leases. */
   readonly leases?: LeaseIndex
   /** The number of rows that a compaction scans between two pauses. */
   readonly compactionBatchRows?: number
   readonly compactionPauseMs?: number
-  /** The size of the row cache. */
   readonly cacheBytes?: number
   readonly counts?: OperationCounts
   onHashed?(of: 'backend' | 'history', tookMs: number): void
@@ -27,7 +25,6 @@ export interface MvccStoreOptions {
   onFailed(error: unknown): void
 }
 
-/** A finished compaction. */
 export interface Compacted {
   readonly revision: number
   readonly tookMs: number

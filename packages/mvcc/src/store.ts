@@ -197,12 +197,10 @@ export class MvccStore {
     return this.#compactions.retainedRevision
   }
 
-  /** The number of live keys. */
   get keyCount(): number {
     return this.#rows.index.liveKeys
   }
 
-  /** The memory used by the index. */
   get indexBytes(): number {
     return this.#rows.index.byteLength
   }
@@ -248,7 +246,6 @@ export class MvccStore {
     return isLarge(this.#rows.index, range, this.#limits)
   }
 
-  /** Estimates the size of a range's response in bytes. */
   rangeBytes(request: etcdserverpb.RangeRequest): number {
     const { key, rangeEnd, keysOnly } = request
     if (request.countOnly) return 0

@@ -49,7 +49,6 @@ export class AscendingMap<Value> {
     return value
   }
 
-  /** The lowest id, or undefined if there is none. */
   get firstId(): number | undefined {
     return this.size === 0 ? undefined : this.#ids[this.#first]
   }

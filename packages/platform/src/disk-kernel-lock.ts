@@ -24,7 +24,6 @@ const LOCKED_BYTE = 1n << 48n
 
 const { EACCES, EAGAIN, EINVAL } = constants.errno
 
-/** @see Disk.lockFile */
 export function lockFile(path: string, kind: FileLockKind): DirectoryLock | undefined {
   let descriptor: number | undefined = openSync(path, kind.isShared ? 'r' : 'r+')
   const release = (): void => {

@@ -20,7 +20,6 @@ const PREFIX = '.lock-'
 const NAME_PARTS = 6
 const NAME = /^\.lock-\d+(-\w+){3,4}$/
 
-/** @see Disk.lockDirectory */
 export function lockDirectory(path: string): DirectoryLock {
   const ownPrefix = `${PREFIX}${processName()}-`
   const own = join(path, ownPrefix + randomBytes(6).toString('hex'))

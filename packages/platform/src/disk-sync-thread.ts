@@ -52,7 +52,6 @@ export class SyncThread {
     return this.#submit(-1 - descriptor)
   }
 
-  /** Stops the thread permanently. */
   async stop(): Promise<void> {
     await this.#worker?.terminate()
     this.#died(new Error('the disk sync thread has been stopped'))

@@ -101,14 +101,12 @@ export interface DirectoryLock {
   release(): void
 }
 
-/** The directory is locked by another process, or by this one. */
 export class DirectoryInUseError extends Error {
   override readonly name = 'DirectoryInUseError'
   readonly path: string
   /** Whether the holder is this process itself. */
   readonly isOwn: boolean
 
-  /** @param holder describes the locking process in the message */
   constructor(path: string, holder: string, isOwn = false) {
     super(`directory ${path} is in use by ${holder}`)
     this.path = path

@@ -3,7 +3,6 @@
  * `etcdctl`.
  */
 
-/** Returns the message of any thrown value. */
 export function messageOf(thrown: unknown): string {
   return thrown instanceof Error ? firstAttempt(thrown).message : String(thrown)
 }

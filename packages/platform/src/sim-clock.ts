@@ -24,7 +24,6 @@ export class SimClock implements Clock {
   /** A binary min-heap, ordered by `isBefore`. */
   readonly #pending: Pending[] = []
 
-  /** @param wallStartMs the initial value of `wallMs` */
   constructor(wallStartMs = Date.UTC(2026, 0, 1)) {
     this.#wallOffsetMs = wallStartMs
   }

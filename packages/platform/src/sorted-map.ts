@@ -1,4 +1,3 @@
-/** A leaf is split when it exceeds this many keys. */
 const LEAF_KEYS_MAX = 128
 
 interface Leaf<Key, Value> {
@@ -127,7 +126,6 @@ export class SortedMap<Key, Value> {
     for (const { keys } of this.#leaves) yield keys
   }
 
-  /** Returns a writable leaf, cloning it first if it is shared. */
   #own(leafIndex: number): Leaf<Key, Value> {
     const leaf = this.#leaves[leafIndex]!
     return leaf.isShared ? (this.#leaves[leafIndex] = part(leaf, 0)) : leaf

@@ -37,7 +37,6 @@ export class SortedRuns<Item> {
     if (run.length > 0) this.#runs.push(run)
   }
 
-  /** Merges the remaining runs and returns the sorted result. */
   *all(): Task<readonly Item[]> {
     let run = this.#runs.pop() ?? []
     for (let last = this.#runs.pop(); last !== undefined; last = this.#runs.pop()) {

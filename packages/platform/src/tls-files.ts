@@ -5,7 +5,6 @@
 import { type KeyObject, X509Certificate, createPrivateKey } from 'node:crypto'
 import { decodeText } from './text.ts'
 
-/** A TLS file is malformed or has the wrong kind of content. */
 export class TlsFileError extends Error {
   override readonly name = 'TlsFileError'
 }

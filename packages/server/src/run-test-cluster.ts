@@ -19,7 +19,6 @@ Start it with a pipe as its standard input: the pipe closes when your process ex
   -h, --help    print this text
 `
 
-/** @param argv the arguments, without the program name */
 export async function runTestCluster(argv: readonly string[]): Promise<void> {
   try {
     const { members, help } = readArguments(argv)

@@ -2,7 +2,6 @@ import { eventBytes } from './sizes.ts'
 import { V2Code, V2Error } from './v2-error.ts'
 import type { V2Event } from './v2-event.ts'
 
-/** Number of events retained for the whole store. */
 export const HISTORY_CAPACITY = 1000
 /**
  * Older events are evicted early beyond this total size. With values of up to 16 KiB, the history is identical to

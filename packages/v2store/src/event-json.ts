@@ -2,7 +2,6 @@ import { formatJson } from '@etcd-ts/api'
 import { formatTime } from './rfc3339.ts'
 import type { V2Event, V2Listing } from './v2-event.ts'
 
-/** A chunk is emitted once it reaches this length. */
 const CHUNK_CHARS = 4 * 1024
 
 /**
@@ -34,7 +33,6 @@ export function eventText(event: V2Event, prefix: string): string {
   return [...eventChunks(event, prefix)].join('')
 }
 
-/** Formats an event for a snapshot. */
 export function eventJson(event: V2Event): string {
   const text = eventText(event, '')
   return event.refresh ? `${text.slice(0, -1)},"refresh":true}` : text

@@ -22,7 +22,6 @@ export class JsonCursor {
     this.#bytes = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
   }
 
-  /** The current byte offset. */
   get at(): number {
     return this.#at
   }

@@ -11,7 +11,6 @@ export function namesOf(path: string): string[] {
   return names
 }
 
-/** Joins the first `count` segments into a path. */
 export function pathOf(names: readonly string[], count = names.length): string {
   return `/${names.slice(0, count).join('/')}`
 }
@@ -40,7 +39,6 @@ export function pathsBelow(paths: SortedMap<string, unknown>, path: string): str
   return found
 }
 
-/** Compares two strings in UTF-8 byte order. */
 export function compareUtf8(a: string, b: string): number {
   // Most paths are sliced strings, which V8 compares much more slowly than this loop does.
   const length = Math.min(a.length, b.length)

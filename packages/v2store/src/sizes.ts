@@ -20,7 +20,6 @@ export function nodeBytes(pathLength: number, value: string, isDirectory: boolea
   return pathLength + (isDirectory ? DIRECTORY_BYTES : FILE_BYTES + textBytes(value))
 }
 
-/** The size of an event's key and values. */
 export function eventBytes({ node, prevNode }: V2Event): number {
   return node.key.length + textBytes(node.value ?? '') + textBytes(prevNode?.value ?? '')
 }

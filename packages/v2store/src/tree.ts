@@ -17,7 +17,6 @@ export interface TreeNode {
   readonly children: Children<TreeNode> | undefined
 }
 
-/** The input to `Tree.add`. */
 export type NewNode = Pick<TreeNode, 'value' | 'expirationNs'> & { readonly isDirectory: boolean }
 
 /**
@@ -111,7 +110,6 @@ export class Tree {
   }
 }
 
-/** The writable ancestors of a node. */
 interface Ancestors {
   /** The children of each ancestor, root first. */
   readonly levels: readonly Children<TreeNode>[]
@@ -134,7 +132,6 @@ function put({ levels, made }: Ancestors, names: readonly string[], node: TreeNo
   }
 }
 
-/** The estimated size of a node and its descendants. */
 export function treeBytes(pathLength: number, node: TreeNode | undefined): number {
   if (node === undefined) return 0
   return nodeBytes(pathLength, node.value, node.children !== undefined) + (node.children?.bytes ?? 0)

@@ -38,7 +38,6 @@ const errors = {
 
 type Errors = typeof errors
 
-/** Error codes by name. */
 export const V2Code = Object.fromEntries(
   Object.entries(errors).map(([name, [code]]) => [name, code]),
 ) as unknown as { readonly [Name in keyof Errors]: Errors[Name][0] }
@@ -48,7 +47,6 @@ const messages: ReadonlyMap<number, string> = new Map(Object.values(errors))
 /** An error of the v2 API. Its JSON is `{"errorCode":code,"message":message,"cause":cause,"index":index}`. */
 export class V2Error extends Error {
   override readonly name = 'V2Error'
-  /** One of `V2Code`. */
   readonly code: number
   /** The subject of the error, usually a path in the store. */
   override readonly cause: string

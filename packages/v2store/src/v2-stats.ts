@@ -15,7 +15,6 @@ export interface V2Stats {
   compareAndDeleteSuccess: number
   compareAndDeleteFail: number
   expireCount: number
-  /** Number of current watchers. */
   watchers: number
 }
 
@@ -40,7 +39,6 @@ export function newStats(): V2Stats {
   }
 }
 
-/** The success and failure counters of each operation. */
 export const COUNTERS = {
   gets: { done: 'getsSuccess', failed: 'getsFail' },
   sets: { done: 'setsSuccess', failed: 'setsFail' },
@@ -53,7 +51,6 @@ export const COUNTERS = {
 
 export type Operation = keyof typeof COUNTERS
 
-/** Request counts for one action. */
 export interface V2ActionCounts {
   readonly isWrite: boolean
   /** Includes failures. */

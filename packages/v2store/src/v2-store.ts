@@ -357,7 +357,6 @@ export class V2Store {
     throw new V2Error(V2Code.keyNotFound, pathOf(names, found + 1), this.#index)
   }
 
-  /** Like `#find`, but returns undefined for a missing node. */
   #lookUp(names: readonly string[]): TreeNode | undefined {
     let node = this.#tree.root
     for (let i = 0; i < names.length; i++) {
@@ -406,7 +405,6 @@ export class V2Store {
     return this.#publish(event, refresh)
   }
 
-  /** Looks up the target of a create. */
   #existing(names: readonly string[]): TreeNode | undefined {
     try {
       return this.#lookUp(names)

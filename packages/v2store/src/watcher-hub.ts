@@ -4,11 +4,9 @@ import type { V2Event } from './v2-event.ts'
 import { compareUtf8, isHiddenBelow, pathsBelow } from './path.ts'
 import { type EventReader, UnreadEvents } from './unread-events.ts'
 
-/** A watcher that exceeds this many unread events is ended. */
 const UNREAD_MAX = 100
 
 export interface V2WatchOptions {
-  /** Whether to watch all descendants too. */
   readonly recursive: boolean
   /** Whether to keep delivering events, instead of ending after the first. */
   readonly stream: boolean
@@ -114,7 +112,6 @@ export class V2Watcher implements EventReader {
   }
 }
 
-/** All active watchers, indexed by watched path. */
 export class WatcherHub {
   readonly #byPath = new SortedMap<string, Set<V2Watcher>>(compareUtf8)
   readonly #unread = new UnreadEvents()
@@ -152,7 +149,6 @@ export class WatcherHub {
       if (isRemoved(path)) this.#notifyAt(path, event, { isForced: true })
   }
 
-  /** Ends all watchers. */
   clear(end: V2WatchEnd): void {
     const all = Array.from(this.#byPath.entries(), ([, watchers]) => [...watchers]).flat()
     for (const watcher of all) watcher.finish(end)

@@ -35,7 +35,6 @@ export async function accessOf(etcd: Etcd, user: string | undefined): Promise<Ac
   return accessWith(roles, permissions.flat())
 }
 
-/** The union of what `roles` allow. @param permissions the permissions of all those roles */
 export function accessWith(roles: readonly string[], permissions: readonly Permission[]): Access {
   if (roles.includes(ROOT)) return ALL
   const rangesExcept = (other: Permission['access']): RangeSet =>
@@ -53,7 +52,6 @@ export function covers(ranges: RangeSet, keys: Key | Keys): boolean {
   return ranges.some((part) => compareBytes(part.from, from) <= 0 && compareEnds(part.to, to) >= 0)
 }
 
-/** The intersection of `keys` with `ranges`. */
 export function within(ranges: RangeSet, keys: Keys): Keys[] {
   return ranges
     .map(({ from, to }) => ({

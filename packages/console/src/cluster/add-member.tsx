@@ -12,7 +12,6 @@ import { readCluster } from './cluster.ts'
 import type { ClusterFacts } from './health.ts'
 import { quorumAfter } from './quorum.ts'
 
-/** Adds a member and then shows the command that starts it. */
 export function AddMember({ facts }: { readonly facts: ClusterFacts }): VNode {
   const [startCommand, setStartCommand] = useState('')
   return (
@@ -35,7 +34,6 @@ export function AddMember({ facts }: { readonly facts: ClusterFacts }): VNode {
 
 interface AddMemberDialogProps {
   readonly facts: ClusterFacts
-  /** Called with the command that starts the new member. */
   readonly onAdded: (command: string) => void
   readonly onEnd: () => void
 }

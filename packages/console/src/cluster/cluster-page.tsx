@@ -35,7 +35,6 @@ export function ClusterPage(): VNode {
   )
 }
 
-/** Shows how to create the first key. */
 function EmptyStore(): VNode {
   return (
     <div class="empty">

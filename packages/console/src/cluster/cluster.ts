@@ -18,7 +18,6 @@ export interface Cluster {
 
 /** Undefined until a member has responded. */
 export const cluster = signal<Cluster | undefined>(undefined)
-/** The error of the latest poll, or undefined if it succeeded. */
 export const clusterFailure = signal<unknown>(undefined)
 
 const V2_STATES = ['closed', 'unprotected'] as const

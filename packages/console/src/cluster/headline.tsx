@@ -10,7 +10,6 @@ import { ConfirmDialog } from '../parts/confirm-dialog.tsx'
 import { commandTarget, request } from '../session/session.ts'
 import { words } from '../words/words.ts'
 
-/** The health summary at the top of the cluster page. */
 export function Headline(): VNode {
   const { tone, title, advice } = healthSummary()
   const alarms = cluster.value?.facts.alarms ?? []
@@ -37,7 +36,6 @@ export function HealthBanner(): VNode {
   )
 }
 
-/** Disarms the active alarms. */
 function ClearAlarm({ alarms }: { readonly alarms: readonly Alarm[] }): VNode {
   const run = async (): Promise<void> => {
     for (const alarm of alarms) await request((etcd) => etcd.maintenance.disarm(alarm))

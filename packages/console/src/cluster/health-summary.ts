@@ -2,7 +2,6 @@ import { words } from '../words/words.ts'
 import { cluster, clusterFailure } from './cluster.ts'
 import { healthOf, type Health } from './health.ts'
 
-/** The cluster's health as a headline and a recommended action. */
 export interface HealthSummary {
   readonly tone: 'good' | 'warn' | 'bad' | 'waiting'
   readonly title: string

@@ -10,7 +10,6 @@ export interface ClusterFacts {
   readonly alarms: readonly Alarm[]
   /** Whether the connected member has a connection to each peer, by hexadecimal member ID. */
   readonly peers: ReadonlyMap<string, boolean>
-  /** The backend quota, if known. */
   readonly quotaBytes: number | undefined
 }
 

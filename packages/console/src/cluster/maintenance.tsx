@@ -9,7 +9,6 @@ import { commandTarget, request } from '../session/session.ts'
 import { words } from '../words/words.ts'
 import { readCluster } from './cluster.ts'
 
-/** Maintenance actions: snapshot, compaction and defragmentation. */
 export function Maintenance({ revision }: { readonly revision: number }): VNode {
   return (
     <div class="toolbar">

@@ -25,7 +25,6 @@ interface MemberActionDialogProps {
   readonly onEnd: () => void
 }
 
-/** Confirms a member action and shows its effect on the quorum. */
 export function MemberActionDialog({ action, member, facts, onEnd }: MemberActionDialogProps): VNode {
   const { id } = member
   const { commands, run } = actions[action]

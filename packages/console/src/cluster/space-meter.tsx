@@ -5,7 +5,6 @@ import { words } from '../words/words.ts'
 import type { Cluster } from './cluster.ts'
 import { Maintenance } from './maintenance.tsx'
 
-/** Database size against the quota, and request rates. */
 export function SpaceMeter({ facts: { status, quotaBytes }, rates, keys }: Cluster): VNode {
   const { sizeBytes, usedBytes } = status
   const used = size(sizeBytes)

@@ -39,7 +39,6 @@ export function tokenCommand({ member, user = '' }: Target): string {
   return String.raw`${ASK_PASSWORD} && TOKEN=$(${call} | sed 's/.*"token":"\([^"]*\)".*/\1/')`
 }
 
-/** Chains commands with `&&`. */
 function chained(commands: readonly Commands[]): Commands {
   return {
     etcdctl: commands.map(({ etcdctl }) => etcdctl).join(' &&\n'),

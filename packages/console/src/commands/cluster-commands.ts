@@ -1,4 +1,3 @@
-/** Commands for membership and maintenance. */
 import { shellWord } from '@etcd-ts/api'
 import type { Alarm } from '@etcd-ts/client/web'
 import { type Commands, curl, etcdctl, type Target } from './command-line.ts'

@@ -6,7 +6,6 @@ export interface Commands {
   readonly curl: string
 }
 
-/** The endpoint and user that a command uses. */
 export interface Target {
   /** A client URL without a trailing slash, such as `http://localhost:2379`. */
   readonly member: string
@@ -69,7 +68,6 @@ export function curl(target: Target, path: string, body: object | string): strin
   return `${curlCall(target, path)} -d ${data}`
 }
 
-/** Whether a command uses `$TOKEN`. */
 export function needsToken(command: string): boolean {
   return command.includes(TOKEN_HEADER)
 }

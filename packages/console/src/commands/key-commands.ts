@@ -1,4 +1,3 @@
-/** Commands for v3 keys. */
 import { quote, shellWord, textOf } from '@etcd-ts/api'
 import { base64 } from './base64.ts'
 import {
@@ -20,7 +19,6 @@ interface WireRange {
 /** Longer values are read from a file instead of appearing in the command line. */
 const VALUE_MAX = 2000
 
-/** Reads one key. @param revision undefined for the current revision */
 export function getCommands(target: Target, key: string, revision?: number): Commands {
   const at = revision === undefined ? '' : ` --rev=${revision}`
   return {

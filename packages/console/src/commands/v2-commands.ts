@@ -1,4 +1,3 @@
-/** Commands for v2 keys. */
 import { shellWord } from '@etcd-ts/api'
 import { escaped } from '../route/route.ts'
 import { type Commands, DEFAULT_MEMBER, type Target, userWord, withOperands } from './command-line.ts'
@@ -46,7 +45,6 @@ export function deleteV2Commands(target: Target, path: string, index: number): C
   }
 }
 
-/** Deletes a directory recursively. */
 export function deleteV2DirectoryCommands(target: Target, path: string): Commands {
   return {
     etcdctl: etcdctl(target, 'rm --recursive', path),

@@ -12,15 +12,12 @@ export interface Live {
 
 /** Undefined until the user's permissions have been loaded. */
 export const live = signal<Live | undefined>(undefined)
-/** The error that stopped the feed, if any. */
 export const liveFailure = signal<unknown>(undefined)
 
-/** Whether the current user can write the key, or the whole range. */
 export function mayWrite(keys: Key | Keys): boolean {
   return covers(live.value?.access.write ?? [], keys)
 }
 
-/** Whether the current user can write any key in the range. */
 export function mayWriteSome(keys: Keys): boolean {
   return within(live.value?.access.write ?? [], keys).length > 0
 }

@@ -4,7 +4,6 @@ import { Dialog } from '../parts/dialog.tsx'
 import { shortcuts, useShortcut } from '../parts/shortcuts.ts'
 import { words } from '../words/words.ts'
 
-/** Lists the keyboard shortcuts of the current page. */
 export function ShortcutsDialog(): VNode | null {
   const [isOpen, setOpen] = useState(false)
   useShortcut('?', words.listShortcuts, () => setOpen(true))

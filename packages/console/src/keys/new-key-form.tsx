@@ -8,7 +8,6 @@ interface NewKeyFormProps {
   readonly start: string
   /** A pattern that the name must match. */
   readonly pattern?: string
-  /** The label of the submit button. */
   readonly action: string
   readonly begin: (name: string) => Promise<void>
   /** Rendered below the name field. */

@@ -5,7 +5,6 @@ import { go } from '../route/location.ts'
 import { addressOf, type KeysRoute } from '../route/route.ts'
 import { words } from '../words/words.ts'
 
-/** A link to the new-key form, with the shortcut `n`. */
 export function NewKeyLink({ to }: { readonly to: KeysRoute }): VNode {
   useShortcut('n', words.newKey, () => go(to))
   return (

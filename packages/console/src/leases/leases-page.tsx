@@ -14,7 +14,6 @@ import { failureText } from '../words/failure.ts'
 import { words } from '../words/words.ts'
 import { type Contest, type HeldLease, leases } from './leases.ts'
 
-/** Locks and elections with their waiters, and leases with their keys. */
 export function LeasesPage(): VNode {
   const { value, error } = leases.use()
   return (

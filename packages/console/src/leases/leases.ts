@@ -21,7 +21,6 @@ export interface Contest {
 }
 
 export interface Leases {
-  /** The total number of leases. */
   readonly count: number
   /** Up to `SHOWN_MAX` leases, those closest to expiry first. */
   readonly leases: readonly HeldLease[]

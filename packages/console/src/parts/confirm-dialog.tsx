@@ -8,20 +8,16 @@ import { EquivalentCommands } from './equivalent-commands.tsx'
 
 export interface ConfirmDialogProps {
   readonly title: string
-  /** Describes the effect of the action. */
   readonly children: ComponentChildren
-  /** The label of the confirm button. */
   readonly action: string
   /** Styles the confirm button as dangerous, and focuses Cancel. */
   readonly isDestructive?: boolean
-  /** The equivalent commands. */
   readonly commands: Commands
   /** Performs the action. If it throws, the dialog stays open and shows the error. */
   readonly run: () => Promise<void>
   readonly onEnd: () => void
 }
 
-/** Asks the user to confirm an action, and then runs it. */
 export function ConfirmDialog({
   title,
   children,

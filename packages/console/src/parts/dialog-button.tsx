@@ -2,7 +2,6 @@ import { useState } from 'preact/hooks'
 import type { VNode } from 'preact'
 import { Icon, type IconName } from './icon.tsx'
 
-/** A button that opens a dialog. */
 export function DialogButton({
   text,
   icon,

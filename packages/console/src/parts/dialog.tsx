@@ -13,7 +13,6 @@ export function useModal(): RefObject<HTMLDialogElement | null> {
   return dialog
 }
 
-/** A modal dialog that closes on Escape or a click on the backdrop. */
 export function Dialog({
   title,
   onEnd,

@@ -5,7 +5,6 @@ import { commandTarget } from '../session/session.ts'
 import { words } from '../words/words.ts'
 import { CopyButton } from './copy-button.tsx'
 
-/** Shows the `etcdctl` and `curl` equivalents of an action. */
 export function EquivalentCommands({ commands }: { readonly commands: Commands }): VNode {
   return (
     <details class="same-as">

@@ -1,7 +1,6 @@
 import type { VNode } from 'preact'
 import { words } from '../words/words.ts'
 
-/** A progress bar with a Stop button. */
 export function Progress({
   text,
   done,

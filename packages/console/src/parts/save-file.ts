@@ -1,7 +1,6 @@
 /** The object URL is revoked after this time, long after the download has started. */
 const LINK_MS = 60_000
 
-/** Downloads a blob as a file. */
 export function saveFile(content: Blob, name: string): void {
   const link = document.createElement('a')
   link.href = URL.createObjectURL(content)

@@ -34,13 +34,11 @@ export interface MemberRoute {
   readonly id: string
 }
 
-/** A user or a role. */
 export interface NamedRoute {
   readonly page: 'user' | 'role'
   readonly name: string
 }
 
-/** A page without parameters. */
 export interface PlainRoute {
   readonly page: 'cluster' | 'leases' | 'users'
 }

@@ -14,7 +14,6 @@ export interface Session extends Connection {
 
 export const session = signal<Session>({ ...connect(), user: undefined })
 
-/** Whether the sign-in dialog is open. */
 export const isSignInNeeded = signal(false)
 
 /** Resumes the requests that are waiting for a sign-in. */

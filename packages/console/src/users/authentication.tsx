@@ -9,7 +9,6 @@ import { words } from '../words/words.ts'
 import { PasswordField } from './fields.tsx'
 import { users, type Users } from './users.ts'
 
-/** Shows whether authentication is enabled, with a button to toggle it. */
 export function Authentication({ all }: { readonly all: Users }): VNode {
   return (
     <div class={`note authentication ${all.isOn ? '' : 'warn'}`}>

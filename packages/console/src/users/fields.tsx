@@ -7,7 +7,6 @@ interface NameFieldProps {
   readonly onInput: (name: string) => void
 }
 
-/** The input for a user or role name. */
 export function NameField({ value, onInput }: NameFieldProps): VNode {
   return (
     <label>

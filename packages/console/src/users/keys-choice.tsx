@@ -4,7 +4,6 @@ import type { NamedKeys } from '../access/named-keys.ts'
 
 const kinds = ['prefix', 'one', 'range', 'all'] as const
 
-/** Selects a single key, a prefix, a range or all keys. */
 export function KeysChoice({
   named,
   onChoose,

@@ -1,4 +1,3 @@
-/** Dialogs that change roles. */
 import { useState } from 'preact/hooks'
 import type { VNode } from 'preact'
 import { compareBytes } from '@etcd-ts/api'
@@ -21,7 +20,6 @@ import { change } from './users.ts'
 
 interface RoleDialogProps {
   readonly role: string
-  /** The users that have the role. */
   readonly users: readonly string[]
   readonly onEnd: () => void
 }

@@ -8,7 +8,6 @@ import { keysLabel, Permissions } from './permissions.tsx'
 import { GrantPermission, DeleteRole, RevokePermission } from './role-dialogs.tsx'
 import type { Role, Users } from './users.ts'
 
-/** The page of a role: its permissions and its users. */
 export function RolePage({ name, all }: { readonly name: string; readonly all: Users }): VNode {
   const role = all.roles.find((role) => role.name === name)
   // The root role can be granted without having been created.

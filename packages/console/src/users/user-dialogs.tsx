@@ -1,4 +1,3 @@
-/** Dialogs that change users. */
 import { useState } from 'preact/hooks'
 import type { VNode } from 'preact'
 import {

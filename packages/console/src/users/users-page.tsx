@@ -14,7 +14,6 @@ import { NewRole } from './role-dialogs.tsx'
 import { NewUser } from './user-dialogs.tsx'
 import type { Role, User, Users } from './users.ts'
 
-/** Lists the users and roles with their permissions. */
 export function UsersPage({ all }: { readonly all: Users }): VNode {
   const { users, roles } = all
   const [key, setKey] = useState('')

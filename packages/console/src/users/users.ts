@@ -15,7 +15,6 @@ export interface Role {
 }
 
 export interface Users {
-  /** Whether authentication is enabled. */
   readonly isOn: boolean
   readonly users: readonly User[]
   readonly roles: readonly Role[]

@@ -1,11 +1,9 @@
-/** Requests to `/v2/keys` on the connected member. */
 import { signal } from '@preact/signals'
 import { base64 } from '../commands/base64.ts'
 import { escaped } from '../route/route.ts'
 import { session, commandTarget } from '../session/session.ts'
 import type { Target } from '../commands/command-line.ts'
 
-/** A key or a directory. */
 export interface V2Node {
   /** The path, such as `/config/color`. Absent for the root. */
   readonly key?: string
@@ -77,7 +75,6 @@ export async function send(
   }
 }
 
-/** @throws V2Error */
 async function call(method: 'GET' | 'PUT' | 'DELETE', path: string, parameters: Parameters): Promise<V2Node> {
   const response = await send(method, path, parameters)
   const body = (await response.json()) as NodeBody | ErrorBody
@@ -102,7 +99,6 @@ export function writeNode(path: string, parameters: Parameters): Promise<V2Node>
   return call('PUT', path, parameters)
 }
 
-/** @throws V2Error */
 export function deleteNode(path: string, parameters: Parameters): Promise<V2Node> {
   return call('DELETE', path, parameters)
 }

@@ -52,7 +52,6 @@ export function DirectoryPage({ path }: { readonly path: string }): VNode {
   )
 }
 
-/** Counts the keys under a node recursively. */
 function keysIn({ nodes = [] }: V2Node): number {
   return nodes.reduce((sum, node) => sum + (node.dir === true ? keysIn(node) : 1), 0)
 }

@@ -15,7 +15,6 @@ import { DirectoryPage } from './directory-page.tsx'
 import { useNode, v2Drafts, type V2Version, versionOf } from './node.ts'
 import { TtlDialog } from './ttl-dialog.tsx'
 
-/** The page of a v2 key. */
 export function NodePage({ path }: { readonly path: string }): VNode {
   const reading = useNode(path)
   const draft = v2Drafts.all.value.get(path)

@@ -18,7 +18,6 @@ import { V2SignIn } from './v2-sign-in.tsx'
 
 const ROOT = '/'
 
-/** The v2 keyspace as a tree. */
 export function NodeTreePane(): VNode {
   const { key, folder } = keysRoute()
   const shown = key || folder
@@ -55,7 +54,6 @@ export function NodeTreePane(): VNode {
   )
 }
 
-/** A tree that reloads the directories affected by each change. */
 function useNodeTree(): KeyTree {
   const user = v2User.value
   const tree = useMemo(() => new KeyTree({ children: childrenOf }, ROOT), [user])

@@ -10,13 +10,11 @@ import { words } from '../words/words.ts'
 import { readNode, V2Error, type V2Node, v2User, writeNode, v2Target } from './calls.ts'
 import { listen } from './node-feed.ts'
 
-/** The stored state of a v2 key, which may be missing. */
 export interface V2Version extends Version {
   /** The remaining TTL in seconds, or undefined if the key does not expire. */
   readonly ttl: number | undefined
 }
 
-/** A route to a v2 key or directory. */
 export function v2RouteTo(shown: Pick<KeysRoute, 'folder' | 'key'>): KeysRoute {
   return keysRouteTo({ api: 2, ...shown })
 }

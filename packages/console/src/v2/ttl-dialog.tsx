@@ -7,7 +7,6 @@ import { words } from '../words/words.ts'
 import { writeNode, v2Target } from './calls.ts'
 import { type NodeDialogProps, unlessChanged } from './delete-node.tsx'
 
-/** Sets or removes the TTL of a v2 key. */
 export function TtlDialog({ path, node, onEnd }: NodeDialogProps): VNode {
   const { value = '', ttl, modifiedIndex } = node
   const [seconds, setSeconds] = useState(ttl)
@@ -30,7 +29,6 @@ export function TtlDialog({ path, node, onEnd }: NodeDialogProps): VNode {
   )
 }
 
-/** The input for an optional TTL in seconds. */
 export function SecondsInput({
   seconds,
   onInput,

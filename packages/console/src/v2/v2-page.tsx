@@ -10,7 +10,6 @@ import { followNodes } from './node-feed.ts'
 import { NodePage } from './node-page.tsx'
 import { NodeTreePane } from './node-tree-pane.tsx'
 
-/** The v2 tree next to the selected key or directory. */
 export function V2Page(): VNode {
   const { folder, key } = keysRoute()
   const user = v2User.value

@@ -9,7 +9,6 @@ export function count(value: number): string {
   return integers.format(value)
 }
 
-/** Formats a rate per second. */
 export function rate(value: number): string {
   return value >= 10 ? integers.format(value) : rates.format(value)
 }

@@ -1,4 +1,3 @@
-/** The texts of the console in Chinese, by page. */
 import { cluster } from './chinese/cluster.ts'
 import { failures } from './chinese/failures.ts'
 import { frame } from './chinese/frame.ts'

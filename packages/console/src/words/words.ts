@@ -1,4 +1,3 @@
-/** The texts of the console, in the language of the browser. */
 import { chinese } from './chinese.ts'
 import { english, type Words } from './english.ts'
 import { languageOf } from './language.ts'

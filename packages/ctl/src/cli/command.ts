@@ -19,7 +19,6 @@ export interface Command {
   readonly commands?: readonly CommandEntry[]
   /** Set on a root command to use the help layout of etcdutl instead of that of etcdctl 3.4. */
   readonly hasPlainHelp?: true
-  /** The command takes no arguments. */
   readonly noArguments?: true
   readonly run?: (invocation: Invocation) => Promise<void>
 }
@@ -34,7 +33,6 @@ export interface CommandEntry {
   readonly isNewer?: true
 }
 
-/** The parameters of a command's `run`. */
 export interface Invocation {
   readonly args: readonly string[]
   readonly flags: FlagSet

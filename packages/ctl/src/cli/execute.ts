@@ -50,7 +50,6 @@ export async function execute(root: Command, args: readonly string[], io: Io): P
   await command.run({ args: rest, flags, globals, command, root, io })
 }
 
-/** The help of the last command of `path`. */
 export async function helpOf(path: readonly Command[]): Promise<string> {
   return path[0]?.hasPlainHelp === true
     ? (await import('./plain-help.ts')).plainHelpOf(path)
@@ -66,7 +65,6 @@ async function usageError(path: readonly Command[], text: string, io: Io): Promi
   throw new ExitError(ExitCode.Error, text)
 }
 
-/** All flags that the last command of `path` accepts. */
 export function flagsOf(path: readonly Command[]): FlagSet {
   const flags = new FlagSet()
   flags.add([HELP])

@@ -8,13 +8,11 @@ export type FlagType = 'bool' | 'string' | 'int' | 'int64' | 'uint' | 'duration'
 
 export interface FlagSpec {
   readonly name: string
-  /** The single-letter shorthand. */
   readonly short?: string
   readonly type: FlagType
   /** In command-line syntax. If absent, the default is the zero value of the type. */
   readonly default?: string
   readonly usage: string
-  /** The command fails unless the flag is set. */
   readonly required?: true
   /** etcdctl 3.4 lacks this flag, so the help lists it in its notes (see `help.ts`). */
   readonly newer?: true
@@ -32,7 +30,6 @@ const EMPTY: Readonly<Record<FlagType, Value>> = {
   strings: [],
 }
 
-/** The flags that one command accepts, and their values. */
 export class FlagSet {
   readonly #specs = new Map<string, FlagSpec>()
   readonly #shorts = new Map<string, FlagSpec>()
@@ -73,7 +70,6 @@ export class FlagSet {
     return Array.isArray(value) ? (value as readonly string[]) : []
   }
 
-  /** Whether the flag was set, on the command line or by `set`. */
   changed(name: string): boolean {
     return this.#values.has(name)
   }
@@ -92,7 +88,6 @@ export class FlagSet {
     this.#values.set(name, joined)
   }
 
-  /** A flag's value as Go prints it. */
   shown(spec: FlagSpec): string {
     return shownValue(spec, this.#values.get(spec.name) ?? defaultOf(spec))
   }
@@ -185,14 +180,12 @@ function parseValue(spec: FlagSpec, text: string): Value {
   }
 }
 
-/** A flag's value as Go prints it. */
 function shownValue(spec: FlagSpec, value: Value): string {
   if (Array.isArray(value)) return `[${(value as readonly string[]).join(',')}]`
   if (spec.type === 'duration') return formatDuration(value as bigint)
   return String(value)
 }
 
-/** A flag's default as Go prints it. */
 export function shownDefault(spec: FlagSpec): string {
   return shownValue(spec, defaultOf(spec))
 }

@@ -8,7 +8,6 @@ import { shownDefault, type FlagSpec } from './flags.ts'
 
 const NOTE_INDENT = '    '
 
-/** The help of the last command of `path`. */
 export async function usageOf(path: readonly Command[]): Promise<string> {
   const command = path.at(-1)!
   const isRoot = path.length === 1

@@ -31,7 +31,6 @@ export async function plainUsageOf(path: readonly Command[]): Promise<string> {
   return sections.join('\n')
 }
 
-/** The minimum width of the name column in a command list. */
 const NAME_WIDTH = 11
 
 type Row = readonly [left: string, right: string]

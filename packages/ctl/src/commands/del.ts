@@ -36,7 +36,6 @@ async function run(invocation: Invocation): Promise<void> {
   })
 }
 
-/** Builds the request from the flags and arguments of `del`. @throws ExitError */
 export function deleteRequest(flags: FlagSet, args: readonly string[]): etcdserverpb.DeleteRangeRequestInit {
   const [key, end] = args
   if (key === undefined || args.length > 2) {
@@ -46,12 +45,10 @@ export function deleteRequest(flags: FlagSet, args: readonly string[]): etcdserv
   return { ...keyRange(flags, key, end), prevKv: flags.bool('prev-kv') }
 }
 
-/** The `simple` format of a deletion. */
 export function deleteLines(response: etcdserverpb.DeleteRangeResponse, hex: boolean): Uint8Array {
   return Buffer.concat([Buffer.from(`${response.deleted}\n`), pairLines(response.prevKvs, { hex })])
 }
 
-/** The `fields` format of a deletion. */
 export function deleteFields(response: etcdserverpb.DeleteRangeResponse): string {
   const before = response.prevKvs.map((kv) => keyValueFields(kv, 'Prev')).join('')
   return headerFields(response.header) + fieldLine('Deleted', response.deleted) + before

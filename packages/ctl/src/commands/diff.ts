@@ -36,7 +36,6 @@ async function run(invocation: Invocation): Promise<void> {
   display(io, session.format, changeViews(changes, session))
 }
 
-/** @throws ExitError */
 export function revisionOf(text: string): bigint {
   try {
     return parseInteger(text, { base: 10, signed: false })

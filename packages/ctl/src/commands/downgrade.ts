@@ -39,7 +39,6 @@ const cancel: Command = {
   run: (invocation) => requestDowngrade(invocation, 'CANCEL', ''),
 }
 
-/** Returns the single TARGET_VERSION argument. @throws ExitError */
 function targetVersionOf(args: readonly string[]): string {
   const [version] = args
   if (version === undefined) throw badArguments('TARGET_VERSION not provided')
@@ -48,7 +47,6 @@ function targetVersionOf(args: readonly string[]): string {
   return version
 }
 
-/** Requests one step of a downgrade and prints the response. */
 async function requestDowngrade(
   invocation: Invocation,
   action: keyof typeof DowngradeAction,

@@ -38,7 +38,6 @@ async function run(invocation: Invocation): Promise<void> {
 
 interface Parts {
   readonly client: Client
-  /** The name of the election. */
   readonly name: Uint8Array
   readonly session: Session
   readonly io: Io

@@ -132,7 +132,6 @@ async function mergeChunks(
   return { ...last, kvs: pairs }
 }
 
-/** Builds the request from the flags and arguments of `get`. @throws ExitError */
 export function rangeRequest(flags: FlagSet, args: readonly string[]): etcdserverpb.RangeRequestInit {
   const [key, end] = args
   if (key === undefined) {
@@ -193,7 +192,6 @@ function revisionBounds(flags: FlagSet): etcdserverpb.RangeRequestInit {
   }
 }
 
-/** Rejects `--prefix` combined with `--from-key`. */
 export function checkRangeFlags(flags: FlagSet): void {
   if (flags.bool('prefix') && flags.bool('from-key')) {
     throw badArguments('`--prefix` and `--from-key` cannot be set at the same time, choose one')
@@ -219,7 +217,6 @@ export function keyRange(
   return end === undefined ? { key: bytes } : { key: bytes, rangeEnd: bytesOf(end) }
 }
 
-/** The `fields` format of a range. */
 export function rangeFields(response: etcdserverpb.RangeResponse): string {
   const pairs = response.kvs.map((kv) => keyValueFields(kv)).join('')
   return (

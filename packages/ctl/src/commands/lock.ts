@@ -65,7 +65,6 @@ async function run(invocation: Invocation): Promise<void> {
   await mutex.unlock()
 }
 
-/** The output formats for the key that `lock` or `elect` holds. */
 export function rangeViews(response: etcdserverpb.RangeResponse, { hex }: Session): Views {
   return {
     ...messageViews(RangeResponse, response),

@@ -4,7 +4,6 @@ import { badArguments } from '../process/exit.ts'
 import { Mirror } from './mirror.ts'
 import { accessOf, openSession } from '../connection/session.ts'
 
-/** How often the number of mirrored keys is printed. */
 const COUNT_INTERVAL_MS = 30_000
 
 export const makeMirror: Command = {

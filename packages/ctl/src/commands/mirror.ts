@@ -1,7 +1,6 @@
 import { mvccpb, type etcdserverpb } from '@etcd-ts/api'
 import { prefixEnd, type Client } from '@etcd-ts/client'
 
-/** Page size of the initial copy. */
 const PAGE_KEYS = 1000
 /** As a key, the smallest possible one. As `rangeEnd`, no upper bound. */
 const ZERO = Buffer.of(0)
@@ -11,7 +10,6 @@ export interface MirrorOptions {
   readonly destination: Client
   /** The keys to mirror; empty for all. */
   readonly prefix: Uint8Array
-  /** Replaces the prefix at the destination. */
   readonly destinationPrefix: Uint8Array
   /** The first revision to mirror. With 0, all keys are copied first and then watched. */
   readonly fromRevision: bigint

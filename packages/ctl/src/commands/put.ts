@@ -85,13 +85,11 @@ function leaseId(text: string): bigint {
   }
 }
 
-/** The `simple` format of a put. */
 export function putLines(response: etcdserverpb.PutResponse, hex: boolean): Uint8Array {
   const pairs = response.prevKv ? [response.prevKv] : []
   return Buffer.concat([Buffer.from('OK\n'), pairLines(pairs, { hex })])
 }
 
-/** The `fields` format of a put. */
 export function putFields(response: etcdserverpb.PutResponse): string {
   return headerFields(response.header) + (response.prevKv ? keyValueFields(response.prevKv, 'Prev') : '')
 }

@@ -1,4 +1,3 @@
-/** The grammar of the lines that `etcdctl txn` reads. */
 import { bytesOf, etcdserverpb, parseInteger, quote, unquotePrefix } from '@etcd-ts/api'
 import { ExitCode, ExitError } from '../process/exit.ts'
 

@@ -32,7 +32,6 @@ export const txn: Command = {
   run,
 }
 
-/** The commands that a transaction can contain. */
 const operations: Command = {
   name: '',
   use: '',

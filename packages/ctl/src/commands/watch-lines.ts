@@ -53,7 +53,6 @@ export function watchWords(
   return { range: [...inherited, ...own], program }
 }
 
-/** Builds the watch request for a range. @throws ExitError */
 export function watchRequest(flags: FlagSet, range: readonly string[]): WatchRequest {
   const [key, end] = range
   if (key === undefined) throw badArguments('bad number of arguments')

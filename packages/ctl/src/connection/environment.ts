@@ -1,4 +1,3 @@
-/** Sets global flags from environment variables. */
 import { quote } from '@etcd-ts/api'
 import type { FlagSet, FlagSpec } from '../cli/flags.ts'
 import { ExitCode, ExitError } from '../process/exit.ts'
@@ -8,7 +7,6 @@ const PREFIX = 'ETCDCTL_'
 /** Selects the v2 or v3 API. It is read before any flag is parsed. */
 const API_VARIABLE = 'ETCDCTL_API'
 
-/** The name of a flag's environment variable. */
 export function variableOf(flag: FlagSpec): string {
   return PREFIX + flag.name.toUpperCase().replaceAll('-', '_')
 }

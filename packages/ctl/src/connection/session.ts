@@ -8,7 +8,6 @@ import { applyEnvironment, logLine, variableOf, type EnvironmentOptions } from '
 import { ExitCode, ExitError, badArguments } from '../process/exit.ts'
 import { type Format, formatOf } from '../output/display.ts'
 
-/** A command's connection settings and output format. */
 export interface Session {
   readonly format: Format
   /** Whether bytes, and IDs in JSON, are printed in hexadecimal. */
@@ -28,7 +27,6 @@ export interface ConnectOptions {
   readonly warns?: boolean
 }
 
-/** The credentials for a cluster. */
 export interface Access {
   readonly tls: TlsOptions | undefined
   readonly credentials: Credentials | undefined

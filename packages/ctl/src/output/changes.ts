@@ -13,7 +13,6 @@ export async function allOf(changes: AsyncIterable<KeyChange>): Promise<KeyChang
   return all
 }
 
-/** The output formats of `diff` and `undo`. */
 export function changeViews(changes: readonly KeyChange[], { hex }: { readonly hex: boolean }): Views {
   return {
     simple: () => Buffer.concat(changes.map((change) => changeLines(change, hex))),

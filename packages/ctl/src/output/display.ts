@@ -31,7 +31,6 @@ export function display(io: Io, format: Format, views: Views): void {
   if (text.length > 0) io.out(text)
 }
 
-/** The JSON and protobuf formats, which are derived from the message alone. */
 export function messageViews<Message extends object>(
   codec: AnyCodec,
   message: Message,
@@ -42,7 +41,6 @@ export function messageViews<Message extends object>(
   }
 }
 
-/** A response that has only a header. */
 interface Done {
   readonly header: etcdserverpb.ResponseHeader | undefined
 }

@@ -1,4 +1,3 @@
-/** Output formats of the events that `watch` and `history` print. */
 import { mvccpb } from '@etcd-ts/api'
 import { keyValueFields } from './fields.ts'
 import { messageJson } from './json.ts'
@@ -6,7 +5,6 @@ import { pairLines } from './pairs.ts'
 
 const { Event, EventType } = mvccpb
 
-/** `PUT` or `DELETE`. */
 export function typeName(type: mvccpb.EventType): string {
   return type === EventType.DELETE ? 'DELETE' : 'PUT'
 }

@@ -1,7 +1,6 @@
 /** The `fields` format: one `"Name" : value` per line. */
 import { type etcdserverpb, type mvccpb, quote } from '@etcd-ts/api'
 
-/** Formats one field. Strings and bytes are quoted. */
 export function fieldLine(name: string, value: string | number | bigint | boolean | Uint8Array): string {
   if (typeof value === 'string') return `"${name}" : ${quote(value)}\n`
   return `"${name}" : ${value instanceof Uint8Array ? quote(value) : String(value)}\n`

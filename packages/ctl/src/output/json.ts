@@ -9,7 +9,6 @@ type Message = Readonly<Record<string, unknown>>
 /** Overrides the JSON of a field's value. Returns undefined to keep the default encoding. */
 export type Replace = (field: Field, value: unknown) => string | undefined
 
-/** A message as one JSON object. */
 export function messageJson(codec: AnyCodec, message: object, replace?: Replace): string {
   const members: string[] = []
   for (const field of codec.fields) {

@@ -3,9 +3,7 @@ import type { mvccpb } from '@etcd-ts/api'
 const NEWLINE = Buffer.from('\n')
 
 export interface PairOptions {
-  /** Whether to write each byte as `\xNN`. */
   readonly hex: boolean
-  /** Whether to leave out the keys. */
   readonly valuesOnly?: boolean
 }
 

@@ -8,7 +8,6 @@ export function humanSize(bytes: number): string {
   return `${value < 10 ? value.toFixed(1) : roundHalfEven(value)} ${UNITS[power]}`
 }
 
-/** Rounds to the nearest whole number, and halves to the even one. */
 function roundHalfEven(value: number): number {
   const floor = Math.floor(value)
   const isUp = value - floor === 0.5 ? floor % 2 === 1 : value - floor > 0.5

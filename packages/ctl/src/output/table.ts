@@ -4,7 +4,6 @@ const CELL_WIDTH_MAX = 30
 /** The penalty for a line that exceeds the width. */
 const TOO_LONG = 1e5
 
-/** Draws a table with a frame. */
 export function table(headings: readonly string[], rows: readonly (readonly string[])[]): string {
   const cells = rows.map((row) => row.map(wrap))
   const widths = headings.map((heading, column) => {

@@ -1,4 +1,3 @@
-/** Exit codes of etcdctl. */
 export const ExitCode = {
   Success: 0,
   Error: 1,
@@ -21,7 +20,6 @@ export class ExitError extends Error {
   }
 }
 
-/** The error for invalid arguments of a command. */
 export function badArguments(text: string): ExitError {
   return new ExitError(ExitCode.BadArguments, text)
 }

@@ -29,7 +29,6 @@ export async function unlessInterrupted<Result>(
   return Promise.race([work, aborted])
 }
 
-/** Resolves with the first of `signals` that aborts. */
 export function firstAborted(signals: readonly AbortSignal[]): Promise<AbortSignal> {
   return new Promise((resolve) => {
     for (const signal of signals) {

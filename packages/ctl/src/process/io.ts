@@ -7,7 +7,6 @@ export interface Io {
   err(text: string): void
   /** Resolves when all output has been written. */
   flush(): Promise<void>
-  /** Reads all of standard input. */
   readAll(): Promise<Uint8Array>
   /** Reads a line without its terminator, which the last line may lack. Returns undefined at EOF. */
   readLine(): Promise<string | undefined>

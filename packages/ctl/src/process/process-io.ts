@@ -3,7 +3,6 @@ import { textOf } from '@etcd-ts/api'
 import type { Input } from './input.ts'
 import type { Io } from './io.ts'
 
-/** The process's own environment and standard streams. */
 export class ProcessIo implements Io {
   readonly program: string
   readonly env = process.env
@@ -82,7 +81,6 @@ class Output {
       await new Promise((resolve) => stream.write('', resolve))
   }
 
-  /** @returns the number of bytes written */
   #writeNow(bytes: Uint8Array): number {
     let written = 0
     try {

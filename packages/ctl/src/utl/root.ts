@@ -1,6 +1,5 @@
 import type { Command } from '../cli/command.ts'
 
-/** The root command of `etcdutl`. Subcommands are loaded lazily. */
 export const root: Command = {
   name: 'etcdutl',
   use: 'etcdutl',

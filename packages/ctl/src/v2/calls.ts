@@ -8,7 +8,6 @@ import { ExitCode, Failure } from './failure.ts'
 import { openClient } from './open-client.ts'
 import type { HttpResponse } from './transport.ts'
 
-/** @throws Failure if the command has arguments */
 export function expectNoArguments({ args }: Invocation): void {
   if (args.length > 0) throw new Failure(ExitCode.BadArguments, 'No arguments accepted')
 }

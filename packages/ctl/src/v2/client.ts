@@ -46,7 +46,6 @@ export class ClusterError extends Error {
   }
 }
 
-/** The error for a cluster whose members have no client URLs. */
 export class NoEndpointsError extends Error {
   override readonly name = 'NoEndpointsError'
 
@@ -183,7 +182,6 @@ function parseLocation(location: string): HttpUrl {
   }
 }
 
-/** Whether every endpoint failed with a connection error or a timeout. */
 export function isConnectionError(error: unknown): boolean {
   if (error instanceof ClusterError) return error.errors.every(isConnectionError)
   return error instanceof DeadlineError || (error instanceof TransportError && error.isConnection)

@@ -11,7 +11,6 @@ export interface Command {
   /** Longer text for the command's own help. */
   readonly description?: string
   readonly flags?: readonly FlagSpec[]
-  /** @throws Failure */
   readonly run: (invocation: Invocation) => Promise<void> | void
 }
 
@@ -30,12 +29,9 @@ export interface CommandEntry {
   readonly load: () => Promise<Command | Group>
 }
 
-/** The parameters of a command's `run`. */
 export interface Invocation {
   readonly args: readonly string[]
-  /** The command's flags. */
   readonly flags: Flags
-  /** The global flags. */
   readonly globals: Flags
   readonly io: Io
 }

@@ -1,7 +1,6 @@
 import { milliseconds } from '@etcd-ts/api'
 import type { Flags } from './flags.ts'
 
-/** The error for a command that exceeds its timeout. */
 export class DeadlineError extends Error {
   override readonly name = 'DeadlineError'
 

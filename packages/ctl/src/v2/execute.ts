@@ -13,7 +13,6 @@ import {
   type Invocation,
 } from './command.ts'
 
-/** Runs `args` on the tree of `program`. @throws Failure */
 export async function execute(program: Group, args: readonly string[], io: Io): Promise<void> {
   const flags = new Flags([...(program.flags ?? []), HELP_FLAG, VERSION_FLAG])
   await runGroup([program], flags, { args, globals: flags, io })

@@ -1,4 +1,3 @@
-/** Exit codes of etcdctl for the v2 API. */
 export const ExitCode = {
   BadArguments: 1,
   BadConnection: 2,

@@ -22,7 +22,6 @@ const EMPTY = { bool: false, string: '', int: 0n, duration: 0n, strings: [] } as
   Value
 >
 
-/** The flags of the program or of one command, and their values. */
 export class Flags {
   readonly #specs: readonly FlagSpec[]
   readonly #values = new Map<FlagSpec, Value>()

@@ -1,6 +1,5 @@
 import type { FlagSpec } from './flags.ts'
 
-/** The global flags, which must precede the command. */
 export const globalFlags: readonly FlagSpec[] = [
   { names: ['debug'], type: 'bool', usage: 'print each request to stderr as a curl command' },
   {

@@ -16,7 +16,6 @@ export async function programHelp(path: GroupPath): Promise<string> {
   ].join('\n')
 }
 
-/** The help of a group of commands. */
 export async function groupHelp(path: GroupPath): Promise<string> {
   return [
     heading(path),

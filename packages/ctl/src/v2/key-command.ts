@@ -1,4 +1,3 @@
-/** Flags, argument parsing and requests shared by the key commands. */
 import { messageOf } from '@etcd-ts/platform/error-texts'
 import { textOf } from '@etcd-ts/api'
 import type { Invocation } from './command.ts'
@@ -57,7 +56,6 @@ export async function keysRequest(
   return call(totalTimeout(globals)).catch(serverError)
 }
 
-/** @throws Failure, always */
 export function serverError(error: unknown): never {
   throw failed(ExitCode.ServerError, error instanceof Error ? error : messageOf(error))
 }

@@ -2,7 +2,6 @@ import type { Io } from '../process/io.ts'
 import { textJson } from '../output/json.ts'
 import type { KeysResponse, Node } from './keys.ts'
 
-/** Prints a response in the format of `--output`. */
 export function printResponse(response: KeysResponse, format: string, io: Io): void {
   switch (format) {
     case 'simple':

@@ -1,9 +1,7 @@
-/** Requests and responses of the v2 keys API. */
 import type { Action, Client } from './client.ts'
 import type { HttpResponse } from './transport.ts'
 import { parseJson } from './members.ts'
 
-/** A key or a directory. */
 export interface Node {
   readonly key: string
   readonly dir: boolean
@@ -12,13 +10,11 @@ export interface Node {
   readonly nodes: readonly Node[] | undefined
   readonly createdIndex: number
   readonly modifiedIndex: number
-  /** RFC 3339. */
   readonly expiration: string | undefined
   /** Remaining TTL in seconds, or 0 if the node does not expire. */
   readonly ttl: number
 }
 
-/** The result of a request, or a watch event. */
 export interface KeysResponse {
   readonly action: string
   readonly node: Node
@@ -27,12 +23,10 @@ export interface KeysResponse {
   readonly index: string
 }
 
-/** An error response from the store. */
 export class KeysError extends Error {
   override readonly name = 'KeysError'
 }
 
-/** The preconditions of a write. */
 export interface WriteConditions {
   readonly prevValue?: string
   /** 0 matches any index. */
@@ -76,7 +70,6 @@ export function readKey(
   return call(client, { method: 'GET', path: pathOf(key), query }, signal)
 }
 
-/** Writes a key, or with `dir` a directory. */
 export function writeKey(
   client: Client,
   key: string,
@@ -90,7 +83,6 @@ export function writeKey(
   return call(client, { method: 'PUT', path: pathOf(key), query, form, once }, signal)
 }
 
-/** Creates an in-order key in the directory `key`. */
 export function createInOrder(
   client: Client,
   key: string,

@@ -1,7 +1,6 @@
 import type { Client } from './client.ts'
 import type { HttpResponse } from './transport.ts'
 
-/** A member as the v2 API shows it. */
 export interface Member {
   /** Hexadecimal. */
   readonly id: string
@@ -18,7 +17,6 @@ export async function listMembers(client: Client, signal: AbortSignal): Promise<
   return members ?? []
 }
 
-/** @throws Error */
 export function parseJson({ body }: HttpResponse): unknown {
   return JSON.parse(body.toString())
 }

@@ -60,7 +60,6 @@ async function syncEndpoints(client: Client, { globals, io }: Call): Promise<voi
   }
 }
 
-/** The curl command that sends the same request. */
 function curlCommand({ method, url, body }: HttpRequest): string {
   return `curl -X ${method} ${urlText(url)}${body === undefined ? '' : ` -d ${quote(body)}`}`
 }

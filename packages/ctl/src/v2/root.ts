@@ -1,7 +1,6 @@
 import type { Group } from './command.ts'
 import { globalFlags } from './global-flags.ts'
 
-/** The root command of `etcdctl` for the v2 API. */
 export const root: Group = {
   name: 'etcdctl',
   usage: 'Reads, writes and manages the v2 keys of an etcd cluster.',

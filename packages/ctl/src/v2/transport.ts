@@ -48,7 +48,6 @@ const ALERT_HEADER = 'x-etcd-tls-alert'
 
 const SCHEMES = new Set(['http', 'https', 'unix', 'unixs'])
 
-/** @throws TransportError, or the reason of `signal` */
 export async function roundTrip(request: HttpRequest, options: RoundTripOptions): Promise<HttpResponse> {
   const { url } = request
   const { signal } = options

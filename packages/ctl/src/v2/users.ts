@@ -1,17 +1,14 @@
-/** Users and roles in the form of the v2 API. */
 import { authRequest, onlyArgument, openAuthClient } from './calls.ts'
 import type { Client } from './client.ts'
 import type { Invocation } from './command.ts'
 import { parseJson } from './members.ts'
 
-/** The fields of a user update, apart from the name. */
 export interface UserChange {
   readonly password?: string
   readonly grant?: readonly string[]
   readonly revoke?: readonly string[]
 }
 
-/** Paths that may be read and written. */
 export interface Permissions {
   readonly kv: { readonly read: readonly string[] | null; readonly write: readonly string[] | null }
 }

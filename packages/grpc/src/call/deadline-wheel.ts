@@ -26,7 +26,6 @@ export class DeadlineWheel {
     undefined,
   )
   #size = 0
-  /** The next tick to process. */
   #tick = 0
   #timer: NodeJS.Timeout | undefined
   #timerTick = Infinity

@@ -1,4 +1,3 @@
-/** Splits a stream's DATA into gRPC messages. */
 import { gunzipSync } from 'node:zlib'
 import type { WindowWaiter } from '../http2/assembly-budget.ts'
 import type { Connection } from '../http2/connection.ts'
@@ -16,7 +15,6 @@ const INITIAL_CAPACITY_BYTES = 32 * 1024
 /** The status of a stream that ended in the middle of a message. */
 export const TRUNCATED_MESSAGE: Status = { code: Code.Internal, message: 'unexpected EOF' }
 
-/** A partially received message. */
 class PartialMessage {
   readonly prefix = Buffer.alloc(MESSAGE_PREFIX_BYTES)
   prefixBytes = 0
@@ -31,7 +29,6 @@ class PartialMessage {
     return readUint32(this.prefix, 1)
   }
 
-  /** Grows the body's buffer to hold `bytes` more. */
   ensureCapacity(bytes: number): Buffer {
     const { body } = this
     const needed = this.bodyBytes + bytes
@@ -54,7 +51,6 @@ export abstract class MessageStream extends Stream implements WindowWaiter {
   /** The peer's `grpc-encoding`, or empty. */
   protected encoding = ''
   protected readonly messageBytesMax: number
-  /** False once further messages are to be discarded. */
   protected wantsMessages = true
   #partial: PartialMessage | undefined = undefined
   #paused = false
@@ -101,7 +97,6 @@ export abstract class MessageStream extends Stream implements WindowWaiter {
     else this.onMessagesEnd()
   }
 
-  /** Pauses or resumes the delivery of messages and of the end of the stream. */
   pause(paused: boolean): void {
     if (paused === this.#paused) return
     this.#paused = paused

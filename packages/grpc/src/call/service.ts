@@ -8,7 +8,6 @@ import type { Status } from './status.ts'
 
 /** Request or response metadata. Keys are lower-case; `-bin` keys have binary values, all others strings. */
 export interface Metadata {
-  /** First value of `name`, or undefined. */
   get(name: string): string | undefined
   /** First value of a `-bin` key, decoded. */
   getBinary(name: string): Uint8Array | undefined
@@ -16,7 +15,6 @@ export interface Metadata {
   entries(): Iterable<readonly [name: string, value: string]>
 }
 
-/** Why a call ended before its handler finished it. */
 export type CancelReason = 'cancelled' | 'deadline' | 'disconnected'
 
 /** What every call has, whether it arrived over gRPC, through the JSON gateway, or from within the process. */
@@ -49,7 +47,6 @@ export interface UnaryCall extends CallContext {
    * @returns a promise that resolves when their reservation (`ResponseBudget.reserve`) may be released
    */
   respondChunks(chunks: readonly Uint8Array[]): Promise<void>
-  /** Ends the call with an error status. */
   fail(status: Status): void
   /** Identifies the call to the `ResponseBudget`. */
   readonly reader: ResponseReader

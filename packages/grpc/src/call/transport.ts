@@ -40,7 +40,6 @@ export interface StreamListener {
   onEnd(error: GrpcError | undefined): void
 }
 
-/** The client side of an open streaming call. */
 export interface TransportStream {
   /**
    * Sends one message. The buffer may be reused once this returns.

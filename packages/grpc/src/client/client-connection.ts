@@ -17,7 +17,6 @@ import type { KeepaliveProbe } from '../http2/liveness.ts'
 import type { Stream } from '../http2/stream.ts'
 import { dialErrorMessage, handshakeFailed, lostMessage } from './dial-error.ts'
 
-/** Settings and callbacks that all connections of a client share. */
 export interface ClientSettings {
   readonly authority: string
   readonly userAgent: string
@@ -34,7 +33,6 @@ export interface ClientSettings {
   forget(connection: ClientConnection): void
 }
 
-/** What the connection needs from a call. */
 export interface CallStream extends Stream, DeadlineItem {
   readonly path: string
   readonly options: CallOptions
@@ -58,7 +56,6 @@ interface CachedBlock {
 /** The cache holds one block per path, and is cleared when it is full. */
 const CACHED_BLOCKS_MAX = 256
 
-/** The client side of a connection. */
 export class ClientConnection extends FramedConnection<CallStream> {
   readonly settings: ClientSettings
   /** The status that open calls get when the connection closes. */
@@ -95,7 +92,6 @@ export class ClientConnection extends FramedConnection<CallStream> {
     socket.destroy()
   }
 
-  /** Whether new calls may be opened. */
   get usable(): boolean {
     return this.#usable && !this.closed
   }
@@ -269,7 +265,6 @@ export class ClientConnection extends FramedConnection<CallStream> {
 
   // ---- shutdown
 
-  /** Closes the connection, and cancels all its calls. */
   shutDown(): void {
     this.#lossKnown = true
     this.lostStatus = { code: Code.Cancelled, message: 'grpc: the client connection is closing' }

@@ -16,7 +16,6 @@ import { type CallListener, ClientCall } from './client-call.ts'
 import { ClientConnection, type ClientSettings } from './client-connection.ts'
 import type { CallOptions } from '../call/transport.ts'
 
-/** Keepalive pings, which detect an unresponsive server. */
 export interface ClientKeepalive {
   /** Idle time after which the client pings. */
   readonly intervalMs: number
@@ -110,7 +109,6 @@ export class GrpcClient {
     }
   }
 
-  /** Host and port of the server. */
   get authority(): string {
     return this.#settings.authority
   }
@@ -208,7 +206,6 @@ function earlyStatus(options: CallOptions): Status | undefined {
   return undefined
 }
 
-/** Adapts the events of a unary call to a promise. */
 class UnaryListener implements CallListener {
   readonly #resolve: (response: Uint8Array) => void
   readonly #reject: (error: GrpcError) => void

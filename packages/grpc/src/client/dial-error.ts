@@ -10,7 +10,6 @@ interface SocketError extends Error {
   readonly hostname?: string
 }
 
-/** The status message for a failed connection attempt. */
 export function dialErrorMessage(failure: SocketError): string {
   const error: SocketError = firstAttempt(failure)
   const { code = '', syscall, address, port, hostname } = error
@@ -32,7 +31,6 @@ export function dialErrorMessage(failure: SocketError): string {
   return `connection error: desc = "error reading server preface: ${text}"`
 }
 
-/** The status message for an established connection that has failed. */
 export function lostMessage(error: SocketError): string {
   return `error reading from server: ${systemTexts[error.code ?? ''] ?? error.message}`
 }

@@ -102,7 +102,6 @@ const resetCodes: Readonly<Record<number, number>> = {
   [ErrorCode.InadequateSecurity]: Code.PermissionDenied,
 }
 
-/** The status for a stream that was reset with `errorCode`. */
 export function resetStatus(errorCode: number): Status {
   return {
     code: resetCodes[errorCode] ?? Code.Internal,

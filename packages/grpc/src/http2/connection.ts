@@ -27,7 +27,6 @@ import type { Sweepable } from './sweeper.ts'
 
 const KEEPALIVE_PING = Buffer.from('alive\0\0\0', 'latin1')
 
-/** Why a connection is closed. The second text is grpc-go's. */
 const closeReasons = {
   'handshake timeout': 'timed out waiting for the HTTP/2 preface',
   'ping timeout': 'keepalive ping failed to receive ACK within timeout',
@@ -57,7 +56,6 @@ export abstract class Connection<S extends Stream = Stream> implements Sweepable
   /** Streams that closed normally, or that the peer reset. */
   protected readonly endedIds = new IdRing()
   protected readonly liveness: Liveness
-  /** The connection's receive window. */
   protected receiveWindow: number
   /** Bytes deducted from `receiveWindow` that no WINDOW_UPDATE has returned yet. */
   protected consumedWindow = 0
@@ -87,7 +85,6 @@ export abstract class Connection<S extends Stream = Stream> implements Sweepable
     })
   }
 
-  /** Called after a stream has been removed from `streams`. */
   protected abstract onStreamRemoved(stream: Stream): void
   protected abstract onSocketClosed(): void
   /**
@@ -115,7 +112,6 @@ export abstract class Connection<S extends Stream = Stream> implements Sweepable
     writeWindowUpdate(this.output, 0, owed)
   }
 
-  /** Raises a stream's receive window by `bytes`. */
   grantWindow(stream: Stream, bytes: number): void {
     if (this.closed) return
     stream.receiveWindow += bytes

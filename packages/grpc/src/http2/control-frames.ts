@@ -4,7 +4,6 @@ import type { Output } from './output.ts'
 
 export const PING_BYTES = 8
 
-/** One parameter of a SETTINGS frame. */
 export type SettingPair = readonly [id: number, value: number]
 const SETTING_BYTES = 6
 

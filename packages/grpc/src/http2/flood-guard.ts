@@ -12,7 +12,6 @@ export class FloodGuard {
    * resetting it.
    */
   readonly rapidResets: Balance
-  /** Response frames sent so far. */
   responseFrames = 0
 
   constructor(limits: Limits) {

@@ -1,6 +1,5 @@
 import { FRAME_HEADER_BYTES, FRAME_PAYLOAD_MAX, PREFACE, readUint32 } from './frames.ts'
 
-/** Receives the frames that a `FrameReader` parses. */
 export interface FrameSink {
   /** When true, the reader stops delivering frames. */
   readonly closed: boolean
@@ -8,7 +7,6 @@ export interface FrameSink {
   onFrame(buffer: Buffer, start: number, end: number, type: number, flags: number, streamId: number): void
   /** A frame exceeds our SETTINGS_MAX_FRAME_SIZE. */
   onOversizedFrame(): void
-  /** The connection does not start with the client preface. */
   onBadPreface(): void
 }
 
@@ -61,7 +59,6 @@ export class FrameReader {
     return taken
   }
 
-  /** Buffers the start of an incomplete frame. */
   #keep(chunk: Buffer, at: number): void {
     this.#headerBytes = chunk.copy(this.#header, 0, at)
     if (this.#headerBytes < FRAME_HEADER_BYTES) return

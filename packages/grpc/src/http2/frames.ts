@@ -80,7 +80,6 @@ const errorCodeNames = [
   'HTTP_1_1_REQUIRED',
 ]
 
-/** The name of an error code in RFC 9113, section 7. */
 export function errorCodeName(code: number): string {
   return errorCodeNames[code] ?? `unknown error code 0x${code.toString(16)}`
 }

@@ -1,13 +1,11 @@
 import type { Socket } from 'node:net'
 import type { Limits } from './limits.ts'
 
-/** Keepalive settings of a connection. */
 export interface KeepaliveProbe {
   /** Time without received bytes after which a PING is sent. */
   readonly intervalMs: number
   /** The connection is closed if nothing is received within this time of the PING. */
   readonly timeoutMs: number
-  /** Whether to ping while no stream is open. */
   readonly withoutStreams: boolean
 }
 

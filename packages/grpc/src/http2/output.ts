@@ -101,7 +101,6 @@ export class Output {
     process.nextTick(Output.#flushAll)
   }
 
-  /** Writes the buffered frames to the socket. */
   flush(): void {
     const { buffer, at } = this
     if (buffer === NONE) return

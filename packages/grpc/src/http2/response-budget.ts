@@ -8,7 +8,6 @@ export interface ResponseReader {
   readonly isReading: boolean
 }
 
-/** A response that is waiting for a reservation. */
 interface Waiter {
   readonly reader: ResponseReader
   readonly bytes: number
@@ -35,7 +34,6 @@ export class ResponseBudget {
   readonly #bytesMax: number
   /** Buffered bytes plus the reservations of responses that are being built. */
   #usedBytes = 0
-  /** Reservations by connection. */
   readonly #reservedBytes = new Map<object, number>()
   #waiters: Waiter[] = []
   #isPollScheduled = false

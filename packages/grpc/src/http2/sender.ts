@@ -29,7 +29,6 @@ const TABLE_CLEAR = Uint8Array.of(0x20)
  */
 export class Sender {
   readonly output: Output
-  /** The connection's send window. */
   window = DEFAULT_WINDOW
   /** The peer's SETTINGS_INITIAL_WINDOW_SIZE. */
   initialWindow = DEFAULT_WINDOW
@@ -272,7 +271,6 @@ export class Sender {
     stream.onLocalEnd()
   }
 
-  /** Discards the buffered bytes of a closed stream. */
   forget(stream: Stream): void {
     if (stream.pending === undefined) return
     this.#count(-stream.pending.bytes)

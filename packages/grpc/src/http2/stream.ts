@@ -1,6 +1,5 @@
 import type { Limits } from './limits.ts'
 
-/** What a stream needs from its connection for flow control. */
 export interface StreamOwner {
   readonly limits: Limits
   grantWindow(stream: Stream, bytes: number): void

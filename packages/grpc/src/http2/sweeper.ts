@@ -1,4 +1,3 @@
-/** An object with timeouts that are checked periodically. */
 export interface Sweepable {
   sweep(nowMs: number): void
 }

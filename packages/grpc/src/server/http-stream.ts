@@ -4,7 +4,6 @@ import { ErrorCode } from '../http2/frames.ts'
 import { Stream } from '../http2/stream.ts'
 import { type Pair, plainBlock } from './response-blocks.ts'
 
-/** What an `HttpStream` needs from its connection. */
 interface HttpConnection extends Connection {
   onResponseComplete(stream: Stream): void
 }

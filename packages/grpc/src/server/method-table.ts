@@ -34,7 +34,6 @@ export class MethodEntry implements MethodStats {
   }
 }
 
-/** The server's methods by path. */
 export class MethodTable {
   readonly entries: ReadonlyMap<string, MethodEntry>
   readonly #services = new Set<string>()
@@ -48,7 +47,6 @@ export class MethodTable {
     this.entries = entries
   }
 
-  /** grpc-go's error message for an unknown path. */
   explainMissing(path: string): string {
     const slash = path.lastIndexOf('/')
     if (!path.startsWith('/') || slash === 0) return `malformed method name: ${JSON.stringify(path)}`

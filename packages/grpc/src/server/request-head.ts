@@ -38,7 +38,6 @@ export interface RequestHead {
   readonly listBytes: number
 }
 
-/** Larger header blocks are not cached. */
 const CACHED_BLOCK_BYTES_MAX = 512
 /** Must be a power of two. A client typically repeats only a handful of blocks. */
 const CACHE_SLOTS = 16

@@ -4,7 +4,6 @@ import { Code, type Status } from '../call/status.ts'
 import { fieldBytesMax, writeIndexedField, writePlainField } from '../http2/hpack/encoder.ts'
 import { STATIC_COUNT } from '../http2/hpack/static-table.ts'
 
-/** An outgoing header field. */
 export type Pair = readonly [name: string, value: string]
 
 const CONTENT_TYPE: Pair = ['content-type', 'application/grpc']
@@ -48,7 +47,6 @@ export class ResponseBlocks {
     this.#usesTable = false
   }
 
-  /** Response-Headers without custom metadata. */
   takeHeaders(): Uint8Array {
     if (!this.#usesTable) return plainHeaders
     const headers = okHeaders[this.#held]
@@ -56,7 +54,6 @@ export class ResponseBlocks {
     return headers
   }
 
-  /** Trailers with status OK and without custom metadata. */
   takeOkTrailers(): Uint8Array {
     if (!this.#usesTable || this.#held === 0) return plainOkTrailers
     if (this.#held === 2) return indexedOkTrailers
@@ -75,12 +72,10 @@ export function plainBlock(pairs: readonly Pair[]): Uint8Array {
   return out.subarray(0, at)
 }
 
-/** The fields that start every gRPC response. */
 export function headerPairs(httpStatus: number): Pair[] {
   return [[':status', String(httpStatus)], CONTENT_TYPE]
 }
 
-/** The fields that carry a gRPC status. */
 export function statusPairs(status: Status): Pair[] {
   const pairs: Pair[] = [['grpc-status', String(status.code)]]
   if (status.message !== '') pairs.push(['grpc-message', encodeGrpcMessage(status.message)])

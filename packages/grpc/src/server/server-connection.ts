@@ -15,7 +15,6 @@ import { type Rejection, type RequestHead, RequestHeadReader } from './request-h
 import { headerPairs, type Pair, plainBlock, ResponseBlocks, statusPairs } from './response-blocks.ts'
 import { type CallHost, ServerStream } from './server-stream.ts'
 
-/** Settings and counters that all connections of a server share. */
 export interface ServerHost extends CallHost {
   readonly methods: MethodTable
   readonly limits: Limits

@@ -18,7 +18,6 @@ import {
   statusPairs,
 } from './response-blocks.ts'
 
-/** Settings and counters that all calls of a server share. */
 export interface CallHost {
   readonly deadlines: DeadlineWheel
   readonly receiveBytesMax: number
@@ -29,7 +28,6 @@ export interface CallHost {
   sentBytes: number
 }
 
-/** What a `ServerStream` needs from its connection. */
 interface CallConnection extends Connection {
   readonly host: CallHost
   readonly blocks: ResponseBlocks

@@ -15,7 +15,6 @@ import type { HttpStream } from './http-stream.ts'
 import { type MethodStats, MethodTable } from './method-table.ts'
 import { type PingPolicy, ServerConnection, type ServerHost } from './server-connection.ts'
 
-/** Keepalive pings in both directions. */
 export interface ServerKeepalive {
   /** Minimum interval between a client's pings. A client that keeps pinging faster is disconnected. Default: 5 s. */
   readonly minTimeMs?: number
@@ -57,7 +56,6 @@ export interface GrpcServerStats {
   readonly methods: ReadonlyMap<string, MethodStats>
 }
 
-/** The server state that connections share. */
 class Host implements ServerHost {
   readonly methods: MethodTable
   readonly limits: Limits

@@ -77,7 +77,6 @@ export class KeyBytes {
     if (this.#used[chunk] === 0 && chunk !== this.#current) this.#dropChunk(chunk)
   }
 
-  /** Whether the chunk that contains `key` is mostly unused. */
   isSparse(key: number): boolean {
     const chunk = Math.floor(key / CHUNK_UNITS)
     return chunk !== this.#current && this.#used[chunk]! * 4 < this.#bytes[chunk]!.length * SPARSE_BELOW

@@ -22,7 +22,6 @@ export class KeyIndex {
   readonly order: KeyOrder
   readonly #history = new RevisionHistory()
   readonly deletions = new LeafDeletions()
-  /** The number of keys that exist at the latest revision. */
   liveKeys = 0
   /** The result of `findAt`. `sub` includes TOMBSTONE_BIT. */
   main = 0
@@ -76,7 +75,6 @@ export class KeyIndex {
     return bytes.bufferOf(key).subarray(at, at + bytes.lengthOf(key))
   }
 
-  /** The create revision of the key's latest generation. */
   createdOf(id: number): number {
     return this.table.float(id, CREATED)
   }
@@ -124,7 +122,6 @@ export class KeyIndex {
     numbers.add(leaf, main, created, version)
   }
 
-  /** Records a deletion. */
   tombstone(id: number, main: number, sub: number): void {
     this.#push(id, main, (sub | TOMBSTONE_BIT) >>> 0, 0)
   }

@@ -19,7 +19,6 @@ import { NODE_ENTRIES, SortedNodes } from './sorted-nodes.ts'
 
 const LEAVES_INITIAL = 512
 const PAGES_INITIAL = 64
-/** Adjacent nodes with at most this many entries in total are merged. */
 const MERGED_ENTRIES_MAX = 96
 const HALF_NODE = NODE_ENTRIES / 2
 const NUMBER_FIELDS = [MAIN, CREATED, VERSION] as const
@@ -163,7 +162,6 @@ export class KeyOrder {
     if (!isEmpty) this.seek(from, 0, from.length)
   }
 
-  /** Moves the cursor to the first key of the next leaf. */
   next(): void {
     this.slot = 0
     this.#leafSlot++
@@ -286,7 +284,6 @@ export class KeyOrder {
     this.#pageNewest[page] = newest
   }
 
-  /** Inserts a new leaf after the cursor's leaf. */
   #addLeaf(leaf: number, firstKey: number): void {
     let page = this.#root[this.#place]!
     let slot = this.#leafSlot + 1
@@ -396,7 +393,6 @@ export class KeyOrder {
     this.#descend(this.#bytes.bufferOf(key), this.#bytes.offsetOf(key), this.#bytes.lengthOf(key))
   }
 
-  /** Removes the empty leaf at the cursor from its page. */
   #removeLeaf(leaf: number): void {
     const page = this.#root[this.#place]!
     this.#leaves.drop(leaf)

@@ -41,7 +41,6 @@ const RECORD_MASK = SEGMENT_RECORDS - 1
 const RECORD_BYTES = 64
 const PART_BITS = 8
 const PART_SLOTS_MIN = 16
-/** The load factor at which a shard grows. */
 const LOAD_MAX = 0.75
 
 interface Part {

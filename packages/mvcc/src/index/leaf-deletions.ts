@@ -1,7 +1,6 @@
 import { Condition } from '@etcd-ts/platform'
 import { invariant } from './invariant.ts'
 
-/** The deletion of all keys in one leaf of the key order. */
 export interface LeafDeletion {
   readonly leaf: number
   readonly main: number
@@ -23,7 +22,6 @@ export class LeafDeletions {
   readonly #pending = new Map<number, LeafDeletion>()
   /** The deletions that are waiting for stage 2, in revision order. */
   readonly #unwritten = new Set<LeafDeletion>()
-  /** The revision of the latest deletion. */
   #lastMain = 0
   readonly #finished = new Condition()
 
@@ -34,7 +32,6 @@ export class LeafDeletions {
     this.#lastMain = main
   }
 
-  /** Whether any leaf has a pending deletion. */
   get hasPending(): boolean {
     return this.#pending.size > 0
   }
@@ -74,7 +71,6 @@ export class LeafDeletions {
     return undefined
   }
 
-  /** Records that the rows of a deletion are written. */
   finish(deletion: LeafDeletion): void {
     this.#unwritten.delete(deletion)
     this.#finished.notify()

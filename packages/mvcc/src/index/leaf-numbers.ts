@@ -19,7 +19,6 @@ export class LeafNumbers {
     return this.#bounds.byteLength
   }
 
-  /** Resets the bounds to those of an empty leaf. */
   clear(leaf: number): void {
     if ((leaf + 1) * FLOATS > this.#bounds.length) {
       const bounds = new Float64Array(leaf * 2 * FLOATS)

@@ -87,13 +87,11 @@ export function estimateBytes(
 }
 
 export interface DeletedLeaves {
-  /** The number of deleted keys. */
   readonly deleted: number
   /** The key to continue from: `from` itself if no leaf qualified, undefined at the end of the range. */
   readonly next: Uint8Array | undefined
 }
 
-/** How `deleteLeaves` treats leased keys. */
 export interface LeafLeases {
   /** Delete only the keys of this lease, which the caller must then revoke. 0n deletes all keys. */
   readonly only: bigint
@@ -160,7 +158,6 @@ function nextKey(index: KeyIndex): Uint8Array | undefined {
 
 export interface CheckedLeaves {
   readonly havePassed: boolean
-  /** Whether no live key was seen. */
   readonly isEmpty: boolean
   /** The key to continue from: `from` itself if no leaf qualified, undefined at the end of the range. */
   readonly next: Uint8Array | undefined

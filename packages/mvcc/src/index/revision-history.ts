@@ -141,7 +141,6 @@ export class RevisionHistory {
     return this.find(history, Infinity)
   }
 
-  /** Whether the history has a tombstone with this main revision. */
   hasTombstoneAt(history: number, main: number): boolean {
     for (let block = history; block !== 0; block = this.#older(block)) {
       const mains = this.#mains[block >>> SLAB_BITS]!

@@ -21,7 +21,6 @@ const COMMIT_ROWS = 2000
  */
 export const WATCHER_WAIT_MS_MAX = 60_000
 
-/** Runs a store's compactions in the background, one at a time. */
 export class Compactions {
   readonly #options: MvccStoreOptions
   readonly #scheduler: Scheduler
@@ -65,7 +64,6 @@ export class Compactions {
     if (!this.isDone) void this.#runLater(this.#scheduled, this.#finished, false)
   }
 
-  /** Whether the last compaction has finished. */
   get isDone(): boolean {
     return this.#scheduled <= this.#finished
   }

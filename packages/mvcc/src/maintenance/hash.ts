@@ -84,7 +84,6 @@ export class HistoryHash {
   }
 }
 
-/** Computes the CRC-32C of the whole backend, for the Maintenance service's Hash. */
 export async function hashBackend(backend: Backend, scheduler: Scheduler): Promise<number> {
   const view = await backend.snapshot()
   try {

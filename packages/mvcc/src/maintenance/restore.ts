@@ -10,7 +10,6 @@ import { TOMBSTONE_BYTES, checkRevisionKey, readMain, readSub } from '../rows/re
 export const SCHEDULED = Buffer.from('scheduledCompactRev')
 export const FINISHED = Buffer.from('finishedCompactRev')
 
-/** The revisions that a backend records. */
 export interface Restored {
   readonly revision: number
   /** The latest requested compaction, or -1. */
@@ -45,7 +44,6 @@ export function* restoreRows(reader: RowReader, index: KeyIndex, limits: Limits)
   }
 }
 
-/** @returns the newest revision */
 function* restoreIndex(rows: RowReader, index: KeyIndex, { rowsPerStep }: Limits): Task<number> {
   const reader = new KeyValueReader()
   const row = rows.allRows('key')

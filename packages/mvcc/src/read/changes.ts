@@ -4,9 +4,7 @@ import { KeyValueReader, deletedKeyValue, latin1 } from '../rows/key-value.ts'
 import { isTombstoneKey, readMain, revisionKey } from '../rows/revision-key.ts'
 import type { Rows } from '../rows/rows.ts'
 
-/** Limits on how much history one call reads. */
 export interface ChangeLimits {
-  /** The number of changes to scan. */
   readonly rowsMax: number
   /** The number and bytes of the matching changes. */
   readonly changesMax: number
@@ -27,13 +25,11 @@ export interface ManyChangesListener {
 export interface PartsListener {
   /** A revision with more matching changes than this is large. A call that reads one reads nothing else. */
   readonly changesMax: number
-  /** Receives the next changes of the revision. */
   take(revision: number, changes: readonly Change[]): Task<void>
 }
 
 const reader = new KeyValueReader()
 
-/** The matching changes of one revision. */
 interface Found {
   readonly revision: number
   readonly changes: Change[]

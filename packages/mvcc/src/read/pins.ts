@@ -5,7 +5,6 @@ export interface Pin {
   release(): void
 }
 
-/** A pin whose revision moves. */
 export interface MovingPin extends Pin {
   /** Must be called whenever the reader may need less history than before. */
   moved(): void

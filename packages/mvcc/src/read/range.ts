@@ -145,7 +145,6 @@ const STEP_BYTES = 256 * 1024
 /** Receives the next row of a response: revision (main, sub) of key `id`. @returns its size in bytes */
 export type TakeRow = (id: number, main: number, sub: number) => number
 
-/** The fields of a range response other than its rows. */
 export interface RangeEnding {
   /** The number of keys in the range, regardless of limit and filters. */
   readonly count: number

@@ -83,7 +83,6 @@ export function writeTombstone(out: Uint8Array, at: number, key: Uint8Array): vo
   writeBytes(out, at, KEY_TAG, key)
 }
 
-/** Encodes the KeyValue of a delete event: the key and the revision of the deletion. */
 export function deletedKeyValue(key: Uint8Array, main: number): Uint8Array {
   const out = new Uint8Array(bytesSize(key.length) + 1 + sizeOfVarint(main))
   const at = writeBytes(out, 0, KEY_TAG, key)

@@ -16,7 +16,6 @@ const reader = new KeyValueReader()
  * memory than the data, and cause long garbage-collection pauses.
  */
 export class PackedPairs {
-  /** The total encoded size. */
   bytes = 0
   readonly #tag: number
   readonly #chunks: Uint8Array[] = []
@@ -25,7 +24,6 @@ export class PackedPairs {
   /** The offset of the last pair in the current chunk. */
   #lastAt = 0
 
-  /** @param tag the tag of the repeated field */
   constructor(tag: number) {
     this.#tag = tag
   }

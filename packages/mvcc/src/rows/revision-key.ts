@@ -13,7 +13,6 @@ const SEPARATOR = 0x5f
 const TOMBSTONE = 0x74
 const TWO_32 = 4_294_967_296
 
-/** A key in the bucket `key` is not a valid revision. */
 export class RevisionKeyError extends Error {
   override readonly name = 'RevisionKeyError'
 }

@@ -73,7 +73,6 @@ export class RowCache {
     return this.#ownChunk * CHUNK_PLACES + at
   }
 
-  /** Marks the row at `place` as superseded. */
   forget(place: number): void {
     const chunk = Math.floor(place / CHUNK_PLACES)
     if (place === 0 || !this.#isHeld(chunk)) return

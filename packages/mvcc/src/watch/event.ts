@@ -17,7 +17,6 @@ const PREV_KV_TAG = 0x1a
 
 /** A watcher's filters, and whether it wants the previous key-value pair. */
 export const Wants = { prevKv: 1, noPut: 2, noDelete: 4 } as const
-/** Greater than any combination of `Wants`. */
 export const WANTS_END = 8
 
 /** Headroom before the events of a batch, into which each watcher's response header is written. */
@@ -41,7 +40,6 @@ export class WatchEvent implements Change {
     this.kv = kv
   }
 
-  /** The key as a latin1 string. */
   get key(): string {
     const { kv } = this
     reader.readKey(kv)
@@ -60,7 +58,6 @@ export class WatchEvent implements Change {
 
 /** The events of one response, shared by all watchers of the same keys. */
 export interface WatchBatch {
-  /** The revision for the response header. */
   readonly revision: number
   readonly count: number
   /** The events start at BATCH_HEAD_BYTES. The receiver may write to the bytes before them. */

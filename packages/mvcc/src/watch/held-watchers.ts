@@ -1,7 +1,6 @@
 import type { Clock } from '@etcd-ts/platform'
 import type { WatchReceiver, Watcher } from './watcher.ts'
 
-/** The held watchers of one receiver. */
 interface Held {
   /** When the first of them was held. */
   readonly sinceMs: number
@@ -33,7 +32,6 @@ export class HeldWatchers {
     if (watchers.size === 0) this.#byReceiver.delete(watcher.receiver)
   }
 
-  /** Removes and returns the watchers of a receiver that accepts events again. */
   release(receiver: WatchReceiver): Iterable<Watcher> {
     const held = this.#byReceiver.get(receiver)
     if (held === undefined) return []

@@ -3,7 +3,6 @@ interface Node<T> {
   start: string
   end: string
   value: T
-  /** The greatest end in this subtree. */
   endMax: string
   height: number
   left: Node<T> | undefined
@@ -59,7 +58,6 @@ function balance<T>(node: Node<T>): Node<T> {
   return node
 }
 
-/** Orders intervals by start, then by end. */
 function compare(start: string, end: string, node: Node<unknown>): number {
   if (start !== node.start) return start < node.start ? -1 : 1
   if (end === node.end) return 0

@@ -19,7 +19,6 @@ export interface WatchHubOptions {
 
 /** A span of history ends with the revision that reaches one of these limits. */
 const STEP_LIMITS = { rowsMax: 3000, changesMax: 1000, bytesMax: 256 * 1024 }
-/** The most watchers that are served in one step. */
 const WATCHERS_PER_STEP = 16
 /**
  * An event takes memory in every range that it matches. These bound the ranges per span, and the matches per
@@ -83,7 +82,6 @@ export class WatchHub {
   behind = 0
   /** The total size of all watchers' keys and range ends, counting duplicates. */
   keyBytes = 0
-  /** The number of events sent. */
   sent = 0
 
   constructor(options: WatchHubOptions) {
@@ -151,7 +149,6 @@ export class WatchHub {
     this.#pin.moved()
   }
 
-  /** Resumes delivery to a receiver that was full. */
   resume(receiver: WatchReceiver): void {
     this.#resumed.push(receiver)
     this.#schedule()
@@ -583,7 +580,6 @@ export class WatchHub {
   }
 }
 
-/** Marks a receiver as full if it has no memory for a batch. */
 function hasMemoryFor(receiver: WatchReceiver, sizeBytes: number): boolean {
   if (sizeBytes <= UNASKED_BYTES_MAX || receiver.hasMemoryFor?.(sizeBytes) !== false) return true
   receiver.isFull = true

@@ -32,7 +32,6 @@ export class WatchIndex {
     else this.#ranges.delete(group.key, group.end)
   }
 
-  /** Appends to `found` the groups that match `key`. */
   find(key: string, found: WatchGroup[]): void {
     const exact = this.#keys.get(key)
     if (exact !== undefined) found.push(exact)

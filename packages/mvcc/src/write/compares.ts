@@ -13,7 +13,6 @@ const NUMBERS_PER_ROW = 16
 const EMPTY = new Uint8Array(0)
 const reader = new KeyValueReader()
 
-/** The state that compares are evaluated against. */
 export interface CompareView {
   readonly rows: Rows
   readonly current: number
@@ -96,7 +95,6 @@ function* holdsForRange(
   return isEmpty ? holdsWithoutKeys(compare) : true
 }
 
-/** Returns the index field for a compare target, if the index has one. */
 function fieldOf(target: etcdserverpb.CompareTarget): NumberField | undefined {
   switch (target) {
     case CompareTarget.VERSION:

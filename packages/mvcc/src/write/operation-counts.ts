@@ -20,7 +20,6 @@ export function noOperations(): OperationCounts {
   return { ranges: 0, puts: 0, deletes: 0, txns: 0, putBytes: 0 }
 }
 
-/** Counts a put outside a txn. */
 export function countPut(counts: OperationCounts, request: etcdserverpb.PutRequest): void {
   counts.puts++
   if (!readsPrevious(request)) return
@@ -28,7 +27,6 @@ export function countPut(counts: OperationCounts, request: etcdserverpb.PutReque
   counts.txns++
 }
 
-/** Counts a deletion outside a txn. */
 export function countDelete(counts: OperationCounts, request: etcdserverpb.DeleteRangeRequest): void {
   counts.deletes++
   if (!request.prevKv) return
@@ -36,7 +34,6 @@ export function countDelete(counts: OperationCounts, request: etcdserverpb.Delet
   counts.txns++
 }
 
-/** Counts a group of ranges. */
 export function countRanges(counts: OperationCounts, ranges: number): void {
   counts.ranges += ranges
   if (ranges > 1) counts.txns++

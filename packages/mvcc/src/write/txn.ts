@@ -86,7 +86,6 @@ export function* readTxn(request: etcdserverpb.TxnRequest, view: TxnView): Task<
   return { kind: 'txn', revision: current, succeeded: path.succeeded, responses }
 }
 
-/** The result of a txn that may write. */
 export interface WrittenTxn {
   readonly result: TxnResult
   /** The error of a top-level range. The writes were applied regardless. */
@@ -122,7 +121,6 @@ export function* writeTxn(
   return { result, rangeError: run.rangeError, unread: run.unread(result) }
 }
 
-/** A response that is completed after the txn. */
 interface DeferredResponse {
   readonly responses: OperationResult[]
   readonly at: number
@@ -138,7 +136,6 @@ class TxnRun {
   readonly #view: TxnView
   readonly #defersReads: boolean
   #deferred: DeferredResponse[] | undefined
-  /** The error of the first top-level range that failed. */
   rangeError: ApiError | undefined
 
   constructor(path: Path, txn: WriteTxn, view: TxnView, defersReads: boolean) {

@@ -23,7 +23,6 @@ export function base64Bytes(text: string): Uint8Array {
   return Buffer.from(text, 'base64')
 }
 
-/** Concatenates `parts` into a new array. */
 export function joinBytes(parts: readonly Uint8Array[]): Uint8Array {
   return Buffer.concat(parts)
 }

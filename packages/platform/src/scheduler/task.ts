@@ -4,7 +4,6 @@
  */
 export type Task<Result> = Generator<void, Result, void>
 
-/** Runs all steps of a task synchronously. */
 export function runToCompletion<Result>(task: Task<Result>): Result {
   for (;;) {
     const next = task.next()

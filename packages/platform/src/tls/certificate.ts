@@ -112,7 +112,6 @@ export function parseCertificate(bytes: Buffer): Certificate {
   }
 }
 
-/** Whether subject and issuer are the same name, as in a root CA. */
 export function isSelfIssued({ subject, issuer }: Certificate): boolean {
   return subject.id === issuer.id
 }

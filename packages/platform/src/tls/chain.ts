@@ -13,7 +13,6 @@ export type Chain = readonly [Certificate, ...Certificate[]]
 
 export interface ChainRules {
   readonly cas: TrustedCas
-  /** The role of the leaf's owner in the connection. */
   readonly role: 'server' | 'client'
   /** In milliseconds since the Unix epoch. */
   readonly nowMs: number

@@ -20,7 +20,6 @@ export interface DerValue {
   readonly bytes: Buffer
 }
 
-/** @throws Error unless `isWellFormed` */
 export function expectDer(isWellFormed: boolean): asserts isWellFormed {
   if (!isWellFormed) throw new Error('invalid DER encoding')
 }
@@ -72,7 +71,6 @@ export class DerReader {
     return new DerReader(this.read(tag).content)
   }
 
-  /** Calls `readOne` until no value is left. */
   each<Item>(readOne: (reader: DerReader) => Item): Item[] {
     const items: Item[] = []
     while (this.nextTag !== undefined) items.push(readOne(this))

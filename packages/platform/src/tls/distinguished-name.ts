@@ -1,7 +1,6 @@
 import { isUtf8 } from 'node:buffer'
 import { DerReader, type DerValue, Tag } from './der.ts'
 
-/** The subject or the issuer of a certificate. */
 export interface DistinguishedName {
   /** The DER encoding in hexadecimal. Names are compared by this alone. */
   readonly id: string
@@ -21,7 +20,6 @@ const labels: Readonly<Record<string, string>> = {
   '2.5.4.11': 'OU',
 }
 
-/** @throws Error if the name is malformed */
 export function readName(reader: DerReader): DistinguishedName {
   const { content } = reader.read(Tag.Sequence)
   const attributes = new DerReader(content).each((name) => name.enter(Tag.Set).each(readAttribute)).flat()

@@ -99,7 +99,6 @@ export interface AllowedNames {
   readonly allowedHostnames: readonly string[]
 }
 
-/** @throws CertificateError unless the certificate has one of the allowed names */
 export function verifyAllowedName(certificate: Certificate, allowed: AllowedNames): void {
   const { allowedCommonNames, allowedHostnames } = allowed
   const reject = (what: string, names: readonly string[]): never => {

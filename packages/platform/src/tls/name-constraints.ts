@@ -13,7 +13,6 @@ export interface NameConstraints {
   readonly hasUnknown: boolean
 }
 
-/** @throws Error if the extension is malformed */
 export function readNameConstraints(extension: DerReader): NameConstraints {
   const lists = extension.enter()
   const [allowed = [], denied = []] = [0xa0, 0xa1].map((tag) =>

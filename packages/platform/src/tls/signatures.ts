@@ -21,7 +21,6 @@ const UNCOMPRESSED_POINT = 4
 export class PublicKey {
   /** SubjectPublicKeyInfo in DER. */
   readonly bytes: Buffer
-  /** The reason if the key is unacceptable. */
   readonly problem: string | undefined
   /** The reason if the key is too large for a handshake. Such a key is still allowed in a CA file. */
   readonly sizeProblem: string | undefined
@@ -29,7 +28,6 @@ export class PublicKey {
   /** Created lazily, because that takes longer than verifying a signature. */
   #key: KeyObject | undefined
 
-  /** @throws Error if the key is malformed */
   constructor(bytes: Buffer) {
     const fields = new DerReader(bytes).enter()
     this.bytes = bytes

@@ -56,7 +56,6 @@ export class TrustedCas {
     return cas
   }
 
-  /** The trusted certificates whose subject is the issuer of `certificate`. */
   issuersOf({ issuer }: Certificate): readonly Certificate[] {
     return this.#bySubject.get(issuer.id) ?? []
   }

@@ -83,7 +83,6 @@ function keyOf(alarm: etcdserverpb.AlarmMember): string {
   return `${alarm.memberID}/${alarm.alarm}`
 }
 
-/** The name of an alarm type, such as `NOSPACE` or `CORRUPT`. */
 export function alarmName(type: number): string {
   return Object.entries(etcdserverpb.AlarmType).find(([, value]) => value === type)?.[0] ?? 'UNKNOWN'
 }

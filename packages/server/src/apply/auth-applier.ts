@@ -11,7 +11,6 @@ export interface AuthApplierParts {
   readonly cluster: Pick<Cluster, 'version'>
 }
 
-/** Applies auth entries: users, roles and authentication. */
 export class AuthApplier {
   readonly #parts: AuthApplierParts
 

@@ -18,7 +18,6 @@ export interface LeaseApplierParts {
 /** Looking up one key by name costs about as much as scanning this many. */
 const KEYS_SEEN_PER_LEASED = 16
 
-/** Applies lease grants, revocations and checkpoints. */
 export class LeaseApplier {
   readonly #parts: LeaseApplierParts
 
@@ -26,7 +25,6 @@ export class LeaseApplier {
     this.#parts = parts
   }
 
-  /** @throws ApiError */
   grant({ ID, TTL }: etcdserverpb.LeaseGrantRequest): Lease {
     const { lessor, metrics } = this.#parts
     const lease = lessor.grant(ID, TTL)

@@ -12,7 +12,6 @@ export interface SlowAppliesParts {
   readonly config: Pick<ServerConfig, 'warningApplyDurationMs'>
   readonly logger: Logger
   readonly metrics: Counters
-  /** Encoded size of the response, for the warning. */
   sizeOf(result: OperationResult): number
 }
 
@@ -43,7 +42,6 @@ export class SlowApplies {
     return nowMs
   }
 
-  /** Warns if the range request was slow. */
   read(startMs: number, request: etcdserverpb.RangeRequest, result: RangeResult<Pairs>): void {
     const tookMs = this.#parts.clock.monotonicMs() - startMs
     if (tookMs <= this.#limitMs) return

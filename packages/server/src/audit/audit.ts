@@ -38,14 +38,12 @@ export class AuditFile {
   }
 }
 
-/** The source of a request. */
 export interface Origin {
   /** Common name of the client certificate. */
   readonly certificate: string | undefined
   readonly address: string | undefined
 }
 
-/** A request and its outcome. */
 export interface AuditedEnd {
   /** The gRPC method, such as `Put`, or the HTTP method. */
   readonly method: string

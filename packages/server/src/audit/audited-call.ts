@@ -46,7 +46,6 @@ abstract class AuditedContext<Call extends CallContext> implements CallContext {
   }
 }
 
-/** The fields of an audit record that are read from the response. */
 type Outcome = Pick<AuditedEnd, 'revision' | 'succeeded' | 'changed'>
 
 /** Tag of `TxnResponse.succeeded`. The field is omitted when false. */

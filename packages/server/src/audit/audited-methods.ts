@@ -8,7 +8,6 @@ import { auditedRequest } from './audited-request.ts'
 const { AuthService, ClusterService, KVService, LeaseService, MaintenanceService, WatchService } =
   etcdserverpb
 
-/** Read-only methods. */
 const readers: ReadonlySet<string> = new Set([
   KVService.Range.path,
   LeaseService.LeaseTimeToLive.path,
@@ -25,7 +24,6 @@ const readers: ReadonlySet<string> = new Set([
   AuthService.RoleList.path,
 ])
 
-/** Errors that indicate failed authentication or authorization. */
 const denials: ReadonlySet<ErrorReason | undefined> = new Set<ErrorReason>([
   'permissionDenied',
   'userEmpty',

@@ -24,7 +24,6 @@ const { LockService: Lock } = v3lockpb
 const { ElectionService: Election } = v3electionpb
 const { HealthService: Health } = healthpb
 
-/** By method path. */
 export const methodNeeds: ReadonlyMap<string, MethodNeed> = new Map<string, MethodNeed>([
   [KV.Range.path, 'keys'],
   [KV.RangeStream.path, 'keys'],
@@ -116,7 +115,6 @@ export type ClientRoute =
       readonly needs: 'nothing'
     })
 
-/** The HTTP routes served on client URLs. */
 export const clientRoutes: readonly ClientRoute[] = [
   { path: '/v2/keys', servedBy: 'v2', read: 'openV2', write: 'openV2' },
   { path: '/v3', servedBy: 'gateway', needs: 'rowOfMethod' },
@@ -152,7 +150,6 @@ export const peerRoutes: readonly PeerRoute[] = [
   { path: '/version', needs: 'peerPort' },
 ]
 
-/** The first route that matches `path`, if any. */
 export function routeOf<Row extends Route>(routes: readonly Row[], path: string): Row | undefined {
   for (const route of routes) {
     const { length } = route.path

@@ -12,9 +12,7 @@ export interface HttpRequesterParts {
   readonly loop: Pick<RaftLoop, 'catchUp'>
 }
 
-/** The credentials of an HTTP request. */
 export interface HttpCredentials {
-  /** The `Authorization` header. */
   readonly authorization: string | undefined
   /** Provides the client's address and certificate. */
   readonly socket: Socket

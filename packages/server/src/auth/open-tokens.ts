@@ -8,7 +8,6 @@ import { SimpleTokens, type SimpleTokensParts } from './simple-tokens.ts'
 import { Tokens } from './tokens.ts'
 
 export interface OpenTokensParts extends Omit<SimpleTokensParts, 'ttlSeconds' | 'tokenPath'> {
-  /** The `member` directory within the data directory. */
   readonly memberDirectory: string
   readonly config: Pick<ServerConfig, 'authToken' | 'authTokenTtlSeconds'>
 }
@@ -38,7 +37,6 @@ class NoTokens extends Tokens {
   }
 }
 
-/** The key type required by each asymmetric signing method. */
 const keyTypes: Readonly<Record<string, string>> = {
   RS256: 'rsa',
   RS384: 'rsa',
@@ -62,7 +60,6 @@ function typeOf({ asymmetricKeyType, asymmetricKeyDetails }: KeyObject): string 
   return curve === undefined ? asymmetricKeyType : `${asymmetricKeyType} ${curve}`
 }
 
-/** @throws Error if the key is unsuitable for the signing method */
 function checkKey(key: KeyObject, signMethod: string): void {
   const needed = keyTypes[signMethod]
   if (typeOf(key) !== needed)

@@ -5,7 +5,6 @@ import type { ServerConfig } from '../config/index.ts'
 import { commonNameOf } from './common-name.ts'
 import type { Tokens } from './tokens.ts'
 
-/** The fields of a call that carry credentials. */
 type Credentials = Pick<CallContext, 'metadata' | 'socket'>
 
 export interface RequestersParts {

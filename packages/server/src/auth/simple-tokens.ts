@@ -14,7 +14,6 @@ export interface SimpleTokensParts {
   readonly clock: Clock
   readonly random: Random
   readonly disk: Pick<Disk, 'exists' | 'readFile' | 'writeFile' | 'rename'>
-  /** File in which tokens are saved across restarts. */
   readonly tokenPath: string
   readonly ttlSeconds: number
   readonly logger: Logger
@@ -24,9 +23,7 @@ const ALPHABET = 'abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ'
 /** 136 bits of entropy. etcd uses 16 letters. */
 const PREFIX_LENGTH = 24
 const TOKENS_MAX = 100_000
-/** Only this many of the newest tokens are saved. */
 const SAVED_MAX = 10_000
-/** Minimum interval between sweeps for expired tokens. */
 const SWEEP_MS = 1000
 
 interface TokenRecord {

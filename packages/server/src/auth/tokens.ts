@@ -40,7 +40,6 @@ export abstract class Tokens {
   /** Called when a snapshot has replaced the auth store, so any user may have changed. */
   usersReplaced(): void {}
 
-  /** Invalidates all tokens. */
   clear(): void {}
 
   /** Persists the state that must survive a restart. */

@@ -32,7 +32,6 @@ import { isCompatible } from './cluster-compatibility.ts'
 import { type RemoteCluster, fetchMembers } from './remote-cluster.ts'
 import { during } from './start-failure.ts'
 
-/** How a member without a WAL starts. */
 export interface Start {
   /**
    * `new`: the log starts with a configuration change for each member. `join`: it starts empty and is replicated from
@@ -118,7 +117,6 @@ async function discoverCluster(
   return found
 }
 
-/** Logs etcd's advice for a failed discovery. */
 function explainDiscovery(error: unknown, config: ServerConfig, logger: Logger): void {
   const { url, v3 } = config.discovery
   const fields = { 'discovery-token': url === '' ? v3.token : url, error: messageOf(error) }
@@ -156,7 +154,6 @@ async function startNew(
   return startOf(self, newMembers(found, token))
 }
 
-/** Whether the members find each other with a token of a discovery service. */
 function usesToken({ discovery }: ServerConfig): boolean {
   return discovery.url !== '' || discovery.v3.endpoints.length > 0
 }
@@ -278,7 +275,6 @@ function describeCluster({ clusterId, members }: RemoteCluster): string {
   return `{ClusterID:${hexId(clusterId)} Members:[${shown.join(' ')}] RemovedMemberIDs:[]}`
 }
 
-/** The peer URLs of all other members, sorted. */
 function otherUrls(cluster: InitialCluster, name: string): string[] {
   return [...cluster]
     .flatMap(([itsName, urls]) => (itsName === name ? [] : urls.map((url) => url.text)))

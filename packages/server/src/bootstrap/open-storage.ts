@@ -45,7 +45,6 @@ import { decideStart } from './decide-start.ts'
 export interface OpenStorage {
   readonly memberId: bigint
   readonly cluster: Cluster
-  /** Whether the WAL already existed. */
   readonly isRestart: boolean
   /** The peers of a member that is joining. `cluster` does not contain them until their entries are applied. */
   readonly remotes: readonly Member[]
@@ -71,9 +70,7 @@ export interface StoragePorts {
   readonly scheduler: Scheduler
   readonly logger: Logger
   readonly metrics: Counters
-  /** The WAL segment size. Default: etcd's. */
   readonly walSegmentBytes?: number
-  /** Opens or creates the database. @throws BackendError */
   readonly openBackend: (options: LmdbBackendOptions) => Backend
   /** Converts etcd's bbolt database. */
   readonly importBackend: BackendImporter
@@ -371,7 +368,6 @@ function checkSameCluster(backend: Backend, memberId: bigint, log: MemoryStorage
   )
 }
 
-/** The member IDs in the log's snapshot and configuration changes. */
 function memberIdsIn(log: MemoryStorage): bigint[] {
   const { voters, learners } = log.snapshot().metadata.confState
   const entries =

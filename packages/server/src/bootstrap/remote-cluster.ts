@@ -4,7 +4,6 @@ import { messageOf } from '@etcd-ts/platform'
 import type { Logger } from '../log/index.ts'
 import type { PeerHttp, PeerResponse } from '../membership/peer-http.ts'
 
-/** A running cluster, as one of its members reports it. */
 export interface RemoteCluster {
   readonly clusterId: bigint
   /** Sorted by ID. */

@@ -54,7 +54,6 @@ export type StartStep = keyof typeof steps
 const CORRUPTION_ADVICE =
   'keep a copy of the directory; replace the member if the cluster has a quorum, otherwise run "etcdutl recover" on it'
 
-/** Advice by errno code. */
 const systemAdvice: Readonly<Record<string, string>> = {
   EADDRINUSE: 'stop the process that uses this address, or choose another one in the --listen-*-urls flags',
   EADDRNOTAVAIL: 'use an address of this machine, or 0.0.0.0, in the --listen-*-urls flags',
@@ -84,7 +83,6 @@ export function during<T>(step: StartStep, work: () => T): T {
   }
 }
 
-/** Returns the log message and advice for an error that aborted start-up. */
 export function describeStartFailure(error: unknown): StartFailure {
   const step = error instanceof Error ? failedSteps.get(error) : undefined
   const { message, advice } =

@@ -15,7 +15,6 @@ export interface CompactorParts {
 }
 
 const HOUR_MS = 3_600_000
-/** Interval of the revision compactor. */
 const REVISION_CHECK_MS = 300_000
 /** How often the periodic compactor samples the revision in each compaction interval. */
 const SAMPLES_PER_INTERVAL = 10

@@ -6,7 +6,6 @@ import type { Clock } from '@etcd-ts/platform'
 import { LocalTransport } from '../rpc/local-transport.ts'
 import { unary } from '../rpc/respond.ts'
 
-/** Creates a client that acts on behalf of `call`. */
 export type ClientFor = (call: CallContext) => TransportClient
 
 /** TTL of the lease granted to a caller that supplies none. It is never renewed. */

@@ -13,7 +13,6 @@ import { flagRow, FlagValues } from './flag-values.ts'
 import { isYamlMap, readYamlMap, YamlError, type YamlMap, type YamlValue } from './yaml.ts'
 
 export interface ConfigFile {
-  /** The flags that the file sets. */
   readonly values: FlagValues
   readonly notes: readonly Note[]
 }

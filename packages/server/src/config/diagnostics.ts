@@ -16,7 +16,6 @@ export function note(level: Note['level'], message: string, fields: Note['fields
   return { level, message, fields }
 }
 
-/** Replaces secrets in the log. */
 export const REDACTED = '<redacted>'
 
 /**

@@ -28,7 +28,6 @@ export function isFeature(name: string): name is FeatureName {
   return Object.hasOwn(defaults, name)
 }
 
-/** Lists the features with their stage, `ALPHA` or `BETA`. */
 export function describeFeatures(features: Features): { name: string; stage: string; isEnabled: boolean }[] {
   return featureNames.map((name) => ({
     name,
@@ -37,7 +36,6 @@ export function describeFeatures(features: Features): { name: string; stage: str
   }))
 }
 
-/** Fills in the defaults of the gates that were not set. */
 export function resolveFeatures(requested: FeatureGates): Features {
   const features: Record<FeatureName, boolean> = { ...defaults }
   for (const name of featureNames) features[name] = requested[name] ?? defaults[name]

@@ -4,7 +4,6 @@ import { ConfigError } from './diagnostics.ts'
 import { parseFeatureGates, type FeatureGates } from './feature-gates.ts'
 import { parseUrlList, type EndpointUrl } from '@etcd-ts/data-dir'
 
-/** Maps each flag kind to the type of its parsed value. */
 interface ValueOfKind {
   string: string
   bool: boolean
@@ -50,7 +49,6 @@ export interface RowOptions {
   /** Whether etcd's file format has a YAML list here, rather than a comma-separated string. */
   readonly yamlList?: boolean
   readonly choices?: readonly string[]
-  /** Whether the value is redacted in logs. */
   readonly secret?: boolean
   /** The current name of this flag, which wins if both are set. */
   readonly oldNameOf?: string
@@ -60,7 +58,6 @@ export interface RowOptions {
   readonly hasNoEffect?: boolean
 }
 
-/** The definition of one flag. */
 export interface FlagRow<Name extends string = string, Kind extends FlagKind = FlagKind> extends RowOptions {
   readonly name: Name
   readonly kind: Kind
@@ -93,7 +90,6 @@ const INTEGER_TYPES = {
 
 export type IntegerKind = keyof typeof INTEGER_TYPES
 
-/** Width, sign and Go type of an integer kind; undefined for other kinds. */
 export function integerType(kind: FlagKind): (typeof INTEGER_TYPES)[IntegerKind] | undefined {
   return Object.hasOwn(INTEGER_TYPES, kind) ? INTEGER_TYPES[kind as IntegerKind] : undefined
 }

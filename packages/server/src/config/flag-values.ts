@@ -14,7 +14,6 @@ export function flagRow(name: string): (FlagRow & { readonly name: FlagName }) |
   return rowsByName.get(name)
 }
 
-/** The values of all flags, and which of them were set explicitly. */
 export class FlagValues {
   readonly #given = new Map<FlagName, FlagValue>()
 

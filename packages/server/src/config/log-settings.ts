@@ -15,7 +15,6 @@ export interface LogRotation {
   readonly backupsMax: number
   /** Whether rotated files are named by local time instead of UTC. */
   readonly localTime: boolean
-  /** Whether rotated files are compressed with gzip. */
   readonly compress: boolean
 }
 
@@ -37,7 +36,6 @@ export const defaultLogSettings: LogSettings = {
 /** etcd panics on an unknown log level. This server reports an error instead, but exits with the same code. */
 export class UnknownLogLevel extends ConfigError {}
 
-/** @throws ConfigError */
 export function readLogSettings(values: FlagValues): LogSettings {
   const logger = values.get('logger')
   if (logger !== 'zap' && logger !== 'capnslog')

@@ -14,7 +14,6 @@ import type { ServerConfig } from './server-config.ts'
 import { checkTlsFiles } from './tls-files.ts'
 import { validate } from './validate.ts'
 
-/** Maps each flag kind to the type of its option. */
 interface OptionOfKind {
   string: string
   bool: boolean

@@ -25,7 +25,6 @@ export type ServerArguments =
       readonly code: number
       readonly stdout: string
       readonly stderr: string
-      /** To be logged with the default log settings. */
       readonly notes: readonly Note[]
     }
 
@@ -146,7 +145,6 @@ function configure(
   }
 }
 
-/** Warns about values that the server ignores or adjusts. */
 function warningsAbout(values: FlagValues): readonly Note[] {
   const warnings = flagTable.flatMap((row) => {
     const { hasNoEffect } = (row.oldNameOf === undefined ? row : flagRow(row.oldNameOf)) ?? row

@@ -19,7 +19,6 @@ interface Exit {
   readonly stderr?: string
 }
 
-/** The parsed command line of a proxy. */
 export interface ProxyArguments {
   readonly kind: 'proxy'
   readonly command: ProxyCommand
@@ -56,7 +55,6 @@ export function parseSubcommand(command: ProxyCommand, args: readonly string[]):
   return { kind: 'proxy', command, flags: values }
 }
 
-/** Typed access to the flags of a proxy, with defaults applied. */
 export class ProxyValues {
   readonly #flags: Readonly<Record<string, ProxyFlag>>
   readonly #given: ReadonlyMap<string, string>

@@ -97,7 +97,6 @@ export class CorruptionChecks {
     return this.#repeat(intervalMs, signal, texts, () => this.periodicCheck())
   }
 
-  /** Compares the hashes recorded during compactions every `intervalMs`, until `signal` aborts. */
   runAtCompactions(intervalMs: number, signal: AbortSignal): Promise<void> {
     const texts = {
       enabled: 'enabled compaction hash checking',

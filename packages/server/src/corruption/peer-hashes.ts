@@ -4,10 +4,8 @@ import { messageOf } from '@etcd-ts/platform'
 import type { Logger } from '../log/index.ts'
 import type { PeerHttp, PeerResponse } from '../membership/peer-http.ts'
 
-/** Peer endpoint for HashKV. */
 export const HASH_KV_PATH = '/members/hashkv'
 
-/** The hash of a peer's store. */
 export interface PeerHash {
   /** The peer's current revision, which may be later than the one hashed. */
   readonly currentRevision: number

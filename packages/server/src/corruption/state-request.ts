@@ -11,7 +11,6 @@ export interface StateRequestParts {
   readonly peerHttp: PeerHttp
 }
 
-/** Timeout for the whole snapshot transfer. */
 const TRANSFER_MS = 10 * 60_000
 
 /**

@@ -35,7 +35,6 @@ export interface ClientHttpParts {
   readonly metrics: () => Promise<MetricsPage>
   /** Serves `/v3/...`; undefined with `--enable-grpc-gateway=false`. */
   readonly gateway: Pick<JsonGateway, 'handle' | 'upgrade'> | undefined
-  /** Whether to serve the web console at `/ui/`. */
   readonly console: boolean
   /** Serves `/v2/...`; undefined with `--enable-v2=false`. */
   readonly v2: Pick<V2Http, 'handle'> | undefined
@@ -58,7 +57,6 @@ export async function handleMetrics(
   return true
 }
 
-/** The host of a Host header, without port and IPv6 brackets. */
 function hostOf(header: string): string {
   const bracketed = /^\[([^\]]*)\]/.exec(header)
   return bracketed?.[1] ?? header.replace(/:\d*$/, '')
@@ -206,7 +204,6 @@ function handleDebugVars(
   return true
 }
 
-/** Creates the HTTP request handler of a client URL. */
 export function clientHttpHandler(parts: ClientHttpParts, onError: (error: unknown) => void): HttpHandler {
   return (request, response) => {
     serve(parts, request, response).catch((error: unknown) => sendInternalError(response, error, onError))

@@ -51,7 +51,6 @@ export class Frontend {
   readonly #listeners: Listeners
   readonly #member: Member
   readonly #metrics: ServerMetrics
-  /** The HTTP/2 servers of the client, HTTP and metrics listeners. */
   readonly #clientGrpc: GrpcServer[] = []
   readonly #peerGrpc: GrpcServer
   readonly #clientServers: HttpServer[] = []
@@ -113,7 +112,6 @@ export class Frontend {
       )
   }
 
-  /** Starts serving clients and logs the addresses. */
   serveClients(): void {
     const member = this.#member
     const { config, logger, scheduler } = member.parts

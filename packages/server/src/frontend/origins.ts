@@ -1,7 +1,6 @@
 /** Enforces `--cors`, which lists the origins that may call a member from a browser. */
 import type { IncomingHttpHeaders } from 'node:http'
 
-/** Whether `--cors` allows every origin, as it does by default. */
 export function allowsAllOrigins(cors: readonly string[]): boolean {
   return cors.length === 0 || cors.includes('*')
 }

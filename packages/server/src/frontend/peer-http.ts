@@ -6,7 +6,6 @@ import { httpRequester } from '../auth/http-requester.ts'
 import { sendError, sendNotFound, targetOf } from '../http/responses.ts'
 import type { Member } from '../member/member.ts'
 
-/** Creates the HTTP request handler of a peer URL. */
 export function peerHttpHandler(
   member: Member,
 ): (request: IncomingMessage, response: ServerResponse) => void {

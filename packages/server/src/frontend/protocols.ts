@@ -8,7 +8,6 @@ import type { Listener } from '../listen/listener.ts'
 const SNIFF_TIMEOUT_MS = 10_000
 /** Large, because a v2 client may send a whole value in the query string. */
 const HEADERS_BYTES_MAX = 1024 * 1024
-/** Keep-alive timeout of HTTP/1.1 connections. */
 export const IDLE_TIMEOUT_MS = 5 * 60_000
 
 /**

@@ -65,7 +65,6 @@ export interface MemberHost {
   fatal(error: unknown): void
 }
 
-/** A member together with its listeners. */
 export interface ServedMember {
   readonly member: Member
   /** Resolves to true once the member serves clients, or to false if it is closed first. */

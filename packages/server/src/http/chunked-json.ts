@@ -9,14 +9,12 @@ const LENGTH_DELIMITED = 2
 export class ChunkedJson {
   /** The messages that continue in the next chunk, outermost first. */
   readonly #open: OpenMessage[]
-  /** Total size of the chunks so far. */
   #bytes = 0
 
   constructor(codec: AnyCodec) {
     this.#open = [new OpenMessage(codec, Infinity)]
   }
 
-  /** @returns the JSON text for this chunk */
   add(chunk: Uint8Array): string {
     let text = ''
     for (let at = 0; at < chunk.length;) {

@@ -31,7 +31,6 @@ const TYPES: Readonly<Record<string, string>> = {
   woff2: 'font/woff2',
 }
 
-/** Whether this build includes the console. */
 export function hasConsole(): boolean {
   return existsSync(new URL(INDEX, DIRECTORY))
 }

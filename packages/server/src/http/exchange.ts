@@ -40,7 +40,6 @@ export interface Exchange {
 
   /** Reads the body of a call that has a single request. `onText` receives undefined if the body exceeds the limit. */
   readOne(onText: (text: string | undefined) => void): void
-  /** Reads the requests of a stream. */
   readAll(sink: ValueSink): void
   /** Resumes `readAll` after the sink has paused. */
   resume(): void

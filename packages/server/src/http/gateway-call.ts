@@ -52,7 +52,6 @@ export class GatewayCall implements LocalCaller {
     }
   }
 
-  /** Marks the call as handed to its service. */
   begin(): void {
     this.#started = true
   }

@@ -7,7 +7,6 @@ export function firstValue(body: string): JsonValue {
   return new JsonReader(body).next() ?? null
 }
 
-/** Consumes the JSON values of a streaming request body. */
 export interface ValueSink {
   /** While true, no values are delivered. Call `BodyValues.resume` when it becomes false. */
   readonly paused: boolean

@@ -54,7 +54,6 @@ const OLD_PREFIX = '/v3beta/'
 
 const FORM_TYPE = 'application/x-www-form-urlencoded'
 
-/** Serves `/v3/...`. */
 export class JsonGateway {
   readonly #services: ServiceTable
   readonly #serviceNames: ReadonlySet<string>

@@ -33,7 +33,6 @@ const PERMANENT_HEADERS: ReadonlySet<string> = new Set([
 /** Marks a header as gRPC metadata, in requests and in responses. */
 export const METADATA_PREFIX = 'Grpc-Metadata-'
 const METADATA_PREFIX_LOWER = METADATA_PREFIX.toLowerCase()
-/** Marks trailing metadata in a response. */
 export const TRAILER_PREFIX = 'Grpc-Trailer-'
 
 /** Names that gRPC reserves. They are dropped if a client sends them as metadata. */

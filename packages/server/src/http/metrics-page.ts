@@ -2,7 +2,6 @@ import { constants, gzipSync } from 'node:zlib'
 import type { MetricsPage } from '../metrics/index.ts'
 import type { HttpRequest, StreamedResponse } from './messages.ts'
 
-/** Sends the metrics, compressed with gzip if the request prefers it. */
 export function sendMetrics(
   request: HttpRequest,
   response: StreamedResponse,

@@ -35,7 +35,6 @@ export class PlainOutput {
   }
 }
 
-/** The output buffer of one connection. */
 export class ConnectionOutput {
   readonly socket: Socket
   readonly #all: PlainOutput

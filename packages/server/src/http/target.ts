@@ -74,7 +74,6 @@ const HTML_ESCAPES: Readonly<Record<string, string>> = {
   "'": '&#39;',
 }
 
-/** Sends the 400 with which Go's server rejects a malformed request. */
 export function sendBadTarget(response: HttpResponse): void {
   response.statusCode = 400
   response.setHeader('Content-Type', 'text/plain; charset=utf-8')

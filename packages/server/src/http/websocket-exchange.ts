@@ -21,7 +21,6 @@ export class WebSocketExchange implements Exchange {
   readonly #socket: Socket
   #hasRequest = false
 
-  /** @param request the HTTP request that was upgraded */
   constructor(webSocket: WebSocket, request: IncomingMessage, { stallTimeoutMs }: ExchangeLimits) {
     const { socket } = request
     this.#webSocket = webSocket
@@ -114,7 +113,6 @@ function authorizationOf(headers: IncomingMessage['headers']): string | undefine
 /** A pseudo-subprotocol, which is followed in the list by an auth token. */
 const BEARER = 'Bearer'
 
-/** Accepts and tracks the gateway's WebSockets. */
 export class GatewayWebSockets {
   readonly #server: WebSocketServer
   readonly #limits: ExchangeLimits
@@ -134,7 +132,6 @@ export class GatewayWebSockets {
     )
   }
 
-  /** Completes the WebSocket handshake, or rejects an invalid one. */
   accept(request: IncomingMessage, head: Buffer, onOpen: (exchange: WebSocketExchange) => void): void {
     this.#server.handleUpgrade(request, request.socket, head, (webSocket) => {
       onOpen(new WebSocketExchange(webSocket, request, this.#limits))

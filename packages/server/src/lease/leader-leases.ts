@@ -33,7 +33,6 @@ export interface LeaderLeasesParts {
   readonly leaseExpiry: Pick<LeaseExpiry, 'clearCheckpoint'>
 }
 
-/** A pending keep-alive request. */
 export interface RenewalWaiter {
   /** Monotonic time after which the request fails. */
   readonly deadlineMs: number
@@ -154,7 +153,6 @@ export class LeaderLeases {
   }
 }
 
-/** A renewal that is waiting for its ReadIndex round. */
 class ConfirmedRenewal implements PendingRead {
   readonly #parts: LeaderLeasesParts
   readonly #unapplied: UnappliedLeaseChanges

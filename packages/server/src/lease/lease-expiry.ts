@@ -26,7 +26,6 @@ const ROUND_MS = 500
 const EXPIRED_PER_ROUND_MAX = 500
 const REVOKES_MAX = 16
 const CHECKPOINTS_PER_ENTRY_MAX = 1000
-/** Interval at which the leader checkpoints the remaining TTL of long leases. */
 export const CHECKPOINT_INTERVAL_MS = 5 * 60 * 1000
 
 /**

@@ -23,7 +23,6 @@ export interface LeaseRouterParts {
   readonly electionTimeoutMs: number
 }
 
-/** A request that can be cancelled while it waits. */
 interface Caller {
   readonly ended: boolean
 }

@@ -11,7 +11,6 @@ export interface LessorParts {
   readonly scheduler: Scheduler
 }
 
-/** Creates the lessor from the configuration and loads its leases. */
 export function openLessor(config: ServerConfig, { backend, clock, scheduler }: LessorParts): Lessor {
   const { LeaseCheckpoint, LeaseCheckpointPersist } = config.features
   const { electionTicks, heartbeatMs } = timingOf(config)

@@ -25,7 +25,6 @@ export function* encodeTimeToLive(result: TimeToLive): Generator<Uint8Array> {
   }
 }
 
-/** @throws DecodeError */
 export function* decodeTimeToLive(bytes: Uint8Array): Task<TimeToLive | undefined> {
   let result: etcdserverpb.LeaseTimeToLiveResponse | undefined
   const names: string[] = []

@@ -1,4 +1,3 @@
-/** Binds the addresses that a listen URL resolves to. */
 import { lookup } from 'node:dns/promises'
 import { once } from 'node:events'
 // oxlint-disable-next-line no-restricted-imports -- socket files, not files of the member
@@ -6,7 +5,6 @@ import { lstatSync, rmSync } from 'node:fs'
 import { type AddressInfo, type ListenOptions, type Server, connect, isIP } from 'node:net'
 import { type EndpointUrl, isUnix, socketPath } from '../config/index.ts'
 
-/** Length of the kernel's accept queue. */
 const BACKLOG = 4096
 
 /**
@@ -21,10 +19,8 @@ const PORT_CHOICES_MAX = 10
  */
 const ABSENT: ReadonlySet<string> = new Set(['EADDRNOTAVAIL', 'EAFNOSUPPORT', 'EPROTONOSUPPORT', 'EINVAL'])
 
-/** The prefix of an IPv4-mapped IPv6 address. */
 const IPV4_MAPPED = /^::ffff:(?=\d+\.)/
 
-/** All spellings of the wildcard address. */
 const WILDCARD = /^(?:[0:]*|0\.0\.0\.0)$/
 
 const REASONS: Readonly<Record<string, string>> = {

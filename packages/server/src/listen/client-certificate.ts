@@ -21,9 +21,7 @@ export interface ClientCertificateRules extends AllowedNames {
 }
 
 export interface NameResolver {
-  /** Resolves an address to hostnames. */
   reverse(address: string): Promise<readonly string[]>
-  /** Resolves a hostname to addresses. */
   lookup(name: string): Promise<readonly string[]>
 }
 

@@ -5,7 +5,6 @@ import { processLimit } from '@etcd-ts/platform'
 /** Descriptors reserved for internal use; etcd reserves the same number. */
 const RESERVED_DESCRIPTORS = 150
 
-/** Counts client connections across all listeners of a member. */
 export class ConnectionLimit {
   readonly #descriptorsMax = processLimit('open files')
   readonly #connectionsMax = Math.max(this.#descriptorsMax - RESERVED_DESCRIPTORS, this.#descriptorsMax / 2)

@@ -30,7 +30,6 @@ export interface ListenerOptions {
  */
 export class Listener {
   readonly url: EndpointUrl
-  /** Whether an http address also accepts TLS. */
   readonly alsoTls: boolean
   /** One server per address of the URL's host, all on the same port. */
   #servers: readonly Server[] = []

@@ -20,7 +20,6 @@ export class TlsFiles {
   readonly #disk: Pick<Disk, 'readFile'>
   /** Keyed by path; undefined for a file that could not be read. */
   readonly #contents = new Map<string, Uint8Array | undefined>()
-  /** The certificate files read so far. */
   readonly certificateFiles: CertificateFile[] = []
 
   constructor(disk: Pick<Disk, 'readFile'>) {

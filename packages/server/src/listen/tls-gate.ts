@@ -30,14 +30,12 @@ export interface CurrentTls {
   readonly current: ListenerTls
 }
 
-/** Receives the result of each TLS handshake. */
 export interface TlsOutcome<Secure extends Socket = Socket> {
   accepted(socket: Secure): void
   /** @param error worded as in Go */
   rejected(error: string, client: RejectedClient): void
 }
 
-/** The remote end of a connection. */
 export type Address = Pick<Socket, 'remoteAddress' | 'remotePort'>
 
 export interface RejectedClient extends Address {
@@ -47,7 +45,6 @@ export interface RejectedClient extends Address {
 
 /** Terminates TLS outside this process, in place of a local `TlsGate`. */
 export interface TlsHelpers {
-  /** Creates the gate for one listener. */
   gate(tls: CurrentTls, outcome: TlsOutcome): Pick<TlsGate, 'take'>
 }
 
@@ -60,7 +57,6 @@ function originOf(socket: TLSSocket): Address {
   return below ?? socket
 }
 
-/** Performs TLS handshakes and verifies client certificates. */
 export class TlsGate {
   readonly #server: Server
   readonly #tls: CurrentTls

@@ -14,7 +14,6 @@ export class LiveSettings<Settings> {
   #used: TlsFiles
   #current: Settings
 
-  /** @throws Error if a file cannot be used */
   constructor(disk: Pick<Disk, 'readFile'>, logger: Logger, load: (files: TlsFiles) => Settings) {
     this.#disk = disk
     this.#logger = logger
@@ -29,7 +28,6 @@ export class LiveSettings<Settings> {
     return this.#current
   }
 
-  /** The certificate files behind `current`. */
   get certificateFiles(): readonly CertificateFile[] {
     return this.#used.certificateFiles
   }
@@ -49,7 +47,6 @@ export class LiveSettings<Settings> {
   }
 }
 
-/** Tracks all the reloadable TLS settings of a member. */
 export class TlsSource {
   readonly #disk: Pick<Disk, 'readFile'>
   readonly #logger: Logger
@@ -60,7 +57,6 @@ export class TlsSource {
     this.#logger = logger
   }
 
-  /** @throws Error if a file cannot be used */
   settings<Settings>(load: (files: TlsFiles) => Settings): LiveSettings<Settings> {
     const settings = new LiveSettings(this.#disk, this.#logger, load)
     this.#all.push(settings)

@@ -7,14 +7,12 @@ import type { PeerTls } from '../peer/peer-address.ts'
 import type { ClientCertificateRules } from './client-certificate.ts'
 import type { LiveSettings, TlsSource } from './tls-source.ts'
 
-/** The TLS options of a listener, and its rules for client certificates. */
 export interface ListenerTls {
   readonly options: TlsOptions
   /** Undefined if no client certificate is required. */
   readonly rules: ClientCertificateRules | undefined
 }
 
-/** The allowed protocol versions and cipher suites. */
 type TlsVersions = Pick<ServerConfig, 'tlsMinVersion' | 'tlsMaxVersion' | 'tlsCiphers'>
 
 /**
@@ -36,7 +34,6 @@ export function clientListenerTls(
   return listenerTls(config, config.clientTls, 'client', source, { checksAddress: false })
 }
 
-/** Like `clientListenerTls`, for the peer listeners. */
 export function peerListenerTls(
   config: ServerConfig,
   source: TlsSource,

@@ -54,7 +54,6 @@ const EXTENDED_KEY_USAGE = '2.5.29.37'
 const SERVER_AUTH = '1.3.6.1.5.5.7.3.1'
 const CLIENT_AUTH = '1.3.6.1.5.5.7.3.2'
 
-/** Creates and signs a certificate. */
 export function certificatePem(options: CertificateOptions): string {
   const algorithm = der(SEQUENCE, objectId(ECDSA_WITH_SHA256))
   const fields = der(

@@ -25,7 +25,6 @@ export interface Logger {
   child(caller: string): Logger
 }
 
-/** The logger that owns the outputs. */
 export interface RootLogger extends Logger {
   /** Blocks for up to about a second, until slow readers have received all lines. */
   flush(): void
@@ -33,7 +32,6 @@ export interface RootLogger extends Logger {
   close(): void
 }
 
-/** Discards all lines. */
 export const silentLogger: Logger = {
   debug: nothing,
   info: nothing,

@@ -6,7 +6,6 @@ export interface Sink {
   close(): void
 }
 
-/** Writes every line to several sinks. */
 export function fanOut(sinks: readonly Sink[]): Sink {
   const [only] = sinks
   if (only !== undefined && sinks.length === 1) return only

@@ -36,7 +36,6 @@ export function fileTime(wallMs: number, localTime: boolean): string {
   return `${calendar(...day, '-', time)}.${pad(date.getUTCMilliseconds(), 3)}`
 }
 
-/** The inverse of `fileTime`; undefined if `text` is not in that format. */
 export function parseFileTime(text: string, localTime: boolean): number | undefined {
   const match = /^(\d{4}-\d\d-\d\d)T(\d\d)-(\d\d)-(\d\d\.\d{3})$/.exec(text)
   if (match === null) return undefined

@@ -18,14 +18,12 @@ export interface MemberPorts {
   readonly metrics: Counters
   /** Undefined disables the audit log. */
   readonly auditFile?: AuditFile | undefined
-  /** Size at which a WAL segment is cut. Defaults to etcd's. */
   readonly walSegmentBytes?: number
   /** Initial value of the request id counter, below 2^47. Random by default. */
   readonly firstRequestCounter?: number | undefined
   readonly openBackend: (options: LmdbBackendOptions) => Backend
   /** Converts the bbolt file of a snapshot into a backend data file. */
   readonly importBackend: BackendImporter
-  /** Opens the transport for Raft messages. */
   readonly openTransport: (options: TransportOptions) => PeerTransport
   /** HTTP client for all other requests to peers. */
   readonly peerHttp: PeerHttp

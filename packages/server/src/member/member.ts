@@ -24,7 +24,6 @@ import { publish } from './publication.ts'
 /** Interval at which auth tokens are saved. A crash loses at most the tokens issued during one interval. */
 const SAVE_TOKENS_MS = 10_000
 
-/** Interval at which a member that is shutting down checks whether a quorum is still reachable. */
 const QUORUM_CHECK_MS = 20
 
 /**

@@ -52,7 +52,6 @@ export function fillFromMember(parts: MemberParts): void {
   disk.walBytes = wal.bytesWritten
 }
 
-/** The variables served at `/debug/vars`. */
 export function debugVars(loop: Pick<RaftLoop, 'status'>): Readonly<Record<string, unknown>> {
   const { id, hardState, raftState, applied, leadTransferee, lead } = loop.status()
   return {

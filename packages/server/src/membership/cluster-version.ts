@@ -44,7 +44,6 @@ export class ClusterVersionMonitor {
     this.#wake.abort()
   }
 
-  /** Runs until `signal` aborts. */
   async run(signal: AbortSignal): Promise<void> {
     const stop = (): void => this.#wake.abort()
     signal.addEventListener('abort', stop)

@@ -9,11 +9,9 @@ import {
 } from '@etcd-ts/data-dir'
 import { type ParsedSnapshot, V2Code, V2Error, type V2Event, type V2Node, V2Store } from '@etcd-ts/v2store'
 
-/** Why a committed membership change was rejected. */
 export type RejectedChange =
   'idRemoved' | 'idExists' | 'idNotFound' | 'peerUrlExists' | 'tooManyLearners' | 'notLearner'
 
-/** A decoded membership change. */
 export type MembershipChange =
   | { readonly kind: 'add'; readonly member: Member }
   | { readonly kind: 'promote'; readonly id: bigint }
@@ -30,7 +28,6 @@ const MEMBERS = '/0/members'
 const REMOVED = '/0/removed_members'
 const VERSION = '/0/version'
 
-/** The default of `--max-learners`. */
 const LEARNERS_MAX = 1
 
 export interface ClusterOptions {
@@ -87,7 +84,6 @@ export class Cluster {
     return this.#members.get(id)
   }
 
-  /** False for an unknown id. */
   isLearner(id: bigint): boolean {
     return this.#members.get(id)?.isLearner ?? false
   }

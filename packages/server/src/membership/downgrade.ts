@@ -99,7 +99,6 @@ export class Downgrades {
   }
 }
 
-/** @throws ApiError `wrongDowngradeVersionFormat` */
 function parseTarget(text: string): Version {
   const version = parseVersion(text) ?? parseVersion(`${text}.0`)
   if (version === undefined) throw new ApiError('wrongDowngradeVersionFormat')

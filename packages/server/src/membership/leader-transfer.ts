@@ -17,7 +17,6 @@ export interface LeaderTransferParts {
   readonly requestTimeoutMs: number
 }
 
-/** The request that waits for a transfer to complete. */
 export interface TransferCaller {
   /** Time until its deadline, or undefined to use the default timeout. */
   remainingMs(): number | undefined

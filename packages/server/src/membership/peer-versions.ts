@@ -8,7 +8,6 @@ import type { Cluster } from './cluster.ts'
 /** A member's response to `/version`. */
 export interface PeerVersion {
   readonly memberId: bigint
-  /** The member's server version. */
   readonly server: string
   /** The cluster version as the member knows it, or `not_decided`. */
   readonly cluster: string

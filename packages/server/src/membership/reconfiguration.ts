@@ -38,7 +38,6 @@ const APPLY_POLL_MS = 10
 const FORWARD_PAUSE_MS = 50
 const LEADER_POLL_MS = 100
 
-/** The new member, and the membership after it was added. */
 export interface Addition {
   readonly member: Member
   readonly members: readonly Member[]
@@ -283,7 +282,6 @@ function isQuorumStarted(
   return started >= quorum(count)
 }
 
-/** @throws ApiError `memberBadUrls` */
 function checkedUrls(urls: readonly string[]): string[] {
   if (urls.length === 0) throw new ApiError('memberBadUrls')
   try {

@@ -15,7 +15,6 @@ export interface RemovalParts {
   removed(): void
 }
 
-/** Shuts down a member that has been removed from the cluster. */
 export class Removal {
   readonly #parts: RemovalParts
   #isOver = false
@@ -24,7 +23,6 @@ export class Removal {
     this.#parts = parts
   }
 
-  /** Called when this member applies its own removal. */
   applied(): void {
     const { clock, tasks } = this.#parts
     tasks.track(clock.sleep(LINGER_MS, tasks.signal).then(() => this.#end({})))

@@ -27,7 +27,6 @@ export class Counters {
   readonly network = new NetworkMetrics()
   readonly grpc: GrpcMetrics
   readonly scrapes = { inFlight: 0, total: new LabelledValues(['code']) }
-  /** Called at the start of each scrape. */
   beforeRender: () => void = () => undefined
 
   constructor(extensive: boolean) {
@@ -86,7 +85,6 @@ class MvccMetrics {
   compactedKeys = 0
   /** Unix time of the last compaction, 0 before the first. */
   lastCompactionSeconds = 0
-  /** Total size of all keys and values put. */
   putBytes = 0
   events = 0
   watchers = 0
@@ -149,7 +147,6 @@ class NetworkMetrics {
   }
 }
 
-/** Traffic counters for one peer. */
 export class PeerMetrics {
   readonly id: string
   /** Whether the peer is currently a cluster member. */

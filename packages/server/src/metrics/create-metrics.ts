@@ -8,13 +8,11 @@ import { Counters } from './counters.ts'
 /** About a hundred lines of the page. */
 const CHARS_PER_STEP = 8 * 1024
 
-/** Metrics in Prometheus' text format. */
 export interface MetricsPage {
   readonly contentType: string
   readonly body: string
 }
 
-/** The counters, and the means to render them. */
 export interface ServerMetrics extends Counters {
   /** Renders the body of `GET /metrics`. @param scheduler the member's; a proxy has none */
   render(scheduler?: Scheduler): Promise<MetricsPage>

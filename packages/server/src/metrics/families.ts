@@ -338,7 +338,6 @@ const leases: readonly Family[] = [
   ),
 ]
 
-/** One sample for each read action, or each write action, of the v2 store. */
 function perAction({ actions }: V2Activity, kind: 'reads' | 'writes', count: 'total' | 'failed'): Sample[] {
   return Object.entries(actions)
     .filter(([, { isWrite }]) => isWrite === (kind === 'writes'))
@@ -377,7 +376,6 @@ const v2store: readonly Family[] = [
   gauge('etcd_debugging_store_watchers', 'Active watchers of the v2 store.', (m) => m.v2store.watchers),
 ]
 
-/** One sample for each peer. */
 function perPeer(
   metrics: Counters,
   labels: (id: string) => Labels,

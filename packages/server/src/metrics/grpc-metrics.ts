@@ -3,7 +3,6 @@ import type { GrpcServerStats, MethodStats, CallContext, Method, ServiceTable } 
 import { Histogram } from './histogram.ts'
 import type { Labels, LabelledValues } from './labelled-values.ts'
 
-/** Values of the `grpc_code` label, indexed by status code. */
 export const codeNames = [
   'OK',
   'Canceled',
@@ -98,7 +97,6 @@ class GrpcMethodMetrics implements CallObserver {
   }
 }
 
-/** The counters of all gRPC methods. */
 export class GrpcMetrics {
   readonly #methods = new Map<string, GrpcMethodMetrics>()
   /** To be passed to each `GrpcServer`; undefined unless latency histograms are enabled. */

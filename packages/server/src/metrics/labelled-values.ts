@@ -11,7 +11,6 @@ interface Child {
  */
 const OTHER = 'other'
 const CHILDREN_MAX = 256
-/** Longer label values are truncated. */
 const VALUE_LENGTH_MAX = 128
 
 /** A counter or gauge with labels and bounded cardinality. */
@@ -23,7 +22,6 @@ export class LabelledValues {
     this.#names = names
   }
 
-  /** @param values the label values, in the order of the label names */
   add(amount: number, ...values: readonly string[]): void {
     this.child(...values).value += amount
   }

@@ -10,7 +10,6 @@ export function operationName(request: etcdserverpb.InternalRaftRequest): string
   return name.charAt(0).toUpperCase() + name.slice(1)
 }
 
-/** A pair of latency histograms, for successes and for failures. */
 export class OutcomeSeconds {
   readonly #labels: Labels
   readonly #succeeded: Histogram
@@ -63,7 +62,6 @@ export class RequestMetrics {
     return seconds
   }
 
-  /** Apply latency of an operation. */
   applying({ version, name }: AppliedOperation): OutcomeSeconds {
     let seconds = this.#applies.get(name)
     if (seconds === undefined)

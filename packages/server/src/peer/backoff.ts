@@ -13,7 +13,6 @@ export const PAUSE_MAX_MS = 1000
  */
 const REJECTED_PAUSE_MAX_MS = 4000
 
-/** Backoff between failing attempts to reach a peer. */
 export class Backoff {
   readonly #clock: Clock
   readonly #pauseMinMs: number
@@ -34,7 +33,6 @@ export class Backoff {
     return Math.max(0, this.#attemptedMs + pauseMs - this.#clock.monotonicMs())
   }
 
-  /** Records the start of an attempt. */
   attempt(): void {
     this.#attemptedMs = this.#clock.monotonicMs()
   }

@@ -64,7 +64,6 @@ export class ChunkReader {
     return value
   }
 
-  /** Consumes all buffered bytes. */
   takeRest(): Uint8Array {
     const rest = this.at < this.#end ? this.bytes.subarray(this.at, this.#end) : this.#rest
     this.#rest = NOTHING

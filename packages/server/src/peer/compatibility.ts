@@ -32,7 +32,6 @@ function isLower(a: MinorVersion, b: MinorVersion): boolean {
   return a.major < b.major || (a.major === b.major && a.minor < b.minor)
 }
 
-/** The first value of a header, or the empty string if it is absent. */
 export function headerOf(headers: IncomingHttpHeaders, name: string): string {
   const value = headers[name]
   return (typeof value === 'string' ? value : value?.[0]) ?? ''

@@ -23,7 +23,6 @@ export function isTlsRejection(error: unknown): boolean {
 /** Response header for a certificate that was rejected after the handshake, when it is too late to send a TLS alert. */
 export const BAD_CERTIFICATE_HEADER = 'X-Etcd-Tls-Alert'
 
-/** Whether the response carries `BAD_CERTIFICATE_HEADER`. */
 export function saysBadCertificate(headers: IncomingHttpHeaders): boolean {
   return headers['x-etcd-tls-alert'] === 'bad certificate'
 }

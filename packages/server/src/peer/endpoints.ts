@@ -14,7 +14,6 @@ import type { SnapshotKeeper } from '../raft/driven-parts.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import { type LeaseEndpointsParts, serveLease, isLeasePath } from './lease-endpoints.ts'
 
-/** Dependencies of the peer endpoints other than the Raft transport. */
 export interface PeerEndpointsParts extends LeaseEndpointsParts {
   readonly cluster: Cluster
   readonly store: Pick<MvccStore, 'revision' | 'hashKv'>
@@ -196,7 +195,6 @@ function hashJson(revision: number, hash: number, compactRevision: number): stri
   return `{${parts.join(',')}}`
 }
 
-/** The revision in a HashKV request body, or undefined if the body is invalid. */
 function revisionOf(body: string): bigint | undefined {
   try {
     const { revision } = jsonFields(parseJson(body))

@@ -6,7 +6,6 @@ import type { PeerContext, TransportOptions } from './peer-context.ts'
 /** A longer message is rejected on its length prefix, before it is read. */
 export const MESSAGE_BYTES_MAX = 512 * 1024 * 1024
 
-/** A peer violated the protocol. The connection must be closed. */
 export class ProtocolError extends Error {
   override readonly name = 'ProtocolError'
 }

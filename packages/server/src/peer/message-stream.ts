@@ -23,7 +23,6 @@ export class MessageEncoder {
   }
 }
 
-/** Decodes messages incrementally from the chunks of a stream. */
 export class MessageDecoder {
   readonly #onMessage: (message: Message) => void
   readonly #reader = new ChunkReader()

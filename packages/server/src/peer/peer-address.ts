@@ -9,7 +9,6 @@ export interface PeerTls {
   readonly current: TlsDialer
 }
 
-/** A parsed peer URL. */
 export interface PeerAddress {
   readonly url: string
   readonly secure: boolean
@@ -21,7 +20,6 @@ export interface PeerAddress {
   readonly port: number
 }
 
-/** Timeouts for establishing a connection. */
 export interface DialLimits {
   readonly connectTimeoutMs: number
   readonly handshakeTimeoutMs: number

@@ -18,13 +18,11 @@ export interface TransportOptions {
   readonly removal: Pick<Removal, 'reportedBy'>
 }
 
-/** Receives snapshots from peers. */
 export interface SnapshotInbox {
   /** Stores a `MsgSnap` and its database, and resolves once both are safely stored. @throws if either is unusable */
   receive(message: Message, database: AsyncIterable<Uint8Array>): Promise<void>
 }
 
-/** State and callbacks shared by the connections to all peers. */
 export interface PeerContext {
   readonly local: LocalIdentity
   readonly tls: PeerTls | undefined

@@ -21,7 +21,6 @@ const streamTypes: Readonly<Record<string, StreamType>> = {
   '/raft/stream/message': 'message',
 }
 
-/** The members against which requests are validated. */
 export interface KnownMembers {
   peer(id: bigint): Peer | undefined
   /** Registers a sender that may have joined too recently to be in the applied membership. */

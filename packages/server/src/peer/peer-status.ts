@@ -2,7 +2,6 @@ import type { Clock } from '@etcd-ts/platform'
 import type { Logger } from '../log/index.ts'
 import type { PeerMetrics } from '../metrics/index.ts'
 
-/** Tracks whether a peer is reachable over any connection. */
 export class PeerStatus {
   readonly #id: string
   readonly #clock: Clock

@@ -37,7 +37,6 @@ export interface PipelineOptions {
   readonly onRemoved: () => void
 }
 
-/** A queued message. */
 interface Post {
   readonly message: Message
   readonly sizeBound: number

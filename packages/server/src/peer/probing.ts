@@ -11,11 +11,9 @@ export const PROBING_PATH = '/raft/probing'
 
 const PROBE_INTERVAL_MS = 4000
 const PROBE_TIMEOUT_MS = 5000
-/** Minimum interval between warnings about one peer. */
 const REPORT_INTERVAL_MS = 30_000
 const CLOCK_DIFFERENCE_MS_MAX = 1000
 
-/** Responds to a probe with this member's wall-clock time. */
 export function serveProbe(response: ServerResponse, clock: Clock): void {
   const wallMs = clock.wallMs()
   // oxlint-disable-next-line no-restricted-globals -- formats a time from the injected clock

@@ -32,9 +32,7 @@ export interface SnapshotPostOptions {
   readonly limits: DialLimits
   readonly clock: Clock
   readonly onRemoved: () => void
-  /** Called after each write with the number of bytes sent. */
   readonly onSent: (sizeBytes: number) => void
-  /** Aborts the transfer. */
   readonly signal: AbortSignal
 }
 

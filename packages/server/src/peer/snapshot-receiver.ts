@@ -74,7 +74,6 @@ export class SnapshotReceiver {
     }
   }
 
-  /** Aborts the transfer from member `id`, if any. */
   forget(id: bigint): void {
     this.#transfers.get(id)?.request.destroy()
   }
@@ -128,7 +127,6 @@ interface Head {
   readonly rest: Uint8Array
 }
 
-/** Reads the length-prefixed message at the start of the body. */
 async function readHead(chunks: AsyncGenerator<Uint8Array>): Promise<Head> {
   const reader = new ChunkReader()
   let sizeBytes = -1

@@ -53,7 +53,6 @@ export interface StreamReaderOptions {
   readonly metrics: PeerMetrics
   readonly newDecoder: () => FrameDecoder
   readonly onRemoved: () => void
-  /** Called when a dial fails with ECONNREFUSED. */
   readonly onRefused: () => void
 }
 

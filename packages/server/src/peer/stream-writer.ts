@@ -24,7 +24,6 @@ const HOLD_MS = 5
 
 const LAST_CHUNK = '0\r\n\r\n'
 
-/** Encodes the frames of one stream type. */
 export interface FrameEncoder {
   linkHeartbeat(out: FrameBuffer): void
   encode(message: Message, out: FrameBuffer): void

@@ -43,7 +43,6 @@ export function systemPeerHttp(
 
 type Dial = (address: PeerAddress, timeoutMs: number) => Socket
 
-/** A request's destination and, if it is pooled, its connections. */
 interface Target {
   readonly address: PeerAddress
   readonly path: string
@@ -52,7 +51,6 @@ interface Target {
   readonly backoff?: Backoff
 }
 
-/** Keep-alive connections, pooled by URL. */
 class ConnectionPool {
   readonly #targets = new Map<string, Target>()
   readonly #dial: Dial

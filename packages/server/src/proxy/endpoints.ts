@@ -4,7 +4,6 @@ import { splitHostPort, unescapeZone } from '@etcd-ts/data-dir'
 import { messageOf } from '@etcd-ts/platform'
 import type { ProxyValues } from '../config/index.ts'
 
-/** A member that a proxy can connect to. */
 export interface ProxyEndpoint {
   /** `HOST:PORT` */
   readonly address: string

@@ -9,7 +9,6 @@ import type { ProxyEndpoint } from './endpoints.ts'
 /** Without this timeout, the kernel waits two minutes for an unresponsive host. */
 const DIAL_TIMEOUT_MS = 30_000
 
-/** A member that the gateway forwards to. */
 interface Target extends ProxyEndpoint {
   /** Cleared when a dial fails, and set again when a retry succeeds. */
   isActive: boolean

@@ -1,4 +1,3 @@
-/** TLS settings for both sides of the gRPC proxy. */
 import { X509Certificate } from 'node:crypto'
 import type { TlsOptions } from '@etcd-ts/client'
 import { systemClock, systemDisk, systemRandom } from '@etcd-ts/platform'

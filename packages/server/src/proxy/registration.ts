@@ -6,7 +6,6 @@ import type { Logger } from '../log/index.ts'
 
 export interface RegistrationOptions {
   readonly client: TransportClient
-  /** The key prefix that all proxies share. */
   readonly prefix: string
   /** The advertised client address of this proxy. */
   readonly address: string

@@ -27,7 +27,6 @@ export class ApplyQueue {
     this.#options = options
   }
 
-  /** Whether a large entry is being applied. */
   get isBusy(): boolean {
     return this.#applying !== undefined
   }

@@ -13,7 +13,6 @@ export interface DrivenParts {
   readonly leaseExpiry: LeaderDuty
 }
 
-/** Applies committed entries to the state machine. */
 export interface EntryApplier {
   /** Applies entries in order: in one step, unless one of them is large. */
   apply(entries: readonly Entry[]): Task<void>
@@ -36,7 +35,6 @@ export interface SnapshotKeeper {
   install(snapshot: Snapshot): Promise<void>
 }
 
-/** A task that may run only on the leader. */
 export interface LeaderDuty {
   /** Called when this member observes a leader change and is not the leader afterwards. */
   leadershipLost(): void

@@ -79,7 +79,6 @@ function writeRequestId(out: Uint8Array, at: number, prefix: number, suffix: num
  */
 const encoded = new WeakMap<Requester, Uint8Array>()
 
-/** Encodes the header's `username` and `auth_revision`. */
 function encodeRequester(requester: Requester): Uint8Array {
   let bytes = encoded.get(requester)
   if (bytes === undefined) {

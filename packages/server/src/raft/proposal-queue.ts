@@ -34,7 +34,6 @@ export class ProposalQueue {
     this.#requestIds.push(requestId)
   }
 
-  /** Buffers a peer's proposal that Raft dropped. */
   hold(message: Message): void {
     this.#forwarded.hold(message)
   }
@@ -117,7 +116,6 @@ export class ForwardedProposals {
     return this.#messages.length === 0
   }
 
-  /** Buffers a `MsgProp` that Raft dropped. */
   hold(message: Message): void {
     const bytes = message.entries.reduce((sum, { data }) => sum + (data?.length ?? 0), 0)
     if (this.#bytes + bytes > HELD_BYTES_MAX) return

@@ -87,7 +87,6 @@ export class Proposals {
     this.#take(requestId, false)?.failed(error)
   }
 
-  /** The decoded request of a pending proposal, if its waiter has one. */
   requestOf(requestId: number): unknown {
     return requestId < 0 ? undefined : this.#waiting.get(requestId)?.request
   }

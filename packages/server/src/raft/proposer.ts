@@ -12,7 +12,6 @@ import type { Tasks } from './tasks.ts'
 /** Backpressure: proposals are rejected while the applied index trails the commit index by more than this. */
 const APPLY_BACKLOG_MAX = 5000
 
-/** Maximum number of queued configuration changes. */
 const CONF_CHANGES_MAX = 64
 
 /** A request, keyed by its `InternalRaftRequest` field: `{ leaseRevoke: { ID } }`. */
@@ -33,7 +32,6 @@ export interface ProposerParts {
   readonly config: Pick<ServerConfig, 'maxRequestBytes'>
 }
 
-/** Proposes requests to Raft and returns the results of applying them. */
 export class Proposer {
   readonly #parts: ProposerParts
   #lastConfChange: Promise<void> = Promise.resolve()
@@ -111,7 +109,6 @@ export class Proposer {
     return etcdserverpb.InternalRaftRequest.encode({ ...request, header: { ID, ...identity } })
   }
 
-  /** Proposes a request that activates, deactivates or lists alarms. */
   alarm(
     request: etcdserverpb.AlarmRequest,
     requester?: Requester,

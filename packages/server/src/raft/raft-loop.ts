@@ -133,7 +133,6 @@ export class RaftLoop {
     return this.#appliedIndex
   }
 
-  /** Whether a large entry is being applied. */
   get isApplying(): boolean {
     return this.#applyQueue.isBusy
   }
@@ -192,7 +191,6 @@ export class RaftLoop {
     if (this.#isStarted) this.#applyQueue.stop()
   }
 
-  /** Fails all pending proposals and reads with `error`. */
   rejectAll(error: ApiError): void {
     this.#options.proposals.rejectAll(error)
     this.#reads.rejectAll(error)
@@ -257,7 +255,6 @@ export class RaftLoop {
     })
   }
 
-  /** Steps Raft with a message from a peer. */
   receive(message: Message): void {
     if (message.type === MessageType.MsgSnap && this.#isStarted && this.isApplying) {
       // Raft adopts the snapshot's configuration immediately, so earlier configuration changes must be applied first.
@@ -269,7 +266,6 @@ export class RaftLoop {
     })
   }
 
-  /** Requests a leadership transfer to `transferee`. */
   transferLeader(transferee: bigint): void {
     this.#input(() => this.#node.transferLeader(transferee))
   }
@@ -289,7 +285,6 @@ export class RaftLoop {
     })
   }
 
-  /** Reports the outcome of sending a snapshot to a peer. */
   reportSnapshot(id: bigint, isDelivered: boolean): void {
     this.#input(() => this.#node.reportSnapshot(id, isDelivered))
   }

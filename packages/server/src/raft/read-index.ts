@@ -27,7 +27,6 @@ interface Round {
   reads: PendingRead[]
 }
 
-/** Counters for rounds that did not complete normally. */
 export interface RoundCounts {
   /** The leader changed before it confirmed the round. */
   failed: number

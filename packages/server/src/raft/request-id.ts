@@ -29,7 +29,6 @@ export class RequestIds {
     return this.#suffix
   }
 
-  /** The 64-bit id for a counter. */
   full(suffix: number): bigint {
     return (BigInt(this.prefix) << 48n) | BigInt(suffix)
   }

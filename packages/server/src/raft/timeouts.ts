@@ -5,7 +5,6 @@ import type { PeerTransport } from './transport.ts'
 /** The request timeout is this plus two election timeouts. */
 const REQUEST_TIMEOUT_BASE_MS = 5000
 
-/** A member's intervals and timeouts. */
 export interface Timing {
   readonly heartbeatMs: number
   readonly electionTimeoutMs: number
@@ -15,7 +14,6 @@ export interface Timing {
   readonly requestTimeoutMs: number
 }
 
-/** Derives the timing from `--heartbeat-interval` and `--election-timeout`. */
 export function timingOf({ heartbeatIntervalMs, electionTimeoutMs }: ServerConfig): Timing {
   return {
     heartbeatMs: heartbeatIntervalMs,
@@ -25,7 +23,6 @@ export function timingOf({ heartbeatIntervalMs, electionTimeoutMs }: ServerConfi
   }
 }
 
-/** The state from which the cause of a timeout is inferred. */
 interface TimeoutParts {
   readonly memberId: bigint
   readonly electionTimeoutMs: number

@@ -21,7 +21,6 @@ export interface PeerTransport {
   activeSinceMs(id: bigint): number | undefined
   /** Serves a peer's request. @returns false if the path does not belong to the transport */
   handle(request: IncomingMessage, response: ServerResponse): boolean
-  /** Closes all streams and aborts all requests. */
   stop(): Promise<void>
 }
 

@@ -42,7 +42,6 @@ export class FramePipe {
   #buffer = Buffer.allocUnsafeSlow(BUFFER_BYTES)
   #at = 0
   #isScheduled = false
-  /** The chunks of an incomplete frame. */
   #parts: Buffer[] = []
   #partBytes = 0
   /** Parsing resumes once `#partBytes` reaches this size. */
@@ -85,7 +84,6 @@ export class FramePipe {
     this.send(connection, FrameKind.Credit, payload)
   }
 
-  /** Flushes pending frames and ends the pipe. */
   end(): void {
     this.#flush()
     this.#socket.end()

@@ -14,7 +14,6 @@ import { CREDIT_BYTES, CREDIT_STEP_BYTES, FrameKind, FramePipe } from './frame-p
 import type { Arrival } from './relayed-socket.ts'
 import type { HandOver, Rejection } from './tls-processes.ts'
 
-/** File descriptor of the pipe to the member. */
 const PIPE = 3
 /** Grace period for clients to read their last responses after the member has closed the pipe. */
 const LINGER_MS = 1000
@@ -26,7 +25,6 @@ let lastId = 0
 const toMember = new Socket({ fd: PIPE })
 const pipe = new FramePipe(toMember, (id, kind, payload) => relays.get(id)?.onFrame(kind, payload))
 
-/** Relays one connection. */
 class Relay {
   readonly #id = ++lastId
   readonly #socket: TLSSocket

@@ -15,13 +15,11 @@ export interface HandOver {
   readonly tls?: ListenerTls
 }
 
-/** A failed handshake, as reported by a TLS process. */
 export interface Rejection extends RejectedClient {
   readonly gate: number
   readonly error: string
 }
 
-/** A TLS listener. */
 interface Gate {
   readonly tls: CurrentTls
   readonly outcome: TlsOutcome

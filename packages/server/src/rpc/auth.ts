@@ -24,7 +24,6 @@ interface HeaderResponse {
   readonly header: etcdserverpb.ResponseHeader
 }
 
-/** The Auth service: users, roles, permissions and tokens. */
 export function authService(parts: AuthParts): [path: string, method: Method][] {
   const { authStore, requesters, proposer, loop } = parts
   const service = etcdserverpb.AuthService

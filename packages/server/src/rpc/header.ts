@@ -3,7 +3,6 @@ import type { MvccStore } from '@etcd-ts/mvcc'
 import type { Cluster } from '../membership/cluster.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 
-/** The state that a response header reports. */
 export interface HeaderSource {
   readonly memberId: bigint
   readonly cluster: Pick<Cluster, 'id'>

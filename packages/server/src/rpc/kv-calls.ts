@@ -56,7 +56,6 @@ abstract class PendingCall<Request> {
   }
 }
 
-/** A call that waits for its proposal to be applied. */
 abstract class WriteCall<Result, Request = unknown> extends PendingCall<Request> implements Waiter<Result> {
   entry: Uint8Array | undefined
 
@@ -145,7 +144,6 @@ export class CompactionCall extends WriteCall<CompactionResult, etcdserverpb.Com
   }
 }
 
-/** A range or read-only txn that waits for its read index. */
 abstract class ReadCall<Request> extends PendingCall<Request> implements PendingRead {
   protected abstract respond(): void
 
@@ -225,7 +223,6 @@ export class ReadTxnCall extends ReadCall<etcdserverpb.TxnRequest> {
   }
 }
 
-/** Returns the ranges of both branches of a read-only txn. */
 function rangesOf({ success, failure }: etcdserverpb.TxnRequest): etcdserverpb.RangeRequest[] {
   return [...success, ...failure].flatMap(({ request }) =>
     request?.case === 'requestRange' ? request.value : [],

@@ -16,7 +16,6 @@ import type { CallObserver, GrpcMetrics } from '../metrics/index.ts'
 /** The longest delay that a timer supports. A later deadline counts as none. */
 const TIMER_MS_MAX = 2 ** 31 - 1
 
-/** The side of a local call that receives the response. */
 export interface LocalCaller {
   /**
    * Receives one response message, which is valid only during the call.

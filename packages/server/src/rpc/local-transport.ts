@@ -98,7 +98,6 @@ interface Sink extends Omit<LocalCaller, 'onEnd'> {
   onEnd(error: GrpcError | undefined, isCancelled: boolean): void
 }
 
-/** A call that the caller can cancel, directly or through a signal. */
 class CancellableCall {
   readonly call: LocalCall
   readonly #sink: Sink

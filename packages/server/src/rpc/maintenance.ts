@@ -34,7 +34,6 @@ export interface MaintenanceParts extends HeaderSource {
   readonly metrics: Counters
 }
 
-/** Formats an alarm as protobuf text, for `Status.errors`. */
 function alarmText(alarm: etcdserverpb.AlarmMember): string {
   return `memberID:${alarm.memberID} alarm:${alarmName(alarm.alarm)} `
 }

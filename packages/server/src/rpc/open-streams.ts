@@ -32,7 +32,6 @@ export class OpenStreams {
     this.#checkLater()
   }
 
-  /** Closes all streams because the member is stopping. */
   end(): void {
     this.#isOver = true
     this.#endThose(() => true, new ApiError('stopped'))

@@ -45,7 +45,6 @@ export function checkPermission(
 
 /** A response that is built by the slow path. */
 interface LargeResponse<Result> {
-  /** The ranges whose key-value pairs it contains. */
   readonly ranges: readonly etcdserverpb.RangeRequest[]
   /** Calls with the same name share the work of estimating the size. */
   readonly name?: string
@@ -53,7 +52,6 @@ interface LargeResponse<Result> {
   readonly isWrite?: boolean
   /** Called once memory has been reserved. */
   read(): Promise<Result>
-  /** Encodes the result with the `ResponseWriter`. */
   write(result: Result): void
 }
 

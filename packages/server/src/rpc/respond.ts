@@ -11,7 +11,6 @@ export function statusOf(error: unknown): Status {
   return { code: Code.Unknown, message: error instanceof Error ? error.message : String(error) }
 }
 
-/** Creates a unary method. An error that `handle` throws becomes the call's status. */
 export function unary(handle: (call: UnaryCall, request: Uint8Array) => void): Method {
   return {
     kind: 'unary',

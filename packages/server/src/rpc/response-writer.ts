@@ -63,7 +63,6 @@ export class ResponseWriter {
     this.#header = new HeaderWriter(clusterId, memberId)
   }
 
-  /** Encodes a response that has only a header. */
   header(revision: number, term: number): void {
     this.#begin(this.#header.size(revision, term))
     this.#writeHeader(revision, term)
@@ -111,7 +110,6 @@ export class ResponseWriter {
     return chunks
   }
 
-  /** Ends the current chunk. */
   #cut(): void {
     if (this.#at > 0) this.#chunks.push(Uint8Array.prototype.slice.call(this.bytes, 0, this.#at))
     this.#at = 0

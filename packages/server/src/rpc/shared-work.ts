@@ -4,7 +4,6 @@ import { onBehalfOf } from './respond.ts'
 
 type Caller = Pick<CallContext, 'ended'>
 
-/** A task that is queued and has not started. */
 interface Queued {
   readonly callers: Caller[]
   readonly result: Promise<unknown>

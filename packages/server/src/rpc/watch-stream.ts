@@ -36,7 +36,6 @@ const FROM_ZERO = Uint8Array.of(0)
 
 const { FilterType } = etcdserverpb
 
-/** A watcher, with the options that its stream applies. */
 class StreamWatcher extends Watcher {
   readonly id: WatchId
   readonly fragment: boolean
@@ -62,7 +61,6 @@ function wantsOf({ prevKv, filters }: etcdserverpb.WatchCreateRequest): number {
   )
 }
 
-/** A client's watch stream, which multiplexes its watchers and progress requests. */
 export class WatchStream extends WatchReceiver {
   readonly #call: StreamCall
   readonly #parts: WatchStreamParts

@@ -9,7 +9,6 @@ export class FormError extends Error {
   override readonly name = 'FormError'
 }
 
-/** Maximum size of a form body. */
 export const FORM_BYTES_MAX = 10 * 1024 * 1024
 
 /** Characters that require decoding or validation. Text without them takes the fast path. */

@@ -1,7 +1,6 @@
 import { V2Code, V2Error } from '@etcd-ts/v2store'
 import type { Form } from './form.ts'
 
-/** The parameters of a `/v2/keys` request. */
 export interface KeysRequest {
   /** The path in the store: the key prefixed with `/1`. */
   readonly path: string

@@ -19,7 +19,6 @@ const NS_PER_SECOND = 1_000_000_000n
 /** Larger responses are written in chunks of about this size. */
 const CHUNK_CHARS = 64 * 1024
 
-/** Serves `/v2/keys`. */
 export class Keys {
   readonly #parts: V2Parts
   readonly #guard: V2Guard
@@ -83,7 +82,6 @@ export class Keys {
     else this.#writeListing(response, text, rest)
   }
 
-  /** Converts a request to its log entry. */
   #proposal(method: string, parsed: KeysRequest): etcdserverpb.RequestInit {
     const { path, value, isDir, ttl, prevValue, prevIndex, prevExist, refresh } = parsed
     const { recursive, sorted, quorum } = parsed
@@ -108,7 +106,6 @@ export class Keys {
     return BigInt.asIntN(64, this.#times.nextNs() + ttl * NS_PER_SECOND)
   }
 
-  /** Sends the result of a write. */
   #sendEvent(response: HttpResponse, event: V2Event, noValue: boolean): void {
     const { action } = event
     const isCreated = action === 'create' || (action === 'set' && event.prevNode === undefined)

@@ -26,7 +26,6 @@ export interface MembersParts {
 
 const METHODS = ['GET', 'POST', 'DELETE', 'PUT']
 
-/** Serves `/v2/members`. */
 export class Members {
   readonly #parts: MembersParts
   readonly #guard: V2Guard
@@ -87,7 +86,6 @@ export class Members {
     )
   }
 
-  /** Handles PUT and DELETE of one member. */
   #change(request: HttpRequest, response: HttpResponse, name: string): void {
     if (name === '') {
       sendError(response, 405, 'Method Not Allowed')

@@ -20,10 +20,8 @@ export interface StatsParts {
 /** Go's zero time, which etcd reports for an event that has not happened. */
 const NEVER = '0001-01-01T00:00:00Z'
 
-/** Serves `/v2/stats/self`, `/v2/stats/leader` and `/v2/stats/store`. */
 export class Stats {
   readonly #parts: StatsParts
-  /** Wall-clock time of the member's start. */
   readonly #startedMs: number
 
   constructor(parts: StatsParts) {
@@ -31,7 +29,6 @@ export class Stats {
     this.#startedMs = parts.clock.wallMs()
   }
 
-  /** Reports this member's state and its append traffic. */
   self(response: HttpResponse): void {
     const { memberId, config, loop, metrics } = this.#parts
     const { appendsReceived, appendsSent } = metrics.network
@@ -71,7 +68,6 @@ export class Stats {
     sendJson(response, 200, JSON.stringify({ leader: hexId(memberId), followers }))
   }
 
-  /** Reports the store's operation counters. */
   store(response: HttpResponse): void {
     sendJson(response, 200, JSON.stringify(this.#parts.cluster.v2.stats))
   }

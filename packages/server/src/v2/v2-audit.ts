@@ -13,7 +13,6 @@ export class V2Audit {
     this.#audit = audit
   }
 
-  /** Associates a request with its authenticated user. */
   identify(request: HttpRequest, user: string): void {
     this.#users.set(request, user)
   }

@@ -27,7 +27,6 @@ export class V2Expiry {
     this.#parts = parts
   }
 
-  /** Runs until the member stops. */
   start(): void {
     this.#parts.tasks.every(INTERVAL_MS, () => this.#proposeSync())
   }

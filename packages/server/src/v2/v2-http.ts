@@ -16,7 +16,6 @@ import { V2Audit } from './v2-audit.ts'
 import { V2Gate, type V2GateParts } from './v2-gate.ts'
 import { V2Quota } from './v2-quota.ts'
 
-/** The dependencies of the whole v2 API. */
 export interface V2HttpParts extends V2Parts, MembersParts, StatsParts {
   readonly cluster: Cluster
   readonly loop: V2Parts['loop'] & MembersParts['loop'] & StatsParts['loop']
@@ -26,7 +25,6 @@ export interface V2HttpParts extends V2Parts, MembersParts, StatsParts {
 export const V2_KEYS = '/v2/keys'
 const MEMBERS = '/v2/members'
 
-/** Routes the requests under `/v2`. */
 export class V2Http<Gate extends Pick<V2Gate, 'admits'> = V2Gate> {
   readonly gate: Gate
   readonly #keys: Keys

@@ -4,7 +4,6 @@ import type { Cluster } from '../membership/cluster.ts'
 import type { Proposer } from '../raft/proposer.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 
-/** The dependencies of the v2 key and auth handlers. */
 export interface V2Parts {
   /** Reads and watches use the v2 store directly. Writes must go through `proposer`. */
   readonly cluster: Pick<Cluster, 'id' | 'v2'>
@@ -14,10 +13,8 @@ export interface V2Parts {
   readonly scheduler: Scheduler
 }
 
-/** The access that a request requires. */
 export interface V2Access {
   readonly write: boolean
-  /** Whether the access covers the whole subtree. */
   readonly recursive: boolean
 }
 

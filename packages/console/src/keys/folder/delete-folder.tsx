@@ -10,7 +10,6 @@ import { count } from '../../words/amounts.ts'
 import { words } from '../../words/words.ts'
 import { deleteFolder, type FolderState, revertFolder } from './folder-state.ts'
 
-/** Confirms the deletion of a folder with its key count, and offers an undo afterwards. */
 export function DeleteFolder({
   path,
   state,

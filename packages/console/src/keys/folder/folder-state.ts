@@ -4,11 +4,9 @@ import { wireRange } from '../paged-keys.ts'
 
 export interface FolderState {
   readonly keys: number
-  /** The revision at which the keys were counted. */
   readonly revision: number
 }
 
-/** Counts the keys with the prefix `path`. */
 export async function readFolder(path: string): Promise<FolderState> {
   const { results, revision } = await request((etcd) => etcd.txn({ do: [{ count: prefix(path) }] }))
   return { keys: results[0], revision }

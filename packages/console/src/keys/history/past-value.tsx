@@ -19,7 +19,6 @@ import { useUnpacked } from '../value/unpacked.ts'
 /** What an old value is compared with: nothing, the previous version, or the current value. */
 type DiffBase = 'nothing' | 'before' | 'now'
 
-/** Shows a key at an earlier revision, and can restore that value. */
 export function PastValue({
   name,
   revision,

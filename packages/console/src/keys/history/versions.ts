@@ -5,7 +5,6 @@ import { endOf } from '../../access/key-order.ts'
 import { request } from '../../session/session.ts'
 
 export interface Version {
-  /** The mod revision. */
   readonly revision: number
   /** 1 for the creation, 0 for a deletion. */
   readonly version: number

@@ -13,12 +13,10 @@ const PAGE_FOUND = 100
 /** `waits`: paused until the end of the results becomes visible. */
 export type SearchState = 'runs' | 'waits' | 'stopped' | 'done'
 
-/** Scans the keys with a prefix and filters them in the browser. */
 export class KeySearch {
   /** The matches, as rows of a flat tree. */
   readonly rows = signal<readonly Row[]>([])
   readonly state = signal<SearchState>('waits')
-  /** The number of keys scanned so far. */
   readonly scanned = signal(0)
   readonly #start: string
   readonly #criteria: Criteria
@@ -28,7 +26,6 @@ export class KeySearch {
   #found: readonly Row[] = []
   #over = new AbortController()
 
-  /** @param start the key prefix */
   constructor(start: string, criteria: Criteria, ranges: RangeSet) {
     this.#start = start
     this.#criteria = criteria

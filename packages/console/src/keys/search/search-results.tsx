@@ -48,7 +48,6 @@ export function SearchResults({
   )
 }
 
-/** The number of keys to scan. */
 function useTotal(search: KeySearch, start: string): number | undefined {
   const [total, setTotal] = useState<number | undefined>(undefined)
   useEffect(() => {

@@ -16,7 +16,6 @@ export interface Difference {
 
 export interface Comparison {
   readonly differences: readonly Difference[]
-  /** The number of pairs compared. */
   readonly compared: number
 }
 
@@ -70,11 +69,9 @@ async function compare(
   return { differences, compared: pairs.length }
 }
 
-/** What the user confirmed in the preview. */
 export interface Confirmation {
   /** The revision of the preview. Keys modified after it are skipped. */
   readonly revision: number
-  /** Whether to overwrite keys that were modified after the export. */
   readonly withNewer: boolean
 }
 

@@ -23,7 +23,6 @@ interface Preview {
   readonly listed: readonly Difference[]
 }
 
-/** Previews an import and applies it on confirmation. */
 export function FilePreview({ file, onEnd }: { readonly file: File; readonly onEnd: () => void }): VNode {
   const [preview, setPreview] = useState<Preview | undefined>(undefined)
   const [step, setStep] = useState<number | undefined>(0)
@@ -154,7 +153,6 @@ function DifferingKey({ difference }: { readonly difference: Difference }): VNod
   )
 }
 
-/** The first bytes of a value. */
 function Sample({ value }: { readonly value: Uint8Array }): VNode {
   const text = textOf(value.subarray(0, SAMPLE_MAX))
   return <PlainText text={value.length > SAMPLE_MAX ? `${text}…` : text || '""'} />

@@ -36,7 +36,6 @@ export interface FilePart {
   readonly pairs: readonly mvccpb.KeyValue[]
 }
 
-/** The file is malformed or truncated. */
 export class PairsFileError extends Error {
   override readonly name = 'PairsFileError'
 }

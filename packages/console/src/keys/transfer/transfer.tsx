@@ -12,7 +12,6 @@ import { words } from '../../words/words.ts'
 import { FilePreview } from './file-preview.tsx'
 import { fileNameOf, readIntoFile, type Steps } from './save-folder.ts'
 
-/** Exports the keys of a folder to a file, and imports keys from one. */
 export function Transfer({ path }: { readonly path: string }): VNode {
   const [steps, setSteps] = useState<Steps | undefined>(undefined)
   const [file, setFile] = useState<File | undefined>(undefined)

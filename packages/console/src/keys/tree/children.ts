@@ -65,7 +65,6 @@ export async function readChildren(
   return { children, next }
 }
 
-/** The child of `folder` that is `key` or contains it. */
 export function childOf(folder: string, key: string): Child {
   // A leading slash does not form a folder of its own: `/a/b` is in the top-level folder `/a/`, not in `/`.
   const isWhole = folder === '' || folder.endsWith('/')

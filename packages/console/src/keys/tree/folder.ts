@@ -38,7 +38,6 @@ export class Folder {
     return true
   }
 
-  /** @returns whether the child was present */
   remove(path: string): boolean {
     const at = this.#placeOf(path)
     if (this.children[at]?.path !== path) return false

@@ -3,20 +3,17 @@ import { prefix } from '@etcd-ts/client/web'
 import { type Children, childOf, type FolderPart } from './children.ts'
 import { Folder } from './folder.ts'
 
-/** Where the tree loads its data from. */
 export interface TreeSource {
   readonly children: (folder: string, part: FolderPart) => Promise<Children>
   /** Counts the keys under each path. Without it, a folder is not removed when its last key is deleted. */
   readonly count?: (paths: readonly string[]) => Promise<readonly number[]>
 }
 
-/** A key that was created or deleted. */
 export interface KeyChange {
   readonly key: string
   readonly isGone: boolean
 }
 
-/** A visible row of the tree. */
 export interface Row {
   /** `more` is a placeholder for the next page of the folder `path`, which is loaded when the row scrolls into view. */
   readonly kind: 'folder' | 'key' | 'more'
@@ -26,7 +23,6 @@ export interface Row {
   /** The depth, starting at 1. */
   readonly level: number
   readonly isOpen: boolean
-  /** The number of keys in the folder, or undefined until they have been counted. */
   readonly count: number | undefined
 }
 
@@ -38,7 +34,6 @@ const RECOUNT_MS = 300
  * to date.
  */
 export class KeyTree {
-  /** The rows of all open folders. */
   readonly rows = signal<readonly Row[]>([])
   /** False until the first page of the root has been loaded. */
   readonly isReady = signal(false)
@@ -118,7 +113,6 @@ export class KeyTree {
     await this.#count(page.children.filter(({ isFolder }) => isFolder).map(({ path }) => path))
   }
 
-  /** Updates the tree from watch events. */
   apply(changes: readonly KeyChange[]): void {
     let didChange = false
     for (const change of changes) if (this.#change(change)) didChange = true

@@ -87,7 +87,6 @@ export function TreePane({ children }: { readonly children: ComponentChildren })
 
 const DEBOUNCE_MS = 120
 
-/** Debounces typed text. */
 function useDebounced(text: string): string {
   const [settled, setSettled] = useState(text)
   useEffect(() => {

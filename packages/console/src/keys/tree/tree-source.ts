@@ -34,7 +34,6 @@ export function sourceWithin(ranges: RangeSet): Required<TreeSource> {
   }
 }
 
-/** Counts the keys of several ranges in one transaction. */
 async function countAll(ranges: readonly Keys[]): Promise<readonly number[]> {
   const { results } = await request((etcd) => etcd.txn({ do: ranges.map((count) => ({ count })) }))
   return results

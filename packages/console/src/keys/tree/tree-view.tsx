@@ -19,7 +19,6 @@ export interface TreeViewProps {
   /** A tree, or a flat list of search results. */
   readonly tree: Pick<KeyTree, 'rows' | 'readMore'> & Partial<Pick<KeyTree, 'open' | 'close'>>
   readonly selected: string | undefined
-  /** Keys with unsaved edits. */
   readonly unsaved: ReadonlyMap<string, unknown>
   /** 2 for a tree of v2 keys. */
   readonly api?: KeysRoute['api']

@@ -3,7 +3,6 @@ import { Icon } from '../../parts/icon.tsx'
 import { useShortcut } from '../../parts/shortcuts.ts'
 import { words } from '../../words/words.ts'
 
-/** The Delete and Edit buttons, with their shortcuts. */
 export function ChangeButtons({
   onDelete,
   onEdit,

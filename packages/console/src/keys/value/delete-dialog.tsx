@@ -16,7 +16,6 @@ interface DeleteDialogProps {
   readonly children: ComponentChildren
 }
 
-/** Confirms the deletion of a key, and offers an undo afterwards. */
 export function DeleteDialog(props: DeleteDialogProps): VNode {
   const { path, commands, remove, restore, onEnd, children } = props
   const undo = (): void => {

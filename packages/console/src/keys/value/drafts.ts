@@ -5,7 +5,6 @@ import type { Commands } from '../../commands/command-line.ts'
 import { type Format, formatOf, shownAs, writtenAs } from './format.ts'
 import { unpack, type Unpacked } from './unpacked.ts'
 
-/** The stored state of a key. */
 export interface Version {
   /** Undefined if the key does not exist. */
   readonly value: Uint8Array | undefined
@@ -37,11 +36,9 @@ export interface ValueStore<Base extends Version> {
     value: Uint8Array,
     base: Base,
   ) => Promise<{ readonly revision: number } | { readonly conflict: Base }>
-  /** The equivalent commands. */
   readonly commandsFor: (key: string, value: Uint8Array | string, base: Base) => Commands
 }
 
-/** The text of the draft's base version. */
 export function originalOf({ format, base, packed }: Omit<Draft<Version>, 'text'>): string {
   return shownAs(format, packed?.content ?? base.value ?? new Uint8Array())
 }
@@ -56,7 +53,6 @@ export function reformat<Base extends Version>(draft: Draft<Base>, format: Forma
   return { ...draft, format, text, round: draft.round + 1 }
 }
 
-/** The drafts of one keyspace, by key. */
 export class Drafts<Base extends Version> {
   readonly all = signal<ReadonlyMap<string, Draft<Base>>>(new Map())
   readonly store: ValueStore<Base>
@@ -75,12 +71,10 @@ export class Drafts<Base extends Version> {
     this.all.value = next
   }
 
-  /** Starts a draft for a new key. */
   start(key: string, base: Base): void {
     this.#start(key, base, undefined)
   }
 
-  /** Starts a draft for an existing key. */
   async edit(key: string, base: Base): Promise<void> {
     this.#start(key, base, await packedIn(base))
   }

@@ -4,10 +4,8 @@ import { live } from '../../feed/live.ts'
 import { throttled } from '../../parts/throttled.ts'
 import { request } from '../../session/session.ts'
 
-/** A key with its value, or a missing key with revision 0. */
 export type Found = Entry<Uint8Array> | Missing
 
-/** The loading state of a key. */
 export type Reading<Entry = Found> =
   | { readonly is: 'reading' }
   | { readonly is: 'read'; readonly entry: Entry }

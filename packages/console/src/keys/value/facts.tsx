@@ -20,7 +20,6 @@ export function Facts({ entry }: { readonly entry: Entry<Uint8Array> }): VNode {
 
 const SECOND_MS = 1000
 
-/** Polls and shows the remaining TTL of a lease. */
 function LeaseLeft({ id }: { readonly id: bigint }): VNode {
   const [left, setLeft] = useState<number | undefined>(undefined)
   useEffect(() => {

@@ -7,7 +7,6 @@ export type Format = (typeof formats)[number]
 /** Larger values are not parsed to detect JSON, since they are unlikely to be edited by hand. */
 const CHECKED_MAX = 1_000_000
 
-/** Guesses the format of a value. */
 export function formatOf(key: string, value: Uint8Array): Format {
   const text = textOf(value)
   if (!text.isWellFormed() || text.includes('\0')) return 'hex'
@@ -62,7 +61,6 @@ export function offsetOf(line: number): string {
   return ((line - 1) * BYTES_A_LINE).toString(16).padStart(4, '0')
 }
 
-/** The text is not valid hexadecimal. */
 export class HexError extends Error {
   override readonly name = 'HexError'
   /** The offending character. */

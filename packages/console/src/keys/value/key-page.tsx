@@ -14,7 +14,6 @@ import { EquivalentCommands } from '../../parts/equivalent-commands.tsx'
 import { commandTarget } from '../../session/session.ts'
 import { words } from '../../words/words.ts'
 
-/** The page of a key: its current or an earlier value, and its history. */
 export function KeyPage({
   name,
   revision,

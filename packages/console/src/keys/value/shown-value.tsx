@@ -14,7 +14,6 @@ export function ShownValue({
   value,
   children,
 }: {
-  /** The key. */
   readonly name: string
   readonly value: Uint8Array
   readonly children?: ComponentChildren

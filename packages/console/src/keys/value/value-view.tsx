@@ -12,7 +12,6 @@ import { drafts } from './key-drafts.ts'
 import { ShownValue } from './shown-value.tsx'
 import { DeleteDialog } from './delete-dialog.tsx'
 
-/** The current value of an existing key. */
 export function ValueView({ entry }: { readonly entry: Entry<Uint8Array> }): VNode {
   const { key, value } = entry
   const [isDeleting, setDeleting] = useState(false)

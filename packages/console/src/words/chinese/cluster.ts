@@ -1,4 +1,3 @@
-/** Texts about the cluster, its members and its storage. */
 import type { cluster as english } from '../english/cluster.ts'
 
 const members = (names: readonly string[]): string => names.join('、')

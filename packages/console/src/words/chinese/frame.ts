@@ -1,4 +1,3 @@
-/** Texts shared by all pages. */
 import type { frame as english } from '../english/frame.ts'
 
 export const frame: typeof english = {

@@ -1,4 +1,3 @@
-/** Texts about leases, locks and elections. */
 import type { leases as english } from '../english/leases.ts'
 
 export const leases: typeof english = {

@@ -1,4 +1,3 @@
-/** Texts about users and roles. */
 import type { users as english } from '../english/users.ts'
 
 const members = (names: readonly string[]): string => names.join('、')

@@ -1,4 +1,3 @@
-/** Texts about the v2 keyspace. */
 import type { v2 as english } from '../english/v2.ts'
 
 export const v2: typeof english = {

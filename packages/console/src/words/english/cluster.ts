@@ -1,5 +1,3 @@
-/** Texts about the cluster, its members and its storage. */
-
 const members = (names: readonly string[]): string => new Intl.ListFormat('en').format(names)
 
 export const cluster = {

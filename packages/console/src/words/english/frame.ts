@@ -1,5 +1,3 @@
-/** Texts shared by all pages. */
-
 export const frame = {
   pages: 'Pages',
   pageNames: {

@@ -1,5 +1,3 @@
-/** Texts about leases, locks and elections. */
-
 export const leases = {
   leases: 'Leases',
   leasesAlive: (text: string) => `Leases: ${text}`,

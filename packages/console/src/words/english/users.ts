@@ -1,5 +1,3 @@
-/** Texts about users and roles. */
-
 const LISTED_MAX = 5
 
 const listed = (users: readonly string[]): string =>

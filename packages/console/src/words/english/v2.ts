@@ -1,5 +1,3 @@
-/** Texts about the v2 keyspace. */
-
 export const v2 = {
   keys: 'v2 keys',
   toOtherKeys: 'v3 keys',

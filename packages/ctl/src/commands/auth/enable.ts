@@ -4,7 +4,6 @@ import type { Command, Invocation } from '../../cli/command.ts'
 import { type Session, openSession } from '../../connection/session.ts'
 import { badArguments } from '../../process/exit.ts'
 
-/** The name of the superuser and of its role. */
 const ROOT = 'root'
 
 export const enable: Command = {

@@ -24,7 +24,6 @@ export function checkFlags(prefix: string, loadUsage: string): readonly FlagSpec
   ]
 }
 
-/** The workload that `--load` selects. @throws ExitError */
 export function loadOf<Load>(loads: Readonly<Record<string, Load>>, flags: FlagSet): Load {
   const name = flags.text('load')
   const load = loads[ALIASES[name] ?? name]
@@ -32,7 +31,6 @@ export function loadOf<Load>(loads: Readonly<Record<string, Load>>, flags: FlagS
   return load
 }
 
-/** Opens `count` clients, each with its own connection. */
 export function connectMany(session: Session, count: number): Promise<Client[]> {
   return Promise.all(Array.from({ length: count }, () => session.connect()))
 }

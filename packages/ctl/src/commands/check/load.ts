@@ -10,9 +10,7 @@ export interface LoadOptions {
   readonly valueBytes: number
   /** Default: as fast as the clients can write. */
   readonly writesPerSecond?: number
-  /** Stop after this many seconds. */
   readonly seconds?: number
-  /** Stop after this many writes. */
   readonly count?: number
   /** Called several times a second. */
   readonly onTick: (seconds: number, writes: number) => void
@@ -21,7 +19,6 @@ export interface LoadOptions {
 export interface LoadReport {
   readonly writesPerSecond: number
   readonly slowestSeconds: number
-  /** Standard deviation of the write latency. */
   readonly deviationSeconds: number
   /** Error counts by message. */
   readonly errors: ReadonlyMap<string, number>

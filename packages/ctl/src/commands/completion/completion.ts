@@ -15,7 +15,6 @@ const scripts: readonly (readonly [name: string, script: Script, use: string])[]
   ['powershell', powershellScript, 'PROGRAM completion powershell | Out-String | Invoke-Expression'],
 ]
 
-/** The command that prints completion scripts for a program. */
 export function completionOf(program: string): Command {
   return {
     name: 'completion',

@@ -1,6 +1,5 @@
 import type { Command } from '../../cli/command.ts'
 
-/** A completion candidate and its description. */
 export interface Choice {
   readonly word: string
   readonly about: string
@@ -17,7 +16,6 @@ export interface Place {
   readonly flags: readonly Choice[]
 }
 
-/** All completion candidates of a program. */
 export interface Choices {
   /** Every command path, parents before their subcommands. */
   readonly places: readonly Place[]
@@ -58,6 +56,5 @@ function flagChoices(flags: Command['flags'] = []): Choice[] {
 
 export interface ScriptOptions {
   readonly program: string
-  /** Whether the script describes each command and flag. */
   readonly descriptions: boolean
 }

@@ -1,4 +1,3 @@
-/** Argument parsing and output formats shared by the lease commands. */
 import { etcdserverpb, parseInteger } from '@etcd-ts/api'
 import { messageOf } from '@etcd-ts/platform/error-texts'
 import { callErrorText } from '../../connection/call-error.ts'

@@ -1,4 +1,3 @@
-/** Argument parsing and output formats shared by the member commands. */
 import { type AnyCodec, type etcdserverpb, type Field, parseInteger } from '@etcd-ts/api'
 import { messageOf } from '@etcd-ts/platform/error-texts'
 import type { FlagSet, FlagSpec } from '../../cli/flags.ts'
@@ -30,7 +29,6 @@ export function peerUrlsOf(flags: FlagSet): string[] {
   return text.split(',')
 }
 
-/** The response to a membership change. */
 interface ChangeResponse {
   readonly header: etcdserverpb.ResponseHeader | undefined
 }

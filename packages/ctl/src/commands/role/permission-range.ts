@@ -1,4 +1,3 @@
-/** Parses and prints the key range of a permission. */
 import { bytesOf, isOpenEnd, textOf } from '@etcd-ts/api'
 import { prefixEnd } from '@etcd-ts/client'
 import type { FlagSet, FlagSpec } from '../../cli/flags.ts'

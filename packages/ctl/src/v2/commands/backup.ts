@@ -31,7 +31,6 @@ export const backup: Command = {
   },
 }
 
-/** Writes a line to stderr in the log format of etcdctl v2. */
 function logLine(io: Io, text: string): void {
   const now = new Date()
   const part = (value: number, digits = 2): string => String(value).padStart(digits, '0')

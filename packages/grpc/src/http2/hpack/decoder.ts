@@ -50,7 +50,6 @@ export class HpackDecoder {
     return this.listBytes > this.#listBytesMax
   }
 
-  /** @throws HpackError when the block is malformed */
   decode(block: Buffer, start: number, end: number): void {
     this.count = 0
     this.listBytes = 0

@@ -12,7 +12,6 @@ type Form = typeof WITH_INDEXING | typeof WITHOUT_INDEXING | typeof NEVER_INDEXE
 /** A string's length prefix takes at most this many bytes. */
 const STRING_PREFIX_BYTES = 5
 
-/** An upper bound on the encoded size of a field. */
 export function fieldBytesMax(name: string, value: string): number {
   return name.length + value.length + 3 * STRING_PREFIX_BYTES
 }

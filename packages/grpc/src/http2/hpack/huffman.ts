@@ -117,7 +117,6 @@ export function huffmanDecode(from: Uint8Array, start: number, end: number, to: 
   return mayEnd(state) ? length : -1
 }
 
-/** The encoded length of the Latin-1 string `text`, in bytes. */
 export function huffmanLength(text: string): number {
   let bits = 0
   for (let i = 0; i < text.length; i++) bits += codeLengths[text.charCodeAt(i) & 0xff]!

@@ -11,7 +11,6 @@ export class Backoff {
   readonly #fields: LogFields
   #retries = 0
 
-  /** @param fields identify the service in each log line */
   constructor(clock: Clock, logger: Logger, fields: LogFields) {
     this.#clock = clock
     this.#logger = logger

@@ -14,11 +14,9 @@ import { readBody } from '../../http/whole-body.ts'
 export interface Exchange {
   readonly url: URL
   readonly method: 'GET' | 'PUT'
-  /** The form in the body of a PUT request. */
   readonly form?: URLSearchParams
   /** Timeout for one request, including its response body. */
   readonly timeoutMs: number
-  /** An HTTP proxy; undefined for a direct connection. */
   readonly proxy: URL | undefined
   readonly clock: Clock
 }

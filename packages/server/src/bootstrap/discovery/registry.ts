@@ -16,7 +16,6 @@ import { TlsFiles } from '../../listen/tls-files.ts'
 
 export type RegistryConfig = DiscoveryConfig['v3']
 
-/** A key-value in the discovery cluster. */
 export interface Registered {
   readonly key: string
   readonly value: string

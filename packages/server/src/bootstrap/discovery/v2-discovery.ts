@@ -17,7 +17,6 @@ import {
 export interface V2DiscoveryOptions {
   /** URL of the service, with the token as its path. */
   readonly url: string
-  /** URL of an HTTP proxy; empty for none. */
   readonly httpProxy: string
   readonly memberId: bigint
   /** The registration of this member: NAME=URL,NAME=URL. */
@@ -101,7 +100,6 @@ class V2Discovery {
     }
   }
 
-  /** @returns the members of the complete cluster */
   async waitForAll(): Promise<readonly V2Node[]> {
     const { clock, logger } = this.#search
     for (;;) {

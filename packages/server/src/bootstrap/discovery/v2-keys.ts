@@ -2,7 +2,6 @@ import { JsonNumber, type JsonValue, parseJson } from '@etcd-ts/api'
 import { type Clock, messageOf } from '@etcd-ts/platform'
 import { type ExchangeResponse, ExchangeTimeoutError, exchange } from './http-request.ts'
 
-/** A key or a directory in a v2 store. */
 export interface V2Node {
   readonly key: string
   readonly value: string
@@ -32,7 +31,6 @@ export class V2UnavailableError extends Error {
   override readonly name = 'V2UnavailableError'
 }
 
-/** The response does not come from a v2 store. */
 export class V2ResponseError extends Error {
   override readonly name = 'V2ResponseError'
 }
@@ -132,7 +130,6 @@ function unavailable(text: string, options?: ErrorOptions): V2UnavailableError {
   )
 }
 
-/** @throws V2Error or V2ResponseError */
 function read({ status, headers, body }: ExchangeResponse): V2Response {
   let value: JsonValue
   try {

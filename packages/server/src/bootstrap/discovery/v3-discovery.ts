@@ -18,7 +18,6 @@ export interface V3DiscoveryOptions {
 }
 
 const ROOT = '/_etcd/registry'
-/** The polling interval for new registrations. */
 const POLL_MS = 500
 
 /**
@@ -73,7 +72,6 @@ class V3Discovery {
     return this.#membersPrefix + hexId(this.#options.memberId)
   }
 
-  /** @throws DiscoveryError */
   async join(): Promise<string> {
     await this.#check()
     await this.#register()

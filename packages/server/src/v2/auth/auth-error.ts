@@ -1,6 +1,5 @@
 /** A rejected operation on v2 users or roles. The message is etcd's. */
 export class V2AuthError extends Error {
-  /** The HTTP status. */
   readonly status: number
 
   constructor(status: number, text: string) {

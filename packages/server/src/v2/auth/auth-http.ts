@@ -14,7 +14,6 @@ import { type User, parseUserRequest, userJson } from './user.ts'
 const PREFIX = '/v2/auth/'
 const BODY_BYTES_MAX = 1024 * 1024
 
-/** Serves `/v2/auth`: users, roles, and enabling or disabling authentication. */
 export class V2AuthHttp {
   readonly #store: V2AuthStore
   readonly #guard: V2AuthGuard

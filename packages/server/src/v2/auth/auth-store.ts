@@ -23,7 +23,6 @@ const ROLES = `${AUTH_ROOT}/roles/`
 /** Limit on attempts of a read-modify-write that keeps losing to concurrent changes. */
 const ATTEMPTS_MAX = 16
 
-/** A user or role, with the index of its last modification. */
 interface Stored<Content> {
   readonly content: Content
   readonly index: number
@@ -69,7 +68,6 @@ export class V2AuthStore {
 
   // ---- users
 
-  /** Names of all users, sorted. */
   userNames(): string[] {
     return this.#namesIn(USERS)
   }
@@ -119,7 +117,6 @@ export class V2AuthStore {
 
   // ---- roles
 
-  /** Names of all roles, sorted. */
   roleNames(): string[] {
     return [...this.#namesIn(ROLES), ROOT].sort(compareNames)
   }

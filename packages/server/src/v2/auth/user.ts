@@ -6,12 +6,10 @@ import { listJson } from './role.ts'
 
 export interface User {
   readonly name: string
-  /** A bcrypt hash. */
   readonly passwordHash: string
   readonly roles: readonly string[] | null
 }
 
-/** The body of a user request. */
 export interface UserRequest {
   readonly name: string
   /** Plaintext; empty if not given. */

@@ -15,7 +15,6 @@ export interface EditorOptions {
   readonly text: string
   readonly format: Format
   readonly isReadOnly: boolean
-  /** The accessible name. */
   readonly label: string
   /** If set, the editor shows a diff against this text. */
   readonly original?: string | undefined

@@ -21,7 +21,6 @@ export const list: Command = {
   },
 }
 
-/** Returns the leader's ID. */
 async function leaderOf(client: Client, signal: AbortSignal): Promise<string> {
   try {
     const response = await client.do({ method: 'GET', path: '/v2/members/leader' }, signal)
