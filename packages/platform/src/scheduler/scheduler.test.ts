@@ -70,10 +70,9 @@ void test('background tasks rest only while the member is serving requests', asy
   assert.equal(await idle.during(idle.run('b', 6, 'background')), 'bb.bb.bb')
 
   const { scheduler, log, run } = setUp()
-  const done = run('b', 6, 'background')
-  scheduler.beforeSlice('raft', () => log.push('R'))
-  await done
-  assert.equal(log.join(' '), 'R b b rest2 b b b b')
+  for (let i = 0; i < 3; i++) scheduler.beforeSlice('raft', () => log.push('R'))
+  await run('b', 6, 'background')
+  assert.equal(log.join(' '), 'R R R b b rest2 b b b b')
 })
 
 void test('work outside the scheduler rests in proportion to the load, and not on an idle member', async () => {
@@ -92,7 +91,7 @@ void test('other priorities run while background tasks rest', async () => {
   scheduler.beforeSlice('raft', () => undefined)
   await nextIteration()
   await Promise.all([done, run('q', 1)])
-  assert.equal(log.join(' '), 'b b rest2 q b b')
+  assert.equal(log.join(' '), 'b b rest1 q b b')
 })
 
 void test('Raft and watch callbacks precede the slice, but cannot postpone it for ever', async () => {

@@ -43,7 +43,8 @@ interface Queue {
  * Shares the event loop between long tasks and everything else. In each iteration, all queued tasks together get one time slice,
  * in the order of their priorities. I/O and short requests are handled between slices.
  *
- * While the member is serving requests, background tasks rest for as long as they have run. On an idle member they do not rest.
+ * Background tasks rest for as long as they have run, but for at most a millisecond per Raft or watch batch since their last rest.
+ * A light load therefore hardly slows them down, and on an idle member they do not rest at all.
  */
 export class Scheduler {
   readonly limits: Limits
@@ -109,12 +110,9 @@ export class Scheduler {
     return this.run(emptyTask(), options)
   }
 
-  /**
-   * Like `pause`, for background work that runs outside the scheduler or on another thread. Background work first rests for
-   * `durationMs`, but for at most a millisecond per Raft or watch batch since its last rest, so a light load hardly slows it down.
-   */
+  /** Like `pause`, for background work that runs outside the scheduler or on another thread. Rests for up to `durationMs` first. */
   rest(durationMs: number): Promise<void> {
-    this.#rest(Math.min(Math.ceil(durationMs), this.#batchesServed))
+    this.#rest(Math.ceil(durationMs))
     return this.pause({ priority: 'background' })
   }
 
@@ -211,7 +209,7 @@ export class Scheduler {
 
   /** All members compact and hash at the same time and may share a machine, so a rest also frees the CPU for the others. */
   #rest(workedMs: number): void {
-    const restMs = this.#batchesServed > 0 ? Math.min(Math.round(workedMs), REST_MS_MAX) : 0
+    const restMs = Math.min(Math.round(workedMs), this.#batchesServed, REST_MS_MAX)
     if (restMs === 0) return
     this.#batchesServed = 0
     this.#isResting = true
