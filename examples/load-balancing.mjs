@@ -26,7 +26,7 @@ const nodes = await table.discover() // round-robin; see also `weighted` and `le
 async function sendRequests() {
   const bodies = []
   for (let i = 0; i < 4; i++) bodies.push(await (await fetch(nodes.pick().value)).text())
-  console.log(`${nodes.services.size} nodes answer: ${bodies.join(' ')}`)
+  console.log(`${nodes.services.size} nodes respond: ${bodies.join(' ')}`)
 }
 
 await sendRequests()

@@ -164,7 +164,7 @@ class Member {
       child.once('close', (code, signal) => done(signal ?? `exit code ${code}`))
     }).then((how) => {
       this.child = undefined
-      if (!this.expectsEnd) say(`${this.name} has ended (${how})`)
+      if (!this.expectsEnd) say(`${this.name} exited (${how})`)
     })
   }
 

@@ -60,7 +60,7 @@ async function sendTo(size) {
   while (balancer.size !== size) await new Promise((resolve) => (changed = () => resolve(undefined)))
   const bodies = []
   for (let i = 0; i < 4; i++) bodies.push(await (await fetch(balancer.next())).text())
-  console.log(`${size} nodes answer: ${bodies.join(' ')}`)
+  console.log(`${size} nodes respond: ${bodies.join(' ')}`)
 }
 
 await sendTo(2)
