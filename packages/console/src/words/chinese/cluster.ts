@@ -26,7 +26,7 @@ export const cluster: typeof english = {
     }),
     corrupt: (names) => ({
       title: `${members(names)} 的数据与其他成员不一致。`,
-      advice: '请移除该成员，然后以空数据目录重新加入。',
+      advice: '解除告警后，该成员会自动获取正确的数据。如果它或其余所有成员运行的是 etcd，请改为替换该成员。',
     }),
     full: {
       title: '已超出存储配额：只能读取和删除。',

@@ -26,7 +26,7 @@ export const cluster = {
     corrupt: (names: readonly string[]) => ({
       title: `Data corruption detected on ${members(names)}.`,
       advice:
-        'Its data differs from that of the other members. Remove it, and add it again with an empty data directory.',
+        'Its data differs from that of the other members. Clear the alarm, and it fetches the correct data. If it or all the others run etcd, replace it instead.',
     }),
     full: {
       title: 'The storage quota is exceeded: only reads and deletes are allowed.',
