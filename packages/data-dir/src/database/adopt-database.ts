@@ -85,7 +85,7 @@ function originalOf(path: string): string {
 
 async function convert(source: string, target: string, ports: AdoptionPorts): Promise<void> {
   const { disk, clock, logger, importBackend } = ports
-  logger.info('taking over the database of etcd', {
+  logger.info('converting the database from bbolt to LMDB', {
     path: source,
     'size-bytes': disk.stat(source)?.sizeBytes,
   })
@@ -96,10 +96,10 @@ async function convert(source: string, target: string, ports: AdoptionPorts): Pr
     onProgress: (progress) => {
       if (clock.monotonicMs() - reportedMs < PROGRESS_EVERY_MS) return
       reportedMs = clock.monotonicMs()
-      logger.info('taking over the database of etcd', { ...progress })
+      logger.info('converting the database from bbolt to LMDB', { ...progress })
     },
   })
-  logger.info('took over the database of etcd, and kept the original as db.etcd', {
+  logger.info('converted the database from bbolt to LMDB', {
     rows,
     bytes,
     'consistent-index': consistentIndex,
