@@ -122,7 +122,7 @@ await page.locator('[role=treeitem][aria-level="2"]').first().waitFor()
 rows.push(['memory of the tab', `${(await memoryOfTab()).toFixed(0)} MiB`])
 const [answers] = await Promise.all([press(page, CHANGING_SECONDS), change(CHANGING_SECONDS)])
 rows.push([
-  `a key is answered, while ${CHANGES_A_SECOND.toLocaleString('en')} keys change a second`,
+  `keyboard latency while ${CHANGES_A_SECOND.toLocaleString('en')} keys change per second`,
   `${inMs(median(answers))}, at most ${inMs(answers.at(-1))}`,
 ])
 rows.push(['memory of the tab after that', `${(await memoryOfTab()).toFixed(0)} MiB`])

@@ -97,7 +97,7 @@ async function timed(server, name, work) {
   print(
     name,
     `${seconds.toFixed(1)} s`,
-    `processor ${cpu.toFixed(1)} s`,
+    `CPU time ${cpu.toFixed(1)} s`,
     `longest pause ${pauseMs.toFixed(0)} ms`,
     residentOf(server),
   )
@@ -127,7 +127,7 @@ async function withKeys(keys) {
   print(
     'start',
     `${seconds.toFixed(1)} s`,
-    `processor ${server.cpuSeconds().toFixed(1)} s`,
+    `CPU time ${server.cpuSeconds().toFixed(1)} s`,
     residentOf(server),
   )
   await server.stop()

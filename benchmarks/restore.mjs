@@ -43,7 +43,7 @@ async function measure([program, ...words]) {
   }, LOOK_EVERY_MS)
   const code = await new Promise((resolve) => child.once('close', resolve))
   clearInterval(timer)
-  if (code !== 0) throw new Error(`${program} ended with ${code}:\n${log}`)
+  if (code !== 0) throw new Error(`${program} exited with ${code}:\n${log}`)
   return { seconds: (performance.now() - began) / 1000, cpuSeconds, peakBytes }
 }
 
@@ -78,7 +78,7 @@ for (let round = 1; round <= rounds; round++) {
     const total = restored.seconds + startSeconds
     const totalCpu = restored.cpuSeconds + startCpuSeconds
     const part = (title, seconds, cpuSeconds) =>
-      `${title} ${seconds.toFixed(1)} s (processor ${cpuSeconds.toFixed(1)} s)`
+      `${title} ${seconds.toFixed(1)} s (CPU time ${cpuSeconds.toFixed(1)} s)`
     process.stdout.write(
       `${name.padEnd(8)} ${part('restore', restored.seconds, restored.cpuSeconds)} with ${(restored.peakBytes / 2 ** 20).toFixed(0)} MiB, ` +
         `${part('start', startSeconds, startCpuSeconds)}, ${part('together', total, totalCpu)}\n`,

@@ -19,7 +19,7 @@ const oneAnswer = `
   socket.on('data', () => process.exit())`
 const commands = [
   { name: 'Node, empty program', words: ['node', '--eval', ''] },
-  { name: 'Node, one answer from a socket', words: ['node', '--eval', oneAnswer] },
+  { name: 'Node, one response from a socket', words: ['node', '--eval', oneAnswer] },
   { name: 'etcdctl get', words: [join(root, 'bin', 'etcdctl'), ...get] },
 ]
 if (isInstalled('/usr/bin/etcd')) {
@@ -62,7 +62,7 @@ for (let round = 0; round <= rounds; round++) {
       encoding: 'utf8',
       env: { ...process.env, ETCDCTL_API: '3' },
     })
-    if (status !== 0) throw new Error(`${name} ended with ${status}: ${stderr}`)
+    if (status !== 0) throw new Error(`${name} exited with ${status}: ${stderr}`)
     // The first round warms up.
     if (round > 0) times.get(name).push(performance.now() - began)
   }
