@@ -130,10 +130,10 @@ export interface Backend extends RowReader {
   /**
    * Completes the change, atomically with the other writes of this event-loop iteration.
    *
-   * @param late produces the remaining rows. It is called once per batch, and its rows are committed before any write
+   * @param deferred produces the remaining rows. It is called once per batch, and its rows are committed before any write
    *   that follows this call. Each row becomes readable when it is produced
    */
-  endChange(late?: DeferredTombstones): void
+  endChange(deferred?: DeferredTombstones): void
   /** Like `get`, but returns a view that is valid until the next call to the backend. */
   peek(bucket: Bucket, key: Uint8Array): Uint8Array | undefined
 

@@ -57,11 +57,11 @@ interface Waiter {
 class OpenBatch extends RowBatch {
   readonly waiters: Waiter[] = []
   /** Marks an empty placeholder batch, whose rows are produced when it reaches the head of the queue. */
-  readonly late: DeferredTombstones | undefined
+  readonly deferred: DeferredTombstones | undefined
 
-  constructor(late?: DeferredTombstones) {
+  constructor(deferred?: DeferredTombstones) {
     super()
-    this.late = late
+    this.deferred = deferred
   }
 }
 
@@ -155,10 +155,10 @@ export class BufferedBackend implements Backend {
     writeBeginning(this, { bucket, from })
   }
 
-  endChange(late?: DeferredTombstones): void {
-    if (late !== undefined) {
+  endChange(deferred?: DeferredTombstones): void {
+    if (deferred !== undefined) {
       this.#closeBatch()
-      this.#waiting.push(new OpenBatch(late))
+      this.#waiting.push(new OpenBatch(deferred))
       this.#next()
     }
     removeBeginning(this)
@@ -228,7 +228,7 @@ export class BufferedBackend implements Backend {
     if (store.pinExport === undefined) return exportSnapshot(store.snapshot())
     let measured: Promise<BboltExport> | undefined
     // No batch can be committed before this runs, but an `install` may have been queued first.
-    await this.#alone(async () => {
+    await this.#exclusively(async () => {
       if (this.#installed !== installed) throw replaced()
       measured = (await store.pinExport!(options)).measured
     })
@@ -252,9 +252,9 @@ export class BufferedBackend implements Backend {
     if (opened === undefined) throw new Error('install accepts only a result of openReplacement')
     let superseded: Waiter[] = []
     try {
-      await this.#alone(() =>
+      await this.#exclusively(() =>
         this.#store.install(opened, () => {
-          superseded = this.#forget()
+          superseded = this.#discard()
           this.#installed++
           swapped()
         }),
@@ -267,7 +267,7 @@ export class BufferedBackend implements Backend {
   }
 
   /** Discards every batch that the store is not writing yet. @returns their waiters */
-  #forget(): Waiter[] {
+  #discard(): Waiter[] {
     this.#timer?.cancel()
     this.#current = new OpenBatch()
     this.#limitReached = false
@@ -314,7 +314,7 @@ export class BufferedBackend implements Backend {
   async defragment(onStep: (step: DefragmentStep) => void = () => undefined): Promise<void> {
     await this.commit()
     try {
-      await this.#alone(() => this.#store.defragment(onStep))
+      await this.#exclusively(() => this.#store.defragment(onStep))
     } catch (error) {
       if (error instanceof BackendError && error.reason === 'writeFailed') this.#fail(error)
       throw error
@@ -328,7 +328,7 @@ export class BufferedBackend implements Backend {
     try {
       await committed
     } finally {
-      await this.#alone(() => this.#store.close())
+      await this.#exclusively(() => this.#store.close())
     }
   }
 
@@ -336,12 +336,12 @@ export class BufferedBackend implements Backend {
     if (this.#closed) return
     this.#closed = true
     const closed = new BackendError('closed', 'the backend is closed')
-    for (const waiter of this.#forget()) waiter.reject(closed)
-    await this.#alone(() => this.#store.close())
+    for (const waiter of this.#discard()) waiter.reject(closed)
+    await this.#exclusively(() => this.#store.close())
   }
 
   /** Runs `work` with exclusive use of the store. */
-  #alone(work: () => Promise<void>): Promise<void> {
+  #exclusively(work: () => Promise<void>): Promise<void> {
     return new Promise((resolve, reject) => {
       this.#tasks.push(() => work().then(resolve, reject))
       this.#next()
@@ -404,7 +404,7 @@ export class BufferedBackend implements Backend {
       () => {
         const tookMs = this.#options.clock.monotonicMs() - startedMs
         this.#options.onCommitted?.(tookMs)
-        if (this.#waiting[1]?.late !== undefined) void this.#rest(tookMs)
+        if (this.#waiting[1]?.deferred !== undefined) void this.#rest(tookMs)
         this.#committed(batch)
       },
       (error: unknown) => this.#failed(error),
@@ -423,9 +423,9 @@ export class BufferedBackend implements Backend {
   /** Returns the next batch to commit. If a placeholder is at the head of the queue, produces one batch of its rows. */
   #oldest(): OpenBatch {
     const first = this.#waiting[0]!
-    if (first.late === undefined) return first
+    if (first.deferred === undefined) return first
     const batch = new OpenBatch()
-    const hasMore = first.late((bucket, keyLength, valueLength) =>
+    const hasMore = first.deferred((bucket, keyLength, valueLength) =>
       this.#add(batch, bucket, keyLength, valueLength),
     )
     if (!hasMore) {

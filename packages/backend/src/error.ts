@@ -1,7 +1,7 @@
 /**
  * - `bboltFile`: the data file was written by etcd and must be imported
  * - `foreignFile`: the file has an unknown format or version
- * - `damagedFile`: the file has the right format, but is truncated or corrupt
+ * - `corruptFile`: the file has the right format, but is truncated or corrupt
  * - `openFailed`: the data file could not be opened for another reason; see `cause`
  * - `noAddressSpace`: the process has too little address space to map the data file
  * - `keyTooLong`, `emptyKey`: the key is invalid
@@ -13,7 +13,7 @@
 export type BackendErrorReason =
   | 'bboltFile'
   | 'foreignFile'
-  | 'damagedFile'
+  | 'corruptFile'
   | 'openFailed'
   | 'noAddressSpace'
   | 'keyTooLong'

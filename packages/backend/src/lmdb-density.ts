@@ -4,12 +4,12 @@
  */
 import type { Bucket } from './buckets.ts'
 import { Flag, HEADER_BYTES, NODE_HEADER_BYTES } from './lmdb-pages.ts'
-import { PLACES_END_AT, PageFile, uint16 } from './lmdb-rows.ts'
+import { OFFSETS_END_AT, PageFile, uint16 } from './lmdb-rows.ts'
 
 /** Approximate sample size, independent of the size of the table. */
 const SAMPLED_LEAVES = 128
 /** Sizes of a node's offset, and of the reference to a value on overflow pages. */
-const PLACE_BYTES = 2
+const OFFSET_BYTES = 2
 const LONG_VALUE_BYTES = 24
 
 /**
@@ -17,7 +17,7 @@ const LONG_VALUE_BYTES = 24
  * transaction.
  *
  * @returns the ratio of leaves after a defragmentation to leaves now, from 0 to 1
- * @throws BackendError `damagedFile`, or a file system error
+ * @throws BackendError `corruptFile`, or a file system error
  */
 export function leafDensity(path: string, bucket: Bucket): number {
   const pages = new PageFile(path)
@@ -48,11 +48,11 @@ export function leafDensity(path: string, bucket: Bucket): number {
 /** Returns the space that each row occupies in a leaf, in key order. */
 function nodeSizes(leaf: Uint8Array): number[] {
   const sizes: number[] = []
-  for (let at = 0; at < uint16(leaf, PLACES_END_AT); at += PLACE_BYTES) {
+  for (let at = 0; at < uint16(leaf, OFFSETS_END_AT); at += OFFSET_BYTES) {
     const node = HEADER_BYTES + uint16(leaf, HEADER_BYTES + at)
     const isLong = (leaf[node + 4]! & Flag.long) !== 0
     const size = NODE_HEADER_BYTES + uint16(leaf, node + 6) + (isLong ? LONG_VALUE_BYTES : uint16(leaf, node))
-    sizes.push(PLACE_BYTES + size + (size % 2)) // nodes begin at even offsets
+    sizes.push(OFFSET_BYTES + size + (size % 2)) // nodes start at even offsets
   }
   return sizes
 }

@@ -76,17 +76,17 @@ void describe('opening a data file', () => {
     {
       name: 'a file cut off in its first page',
       content: () => whole.subarray(0, 1000),
-      reason: 'damagedFile',
+      reason: 'corruptFile',
     },
     {
       name: 'a file cut off behind its heads',
       content: () => whole.subarray(0, 8192),
-      reason: 'damagedFile',
+      reason: 'corruptFile',
     },
     {
       name: 'a file cut off in the middle',
       content: () => whole.subarray(0, 200_000),
-      reason: 'damagedFile',
+      reason: 'corruptFile',
     },
     {
       name: 'a file whose second head is overwritten',
@@ -95,7 +95,7 @@ void describe('opening a data file', () => {
         content.fill(0xee, 4096, 8192)
         return content
       },
-      reason: 'damagedFile',
+      reason: 'corruptFile',
     },
   ]) {
     void test(`${name} is refused: ${reason}`, () => {

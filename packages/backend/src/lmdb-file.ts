@@ -1,21 +1,21 @@
 /**
- * Checks a data file before LMDB opens it. LMDB maps the file and trusts it, so a file of another format, or one that was cut
- * off, would crash the process. That is why the two pages that describe the file are checked first.
+ * Validates a data file's meta pages before LMDB opens it. LMDB maps the file and trusts its content, so a foreign or truncated
+ * file would crash the process.
  *
- *     offset in the file           page 0 and page 1 begin with the same layout, little-endian
+ *     offset  size     meta page (0 and 1), little-endian
  *      0   24 bytes   page header: its number at 0, its kind at 18
  *     24    4 bytes   magic 0xBEEFC0DE
  *     28    4 bytes   version, 2 in the low 16 bits
  *     48    4 bytes   page size
  *     52    2 bytes   flags
- *     88    8 bytes   root page of the table of free pages, all ones while there is none
- *    136    8 bytes   root page of the table of buckets, all ones while there is none
+ *     88    8 bytes   root page of the free list, all ones if empty
+ *    136    8 bytes   root page of the main table, all ones if empty
  *    144    8 bytes   last page ever used
- *    152    8 bytes   transaction; the page with the higher one counts
+ *    152    8 bytes   transaction id; the page with the higher one is current
  *
- * A bbolt file, as etcd itself writes it, has the magic 0xED0CDAED at offset 16.
+ * A bbolt file, as etcd writes it, has the magic 0xED0CDAED at offset 16.
  */
-// oxlint-disable-next-line no-restricted-imports -- LMDB does its own I/O, past any Disk that could be given to it
+// oxlint-disable-next-line no-restricted-imports -- LMDB does its own I/O, which bypasses `Disk`
 import {
   closeSync,
   existsSync,
@@ -68,7 +68,7 @@ export function reserveLockFile(path: string): void {
   try {
     writeFileSync(lockFile, new Uint8Array(LOCK_BYTES), { flag: 'wx', mode: FILE_MODE })
   } catch (error) {
-    if (errorCode(error) !== 'ENOSPC') return // it exists, or LMDB tells what is wrong
+    if (errorCode(error) !== 'ENOSPC') return // it exists, or LMDB will report the error
     rmSync(lockFile, { force: true })
     throw error
   }
@@ -95,22 +95,22 @@ export function temporaryFileOf(path: string): string {
 
 /** Removes the leftovers of interrupted defragmentations of `path`. Its directory must exist. */
 export function removeTemporaryFiles(path: string): void {
-  const folder = dirname(path)
+  const dir = dirname(path)
   const prefix = `${basename(path)}.tmp.`
-  for (const name of readdirSync(folder)) {
-    if (name.startsWith(prefix)) rmSync(join(folder, name), { force: true })
+  for (const name of readdirSync(dir)) {
+    if (name.startsWith(prefix)) rmSync(join(dir, name), { force: true })
   }
 }
 
 /** Removes orphaned lock files, which a crash during the installation or deletion of a data file leaves behind. */
 export function removeStrayLocks(path: string): void {
-  const folder = dirname(path)
-  const names = readdirSync(folder)
+  const dir = dirname(path)
+  const names = readdirSync(dir)
   const files = new Set(names)
   for (const name of names) {
     const [, file] = /^(.*)-lock$/.exec(name) ?? []
     if (file === undefined || files.has(file) || name === lockFileOf(basename(path))) continue
-    rmSync(join(folder, name), { force: true })
+    rmSync(join(dir, name), { force: true })
   }
 }
 
@@ -137,7 +137,7 @@ function readHead(file: number, at: number): Head | 'bbolt' | undefined {
 /**
  * Checks that LMDB can open the data file at `path`. A missing or empty file is fine.
  *
- * @throws BackendError `bboltFile`, `foreignFile`, `damagedFile`
+ * @throws BackendError `bboltFile`, `foreignFile`, `corruptFile`
  */
 export function checkDataFile(path: string): void {
   if (!existsSync(path)) return
@@ -156,18 +156,15 @@ export function checkDataFile(path: string): void {
       pageSize >= PAGE_BYTES_MIN && pageSize <= PAGE_BYTES_MAX && (pageSize & (pageSize - 1)) === 0
     const second = isPageSize ? readHead(file, pageSize) : undefined
     if (second === undefined || second === 'bbolt' || second.pageSize !== pageSize) {
-      throw new BackendError(
-        'damagedFile',
-        `${path} is damaged: the two pages that describe it contradict each other`,
-      )
+      throw new BackendError('corruptFile', `${path} is corrupt: its meta pages are inconsistent`)
     }
     const newest = second.transaction > first.transaction ? second : first
     const pages = BigInt(Math.floor(sizeBytes / pageSize))
     const isCutOff = newest.rootPage !== NO_PAGE && newest.rootPage >= pages
     if (isCutOff || newest.rootPage === 0n) {
       throw new BackendError(
-        'damagedFile',
-        `${path} is damaged: the file ends at byte ${sizeBytes}, before its root page`,
+        'corruptFile',
+        `${path} is corrupt: the file ends at byte ${sizeBytes}, before its root page`,
       )
     }
   } finally {

@@ -132,7 +132,7 @@ void describe('importing a bbolt file', () => {
     {
       name: 'a file that is cut off',
       content: () => fileOf({ key: rowsOf(9000) }).subarray(0, 1_000_000),
-      reason: 'damagedFile',
+      reason: 'corruptFile',
     },
     {
       name: 'a file with damage near its end',
@@ -141,7 +141,7 @@ void describe('importing a bbolt file', () => {
         file.fill(0xff, file.length - 20 * PAGE_BYTES, file.length - 19 * PAGE_BYTES)
         return file
       },
-      reason: 'damagedFile',
+      reason: 'corruptFile',
     },
     {
       name: 'a key that is too long',

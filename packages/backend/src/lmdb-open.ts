@@ -54,7 +54,7 @@ interface FileStats extends Stats {
 /** Makes `transactionSync` commit before it returns, but not sync. */
 const COMMIT_UNSYNCED = 0x10002
 /** A key that is written and removed within one transaction. */
-const PASSING_KEY = Uint8Array.of(0)
+const SCRATCH_KEY = Uint8Array.of(0)
 
 function pagesOf(stats: Stats): number {
   return stats.treeBranchPageCount + stats.treeLeafPageCount + stats.overflowPages
@@ -107,8 +107,8 @@ export class LmdbFile implements StoreReader {
     // lmdb-js accepts commit flags here, although its type declarations omit them.
     const root = this.root as unknown as { transactionSync(write: () => void, flags: number): void }
     root.transactionSync(() => {
-      table.putSync(PASSING_KEY, PASSING_KEY)
-      table.removeSync(PASSING_KEY)
+      table.putSync(SCRATCH_KEY, SCRATCH_KEY)
+      table.removeSync(SCRATCH_KEY)
     }, COMMIT_UNSYNCED)
     return true
   }

@@ -41,7 +41,7 @@ void describe('the pages of a data file', () => {
       checkPages(path)
       return ''
     } catch (error) {
-      assert.ok(error instanceof BackendError && error.reason === 'damagedFile', String(error))
+      assert.ok(error instanceof BackendError && error.reason === 'corruptFile', String(error))
       return error.message
     } finally {
       writeSync(file, whole, position, bytes.length, position)

@@ -1,15 +1,15 @@
 /**
- * Checks all pages of a data file without LMDB. LMDB trusts them, and a page that contradicts itself would end the process.
- * Pages have no checksums, so that a change within a value remains unnoticed. All numbers are little-endian.
+ * Verifies the pages of a data file without using LMDB, which trusts them and would crash on an inconsistent one.
+ * Pages have no checksums, so corruption inside a value is not detected. All numbers are little-endian.
  *
- *     page     header, places of the nodes (2 bytes each, counted from the end of the header), unused bytes, nodes
- *     header   page number (8), transaction (8), unused (2), kind (2), end of the places (2), begin of the nodes (2)
+ *     page     header, node offsets (2 bytes each, relative to the end of the header), free space, nodes
+ *     header   page number (8), transaction (8), unused (2), kind (2), end of the offsets (2), start of the nodes (2)
  *     branch   a node is: child (6), length of the key (2), key
  *     leaf     a node is: length of the value (4), flags (2), length of the key (2), key, value
  *     value    with flag 1: its first page (8), transaction (8), number of pages (8); with flag 2: a table
  *     table    ends with its root page (at 40), all ones if it is empty
  */
-// oxlint-disable-next-line no-restricted-imports -- LMDB does its own I/O, past any Disk that could be given to it
+// oxlint-disable-next-line no-restricted-imports -- LMDB does its own I/O, which bypasses `Disk`
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
 import { BackendError } from './error.ts'
 import { compareBytes } from './key-order.ts'
@@ -50,7 +50,7 @@ function readPart(file: number, position: number, length: number): Buffer {
 /**
  * Verifies every reachable page of a file that has passed `checkDataFile`.
  *
- * @throws BackendError `damagedFile`, naming the page and its offset
+ * @throws BackendError `corruptFile`, naming the page and its offset
  */
 export function checkPages(path: string): void {
   const file = openSync(path, 'r')
@@ -68,7 +68,7 @@ class PageCheck {
   readonly #pageSize: number
   readonly #pageCount: number
   /** A bitmap of the pages visited. */
-  readonly #met: Uint8Array
+  readonly #visited: Uint8Array
 
   constructor(file: number, path: string) {
     this.#file = file
@@ -77,7 +77,7 @@ class PageCheck {
     this.#head = head
     this.#pageSize = pageSize
     this.#pageCount = Math.floor(fstatSync(file).size / this.#pageSize)
-    this.#met = new Uint8Array(Math.ceil(this.#pageCount / 8))
+    this.#visited = new Uint8Array(Math.ceil(this.#pageCount / 8))
   }
 
   run(): void {
@@ -92,27 +92,27 @@ class PageCheck {
   }
 
   #checkTree(number: number, isSorted: boolean, depth: number): void {
-    if (depth === DEPTH_MAX) throw this.#damaged(number, `is ${DEPTH_MAX} levels deep`)
+    if (depth === DEPTH_MAX) throw this.#corrupt(number, `is ${DEPTH_MAX} levels deep`)
     const page = this.#take(number, 1)
     const kind = page.readUInt16LE(18) & KINDS
-    if (kind !== Kind.branch && kind !== Kind.leaf) throw this.#damaged(number, `is of kind ${kind}`)
-    const placesEnd = page.readUInt16LE(20)
+    if (kind !== Kind.branch && kind !== Kind.leaf) throw this.#corrupt(number, `is of kind ${kind}`)
+    const offsetsEnd = page.readUInt16LE(20)
     const nodesStart = page.readUInt16LE(22)
-    if (placesEnd > nodesStart || nodesStart > this.#pageSize - HEADER_BYTES)
-      throw this.#damaged(number, 'has no room for its nodes')
+    if (offsetsEnd > nodesStart || nodesStart > this.#pageSize - HEADER_BYTES)
+      throw this.#corrupt(number, 'has no room for its nodes')
     let before: Buffer | undefined
-    for (let at = HEADER_BYTES; at < HEADER_BYTES + placesEnd; at += 2) {
+    for (let at = HEADER_BYTES; at < HEADER_BYTES + offsetsEnd; at += 2) {
       const node = HEADER_BYTES + page.readUInt16LE(at)
       const keyAt = node + NODE_HEADER_BYTES
       if (node < HEADER_BYTES + nodesStart || keyAt > page.length)
-        throw this.#damaged(number, 'has a node outside of it')
+        throw this.#corrupt(number, 'has a node outside of it')
       const valueAt = keyAt + page.readUInt16LE(node + 6)
-      if (valueAt > page.length) throw this.#damaged(number, 'has a key that is cut off')
+      if (valueAt > page.length) throw this.#corrupt(number, 'has a key that is cut off')
       const key = page.subarray(keyAt, valueAt)
       // The first key of a branch is empty: it covers everything below the second key.
       const isCompared = isSorted && before !== undefined && !(kind === Kind.branch && before.length === 0)
       if (isCompared && compareBytes(before!, 0, before!.length, key, 0, key.length) >= 0)
-        throw this.#damaged(number, 'has keys that do not ascend')
+        throw this.#corrupt(number, 'has keys that do not ascend')
       before = key
       if (kind === Kind.branch) this.#checkTree(page.readUIntLE(node, 6), isSorted, depth + 1)
       else this.#checkValue(number, page, node, valueAt)
@@ -124,14 +124,14 @@ class PageCheck {
     const flags = page.readUInt16LE(node + 4)
     const isLong = (flags & Flag.long) !== 0
     if (valueAt + (isLong ? HEADER_BYTES : length) > page.length)
-      throw this.#damaged(number, 'has a value that is cut off')
+      throw this.#corrupt(number, 'has a value that is cut off')
     if (isLong) {
       const first = Number(page.readBigUInt64LE(valueAt))
       const pages = Math.ceil((HEADER_BYTES + length) / this.#pageSize)
       if ((this.#take(first, pages).readUInt16LE(18) & KINDS) !== Kind.long)
-        throw this.#damaged(first, 'does not hold the value that it should')
+        throw this.#corrupt(first, 'does not hold the value that it should')
     } else if ((flags & Flag.table) !== 0) {
-      if (length !== TABLE_BYTES) throw this.#damaged(number, 'has a table of the wrong size')
+      if (length !== TABLE_BYTES) throw this.#corrupt(number, 'has a table of the wrong size')
       this.#checkTable(page.subarray(valueAt, valueAt + length), true)
     }
   }
@@ -139,20 +139,20 @@ class PageCheck {
   /** Marks a run of `pages` pages as visited and reads the first. No page may be reached twice. */
   #take(number: number, pages: number): Buffer {
     if (!(number > 1 && number + pages <= this.#pageCount))
-      throw this.#damaged(number, `is not among the ${this.#pageCount} pages of the file`)
+      throw this.#corrupt(number, `is not among the ${this.#pageCount} pages of the file`)
     for (let each = number; each < number + pages; each++) {
       const bit = 1 << (each & 7)
-      if ((this.#met[each >>> 3]! & bit) !== 0) throw this.#damaged(each, 'is used twice')
-      this.#met[each >>> 3]! |= bit
+      if ((this.#visited[each >>> 3]! & bit) !== 0) throw this.#corrupt(each, 'is used twice')
+      this.#visited[each >>> 3]! |= bit
     }
     const page = readPart(this.#file, number * this.#pageSize, this.#pageSize)
     if (page.readBigUInt64LE(0) !== BigInt(number))
-      throw this.#damaged(number, 'has the number of another page')
+      throw this.#corrupt(number, 'has the number of another page')
     return page
   }
 
-  #damaged(number: number, what: string): BackendError {
+  #corrupt(number: number, what: string): BackendError {
     const place = `page ${number}, at offset ${number * this.#pageSize},`
-    return new BackendError('damagedFile', `${this.#path} is damaged: ${place} ${what}`)
+    return new BackendError('corruptFile', `${this.#path} is corrupt: ${place} ${what}`)
   }
 }

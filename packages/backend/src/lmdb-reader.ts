@@ -1,4 +1,4 @@
-// oxlint-disable-next-line no-restricted-imports -- LMDB does its own I/O, past any Disk that could be given to it
+// oxlint-disable-next-line no-restricted-imports -- LMDB does its own I/O, which bypasses `Disk`
 import { existsSync, mkdtempSync, rmSync, statSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
@@ -27,21 +27,21 @@ export interface DataFileOptions {
 /**
  * Opens a data file without modifying it or its directory.
  *
- * @throws BackendError `bboltFile`, `foreignFile`, `damagedFile`, `noAddressSpace`, `openFailed`
+ * @throws BackendError `bboltFile`, `foreignFile`, `corruptFile`, `noAddressSpace`, `openFailed`
  */
 export function openDataFile(path: string, { isUnused = false }: DataFileOptions = {}): DataFile {
   checkDataFile(path)
   const fileBytes = statSync(path).size
   // LMDB would crash when it tries to initialize the meta pages of a read-only file.
-  if (fileBytes === 0) throw new BackendError('damagedFile', `${path} is empty`)
+  if (fileBytes === 0) throw new BackendError('corruptFile', `${path} is empty`)
   const mapBytes = chooseMapBytes(path, { fileBytes, wantedBytes: 0, leavesRoomForCopy: false })
   // LMDB creates its lock file next to the path that it is given, so give it a symlink elsewhere.
-  const folder = isUnused ? mkdtempSync(join(tmpdir(), 'etcd-ts-')) : undefined
-  const name = folder === undefined ? path : join(folder, 'db')
-  if (folder !== undefined) symlinkSync(resolve(path), name)
+  const dir = isUnused ? mkdtempSync(join(tmpdir(), 'etcd-ts-')) : undefined
+  const name = dir === undefined ? path : join(dir, 'db')
+  if (dir !== undefined) symlinkSync(resolve(path), name)
   const hadLockFile = existsSync(lockFileOf(name))
   const removeTraces = (): void => {
-    if (folder !== undefined) rmSync(folder, { recursive: true, force: true })
+    if (dir !== undefined) rmSync(dir, { recursive: true, force: true })
     else if (!hadLockFile) rmSync(lockFileOf(name), { force: true })
   }
   let file: LmdbFile

@@ -2,7 +2,7 @@
  * Reads a table directly from the pages of a data file; lmdb-pages.ts has their layout. The cursor of lmdb-js costs a
  * native call and several allocations per row, which dominate the time to read a million rows.
  */
-// oxlint-disable-next-line no-restricted-imports -- LMDB does its own I/O, past any Disk that could be given to it
+// oxlint-disable-next-line no-restricted-imports -- LMDB does its own I/O, which bypasses `Disk`
 import { closeSync, openSync, readSync } from 'node:fs'
 import type { RowCursor } from './backend.ts'
 import type { Bucket } from './buckets.ts'
@@ -24,9 +24,9 @@ import {
 const DEPTH_AT = 6
 /** Offsets in a page header. */
 const KIND_AT = 18
-export const PLACES_END_AT = 20
+export const OFFSETS_END_AT = 20
 /** The maximum number of contiguous leaves in one read. */
-const LEAVES_AT_ONCE = 64
+const LEAVES_PER_READ = 64
 
 /** Leaves that are contiguous in the file. */
 interface Run {
@@ -50,8 +50,8 @@ export class PagedRows implements RowCursor {
   #leafAt = 0
   #leavesLeft = 0
   /** The position of the next row's entry in the leaf's offset array, and the end of that array. */
-  #placeAt = 0
-  #placesEnd = 0
+  #offsetAt = 0
+  #offsetsEnd = 0
   /** Reused for every row whose value is on overflow pages. */
   #longRow = new Uint8Array(0)
   bytes = this.#leaves
@@ -80,10 +80,10 @@ export class PagedRows implements RowCursor {
   }
 
   next(): boolean {
-    if (this.#placeAt === this.#placesEnd && !this.#nextLeaf()) return false
+    if (this.#offsetAt === this.#offsetsEnd && !this.#nextLeaf()) return false
     const leaves = this.#leaves
-    const node = this.#leafAt + HEADER_BYTES + uint16(leaves, this.#placeAt)
-    this.#placeAt += 2
+    const node = this.#leafAt + HEADER_BYTES + uint16(leaves, this.#offsetAt)
+    this.#offsetAt += 2
     const keyAt = node + NODE_HEADER_BYTES
     const valueAt = keyAt + uint16(leaves, node + 6)
     const length = uint16(leaves, node) + uint16(leaves, node + 2) * 0x1_0000
@@ -95,7 +95,7 @@ export class PagedRows implements RowCursor {
     this.keyAt = keyAt
     this.valueAt = valueAt
     this.end = valueAt + length
-    if (this.end > this.#leafAt + this.#pages.pageSize) throw this.#pages.damaged('a row is cut off')
+    if (this.end > this.#leafAt + this.#pages.pageSize) throw this.#pages.corrupt('a row is cut off')
     return true
   }
 
@@ -112,10 +112,10 @@ export class PagedRows implements RowCursor {
       }
       this.#leavesLeft--
       if ((this.#leaves[this.#leafAt + KIND_AT]! & KINDS) !== Kind.leaf)
-        throw this.#pages.damaged('a page is not the leaf that it should be')
-      this.#placeAt = this.#leafAt + HEADER_BYTES
-      this.#placesEnd = this.#placeAt + uint16(this.#leaves, this.#leafAt + PLACES_END_AT)
-    } while (this.#placeAt === this.#placesEnd)
+        throw this.#pages.corrupt('a page is not the leaf that it should be')
+      this.#offsetAt = this.#leafAt + HEADER_BYTES
+      this.#offsetsEnd = this.#offsetAt + uint16(this.#leaves, this.#leafAt + OFFSETS_END_AT)
+    } while (this.#offsetAt === this.#offsetsEnd)
     return true
   }
 
@@ -153,7 +153,7 @@ export class PageFile {
     this.#file = openSync(path, 'r')
     const { head, pageSize } = newestHead(this.#file)
     this.pageSize = pageSize
-    this.#memory = new Uint8Array(LEAVES_AT_ONCE * pageSize)
+    this.#memory = new Uint8Array(LEAVES_PER_READ * pageSize)
     this.#mainTable = head.subarray(MAIN_TABLE_AT, MAIN_TABLE_AT + TABLE_BYTES)
   }
 
@@ -171,12 +171,12 @@ export class PageFile {
       if (Buffer.compare(tables.bytes.subarray(tables.keyAt, tables.valueAt), name) === 0)
         return Buffer.from(tables.bytes.subarray(tables.valueAt, tables.end))
     }
-    throw this.damaged(`it has no table for the bucket ${bucket}`)
+    throw this.corrupt(`it has no table for the bucket ${bucket}`)
   }
 
   readAt(position: number, out: Uint8Array, from: number): void {
     const length = out.length - from
-    if (readSync(this.#file, out, from, length, position) < length) throw this.damaged('it is cut off')
+    if (readSync(this.#file, out, from, length, position) < length) throw this.corrupt('it is cut off')
   }
 
   /** @returns a view that is valid until the next call */
@@ -206,7 +206,7 @@ export class PageFile {
     for (let i = 0; i < children.length;) {
       const first = children[i]!
       let count = 1
-      while (count < LEAVES_AT_ONCE && children[i + count] === first + count) count++
+      while (count < LEAVES_PER_READ && children[i + count] === first + count) count++
       yield { first, count }
       i += count
     }
@@ -236,15 +236,15 @@ export class PageFile {
   #childrenOf(number: number): number[] {
     const page = Buffer.from(this.read(number, 1).buffer, 0, this.pageSize)
     if ((page[KIND_AT]! & KINDS) !== Kind.branch)
-      throw this.damaged(`page ${number} is not the branch that it should be`)
-    const places = page.readUInt16LE(PLACES_END_AT) / 2
+      throw this.corrupt(`page ${number} is not the branch that it should be`)
+    const places = page.readUInt16LE(OFFSETS_END_AT) / 2
     return Array.from({ length: places }, (_, i) =>
       page.readUIntLE(HEADER_BYTES + page.readUInt16LE(HEADER_BYTES + 2 * i), 6),
     )
   }
 
-  damaged(what: string): BackendError {
-    return new BackendError('damagedFile', `${this.#path} is damaged: ${what}`)
+  corrupt(what: string): BackendError {
+    return new BackendError('corruptFile', `${this.#path} is corrupt: ${what}`)
   }
 
   close(): void {

@@ -1,4 +1,4 @@
-// oxlint-disable-next-line no-restricted-imports -- LMDB does its own I/O, past any Disk that could be given to it
+// oxlint-disable-next-line no-restricted-imports -- LMDB does its own I/O, which bypasses `Disk`
 import { existsSync, renameSync, rmSync, statSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { messageOf } from '@etcd-ts/platform'
@@ -45,7 +45,7 @@ export interface LmdbBackendOptions extends BufferedBackendOptions, LmdbStoreOpt
 /**
  * Opens a backend on an LMDB file, and removes the leftovers of an interrupted defragmentation.
  *
- * @throws BackendError `bboltFile`, `foreignFile`, `damagedFile` or `noAddressSpace`
+ * @throws BackendError `bboltFile`, `foreignFile`, `corruptFile` or `noAddressSpace`
  * @see docs/internals/formats/backend.md
  */
 export function openLmdbBackend(options: LmdbBackendOptions): Backend {
@@ -95,7 +95,7 @@ export class LmdbStore implements RowStore {
       return file
     } catch (cause) {
       if (cause instanceof BackendError) throw cause
-      const reason = isDamage(cause) ? 'damagedFile' : 'openFailed'
+      const reason = isCorruption(cause) ? 'corruptFile' : 'openFailed'
       throw new BackendError(reason, `cannot open ${path}: ${String(cause)}`, { cause })
     }
   }
@@ -184,7 +184,7 @@ export class LmdbStore implements RowStore {
       onStep('synced')
       next = this.#map(temporary)
       if (next.rowCount() !== this.#file.rowCount())
-        throw new BackendError('damagedFile', `${this.#path} is damaged: its pages do not hold all its rows`)
+        throw new BackendError('corruptFile', `${this.#path} is corrupt: its pages do not hold all its rows`)
       onStep('opened')
       closer = await openCloser(this.#path, this.size())
       renameSync(temporary, this.#path)
@@ -302,7 +302,7 @@ function sizeAfter({ count, bytes }: RowBatch, sizeBytes: number): number {
 }
 
 /** Whether the error is one of LMDB's corruption codes, MDB_PAGE_NOTFOUND to MDB_INVALID. */
-function isDamage(error: unknown): boolean {
+function isCorruption(error: unknown): boolean {
   const code = error instanceof Error && 'code' in error ? Number(error.code) : 0
   return (code <= -30793 && code >= -30797) || String(error).includes('MDB_')
 }

@@ -4,14 +4,14 @@ import { freeAddressSpace, noAddressSpace } from './lmdb-map.ts'
 /** The `workerData` of the thread. */
 interface Start {
   readonly task: unknown
-  /** Two shared flags, at IS_OUTSIDE and IS_ENDING. */
+  /** Two shared flags, at IS_OUTSIDE and IS_EXITING. */
   readonly state: Int32Array
 }
 
 /** Set while the thread is neither loading nor running LMDB's native code. */
 const IS_OUTSIDE = 0
 /** Set when the process is exiting. */
-const IS_ENDING = 1
+const IS_EXITING = 1
 
 /** How long process exit waits for a thread to leave native code. */
 const LEAVE_MS_MAX = 10_000
@@ -36,8 +36,8 @@ export function startLmdbThread(program: URL, name: string, task: unknown): Work
   const start: Start = { task, state }
   const worker = new Worker(program, { name, workerData: start, execArgv: [], resourceLimits })
   const leave = (): void => {
-    Atomics.store(state, IS_ENDING, 1)
-    // One wait suffices: the worker has left native code when it notifies, and does not re-enter once IS_ENDING is
+    Atomics.store(state, IS_EXITING, 1)
+    // One wait suffices: the worker has left native code when it notifies, and does not re-enter once IS_EXITING is
     // set.
     Atomics.wait(state, IS_OUTSIDE, 0, LEAVE_MS_MAX)
   }
@@ -64,10 +64,10 @@ export async function outsideLmdb<T>(event: Promise<T>): Promise<T> {
     return await event
   } finally {
     Atomics.store(state, IS_OUTSIDE, 0)
-    if (Atomics.load(state, IS_ENDING) === 1) {
+    if (Atomics.load(state, IS_EXITING) === 1) {
       leaveLibrary(state)
       // Park until the exiting process terminates this thread.
-      Atomics.wait(state, IS_ENDING, 1)
+      Atomics.wait(state, IS_EXITING, 1)
     }
   }
 }

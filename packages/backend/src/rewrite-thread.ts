@@ -1,4 +1,4 @@
-// oxlint-disable-next-line no-restricted-imports -- LMDB does its own I/O, past any Disk that could be given to it
+// oxlint-disable-next-line no-restricted-imports -- LMDB does its own I/O, which bypasses `Disk`
 import { renameSync, rmSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { messageOf } from '@etcd-ts/platform'
@@ -28,7 +28,7 @@ export type RewriteMessage =
  * target.
  *
  * @returns a summary of the source if it is a bbolt file
- * @throws BackendError `foreignFile`, `damagedFile`, `keyTooLong`, `transferFailed`, or `closed` if the signal aborts
+ * @throws BackendError `foreignFile`, `corruptFile`, `keyTooLong`, `transferFailed`, or `closed` if the signal aborts
  */
 export function rewriteRows(
   task: RewriteTask,
@@ -36,13 +36,13 @@ export function rewriteRows(
 ): Promise<Imported | undefined> {
   return new Promise((resolve, reject) => {
     const { signal } = options
-    const closed = new BackendError('closed', 'the import was given up')
+    const closed = new BackendError('closed', 'the import was aborted')
     if (signal?.aborted === true) throw closed
     const worker = startLmdbThread(new URL('./rewrite-worker.js', import.meta.url), 'lmdb-rewrite', task)
     const failed = `cannot write ${task.target}`
     let outcome: Imported | undefined | BackendError = new BackendError(
       'transferFailed',
-      `${failed}: the thread has ended`,
+      `${failed}: the worker thread has exited`,
     )
     // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a thread, not a window
     const giveUp = (): void => worker.postMessage('stop')

@@ -95,14 +95,14 @@ async function write(all: Rows, sourceBytes: number): Promise<void> {
   try {
     for (let hasMore = true; hasMore;) {
       await outsideLmdb(setImmediate())
-      if (isStopped) throw new BackendError('closed', 'the import was given up')
+      if (isStopped) throw new BackendError('closed', 'the import was aborted')
       hasMore = file.root.transactionSync(appendSome)
       if (hasMore) syncTarget()
       send({ kind: 'progress', progress })
     }
     // lmdb-js silently drops an appended row that is out of order.
     if (file.rowCount() !== progress.rows)
-      throw new BackendError('damagedFile', `${source} is damaged: its keys do not ascend`)
+      throw new BackendError('corruptFile', `${source} is corrupt: its keys do not ascend`)
     file.seedFreeList()
   } finally {
     all.return(undefined)

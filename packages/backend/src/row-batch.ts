@@ -125,7 +125,7 @@ export class RowBatch {
 
 const CHUNK_BYTES = 1024 * 1024
 /** Larger allocations get their own buffer, which bounds the space wasted at the end of a chunk. */
-const SHARED_PIECE_BYTES_MAX = 128 * 1024
+const SHARED_BYTES_MAX = 128 * 1024
 
 /**
  * A bump allocator for rows. Memory is never reused, so a view into a chunk stays valid. The garbage collector frees
@@ -139,7 +139,7 @@ export class RowArena {
 
   /** Allocates `length` bytes. @returns their offset in `bytes` */
   take(length: number): number {
-    if (length > SHARED_PIECE_BYTES_MAX) {
+    if (length > SHARED_BYTES_MAX) {
       this.bytes = Buffer.allocUnsafeSlow(length)
       return 0
     }

@@ -1,10 +1,9 @@
 /**
- * A change that is too large for one batch. The row `unfinished` of the bucket `meta` says where it begins:
+ * Atomicity for a change that spans several batches. The marker `unfinished` in `meta` records where its rows start:
  *
- *     place of the bucket in `bucketNames` (1 byte), first key
+ *     index of the bucket in `bucketNames` (1 byte), first key
  *
- * The rows of that bucket from this key on are not part of the state until the row of `meta` is gone, which the last batch of
- * the change removes.
+ * The rows of that bucket at or above this key are not part of the state until the change's last batch removes the marker.
  */
 import type { Backend } from './backend.ts'
 import { type Bucket, bucketIndex, bucketNames } from './buckets.ts'

@@ -38,7 +38,7 @@ export {
   withHost,
 } from './initial-cluster/urls.ts'
 export { checkDuplicates, verifyExisting, verifyNew } from './initial-cluster/verify-cluster.ts'
-export { type BackupStore, folderStore } from './continuous-backup/backup-store.ts'
+export { type BackupStore, directoryStore } from './continuous-backup/backup-store.ts'
 export { BackupWriter } from './continuous-backup/backup-writer.ts'
 export { Backups, type Position, type RestoreTarget } from './continuous-backup/backups.ts'
 export type { PolledCompaction, PolledLease, PolledState } from './continuous-backup/polled-rows.ts'

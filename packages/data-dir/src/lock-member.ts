@@ -17,8 +17,7 @@ import {
   systemDisk,
 } from '@etcd-ts/platform'
 import { WalLock } from '@etcd-ts/wal'
-import { isOfEtcd } from './is-of-etcd.ts'
-import type { DataPaths } from './paths.ts'
+import { type DataPaths, isBboltFile } from './paths.ts'
 
 export interface MemberLock extends DirectoryLock {
   /** For `WalOptions`. */
@@ -67,7 +66,7 @@ function hasOwnWalDir({ member, wal }: DataPaths): boolean {
  * @throws DirectoryInUseError
  */
 export function lockDatabase(disk: Disk, { member, db }: DataPaths): DirectoryLock | undefined {
-  if (!isOfEtcd(disk, db)) return undefined
+  if (!isBboltFile(disk, db)) return undefined
   const lock = disk.lockFile(db, { call: 'flock', isShared: true })
   if (lock === undefined) throw new DirectoryInUseError(member, 'etcd or one of its tools')
   return lock

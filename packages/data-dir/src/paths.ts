@@ -1,4 +1,6 @@
 import { join } from 'node:path'
+import { isBbolt } from '@etcd-ts/backend'
+import type { Disk } from '@etcd-ts/platform'
 
 /** The paths in a data directory, in etcd's layout. */
 export interface DataPaths {
@@ -16,4 +18,15 @@ export function dataPaths(dataDir: string, walDir = ''): DataPaths {
   const member = join(dataDir, 'member')
   const snap = join(member, 'snap')
   return { dataDir, member, wal: walDir === '' ? join(member, 'wal') : walDir, snap, db: join(snap, 'db') }
+}
+
+/** Whether `path` is a bbolt database. */
+export function isBboltFile(disk: Disk, path: string): boolean {
+  if (!disk.exists(path)) return false
+  const file = disk.open(path, 'read')
+  try {
+    return isBbolt(file)
+  } finally {
+    file.close()
+  }
 }

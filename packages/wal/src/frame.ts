@@ -1,5 +1,5 @@
 /**
- * A segment of the log consists of frames, and each frame holds a record. docs/internals/formats/wal.md has an example.
+ * A WAL segment is a sequence of frames, each holding one record. docs/internals/formats/wal.md has an example.
  *
  *     frame   = length field, record, padding zeros up to a multiple of 8 bytes
  *     length  = 8 bytes, little-endian: the low 56 bits count the record's bytes n; the top byte is 0 when n is a
@@ -7,8 +7,8 @@
  *     record  = 08 type, 10 crc, [1a length data]         protobuf walpb.Record, the fields in this order
  *     crc     = CRC-32C of the data of this record and of all before it, from the first segment on
  *
- * A record is valid when it has exactly these fields and one of the types below, fills exactly n bytes, and stores the CRC
- * that its data gives. Each segment begins with a record of type `crc`, which has no data and states the CRC so far.
+ * A record is valid when it has exactly these fields and one of the types below, fills exactly n bytes, and stores the
+ * running CRC. Each segment starts with a `crc` record, which has no data and carries the CRC over from the previous segment.
  */
 import type { raftpb } from '@etcd-ts/api'
 import { walpb } from '@etcd-ts/api'

@@ -13,7 +13,7 @@ const ZEROS = new Uint8Array(256 << 10)
 export const TEMPORARY_NAME = /^\d+\.tmp$/
 const BROKEN_SUFFIX = '.broken'
 
-export interface SegmentPlace {
+export interface SegmentContext {
   readonly disk: Disk
   readonly dir: string
   /** The size at which the next segment is started. */
@@ -29,7 +29,7 @@ export interface SegmentPlace {
  */
 export class OpenSegment {
   readonly name: SegmentName
-  readonly #place: SegmentPlace
+  readonly #context: SegmentContext
   readonly #file: DiskFile
   /** The offset of the next frame. */
   #offset: number
@@ -39,13 +39,13 @@ export class OpenSegment {
   #isClosed = false
 
   private constructor(
-    place: SegmentPlace,
+    context: SegmentContext,
     name: SegmentName,
     file: DiskFile,
     nameState: 'temporary' | 'durable',
     offset = 0,
   ) {
-    this.#place = place
+    this.#context = context
     this.name = name
     this.#file = file
     this.#nameState = nameState
@@ -54,8 +54,8 @@ export class OpenSegment {
   }
 
   /** Creates a segment under its temporary name. */
-  static next(place: SegmentPlace, name: SegmentName): OpenSegment {
-    const { disk, dir, lock } = place
+  static next(context: SegmentContext, name: SegmentName): OpenSegment {
+    const { disk, dir, lock } = context
     const path = join(dir, `${name.sequence}.tmp`)
     // Truncate only after locking: until then, the file may belong to another process.
     const file = disk.open(path, disk.exists(path) ? 'write' : 'create')
@@ -66,20 +66,20 @@ export class OpenSegment {
       file.close()
       throw error
     }
-    return new OpenSegment(place, name, file, 'temporary')
+    return new OpenSegment(context, name, file, 'temporary')
   }
 
   /** Reopens the last segment after a replay. A torn write is truncated, after the whole file has been copied. */
-  static last(place: SegmentPlace, { segment, offset, isTorn }: Omit<ReplayedTail, 'crc'>): OpenSegment {
-    const path = join(place.dir, segment.name)
-    if (isTorn) keepCopy(place.disk, path, path + BROKEN_SUFFIX)
-    const file = place.disk.open(path, 'write')
+  static last(context: SegmentContext, { segment, offset, isTorn }: Omit<ReplayedTail, 'crc'>): OpenSegment {
+    const path = join(context.dir, segment.name)
+    if (isTorn) keepCopy(context.disk, path, path + BROKEN_SUFFIX)
+    const file = context.disk.open(path, 'write')
     if (isTorn) file.truncate(offset)
-    return new OpenSegment(place, segment, file, 'durable', offset)
+    return new OpenSegment(context, segment, file, 'durable', offset)
   }
 
   get isFull(): boolean {
-    return this.#offset >= this.#place.bytesMax
+    return this.#offset >= this.#context.bytesMax
   }
 
   /** A closed segment is durable and is not written again. */
@@ -92,7 +92,7 @@ export class OpenSegment {
     const file = this.#file
     const offset = this.#offset
     const end = offset + frames.length
-    const zerosEnd = Math.min(Math.ceil(end / ZEROS.length) * ZEROS.length, this.#place.bytesMax)
+    const zerosEnd = Math.min(Math.ceil(end / ZEROS.length) * ZEROS.length, this.#context.bytesMax)
     if (end <= this.#zeroedTo || zerosEnd <= end) {
       file.writeAt(frames, offset)
       this.#zeroedTo = Math.max(this.#zeroedTo, end)
@@ -115,7 +115,7 @@ export class OpenSegment {
   async makeNameDurable(): Promise<void> {
     this.#giveName()
     if (this.#nameState !== 'given') return
-    await this.#place.disk.syncDirectory(this.#place.dir)
+    await this.#context.disk.syncDirectory(this.#context.dir)
     this.#nameState = 'durable'
   }
 
@@ -123,7 +123,7 @@ export class OpenSegment {
   syncNow(): void {
     this.#file.datasyncNow()
     this.#giveName()
-    if (this.#nameState === 'given') this.#place.disk.syncDirectoryNow(this.#place.dir)
+    if (this.#nameState === 'given') this.#context.disk.syncDirectoryNow(this.#context.dir)
     this.#nameState = 'durable'
   }
 
@@ -134,11 +134,11 @@ export class OpenSegment {
 
   #giveName(): void {
     if (this.#nameState !== 'temporary') return
-    const path = join(this.#place.dir, this.name.name)
-    this.#place.disk.rename(this.#file.path, path)
+    const path = join(this.#context.dir, this.name.name)
+    this.#context.disk.rename(this.#file.path, path)
     this.#file.path = path
     this.#nameState = 'given'
-    this.#place.lock?.releaseBefore(this.name.sequence - 1)
+    this.#context.lock?.releaseBefore(this.name.sequence - 1)
   }
 }
 

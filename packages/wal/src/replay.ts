@@ -37,7 +37,7 @@ export interface Replay {
 /**
  * Reads everything after `snapshot`.
  *
- * @throws WalError `damaged`, `missing` or `conflict`
+ * @throws WalError `corrupt`, `missing` or `conflict`
  */
 export function replay(disk: Disk, dir: string, snapshot: SnapshotPoint): Replay {
   const collector = new Collector(snapshot)
@@ -46,11 +46,11 @@ export function replay(disk: Disk, dir: string, snapshot: SnapshotPoint): Replay
 }
 
 /** @see Wal.salvage */
-export function replaySoundPart(
+export function replayIntactPart(
   disk: Disk,
   dir: string,
   snapshot: SnapshotPoint,
-  onDamage: (damage: WalError) => void,
+  onCorruption: (error: WalError) => void,
 ): Omit<Replay, 'tail'> {
   const collector = new Collector(snapshot)
   const segments = segmentsFrom(listSegments(disk, dir), snapshot.index, dir)
@@ -58,7 +58,7 @@ export function replaySoundPart(
     readSegments(disk, dir, segments, collector)
   } catch (error) {
     if (!(error instanceof WalError)) throw error
-    onDamage(error)
+    onCorruption(error)
   }
   return collector.finish(dir)
 }
@@ -133,7 +133,7 @@ function decodeEntry({ bytes, dataStart, dataEnd }: FrameReader): raftpb.Entry {
     term < 1 ||
     index < 1
   ) {
-    throw new BadRecordError('damaged', 'the record is not an entry')
+    throw new BadRecordError('corrupt', 'the record is not an entry')
   }
   return entry
 }
@@ -141,7 +141,7 @@ function decodeEntry({ bytes, dataStart, dataEnd }: FrameReader): raftpb.Entry {
 function decodeState({ bytes, dataStart, dataEnd }: FrameReader): raftpb.HardState {
   const state = raftpb.HardState.decode(bytes, dataStart, dataEnd)
   if (raftpb.HardState.encodedSize(state) !== dataEnd - dataStart || state.term < 1) {
-    throw new BadRecordError('damaged', 'the record is not a hard state')
+    throw new BadRecordError('corrupt', 'the record is not a hard state')
   }
   return state
 }
@@ -208,18 +208,18 @@ function readSegment(
   const path = join(dir, segment.name)
   const bytes = files.read(path)
   const reader = new FrameReader(bytes, crcBefore)
-  const damaged = (offset: number, what: string): WalError =>
-    new WalError('damaged', `wal: ${path}: offset ${offset}: damaged: ${what}`)
+  const corrupt = (offset: number, what: string): WalError =>
+    new WalError('corrupt', `wal: ${path}: offset ${offset}: corrupt: ${what}`)
   let problem = reader.next()
   for (let count = 0; problem === undefined; count++) {
     const isMisplaced =
       count < HEAD.length ? reader.type !== HEAD[count] : reader.type === RecordType.metadata
     if (isMisplaced)
-      throw damaged(reader.start, 'a segment begins with a crc and the metadata, and has no other metadata')
+      throw corrupt(reader.start, 'a segment begins with a crc and the metadata, and has no other metadata')
     try {
       sink.take(reader, segment)
     } catch (error) {
-      if (error instanceof DecodeError) throw damaged(reader.start, error.message)
+      if (error instanceof DecodeError) throw corrupt(reader.start, error.message)
       if (!(error instanceof BadRecordError)) throw error
       throw new WalError(
         error.reason,
@@ -235,10 +235,10 @@ function readSegment(
     problem,
     lastIndex: sink.lastIndex,
   })
-  if (verdict.kind === 'damaged') throw damaged(reader.end, verdict.evidence)
+  if (verdict.kind === 'corrupt') throw corrupt(reader.end, verdict.evidence)
   // A segment is synced before its successor is renamed, so only the last one can be torn.
-  if (verdict.kind === 'torn' && !isLast) throw damaged(reader.end, `${problem}, and segments follow`)
-  if (reader.end === 0 || reader.crc === undefined) throw damaged(0, 'the segment has no records')
+  if (verdict.kind === 'torn' && !isLast) throw corrupt(reader.end, `${problem}, and segments follow`)
+  if (reader.end === 0 || reader.crc === undefined) throw corrupt(0, 'the segment has no records')
   return { segment, offset: reader.end, crc: reader.crc, isTorn: verdict.kind === 'torn' }
 }
 
@@ -293,12 +293,12 @@ class Collector implements RecordSink {
       )
     }
     if (place < entries.length && this.#hardState !== undefined && entry.index <= this.#hardState.commit) {
-      throw new BadRecordError('damaged', `entry ${entry.index} replaces one that had been committed`)
+      throw new BadRecordError('corrupt', `entry ${entry.index} replaces one that had been committed`)
     }
     const before = entries[place - 1]
     if (before !== undefined && before.term > entry.term) {
       throw new BadRecordError(
-        'damaged',
+        'corrupt',
         `entry ${entry.index} of term ${entry.term} follows one of term ${before.term}`,
       )
     }
@@ -310,7 +310,7 @@ class Collector implements RecordSink {
   #takeState(state: raftpb.HardState): void {
     const before = this.#hardState
     if (before !== undefined && (before.term > state.term || before.commit > state.commit)) {
-      throw new BadRecordError('damaged', 'the hard state goes back')
+      throw new BadRecordError('corrupt', 'the hard state regresses')
     }
     this.#hardState = state
   }
@@ -340,7 +340,7 @@ class Collector implements RecordSink {
 
   finish(dir: string): Omit<Replay, 'tail'> {
     const { index, term } = this.#snapshot
-    if (this.#metadata === undefined) throw new WalError('damaged', `wal: no metadata in ${dir}`)
+    if (this.#metadata === undefined) throw new WalError('corrupt', `wal: no metadata in ${dir}`)
     if (!this.#snapshotFound) {
       throw new WalError(
         'missing',
@@ -351,7 +351,7 @@ class Collector implements RecordSink {
     const commit = this.#hardState?.commit
     if (commit !== undefined && (commit < index || commit > last)) {
       const message = `wal: ${dir}: commit index ${commit} is out of range: the log holds entries ${index + 1} to ${last}`
-      throw new WalError('damaged', message)
+      throw new WalError('corrupt', message)
     }
     return {
       metadata: this.#metadata,
@@ -363,22 +363,22 @@ class Collector implements RecordSink {
 }
 
 const ARENA_BYTES = 256 << 10
-const ARENA_PIECE_BYTES_MAX = 16 << 10
+const ARENA_SHARED_BYTES_MAX = 16 << 10
 
 /** Packs copies of small payloads together, so that retained entries do not refer to the segment's buffer. */
 class Arena {
   #bytes = new Uint8Array(0)
   #used = 0
 
-  copy(piece: Uint8Array): Uint8Array {
-    if (piece.length > ARENA_PIECE_BYTES_MAX) return piece.slice()
-    if (this.#used + piece.length > this.#bytes.length) {
+  copy(chunk: Uint8Array): Uint8Array {
+    if (chunk.length > ARENA_SHARED_BYTES_MAX) return chunk.slice()
+    if (this.#used + chunk.length > this.#bytes.length) {
       this.#bytes = new Uint8Array(ARENA_BYTES)
       this.#used = 0
     }
-    const copy = this.#bytes.subarray(this.#used, this.#used + piece.length)
-    copy.set(piece)
-    this.#used += piece.length
+    const copy = this.#bytes.subarray(this.#used, this.#used + chunk.length)
+    copy.set(chunk)
+    this.#used += chunk.length
     return copy
   }
 }

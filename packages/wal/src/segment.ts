@@ -31,7 +31,7 @@ export function listSegments(disk: Disk, dir: string): SegmentName[] {
     const sequence = Number.parseInt(match[1]!, 16)
     const index = Number.parseInt(match[2]!, 16)
     if (!Number.isSafeInteger(sequence) || !Number.isSafeInteger(index)) {
-      throw new WalError('damaged', `wal: ${join(dir, name)}: numbers above 2^53 - 1 in the name`)
+      throw new WalError('corrupt', `wal: ${join(dir, name)}: numbers above 2^53 - 1 in the name`)
     }
     segments.push({ sequence, index, name })
   }

@@ -63,7 +63,7 @@ function indexesIn(entries: readonly raftpb.Entry[]): number {
 
 const refuses = (offset: number, evidence: RegExp) => (error: unknown) => {
   assert.ok(error instanceof WalError, String(error))
-  assert.equal(error.reason, 'damaged')
+  assert.equal(error.reason, 'corrupt')
   assert.ok(error.message.startsWith(`wal: ${FIRST}: offset ${offset}: `), error.message)
   assert.match(error.message, evidence)
   return true
@@ -144,7 +144,7 @@ for (const { name, whole } of [
         }
         const isFirstKnown = frame.start > 0 || framesOf(disk.readFile(FIRST)).length === 0
         // What the first record says can only be checked against the second.
-        assertRefused(disk, isFirstKnown ? frame.start : frames[1]!.start, /damaged/)
+        assertRefused(disk, isFirstKnown ? frame.start : frames[1]!.start, /corrupt/)
       }
     }
   })
@@ -216,7 +216,7 @@ void test('damage in a segment that others follow is refused, a missing end as w
     return { disk, second: `${DIR}/${disk.list(DIR)[1]}` }
   }
   for (const { damage, text } of [
-    { damage: (disk: SimDisk, path: string) => disk.damage(path, 500, (byte) => byte ^ 1), text: /damaged/ },
+    { damage: (disk: SimDisk, path: string) => disk.damage(path, 500, (byte) => byte ^ 1), text: /corrupt/ },
     {
       damage: (disk: SimDisk, path: string) => disk.open(path, 'write').truncate(503),
       text: /segments follow/,
@@ -233,7 +233,7 @@ void test('damage in a segment that others follow is refused, a missing end as w
       () => Wal.open(disk, DIR, START),
       (error) =>
         error instanceof WalError &&
-        error.reason === 'damaged' &&
+        error.reason === 'corrupt' &&
         error.message.includes(second) &&
         text.test(error.message),
     )
@@ -243,7 +243,7 @@ void test('damage in a segment that others follow is refused, a missing end as w
   disk.writeFile(second, disk.readFile(path))
   assert.throws(
     () => Wal.open(disk, DIR, START),
-    /offset 0: damaged/,
+    /offset 0: corrupt/,
     'a copy of another segment does not chain',
   )
 })
@@ -260,7 +260,7 @@ void test('a commit index beyond the last entry is refused: entries are missing'
     () => Wal.open(disk, DIR, START),
     (error) =>
       error instanceof WalError &&
-      error.reason === 'damaged' &&
+      error.reason === 'corrupt' &&
       /commit index 2 is out of range/.test(error.message),
   )
 })

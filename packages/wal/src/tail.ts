@@ -33,18 +33,18 @@ export type TailVerdict =
   | { readonly kind: 'clean' }
   /** The last write was incomplete. */
   | { readonly kind: 'torn' }
-  | { readonly kind: 'damaged'; readonly evidence: string }
+  | { readonly kind: 'corrupt'; readonly evidence: string }
 
 export function judgeTail(tail: Tail): TailVerdict {
   const { bytes, offset, problem } = tail
   const contentEnd = endOfContent(bytes, offset)
   if (contentEnd === offset && problem === 'zero length') return { kind: 'clean' }
-  const evidence = faultOfFrame(tail, contentEnd) ?? proofOfSync(tail, contentEnd)
-  return evidence === undefined ? { kind: 'torn' } : { kind: 'damaged', evidence }
+  const evidence = frameCorruption(tail, contentEnd) ?? proofOfSync(tail, contentEnd)
+  return evidence === undefined ? { kind: 'torn' } : { kind: 'corrupt', evidence }
 }
 
 /** Returns evidence that the invalid frame is corrupt, or undefined if an unwritten part explains it. */
-function faultOfFrame(tail: Tail, contentEnd: number): string | undefined {
+function frameCorruption(tail: Tail, contentEnd: number): string | undefined {
   const { bytes, offset, crc, problem } = tail
   if (problem === 'zero length') {
     return isZeroToSectorEnd(bytes, offset) ? undefined : 'the length is zero, but bytes follow in its sector'
@@ -54,7 +54,7 @@ function faultOfFrame(tail: Tail, contentEnd: number): string | undefined {
   if (reader.isLengthWrong()) return 'the record is intact, its length is not'
   // A length field never spans sectors, so a torn write leaves it either intact or zero. Stray bytes at the very end
   // are truncated, as in etcd.
-  const [behind] = reader.isLengthImpossible() ? framesBehind(tail, contentEnd) : []
+  const [behind] = reader.isLengthImpossible() ? framesAfter(tail, contentEnd) : []
   if (behind !== undefined)
     return `the length is invalid, and a valid frame follows at offset ${behind.offset}`
   if (problem === 'incomplete') return undefined
@@ -74,10 +74,10 @@ function faultOfFrame(tail: Tail, contentEnd: number): string | undefined {
  */
 function proofOfSync(tail: Tail, contentEnd: number): string | undefined {
   // The entry after the last valid one was in or after the gap, if it was written at all.
-  let lowestBehind = tail.lastIndex + 1
-  for (const { offset, entryIndex, committed, isFollowed } of framesBehind(tail, contentEnd)) {
-    if (entryIndex !== undefined) lowestBehind = Math.min(lowestBehind, entryIndex)
-    if (isFollowed && committed !== undefined && committed >= lowestBehind) {
+  let lowestAfter = tail.lastIndex + 1
+  for (const { offset, entryIndex, committed, isFollowed } of framesAfter(tail, contentEnd)) {
+    if (entryIndex !== undefined) lowestAfter = Math.min(lowestAfter, entryIndex)
+    if (isFollowed && committed !== undefined && committed >= lowestAfter) {
       return `the frame at offset ${offset} says that index ${committed} had been committed`
     }
   }
@@ -104,7 +104,7 @@ function endOfContent(bytes: Uint8Array, from: number): number {
   return end
 }
 
-interface FrameBehind {
+interface FrameAfter {
   readonly offset: number
   /** Whether the next frame continues its CRC chain. */
   isFollowed: boolean
@@ -115,13 +115,13 @@ interface FrameBehind {
 }
 
 /** Finds well-formed frames at any aligned offset after the invalid one. */
-function framesBehind({ bytes, offset }: Tail, contentEnd: number): FrameBehind[] {
-  const found: FrameBehind[] = []
+function framesAfter({ bytes, offset }: Tail, contentEnd: number): FrameAfter[] {
+  const found: FrameAfter[] = []
   const reader = new FrameReader(bytes, undefined)
   for (let at = offset + FRAME_ALIGN; at < contentEnd;) {
     reader.end = at
     reader.crc = undefined
-    let before: FrameBehind | undefined
+    let before: FrameAfter | undefined
     while (reader.next() === undefined) {
       const frame = describe(reader)
       if (before !== undefined) before.isFollowed = true
@@ -133,7 +133,7 @@ function framesBehind({ bytes, offset }: Tail, contentEnd: number): FrameBehind[
   return found
 }
 
-function describe(reader: FrameReader): FrameBehind {
+function describe(reader: FrameReader): FrameAfter {
   let entryIndex: number | undefined
   let committed: number | undefined
   try {

@@ -300,7 +300,7 @@ void test('a disk that does not write sectors whole leaves a log that is rejecte
       await member.run()
       member.crash({ garbage: true })
       await member.run().catch((error: unknown) => {
-        if (!(error instanceof WalError) || error.reason !== 'damaged') throw error
+        if (!(error instanceof WalError) || error.reason !== 'corrupt') throw error
       })
     })
   }

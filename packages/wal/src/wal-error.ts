@@ -1,14 +1,14 @@
 import { messageOf } from '@etcd-ts/platform'
 
 /**
- * - `damaged`: bytes that were certainly written are corrupt
+ * - `corrupt`: bytes that were certainly written are corrupt
  * - `missing`: a segment, a snapshot record or entries are absent
  * - `conflict`: the files are inconsistent, such as metadata of two members, a snapshot of another term, or a gap in
  *   the sequence
  * - `failed`: a read, write or sync failed; the WAL rejects all further calls
  * - `misuse`: the caller violated a precondition
  */
-export type WalErrorReason = 'damaged' | 'missing' | 'conflict' | 'failed' | 'misuse'
+export type WalErrorReason = 'corrupt' | 'missing' | 'conflict' | 'failed' | 'misuse'
 
 /** The WAL is unreadable, unwritable or corrupt. The message names the file and, where known, the offset. */
 export class WalError extends Error {

@@ -37,7 +37,7 @@ void test('of two that found no log, the later one neither creates nor opens one
   const dir = makeTempDir(t)
   const [first, second] = [new WalLock(disk, dir), new WalLock(disk, dir)]
   await Wal.create(disk, dir, { metadata, lock: first }).close()
-  assert.throws(() => Wal.create(disk, dir, { metadata, lock: second }), /holds a log already/)
+  assert.throws(() => Wal.create(disk, dir, { metadata, lock: second }), /already contains a WAL/)
   assert.throws(() => Wal.open(disk, dir, { index: 0, term: 0 }, { lock: second }), DirectoryInUseError)
   first.release()
 })

@@ -377,7 +377,7 @@ void test('an unfinished log of an earlier start is made anew', async () => {
 void test('a second log is not made over the first', () => {
   const disk = new SimDisk()
   Wal.create(disk, DIR, { metadata })
-  assert.throws(() => Wal.create(disk, DIR, { metadata }), isWalError('conflict', /holds a log already/))
+  assert.throws(() => Wal.create(disk, DIR, { metadata }), isWalError('conflict', /already contains a WAL/))
 })
 
 void test('segments of two members are not read as one', async () => {
@@ -391,7 +391,7 @@ void test('segments of two members are not read as one', async () => {
   const [, second = ''] = disk.list(DIR)
   assert.equal(disk.list('/other/wal')[1], second)
   disk.writeFile(`${DIR}/${second}`, disk.readFile(`/other/wal/${second}`))
-  assert.throws(() => Wal.open(disk, DIR, START), isWalError('damaged', new RegExp(`${second}: offset 0`)))
+  assert.throws(() => Wal.open(disk, DIR, START), isWalError('corrupt', new RegExp(`${second}: offset 0`)))
 })
 
 void test('what followed an entry that was replaced is gone, for a reader that starts behind it as well', async () => {

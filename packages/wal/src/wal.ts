@@ -3,8 +3,8 @@ import type { raftpb } from '@etcd-ts/api'
 import { type Clock, type Disk, makeDurableDirectory } from '@etcd-ts/platform'
 import { checkAppend } from './check-append.ts'
 import { type Entry, FrameWriter, type HardState, type SnapshotRecord } from './frame.ts'
-import { OpenSegment, type SegmentPlace, TEMPORARY_NAME } from './open-segment.ts'
-import { type SnapshotPoint, replay, replaySoundPart, validSnapshots } from './replay.ts'
+import { OpenSegment, type SegmentContext, TEMPORARY_NAME } from './open-segment.ts'
+import { type SnapshotPoint, replay, replayIntactPart, validSnapshots } from './replay.ts'
 import { type SegmentName, listSegments, segmentName } from './segment.ts'
 import { WalError, diskFailure } from './wal-error.ts'
 import type { WalLock } from './wal-lock.ts'
@@ -63,7 +63,7 @@ export interface OpenedWal {
  * The ordering of writes, syncs and segment cuts is a single invariant, so it is kept in one class.
  */
 export class Wal {
-  readonly #place: SegmentPlace
+  readonly #context: SegmentContext
   readonly #metadata: Uint8Array
   readonly #syncs: WalOptions['syncs']
   readonly #writer: FrameWriter
@@ -96,7 +96,7 @@ export class Wal {
   #isClosed = false
 
   private constructor(
-    place: SegmentPlace,
+    context: SegmentContext,
     syncs: WalOptions['syncs'],
     found: {
       metadata: Uint8Array
@@ -107,7 +107,7 @@ export class Wal {
       writer: FrameWriter
     },
   ) {
-    this.#place = place
+    this.#context = context
     this.#syncs = syncs
     this.#metadata = found.metadata
     this.#state = found.state
@@ -137,7 +137,7 @@ export class Wal {
    */
   static create(disk: Disk, dir: string, options: NewWalOptions): Wal {
     const checkNew = (): void => {
-      if (Wal.exists(disk, dir)) throw new WalError('conflict', `wal: ${dir} holds a log already`)
+      if (Wal.exists(disk, dir)) throw new WalError('conflict', `wal: ${dir} already contains a WAL`)
     }
     checkNew()
     const { entries = [], hardState, snapshot } = options.content ?? {}
@@ -149,10 +149,10 @@ export class Wal {
     for (const entry of entries) writer.entry(entry)
     if (hardState !== undefined) writer.state(hardState.term, hardState.vote, hardState.commit)
     if (snapshot !== undefined) writer.snapshot(snapshot)
-    const place = placeOf(disk, dir, options)
+    const context = contextOf(disk, dir, options)
     try {
       makeDurableDirectory(disk, dir)
-      const tail = OpenSegment.next(place, first)
+      const tail = OpenSegment.next(context, first)
       try {
         // Check again under the lock: another process may have created the WAL since the first check.
         checkNew()
@@ -162,7 +162,7 @@ export class Wal {
         tail.close()
         throw error
       }
-      return new Wal(place, options.syncs, {
+      return new Wal(context, options.syncs, {
         metadata: new Uint8Array(options.metadata),
         state: hardState,
         lastIndex: entries.length,
@@ -182,27 +182,27 @@ export class Wal {
    * repaired; tail.ts distinguishes the two.
    *
    * @param snapshot one of `snapshotsIn`, or index 0 and term 0 for the whole WAL
-   * @throws WalError `damaged`, `missing`, `conflict`, or `failed` on an I/O error; DirectoryInUseError
+   * @throws WalError `corrupt`, `missing`, `conflict`, or `failed` on an I/O error; DirectoryInUseError
    */
   static open(disk: Disk, dir: string, snapshot: SnapshotPoint, options: WalOptions = {}): OpenedWal {
     options.lock?.addNewest()
     const { metadata, hardState, entries, lastIndex, tail } = replay(disk, dir, snapshot)
     const { appliedIndex = 0 } = options
     if (tail.isTorn && lastIndex < appliedIndex) {
-      const place = `${join(dir, tail.segment.name)}: offset ${tail.offset}`
+      const location = `${join(dir, tail.segment.name)}: offset ${tail.offset}`
       const evidence = `the valid part ends at entry ${lastIndex}, but entry ${appliedIndex} has been applied`
-      throw new WalError('damaged', `wal: ${place}: damaged: ${evidence}`)
+      throw new WalError('corrupt', `wal: ${location}: corrupt: ${evidence}`)
     }
     try {
       for (const name of disk.list(dir)) if (TEMPORARY_NAME.test(name)) disk.unlink(join(dir, name))
-      const place = placeOf(disk, dir, options)
-      const last = OpenSegment.last(place, tail)
+      const context = contextOf(disk, dir, options)
+      const last = OpenSegment.last(context, tail)
       // A killed process may have left writes and renames that are only in the page cache.
       last.syncNow()
       if (tail.isTorn) options.onRepaired?.(join(dir, tail.segment.name), tail.offset)
       disk.syncDirectoryNow(dir)
       makeDurableDirectory(disk, dir)
-      const wal = new Wal(place, options.syncs, {
+      const wal = new Wal(context, options.syncs, {
         metadata,
         state: hardState,
         lastIndex,
@@ -231,16 +231,16 @@ export class Wal {
    * Replays a corrupt WAL up to the first corruption, without modifying it.
    *
    * @param snapshot any snapshot that the WAL records, even one that `snapshotsIn` cannot confirm
-   * @param onDamage receives the problem and its location
+   * @param onCorruption receives the problem and its location
    * @throws WalError if not even the start is usable
    */
   static salvage(
     disk: Disk,
     dir: string,
     snapshot: SnapshotPoint,
-    onDamage: (damage: WalError) => void,
+    onCorruption: (error: WalError) => void,
   ): Omit<OpenedWal, 'wal'> {
-    const { metadata, hardState, entries } = replaySoundPart(disk, dir, snapshot, onDamage)
+    const { metadata, hardState, entries } = replayIntactPart(disk, dir, snapshot, onCorruption)
     return { metadata, hardState, entries }
   }
 
@@ -331,7 +331,7 @@ export class Wal {
    * @throws WalError `failed` on an I/O error, after which the member must stop
    */
   async purge({ keep }: { readonly keep: number }): Promise<string[]> {
-    const { disk, dir } = this.#place
+    const { disk, dir } = this.#context
     const purged: string[] = []
     for (;;) {
       const [oldest, next] = this.#segments
@@ -339,7 +339,7 @@ export class Wal {
       if (this.#segments.length <= keep || next.index > this.#releasedIndex) return purged
       if (this.#full.some(({ name }) => name === oldest)) return purged
       try {
-        this.#place.lock?.releaseBefore(next.sequence)
+        this.#context.lock?.releaseBefore(next.sequence)
         disk.unlink(join(dir, oldest.name))
         this.#segments.shift()
         purged.push(oldest.name)
@@ -438,7 +438,7 @@ export class Wal {
     const next = segmentName(this.#tail.name.sequence + 1, this.#appendedIndex + 1)
     try {
       this.#tail.end()
-      const tail = OpenSegment.next(this.#place, next)
+      const tail = OpenSegment.next(this.#context, next)
       this.#full.push(this.#tail)
       this.#tail = tail
     } catch (error) {
@@ -523,6 +523,10 @@ export class Wal {
   }
 }
 
-function placeOf(disk: Disk, dir: string, { segmentBytes = SEGMENT_BYTES, lock }: WalOptions): SegmentPlace {
+function contextOf(
+  disk: Disk,
+  dir: string,
+  { segmentBytes = SEGMENT_BYTES, lock }: WalOptions,
+): SegmentContext {
   return { disk, dir, bytesMax: segmentBytes, lock }
 }

@@ -52,7 +52,7 @@ void test('a member with wrong data gets the alarm although it leads, and fetche
   await assert.rejects(member.grpc.call(KVService.Put, pair), /corrupt cluster/)
 
   await disarm(cluster.members[1]!)
-  await member.server.log.waitFor(/fetched the state anew/, { from: 0, timeoutMs: WAIT_MS })
+  await member.server.log.waitFor(/resynced the database/, { from: 0, timeoutMs: WAIT_MS })
   await cluster.call(KVService.Put, { key: Buffer.from('next'), value: Buffer.from('write') })
   await cluster.assertEqualHashes()
   const { kvs } = await member.grpc.call(KVService.Range, { key: pair.key, serializable: true })
@@ -76,7 +76,9 @@ void test(
     await cluster.call(MaintenanceService.Alarm, { action: AlarmAction.ACTIVATE, ...alarm })
     assert.deepEqual(await alarmed(cluster), [member.id])
     await disarm(cluster.members[1]!)
-    await member.server.log.waitFor(/only members of etcd have the right data/, { timeoutMs: WAIT_MS })
+    await member.server.log.waitFor(/only members that run etcd have the correct data/, {
+      timeoutMs: WAIT_MS,
+    })
     await member.grpc.call(KVService.Put, { key: Buffer.from('next'), value: Buffer.from('write') })
   },
 )

@@ -145,7 +145,7 @@ void test(
     const sector = Math.floor(end / 512) * 512 - 1024
     writeFileSync(path, bytes.fill(0, sector, sector + 512))
     const before = fingerprint(server.dataDir)
-    assert.match(await refusesToStart(server), /\.wal: offset \d+: damaged: .* has been applied/)
+    assert.match(await refusesToStart(server), /\.wal: offset \d+: corrupt: .* has been applied/)
     assert.deepEqual(fingerprint(server.dataDir), before)
   },
 )

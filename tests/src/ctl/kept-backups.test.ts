@@ -209,7 +209,7 @@ void test(
     await world.assertRestores(last)
     await world.restore(`--rev=${early}`)
     const gap = ['snapshot', 'restore', world.folder, `--rev=${early + 1}`, '--data-dir=/nowhere/data']
-    assert.match((await runTool(utl, ...gap)).stderr, /do not tell what came after revision/)
+    assert.match((await runTool(utl, ...gap)).stderr, /do not cover the changes after revision/)
   },
 )
 
@@ -271,9 +271,9 @@ void test('what does not fit is refused by name', { skip: skipLong }, async (t) 
   )
   assert.match((await save(other.endpoint, '--every=1ms', world.folder)).stderr, /--every must be 1s or more/)
   assert.match((await save(other.endpoint, '--keep=1h', file)).stderr, /--keep needs --every/)
-  assert.match((await restore(file, '--rev=3')).stderr, /need a folder/)
+  assert.match((await restore(file, '--rev=3')).stderr, /require a directory/)
   assert.match((await restore(world.folder, '--time=yesterday')).stderr, /"yesterday" is not a time/)
   assert.match((await restore(world.folder, '--time=2020-01-01T00:00:00Z')).stderr, /the backups begin at/)
-  assert.match((await restore(world.folder, '--rev=999')).stderr, /do not tell what came after revision/)
+  assert.match((await restore(world.folder, '--rev=999')).stderr, /do not cover the changes after revision/)
   assert.match((await restore(makeTempDir(t, 'empty'))).stderr, /has no complete backup/)
 })

@@ -208,14 +208,14 @@ for (const { name, skip = false, file, change, mayMiss, fault } of [
     file: /\.wal$/,
     change: (bytes: Buffer) => flipped(bytes, bytes.indexOf('key 100')),
     mayMiss: true,
-    fault: /\.wal: offset \d+: damaged: /,
+    fault: /\.wal: offset \d+: corrupt: /,
   },
   {
     name: 'a cut database',
     file: /snap\/db$/,
     change: (bytes: Buffer) => bytes.subarray(0, 20_000),
     mayMiss: false,
-    fault: /snap\/db is damaged: /,
+    fault: /snap\/db is corrupt: /,
   },
   {
     name: 'an empty database',
@@ -271,11 +271,12 @@ void test(
     writeFileSync(path, bytes)
     const report = await recover(...directories, `--data-dir=${at('unused')}`)
     const faults = report.directories.map((directory) => directory.faults.join())
-    assert.match(faults[0]!, /snap\/db: the data at revision 2 is not that of the other directories$/)
+    assert.match(faults[0]!, /snap\/db: the data at revision 2 differs from the other directories$/)
     assert.deepEqual(faults.slice(1), ['', ''])
     assert.notEqual(report.database, directories[0])
     const two = await recover(...directories.slice(0, 2), `--data-dir=${at('unused')}`)
-    for (const { faults } of two.directories) assert.match(faults.join(), /nobody can tell which is right$/)
+    for (const { faults } of two.directories)
+      assert.match(faults.join(), /no majority determines which is correct$/)
   },
 )
 
@@ -291,7 +292,7 @@ async function refusal(command: readonly string[], ...args: readonly string[]): 
 void test('nothing is created from what cannot be used, nor over anything', async () => {
   const target = `--data-dir=${at('new')}`
   assert.match(await refusal(utl, target, '--yes'), /^Error: recover requires at least one data directory/)
-  assert.match(await refusal(utl, at('none'), target, '--yes'), /none is no data directory/)
+  assert.match(await refusal(utl, at('none'), target, '--yes'), /none is not a data directory/)
   const { dataDir } = running
   assert.match(await refusal(utl, dataDir, target, '--yes'), /is in use: stop the member first/)
   const occupied = `--data-dir=${whole}`
@@ -305,7 +306,7 @@ void test('nothing is created from what cannot be used, nor over anything', asyn
   // The log of a restored member has none of the keys from before.
   await recover(whole, `--data-dir=${at('restored')}`, '--yes')
   writeFileSync(at('restored/member/snap/db'), '')
-  const noState = /none of the directories has a log or a data.*\ndamaged: .*snap\/db is empty/
+  const noState = /none of the directories has a log or a data.*\ncorrupt: .*snap\/db is empty/
   assert.match(await refusal(utl, at('restored'), target, '--yes'), noState)
   const [segment = ''] = readdirSync(at('restored/member/wal'))
   const log = at(`restored/member/wal/${segment}`)
@@ -315,7 +316,7 @@ void test('nothing is created from what cannot be used, nor over anything', asyn
 
   const stranger = await ServerProcess.start(scope)
   await stranger.stop()
-  assert.match(await refusal(utl, whole, stranger.dataDir, target), /are of different clusters/)
+  assert.match(await refusal(utl, whole, stranger.dataDir, target), /belong to different clusters/)
 
   // A file size limit makes a write fail partway, as a full disk does.
   const limited = ['sh', '-c', 'ulimit -f 100; exec "$0" "$@"', ...utl]

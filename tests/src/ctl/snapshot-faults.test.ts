@@ -74,7 +74,7 @@ for (const { name, args, error } of [
   {
     name: 'a cut file, whatever its checksum',
     args: ['cut.db', '--skip-hash-check'],
-    error: /cut\.db is damaged/,
+    error: /cut\.db is corrupt/,
   },
   { name: 'no file', args: ['none.db'], error: /^Error: open .*none\.db: no such file or directory\n$/ },
   {
@@ -101,7 +101,7 @@ for (const { name, file, error } of [
   {
     name: 'a cut file',
     file: 'cut.db',
-    error: /^Error: snapshot file integrity check failed\. 1 errors found\.\n.*cut\.db is damaged/,
+    error: /^Error: snapshot file integrity check failed\. 1 errors found\.\n.*cut\.db is corrupt/,
   },
   { name: 'an empty file', file: 'empty.db', error: /empty\.db is empty\n$/ },
   { name: 'a text', file: 'text.db', error: /^Error: invalid database\n$/ },

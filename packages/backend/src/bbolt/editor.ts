@@ -24,7 +24,7 @@ export class BboltEditor implements RowEditor {
   #appended: { readonly bucket: Bucket; readonly row: Row } | undefined
   #nextPage: number
 
-  /** @throws BackendError `foreignFile`, `damagedFile` */
+  /** @throws BackendError `foreignFile`, `corruptFile` */
   constructor(file: DiskFile) {
     this.#file = file
     this.#reader = new BboltReader(file)

@@ -45,7 +45,7 @@ export class ExportThread implements PinnedExport {
       this.#fail(new BackendError('transferFailed', `the export failed: ${cause.message}`, { cause }))
     })
     this.#worker.on('exit', () => {
-      this.#fail(new BackendError('transferFailed', 'the exporting thread has ended'))
+      this.#fail(new BackendError('transferFailed', 'the export thread has exited'))
       this.#ended.resolve()
     })
   }
@@ -111,7 +111,7 @@ export class ExportThread implements PinnedExport {
   }
 
   /** @param read the buffer of the chunk just consumed */
-  #askForNext(read: ArrayBuffer): void {
+  #requestNext(read: ArrayBuffer): void {
     if (this.#lendsChunks) this.#send({ more: 1, spare: read }, [read])
     else this.#send({ more: 1 })
   }
@@ -125,7 +125,7 @@ export class ExportThread implements PinnedExport {
         const chunk = this.#arrived.shift()
         if (chunk !== undefined) {
           yield chunk
-          this.#askForNext(chunk.buffer as ArrayBuffer)
+          this.#requestNext(chunk.buffer as ArrayBuffer)
         } else if (this.#state === 'complete') {
           return
         } else if (this.#state === 'running') {

@@ -1,31 +1,31 @@
 /**
  * The bbolt file format, version 2; docs/internals/formats/bbolt.md describes all of it. Numbers are little-endian.
  *
- *     page            16 bytes of header, then its content; page `n` begins at `n` times the page size
+ *     page            16 bytes of header, then its content; page `n` starts at `n` times the page size
  *       0   8 bytes   its own number
  *       8   2 bytes   kind: 1 branch, 2 leaf, 4 meta, 16 free list
  *      10   2 bytes   count of elements
- *      12   4 bytes   further pages that continue this one, without headers of their own
+ *      12   4 bytes   overflow pages that follow, without headers of their own
  *
  *     element of a branch                         element of a leaf
- *       0   4 bytes   where its key is              0   4 bytes   1: the value is a bucket
- *       4   4 bytes   length of the key             4   4 bytes   where its key is, the value behind it
- *       8   8 bytes   page that the key leads to    8   4 bytes   length of the key
+ *       0   4 bytes   offset of the key             0   4 bytes   1: the value is a bucket
+ *       4   4 bytes   length of the key             4   4 bytes   offset of the key; the value follows it
+ *       8   8 bytes   child page                    8   4 bytes   length of the key
  *                                                  12   4 bytes   length of the value
- *     "where" counts from the first byte of the element itself.
+ *     Offsets are relative to the start of the element.
  *
- *     meta            in pages 0 and 1, behind the header
+ *     meta            in pages 0 and 1, after the header
  *       0   4 bytes   magic 0xED0CDAED
  *       4   4 bytes   version, 2
  *       8   4 bytes   page size
- *      16   8 bytes   root page of the bucket of buckets
+ *      16   8 bytes   root page of the root bucket
  *      32   8 bytes   page of the free list, all ones for none
- *      40   8 bytes   count of pages that were ever used
- *      48   8 bytes   transaction; the valid meta with the higher one counts
- *      56   8 bytes   FNV-1a of the 56 bytes before
+ *      40   8 bytes   high-water mark, in pages
+ *      48   8 bytes   transaction id; the valid meta with the higher one is current
+ *      56   8 bytes   FNV-1a of the preceding 56 bytes
  *
  *     value that is a bucket
- *       0   8 bytes   root page, 0 when the only page (a leaf) follows at 16
+ *       0   8 bytes   root page, 0 for an inline bucket, whose leaf follows at 16
  */
 
 export const PAGE_BYTES = 4096

@@ -38,7 +38,7 @@ export interface ImportOptions {
  *
  * The target appears atomically. A failed or interrupted import leaves at most a `tmp*` file in the same directory.
  *
- * @throws BackendError `foreignFile`, `damagedFile`, `keyTooLong`, `transferFailed`, or `closed` if the signal aborts
+ * @throws BackendError `foreignFile`, `corruptFile`, `keyTooLong`, `transferFailed`, or `closed` if the signal aborts
  */
 export type BackendImporter = (options: ImportOptions) => Promise<Imported>
 
@@ -61,7 +61,7 @@ export class BboltRows {
   #consistentIndex = 0
   #term = 0
 
-  /** @throws BackendError `foreignFile`, `damagedFile` */
+  /** @throws BackendError `foreignFile`, `corruptFile` */
   constructor(file: BboltSource) {
     this.#reader = new BboltReader(file)
   }

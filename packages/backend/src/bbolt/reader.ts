@@ -61,13 +61,13 @@ export class BboltReader {
   readonly #source: BboltSource
   readonly #meta: Meta
   /** A bitmap of the pages visited. */
-  readonly #met: Uint8Array
+  readonly #visited: Uint8Array
 
-  /** @throws BackendError `foreignFile`, `damagedFile` */
+  /** @throws BackendError `foreignFile`, `corruptFile` */
   constructor(source: BboltSource) {
     this.#source = source
     this.#meta = this.#readMeta()
-    this.#met = new Uint8Array(Math.ceil(this.#meta.pageCount / 8))
+    this.#visited = new Uint8Array(Math.ceil(this.#meta.pageCount / 8))
   }
 
   get meta(): Meta {
@@ -79,17 +79,17 @@ export class BboltReader {
     return this.#meta.pageCount * this.#meta.pageBytes
   }
 
-  /** Yields the buckets in name order. The caller owns their values. @throws BackendError `damagedFile` */
+  /** Yields the buckets in name order. The caller owns their values. @throws BackendError `corruptFile` */
   *buckets(): Generator<BboltBucket> {
     for (const { key, value } of this.#walk(this.#meta.rootPage, BUCKET)) {
       yield { name: Buffer.from(key).toString('latin1'), value: new Uint8Array(value) }
     }
   }
 
-  /** Returns the rows of a bucket. @throws BackendError `damagedFile` */
+  /** Returns the rows of a bucket. @throws BackendError `corruptFile` */
   *rows(bucket: BboltBucket): Generator<BboltRow> {
     const { value, name } = bucket
-    if (value.length < BUCKET_HEADER_BYTES) throw this.#damaged(`the bucket ${name} has no root`)
+    if (value.length < BUCKET_HEADER_BYTES) throw this.#corrupt(`the bucket ${name} has no root`)
     const bytes = Buffer.from(value.buffer, value.byteOffset, value.length)
     const root = readPageNumber(bytes, 0)
     if (root !== 0) {
@@ -97,7 +97,7 @@ export class BboltReader {
       return
     }
     const page = this.#check(0, bytes.subarray(BUCKET_HEADER_BYTES), 0)
-    if (!page.isLeaf) throw this.#damaged(`the page inside the bucket ${name} is not a leaf`)
+    if (!page.isLeaf) throw this.#corrupt(`the page inside the bucket ${name} is not a leaf`)
     yield* rowsOf(page)
   }
 
@@ -106,7 +106,7 @@ export class BboltReader {
     const pages: Page[] = []
     let number = readPageNumber(Buffer.from(value.buffer, value.byteOffset, value.length), 0)
     while (number !== 0) {
-      if (pages.length === DEPTH_MAX) throw this.#damaged(`page ${number} is ${DEPTH_MAX} levels deep`)
+      if (pages.length === DEPTH_MAX) throw this.#corrupt(`page ${number} is ${DEPTH_MAX} levels deep`)
       const page = this.#read(number, 0, [], 0)
       pages.push(page)
       number = page.isLeaf ? 0 : childOf(page, page.count - 1)
@@ -121,7 +121,7 @@ export class BboltReader {
     const path: Step[] = [{ page: rootPage, next: 0, from: undefined, to: undefined }]
     for (let step = path[0]; step !== undefined; step = path.at(-1)) {
       const { page } = step
-      if (page.count === 0 && path.length > 1) throw this.#damaged(`page ${page.number} is empty`)
+      if (page.count === 0 && path.length > 1) throw this.#corrupt(`page ${page.number} is empty`)
       if (page.isLeaf) {
         this.#checkBounds(step)
         yield* rowsOf(page)
@@ -137,7 +137,7 @@ export class BboltReader {
 
   #descend(step: Step, flags: number, buffers: Buffer[], depth: number): Step {
     const { page } = step
-    if (depth === DEPTH_MAX) throw this.#damaged(`page ${page.number} is ${DEPTH_MAX} levels deep`)
+    if (depth === DEPTH_MAX) throw this.#corrupt(`page ${page.number} is ${DEPTH_MAX} levels deep`)
     const i = step.next++
     const child = childOf(page, i)
     const to = step.next < page.count ? keyOf(page, step.next) : step.to
@@ -149,25 +149,25 @@ export class BboltReader {
     const first = keyOf(page, 0)
     const last = keyOf(page, page.count - 1)
     if ((from !== undefined && compare(first, from) < 0) || (to !== undefined && compare(last, to) >= 0)) {
-      throw this.#damaged(`the keys of page ${page.number} do not fit those of the page above it`)
+      throw this.#corrupt(`the keys of page ${page.number} do not fit those of the page above it`)
     }
   }
 
   /** @param flags the flags that each element of a leaf must have */
   #read(number: number, flags: number, buffers: Buffer[], depth: number): Page {
     const { pageBytes, pageCount } = this.#meta
-    if (!(number >= FIRST_PAGE && number < pageCount)) throw this.#damaged(`there is no page ${number}`)
+    if (!(number >= FIRST_PAGE && number < pageCount)) throw this.#corrupt(`there is no page ${number}`)
     const first = this.#readPages(number, 1, buffers, depth)
     if (readPageNumber(first, 0) !== number)
-      throw this.#damaged(`page ${number} has the number of another page`)
+      throw this.#corrupt(`page ${number} has the number of another page`)
     const pages = first.readUInt32LE(12) + 1
     if (number + pages > pageCount || pages * pageBytes > PAGE_RUN_BYTES_MAX) {
-      throw this.#damaged(`page ${number} is continued beyond the end`)
+      throw this.#corrupt(`page ${number} is continued beyond the end`)
     }
     for (let page = number; page < number + pages; page++) {
       const bit = 1 << (page & 7)
-      if ((this.#met[page >>> 3]! & bit) !== 0) throw this.#damaged(`page ${page} is used twice`)
-      this.#met[page >>> 3]! |= bit
+      if ((this.#visited[page >>> 3]! & bit) !== 0) throw this.#corrupt(`page ${page} is used twice`)
+      this.#visited[page >>> 3]! |= bit
     }
     return this.#check(number, pages === 1 ? first : this.#readPages(number, pages, buffers, depth), flags)
   }
@@ -180,38 +180,38 @@ export class BboltReader {
     buffers[depth] = buffer
     const bytes = buffer.subarray(0, length)
     if (this.#source.readAt(bytes, number * pageBytes) < bytes.length) {
-      throw this.#damaged(`page ${number} is cut off`)
+      throw this.#corrupt(`page ${number} is cut off`)
     }
     return bytes
   }
 
   /** Checks that the elements are in bounds and do not overlap, and that their keys ascend. */
   #check(number: number, bytes: Buffer, flags: number): Page {
-    if (bytes.length < PAGE_HEADER_BYTES) throw this.#damaged(`page ${number} has no header`)
+    if (bytes.length < PAGE_HEADER_BYTES) throw this.#corrupt(`page ${number} has no header`)
     const kind = bytes.readUInt16LE(8)
     const count = bytes.readUInt16LE(10)
     const isLeaf = kind === LEAF
-    if (!isLeaf && kind !== BRANCH) throw this.#damaged(`page ${number} is of kind ${kind}`)
+    if (!isLeaf && kind !== BRANCH) throw this.#corrupt(`page ${number} is of kind ${kind}`)
     let free = PAGE_HEADER_BYTES + count * ELEMENT_BYTES
-    if (free > bytes.length) throw this.#damaged(`page ${number} has no room for ${count} elements`)
-    if (count === 0 && !isLeaf) throw this.#damaged(`the branch on page ${number} has no children`)
+    if (free > bytes.length) throw this.#corrupt(`page ${number} has no room for ${count} elements`)
+    if (count === 0 && !isLeaf) throw this.#corrupt(`the branch on page ${number} has no children`)
     let lastAt = 0
     let lastLength = 0
     for (let i = 0, at = PAGE_HEADER_BYTES; i < count; i++, at += ELEMENT_BYTES) {
       if (isLeaf && bytes.readUInt32LE(at) !== flags) {
-        throw this.#damaged(`element ${i} of page ${number} is of kind ${bytes.readUInt32LE(at)}`)
+        throw this.#corrupt(`element ${i} of page ${number} is of kind ${bytes.readUInt32LE(at)}`)
       }
       const keyAt = at + bytes.readUInt32LE(isLeaf ? at + 4 : at)
       const keyLength = bytes.readUInt32LE(isLeaf ? at + 8 : at + 4)
       const end = keyAt + keyLength + (isLeaf ? bytes.readUInt32LE(at + 12) : 0)
       if (keyAt < free || end > bytes.length) {
-        throw this.#damaged(`element ${i} of page ${number} is outside of it`)
+        throw this.#corrupt(`element ${i} of page ${number} is outside of it`)
       }
       if (keyLength === 0 || keyLength > KEY_BYTES_MAX) {
-        throw this.#damaged(`element ${i} of page ${number} has a key of ${keyLength} bytes`)
+        throw this.#corrupt(`element ${i} of page ${number} has a key of ${keyLength} bytes`)
       }
       if (i > 0 && compareBytes(bytes, lastAt, lastLength, bytes, keyAt, keyLength) >= 0) {
-        throw this.#damaged(`the keys of page ${number} do not ascend`)
+        throw this.#corrupt(`the keys of page ${number} do not ascend`)
       }
       free = end
       lastAt = keyAt
@@ -232,7 +232,7 @@ export class BboltReader {
       if (metas.length === 0) {
         if (first === 'not of a bbolt file')
           throw new BackendError('foreignFile', `${this.#source.path} is not a bbolt file`)
-        throw this.#damaged(`its first page is ${first}`)
+        throw this.#corrupt(`its first page is ${first}`)
       }
     } else {
       const second = this.#metaAt(first.pageBytes)
@@ -242,9 +242,9 @@ export class BboltReader {
     const { pageBytes, pageCount } = newest
     const isPageSize =
       pageBytes >= PAGE_BYTES_MIN && pageBytes <= PAGE_BYTES_MAX && (pageBytes & (pageBytes - 1)) === 0
-    if (!isPageSize) throw this.#damaged(`its pages have ${pageBytes} bytes`)
+    if (!isPageSize) throw this.#corrupt(`its pages have ${pageBytes} bytes`)
     if (pageCount * pageBytes > this.#source.size()) {
-      throw this.#damaged(`${this.#source.size()} bytes are less than its ${pageCount} pages`)
+      throw this.#corrupt(`${this.#source.size()} bytes are less than its ${pageCount} pages`)
     }
     return newest
   }
@@ -254,8 +254,8 @@ export class BboltReader {
     return readMetaPage(bytes.subarray(0, this.#source.readAt(bytes, position)))
   }
 
-  #damaged(reason: string): BackendError {
-    return new BackendError('damagedFile', `${this.#source.path} is damaged: ${reason}`)
+  #corrupt(reason: string): BackendError {
+    return new BackendError('corruptFile', `${this.#source.path} is corrupt: ${reason}`)
   }
 }
 

@@ -39,7 +39,7 @@ export function faultOf(file: Uint8Array): string | undefined {
     readAll(file)
     return undefined
   } catch (error) {
-    if (error instanceof BackendError && (error.reason === 'damagedFile' || error.reason === 'foreignFile')) {
+    if (error instanceof BackendError && (error.reason === 'corruptFile' || error.reason === 'foreignFile')) {
       return error.message
     }
     throw error

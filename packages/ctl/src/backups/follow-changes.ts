@@ -6,7 +6,7 @@ import { callErrorText } from '../connection/call-error.ts'
 import { logLine } from '../connection/environment.ts'
 import { CompactionPoll } from './compaction-poll.ts'
 import { contradicts } from './compare-history.ts'
-import { type Keeping, newest, whenRoom } from './keeping.ts'
+import { type Keeping, newest, retryWhileFull } from './keeping.ts'
 import { LeasePoll } from './lease-poll.ts'
 import { writeMetrics } from './metrics-file.ts'
 import { OtherClusterError, checkCluster } from './one-cluster.ts'
@@ -47,7 +47,7 @@ async function followChanges(keeping: Keeping, watcher: Watcher, leases: LeasePo
     checkCluster(keeping, header)
     if (events.length === 0) continue
     const granted = await leases.newOnes(events)
-    await whenRoom(keeping, () => keeping.writer.write(events, granted))
+    await retryWhileFull(keeping, () => keeping.writer.write(events, granted))
   }
 }
 
@@ -56,7 +56,7 @@ async function settleChanges(keeping: Keeping, leases: LeasePoll): Promise<void>
   const { clusterId, writer, backups, metricsFile, pollEveryMs = POLL_EVERY_MS, io, signal } = keeping
   const compactions = new CompactionPoll(keeping)
   while (await systemClock.sleep(pollEveryMs, signal)) {
-    const askedMs = Date.now()
+    const polledMs = Date.now()
     const saved = { clusterId, revision: writer.revision }
     let polled: PolledState
     try {
@@ -71,13 +71,13 @@ async function settleChanges(keeping: Keeping, leases: LeasePoll): Promise<void>
     } catch (error) {
       if (signal.aborted) return
       if (error instanceof OtherClusterError) throw error
-      logLine(io, 'warn', 'no member tells the newest revision', { error: callErrorText(error) })
+      logLine(io, 'warn', 'failed to poll the cluster', { error: callErrorText(error) })
       continue
     }
-    await whenRoom(keeping, () => writer.writePolled(polled))
+    await retryWhileFull(keeping, () => writer.writePolled(polled))
     leases.saved()
     compactions.saved()
-    await whenRoom(keeping, () => writer.settle(askedMs))
+    await retryWhileFull(keeping, () => writer.settle(polledMs))
     const { restorableMs } = writer
     const snapshotMs = backups.snapshots.at(-1)?.timeMs ?? 0
     if (metricsFile !== '') writeMetrics(metricsFile, { restorableMs, snapshotMs })

@@ -58,7 +58,7 @@ function keep(
   const io = new MemoryIo()
   const stop = new AbortController()
   const times = { timeoutMs: WAIT_MS, everyMs: Date.now() - 1, keepMs: Infinity }
-  const done = keepBackups({ ...times, client, folder, metricsFile: '', io, signal: stop.signal })
+  const done = keepBackups({ ...times, client, dir: folder, metricsFile: '', io, signal: stop.signal })
   const end = (): Promise<void> => {
     stop.abort()
     return done

@@ -1,12 +1,12 @@
 import { rm } from 'node:fs/promises'
 import { CompactedError } from '@etcd-ts/client'
-import { BackupWriter, Backups, type Position, folderStore } from '@etcd-ts/data-dir'
+import { BackupWriter, Backups, type Position, directoryStore } from '@etcd-ts/data-dir'
 import { makeDurableDirectory, systemClock, systemDisk } from '@etcd-ts/platform'
 import { callErrorText } from '../connection/call-error.ts'
 import { logLine } from '../connection/environment.ts'
 import { type History, compareHistory, contradicts } from './compare-history.ts'
 import { followCluster } from './follow-changes.ts'
-import { type KeepOptions, RETRY_MS, newest, watchAfter, whenRoom } from './keeping.ts'
+import { type KeepOptions, RETRY_MS, newest, watchAfter, retryWhileFull } from './keeping.ts'
 import { OtherClusterError, severalClusters, untilOneCluster } from './one-cluster.ts'
 
 /** The position from which a watch starts. */
@@ -33,11 +33,11 @@ interface Break {
  *   system error
  */
 export async function keepBackups(options: KeepOptions): Promise<void> {
-  const { folder, signal } = options
-  makeDurableDirectory(systemDisk, folder)
-  const lock = systemDisk.lockDirectory(folder)
+  const { dir, signal } = options
+  makeDurableDirectory(systemDisk, dir)
+  const lock = systemDisk.lockDirectory(dir)
   try {
-    const store = folderStore(folder)
+    const store = directoryStore(dir)
     await rm(store.drafts, { recursive: true, force: true })
     const backups = await Backups.open(store)
     if (backups.isSettingAside) await backups.setAside()
@@ -50,7 +50,7 @@ export async function keepBackups(options: KeepOptions): Promise<void> {
 }
 
 async function keepIn(backups: Backups, options: KeepOptions): Promise<void> {
-  const { folder, io, signal } = options
+  const { dir, io, signal } = options
   let start = await firstStart(backups, await newest(options))
   for (let isFirst = true; !signal.aborted; isFirst = false) {
     const end = await keepDuringWatch(backups, start, options)
@@ -65,7 +65,7 @@ async function keepIn(backups: Backups, options: KeepOptions): Promise<void> {
     if (end.history === 'different' && isFirst) {
       const others = 'of another cluster, or of this one before it was restored'
       throw new Error(
-        (await severalClusters(options)) ?? `${folder} has backups ${others}: choose an empty folder`,
+        (await severalClusters(options)) ?? `${dir} has backups ${others}: choose an empty directory`,
       )
     }
     // A response from another cluster is no reason to abandon this cluster's history.
@@ -74,7 +74,7 @@ async function keepIn(backups: Backups, options: KeepOptions): Promise<void> {
       continue
     }
     if (end.history === 'different') {
-      const moved = { ...fields, 'earlier-backups': await whenRoom(options, () => backups.setAside()) }
+      const moved = { ...fields, 'earlier-backups': await retryWhileFull(options, () => backups.setAside()) }
       logLine(
         io,
         'error',
@@ -116,7 +116,7 @@ async function keepDuringWatch(backups: Backups, start: Start, options: KeepOpti
       return contradicts(await newest(options), start) ? 'different' : 'same'
     })
     if (history !== 'same') return { history, saved: start }
-    const writer = await whenRoom(options, () => BackupWriter.begin(backups, start, start.isComplete))
+    const writer = await retryWhileFull(options, () => BackupWriter.begin(backups, start, start.isComplete))
     const saved = (): Start => ({ clusterId, revision: writer.revision, isComplete: writer.isComplete })
     try {
       await followCluster({ ...options, clusterId, backups, writer }, watcher)
@@ -143,7 +143,7 @@ async function untilResponse<Result>(
       return await request()
     } catch (error) {
       if (signal.aborted) throw error
-      logLine(io, 'warn', 'no member responds', { error: callErrorText(error) })
+      logLine(io, 'warn', 'no member is responding', { error: callErrorText(error) })
     }
     await systemClock.sleep(RETRY_MS, signal)
   }

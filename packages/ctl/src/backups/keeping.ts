@@ -17,7 +17,7 @@ export interface KeepOptions {
   readonly client: Client
   /** The timeout of a short request. */
   readonly timeoutMs: number
-  readonly folder: string
+  readonly dir: string
   /** The interval between snapshots. */
   readonly everyMs: number
   /** The retention period for point-in-time recovery. */
@@ -78,7 +78,7 @@ export async function isCompacted(options: KeepOptions, revision: number): Promi
  *
  * @throws a file system error; the signal's reason
  */
-export async function whenRoom<Result>(
+export async function retryWhileFull<Result>(
   { io, signal }: KeepOptions,
   write: () => Result | Promise<Result>,
 ): Promise<Result> {
@@ -88,7 +88,7 @@ export async function whenRoom<Result>(
     } catch (error) {
       const isSync = (error as NodeJS.ErrnoException).syscall?.includes('sync') === true
       if (errorCode(error) !== 'ENOSPC' || isSync) throw error
-      logLine(io, 'error', 'no room for the changes; trying again', { error: fileErrorText(error) })
+      logLine(io, 'error', 'no disk space for the changes; retrying', { error: fileErrorText(error) })
     }
     await systemClock.sleep(RETRY_MS, signal)
     signal.throwIfAborted()

@@ -17,8 +17,7 @@ export function writeMetrics(path: string, { restorableMs, snapshotMs }: BackupM
       'etcd_backup_restorable_timestamp_seconds',
       'All changes up to this time can be restored.',
       restorableMs,
-    ) +
-    gauge('etcd_backup_snapshot_timestamp_seconds', 'Time of the newest snapshot that was tried.', snapshotMs)
+    ) + gauge('etcd_backup_snapshot_timestamp_seconds', 'Time of the newest verified snapshot.', snapshotMs)
   writeFileSync(`${path}.part`, text)
   renameSync(`${path}.part`, path)
 }

@@ -62,7 +62,7 @@ function cellsOf(survey: Survey): string[] {
 function textOf(recovery: Recovery): string {
   const { surveys, plan, cluster } = recovery
   return [
-    ...surveys.flatMap(({ faults }) => faults.map((fault) => `damaged: ${fault}\n`)),
+    ...surveys.flatMap(({ faults }) => faults.map((fault) => `corrupt: ${fault}\n`)),
     `\n${sourceOf(plan)}\n${certaintyOf(plan)}\n\n`,
     ...stepsOf(cluster).map((step, i) => `${i + 1}. ${step}\n`),
   ].join('')
@@ -73,7 +73,7 @@ function sourceOf({ from, log, database, last }: RecoveryPlan): string {
   if (log === undefined) return `${most} Its log cannot be used, only its database.`
   if (database === from) return most
   return database === undefined
-    ? `${most} Its log is used from the first entry on.`
+    ? `${most} Its log is replayed from the first entry.`
     : `${most} Its log is used with the database of ${database.paths.dataDir}.`
 }
 
@@ -83,25 +83,25 @@ function mayMissWrites({ certainty: { voters, needed, whole } }: RecoveryPlan): 
 
 function certaintyOf(plan: RecoveryPlan): string {
   const { voters, needed, whole, unused } = plan.certainty
-  const found = `the logs of ${whole} of ${voters} voters are here and whole`
+  const found = `the logs of ${whole} of ${voters} voters are present and intact`
   if (!mayMissWrites(plan)) return `No acknowledged write is missing: ${found}.`
   if (unused?.log !== undefined) {
     const { snapshot, last } = unused.log
     return (
-      `Acknowledged writes may be missing: the log of ${unused.paths.dataDir} goes on to entry ${last.index} of term ${last.term}, but cannot be used.\n` +
+      `Acknowledged writes may be missing: the log of ${unused.paths.dataDir} extends to entry ${last.index} of term ${last.term}, but cannot be used.\n` +
       `It needs a database that ends between entries ${snapshot.index} and ${last.index}: add the directory of a member that has one.`
     )
   }
   return voters === 0
-    ? 'Acknowledged writes may be missing: no directory tells who the members were.'
-    : `Acknowledged writes may be missing: ${found}, and it takes ${needed} to be sure.`
+    ? 'Acknowledged writes may be missing: no directory records the membership.'
+    : `Acknowledged writes may be missing: ${found}, and ${needed} are needed to be certain.`
 }
 
 /** `etcdutl` performs the first step, and the operator the rest. */
 function stepsOf(cluster: NewCluster): string[] {
   const { dataDir, name, peerUrls, clientUrls, others } = cluster
   const steps = [
-    `Create ${dataDir}, a new cluster with the vote of ${name} alone. Its revisions are ${SKIPPED_REVISIONS} higher, so that clients notice.`,
+    `Create ${dataDir}, a new cluster with ${name} as its only voter. Its revision is bumped by ${SKIPPED_REVISIONS}, so that clients notice the recovery.`,
     `Start ${name} with its usual flags, but with --data-dir=${shellWord(dataDir)} ${identityFlags(name, peerUrls)}`,
   ]
   if (others.length === 0) return steps
@@ -115,10 +115,10 @@ function stepsOf(cluster: NewCluster): string[] {
       others
         .map((other) => `   and ${nameOf(other)} with ${identityFlags(nameOf(other), other.peerUrls)}\n`)
         .join('') +
-      `   They vote as soon as they have all data. Etcd's own server has no --become-voter; there, type\n` +
+      `   They join as learners and are promoted once they have caught up. etcd has no --become-voter; for its members, run\n` +
       `     ${etcdctl} member promote --all` +
       (others.length > 1
-        ? `\n   From 3.6 on, etcd's own members need --max-learners=${others.length} until then.`
+        ? `\n   From 3.6 on, etcd members need --max-learners=${others.length} until then.`
         : ''),
   ]
 }

@@ -10,7 +10,7 @@ import {
   verifyNew,
 } from '@etcd-ts/data-dir'
 import { systemClock } from '@etcd-ts/platform'
-import { momentFlags, withSource } from '../backups/backup-folder.ts'
+import { pointInTimeFlags, withSource } from '../backups/backup-directory.ts'
 import type { Invocation } from '../cli/command.ts'
 import type { FlagSet, FlagSpec } from '../cli/flags.ts'
 import { ExitCode, ExitError, badArguments } from '../process/exit.ts'
@@ -21,7 +21,7 @@ import { loggerOf } from './logger.ts'
 
 /** The flags of `snapshot restore` in both etcdctl and etcdutl. */
 export const restoreFlags: readonly FlagSpec[] = [
-  ...momentFlags,
+  ...pointInTimeFlags,
   { name: 'data-dir', type: 'string', usage: 'data directory to create' },
   { name: 'wal-dir', type: 'string', usage: 'WAL directory to create, if separate' },
   {

@@ -1,7 +1,7 @@
 import { stat } from 'node:fs/promises'
 import { type DatabaseFacts, inspectDatabase } from '@etcd-ts/data-dir'
 import { messageOf } from '@etcd-ts/platform/error-texts'
-import { printFolderStatus } from '../backups/backup-folder.ts'
+import { printBackupStatus } from '../backups/backup-directory.ts'
 import type { Invocation } from '../cli/command.ts'
 import { logLine } from '../connection/environment.ts'
 import { display, formatOf } from '../output/display.ts'
@@ -25,7 +25,7 @@ export async function printSnapshotStatus({ args, flags, io }: Invocation): Prom
     throw new ExitError(ExitCode.Error, fileErrorText(error), { cause: error })
   })
   const format = formatOf(flags)
-  if (found.isDirectory()) return printFolderStatus(path, format, io)
+  if (found.isDirectory()) return printBackupStatus(path, format, io)
   const { hash, revision, rows, sizeBytes, version } = await factsOf(path, io)
   await warnOfLaterEntries(path, io)
   const headings = ['hash', 'revision', 'total keys', 'total size']

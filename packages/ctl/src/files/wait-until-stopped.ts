@@ -3,7 +3,7 @@ import { dataPaths, isMemberRunning } from '@etcd-ts/data-dir'
 import { systemClock } from '@etcd-ts/platform'
 import type { FlagSet } from '../cli/flags.ts'
 
-const LOOK_EVERY_MS = 200
+const POLL_INTERVAL_MS = 200
 
 /**
  * With `--timeout`, waits for the members on these data directories to stop. The command that follows rejects any
@@ -15,6 +15,7 @@ export async function waitUntilStopped(flags: FlagSet, ...dataDirs: readonly str
   const endMs = limitMs === 0 ? Infinity : systemClock.monotonicMs() + limitMs
   for (const dataDir of dataDirs) {
     const paths = dataPaths(dataDir)
-    while (isMemberRunning(paths) && systemClock.monotonicMs() < endMs) await systemClock.sleep(LOOK_EVERY_MS)
+    while (isMemberRunning(paths) && systemClock.monotonicMs() < endMs)
+      await systemClock.sleep(POLL_INTERVAL_MS)
   }
 }

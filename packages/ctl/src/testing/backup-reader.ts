@@ -1,5 +1,5 @@
 import { leasepb, mvccpb } from '@etcd-ts/api'
-import { Backups, folderStore, replayChanges, rewriteDatabase } from '@etcd-ts/data-dir'
+import { Backups, directoryStore, replayChanges, rewriteDatabase } from '@etcd-ts/data-dir'
 import { loggerOf } from '../files/logger.ts'
 import { MemoryIo } from './memory-io.ts'
 import { type Pair, type State, pairOf } from './store-model.ts'
@@ -35,7 +35,7 @@ export class BackupReader {
     directory: string,
     target: { revision?: number; timeMs?: number },
   ): Promise<Restored | undefined> {
-    const backups = await Backups.open(folderStore(directory))
+    const backups = await Backups.open(directoryStore(directory))
     const point = await backups.find(target).catch((error: unknown) => {
       if (!/the backups (begin at|do not tell)/.test(String(error))) throw error
     })

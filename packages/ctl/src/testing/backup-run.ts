@@ -285,7 +285,7 @@ class BackupRun {
     const done = keepBackups({
       client,
       timeoutMs: WAIT_MS,
-      folder: this.#folder,
+      dir: this.#folder,
       // Sometimes make the next snapshot due soon.
       everyMs: this.#epochs.length > 1 && this.#random.chance(0.3) ? Date.now() - this.#beganMs : 3_600_000,
       keepMs: Infinity,

@@ -31,13 +31,13 @@ export interface BackupOptions {
  * On failure, the partial copy is removed.
  */
 export async function backUpMember({ from, to, withV3, logger }: BackupOptions): Promise<void> {
-  const folders = [to.dataDir, to.member, to.wal]
-  const made = folders.filter((path) => path !== '' && !systemDisk.exists(path))
+  const dirs = [to.dataDir, to.member, to.wal]
+  const made = dirs.filter((path) => path !== '' && !systemDisk.exists(path))
   try {
     makeDurableDirectory(systemDisk, to.snap)
-    refuseOldFiles(to)
-    listFolder(from.snap)
-    listFolder(from.wal)
+    requireEmpty(to)
+    requireDirectory(from.snap)
+    requireDirectory(from.wal)
     const lock = withV3 ? lockMember(from) : undefined
     try {
       await copy({ from, to, withV3, logger })
@@ -88,13 +88,13 @@ function reread(read: () => StoredLog): StoredLog {
     try {
       return read()
     } catch (error) {
-      const mayBeHalf = error instanceof WalError && error.reason === 'damaged'
+      const mayBeHalf = error instanceof WalError && error.reason === 'corrupt'
       if (!mayBeHalf || attempt === READ_ATTEMPTS_MAX) throw error
     }
   }
 }
 
-function refuseOldFiles({ snap }: DataPaths): void {
+function requireEmpty({ snap }: DataPaths): void {
   const present = systemDisk.list(snap)
   if (present.length === 0) return
   const names = present.map((name) => quote(name)).join(' ')
@@ -104,7 +104,7 @@ function refuseOldFiles({ snap }: DataPaths): void {
 }
 
 /** @throws Error with etcd's text if the directory does not exist */
-function listFolder(path: string): void {
+function requireDirectory(path: string): void {
   try {
     systemDisk.list(path)
   } catch (error) {

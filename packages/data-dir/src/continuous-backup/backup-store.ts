@@ -28,36 +28,36 @@ export interface BackupStore {
 
 export const SETTING_ASIDE = 'history.unfinished'
 
-export function folderStore(folder: string): BackupStore {
+export function directoryStore(dir: string): BackupStore {
   return {
-    place: folder,
-    drafts: join(folder, 'unfinished'),
-    list: () => Promise.resolve(systemDisk.list(folder)),
+    place: dir,
+    drafts: join(dir, 'unfinished'),
+    list: () => Promise.resolve(systemDisk.list(dir)),
     create(name) {
-      const file = systemDisk.open(join(folder, name), 'replace')
+      const file = systemDisk.open(join(dir, name), 'replace')
       let named: Promise<void> | undefined
       return {
         writeAt: (bytes, at) => file.writeAt(bytes, at),
         close: () => file.close(),
         async datasync() {
-          await (named ??= systemDisk.syncDirectory(folder))
+          await (named ??= systemDisk.syncDirectory(dir))
           await file.datasync()
         },
       }
     },
     async add(path, name) {
-      await rename(path, join(folder, name))
-      await systemDisk.syncDirectory(folder)
+      await rename(path, join(dir, name))
+      await systemDisk.syncDirectory(dir)
     },
-    fetch: (name) => Promise.resolve(join(folder, name)),
-    remove: (name) => rm(join(folder, name), { force: true }),
+    fetch: (name) => Promise.resolve(join(dir, name)),
+    remove: (name) => rm(join(dir, name), { force: true }),
     async setAside(names, target) {
-      const draft = join(folder, SETTING_ASIDE)
+      const draft = join(dir, SETTING_ASIDE)
       makeDurableDirectory(systemDisk, draft)
-      for (const name of names) await rename(join(folder, name), join(draft, name))
+      for (const name of names) await rename(join(dir, name), join(draft, name))
       await systemDisk.syncDirectory(draft)
-      await rename(draft, join(folder, target))
-      await systemDisk.syncDirectory(folder)
+      await rename(draft, join(dir, target))
+      await systemDisk.syncDirectory(dir)
     },
   }
 }

@@ -209,5 +209,5 @@ export class BackupWriter {
 }
 
 function notFollowed(): Error {
-  return new Error('the changes are not followed any more')
+  return new Error('the backup has stopped watching for changes')
 }

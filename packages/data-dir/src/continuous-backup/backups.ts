@@ -1,10 +1,10 @@
 /**
- * Reads a folder of backups. Its files are named after the time and the newest revision at which they were complete (`.db`, a
- * snapshot) or began (`.changes`):
+ * Reads a continuous backup. Each file is named after the time and revision at which it was completed (`.db`, a snapshot) or
+ * started (`.changes`):
  *
  *     20261220T041500.250Z-1200.db
- *     20261220T041500.250Z-1200.changes     what has changed since revision 1200
- *     history-until-20261219T220000.000Z/   the same for the cluster before it was restored
+ *     20261220T041500.250Z-1200.changes     the changes after revision 1200
+ *     history-until-20261219T220000.000Z/   the backups from before the cluster was restored
  */
 import { systemDisk } from '@etcd-ts/platform'
 import { type BackupStore, SETTING_ASIDE } from './backup-store.ts'
@@ -113,7 +113,9 @@ export class Backups {
       hasChanges ||= revision > snapshot.revision || record.rows.some(({ bucket }) => bucket !== 'key')
     }
     if ((target.revision !== undefined && revision < wanted) || timeMs < (target.timeMs ?? 0)) {
-      throw this.#missing(`the backups do not tell what came after revision ${revision}, ${timeText(timeMs)}`)
+      throw this.#missing(
+        `the backups do not cover the changes after revision ${revision}, ${timeText(timeMs)}`,
+      )
     }
     return { revision, timeMs, snapshot, hasChanges, untilMs }
   }

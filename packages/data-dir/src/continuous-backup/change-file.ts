@@ -1,17 +1,17 @@
 /**
- * A file of changes: a head, and then records, each with the rows that some changes add to the database of a member. Numbers are
+ * A change file is a header followed by records. Each record holds the rows that a group of changes adds to a member's database. Numbers are
  * little-endian.
  *
- *     head
+ *     header
  *       0   8 bytes   `changes1`
  *       8   8 bytes   id of the cluster
  *
  *     record
  *       0   4 bytes   length of what follows the checksum
- *       4   4 bytes   CRC-32C of that
+ *       4   4 bytes   CRC-32C of those bytes
  *       8   8 bytes   time at which the changes arrived, in milliseconds since 1970
- *      16   8 bytes   revision: with this record, everything up to it is here
- *      24             rows, none in a record that only says how far time has come
+ *      16   8 bytes   revision through which the file is complete after this record
+ *      24             rows; none in a progress record, which only advances the time
  *
  *     row
  *       0   1 byte    bucket: 0 `key`, 1 `lease`, 2 `compaction` (see polled-rows.ts for the last two)
@@ -19,8 +19,8 @@
  *       5   4 bytes   length of the value
  *       9             key, value
  *
- * A record without rows is overwritten by the next one, so an idle file does not grow. Every other one is longer, so nothing of
- * it remains. The file ends at the first record that is incomplete or has another checksum.
+ * The next record overwrites a progress record, so an idle file does not grow. No record is shorter, so none of it is left
+ * over. The file ends at the first record that is incomplete or fails its checksum.
  */
 import { type DiskFile, crc32c } from '@etcd-ts/platform'
 import type { GrowingFile } from './backup-store.ts'
@@ -100,8 +100,8 @@ function encode({ timeMs, revision, rows }: ChangeRecord): Buffer {
 /** Returns the cluster id of a change file, or undefined if it has no valid header. */
 export function clusterOf(file: DiskFile): bigint | undefined {
   const head = Buffer.alloc(FILE_HEAD_BYTES)
-  const isWhole = file.readAt(head, 0) === head.length && head.subarray(0, MAGIC.length).equals(MAGIC)
-  return isWhole ? head.readBigUInt64LE(MAGIC.length) : undefined
+  const isIntact = file.readAt(head, 0) === head.length && head.subarray(0, MAGIC.length).equals(MAGIC)
+  return isIntact ? head.readBigUInt64LE(MAGIC.length) : undefined
 }
 
 /** Yields the records of a file, up to the first that is incomplete or corrupt. */
@@ -111,8 +111,8 @@ export function* recordsOf(file: DiskFile): Generator<ChangeRecord, void> {
   let heldFrom = 0
   const read = (at: number, length: number): Buffer => {
     if (at + length > heldFrom + held.length) {
-      const piece = Buffer.allocUnsafe(Math.max(length, READ_BYTES))
-      held = piece.subarray(0, file.readAt(piece, at))
+      const chunk = Buffer.allocUnsafe(Math.max(length, READ_BYTES))
+      held = chunk.subarray(0, file.readAt(chunk, at))
       heldFrom = at
     }
     return held.subarray(at - heldFrom, at - heldFrom + length)

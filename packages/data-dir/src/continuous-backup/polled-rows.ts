@@ -1,11 +1,11 @@
 /**
- * The rows of a file of changes for what no watch reports, and what the backup therefore polls for.
+ * The change-file rows for leases and compactions, which no watch reports and the backup therefore polls for.
  *
  *     bucket       key (8 bytes, big-endian)   value
- *     lease        id                          `leasepb.Lease`; TTL 0 if the lease has ended
+ *     lease        id                          `leasepb.Lease`; TTL 0 if it expired or was revoked
  *     compaction   compacted revision          a revision that the cluster had before the compaction (8 bytes, big-endian)
  *
- * Older files have no compactions and no ended leases. In them, TTL 1 without `RemainingTTL` stands for an unknown TTL.
+ * Older files have no compactions and no lease removals. In them, TTL 1 without `RemainingTTL` stands for an unknown TTL.
  */
 import { leasepb } from '@etcd-ts/api'
 import type { ChangeRow } from './change-file.ts'

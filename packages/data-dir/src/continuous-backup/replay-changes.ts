@@ -47,7 +47,7 @@ export async function replayChanges(
   const unknown = polls.writeLeases(copy, await compactRows(copy, polls.compacted))
   if (unknown.length > 0) {
     logger.warn(
-      'these leases ended before the backup could ask for their TTL; revoke them if their keys are stale',
+      'these leases expired or were revoked before the backup could read their TTL; revoke them if their keys are stale',
       {
         leases: unknown.map((id) => id.toString(16).padStart(16, '0')),
         'restored-ttl-seconds': Number(UNKNOWN_TTL_SECONDS),

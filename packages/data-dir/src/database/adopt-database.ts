@@ -1,10 +1,9 @@
 import { dirname } from 'node:path'
 import { type BackendImporter, BboltEditor, readConsistentIndex } from '@etcd-ts/backend'
 import type { Clock, Disk } from '@etcd-ts/platform'
-import { isOfEtcd } from '../is-of-etcd.ts'
 import { lockDatabase } from '../lock-member.ts'
 import { readLog } from '../log/stored-log.ts'
-import type { DataPaths } from '../paths.ts'
+import { type DataPaths, isBboltFile } from '../paths.ts'
 import type { Reporter } from '../reporter.ts'
 
 const PROGRESS_EVERY_MS = 5000
@@ -27,7 +26,7 @@ export async function adoptDatabase(paths: DataPaths, ports: AdoptionPorts): Pro
   const { disk } = ports
   const path = paths.db
   const converted = convertedOf(path)
-  if (isOfEtcd(disk, path)) {
+  if (isBboltFile(disk, path)) {
     // Check the WAL first. etcd accepts some WALs that etcd-ts rejects, but could not start once the database is
     // converted.
     readLog(disk, paths)

@@ -148,7 +148,7 @@ async function copyRows(
   const backend = openLmdbBackend({
     path: target,
     clock: systemClock,
-    onWriteFailed: () => undefined, // `commit` says so
+    onWriteFailed: () => undefined, // `commit` rejects with it
   })
   try {
     await prepare?.(backend)

@@ -8,7 +8,7 @@ export async function defragmentDatabase(path: string): Promise<void> {
   const backend = openLmdbBackend({
     path,
     clock: systemClock,
-    onWriteFailed: () => undefined, // nothing is written but by `defragment`, which says so
+    onWriteFailed: () => undefined, // only `defragment` writes, and it rejects with the error
   })
   try {
     await backend.defragment()

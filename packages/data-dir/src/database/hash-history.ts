@@ -20,13 +20,13 @@ export async function hashKvOf(
   options?: DataFileOptions,
 ): Promise<HashKvResult> {
   if (formatOf(path) === 'etcd-ts') return hashDataFile(path, revision, compacted, options)
-  const folder = await mkdtemp(join(tmpdir(), 'etcd-ts-'))
+  const dir = await mkdtemp(join(tmpdir(), 'etcd-ts-'))
   try {
-    const target = join(folder, 'db')
+    const target = join(dir, 'db')
     await importBbolt({ source: path, target })
     return await hashDataFile(target, revision, compacted)
   } finally {
-    await rm(folder, { recursive: true, force: true })
+    await rm(dir, { recursive: true, force: true })
   }
 }
 

@@ -38,7 +38,7 @@ export async function memberDatabase(paths: DataPaths): Promise<string> {
   try {
     index = salvageLog(systemDisk, paths, Infinity, () => undefined).snapshotIndex
   } catch {
-    return own // whoever needs the log reports what is wrong with it
+    return own // a caller that needs the WAL will report the error
   }
   const received = join(paths.snap, receivedDatabaseName(index))
   if (!systemDisk.exists(received)) return own
@@ -65,7 +65,7 @@ export async function entriesBeyond(
       log.snapshotIndex > applied || log.entries.some((entry) => entry.index > applied && isRequest(entry))
     return hasMore ? { applied, last: lastEntryOf(log).index } : undefined
   } catch {
-    return undefined // the file alone is what the caller works on
+    return undefined // the caller needs only the file itself
   }
 }
 

@@ -41,7 +41,7 @@ export function readLog(disk: Disk, paths: DataPaths): StoredLog {
 /** A log that may be incomplete because of corruption. */
 export interface SalvagedLog extends StoredLog {
   /** Whether no entries were lost. */
-  readonly isWhole: boolean
+  readonly isIntact: boolean
 }
 
 /**
@@ -60,7 +60,7 @@ export function salvageLog(
 ): SalvagedLog {
   const snapshots = new SnapshotStore(disk, paths.snap)
   const onBroken = (path: string, reason: string): void => onFault(`snap: ${path}: ${reason}`)
-  let isConfirmed: (point: LogPlace) => boolean = () => true
+  let isConfirmed: (point: LogPosition) => boolean = () => true
   try {
     const known = Wal.snapshotsIn(disk, paths.wal)
     isConfirmed = (point) => isAmong(known, point)
@@ -74,13 +74,13 @@ export function salvageLog(
     const snapshot = snapshots.readNewest((point) => point.index < limit && isConfirmed(point), onBroken)
     before = pointOf(snapshot).index
     try {
-      let isWhole = true
+      let isIntact = true
       const found = Wal.salvage(disk, paths.wal, pointOf(snapshot), ({ message }) => {
-        isWhole = false
+        isIntact = false
         onFault(message)
       })
-      const log = { ...describe(found, snapshot, paths), isWhole }
-      if (isWhole) return log
+      const log = { ...describe(found, snapshot, paths), isIntact }
+      if (isIntact) return log
       if (best === undefined || lastEntryOf(log).index > lastEntryOf(best).index) best = log
     } catch (error) {
       failure ??= error
@@ -91,28 +91,28 @@ export function salvageLog(
 }
 
 /** Index and term of the last entry, or of the snapshot if there is none after it. */
-export function lastEntryOf({ entries, snapshot }: StoredLog): LogPlace {
+export function lastEntryOf({ entries, snapshot }: StoredLog): LogPosition {
   const last = entries.at(-1)
   return last === undefined ? pointOf(snapshot) : { index: last.index, term: last.term }
 }
 
 /** Identifies a log entry. Logs are ordered by the term of their last entry, then by its index. */
-export interface LogPlace {
+export interface LogPosition {
   readonly index: number
   readonly term: number
 }
 
 /** A `.snap` file is valid only if the WAL records it as committed. Earlier segments need not be read. */
-function confirmedBy(disk: Disk, paths: DataPaths): (point: LogPlace) => boolean {
+function confirmedBy(disk: Disk, paths: DataPaths): (point: LogPosition) => boolean {
   return (point) => isAmong(Wal.snapshotsIn(disk, paths.wal, point.index), point)
 }
 
-function isAmong(points: readonly LogPlace[], { index, term }: LogPlace): boolean {
+function isAmong(points: readonly LogPosition[], { index, term }: LogPosition): boolean {
   return points.some((point) => point.index === index && point.term === term)
 }
 
 /** Returns the last entry that a snapshot includes, or index and term 0 without one. */
-export function pointOf(snapshot: raftpb.Snapshot | undefined): LogPlace {
+export function pointOf(snapshot: raftpb.Snapshot | undefined): LogPosition {
   const { index = 0, term = 0 } = snapshot?.metadata ?? {}
   return { index, term }
 }

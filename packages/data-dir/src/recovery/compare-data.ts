@@ -25,10 +25,10 @@ export async function compareData(surveys: readonly Survey[]): Promise<readonly 
   const right = groups.majorityOf(memberCount)
   return surveys.map((survey) => {
     if (survey.database === undefined || right?.includes(survey) === true) return survey
-    const fault = `${survey.database.path}: the data at revision ${revision} is not that of the other directories`
+    const fault = `${survey.database.path}: the data at revision ${revision} differs from the other directories`
     const faults = [
       ...survey.faults,
-      right === undefined ? `${fault}, and nobody can tell which is right` : fault,
+      right === undefined ? `${fault}, and no majority determines which is correct` : fault,
     ]
     return { ...survey, database: right === undefined ? survey.database : undefined, faults }
   })

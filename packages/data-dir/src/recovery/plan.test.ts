@@ -26,10 +26,10 @@ function survey(
   {
     log,
     snapshot = '0/0',
-    isWhole = true,
+    isIntact = true,
     db,
     changes = [],
-  }: { log?: string; snapshot?: string; isWhole?: boolean; db?: string; changes?: raftpb.Entry[] },
+  }: { log?: string; snapshot?: string; isIntact?: boolean; db?: string; changes?: raftpb.Entry[] },
 ): Survey {
   const place = (text: string): { index: number; term: number } => {
     const [index = 0, term = 0] = text.split('/').map(Number)
@@ -48,7 +48,7 @@ function survey(
             last: place(log),
             terms: [{ index: place(snapshot).index + 1, term: place(log).term }],
             memberChanges: changes,
-            isWhole,
+            isIntact,
           },
     database: db === undefined ? undefined : { path: 'db', applied: place(db), revision: 1, members },
     faults: [],
@@ -110,7 +110,7 @@ for (const { name, surveys, from, log, database, isCertain } of [
   },
   {
     name: 'a database is used alone if its log is damaged before that, also without a term',
-    surveys: [survey(1n, { log: '5/2', isWhole: false, db: '20/0' })],
+    surveys: [survey(1n, { log: '5/2', isIntact: false, db: '20/0' })],
     from: 'm1',
     log: 'none',
     database: 'm1',
@@ -163,6 +163,6 @@ for (const { name, surveys, from, log, database, isCertain } of [
 void test('directories of different clusters are not mixed, and empty ones are no use', () => {
   const [one, other] = [survey(1n, { log: '9/2' }), survey(2n, { log: '9/2' })]
   const stranger = { ...other, log: { ...other.log!, clusterId: 8n } }
-  assert.throws(() => planRecovery([one, stranger]), { message: 'm1 and m2 are of different clusters' })
+  assert.throws(() => planRecovery([one, stranger]), { message: 'm1 and m2 belong to different clusters' })
   assert.throws(() => planRecovery([survey(1n, {})]), /none of the directories/)
 })

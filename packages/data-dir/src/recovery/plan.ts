@@ -1,5 +1,5 @@
 import type { Member } from '../members/member.ts'
-import type { LogPlace } from '../log/stored-log.ts'
+import type { LogPosition } from '../log/stored-log.ts'
 import { type Membership, membershipsOf } from './memberships.ts'
 import type { Survey, SurveyedDatabase, SurveyedLog } from './survey.ts'
 
@@ -12,7 +12,7 @@ export interface RecoveryPlan {
   /** The directory whose database is used; undefined if the WAL starts at the first entry. */
   readonly database: Survey | undefined
   /** The last entry of the recovered state. */
-  readonly last: LogPlace
+  readonly last: LogPosition
   /** The members of the old cluster, as of the recovered state. */
   readonly members: readonly Member[]
   /** The member whose name and URLs the new cluster starts with; undefined if unknown. */
@@ -39,12 +39,12 @@ export interface Certainty {
  * @throws Error if the directories belong to different clusters, or none is usable
  */
 export function planRecovery(surveys: readonly Survey[]): RecoveryPlan {
-  refuseStrangers(surveys)
+  requireOneCluster(surveys)
   const best = surveys
     .flatMap((survey) => statesOf(survey, surveys))
     .reduce<State | undefined>(newer, undefined)
   if (best === undefined) {
-    const faults = surveys.flatMap((survey) => survey.faults.map((fault) => `\ndamaged: ${fault}`))
+    const faults = surveys.flatMap((survey) => survey.faults.map((fault) => `\ncorrupt: ${fault}`))
     throw new Error(`none of the directories has a log or a database that can be used${faults.join('')}`)
   }
   const memberships = membershipsOf(surveys, best.log)
@@ -67,7 +67,7 @@ function statesOf(survey: Survey, all: readonly Survey[]): State[] {
   const { log, database } = survey
   const states: State[] = []
   if (log !== undefined) {
-    const base = [survey, ...all].find((other) => goesOn(log, other.database))
+    const base = [survey, ...all].find((other) => continuesFrom(log, other.database))
     if (base !== undefined || log.snapshot.index === 0)
       states.push({ from: survey, log: survey, database: base, last: log.last })
   }
@@ -82,7 +82,7 @@ function statesOf(survey: Survey, all: readonly Survey[]): State[] {
 }
 
 /** Whether the WAL continues from the database's last applied entry. */
-function goesOn(log: SurveyedLog, database: SurveyedDatabase | undefined): boolean {
+function continuesFrom(log: SurveyedLog, database: SurveyedDatabase | undefined): boolean {
   if (database === undefined) return false
   const { index, term } = database.applied
   if (index < log.snapshot.index || index > log.last.index) return false
@@ -100,19 +100,19 @@ function newer(a: State | undefined, b: State): State {
   return a === undefined || isAhead(b.last, a.last) ? b : a
 }
 
-function isAhead(a: LogPlace, b: LogPlace): boolean {
+function isAhead(a: LogPosition, b: LogPosition): boolean {
   return a.term > b.term || (a.term === b.term && a.index > b.index)
 }
 
-function refuseStrangers(surveys: readonly Survey[]): void {
+function requireOneCluster(surveys: readonly Survey[]): void {
   const [first, ...others] = surveys.filter(({ log }) => log !== undefined)
   const stranger = others.find(({ log }) => log?.clusterId !== first?.log?.clusterId)
   if (first === undefined || stranger === undefined) return
-  throw new Error(`${first.paths.dataDir} and ${stranger.paths.dataDir} are of different clusters`)
+  throw new Error(`${first.paths.dataDir} and ${stranger.paths.dataDir} belong to different clusters`)
 }
 
 /** @param last the last entry of the state */
-function certaintyOf(surveys: readonly Survey[], members: Membership, last: LogPlace): Certainty {
+function certaintyOf(surveys: readonly Survey[], members: Membership, last: LogPosition): Certainty {
   const voters = new Set(members.filter(({ isLearner }) => !isLearner).map(({ id }) => id))
   const whole = new Set<bigint>()
   let unused: Survey | undefined
@@ -120,7 +120,7 @@ function certaintyOf(surveys: readonly Survey[], members: Membership, last: LogP
     const { log } = survey
     if (log === undefined) continue
     if (isAhead(log.last, unused?.log?.last ?? last)) unused = survey
-    if (log.isWhole && voters.has(log.memberId) && !isAhead(log.last, last)) whole.add(log.memberId)
+    if (log.isIntact && voters.has(log.memberId) && !isAhead(log.last, last)) whole.add(log.memberId)
   }
   // A quorum has floor(n / 2) + 1 voters, so any ceil(n / 2) voters include one of them.
   return { voters: voters.size, needed: Math.ceil(voters.size / 2), whole: whole.size, unused }

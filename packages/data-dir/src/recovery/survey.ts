@@ -8,7 +8,7 @@ import { inspectDatabase } from '../database/inspect-database.ts'
 import { memberDatabase } from '../database/member-database.ts'
 import { withBboltFile, withDataFile } from '../database/read-database.ts'
 import { checkStopped } from '../lock-member.ts'
-import { type LogPlace, type SalvagedLog, lastEntryOf, pointOf, salvageLog } from '../log/stored-log.ts'
+import { type LogPosition, type SalvagedLog, lastEntryOf, pointOf, salvageLog } from '../log/stored-log.ts'
 import { type Member, parseMember } from '../members/member.ts'
 import type { DataPaths } from '../paths.ts'
 
@@ -17,21 +17,21 @@ export interface SurveyedLog {
   readonly memberId: bigint
   readonly clusterId: bigint
   /** The snapshot from which it starts; index and term are 0 if there is none. */
-  readonly snapshot: LogPlace
-  readonly last: LogPlace
+  readonly snapshot: LogPosition
+  readonly last: LogPosition
   /** The first entry of each term after the snapshot. */
-  readonly terms: readonly LogPlace[]
+  readonly terms: readonly LogPosition[]
   /** Its configuration changes. */
   readonly memberChanges: readonly raftpb.Entry[]
   /** Whether no entries are lost at its end. */
-  readonly isWhole: boolean
+  readonly isIntact: boolean
 }
 
 /** A member's database, which may lag behind its WAL. */
 export interface SurveyedDatabase {
   /** The path of `db`, unless the member crashed while replacing it. */
   readonly path: string
-  readonly applied: LogPlace
+  readonly applied: LogPosition
   readonly revision: number
   readonly members: readonly Member[]
 }
@@ -54,7 +54,7 @@ export interface Survey {
  */
 export async function surveyDirectory(paths: DataPaths): Promise<Survey> {
   if (!systemDisk.exists(paths.member)) {
-    throw new Error(`${paths.dataDir} is no data directory: there is no folder ${paths.member}`)
+    throw new Error(`${paths.dataDir} is not a data directory: ${paths.member} does not exist`)
   }
   checkStopped(paths)
   const faults = new Set<string>()
@@ -82,12 +82,12 @@ function surveyLog(
     return undefined
   }
   const { memberId, clusterId, snapshot, entries } = log
-  const terms: LogPlace[] = []
+  const terms: LogPosition[] = []
   for (const { index, term } of entries) if (terms.at(-1)?.term !== term) terms.push({ index, term })
   const last = lastEntryOf(log)
   // Entries are applied only after they are durable, so a WAL that ends before the database has lost some.
   const isCut = applied > last.index
-  if (isCut && log.isWhole)
+  if (isCut && log.isIntact)
     onFault(`the log in ${paths.wal} ends at entry ${last.index}, but the database contains entry ${applied}`)
   const restored = snapshot === undefined ? restoredAt(paths, log) : undefined
   return {
@@ -97,7 +97,7 @@ function surveyLog(
     last,
     terms,
     memberChanges: entries.filter(({ type }) => type === raftpb.EntryType.EntryConfChange),
-    isWhole: log.isWhole && !isCut,
+    isIntact: log.isIntact && !isCut,
   }
 }
 
@@ -110,7 +110,7 @@ function longestLog(paths: DataPaths, applied: number, onFault: (fault: string) 
     try {
       return salvageLog(systemDisk, paths, limit, tell)
     } catch {
-      return undefined // a later snapshot may do
+      return undefined // the WAL may be readable from a later snapshot
     }
   }
   const own = attempt(applied, onFault)
@@ -118,7 +118,7 @@ function longestLog(paths: DataPaths, applied: number, onFault: (fault: string) 
   let log = salvageLog(systemDisk, paths, Infinity, onFault)
   while (log.snapshotIndex > 0) {
     const earlier = attempt(log.snapshotIndex - 1, () => undefined)
-    if (earlier?.isWhole !== true) break
+    if (earlier?.isIntact !== true) break
     log = earlier
   }
   return log
@@ -128,10 +128,10 @@ function longestLog(paths: DataPaths, applied: number, onFault: (fault: string) 
  * Returns the snapshot from which the cluster was restored, if any. It covers only the bootstrap entries, but stands
  * for keys that are in no entry.
  */
-function restoredAt(paths: DataPaths, { entries, isWhole }: SalvagedLog): LogPlace | undefined {
+function restoredAt(paths: DataPaths, { entries, isIntact }: SalvagedLog): LogPosition | undefined {
   const end = entries.find(({ type }) => type !== raftpb.EntryType.EntryConfChange)?.index ?? Infinity
-  const isFirst = ({ index }: LogPlace): boolean => index > 0 && index < end
-  if (isWhole) return Wal.snapshotsIn(systemDisk, paths.wal).find(isFirst)
+  const isFirst = ({ index }: LogPosition): boolean => index > 0 && index < end
+  if (isIntact) return Wal.snapshotsIn(systemDisk, paths.wal).find(isFirst)
   // A corrupt WAL cannot list its snapshots, but their files may still exist.
   return pointOf(new SnapshotStore(systemDisk, paths.snap).readNewest(isFirst))
 }
@@ -156,6 +156,6 @@ async function surveyDatabase(path: string): Promise<SurveyedDatabase> {
       return describe(rows, revision)
     })
   } catch (error) {
-    throw error instanceof DamagedRowsError ? new Error(`${path} is damaged: ${error.message}`) : error
+    throw error instanceof DamagedRowsError ? new Error(`${path} is corrupt: ${error.message}`) : error
   }
 }

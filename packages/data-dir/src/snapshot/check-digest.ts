@@ -4,7 +4,7 @@ import { systemDisk } from '@etcd-ts/platform'
 /** A snapshot file is a database, whose size is a multiple of the sector size, followed by its SHA-256. */
 const SECTOR_BYTES = 512
 const DIGEST_BYTES = 32
-const PIECE_BYTES = 1024 * 1024
+const CHUNK_BYTES = 1024 * 1024
 
 /**
  * Verifies the SHA-256 at the end of a snapshot file.
@@ -19,9 +19,9 @@ export function checkDigest(path: string): void {
     const expected = Buffer.alloc(DIGEST_BYTES)
     file.readAt(expected, sizeBytes)
     const hash = createHash('sha256')
-    const piece = Buffer.allocUnsafe(PIECE_BYTES)
-    for (let at = 0; at < sizeBytes; at += PIECE_BYTES) {
-      hash.update(piece.subarray(0, file.readAt(piece.subarray(0, sizeBytes - at), at)))
+    const chunk = Buffer.allocUnsafe(CHUNK_BYTES)
+    for (let at = 0; at < sizeBytes; at += CHUNK_BYTES) {
+      hash.update(chunk.subarray(0, file.readAt(chunk.subarray(0, sizeBytes - at), at)))
     }
     const actual = hash.digest()
     if (!actual.equals(expected))

@@ -14,7 +14,7 @@ export const RECOVERY_DRAFT = 'member.recovering'
 const DRAFTS = [MEMBER_DRAFT, RECOVERY_DRAFT]
 
 /** @throws Error with etcd's text, unless `dataDir` is missing or empty */
-function refuseUsed(dataDir: string): void {
+function requireUnused(dataDir: string): void {
   const found = systemDisk.stat(dataDir)
   if (found === undefined) return
   const isLeftOver = (name: string): boolean => DRAFTS.includes(name) || isLockFileName(name)
@@ -24,7 +24,7 @@ function refuseUsed(dataDir: string): void {
 
 /** Runs `fill` while holding the lock on `dataDir`. @throws as `requireUnused`, DirectoryInUseError */
 export async function fillNewDirectory(dataDir: string, fill: () => Promise<void>): Promise<void> {
-  refuseUsed(dataDir)
+  requireUnused(dataDir)
   const isNew = !systemDisk.exists(dataDir)
   makeDurableDirectory(systemDisk, dataDir)
   const lock = systemDisk.lockDirectory(dataDir)

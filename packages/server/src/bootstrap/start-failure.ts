@@ -99,7 +99,7 @@ function adviceFor(error: unknown): string | undefined {
 }
 
 function isCorruption(error: Error): boolean {
-  if (error instanceof WalError) return error.reason === 'damaged' || error.reason === 'missing'
-  if (error instanceof BackendError) return error.reason === 'damagedFile' || error.reason === 'foreignFile'
+  if (error instanceof WalError) return error.reason === 'corrupt' || error.reason === 'missing'
+  if (error instanceof BackendError) return error.reason === 'corruptFile' || error.reason === 'foreignFile'
   return error instanceof DamagedRowsError
 }

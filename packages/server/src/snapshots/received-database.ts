@@ -4,13 +4,9 @@ import type { Disk } from '@etcd-ts/platform'
 const NAME = /^([0-9a-f]{16})\.snap\.db$/
 
 /** Removes received databases and their lock files, except those whose snapshot index `isWanted` accepts. */
-export function removeReceivedDatabases(
-  disk: Disk,
-  folder: string,
-  isWanted: (index: number) => boolean,
-): void {
-  for (const name of disk.list(folder)) {
+export function removeReceivedDatabases(disk: Disk, dir: string, isWanted: (index: number) => boolean): void {
+  for (const name of disk.list(dir)) {
     const match = NAME.exec(name.replace(/-lock$/, ''))
-    if (match !== null && !isWanted(Number.parseInt(match[1] ?? '', 16))) disk.unlink(join(folder, name))
+    if (match !== null && !isWanted(Number.parseInt(match[1] ?? '', 16))) disk.unlink(join(dir, name))
   }
 }

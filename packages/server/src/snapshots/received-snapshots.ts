@@ -60,7 +60,7 @@ export class ReceivedSnapshots implements SnapshotInbox {
    *   then removed
    */
   async receive(message: Message, database: AsyncIterable<Uint8Array>): Promise<void> {
-    const { snapshotDirectory: folder, disk, loop } = this.#parts
+    const { snapshotDirectory: dir, disk, loop } = this.#parts
     const { index = 0, term = 0 } = message.snapshot?.metadata ?? {}
     const asked = this.#asked?.id === message.from ? this.#asked : undefined
     if (this.#isReceiving) throw new Error('another snapshot is being received')
@@ -69,7 +69,7 @@ export class ReceivedSnapshots implements SnapshotInbox {
     if (asked === undefined && loop.holdsSnapshot) return
     this.#isReceiving = true
     try {
-      const path = join(folder, receivedDatabaseName(index))
+      const path = join(dir, receivedDatabaseName(index))
       // A file left by a failed attempt may have come from a different member.
       if (asked !== undefined && disk.exists(path)) disk.unlink(path)
       const isNeeded = asked !== undefined || index > loop.appliedIndex
@@ -82,11 +82,11 @@ export class ReceivedSnapshots implements SnapshotInbox {
   }
 
   async #store(index: number, database: AsyncIterable<Uint8Array>): Promise<void> {
-    const { snapshotDirectory: folder, disk, importBackend, clock, metrics } = this.#parts
-    const path = join(folder, receivedDatabaseName(index))
-    const draft = join(folder, `tmp.${receivedDatabaseName(index)}`)
-    const beganMs = clock.monotonicMs()
-    let receivedMs = beganMs
+    const { snapshotDirectory: dir, disk, importBackend, clock, metrics } = this.#parts
+    const path = join(dir, receivedDatabaseName(index))
+    const draft = join(dir, `tmp.${receivedDatabaseName(index)}`)
+    const startMs = clock.monotonicMs()
+    let receivedMs = startMs
     async function* chunks(): AsyncGenerator<Uint8Array> {
       yield* database
       receivedMs = clock.monotonicMs()
@@ -95,7 +95,7 @@ export class ReceivedSnapshots implements SnapshotInbox {
       await writeFileFrom(disk, draft, chunks())
       metrics.snap.dbFsyncSeconds.observe((clock.monotonicMs() - receivedMs) / 1000)
       const { consistentIndex } = await importBackend({ source: draft, target: path })
-      metrics.snap.dbSaveSeconds.observe((clock.monotonicMs() - beganMs) / 1000)
+      metrics.snap.dbSaveSeconds.observe((clock.monotonicMs() - startMs) / 1000)
       if (consistentIndex === index) return
       disk.unlink(path)
       throw new Error(`the database ends at entry ${consistentIndex}, but its snapshot is of entry ${index}`)

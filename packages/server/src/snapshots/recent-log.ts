@@ -5,14 +5,14 @@ import type { RaftLoop } from '../raft/raft-loop.ts'
 
 const MIB = 1024 * 1024
 /** The granularity of truncation. */
-const PIECE_BYTES = MIB
+const CHUNK_BYTES = MIB
 /** The size charged for an entry in addition to its data. */
 const ENTRY_BYTES = 32
 const KEPT_BYTES = 16 * MIB
 /** A single-member cluster has no follower that could need old entries. */
 const KEPT_BYTES_ALONE = MIB
 /** The byte budget per entry of `--snapshot-catchup-entries`. If entries are larger, fewer are kept. */
-const CATCHUP_BYTES_AN_ENTRY = 16 * 1024
+const CATCHUP_BYTES_PER_ENTRY = 16 * 1024
 /** The most that is kept for an active follower that lags. */
 const FOLLOWER_BYTES_MAX = 256 * MIB
 /** The most that is kept for a follower that is receiving a snapshot and will need the entries after it. */
@@ -61,7 +61,7 @@ export class RecentLog {
     if (from > last.index) return
     for (const { index, data } of log.entries(from, last.index + 1, Infinity)) {
       this.#bytes += ENTRY_BYTES + (data?.length ?? 0)
-      if (this.#bytes - this.#markedBytes < PIECE_BYTES) continue
+      if (this.#bytes - this.#markedBytes < CHUNK_BYTES) continue
       this.#marks.push({ index, bytes: this.#bytes })
       this.#markedBytes = this.#bytes
     }
@@ -86,7 +86,7 @@ export class RecentLog {
     const entries = config.snapshotCatchupEntries
     let index = Math.min(
       this.#leaving(voters.length + learners.length > 1 ? KEPT_BYTES : KEPT_BYTES_ALONE),
-      Math.max(last.index - entries, this.#leaving(entries * CATCHUP_BYTES_AN_ENTRY)),
+      Math.max(last.index - entries, this.#leaving(entries * CATCHUP_BYTES_PER_ENTRY)),
     )
     for (const { match, recentActive } of loop.status().progress.values())
       if (recentActive) index = Math.min(index, Math.max(match, this.#leaving(FOLLOWER_BYTES_MAX)))

@@ -17,7 +17,7 @@ import type { ReceivedSnapshots } from './received-snapshots.ts'
 
 const { DEACTIVATE } = etcdserverpb.AlarmAction
 const { CORRUPT } = etcdserverpb.AlarmType
-const LOOK_EVERY_MS = 1000
+const POLL_INTERVAL_MS = 1000
 
 export interface ResyncParts extends StateParts, StateRequestParts {
   readonly cluster: Cluster
@@ -49,12 +49,12 @@ export class Resync {
   /** Runs until `signal` aborts. */
   async run(signal: AbortSignal): Promise<void> {
     const { clock, backend, logger } = this.#parts
-    while (await clock.sleep(LOOK_EVERY_MS, signal)) {
+    while (await clock.sleep(POLL_INTERVAL_MS, signal)) {
       if (!isSuspect(backend)) continue
       try {
         await this.#renew(signal)
       } catch (error) {
-        if (!signal.aborted) logger.warn('failed to fetch the state anew', { error: messageOf(error) })
+        if (!signal.aborted) logger.warn('failed to resync the database', { error: messageOf(error) })
       }
     }
   }
@@ -66,30 +66,33 @@ export class Resync {
     const fields = { 'local-member-id': hexId(memberId) }
     if (majority === undefined) {
       clearSuspect(backend)
-      logger.error('no majority of the members has the same data, and nobody can tell whose is right', fields)
+      logger.error('cannot resync the database; no majority of members has the same data', fields)
       return
     }
     if (majority.includes(memberId)) {
       clearSuspect(backend)
-      logger.info('the data of this member is that of the majority', fields)
+      logger.info('the data of this member matches the majority', fields)
       // A check that started before the resync may have raised the alarm again for the old data.
       const alarm = alarms.list(CORRUPT).find(({ memberID }) => memberID === memberId)
       if (alarm !== undefined) await proposer.alarm({ action: DEACTIVATE, ...alarm })
       return
     }
     const others = cluster.members().filter(({ id }) => majority.includes(id))
-    const heir = others.find(({ isLearner }) => !isLearner)
-    if (loop.isLeader && heir !== undefined) {
-      await leaderTransfer.move(heir.id, { remainingMs: () => undefined, ended: false })
+    const successor = others.find(({ isLearner }) => !isLearner)
+    if (loop.isLeader && successor !== undefined) {
+      await leaderTransfer.move(successor.id, { remainingMs: () => undefined, ended: false })
     }
     for (const other of others) {
       if (!(await this.#fetchFrom(other, signal))) continue
-      logger.info('fetched the state anew', { ...fields, 'remote-member-id': hexId(other.id) })
-      markSuspect(backend) // until it has been compared
+      logger.info('resynced the database', { ...fields, 'remote-member-id': hexId(other.id) })
+      markSuspect(backend) // the next round verifies the new database
       return
     }
     clearSuspect(backend)
-    logger.error('only members of etcd have the right data: remove this member and add it again', fields)
+    logger.error(
+      'only members that run etcd have the correct data: remove this member and add it again',
+      fields,
+    )
   }
 
   /**
@@ -100,7 +103,7 @@ export class Resync {
     let replacing = Promise.resolve(false)
     await this.#parts.loop.betweenEntries(async () => {
       replacing = this.#replace(other, signal)
-      await replacing.catch(() => undefined) // thrown below, because the member can go on without it
+      await replacing.catch(() => undefined) // rethrown below, since the failure is not fatal to the member
     })
     return replacing
   }
@@ -115,7 +118,7 @@ export class Resync {
     // The database must never be ahead of the durable log.
     const deadlineMs = clock.monotonicMs() + requestTimeoutMs
     while (Math.min(loop.committedIndex, log.lastIndex()) < last.index) {
-      if (clock.monotonicMs() > deadlineMs) throw new Error(`entry ${last.index} has not come in time`)
+      if (clock.monotonicMs() > deadlineMs) throw new Error(`entry ${last.index} did not arrive in time`)
       await clock.sleep(heartbeatMs, signal)
       signal.throwIfAborted()
     }

@@ -108,11 +108,11 @@ export class Snapshots implements SnapshotKeeper {
     const { bytesWritten } = wal
     // Raft ignores a received snapshot if the log has caught up in the meantime, which orphans its database.
     removeReceivedDatabases(this.#parts.disk, this.#parts.snapshotDirectory, (other) => other > index)
-    const beganMs = clock.monotonicMs()
+    const startMs = clock.monotonicMs()
     const data = await this.#parts.scheduler.run(encodeV2Snapshot(cluster.v2.image()), {
       priority: 'background',
     })
-    const encodingMs = clock.monotonicMs() - beganMs
+    const encodingMs = clock.monotonicMs() - startMs
     // The snapshot refers to the backend's state, so that state must be durable first.
     await backend.commit()
     await this.#saveFile({ data, metadata: { confState, index, term } }, encodingMs)
@@ -131,9 +131,9 @@ export class Snapshots implements SnapshotKeeper {
 
   async #saveFile(snapshot: raftpb.SnapshotInit, encodingMs: number): Promise<void> {
     const { snapshotStore, clock, metrics } = this.#parts
-    const beganMs = clock.monotonicMs()
+    const startMs = clock.monotonicMs()
     await snapshotStore.save(snapshot)
-    const writingMs = clock.monotonicMs() - beganMs
+    const writingMs = clock.monotonicMs() - startMs
     metrics.snap.saveMarshallingSeconds.observe(encodingMs / 1000)
     metrics.snap.fsyncSeconds.observe(writingMs / 1000)
     metrics.snap.saveSeconds.observe((encodingMs + writingMs) / 1000)

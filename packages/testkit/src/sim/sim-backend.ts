@@ -256,7 +256,7 @@ export function simImporter(disk: Disk): BackendImporter {
     const rows = new BboltRows(input)
     for (const _row of rows.all()) if (signal?.aborted === true) break
     input.close()
-    if (signal?.aborted === true) throw new BackendError('closed', 'the import was given up')
+    if (signal?.aborted === true) throw new BackendError('closed', 'the import was aborted')
     const { imported } = rows
     options.onProgress?.({ rows: imported.rows, bytes: imported.bytes, sourceBytes: imported.bytes })
     const draft = join(dirname(target), `tmp.import.${basename(target)}`)

@@ -6,8 +6,8 @@
  *     data    = raftpb.Snapshot { data: the v2 store as JSON, metadata: { conf_state, index, term } }
  *     crc     = CRC-32C of data
  *
- * A file is valid when its crc and data are neither missing nor zero, the crc is right, and data is a snapshot with the index
- * and term of the file's name. It counts only if the log says that its point was committed (`Wal.snapshotsIn`).
+ * A file is valid if crc and data are present and non-zero, the crc matches, and data is a snapshot with the index and term in
+ * the file's name. It is used only if the WAL records it as committed (`Wal.snapshotsIn`).
  */
 import { join } from 'node:path'
 import { DecodeError, fieldPieces, raftpb, snappb } from '@etcd-ts/api'

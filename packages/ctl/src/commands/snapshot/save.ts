@@ -97,7 +97,7 @@ async function keep(invocation: Invocation, folder: string): Promise<void> {
     await keepBackups({
       client,
       timeoutMs: session.timeoutMs,
-      folder,
+      dir: folder,
       everyMs,
       keepMs: keepMs === 0 ? Infinity : keepMs,
       metricsFile: flags.text('metrics-file'),

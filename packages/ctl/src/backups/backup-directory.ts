@@ -8,7 +8,7 @@ import {
   Backups,
   type RestoreOptions,
   type RestoreTarget,
-  folderStore,
+  directoryStore,
   replayChanges,
 } from '@etcd-ts/data-dir'
 import type { FlagSet, FlagSpec } from '../cli/flags.ts'
@@ -22,7 +22,7 @@ const RESTORE_ATTEMPTS_MAX = 10
 const RFC_3339 = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)$/i
 
 /** The flags of `snapshot restore` for point-in-time recovery. */
-export const momentFlags: readonly FlagSpec[] = [
+export const pointInTimeFlags: readonly FlagSpec[] = [
   {
     name: 'rev',
     type: 'int64',
@@ -37,7 +37,7 @@ export const momentFlags: readonly FlagSpec[] = [
   },
 ]
 
-function isFolder(path: string): boolean {
+function isDirectory(path: string): boolean {
   return statSync(path, { throwIfNoEntry: false })?.isDirectory() === true
 }
 
@@ -58,13 +58,13 @@ export async function withSource(
   const revision = flags.changed('rev') ? Number(flags.integer('rev')) : undefined
   const timeMs = flags.changed('time') ? parseTime(flags.text('time')) : undefined
   if (revision !== undefined && timeMs !== undefined)
-    throw badArguments('--rev and --time exclude each other')
-  if (!isFolder(path)) {
+    throw badArguments('--rev and --time are mutually exclusive')
+  if (!isDirectory(path)) {
     if (revision === undefined && timeMs === undefined) return restore({ snapshot: path })
-    throw badArguments('--rev and --time need a folder of `snapshot save --every`')
+    throw badArguments('--rev and --time require a directory written by `snapshot save --every`')
   }
   for (let attempt = 1; ; attempt++) {
-    const backups = await Backups.open(folderStore(path))
+    const backups = await Backups.open(directoryStore(path))
     try {
       return await restore(await findSource(backups, { revision, timeMs }, logger))
     } catch (error) {
@@ -108,8 +108,8 @@ function parseTime(text: string): number {
  * Prints the restorable range of a continuous backup and the age of its recovery point. @throws Error if nothing is
  * restorable
  */
-export async function printFolderStatus(path: string, format: Format, io: Io): Promise<void> {
-  const backups = await Backups.open(folderStore(path))
+export async function printBackupStatus(path: string, format: Format, io: Io): Promise<void> {
+  const backups = await Backups.open(directoryStore(path))
   const { revision, timeMs } = await backups.find()
   const [first] = backups.snapshots
   const secondsAtRisk = Math.max(0, Date.now() - timeMs) / 1000
