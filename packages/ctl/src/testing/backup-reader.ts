@@ -37,7 +37,7 @@ export class BackupReader {
   ): Promise<Restored | undefined> {
     const backups = await Backups.open(directoryStore(directory))
     const point = await backups.find(target).catch((error: unknown) => {
-      if (!/the backups (begin at|do not tell)/.test(String(error))) throw error
+      if (!/the backups (begin at|do not cover)/.test(String(error))) throw error
     })
     if (point === undefined) return undefined
     const io = new MemoryIo()
