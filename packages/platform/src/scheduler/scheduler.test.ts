@@ -82,7 +82,9 @@ void test('work outside the scheduler rests in proportion to the load, and not o
     await scheduler.pause({ priority: 'background' })
     await scheduler.rest(4.2)
   }
-  assert.equal(log.join(' '), 'rest1 rest3 rest5')
+  scheduler.beforeSlice('raft', () => undefined)
+  await scheduler.rest(9, 6)
+  assert.equal(log.join(' '), 'rest1 rest3 rest5 rest7')
 })
 
 void test('other priorities run while background tasks rest', async () => {

@@ -110,8 +110,14 @@ export class Scheduler {
     return this.run(emptyTask(), options)
   }
 
-  /** Like `pause`, for background work that runs outside the scheduler or on another thread. Rests for up to `durationMs` first. */
-  rest(durationMs: number): Promise<void> {
+  /**
+   * Like `pause`, for background work that runs outside the scheduler or on another thread. Rests for up to `durationMs` first.
+   *
+   * @param requests the requests served since the caller's last call, if it knows. Each counts as a batch, because a saturated
+   *   member runs few but large batches
+   */
+  rest(durationMs: number, requests = 0): Promise<void> {
+    this.#batchesServed += requests
     this.#rest(Math.ceil(durationMs))
     return this.pause({ priority: 'background' })
   }

@@ -5,10 +5,16 @@ import type { Scheduler } from '@etcd-ts/platform'
 import { type ExportParts, measuredExport } from '../metrics/index.ts'
 import { statusOf } from './respond.ts'
 
-/** On a busy member, a backup rests this many times as long as it works, so it takes a tenth of the main thread. */
-const REST_PER_WORK = 9
+/**
+ * On a busy member, a backup rests this many times as long as the main thread works on it. The export thread, the kernel and a client
+ * on the same host together spend several times as much on each chunk.
+ */
+const REST_PER_WORK = 40
 
-type Dependencies = ExportParts & { readonly scheduler: Scheduler }
+type Dependencies = ExportParts & {
+  readonly scheduler: Scheduler
+  readonly loop: { readonly appliedIndex: number }
+}
 
 /**
  * Serves a Snapshot call: the current state as a bbolt file, in chunks, followed by its SHA-256. Concatenated, the blobs are the
@@ -27,7 +33,7 @@ export function serveSnapshot(call: StreamCall, parts: Dependencies): void {
 }
 
 async function send(call: StreamCall, parts: Dependencies): Promise<void> {
-  const { clock, scheduler } = parts
+  const { clock, scheduler, loop } = parts
   let wake = (): void => undefined
   call.onDrain = () => wake()
   call.onCancel = () => wake()
@@ -45,6 +51,7 @@ async function send(call: StreamCall, parts: Dependencies): Promise<void> {
       const hasRoom = call.write(message, 0, size)
       if (!hasRoom && !call.ended) await new Promise<void>((resolve) => (wake = resolve))
     }
+    let { appliedIndex } = loop
     for await (const chunk of database.chunks()) {
       if (call.ended) return
       const startedMs = clock.monotonicMs()
@@ -53,7 +60,9 @@ async function send(call: StreamCall, parts: Dependencies): Promise<void> {
       const written = write(chunk)
       const workMs = clock.monotonicMs() - startedMs
       await written
-      await scheduler.rest(REST_PER_WORK * workMs)
+      const applied = loop.appliedIndex - appliedIndex
+      appliedIndex += applied
+      await scheduler.rest(REST_PER_WORK * workMs, applied)
     }
     await write(digest.digest())
     call.end()
