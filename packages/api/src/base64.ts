@@ -4,11 +4,7 @@ import { EMPTY } from './wire.ts'
 
 const NOT_BASE64_DIGIT = /[^A-Za-z0-9+/]/
 
-/**
- * Decodes standard, padded base64, ignoring line breaks.
- *
- * @throws JsonError with etcd's message
- */
+/** Decodes standard, padded base64, ignoring line breaks. @throws JsonError with etcd's message */
 export function decodeBase64(text: string): Uint8Array {
   if (text === '') return EMPTY
   // Node's decoder silently skips invalid input, so validate the text first.

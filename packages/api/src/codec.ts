@@ -44,11 +44,7 @@ export interface Codec<Message, Init = Message> {
   merge(message: Message, bytes: Uint8Array, start: number, end: number, depth: number): void
   encode(message: Init): Uint8Array
   encodedSize(message: Init): number
-  /**
-   * Writes to `out` at `at`, where there must be space for `encodedSize` bytes.
-   *
-   * @returns the next offset
-   */
+  /** Writes to `out` at `at`, which must have space for `encodedSize` bytes. @returns the next offset */
   write(message: Init, out: Uint8Array, at: number): number
   /** proto3 JSON as etcd's gateway writes it. */
   toJson(message: Message): JsonValue

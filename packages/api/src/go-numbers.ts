@@ -1,7 +1,4 @@
-/**
- * Parses and formats integers, booleans and durations with Go's syntax and error messages, as etcd's flags,
- * environment variables and responses require.
- */
+/** Parses and formats integers, booleans and durations with Go's syntax and error messages. */
 import { quote } from './go-quote.ts'
 
 const DIGITS: Readonly<Record<number, RegExp>> = {

@@ -23,10 +23,7 @@ export const services: Readonly<Record<string, Service>> = {
   'grpc.health.v1.Health': HealthService,
 }
 
-/**
- * The HTTP paths of the JSON gateway. All are POST with the request message as the body; what the body
- * and the answer look like depends on the method's two streaming flags.
- */
+/** The HTTP paths of the JSON gateway. All are POST; the method's streaming flags determine the body formats. */
 export const gatewayMethods: ReadonlyMap<string, ServiceMethod> = new Map<string, ServiceMethod>([
   ['/v3/kv/range', KVService.Range],
   ['/v3/kv/rangestream', KVService.RangeStream],

@@ -402,12 +402,7 @@ export function allocate(size: number): Uint8Array {
   return bytes
 }
 
-/**
- * Encodes a field of bytes, or of a message, without copying its content.
- *
- * @param number of the field
- * @returns the field's tag and length, followed by `content`
- */
+/** Encodes the length-delimited field `number` without a copy: its tag and length, followed by `content`. */
 export function fieldPieces(number: number, content: readonly Uint8Array[]): Uint8Array[] {
   const tag = (number << 3) | 2
   const length = content.reduce((sum, piece) => sum + piece.length, 0)

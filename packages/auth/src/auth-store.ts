@@ -11,10 +11,7 @@ const NO_BYTES = new Uint8Array(0)
 
 export interface Requester {
   readonly user: string
-  /**
-   * Auth revision at which the user was authenticated. Key permission checks reject a revision older than the current
-   * one.
-   */
+  /** The auth revision at authentication. Key permission checks reject an outdated one. */
   readonly authRevision: number
 }
 
@@ -45,10 +42,7 @@ export class AuthStore {
   #isEnabled = false
   #revision = 0
 
-  /**
-   * Loads the store. Like etcd, initializes an empty one to revision 1, so that all members count from the same
-   * value.
-   */
+  /** Like etcd, initializes an empty store to revision 1, so that all members count from the same value. */
   constructor(backend: Backend) {
     this.#backend = backend
     this.reload()
@@ -189,12 +183,7 @@ export class AuthStore {
     this.#changed()
   }
 
-  /**
-   * A user created with `noPassword` remains without a password.
-   *
-   * @param password the password hash
-   * @throws ApiError `userNotFound`
-   */
+  /** A user created with `noPassword` ignores the `password` hash. @throws ApiError `userNotFound` */
   changePassword(name: string, password: Uint8Array): void {
     const user = this.#user(name)
     this.#storeUser({ ...user, password: user.options?.noPassword === true ? NO_BYTES : password })
@@ -233,10 +222,7 @@ export class AuthStore {
     return this.#role(role).keyPermission
   }
 
-  /**
-   * @throws ApiError `roleEmpty`, `roleAlreadyExist`, `requestTooLarge` if the name exceeds the backend's key size
-   *   limit
-   */
+  /** @throws ApiError `roleEmpty`, `roleAlreadyExist`, `requestTooLarge` if the name is too long for a key */
   addRole(name: string): void {
     if (name === '') throw new ApiError('roleEmpty')
     if (this.#roles.has(name)) throw new ApiError('roleAlreadyExist')

@@ -33,10 +33,7 @@ function hasKeys({ key, rangeEnd }: authpb.Permission): boolean {
   return rangeEnd.length === 0 || isOpenEnd(rangeEnd) || compareKeys(key, rangeEnd) < 0
 }
 
-/**
- * The union of a set of permissions. Overlapping and adjacent ranges are merged, so a covered range lies within a
- * single one.
- */
+/** A union of permissions. Overlapping and adjacent ranges are merged, so a covered range lies within one. */
 export class KeyRanges {
   /** Invariant: sorted, disjoint and not adjacent. */
   readonly #ranges: KeyRange[] = []

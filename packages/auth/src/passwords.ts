@@ -24,10 +24,7 @@ const WRAPPING_BYTES = 255
 
 const significant = (password: string): Buffer => Buffer.from(password).subarray(0, PASSWORD_BYTES_MAX)
 
-/**
- * Whether the password matches as in Go's bcrypt, or matches a hash that an earlier build computed without truncating
- * it.
- */
+/** Whether the password matches as in Go's bcrypt, or untruncated, as earlier builds hashed it. */
 async function compare(password: string, passwordHash: string): Promise<boolean> {
   const [, salt, digest = ''] = HASH_PARTS.exec(passwordHash) ?? []
   if (salt === undefined) return false
@@ -48,10 +45,7 @@ async function compare(password: string, passwordHash: string): Promise<boolean>
 /** For work that runs to completion whether or not a client is still connected. */
 const NO_CLIENT: Client = { address: '', isWaiting: () => true }
 
-/**
- * Requests from one address with the same password share one bcrypt run. It stays queued until all of them have
- * disconnected.
- */
+/** One bcrypt run for all requests with the same address and password. It stays queued until all disconnect. */
 class SharedCheck implements Client {
   readonly address: string
   readonly clients: Client[] = []
@@ -81,10 +75,7 @@ export class Passwords {
   readonly #checks = new Map<string, SharedCheck>()
   readonly #queue = new FairQueue()
 
-  /**
-   * @param cost bcrypt cost; each increment doubles the hashing time. As in etcd, an invalid value selects the
-   *   default.
-   */
+  /** @param cost each increment doubles the hashing time. As in etcd, an invalid value selects the default. */
   constructor(cost = COST) {
     this.#cost = cost >= COST_MIN && cost <= COST_MAX ? cost : COST
   }

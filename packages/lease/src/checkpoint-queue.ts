@@ -11,10 +11,7 @@ interface Scheduled {
   readonly dueMs: number
 }
 
-/**
- * Schedules checkpoints for leases with a long TTL. The interval is constant, so a FIFO queue stays sorted by due
- * time.
- */
+/** Schedules checkpoints for leases with a long TTL. The interval is constant, so a FIFO stays sorted by time. */
 export class CheckpointQueue {
   readonly #intervalMs: number
   #queue: Scheduled[] = []

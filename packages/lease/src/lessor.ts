@@ -118,8 +118,6 @@ export class Lessor {
   }
 
   /**
-   * Creates a lease.
-   *
    * @param ttl in seconds; raised to the minimum TTL
    * @throws ApiError `leaseNotFound` for id 0, `leaseTtlTooLarge`, `leaseExist`
    */
@@ -139,10 +137,7 @@ export class Lessor {
     return Array.from(this.#known(leaseId).keys(), (name) => Buffer.from(name, 'latin1'))
   }
 
-  /**
-   * Incremental `keysOf`. Returns the keys attached when the task starts, as latin1 strings, which take less memory
-   * than buffers.
-   */
+  /** Incremental `keysOf`, as of the task's start. It returns latin1 strings, which are smaller than buffers. */
   *keyNamesInSteps(leaseId: bigint): Task<readonly string[]> {
     const names: string[] = []
     for (const name of this.#known(leaseId).keys()) if (names.push(name) % this.#perStep === 0) yield
@@ -277,11 +272,7 @@ export class Lessor {
     return yield* runs.all()
   }
 
-  /**
-   * Returns up to `countMax` expired leases for the caller to revoke.
-   *
-   * @param retryMs delay after which a lease that still exists is returned again
-   */
+  /** Returns expired leases for the caller to revoke. One that still exists after `retryMs` is returned again. */
   takeExpired({ countMax, retryMs }: { readonly countMax: number; readonly retryMs: number }): Lease[] {
     const nowMs = this.#options.clock.monotonicMs()
     const taken: Lease[] = []

@@ -1,7 +1,4 @@
-/**
- * What the store needs from the lessor. A key has at most one lease. The store records each key's lease, and the
- * lessor each lease's keys.
- */
+/** The store records each key's lease, of which it has at most one, and the lessor each lease's keys. */
 export interface LeaseIndex {
   has(leaseId: bigint): boolean
   /** Attaches `key` to an existing lease. The bytes are valid only during the call. */

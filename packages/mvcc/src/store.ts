@@ -216,11 +216,7 @@ export class MvccStore {
     if (this.#compactions.isDone) this.#rows.index.order.checkFill()
   }
 
-  /**
-   * Sets or clears the listener that receives the changes of each new revision.
-   *
-   * @param manyChanges notified instead of `listener` when a revision has too many changes to list
-   */
+  /** `manyChanges` is notified instead of `listener` when a revision has too many changes to list. */
   setChangeListener(listener: ChangeListener | undefined, manyChanges?: ManyChangesListener): void {
     this.#listener = listener
     this.#manyChanges = manyChanges
@@ -402,10 +398,7 @@ export class MvccStore {
     return this.#compactions.compact(revision)
   }
 
-  /**
-   * Hashes the history up to `revision`; 0 means the current one. Rejects with ApiError `futureRevision` or
-   * `compacted`.
-   */
+  /** Hashes the history up to `revision` (0: current). Rejects with ApiError `futureRevision` or `compacted`. */
   async hashKv(revision: bigint): Promise<HashKvResult> {
     // A compaction can be at revision 0, but in a request 0 means the current revision.
     const remembered = this.#compactions.hashes.find((hash) => BigInt(hash.revision) === revision)
@@ -420,10 +413,7 @@ export class MvccStore {
     }
   }
 
-  /**
-   * Returns the hashes of the last ten compactions since start-up, oldest first. Each covers the history that it
-   * compacted.
-   */
+  /** The hashes of the last ten compactions since start-up, oldest first. Each covers what it compacted. */
   compactionHashes(): readonly HashKvResult[] {
     return this.#compactions.hashes
   }
@@ -456,10 +446,7 @@ export class MvccStore {
     return this.#pins.pinMoving(readsBelow)
   }
 
-  /**
-   * Whether a key of the range has changed at or after `since`, or a compaction makes that unknowable. It reads no
-   * rows.
-   */
+  /** Whether a key of the range has changed at or after `since`, or a compaction hides that. Reads no rows. */
   mayHaveChanged(range: KeyRange, since: number): boolean {
     return since < this.retainedRevision || hasChanged(this.#rows.index, range, since)
   }
@@ -489,10 +476,7 @@ export class MvccStore {
     return next
   }
 
-  /**
-   * Returns the pair that the change at `revision` replaced or deleted, or undefined if the key was new or it is
-   * compacted.
-   */
+  /** The pair that the change at `revision` replaced or deleted; undefined if the key was new or it is compacted. */
   pairBefore({ deleted, kv }: Change, revision: number): Uint8Array | undefined {
     reader.read(kv)
     if ((!deleted && reader.createRevision === revision) || revision - 1 < this.retainedRevision)

@@ -38,12 +38,7 @@ const T13 = oneZeroMore(T12)
 const T14 = oneZeroMore(T13)
 const T15 = oneZeroMore(T14)
 
-/**
- * Extends a CRC over `bytes[start, end)`.
- *
- * @param seed the CRC of the preceding bytes, or 0
- * @returns an unsigned 32-bit integer
- */
+/** Extends `seed`, the CRC of the preceding bytes or 0, over `bytes[start, end)`. The result is unsigned. */
 export function crc32c(bytes: Uint8Array, start = 0, end = bytes.length, seed = 0): number {
   if (end - start >= VIEW_PAYS_FROM_BYTES) {
     return crc32cOfView(new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength), start, end, seed)

@@ -19,10 +19,7 @@ const TOUCH_EVERY_MS = 1000
 const TOUCH_MISSING_MS = 3500
 const POLL_MS = 100
 
-/**
- * Identifies a process as `<pid>-<start time>-<boot id>-<pid namespace>`. The start time is `unknown` once it has
- * exited.
- */
+/** `<pid>-<start time>-<boot id>-<pid namespace>`. The start time is `unknown` once the process has exited. */
 export function processName(pid = process.pid): string {
   const stat = attempt(() => readFileSync(`/proc/${pid}/stat`, 'latin1')) ?? ''
   // proc(5): the command name in parentheses may contain anything. The state (field 3) and start time (field 22)
@@ -49,10 +46,7 @@ export function keepTouching(path: string): () => void {
   return () => clearInterval(timer)
 }
 
-/**
- * Whether a marker's process is still running. Blocks for up to 3.5 s on a recently touched marker. @param name see
- * `processName`
- */
+/** Whether the process `name` (see `processName`) still runs. Blocks up to 3.5 s on a recently touched marker. */
 export function isLegacyMarkLive(path: string, name: string): boolean {
   const seen = statSync(path, { throwIfNoEntry: false })
   if (seen === undefined) return false

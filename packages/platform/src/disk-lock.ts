@@ -57,10 +57,7 @@ export function directoryHolder(path: string): string | undefined {
   return name && holderOf(name)
 }
 
-/**
- * Whether any release uses this name for a lock file. The prefix alone is not enough: other programs use `.lock-`
- * too.
- */
+/** Whether any release uses this name for a lock file. The prefix is not enough: other programs use `.lock-` too. */
 export function isLockFileName(name: string): boolean {
   return NAME.test(name)
 }

@@ -1,7 +1,4 @@
-/**
- * Error messages. This file is a separate entry point, because importing the whole package would slow the startup of
- * `etcdctl`.
- */
+/** A separate entry point, because importing the whole package would slow the startup of `etcdctl`. */
 
 export function messageOf(thrown: unknown): string {
   return thrown instanceof Error ? firstAttempt(thrown).message : String(thrown)

@@ -84,10 +84,7 @@ export class SortedMap<Key, Value> {
     return value
   }
 
-  /**
-   * Deletes the keys in `[from, to)`. Fully covered leaves are dropped without being scanned. @param to undefined for
-   * no upper bound
-   */
+  /** Deletes `[from, to)`; undefined `to` means unbounded. Fully covered leaves are dropped without a scan. */
   deleteRange(from: Key, to: Key | undefined): void {
     const leaves = this.#leaves
     if (leaves.length === 0 || (to !== undefined && this.#compare(from, to) >= 0)) return
@@ -104,10 +101,7 @@ export class SortedMap<Key, Value> {
     this.#remove(first, start, leaves[first]!.keys.length)
   }
 
-  /**
-   * Iterates in key order, optionally starting at `from`. The map must not be modified during iteration; a copy may
-   * be.
-   */
+  /** Iterates in key order. The map must not be modified during iteration; a copy may be. */
   *entries(from?: Key): Generator<readonly [key: Key, value: Value]> {
     const first = from === undefined ? 0 : this.#leafFor(from)
     for (let leafIndex = first; leafIndex < this.#leaves.length; leafIndex++) {
@@ -118,10 +112,7 @@ export class SortedMap<Key, Value> {
     }
   }
 
-  /**
-   * Iterates over the keys in order, in runs of up to 128. The map must not be modified during iteration; a copy may
-   * be.
-   */
+  /** Like `entries`, for the keys in runs of up to 128. */
   *keyRuns(): Generator<readonly Key[]> {
     for (const { keys } of this.#leaves) yield keys
   }

@@ -9,10 +9,7 @@ import { inspect } from 'node:util'
 /** Matches the file, line and column at the end of a stack frame. */
 const POSITION = /(?<=^ +at (?:async )?(?:[^(\n]*\()?)(\/.*\.js):(\d+):(\d+)/gm
 
-/**
- * Replaces bundle positions with source positions, such as `packages/wal/src/wal.ts:12:5`. Frames without a map are
- * unchanged.
- */
+/** Replaces bundle positions with ones like `packages/wal/src/wal.ts:12:5`. Frames without a map are unchanged. */
 export function withSourcePositions(trace: string): string {
   const maps = new Map<string, SourceMap | undefined>()
   return trace.replaceAll(POSITION, (position, file: string, line: string, column: string) => {

@@ -32,11 +32,7 @@ export function privateKeyIn(file: Uint8Array): KeyObject {
   throw new TlsFileError('the private key is malformed, or is neither PEM nor DER')
 }
 
-/**
- * Orders a chain as TLS requires, with the certificate for `key` first, whatever the order in the file.
- *
- * @returns undefined if no certificate matches the key
- */
+/** Puts the certificate for `key` first, as TLS requires. @returns undefined if no certificate matches the key */
 export function chainOf(
   key: KeyObject,
   certificates: readonly X509Certificate[],
@@ -55,11 +51,7 @@ const contents: Readonly<Record<string, string>> = {
 
 const SEQUENCE = 0x30
 
-/**
- * Returns the DER encoding of each block of the wanted kind, at least one.
- *
- * @throws TlsFileError
- */
+/** Returns the DER encoding of each block of the wanted kind, at least one. @throws TlsFileError */
 export function derIn(
   file: Uint8Array,
   wanted: 'certificate' | 'private key' | 'revocation list',

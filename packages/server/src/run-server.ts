@@ -18,11 +18,7 @@ export interface RunServerOptions {
   readonly scheduler?: SchedulerOptions
 }
 
-/**
- * The `etcd` program: parses the arguments, and runs a member or a proxy until it receives a signal.
- *
- * @param argv the arguments, without the program name
- */
+/** The `etcd` program: runs a member or a proxy until it receives a signal. `argv` omits the program name. */
 export async function runServer(
   argv: readonly string[],
   env: Readonly<Record<string, string | undefined>>,
@@ -110,10 +106,7 @@ async function runMember(config: ServerConfig, logger: RootLogger, options: RunS
   }
 }
 
-/**
- * SIGHUP reloads the certificates, unless it means that the controlling terminal has closed. Then it stops the
- * member.
- */
+/** SIGHUP reloads the certificates, or stops the member if it means that the controlling terminal has closed. */
 function onHangup(refresh: (signal: NodeJS.Signals) => void, stop: (signal: NodeJS.Signals) => void): void {
   const hadTerminal = hasTerminal()
   process.on('SIGHUP', (signal) => (hadTerminal && !hasTerminal() ? stop(signal) : refresh(signal)))
@@ -129,10 +122,7 @@ function hasTerminal(): boolean {
   }
 }
 
-/**
- * Re-raises the signal, so that a shell or supervisor sees the cause. PID 1 ignores default signal actions and exits
- * instead.
- */
+/** Re-raises the signal, so that a supervisor sees the cause. PID 1 ignores default actions and exits instead. */
 function exitBySignal(signal: NodeJS.Signals): void {
   if (process.pid === 1) process.exit(0)
   process.removeAllListeners(signal)

@@ -1,7 +1,4 @@
-/**
- * The `etcd-test-cluster` program: a cluster for tests in other languages, which exits together with its parent
- * process.
- */
+/** `etcd-test-cluster`: a cluster for tests in other languages, which exits together with its parent process. */
 import { parseArgs } from 'node:util'
 import { startCluster } from './embedded/start-cluster.ts'
 

@@ -6,10 +6,7 @@ interface Child {
   readonly position: number
 }
 
-/**
- * The children of a directory, indexed by name and by insertion order. Copies are copy-on-write and take
- * microseconds.
- */
+/** A directory's children, indexed by name and by insertion order. Copies are copy-on-write. */
 export class Children<Node extends Child> {
   #byName = new SortedMap<string, Node>(compareUtf8)
   #byAge = new SortedMap<number, string>((a, b) => a - b)

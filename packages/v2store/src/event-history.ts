@@ -3,10 +3,7 @@ import { V2Code, V2Error } from './v2-error.ts'
 import type { V2Event } from './v2-event.ts'
 
 export const HISTORY_CAPACITY = 1000
-/**
- * Older events are evicted early beyond this total size. With values of up to 16 KiB, the history is identical to
- * etcd's.
- */
+/** Older events are evicted early beyond this size. With values of up to 16 KiB, the history equals etcd's. */
 export const HISTORY_BYTES_MAX = 33 * 1024 * 1024
 
 /** The raw ring buffer: `size` events, starting at index `front`. */

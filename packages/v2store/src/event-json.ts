@@ -38,10 +38,7 @@ export function eventJson(event: V2Event): string {
   return event.refresh ? `${text.slice(0, -1)},"refresh":true}` : text
 }
 
-/**
- * Yields one fragment per file, and one each for the start and end of a directory. Iterative, because trees can be
- * deep.
- */
+/** One fragment per file, and per start and end of a directory. Iterative, because trees can be deep. */
 function* listingFragments(root: V2Listing, prefix: string): Generator<string> {
   yield headJson(root, prefix)
   const open = [openNode(root)]

@@ -32,10 +32,7 @@ export class JsonCursor {
     return this.#isFirst
   }
 
-  /**
-   * Reads the next property name; the caller then reads its value. At the end of the object, leaves it and returns
-   * undefined.
-   */
+  /** The caller must read the value next. At the end of the object, leaves it and returns undefined. */
   name(): string | undefined {
     const isFirst = this.#isFirst
     this.#isFirst = false
@@ -52,10 +49,7 @@ export class JsonCursor {
     return this.#isFirst
   }
 
-  /**
-   * Returns the raw, unvalidated JSON of the next array element. At the end of the array, leaves it and returns
-   * undefined.
-   */
+  /** The raw, unvalidated JSON of the next element. At the end of the array, leaves it and returns undefined. */
   item(): Buffer | undefined {
     const isFirst = this.#isFirst
     this.#isFirst = false
@@ -66,11 +60,7 @@ export class JsonCursor {
     return this.#bytes.subarray(start, this.#at)
   }
 
-  /**
-   * Parses the next value in full.
-   *
-   * @param depthMax maximum nesting; a deeper value is left unread, and undefined is returned
-   */
+  /** Parses the next value. One nested deeper than `depthMax` is left unread, and undefined is returned. */
   value(depthMax = Infinity): unknown {
     const start = this.#at
     return this.#skip(depthMax) ? JSON.parse(this.#bytes.toString('utf8', start, this.#at)) : undefined

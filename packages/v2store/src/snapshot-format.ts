@@ -61,10 +61,7 @@ function* chunks({ root, index, stats, history }: ImageParts): Generator<string>
   yield `${text}],"Size":${size},"Front":${front},"Back":${back},"Capacity":${HISTORY_CAPACITY}},"StartIndex":${startIndex},"LastIndex":${lastIndex}}},"CurrentIndex":${index},"Stats":${JSON.stringify(stats)},"CurrentVersion":2}`
 }
 
-/**
- * Yields one fragment for the start of each node and one for the end of each directory. Iterative, because trees can
- * be deep.
- */
+/** One fragment per start of a node, and per end of a directory. Iterative, because trees can be deep. */
 function* nodeFragments(root: TreeNode): Generator<string> {
   yield headJson('/', root)
   const open = [openDirectory('/', root)]

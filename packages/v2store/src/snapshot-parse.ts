@@ -35,10 +35,7 @@ interface OpenNode {
 
 /** Input consumed between yields: about 100 nodes, or less than a millisecond. */
 const BYTES_PER_STEP = 16 * 1024
-/**
- * Restored nodes are numbered from here, so that they sort before all nodes created later, even in the largest
- * directory.
- */
+/** Restored nodes are numbered from here, so that even in the largest directory they sort before later ones. */
 const FIRST_POSITION = -(2 ** 30)
 const NUMBER = /^(?:0|[1-9]\d{0,9})$/
 const FIRST_NUMBER_POSITION = FIRST_POSITION - 1e10
@@ -123,10 +120,7 @@ function openNode(name: string, path: string): OpenNode {
   return { name, path, fields: {}, children: undefined, isInChildren: false }
 }
 
-/**
- * A snapshot does not record insertion order. Numeric names are ordered first, by value, and the others follow in
- * file order.
- */
+/** A snapshot does not record insertion order. Numeric names come first, by value, then the others in file order. */
 function positionOf(name: string, place: number): number {
   return NUMBER.test(name) ? FIRST_NUMBER_POSITION + Number(name) : FIRST_POSITION + place
 }
@@ -167,10 +161,7 @@ function* parseHistory(cursor: JsonCursor, names: readonly string[]): Task<V2Eve
   return ring === undefined ? events : yield* newestEvents(ring, fields)
 }
 
-/**
- * Parses only the events that the history will retain, since a snapshot can hold gigabytes of them. @param ring raw
- * JSON per slot
- */
+/** Parses only the events that the history will retain: the raw JSON in `ring` can take gigabytes. */
 function* newestEvents(ring: readonly Buffer[], queue: Fields): Task<V2Event[]> {
   const room = numberOf(queue['Capacity']) || HISTORY_CAPACITY
   const front = numberOf(queue['Front'])

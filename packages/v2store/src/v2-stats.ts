@@ -58,10 +58,7 @@ export interface V2ActionCounts {
   failed: number
 }
 
-/**
- * Counters for the Prometheus metrics. Unlike `V2Stats`, they are not restored from snapshots, so they never
- * decrease.
- */
+/** Counters for Prometheus. Unlike `V2Stats`, they are not restored from snapshots, so they never decrease. */
 export class V2Activity {
   /** Keyed by etcd's action name. */
   readonly actions = {

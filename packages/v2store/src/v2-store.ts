@@ -246,10 +246,7 @@ export class V2Store {
     })
   }
 
-  /**
-   * Removes every node that has expired by `nowNs`, each at its own index. An expired directory takes its descendants
-   * with it.
-   */
+  /** Removes every node that has expired by `nowNs`, each at its own index and together with its descendants. */
   deleteExpired(nowNs: bigint): void {
     for (let next = this.#expirations.first(); next !== undefined; next = this.#expirations.first()) {
       if (next.atNs > nowNs) return

@@ -19,10 +19,7 @@ export const ROOT = 'root'
 
 const ALL: Access = { read: [everything], write: [everything], isRoot: true }
 
-/**
- * @param user undefined for an anonymous session
- * @throws EtcdError `userEmpty` for an anonymous session if authentication is enabled
- */
+/** @throws EtcdError `userEmpty` if authentication is enabled and `user` is undefined (anonymous) */
 export async function accessOf(etcd: Etcd, user: string | undefined): Promise<Access> {
   if (user === undefined) {
     await etcd.exists('/') // probes whether authentication is enabled

@@ -14,12 +14,7 @@ export function isNewcomer({ clientUrls: [url] }: Member): boolean {
 const PAUSE_FIRST_MS = 5_000
 const PAUSE_MAX_MS = 300_000
 
-/**
- * Requests the status of each member that the browser can reach.
- *
- * @param own the status of the connected member
- * @param isDown selects members to skip because they are known to be down
- */
+/** Requests the status of each reachable member that is not down. `own` is that of the connected member. */
 export async function readStatuses(
   etcd: Etcd,
   members: readonly Member[],

@@ -14,10 +14,7 @@ export interface Target {
 
 export const DEFAULT_MEMBER = 'http://localhost:2379'
 
-/**
- * Replaces a command with a NUL byte in an argument. The shell would truncate it, and the command would affect other
- * keys.
- */
+/** Replaces a command with a NUL byte in an argument, which the shell would truncate to a different key. */
 const NO_COMMAND = '# etcdctl cannot take an argument with a NUL byte. Use curl.'
 
 /** Reads a password without echo, preserving leading and trailing spaces. */

@@ -7,10 +7,7 @@ export interface KeyEvent {
   readonly key: string
   readonly revision: number
   readonly type: 'created' | 'changed' | 'deleted'
-  /**
-   * When the page received the event, as a Unix time in milliseconds. Undefined for older events, because etcd stores
-   * no timestamps.
-   */
+  /** When the page received the event, in Unix milliseconds. Undefined for older ones: etcd stores no times. */
   readonly atMs: number | undefined
 }
 

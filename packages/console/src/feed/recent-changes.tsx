@@ -62,10 +62,7 @@ export function RecentChanges({ start = '' }: { readonly start?: string }): VNod
   )
 }
 
-/**
- * Keeps its own list of matching events, so that writes to other keys cannot evict them. @param part a substring of
- * the key
- */
+/** Keeps its own list of events whose key contains `part`, so that writes to other keys cannot evict them. */
 function useChanges(start: string, part: string): readonly KeyEvent[] {
   const feed = live.value?.feed
   const [changes, setChanges] = useState<readonly KeyEvent[]>([])

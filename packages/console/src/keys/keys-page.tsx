@@ -6,11 +6,7 @@ import { NewKey } from './new-key.tsx'
 import { TreePane } from './tree/tree-pane.tsx'
 import { KeyPage } from './value/key-page.tsx'
 
-/**
- * The key tree next to the selected key or folder. A narrow screen shows only one of the two.
- *
- * @param children extra links below the tree
- */
+/** The key tree, with `children` below it, next to the selection. A narrow screen shows only one of the two. */
 export function KeysPage({ children }: { readonly children?: ComponentChildren }): VNode {
   const { find, folder, key, revision } = keysRoute()
   const isTreeAlone = key === undefined && folder === undefined

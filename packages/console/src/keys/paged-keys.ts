@@ -45,10 +45,7 @@ export async function* pagedKeys(
 
 const ZERO = Uint8Array.of(0)
 
-/**
- * Converts a range to wire format, where the key must not be empty and a zero byte as `rangeEnd` means no upper
- * bound.
- */
+/** In wire format, the key must not be empty, and a zero byte as `rangeEnd` means no upper bound. */
 export function wireRange({ from, to }: Keys): Required<KeyRange> {
   return { key: from.length === 0 ? ZERO : from, rangeEnd: to ?? ZERO }
 }

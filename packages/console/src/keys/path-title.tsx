@@ -7,12 +7,7 @@ import { addressOf, type KeysRoute } from '../route/route.ts'
 import { words } from '../words/words.ts'
 import { childOf } from './tree/children.ts'
 
-/**
- * The name of a key or folder as breadcrumbs.
- *
- * @param path empty for the whole keyspace
- * @param api 2 for a v2 key
- */
+/** The name of a key or folder as breadcrumbs. An empty `path` is the whole keyspace. */
 export function PathTitle({ path, api }: { readonly path: string; readonly api?: KeysRoute['api'] }): VNode {
   const folders = foldersOf(path)
   const rest = path.slice(folders.at(-1)?.length ?? 0)

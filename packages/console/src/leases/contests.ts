@@ -1,7 +1,4 @@
-/**
- * Finds the names of locks and elections. Each contender writes the key `NAME/LEASE`, with its lease ID in
- * hexadecimal.
- */
+/** Each contender for a lock or an election writes the key `NAME/LEASE`, with its lease ID in hexadecimal. */
 export function contestNames(
   leases: readonly { readonly id: bigint; readonly keys: readonly string[] }[],
 ): string[] {

@@ -7,10 +7,7 @@ import { writeNode } from './calls.ts'
 import { v2Drafts, v2RouteTo } from './node.ts'
 import { SecondsInput } from './ttl-dialog.tsx'
 
-/**
- * Prompts for a name, and then opens the editor or creates a directory. @param start the initial text of the name
- * field
- */
+/** Prompts for a name, prefilled with `start`, and then opens the editor or creates a directory. */
 export function NewNode({ start }: { readonly start: string }): VNode {
   const [isDirectory, setDirectory] = useState(false)
   const [ttl, setTtl] = useState<number | undefined>(undefined)

@@ -7,10 +7,7 @@ type Listener = (path: string) => void
 const listeners = new Set<Listener>()
 const PAUSE_MS = 2000
 
-/**
- * Subscribes to changes. Each (re)start of the watch is reported as a change of `/`. @returns a function that
- * unsubscribes
- */
+/** Each (re)start of the watch is reported as a change of `/`. @returns a function that unsubscribes */
 export function listen(listener: Listener): () => void {
   listeners.add(listener)
   return () => listeners.delete(listener)

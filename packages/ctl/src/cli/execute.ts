@@ -14,11 +14,7 @@ export interface Found {
 
 const HELP: FlagSpec = { name: 'help', short: 'h', type: 'bool', usage: '' }
 
-/**
- * Runs `args` on the tree of `root`.
- *
- * @throws ExitError for everything but success
- */
+/** @throws ExitError for everything but success */
 export async function execute(root: Command, args: readonly string[], io: Io): Promise<void> {
   const found = await find(root, args).catch((error: unknown) => {
     io.err(`Error: ${messageOf(error)}\nRun '${root.name} --help' for usage.\n`)

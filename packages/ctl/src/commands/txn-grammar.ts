@@ -93,11 +93,7 @@ function readQuoted(text: string): { readonly value: string; readonly rest: stri
 
 const WORD = /"(?:[^"\\]|\\.)*"|'[^']*'|[^'"\t\n\f\r ][^\t\n\f\r ]*|['"]/g
 
-/**
- * Splits an operation into words. Double-quoted words may contain Go escapes; single-quoted words are literal.
- *
- * @throws ExitError
- */
+/** Double-quoted words may contain Go escapes; single-quoted words are literal. @throws ExitError */
 export function splitWords(line: string): string[] {
   return (line.match(WORD) ?? []).map((word) => {
     // etcd ignores an unclosed quote, so that `del '/my key` deletes the range from `/my` to `key`. Reject it

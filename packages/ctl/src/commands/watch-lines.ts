@@ -25,13 +25,7 @@ export function rangeOfEnvironment(env: Readonly<Record<string, string | undefin
   return [key, end].filter((word) => word !== '')
 }
 
-/**
- * Splits the arguments at `--`.
- *
- * @param args as `flags` returned them
- * @param inherited the range from the environment
- * @throws ExitError
- */
+/** Splits the parsed `args` at `--`. `inherited` is the range from the environment. @throws ExitError */
 export function watchWords(
   flags: FlagSet,
   args: readonly string[],

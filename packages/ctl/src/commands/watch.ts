@@ -114,10 +114,7 @@ interface TypedWatch {
   readonly request: ReturnType<typeof watchRequest>
 }
 
-/**
- * Parses an interactive command. Prints an error and returns undefined if it is invalid. @throws ExitError for bad
- * flags
- */
+/** Prints an error and returns undefined if the command is invalid. @throws ExitError for bad flags */
 function readLine(line: string, inherited: readonly string[], io: Io): TypedWatch | 'progress' | undefined {
   const invalid = (text: string): undefined => io.err(`Invalid command ${text}\n`) as undefined
   const [command, ...rest] = splitWords(line)

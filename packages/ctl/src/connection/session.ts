@@ -32,11 +32,7 @@ export interface Access {
   readonly credentials: Credentials | undefined
 }
 
-/**
- * Reads the global flags and their environment variables.
- *
- * @throws ExitError if they are invalid
- */
+/** Reads the global flags and their environment variables. @throws ExitError if they are invalid */
 export async function openSession(invocation: Invocation, options?: EnvironmentOptions): Promise<Session> {
   const { flags, globals, io } = invocation
   applyEnvironment(flags, globals, io, options)
@@ -174,10 +170,7 @@ async function credentialsOf(
 /** gRPC's default keepalive timeout. */
 const PING_TIMEOUT_MS = 20_000
 
-/**
- * Connection and message limits. A value of 0 or less means no dial timeout, no pings, or gRPC's default,
- * respectively.
- */
+/** A flag value of 0 or less means no dial timeout, no pings, or gRPC's default message limit. */
 export function limitsOf(
   flags: FlagSet,
 ): Pick<ClientOptions, 'dialTimeoutMs' | 'keepalive' | 'maxSendBytes' | 'maxReceiveBytes'> {

@@ -20,13 +20,7 @@ function readTlsFile(path: string): Buffer {
 
 const KEY_IN_CA_BUNDLE = 'x509: malformed tbs certificate'
 
-/**
- * Reads a CA bundle.
- *
- * @param options `mayHoldKeys`: ignore private keys in the file. By default they are an error, as in etcd
- * @returns the certificates as PEM
- * @throws Error
- */
+/** Reads a CA bundle as PEM. As in etcd, a private key in the file is an error, unless `mayHoldKeys` is set. */
 export function readCaBundle(path: string, { mayHoldKeys = false } = {}): Buffer {
   const file = readTlsFile(path)
   if (!mayHoldKeys && labelsIn(file).some(isKey)) throw new Error(KEY_IN_CA_BUNDLE)

@@ -14,11 +14,7 @@ export function interruption(names: readonly NodeJS.Signals[] = ['SIGINT', 'SIGT
   return abort.signal
 }
 
-/**
- * Awaits `work`.
- *
- * @throws ApiError `contextCanceled` when `interrupted` aborts; `work` continues, and its result is ignored
- */
+/** @throws ApiError `contextCanceled` when `interrupted` aborts; `work` continues, and its result is ignored */
 export async function unlessInterrupted<Result>(
   work: Promise<Result>,
   interrupted: AbortSignal,

@@ -2,11 +2,7 @@ import { textOf } from '@etcd-ts/api'
 import type { Io } from './io.ts'
 import { ProcessIo } from './process-io.ts'
 
-/**
- * Runs the command line of this process and exits, which also closes all connections.
- *
- * @param run runs one command and returns its exit code
- */
+/** Calls `run` and exits with the code that it returns, which also closes all connections. */
 export async function runProcess(
   program: string,
   run: (args: readonly string[], io: Io) => Promise<number>,

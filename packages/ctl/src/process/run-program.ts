@@ -32,12 +32,7 @@ export interface ProgramFailure {
   readonly started: boolean
 }
 
-/**
- * Runs a child process that inherits stdout and stderr and has no stdin.
- *
- * @param variables added to the environment of this process
- * @returns undefined on success
- */
+/** The child inherits stdout, stderr and the environment, plus `variables`, but no stdin. Undefined on success. */
 export async function runProgram(
   words: readonly string[],
   variables: Readonly<Record<string, string>>,

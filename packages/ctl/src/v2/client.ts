@@ -106,10 +106,7 @@ export class Client {
     throw new ClusterError(errors)
   }
 
-  /**
-   * Fetches one URL and returns the response whatever its status. @throws Error with Go's message, or the abort
-   * reason
-   */
+  /** Returns the response whatever its status. @throws Error with Go's message, or the abort reason */
   async get(url: string, signal: AbortSignal): Promise<HttpResponse> {
     const { transport } = this.#options
     const request = { method: 'GET', url: parseUrl(url) }

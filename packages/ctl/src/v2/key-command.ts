@@ -69,12 +69,7 @@ export async function removeKey(invocation: Invocation, options: DeleteOptions):
   if (!response.node.dir || format !== 'simple') printResponse(response, format, invocation.io)
 }
 
-/**
- * Creates a directory or updates its TTL.
- *
- * @param prevExist whether the directory must or must not exist; undefined for either
- * @throws Failure
- */
+/** Creates a directory or updates its TTL. @param prevExist whether it must exist; undefined for either */
 export async function writeDirectory(invocation: Invocation, prevExist: boolean | undefined): Promise<void> {
   const client = await openClient(invocation)
   const key = keyOf(invocation)

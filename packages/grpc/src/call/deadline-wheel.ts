@@ -10,10 +10,7 @@ export interface DeadlineItem {
   deadlinePrevious: DeadlineItem | undefined
   /** Index of the item's slot, or -1 if it is not in the wheel. */
   deadlineSlot: number
-  /**
-   * Called once after the deadline. The item may already have been ended by the handler of another that was due with
-   * it.
-   */
+  /** Called once after the deadline, possibly after another item that was due has ended this one. */
   onDeadline(): void
 }
 

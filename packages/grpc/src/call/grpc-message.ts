@@ -1,7 +1,4 @@
-/**
- * Percent-encodes a status message for `grpc-message`: UTF-8, with `%` and every byte outside printable ASCII
- * escaped.
- */
+/** Encodes `grpc-message`: UTF-8, with `%` and every byte outside printable ASCII percent-encoded. */
 export function encodeGrpcMessage(message: string): string {
   if (!needsEncoding(message)) return message
   let encoded = ''

@@ -3,10 +3,7 @@ const unitMs: Readonly<Record<string, number>> = { H: 3_600_000, M: 60_000, S: 1
 /** The gRPC protocol limits TimeoutValue to eight digits. */
 const DIGITS_MAX = 8
 
-/**
- * Parses a `grpc-timeout` value.
- * @returns milliseconds, or grpc-go's error message if the value is invalid
- */
+/** @returns the `grpc-timeout` in milliseconds, or grpc-go's error message if the value is invalid */
 export function decodeTimeout(value: string): number | string {
   if (value.length < 2) return `transport: timeout string is too short: ${JSON.stringify(value)}`
   if (value.length > DIGITS_MAX + 1) return `transport: timeout string is too long: ${JSON.stringify(value)}`

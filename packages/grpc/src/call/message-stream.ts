@@ -145,10 +145,7 @@ export abstract class MessageStream extends Stream implements WindowWaiter {
     else this.#continue((this.#partial = new PartialMessage()), bytes, at, end)
   }
 
-  /**
-   * Appends to the incomplete message, and delivers it once it is complete.
-   * @returns the offset after the consumed bytes
-   */
+  /** Appends to the incomplete message, and delivers it when complete. @returns the next offset */
   #continue(partial: PartialMessage, bytes: Buffer, at: number, end: number): number {
     if (partial.prefixBytes < MESSAGE_PREFIX_BYTES) {
       const copied = bytes.copy(partial.prefix, partial.prefixBytes, at, end)

@@ -35,10 +35,7 @@ export class MetadataList implements Metadata {
     return new MetadataList(kept)
   }
 
-  /**
-   * Creates one entry per property.
-   * @throws TypeError see `add`
-   */
+  /** @throws TypeError see `add` */
   static from(pairs: Readonly<Record<string, string | Uint8Array>>): MetadataList {
     const list = new MetadataList()
     for (const [name, value] of Object.entries(pairs)) list.add(name, value)

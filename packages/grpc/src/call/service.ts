@@ -1,7 +1,4 @@
-/**
- * The interface between a transport and its handlers. A service is a table of methods that take and return encoded
- * messages.
- */
+/** A service is a table of methods that take and return encoded messages, independent of the transport. */
 import type { Socket } from 'node:net'
 import type { ResponseReader } from '../http2/response-budget.ts'
 import type { Status } from './status.ts'
@@ -75,10 +72,7 @@ export interface StreamCall extends CallContext {
   end(status?: Status): void
 }
 
-/**
- * Sends a chunked message, concatenating the chunks if the call lacks `writeChunks`.
- * @returns see `StreamCall.write`
- */
+/** Concatenates the chunks if the call lacks `writeChunks`. @returns see `StreamCall.write` */
 export function writeChunked(call: StreamCall, chunks: readonly Uint8Array[]): boolean {
   return call.writeChunks?.(chunks) ?? call.write(Buffer.concat(chunks))
 }

@@ -15,12 +15,7 @@ export interface CallOptions {
 
 /** Makes calls without retrying. An error's `unprocessed` flag tells the caller when a retry is safe. */
 export interface Transport {
-  /**
-   * Makes a unary call.
-   *
-   * @returns the response, which the caller owns
-   * @throws GrpcError with the call's status
-   */
+  /** @returns the response, which the caller owns @throws GrpcError with the call's status */
   unary(path: string, request: Uint8Array, options?: CallOptions): Promise<Uint8Array>
   /**
    * Opens a streaming call, and resolves when messages can be sent.
@@ -41,10 +36,7 @@ export interface StreamListener {
 }
 
 export interface TransportStream {
-  /**
-   * Sends one message. The buffer may be reused once this returns.
-   * @returns false if the caller should wait for `onDrain`
-   */
+  /** The buffer may be reused once this returns. @returns false if the caller should wait for `onDrain` */
   write(message: Uint8Array): boolean
   /** Signals that no more messages follow. */
   halfClose(): void

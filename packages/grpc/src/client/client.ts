@@ -51,10 +51,7 @@ export interface ClientStream {
    * The final event, also for status OK. `unprocessed` means that the server is known not to have processed the call.
    */
   onEnd: ((status: Status, trailers: Metadata, unprocessed: boolean) => void) | undefined
-  /**
-   * Sends one message. The buffer may be reused once this returns.
-   * @returns false if the caller should wait for `onDrain`
-   */
+  /** The buffer may be reused once this returns. @returns false if the caller should wait for `onDrain` */
   write(bytes: Uint8Array, start?: number, end?: number): boolean
   /** Signals that no more messages follow. */
   halfClose(): void
@@ -118,10 +115,7 @@ export class GrpcClient {
     return this.#connection?.usable === true && this.#connection.handshaken
   }
 
-  /**
-   * Connects, unless already connected.
-   * @throws GrpcError Unavailable if the connection fails
-   */
+  /** Connects, unless already connected. @throws GrpcError Unavailable if the connection fails */
   connect(): Promise<void> {
     return new Promise((resolve, reject) => {
       const connection = this.#use()
@@ -131,10 +125,7 @@ export class GrpcClient {
     })
   }
 
-  /**
-   * Makes a unary call, and resolves with a copy of the response.
-   * @throws GrpcError with the call's status
-   */
+  /** Resolves with a copy of the response. @throws GrpcError with the call's status */
   unary(path: string, request: Uint8Array, options: CallOptions = {}): Promise<Uint8Array> {
     return new Promise((resolve, reject) => {
       const call = this.#open(path, options, new UnaryListener(resolve, reject, this.#settings.authority))

@@ -48,10 +48,7 @@ export abstract class Connection<S extends Stream = Stream> implements Sweepable
   /** Received bytes that streams are buffering: incomplete messages, and bodies that have not been consumed. */
   assemblyBytes = 0
 
-  /**
-   * Streams that we have reset. Frames that the peer sent before it saw the RST_STREAM must be tolerated (RFC 9113,
-   * 5.1).
-   */
+  /** Streams that we have reset. Frames that were in flight for them must be tolerated (RFC 9113, 5.1). */
   protected readonly resetIds = new IdRing()
   /** Streams that closed normally, or that the peer reset. */
   protected readonly endedIds = new IdRing()
@@ -118,10 +115,7 @@ export abstract class Connection<S extends Stream = Stream> implements Sweepable
     writeWindowUpdate(this.output, stream.id, bytes)
   }
 
-  /**
-   * Accounts for bytes that `stream` buffers. If they exceed the connection's limit, resets the stream and returns
-   * false.
-   */
+  /** Accounts for bytes that `stream` buffers. Over the connection's limit, resets it and returns false. */
   store(stream: Stream, bytes: number): boolean {
     if (this.assemblyBytes + bytes > this.limits.assemblyBytesMax) {
       this.resetStream(stream, ErrorCode.EnhanceYourCalm)

@@ -7,10 +7,7 @@ import { FloodCredit, type Limits } from './limits.ts'
  */
 export class FloodGuard {
   readonly frames: Balance
-  /**
-   * Counts streams that are reset right after opening. A separate bucket, so that opening a stream cannot pay for
-   * resetting it.
-   */
+  /** Streams reset right after opening. A separate bucket, so that opening a stream cannot pay for its reset. */
   readonly rapidResets: Balance
   responseFrames = 0
 
@@ -39,10 +36,7 @@ export class Balance {
   #credit: number
   #refilledAtMs = performance.now()
 
-  /**
-   * @param refillMax the initial credit, and the cap for refilling by time
-   * @param earnedMax the cap for `earn`
-   */
+  /** `refillMax` is the initial credit and caps refilling by time. `earnedMax` caps `earn`. */
   constructor(refillMax: number, perSecond: number, earnedMax: number) {
     this.#refillMax = refillMax
     this.#perSecond = perSecond

@@ -1,7 +1,4 @@
-/**
- * The resource limits of this package. Each applies per connection, and holds whatever the peer sends or leaves
- * unread (RFC 9113, 10.5).
- */
+/** Per-connection resource limits, which hold whatever the peer sends or leaves unread (RFC 9113, 10.5). */
 export interface Limits {
   /** Deadline for the peer's connection preface, including its first SETTINGS frame. */
   readonly handshakeTimeoutMs: number
@@ -125,18 +122,12 @@ export const FloodCost = {
   closedStreamFrame: 5,
   /** A stream error caused by the peer (RFC 9113, 5.4.2). */
   streamError: 10,
-  /**
-   * A stream beyond SETTINGS_MAX_CONCURRENT_STREAMS. Cheap, because clients open many before they have read our
-   * SETTINGS.
-   */
+  /** A stream beyond SETTINGS_MAX_CONCURRENT_STREAMS. Cheap: clients open many before they read our SETTINGS. */
   refusedStream: 1,
   settings: 100,
 } as const
 
-/**
- * Credits that a peer earns. They cover the frames that legitimate calls cause, even while no call is getting a
- * response.
- */
+/** Credits cover the frames that legitimate calls cause, even while no call is getting a response. */
 export const FloodCredit = {
   /**
    * Per call opened: gRPC's C core (Python, C++, Ruby) sends window updates with each. Must stay below `streamError`.

@@ -100,10 +100,7 @@ export class ResponseBudget {
     return waitingBytes + (this.#reservedBytes.get(connection) ?? 0)
   }
 
-  /**
-   * For a reading client the size is capped at half of the budget, so that a response of any size is eventually
-   * admitted.
-   */
+  /** A reading client's size is capped at half of the budget, so that any response is eventually admitted. */
   #fits({ reader, bytes }: Waiter): boolean {
     const half = this.#bytesMax / 2
     return reader.isReading

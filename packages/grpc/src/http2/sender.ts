@@ -85,10 +85,7 @@ export class Sender {
     )
   }
 
-  /**
-   * The fast path: writes headers, one message and trailers together. It updates no stream state, because the stream
-   * is finished.
-   */
+  /** The fast path: headers, one message and trailers. The stream is finished, so its state is not updated. */
   unaryResponse(
     streamId: number,
     headers: Uint8Array,

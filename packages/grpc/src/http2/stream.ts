@@ -21,10 +21,7 @@ export class PendingOutput {
   movedAtMs = performance.now()
 }
 
-/**
- * An HTTP/2 stream (RFC 9113, 5.1). Its two directions close independently, and the connection removes it once both
- * are closed.
- */
+/** An HTTP/2 stream (RFC 9113, 5.1). The connection removes it once both of its directions have closed. */
 export abstract class Stream {
   /** 0 while a client's call is still waiting to open its stream. */
   id: number

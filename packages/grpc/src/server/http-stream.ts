@@ -70,10 +70,7 @@ export class HttpStream extends Stream {
 
   // ---- response
 
-  /**
-   * Sends the response headers.
-   * @param isWhole true if no body follows
-   */
+  /** @param isWhole true if no body follows */
   sendHead(status: number, fields: readonly Pair[], isWhole = false): void {
     if (this.localClosed) return
     const block = plainBlock([[':status', String(status)], ...fields])

@@ -65,10 +65,7 @@ export class ServerConnection extends FramedConnection<ServerStream | HttpStream
   /** The value of `guard.responseFrames` at the last ping. */
   #responseFramesAtLastPing = -1
   #draining: 'no' | 'announced' | 'last id sent' = 'no'
-  /**
-   * The highest stream id that the client has used. Lower ids that it skipped are implicitly closed (RFC 9113,
-   * 5.1.1).
-   */
+  /** The highest stream id that the client has used. Skipped lower ids are implicitly closed (RFC 9113, 5.1.1). */
   #lastId = 0
   /** The highest stream id that was not refused because of draining. */
   protected lastProcessedId = 0
@@ -237,10 +234,7 @@ export class ServerConnection extends FramedConnection<ServerStream | HttpStream
 
   // ---- backpressure
 
-  /**
-   * Whether new unary requests must be held back. Stays true while earlier ones are held, which preserves their
-   * order.
-   */
+  /** Whether new unary requests must wait. Stays true while earlier ones do, which preserves their order. */
   get holdsRequests(): boolean {
     return this.sender.isFull || this.#held.size > 0
   }

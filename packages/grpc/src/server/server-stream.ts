@@ -38,10 +38,7 @@ interface CallConnection extends Connection {
 
 const OK: Status = { code: Code.Ok, message: '' }
 const DEADLINE_EXCEEDED: Status = { code: Code.DeadlineExceeded, message: 'context deadline exceeded' }
-/**
- * Statuses of a unary call whose request is missing or truncated. etcd uses Unknown here, and Internal for streaming
- * calls.
- */
+/** For a unary call whose request is missing or truncated, etcd uses Unknown; for a streaming call, Internal. */
 const NO_REQUEST: Status = { code: Code.Unknown, message: 'EOF' }
 const TRUNCATED_REQUEST: Status = { code: Code.Unknown, message: 'unexpected EOF' }
 

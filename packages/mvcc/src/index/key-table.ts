@@ -59,10 +59,7 @@ export class KeyTable {
     slots: new Uint32Array(2 * PART_SLOTS_MIN),
     count: 0,
   }))
-  /**
-   * The head of the free list, or 0. It is linked through the records, because growing a large array would cause a
-   * pause.
-   */
+  /** The head of the free list, or 0. It is linked through the records: growing a large array would pause. */
   #freeId = 0
   /** One more than the highest record number. */
   idEnd = 1
@@ -196,11 +193,7 @@ export class KeyTable {
     return this.bytes.add(this.bytes.bufferOf(key), this.bytes.offsetOf(key), this.bytes.lengthOf(key))
   }
 
-  /**
-   * Asserts that the hash table finds exactly the records in use, and that all others are on the free list.
-   *
-   * @returns the records in use
-   */
+  /** Asserts that the hash table finds exactly the records in use, which it returns, and all others are free. */
   checkInvariants(): number[] {
     const { bytes } = this
     const ids: number[] = []

@@ -182,10 +182,7 @@ export class RevisionHistory {
     return history
   }
 
-  /**
-   * Keeps only the newest `count` revisions of the oldest block. @returns the block, which may have moved, or 0 if it
-   * is empty
-   */
+  /** Keeps the newest `count` revisions of the oldest block. @returns its possibly new place, or 0 if empty */
   #shrink(block: number, count: number): number {
     if (count === 0) {
       this.#release(block)
@@ -252,10 +249,7 @@ export class RevisionHistory {
   }
 }
 
-/**
- * Returns the index of the last element of `mains[first, first + count)` that is at most `atMain`. The first one must
- * be.
- */
+/** The index of the last of `mains[first, first + count)` that is at most `atMain`. The first one must be. */
 function lastNotAbove(mains: Float64Array, first: number, count: number, atMain: number): number {
   let low = first
   let high = first + count

@@ -105,11 +105,7 @@ function* hashBuckets(reader: RowReader, limits: Limits): Task<number> {
   return crc
 }
 
-/**
- * Computes the hash of the history up to a revision; 0 means the newest one.
- *
- * @throws ApiError `futureRevision`, `compacted`; the signal's reason
- */
+/** Hashes the history up to a revision (0: newest). @throws ApiError `futureRevision`, `compacted`; abort reason */
 export async function hashHistory(
   { backend, index }: { readonly backend: RowReader; readonly index: KeyIndex },
   asked: bigint,

@@ -88,11 +88,7 @@ export function skipTo(revision: number): { readonly key: Row; readonly meta: Ro
   return { key: [revisionKey(revision), new Uint8Array(0)], meta: [SCHEDULED, revisionKey(revision)] }
 }
 
-/**
- * Creates the row that every member stores for a change.
- *
- * @param place the change's sub-revision
- */
+/** Creates the row that every member stores for a change. @param place the change's sub-revision */
 export function rowOfChange(type: mvccpb.EventType, kv: mvccpb.KeyValue, place: number): Row {
   const { key, value, createRevision, modRevision, version, lease } = kv
   if (type === mvccpb.EventType.DELETE) {

@@ -30,10 +30,7 @@ export function* encodeFirstBatch(
   return encoded
 }
 
-/**
- * Bounds the encoded events of one revision, not counting the first watcher's. Each overlapping range needs its own
- * copy.
- */
+/** Bounds one revision's encoded events beyond the first watcher's. Each overlapping range needs its own copy. */
 const OTHER_BATCHES_BYTES_MAX = 64 * 1024 * 1024
 
 /** The events of a large revision, for the watchers of a group that have the same filters. */

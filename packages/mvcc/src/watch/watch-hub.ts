@@ -20,10 +20,7 @@ export interface WatchHubOptions {
 /** A span of history ends with the revision that reaches one of these limits. */
 const STEP_LIMITS = { rowsMax: 3000, changesMax: 1000, bytesMax: 256 * 1024 }
 const WATCHERS_PER_STEP = 16
-/**
- * An event takes memory in every range that it matches. These bound the ranges per span, and the matches per
- * delivery.
- */
+/** An event takes memory in every range that it matches, so ranges per span and matches per delivery are bounded. */
 const RANGES_PER_SPAN_MAX = 2048
 const MATCHES_PER_DELIVERY_MAX = 2 ** 21
 /** Before a larger batch is sent, the receiver is asked whether it has memory for it. */

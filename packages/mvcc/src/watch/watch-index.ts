@@ -8,11 +8,7 @@ export class WatchIndex {
   readonly #keys = new Map<string, WatchGroup>()
   readonly #ranges = new IntervalIndex<WatchGroup>()
 
-  /**
-   * Returns the group for a key or range, creating it if necessary.
-   *
-   * @param rangeEnd exclusive; empty for the single key, a single zero byte for no upper bound
-   */
+  /** Finds or creates a group. @param rangeEnd exclusive; empty for the single key, a zero byte for no bound */
   join(key: Uint8Array, rangeEnd: Uint8Array): WatchGroup {
     const start = latin1(key)
     const end = isOpenEnd(rangeEnd) ? NO_END : latin1(rangeEnd)

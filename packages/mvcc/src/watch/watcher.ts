@@ -14,11 +14,7 @@ export abstract class WatchReceiver {
   /** The number of its watchers that are waiting or held. */
   behind = 0
 
-  /**
-   * Receives a watcher's next events. The batch is shared, and valid only during the call.
-   *
-   * @returns false if the receiver is now full
-   */
+  /** The batch is shared, and valid only during the call. @returns false if the receiver is now full */
   abstract send(watcher: Watcher, batch: WatchBatch): boolean
   /** Called when the watcher's next revision is too large to be sent. The receiver must remove the watcher. */
   abstract overflowed(watcher: Watcher): void

@@ -1,7 +1,4 @@
-/**
- * Validates requests independently of the store's state. A member does this before proposing, so apply can rely on
- * it.
- */
+/** Validates requests without the store's state. A member does this before proposing, so apply can rely on it. */
 import { ApiError, etcdserverpb } from '@etcd-ts/api'
 import { latin1 } from '../rows/key-value.ts'
 

@@ -113,12 +113,7 @@ function holdsWithoutKeys(compare: etcdserverpb.Compare): boolean {
   return testOf(compare.result)(-sign(givenNumber(compare)))
 }
 
-/**
- * Evaluates a compare against revision (main, sub) of a key.
- *
- * @param given the result of `givenNumber`
- * @param keep whether to cache the row, which is likely to be compared again
- */
+/** Evaluates a compare at revision (main, sub). `given` is from `givenNumber`; `keep` caches the row for reuse. */
 function holdsFor(
   compare: etcdserverpb.Compare,
   given: number,

@@ -57,10 +57,7 @@ export class WriteTxn {
     this.#listener = listener
   }
 
-  /**
-   * Starts a new transaction on top of `revision`. @param wantsChanges whether to list the changes, unless it is
-   * large
-   */
+  /** Starts a transaction on top of `revision`. @param wantsChanges whether to list them, unless it is large */
   begin(revision: number, compacted: number, wantsChanges: boolean): void {
     this.#base = revision
     this.#compacted = compacted
@@ -70,10 +67,7 @@ export class WriteTxn {
     this.#defersTombstones = false
   }
 
-  /**
-   * Runs the transaction's steps. If the process crashes between two of them, the backend discards the partial
-   * change.
-   */
+  /** If the process crashes between two steps, the backend discards the partial change. */
   *run<Result>(steps: Task<Result>): Task<Result> {
     const { backend } = this.#rows
     let hasBegun = false

@@ -31,10 +31,7 @@ export interface Certificate extends Readonly<Extensions> {
   readonly signature: Buffer
 }
 
-/**
- * A rejected certificate. The message gives the cause, in Go's wording where possible, and identifies the
- * certificate.
- */
+/** The message gives the cause, in Go's wording where possible, and identifies the rejected certificate. */
 export class CertificateError extends Error {
   override readonly name = 'CertificateError'
   readonly code = CERTIFICATE_REJECTED
@@ -57,10 +54,7 @@ export class CertificateError extends Error {
 
 const PRINTED_CHARS_MAX = 2000
 
-/**
- * Names are chosen by the remote side and end up in logs and terminals, so truncate them and replace control
- * characters.
- */
+/** The remote side chooses names that end up in logs and terminals: truncate them and replace control characters. */
 function printable(text: string): string {
   const shown = text.length > PRINTED_CHARS_MAX ? `${text.slice(0, PRINTED_CHARS_MAX)}...` : text
   return shown.replace(/\p{Cc}/gu, '?')
@@ -116,10 +110,7 @@ export function isSelfIssued({ subject, issuer }: Certificate): boolean {
   return subject.id === issuer.id
 }
 
-/**
- * Checks our own certificate. @param bytes DER @throws CertificateError if every peer would reject it, whatever CAs
- * it trusts
- */
+/** @throws CertificateError if every peer would reject our own certificate (in DER), whatever CAs it trusts */
 export function verifyUsable(bytes: Buffer): void {
   const certificate = parseCertificate(bytes)
   const problem = certificate.publicKey.problem ?? certificate.publicKey.sizeProblem

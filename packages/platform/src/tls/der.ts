@@ -24,10 +24,7 @@ export function expectDer(isWellFormed: boolean): asserts isWellFormed {
   if (!isWellFormed) throw new Error('invalid DER encoding')
 }
 
-/**
- * Reads a sequence of values in order. Every method throws an Error if the next value is malformed or has another
- * type.
- */
+/** Reads values in order. Every method throws if the next value is malformed or has another type. */
 export class DerReader {
   #rest: Buffer
 

@@ -43,10 +43,7 @@ export type TlsTarget =
   | { readonly path: string }
   | { readonly host: string; readonly socket: Socket }
 
-/**
- * Opens outgoing TLS connections for the server, the client and the tools, so that all verify certificates the same
- * way.
- */
+/** The server, the client and the tools all dial through this, so that they verify certificates the same way. */
 export class TlsDialer {
   readonly #options: DialerOptions
   readonly #contextOptions: SecureContextOptions
@@ -69,10 +66,7 @@ export class TlsDialer {
     this.#context = this.#newContext()
   }
 
-  /**
-   * OpenSSL gets the CAs too, because `verifyHandshake` can recover an out-of-order chain only if OpenSSL has
-   * accepted it.
-   */
+  /** OpenSSL gets the CAs too: `verifyHandshake` can recover an out-of-order chain only if OpenSSL accepted it. */
   #newContext(): SecureContext {
     // Without `ca`, Node would load its bundled roots.
     return createSecureContext({ ...this.#contextOptions, ca: this.#cas?.forOpenSsl() ?? [] })

@@ -68,11 +68,7 @@ export function canonicalIp(address: string): string {
   return new SocketAddress({ address, family: 'ipv6' }).address.replace(/^::ffff:(?=\d+\.)/, '')
 }
 
-/**
- * Matches a hostname or IP address against SANs. The common name is never considered.
- *
- * @returns Go's error message, or undefined on a match
- */
+/** Matches a host or IP against SANs, never the common name. @returns Go's error text, or undefined on a match */
 export function hostMismatch(
   { dns, ips }: Pick<GeneralNames, 'dns' | 'ips'>,
   host: string,

@@ -1,7 +1,4 @@
-/**
- * The rules for verifying a remote certificate chain. The handshake itself has already proved possession of the
- * leaf's key.
- */
+/** Verifies a remote certificate chain. The handshake has already proved possession of the leaf's key. */
 import type { DetailedPeerCertificate, TLSSocket } from 'node:tls'
 import { type Certificate, CertificateError, isSelfIssued, parseCertificate } from './certificate.ts'
 import { type Chain, type ChainRules, findChain } from './chain.ts'
@@ -12,12 +9,7 @@ export interface HandshakeRules extends Omit<ChainRules, 'nowMs'> {
   readonly revokedSerials?: ReadonlySet<bigint>
 }
 
-/**
- * Verifies the remote certificate. Call it once per socket, after the handshake.
- *
- * @returns the chain from the remote certificate to a trusted one
- * @throws CertificateError
- */
+/** Call once per socket, after the handshake. @returns the chain to a trusted CA @throws CertificateError */
 export function verifyHandshake(socket: TLSSocket, rules: HandshakeRules): Chain {
   const { cas, role, revokedSerials } = rules
   const search = ([leaf, ...others]: readonly Certificate[]): Chain | CertificateError =>
@@ -53,10 +45,7 @@ export function verifyHandshake(socket: TLSSocket, rules: HandshakeRules): Chain
   return chain
 }
 
-/**
- * The issuers last sent with a leaf. Caching them avoids the memory that `sentCertificates` would leak on every
- * connection.
- */
+/** The issuers last sent with a leaf, cached because `sentCertificates` leaks memory on every call. */
 interface KnownIssuers {
   issuers: readonly Certificate[]
   /** The earliest `performance.now()` at which they may be reread if they yield no valid chain. */

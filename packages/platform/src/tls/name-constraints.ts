@@ -1,7 +1,4 @@
-/**
- * The names for which a CA may issue certificates (RFC 5280 section 4.2.1.10). As in Go, they apply to SANs, not
- * subjects.
- */
+/** The names that a CA may certify (RFC 5280 section 4.2.1.10). As in Go, they apply to SANs, not subjects. */
 import { isIP } from 'node:net'
 import { type DerReader, expectDer } from './der.ts'
 import { type GeneralNames, generalNames, hostOfUri, ipText, isDomain } from './general-names.ts'

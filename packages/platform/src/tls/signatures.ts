@@ -101,10 +101,7 @@ const pssHashBits: Readonly<Record<string, number>> = {
   '2.16.840.1.101.3.4.2.3': 512,
 }
 
-/**
- * Parses the fields of an AlgorithmIdentifier. @returns undefined for an unacceptable algorithm, such as one with
- * SHA-1
- */
+/** Parses an AlgorithmIdentifier. @returns undefined for an unacceptable algorithm, such as one with SHA-1 */
 export function readSignatureAlgorithm(fields: DerReader): SignatureAlgorithm | undefined {
   const id = fields.objectId()
   if (id === ED25519) return fields.nextTag === undefined ? { keyType: 'ed25519', hash: null } : undefined

@@ -11,10 +11,7 @@ export class TrustedCas {
   /** Why certificates were skipped while loading. Appended to "unknown authority" errors, which it may explain. */
   readonly omissions: string[] = []
   readonly #bySubject = new Map<string, Certificate[]>()
-  /**
-   * The certificates in base64. Systems list each CA twice, in a bundle and in its own file, and this avoids parsing
-   * it twice.
-   */
+  /** In base64. Systems list each CA twice, in a bundle and in its own file, and this avoids parsing it twice. */
   readonly #known = new Set<string>()
 
   /**

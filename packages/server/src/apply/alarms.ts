@@ -2,10 +2,7 @@ import { ApiError, etcdserverpb } from '@etcd-ts/api'
 import type { Backend } from '@etcd-ts/backend'
 
 const BUCKET = 'alarm'
-/**
- * Bounded because clients can raise alarms for arbitrary member ids and types, and every Status response lists them
- * all.
- */
+/** Clients can raise alarms for arbitrary member ids and types, and every Status response lists them all. */
 const ALARMS_MAX = 1000
 
 /** The cluster's active alarms. Stored in the backend, and cached in memory because every write checks them. */

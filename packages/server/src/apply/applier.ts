@@ -214,10 +214,7 @@ export class Applier implements EntryApplier {
     }
   }
 
-  /**
-   * An ApiError is a deterministic rejection, identical on every member. Any other error is a bug or corruption, and
-   * is rethrown.
-   */
+  /** An ApiError is a deterministic rejection. Any other error is a bug or corruption, and is rethrown. */
   #reject(requestId: number, error: unknown): void {
     if (!(error instanceof ApiError)) throw error
     this.#outcome = error

@@ -31,10 +31,7 @@ export class AuthApplier {
     return authentication
   }
 
-  /**
-   * Applies a change to the auth store, which requires the root role. @returns false if the request is not such a
-   * change
-   */
+  /** Requires the root role. @returns false if the request does not change the auth store */
   change(request: etcdserverpb.InternalRaftRequest, requester: Requester | undefined): boolean {
     const change = this.#changeOf(request)
     if (change === undefined) return false
@@ -97,10 +94,7 @@ export class AuthApplier {
     return undefined
   }
 
-  /**
-   * The password hash to store. Normally the proposer computes it; etcd 3.4 proposes the plaintext, which each member
-   * hashes.
-   */
+  /** Normally the proposer hashes the password. etcd 3.4 proposes the plaintext, which each member hashes. */
   #hashIn({ password, hashedPassword }: { password: string; hashedPassword: string }): Uint8Array {
     if (hashedPassword !== '') return Buffer.from(hashedPassword, 'base64')
     return Buffer.from(this.#parts.passwords.hashNow(password))

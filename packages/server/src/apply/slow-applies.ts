@@ -30,12 +30,7 @@ export class SlowApplies {
     return this.#parts.clock.monotonicMs()
   }
 
-  /**
-   * Warns if the entry was slow to apply.
-   *
-   * @param outcome its result or error
-   * @returns the current time, which is the start time of the next entry
-   */
+  /** Warns if the entry was slow to apply. @returns the current time, which is the start of the next entry */
   applied(startMs: number, entry: Entry, outcome: unknown): number {
     const nowMs = this.#parts.clock.monotonicMs()
     if (nowMs - startMs > this.#limitMs) this.#warnOfEntry(nowMs - startMs, entry, outcome)

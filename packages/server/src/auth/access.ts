@@ -42,10 +42,7 @@ export class Access {
     if (prevKv) authStore.checkRead(requester, key, rangeEnd)
   }
 
-  /**
-   * A txn requires the permissions of all its compares and operations, including nested ones, regardless of which
-   * branch runs.
-   */
+  /** Requires the permissions of all compares and operations, including nested ones, whichever branch runs. */
   txn(requester: Requester | undefined, { compare, success, failure }: etcdserverpb.TxnRequest): void {
     const { authStore } = this.#parts
     if (!authStore.isEnabled) return
@@ -89,10 +86,7 @@ export class Access {
     this.txn(requester, { compare, success: success.flatMap(known), failure: failure.flatMap(known) })
   }
 
-  /**
-   * Requires write permission on every key attached to a lease, since revoking it deletes them. Passes if the lease
-   * does not exist.
-   */
+  /** Revoking a lease deletes its keys, so it requires write permission on all. Passes if there is no such lease. */
   writeLease(requester: Requester | undefined, leaseId: bigint): void {
     const { authStore } = this.#parts
     if (authStore.isEnabled) this.#checkKeys(leaseId, (key, end) => authStore.checkWrite(requester, key, end))
@@ -104,10 +98,7 @@ export class Access {
     if (authStore.isEnabled) this.#checkKeys(leaseId, (key, end) => authStore.checkRead(requester, key, end))
   }
 
-  /**
-   * A lease can have very many keys. Most users' permissions cover the whole span, so spans are tried before
-   * individual keys.
-   */
+  /** A lease can have very many keys. Most users' permissions cover their whole span, so spans are tried first. */
   #checkKeys(leaseId: bigint, check: KeyCheck): void {
     const lease = this.#parts.lessor.find(leaseId)
     const span = lease?.span()

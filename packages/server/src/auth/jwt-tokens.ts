@@ -98,10 +98,7 @@ export class JwtTokens extends Tokens {
     if (this.#changedChars > CHANGED_CHARS_MAX) this.clear()
   }
 
-  /**
-   * Password changes are not recorded in a snapshot, so all older tokens are invalidated. Key requests would reject
-   * them anyway.
-   */
+  /** A snapshot records no password changes, so all older tokens expire. Key requests would reject them anyway. */
   override usersReplaced(): void {
     this.clear()
   }

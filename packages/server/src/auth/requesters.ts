@@ -43,10 +43,7 @@ export class Requesters {
     return { user, authRevision: authStore.revision }
   }
 
-  /**
-   * Returns a promise to await before calling `of` if the token cannot be resolved synchronously, otherwise
-   * undefined.
-   */
+  /** Returns a promise to await before `of` if the token cannot be resolved synchronously. */
   learn(call: Credentials): Promise<void> | undefined {
     const { authStore, tokens } = this.#parts
     if (!authStore.isEnabled) return undefined
@@ -55,10 +52,7 @@ export class Requesters {
   }
 }
 
-/**
- * gRPC clients send a bare token, and HTTP clients `Authorization: Bearer TOKEN`. As in etcd, the `Bearer` prefix is
- * optional.
- */
+/** gRPC clients send a bare token, and HTTP clients `Bearer TOKEN`. As in etcd, the prefix is optional. */
 export function tokenOf({ metadata }: Credentials): string | undefined {
   const token = metadata.get('token') ?? metadata.get('authorization')
   return token?.startsWith('Bearer ') === true ? token.slice('Bearer '.length) : token

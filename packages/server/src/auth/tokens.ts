@@ -26,10 +26,7 @@ export abstract class Tokens {
   /** The user that a token belongs to. Undefined if it is invalid, has expired, or needs `learn` first. */
   abstract requesterOf(token: string): Requester | undefined
 
-  /**
-   * Resolves an unknown token asynchronously. Returns undefined if waiting would not change the result of
-   * `requesterOf`.
-   */
+  /** Resolves an unknown token asynchronously. Undefined if waiting would not change the result of `requesterOf`. */
   learn(_token: string): Promise<void> | undefined {
     return undefined
   }

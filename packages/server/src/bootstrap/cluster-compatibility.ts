@@ -62,10 +62,7 @@ export async function isCompatible(
 const VERSION_LENGTH_MAX = 64
 const DOWNGRADE_MS_MAX = 3_000
 
-/**
- * The cluster versions that this member can join. During a downgrade, the cluster is one minor version ahead of new
- * members.
- */
+/** The cluster versions that this member can join. A downgrading cluster is one minor version ahead of it. */
 function versionRange(isDowngraded: boolean): { lowest: Version; highest: Version } {
   const own = knownVersion(COMPAT_CLUSTER_VERSION)
   if (!isDowngraded) return { lowest: knownVersion(MIN_CLUSTER_VERSION), highest: own }

@@ -33,10 +33,7 @@ import { type RemoteCluster, fetchMembers } from './remote-cluster.ts'
 import { during } from './start-failure.ts'
 
 export interface Start {
-  /**
-   * `new`: the log starts with a configuration change for each member. `join`: it starts empty and is replicated from
-   * the leader.
-   */
+  /** The log starts with a configuration change for each member (`new`), or is replicated from the leader (`join`). */
   readonly kind: 'new' | 'join'
   readonly memberId: bigint
   readonly clusterId: bigint
@@ -58,11 +55,7 @@ export interface StartPorts {
 const NEW_CLUSTER_MS = 1_000
 const EXISTING_CLUSTER_MS = 10_000
 
-/**
- * Determines a new member's ID and cluster from its configuration and from its peers.
- *
- * @throws ConfigError or Error, with etcd's message, if the member must not start
- */
+/** Determines a new member's ID and cluster. @throws ConfigError or Error, with etcd's message */
 export async function decideStart(config: ServerConfig, ports: StartPorts): Promise<Start> {
   const joins = config.initialClusterState === 'existing'
   return during(joins ? 'join' : 'newCluster', async () => {
@@ -166,10 +159,7 @@ function startOf(self: Member, members: readonly Member[]): Start {
   return { kind: 'new', memberId: self.id, clusterId: clusterIdOf(members.map(({ id }) => id)), members }
 }
 
-/**
- * A member that has published client URLs once had a WAL. Restarting it with an empty one could make it vote twice in
- * a term.
- */
+/** A member that has published client URLs once had a WAL. With an empty one, it could vote twice in a term. */
 function rejectIfBootstrapped(id: bigint, { members }: RemoteCluster): void {
   const known = members.find((member) => member.id === id)
   if (known !== undefined && known.clientUrls.length > 0) {
@@ -200,12 +190,7 @@ async function joinExisting(
   return { kind: 'join', memberId: self.id, clusterId: running.clusterId, members: running.members }
 }
 
-/**
- * Matches the members of a running cluster to the names in `--initial-cluster` by their peer URLs.
- *
- * @returns the member that matches `name`
- * @throws ConfigError if any member has no match
- */
+/** Matches running members to `--initial-cluster` by peer URLs. @throws ConfigError if any has no match */
 async function findSelf(
   name: string,
   cluster: InitialCluster,

@@ -84,11 +84,7 @@ export interface StoragePorts {
 
 const LOCK_RETRY_MS = 100
 
-/**
- * Opens the data directory, or creates it for the initial cluster.
- *
- * @throws WalError, BackendError or ConfigError if the directory cannot be used
- */
+/** Opens or creates the data directory. @throws WalError, BackendError or ConfigError if it cannot be used */
 export async function openStorage(config: ServerConfig, ports: StoragePorts): Promise<OpenStorage> {
   const { disk } = ports
   const paths = dataPaths(config.dataDir, config.walDir)

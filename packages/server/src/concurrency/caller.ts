@@ -13,10 +13,7 @@ const OWN_LEASE_SECONDS = 60n
 /** Per watcher. Kept small, because thousands of callers may have stopped reading. */
 const WATCH_BUFFER_BYTES = 4 * 1024
 
-/**
- * Creates in-process clients for `services`. They do not retry: errors go to the caller, which can fail over to
- * another member.
- */
+/** In-process clients do not retry: errors go to the caller, which can fail over to another member. */
 export function clientsOf(services: () => ServiceTable, clock: Clock): ClientFor {
   return (call) => {
     // The transport sends the caller's token. The client needs it only to decide whether a retry can succeed after a

@@ -17,11 +17,7 @@ export type AuthToken =
 const SIGN_METHODS = /^(?:(?:RS|PS|ES|HS)(?:256|384|512)|EdDSA)$/
 const JWT_TTL_MS = 5 * 60 * 1000
 
-/**
- * Parses `--auth-token`: a token type followed by comma-separated options. The options of `simple` are ignored.
- *
- * @throws ConfigError
- */
+/** Parses `--auth-token`: a type, then comma-separated options, which `simple` ignores. @throws ConfigError */
 export function parseAuthToken(text: string): AuthToken {
   const invalid = new ConfigError('auth: invalid auth options')
   const [kind, ...entries] = text.split(',')

@@ -30,12 +30,7 @@ export interface Addresses {
   readonly initialCluster: string
 }
 
-/**
- * Builds the configuration from validated flag values.
- *
- * @throws ConfigError for the settings that etcd checks only at startup: compaction retention, cipher suites, auth
- *   token
- */
+/** @throws ConfigError for what etcd checks only at startup: compaction retention, cipher suites, auth token */
 export function buildConfig(values: FlagValues, addresses: Addresses): ServerConfig {
   const name = values.get('name')
   const quota = values.get('quota-backend-bytes')
@@ -198,11 +193,7 @@ export function peerTlsOf(values: FlagValues): TlsConfig {
   }
 }
 
-/**
- * Merges `--feature-gates` with the older flags that each control one gate.
- *
- * @throws ConfigError if both set the same gate
- */
+/** Merges `--feature-gates` with the older flags for single gates. @throws ConfigError if both set the same */
 export function readFeatures(values: FlagValues): Features {
   const gates = values.get('feature-gates')
   const older: Partial<Record<FeatureName, boolean>> = {}

@@ -23,10 +23,7 @@ const rowsByKey = new Map(
 )
 const sections = new Set([...rowsByKey.keys()].flatMap((key) => (key.includes('.') ? key.split('.', 1) : [])))
 
-/**
- * @param path used only in messages
- * @throws ConfigError
- */
+/** @param path used only in messages @throws ConfigError */
 export function readConfigFile(path: string, text: string): ConfigFile {
   const reader = new Reader(path)
   try {
@@ -138,10 +135,7 @@ function textIn(row: FlagRow, value: Exclude<YamlValue, null>): string | undefin
   return gates.join(',')
 }
 
-/**
- * Normalizes YAML spellings that the flag parser would reject: `yes` and `off` for booleans, `1e3` and `5.0` for
- * integers.
- */
+/** Normalizes YAML that the flag parser would reject: `yes` and `off` for booleans, `1e3` and `5.0` for integers. */
 function spelledForFlag(kind: FlagKind, written: string): string {
   if (kind === 'string') return written
   const text = written.trim()

@@ -4,11 +4,7 @@ import { ConfigError } from './diagnostics.ts'
 /** Reads a whole file as text; throws the errors of `node:fs`, or TextError. */
 export type ReadFile = (path: string) => string
 
-/**
- * Guesses the externally reachable address of this machine: that of the interface with the default route. Linux only.
- *
- * @throws ConfigError if there is no such address, or on another OS
- */
+/** The address of the interface with the default route. @throws ConfigError if there is none, or not on Linux */
 export function detectDefaultHost(readFile: ReadFile): string {
   if (process.platform !== 'linux') {
     throw new ConfigError(`default host not supported on ${process.platform}_${process.arch}`)

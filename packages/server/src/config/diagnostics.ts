@@ -18,10 +18,7 @@ export function note(level: Note['level'], message: string, fields: Note['fields
 
 export const REDACTED = '<redacted>'
 
-/**
- * Extracts the reason from a `node:fs` error: `no such file or directory` from `ENOENT: no such file or directory,
- * open 'x'`.
- */
+/** Extracts `no such file or directory` from `ENOENT: no such file or directory, open 'x'`. */
 export function systemErrorText(error: unknown): string {
   if (errorCode(error) === 'EISDIR') return 'is a directory'
   return /^E[A-Z]+: ([^,]*)/.exec(messageOf(error))?.[1] ?? messageOf(error)

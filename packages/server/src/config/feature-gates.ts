@@ -42,11 +42,7 @@ export function resolveFeatures(requested: FeatureGates): Features {
   return features
 }
 
-/**
- * Parses `NAME=true,NAME=false`. `AllAlpha` and `AllBeta` set every gate of a stage that is not also listed by name.
- *
- * @throws ConfigError
- */
+/** Parses `NAME=true,NAME=false`. `AllAlpha` and `AllBeta` set the gates of a stage that are not listed by name. */
 export function parseFeatureGates(list: string): FeatureGates {
   const named: Partial<Record<FeatureName, boolean>> = {}
   const staged: Partial<Record<FeatureName, boolean>> = {}

@@ -952,10 +952,7 @@ export const flagTable = [
   ...outside,
 ] as const
 
-/**
- * The flags that an embedded member accepts as options. Excludes old names, the v2 proxy, `--version` and
- * `--config-file`.
- */
+/** The options of an embedded member: all flags but old names, the v2 proxy, `--version` and `--config-file`. */
 export const optionTable = [
   ...member,
   ...clustering,

@@ -17,11 +17,7 @@ export function flagRow(name: string): (FlagRow & { readonly name: FlagName }) |
 export class FlagValues {
   readonly #given = new Map<FlagName, FlagValue>()
 
-  /**
-   * Parses and sets a flag. As in etcd, an empty URL list marks the flag as set without changing its value.
-   *
-   * @throws ConfigError with only the reason
-   */
+  /** As in etcd, an empty URL list marks the flag as set but keeps its value. @throws see `readFlagValue` */
   setText(row: FlagRow & { readonly name: FlagName }, text: string): void {
     const value = row.kind === 'urls' && text === '' ? this.get(row.name) : readFlagValue(row, text)
     this.#given.set(row.name, value)

@@ -106,10 +106,7 @@ function readValuesFromFile(path: string, readFile: ReadFile, notes: Note[]): Fl
   return values
 }
 
-/**
- * @param mustAdvertise whether a flag or variable set --listen-client-urls, which makes --advertise-client-urls
- *   mandatory
- */
+/** @param mustAdvertise whether --listen-client-urls was set, which makes --advertise-client-urls mandatory */
 function configure(
   values: FlagValues,
   mustAdvertise: boolean,

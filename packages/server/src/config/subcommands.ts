@@ -103,10 +103,7 @@ type Parsed =
   | { readonly kind: 'help' }
   | { readonly kind: 'invalid'; readonly error: string }
 
-/**
- * Flags take two dashes, and a value after `=` or in the next argument. Positional arguments may appear anywhere and
- * are ignored.
- */
+/** Flags take two dashes, and a value after `=` or in the next argument. Positional arguments are ignored. */
 function parse(args: readonly string[], flags: Readonly<Record<string, ProxyFlag>>): Parsed {
   const given = new Map<string, string>()
   for (let at = 0; at < args.length; at++) {

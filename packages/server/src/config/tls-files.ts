@@ -35,10 +35,7 @@ export function checkTlsFiles(config: ServerConfig): readonly Note[] {
   ]
 }
 
-/**
- * Whether any client URL uses TLS. If none does, etcd ignores the client certificate files; it always checks the peer
- * files.
- */
+/** Without a TLS client URL, etcd ignores the client certificate files. It always checks the peer files. */
 export function clientsUseTls(config: ServerConfig): boolean {
   const { listenClientUrls, listenClientHttpUrls, listenMetricsUrls } = config
   return [...listenClientUrls, ...listenClientHttpUrls, ...listenMetricsUrls].some(isSecure)

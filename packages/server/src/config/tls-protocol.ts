@@ -36,11 +36,7 @@ const suites: Readonly<Record<string, string | null>> = {
   TLS_CHACHA20_POLY1305_SHA256: 'TLS_CHACHA20_POLY1305_SHA256',
 }
 
-/**
- * Converts cipher suite names to those of `node:tls`.
- *
- * @throws ConfigError for an unknown name
- */
+/** Converts cipher suite names to those of `node:tls`. @throws ConfigError for an unknown name */
 export function opensslCiphers(names: readonly string[]): readonly string[] {
   const ciphers = names.map((name) => {
     const cipher = Object.hasOwn(suites, name) ? suites[name] : undefined
@@ -52,11 +48,7 @@ export function opensslCiphers(names: readonly string[]): readonly string[] {
   return available.length === 0 && names.length > 0 ? ['TLS_AES_128_GCM_SHA256'] : available
 }
 
-/**
- * Parses `--tls-min-version` and `--tls-max-version`; either may be empty.
- *
- * @throws ConfigError if they conflict with each other or with the cipher suites
- */
+/** Either version may be empty. @throws ConfigError if they conflict with each other or with the cipher suites */
 export function tlsVersions(
   min: string,
   max: string,

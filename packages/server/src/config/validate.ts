@@ -11,11 +11,7 @@ export const ADVERTISE_CLIENT_URLS_REQUIRED =
   '--advertise-client-urls is required when --listen-client-urls is set explicitly'
 const ELECTION_TIMEOUT_MS_MAX = 50_000
 
-/**
- * Validates combinations of flags. Only the first violation is reported, so the checks must stay in etcd's order.
- *
- * @throws ConfigError
- */
+/** Throws a ConfigError for the first violation only, so the checks must stay in etcd's order. */
 export function validate(values: FlagValues, addresses: Addresses & { clientUrlsMissing: boolean }): void {
   readLogSettings(values)
   checkBinding(values.get('listen-peer-urls'))

@@ -43,13 +43,7 @@ export function isYamlMap(value: YamlValue): value is YamlMap {
   return typeof value === 'object' && value !== null && 'pairs' in value
 }
 
-/**
- * Parses the first document, which must be a map.
- *
- * @param text with line endings normalized to LF
- * @returns null for an empty document
- * @throws YamlError
- */
+/** Parses the first document of `text`, whose line endings must be LF. Null if it is empty. @throws YamlError */
 export function readYamlMap(text: string): YamlMap | null {
   const lines = new LineCounter()
   const document = parseDocument(text, {
@@ -121,10 +115,7 @@ function withMerged(pairs: readonly YamlPair[]): readonly YamlPair[] {
   )
 }
 
-/**
- * Translates a parser error into a position and advice. The parser's own message says what it expected, not what to
- * change.
- */
+/** The parser's own message says what it expected, not what to change, so this adds a position and advice. */
 function explain(
   { code, message, pos }: YAMLParseError,
   document: Document.Parsed,

@@ -310,10 +310,7 @@ export class CorruptionChecks {
   }
 }
 
-/**
- * Describes what is inconsistent about a follower's hash, if anything. `now` is the leader's state after the read
- * barrier.
- */
+/** What is inconsistent about a follower's hash, if anything. `now` is the leader's state after the read barrier. */
 function mismatchOf(
   follower: PeerHash,
   own: HashKvResult,

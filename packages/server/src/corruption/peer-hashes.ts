@@ -13,10 +13,7 @@ export interface PeerHash {
   readonly compactRevision: number
 }
 
-/**
- * Why a peer returned no hash: it is behind, has compacted the revision, belongs to another cluster, or did not
- * respond.
- */
+/** Why a peer returned no hash. */
 export type NoHash = 'futureRevision' | 'compacted' | 'clusterIdMismatch' | 'noResponse'
 
 export interface PeerHashResponse {

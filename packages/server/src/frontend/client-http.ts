@@ -62,10 +62,7 @@ function hostOf(header: string): string {
   return bracketed?.[1] ?? header.replace(/:\d*$/, '')
 }
 
-/**
- * Guards against DNS rebinding, in which a hostile site points its own hostname at this member. TLS already prevents
- * that.
- */
+/** Guards against DNS rebinding, where a hostile site points its hostname at this member. TLS prevents that too. */
 function isHostAllowed({ hostWhitelist: allowed }: ClientHttpParts, request: HttpRequest): boolean {
   if ('encrypted' in request.socket || allowed.length === 0 || allowed.includes('*')) return true
   return allowed.includes(hostOf(request.headers.host ?? ''))
@@ -115,10 +112,7 @@ function addCorsHeaders(parts: ClientHttpParts, request: HttpRequest, response: 
   response.setHeader('Access-Control-Allow-Headers', 'accept, content-type, authorization')
 }
 
-/**
- * Applies the host check, CORS and path cleaning that all routes share. @returns undefined if a response has been
- * sent
- */
+/** The host check, CORS and path cleaning that all routes share. @returns undefined if a response was sent */
 function targetToServe(
   parts: ClientHttpParts,
   request: HttpRequest,
@@ -234,10 +228,7 @@ function sendInternalError(response: HttpResponse, error: unknown, onError: (err
   else sendError(response, 500, 'Internal Server Error')
 }
 
-/**
- * Creates the handler for Upgrade requests. Gateway paths can become WebSockets; all others are served without
- * upgrading.
- */
+/** Gateway paths can become WebSockets. All others are served without upgrading. */
 export function clientHttpUpgrade(
   parts: ClientHttpParts,
   server: Server,

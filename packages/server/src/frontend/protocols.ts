@@ -10,10 +10,7 @@ const SNIFF_TIMEOUT_MS = 10_000
 const HEADERS_BYTES_MAX = 1024 * 1024
 export const IDLE_TIMEOUT_MS = 5 * 60_000
 
-/**
- * Creates an HTTP server that is fed by a `Listener`. Request bodies have no timeout, because streaming requests
- * never end.
- */
+/** A `Listener` feeds this server. Request bodies have no timeout, because streaming requests never end. */
 export function createHttpServer(handle: RequestListener): HttpServer {
   const server = createServer(
     {

@@ -74,10 +74,7 @@ export interface ServedMember {
   readonly clientUrls: readonly string[]
   /** Undefined if the web console is not served. */
   readonly consoleUrl: string | undefined
-  /**
-   * Reloads changed TLS files. New connections do that anyway; calling this logs any problem with the files
-   * immediately.
-   */
+  /** Reloads changed TLS files. New connections do that anyway, but this logs any problem immediately. */
   refreshCertificates(): void
   /**
    * Transfers leadership, drains in-flight requests, and closes sockets and files.

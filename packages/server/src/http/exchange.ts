@@ -46,19 +46,9 @@ export interface Exchange {
 
   /** Response bytes that the client has not read yet. */
   readonly bufferedBytes: number
-  /**
-   * Sends one response of a stream.
-   *
-   * @param json must not contain a line break
-   * @returns false if the caller should wait for `onDrain`
-   */
+  /** Sends one response of a stream, without line breaks. @returns false if the caller should wait for `onDrain` */
   write(json: string, metadata: Pairs): boolean
-  /**
-   * Sends a chunk of a large response. The last chunk goes through `write`, or through `end` if it also ends the
-   * call.
-   *
-   * @returns false if the caller should wait for `onDrain`
-   */
+  /** Like `write`, for a chunk of a large response. The last chunk goes through `write` or `end`. */
   writePart(text: string, metadata: Pairs): boolean
   end(ending: Ending): void
 }

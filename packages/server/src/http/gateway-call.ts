@@ -25,10 +25,7 @@ export class GatewayCall implements LocalCaller {
   /** The response of a unary call, held until the status is known. */
   #body = '{}'
   readonly #scheduler: Scheduler
-  /**
-   * Set while a large stream message is being sent. Later messages and the status queue behind it, which preserves
-   * order.
-   */
+  /** Set while a large stream message is being sent. Later messages and the status queue behind it. */
   #sending: Promise<unknown> | undefined
   /** Wakes `#sendChunks` when it is waiting for the client to read. */
   #resumeSending = (): void => undefined
@@ -56,11 +53,7 @@ export class GatewayCall implements LocalCaller {
     this.#started = true
   }
 
-  /**
-   * Fails a call that has not reached its service.
-   *
-   * @param isLast whether to close the connection too
-   */
+  /** Fails a call that has not reached its service. @param isLast whether to close the connection too */
   reject(status: Status, isLast = false): void {
     if (this.call.ended) return
     this.call.cancel('cancelled')

@@ -136,10 +136,7 @@ async function serveProbe(
   sendOk(response, TEXT, `${targetOf(request).searchParams.has('verbose') ? lines.join('') : ''}ok\n`)
 }
 
-/**
- * Serves `/health`, `/livez`, `/readyz`, and single checks such as `/readyz/non_learner`.
- * @returns false for any other path
- */
+/** Serves `/health`, `/livez`, `/readyz` and checks like `/readyz/non_learner`. @returns false for other paths */
 export async function handleHealth(
   parts: HealthParts,
   request: HttpRequest,

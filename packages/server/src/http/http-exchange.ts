@@ -9,10 +9,7 @@ import type { StreamedRequest, StreamedResponse } from './messages.ts'
 const GRPC_CONTENT_TYPE = ['content-type', 'application/grpc'] as const
 const JSON_TYPE = { 'Content-Type': 'application/json' }
 
-/**
- * A gateway call over HTTP. The request body holds the requests, and the response body has one line per streamed
- * response.
- */
+/** A gateway call over HTTP. The request body holds the requests; the response has one line per message. */
 export class HttpExchange implements Exchange {
   readonly head: StreamedRequest
   onDrain: (() => void) | undefined

@@ -72,11 +72,7 @@ export class InvalidHeaderError extends Error {
   }
 }
 
-/**
- * Converts request headers to gRPC metadata.
- *
- * @throws InvalidHeaderError
- */
+/** @throws InvalidHeaderError */
 export function metadataOf(request: CallHead): MetadataList {
   const metadata = new MetadataList()
   const pairs = request.rawHeaders
@@ -141,11 +137,7 @@ function addBinary(metadata: MetadataList, name: string, value: string): void {
 
 const UNIT_MS: Readonly<Record<string, number>> = { H: 3_600_000, M: 60_000, S: 1000, m: 1, u: 1e-3, n: 1e-6 }
 
-/**
- * The timeout in the Grpc-Timeout header, in milliseconds; undefined if there is none.
- *
- * @throws InvalidHeaderError
- */
+/** The Grpc-Timeout header in milliseconds, if there is one. @throws InvalidHeaderError */
 export function timeoutOf(request: CallHead): number | undefined {
   const text = request.headers['grpc-timeout']
   if (typeof text !== 'string' || text === '') return undefined

@@ -50,10 +50,7 @@ export class ConnectionOutput {
     return this.#all.dateField()
   }
 
-  /**
-   * @param bytes UTF-8 length of `text`, which the caller has already computed
-   * @returns false if the caller should wait for the socket to drain
-   */
+  /** @param bytes UTF-8 length of `text` @returns false if the caller should wait for the socket to drain */
   write(text: string, bytes: number): boolean {
     if (text === '') return true
     if (this.#text === '') this.#all.schedule(this)

@@ -87,10 +87,7 @@ function addField(headers: IncomingHttpHeaders, line: string): boolean {
   return true
 }
 
-/**
- * A request whose body has already arrived. `emitBody` delivers it as events, after the handler has added its
- * listeners.
- */
+/** Its body has already arrived. `emitBody` delivers it as events, after the handler has added its listeners. */
 export class PlainRequest extends EventEmitter implements HttpRequest {
   readonly method: string
   readonly url: string

@@ -13,10 +13,7 @@ export class PlainResponse extends EventEmitter implements HttpResponse {
   readonly #fields = new Map<string, string | number>()
   #isChunked = false
 
-  /**
-   * @param isHead whether the request method is HEAD, which suppresses the body
-   * @param onEnd called when the response is complete
-   */
+  /** @param isHead whether the request method is HEAD, which suppresses the body */
   constructor(output: ConnectionOutput, isHead: boolean, onEnd: () => void) {
     super()
     this.#output = output

@@ -11,10 +11,7 @@ export interface RequestTarget {
 /** Paths that need the slow path: those with escapes, non-ASCII bytes, or possibly empty or dot segments. */
 const NOT_PLAIN = /[%\x80-\xff]|\/[./]/
 
-/**
- * Parses a request target by the rules of Go's `url.ParseRequestURI`. @returns undefined for an invalid escape in the
- * path
- */
+/** Follows Go's `url.ParseRequestURI`. @returns undefined for an invalid escape in the path */
 export function parseTarget(target: string): RequestTarget | undefined {
   const local = target.startsWith('/') ? target : target.replace(/^[a-zA-Z][a-zA-Z0-9+.-]*:\/\/[^/?]*/, '')
   const mark = local.indexOf('?')

@@ -1,7 +1,7 @@
-/** An HTTP request or response body exceeded its size limit. */
 import type { IncomingMessage } from 'node:http'
 import type { HttpRequest } from './messages.ts'
 
+/** An HTTP request or response body exceeded its size limit. */
 export class BodyTooLargeError extends Error {
   override readonly name = 'BodyTooLargeError'
 }

@@ -35,10 +35,7 @@ export const CHECKPOINT_INTERVAL_MS = 5 * 60 * 1000
  */
 const EXPIRY: Requester = { user: ROOT, authRevision: Number.MAX_SAFE_INTEGER }
 
-/**
- * The entry was not appended, because of a leadership transfer (which may still fail) or overload. It is safe to
- * retry.
- */
+/** Not appended, because of a leadership transfer (which may still fail) or overload. It is safe to retry. */
 const NOT_PROPOSED: readonly ErrorReason[] = ['leaderChanged', 'tooManyRequests']
 /** Expected errors, not logged: the lease is already gone, leadership has changed, or the member is stopping. */
 const QUIET: readonly ErrorReason[] = ['leaseNotFound', 'leaderChanged', 'stopped']

@@ -83,10 +83,7 @@ export class LeaseRouter {
     )
   }
 
-  /**
-   * Retries until the leader responds, the deadline passes or the client cancels. @returns undefined if the lease
-   * does not exist
-   */
+  /** Retries until the leader responds, the deadline passes or the client cancels. Undefined: no such lease. */
   async #route<Result>(
     caller: Caller,
     deadlineMs: number,

@@ -2,10 +2,7 @@ import { etcdserverpb } from '@etcd-ts/api'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import { RENEW_MANY_PATH, type RenewalWaiter, UNDECIDED } from './leader-leases.ts'
 
-/**
- * The response body; 'unknown' for a 404 (no such lease, or no such endpoint); undefined for any other status or a
- * failure.
- */
+/** The body; 'unknown' for a 404 (no such lease or endpoint); undefined for any other status or a failure. */
 export type LeaderResponse = Uint8Array | 'unknown' | undefined
 
 export interface RenewalBatchesParts {

@@ -7,10 +7,7 @@ import { type EndpointUrl, isUnix, socketPath } from '../config/index.ts'
 
 const BACKLOG = 4096
 
-/**
- * With port 0, the port assigned for a host's first address may be taken on another. Binding is attempted this many
- * times.
- */
+/** With port 0, the port assigned for a host's first address may be taken on another, so binding is retried. */
 const PORT_CHOICES_MAX = 10
 
 /**
@@ -107,10 +104,7 @@ async function bindAll(addresses: readonly string[], port: number, create: () =>
   return servers
 }
 
-/**
- * Replaces a stale socket file left by a killed process. Unlike etcd, it never removes a live socket or another kind
- * of file.
- */
+/** Replaces a socket file left by a killed process. Unlike etcd, never removes a live socket or another file. */
 async function bindSocketFile(path: string, create: () => Server): Promise<Server> {
   const found = lstatSync(path, { throwIfNoEntry: false })
   if (found?.isSocket() === false)

@@ -30,13 +30,7 @@ const systemResolver: NameResolver = {
   lookup: async (name) => (await lookup(name, { all: true })).map(({ address }) => address),
 }
 
-/**
- * Verifies the client certificate of a completed handshake.
- *
- * @param cas parsed from `rules.ca`
- * @returns the common names of the chain, leaf first
- * @throws CertificateError
- */
+/** @param cas parsed from `rules.ca` @returns the chain's common names, leaf first @throws CertificateError */
 export async function verifyClient(
   socket: TLSSocket,
   rules: ClientCertificateRules,

@@ -12,11 +12,7 @@
 import { derIn } from '@etcd-ts/platform'
 import { DerReader, Tag } from '@etcd-ts/platform/tls'
 
-/**
- * Returns the serial numbers of all CRLs in a file.
- *
- * @throws Error if the file has no CRL, or a malformed one
- */
+/** The serial numbers of all CRLs in a file. @throws Error if it has no CRL, or a malformed one */
 export function revokedSerials(file: Uint8Array): ReadonlySet<bigint> {
   const lists = derIn(file, 'revocation list')
   try {

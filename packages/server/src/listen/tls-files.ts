@@ -37,10 +37,7 @@ export class TlsFiles {
     return { certificate: chain.join(''), key: key.export({ type: 'pkcs8', format: 'pem' }).toString() }
   }
 
-  /**
-   * Returns the CA certificates in PEM, or undefined if the path is empty. @throws Error that names the flag and the
-   * file
-   */
+  /** The CAs in PEM, or undefined if the path is empty. @throws Error that names the flag and the file */
   ca(file: NamedFile): string | undefined {
     if (file.path === '') return undefined
     const pem = this.#certificates(file).join('')

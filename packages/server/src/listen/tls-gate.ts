@@ -48,10 +48,7 @@ export interface TlsHelpers {
   gate(tls: CurrentTls, outcome: TlsOutcome): Pick<TlsGate, 'take'>
 }
 
-/**
- * The client address of a failed handshake. Once the client has disconnected, only the underlying TCP socket still
- * has it.
- */
+/** After a failed handshake, the client may have disconnected. Only the TCP socket then still has its address. */
 function originOf(socket: TLSSocket): Address {
   const { _parent: below } = socket as TLSSocket & { readonly _parent?: Socket | null }
   return below ?? socket

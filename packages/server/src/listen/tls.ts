@@ -22,11 +22,7 @@ const CLIENT_PROTOCOLS = ['h2', 'http/1.1']
 /** The peer protocol runs over HTTP/1.1. */
 const PEER_PROTOCOLS = ['http/1.1', 'h2']
 
-/**
- * TLS settings of the client listeners; undefined if no certificate is configured.
- *
- * @throws Error that names the flag and the file, if a file cannot be used
- */
+/** Undefined if no certificate is configured. @throws Error that names the flag and the unusable file */
 export function clientListenerTls(
   config: TlsVersions & Pick<ServerConfig, 'clientTls'>,
   source: TlsSource,

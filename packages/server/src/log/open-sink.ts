@@ -10,12 +10,7 @@ export type { Sink } from './sink.ts'
 const STDOUT = 1
 const STDERR = 2
 
-/**
- * Opens the configured log outputs as one sink.
- *
- * @param onDropped receives the number of lines dropped because a reader was too slow
- * @throws ConfigError if a file cannot be opened
- */
+/** `onDropped` gets the number of lines lost to a slow reader. @throws ConfigError if a file cannot be opened */
 export function openSink(settings: LogSettings, clock: Clock, onDropped: (lines: number) => void): Sink {
   const names = new Set(settings.outputs.map((output) => (output === 'default' ? 'stderr' : output)))
   return fanOut(

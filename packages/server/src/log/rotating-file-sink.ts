@@ -143,10 +143,7 @@ export class RotatingFileSink implements Sink {
   }
 }
 
-/**
- * Compresses to a temporary file and renames it, so that a crash never leaves a truncated archive in place of the
- * original.
- */
+/** Writes a temporary file and renames it, so that a crash never replaces the original with a truncated archive. */
 async function compressFile(path: string): Promise<void> {
   const { mode } = await stat(path)
   const partial = `${path}${COMPRESSED}.partial`

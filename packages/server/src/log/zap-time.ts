@@ -2,11 +2,7 @@ let second = Number.NaN
 let secondText = ''
 let zoneText = ''
 
-/**
- * Formats a time as `2006-01-02T15:04:05.000Z`, or with the offset of the local time zone (`+0100`) if it is not UTC.
- *
- * @param wallMs milliseconds since the Unix epoch
- */
+/** Formats Unix milliseconds as `2006-01-02T15:04:05.000Z`, or with the local offset (`+0100`) outside UTC. */
 export function zapTime(wallMs: number): string {
   const now = Math.floor(wallMs / 1000)
   if (now !== second) {

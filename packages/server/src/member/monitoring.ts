@@ -5,10 +5,7 @@ import { describeFeatures } from '../config/index.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import type { MemberParts } from './parts.ts'
 
-/**
- * Copies the member's current state into its metrics. Runs once per scrape, so that the hot path need not update
- * them.
- */
+/** Copies the member's state into its metrics once per scrape, so that the hot path need not update them. */
 export function fillFromMember(parts: MemberParts): void {
   const {
     memberId,

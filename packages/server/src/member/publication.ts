@@ -19,10 +19,7 @@ export interface PublicationParts {
   readonly logger: Logger
 }
 
-/**
- * Publishes this member's name and client URLs through Raft. Retries until the entry is applied locally or `signal`
- * aborts.
- */
+/** Publishes the member's name and client URLs through Raft. Retries until applied locally or `signal` aborts. */
 export async function publish(parts: PublicationParts, signal: AbortSignal): Promise<void> {
   const { memberId, cluster, proposer, config, requestTimeoutMs, clock, logger } = parts
   const path = `/0/members/${hexId(memberId)}/attributes`

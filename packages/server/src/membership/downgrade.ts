@@ -76,10 +76,7 @@ export class Downgrades {
     return cluster.version ?? ''
   }
 
-  /**
-   * On the leader, completes a downgrade once every member reports the target cluster version. Runs until `signal`
-   * aborts.
-   */
+  /** On the leader, completes a downgrade once every member reports the target cluster version. */
   async run(signal: AbortSignal): Promise<void> {
     const { clock, cluster, loop, config, logger } = this.#parts
     const { downgradeCheckIntervalMs: intervalMs } = config

@@ -43,10 +43,7 @@ export interface Addition {
   readonly members: readonly Member[]
 }
 
-/**
- * Adds, removes, updates and promotes members. Changes that would endanger the cluster are rejected before they are
- * proposed.
- */
+/** Adds, removes, updates and promotes members. Changes that would endanger the cluster are never proposed. */
 export class Reconfiguration {
   readonly #parts: ReconfigurationParts
 

@@ -18,11 +18,7 @@ export interface ServerMetrics extends Counters {
   render(scheduler?: Scheduler): Promise<MetricsPage>
 }
 
-/**
- * Creates the metrics of a member.
- *
- * @param options `extensive` adds gRPC latency histograms, which cost about a dozen series per method
- */
+/** @param options `extensive` adds gRPC latency histograms, which cost about a dozen series per method */
 export function createMetrics(options: { readonly extensive?: boolean } = {}): ServerMetrics {
   const { extensive = false } = options
   return withPage(new Counters(extensive), Object.values(familyGroups(extensive)).flat())

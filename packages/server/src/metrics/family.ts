@@ -28,10 +28,7 @@ export function gauge(name: string, help: string, read: Read<number | boolean>):
   return { name, help, type: 'gauge', read: (metrics) => [{ labels: NONE, value: Number(read(metrics)) }] }
 }
 
-/**
- * An info metric: a gauge with the constant value 1, which carries its data in a label. It has no sample while the
- * label is empty.
- */
+/** A gauge with the constant value 1 that carries its data in a label. It has no sample while that is empty. */
 export function info(name: string, help: string, label: string, read: Read<string>): Family {
   const one = (text: string): readonly Sample[] =>
     text === '' ? [] : [{ labels: { [label]: text }, value: 1 }]

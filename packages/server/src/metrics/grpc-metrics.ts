@@ -115,22 +115,14 @@ export class GrpcMetrics {
       : undefined
   }
 
-  /**
-   * Counts the start of a gateway call. etcd's gateway is itself a gRPC client, so these calls appear in the gRPC
-   * metrics.
-   *
-   * @param path `/package.Service/Method`
-   */
+  /** etcd's gateway is a gRPC client, so its calls count as gRPC calls. @param path `/package.Service/Method` */
   gatewayCallStarted(path: string): CallObserver | undefined {
     const method = this.#methods.get(path)
     if (method !== undefined) method.gateway.started++
     return method
   }
 
-  /**
-   * Sums the counts of the gateway and the gRPC servers. The servers keep their own, because `grpc` cannot depend on
-   * this module.
-   */
+  /** Sums the counts of the gateway and of the gRPC servers, which keep their own: `grpc` cannot import this. */
   collect(servers: readonly GrpcServerStats[]): void {
     this.receivedBytes = servers.reduce((sum, { receivedBytes }) => sum + receivedBytes, 0)
     this.sentBytes = servers.reduce((sum, { sentBytes }) => sum + sentBytes, 0)

@@ -5,10 +5,7 @@ interface Child {
   value: number
 }
 
-/**
- * Clients can choose label values, so cardinality is capped: combinations beyond `CHILDREN_MAX` are counted under
- * this value.
- */
+/** Clients can choose label values, so combinations beyond `CHILDREN_MAX` are counted under this value. */
 const OTHER = 'other'
 const CHILDREN_MAX = 256
 const VALUE_LENGTH_MAX = 128

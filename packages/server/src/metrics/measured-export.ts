@@ -8,10 +8,7 @@ export interface ExportParts {
   readonly metrics: Counters
 }
 
-/**
- * Wraps `Backend.exportBbolt` with metrics. The export is timed, and counts as an open read transaction, until it is
- * closed.
- */
+/** The export is timed, and counts as an open read transaction, until it is closed. */
 export async function measuredExport(
   { backend, clock, metrics }: ExportParts,
   options: Parameters<Backend['exportBbolt']>[0],

@@ -113,11 +113,7 @@ export class AppendDecoder {
     this.#onMessage = onMessage
   }
 
-  /**
-   * Takes ownership of `chunk`: the data of decoded entries are views into it.
-   *
-   * @throws ProtocolError, after which the stream must be closed
-   */
+  /** Takes ownership of `chunk`: decoded entries are views into it. After a ProtocolError, close the stream. */
   push(chunk: Uint8Array): void {
     const reader = this.#reader
     reader.push(chunk)

@@ -1,10 +1,7 @@
 import type { Clock } from '@etcd-ts/platform'
 import { isTlsRejection } from './dial-error.ts'
 
-/**
- * The delay is this fraction of the outage so far, so backoff extends an outage of any length by at most that
- * fraction.
- */
+/** The delay is this fraction of the outage so far, so backoff extends any outage by at most that fraction. */
 const PAUSE_PER_OUTAGE = 1 / 4
 /** Equal to the default election timeout. Bounds how long a recovered network stays unused. */
 export const PAUSE_MAX_MS = 1000

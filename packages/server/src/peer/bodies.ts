@@ -36,11 +36,7 @@ export async function readRequestBody(request: IncomingMessage, clock: Clock): P
 
 const BODY_BYTES_MAX = 64 * 1024
 
-/**
- * Reads a short response body as text, without its trailing newline.
- *
- * @throws Error if the connection breaks or the body exceeds `BODY_BYTES_MAX`
- */
+/** Drops the trailing newline. @throws Error if the connection breaks or the body exceeds `BODY_BYTES_MAX` */
 export async function readShortBody(response: IncomingMessage): Promise<string> {
   const body = await readBody(response, BODY_BYTES_MAX)
   return body.toString().replace(/\n$/, '')

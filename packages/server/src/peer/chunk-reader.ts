@@ -77,10 +77,7 @@ export class ChunkReader {
     this.#end = bytes.length
   }
 
-  /**
-   * The buffer grows with the bytes received, not with the announced length, so a length prefix alone cannot force a
-   * large allocation.
-   */
+  /** Grows with the bytes received, so that a length prefix alone cannot force a large allocation. */
   #append(part: Uint8Array): void {
     const neededBytes = this.#carriedBytes + part.length
     if (neededBytes > this.#carry.length) {

@@ -10,10 +10,7 @@ export class ProtocolError extends Error {
   override readonly name = 'ProtocolError'
 }
 
-/**
- * The message types allowed on streams and in the pipeline. `MsgSnap` has its own endpoint, because a database
- * follows it.
- */
+/** The types allowed on streams and in the pipeline. `MsgSnap` has its own endpoint: a database follows it. */
 const wireTypes: ReadonlySet<number> = new Set([
   MessageType.MsgProp,
   MessageType.MsgApp,
@@ -30,11 +27,7 @@ const wireTypes: ReadonlySet<number> = new Set([
   MessageType.MsgPreVoteResp,
 ])
 
-/**
- * Decodes one `raftpb.Message`. Its byte fields are views into `bytes`.
- *
- * @throws ProtocolError if the message is malformed, or a term or index is out of range
- */
+/** Byte fields are views into `bytes`. @throws ProtocolError if malformed, or a term or index is out of range */
 export function decodeMessage(bytes: Uint8Array, start = 0, end = bytes.length): Message {
   try {
     return raftpb.Message.decode(bytes, start, end)
@@ -61,11 +54,7 @@ export function isLinkHeartbeat(message: Message): boolean {
   return message.type === MessageType.MsgHeartbeat && message.from === NONE && message.to === NONE
 }
 
-/**
- * Rejects messages that no correct peer sends. Raft trusts its input, so this must run before a message is stepped.
- *
- * @throws ProtocolError
- */
+/** Raft trusts its input, so this must run before a step. @throws ProtocolError for what no correct peer sends */
 export function checkMessage(message: Message): void {
   if (!wireTypes.has(message.type)) throw new ProtocolError(`message of type ${message.type}`)
   checkSender(message)
@@ -93,11 +82,7 @@ export function isForwarded(type: MessageType): boolean {
   )
 }
 
-/**
- * Checks that the entries have consecutive indexes after `index`, and terms that never decrease or exceed `term`.
- *
- * @throws ProtocolError
- */
+/** Entries must have consecutive indexes after `index`, and terms that never decrease or exceed `term`. */
 function checkAppend({ index, term, logTerm, entries }: Message): void {
   let lastTerm = logTerm
   for (let i = 0; i < entries.length; i++) {

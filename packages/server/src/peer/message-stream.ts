@@ -33,11 +33,7 @@ export class MessageDecoder {
     this.#onMessage = onMessage
   }
 
-  /**
-   * Takes ownership of `chunk`: the byte fields of decoded messages are views into it.
-   *
-   * @throws ProtocolError, after which the stream must be closed
-   */
+  /** Takes ownership of `chunk`: decoded byte fields are views into it. After a ProtocolError, close the stream. */
   push(chunk: Uint8Array): void {
     const reader = this.#reader
     reader.push(chunk)

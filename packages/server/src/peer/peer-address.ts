@@ -48,10 +48,7 @@ export function splitPeerUrl(
   return { address: { ...base, socketFile: undefined, host: unescapeZone(split.host), port }, path }
 }
 
-/**
- * Connects to a peer. The socket emits an error if connecting or the TLS handshake times out, or if the peer's
- * certificate is rejected.
- */
+/** The socket emits an error if connecting or the TLS handshake times out, or if the certificate is rejected. */
 export function dialPeer(
   address: PeerAddress,
   tls: PeerTls | undefined,

@@ -33,11 +33,7 @@ export interface PeerContext {
   /** Rate of `MsgApp` sent, over all peers. */
   readonly appendsSent: RequestRate
   metricsOf(id: bigint): PeerMetrics
-  /**
-   * Delivers a message that arrived on a connection with `remoteId`.
-   *
-   * @throws ProtocolError if it is addressed to another member or its sender is unknown
-   */
+  /** @throws ProtocolError if the message is addressed to another member or its sender is unknown */
   receive(message: Message, remoteId: bigint): void
   /** Reports to Raft in a later event-loop iteration, because the caller may be handling a Ready. */
   reportUnreachable(id: bigint): void

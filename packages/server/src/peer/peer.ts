@@ -130,10 +130,7 @@ export class Peer {
     return false
   }
 
-  /**
-   * Accepts the peer's stream request. The response becomes the outgoing stream of that type and replaces any
-   * previous one.
-   */
+  /** The response to the peer's stream request becomes the outgoing stream of that type, replacing any other. */
   attach(type: StreamType, response: ServerResponse, socket: Socket): void {
     const { clock, logger, local } = this.#context
     const previous = type === 'msgappv2' ? this.#appends : this.#messages

@@ -167,12 +167,7 @@ function isHeartbeat({ type }: Message): boolean {
   return type === MessageType.MsgHeartbeat || type === MessageType.MsgHeartbeatResp
 }
 
-/**
- * Reads the response to a POST.
- *
- * @param onRemoved called if the response says that this member has been removed
- * @returns undefined if the peer accepted the message, otherwise the error
- */
+/** Calls `onRemoved` if this member has been removed. @returns the error, or undefined if the peer accepted */
 export async function readPostResponse(
   response: IncomingMessage,
   local: LocalIdentity,

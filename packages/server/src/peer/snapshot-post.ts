@@ -36,11 +36,7 @@ export interface SnapshotPostOptions {
   readonly signal: AbortSignal
 }
 
-/**
- * Sends a `MsgSnap` and its database to a peer. Always closes `database`.
- *
- * @throws Error if the peer did not accept the snapshot
- */
+/** Sends a `MsgSnap` and its database, which it always closes. @throws Error if the peer did not accept it */
 export async function postSnapshot(
   message: Message,
   database: SnapshotBody,
@@ -129,10 +125,7 @@ async function sendBody(
   request.end()
 }
 
-/**
- * Encodes the length prefix and the message. A large v2 store goes in a second `snapshot` field, which protobuf
- * merges with the first.
- */
+/** A large v2 store goes in a second `snapshot` field, which protobuf merges with the first. */
 function headOf(message: Message): Uint8Array[] {
   const { data, metadata } = message.snapshot ?? {}
   const chunks =

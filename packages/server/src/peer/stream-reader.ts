@@ -56,10 +56,7 @@ export interface StreamReaderOptions {
   readonly onRefused: () => void
 }
 
-/**
- * The receiving end of a stream. Dials the peer, decodes messages until the connection is lost, and redials with
- * backoff.
- */
+/** The receiving end of a stream. Dials the peer, decodes messages, and redials with backoff. */
 export class StreamReader {
   /** Whether the last dial failed with ECONNREFUSED. */
   isRefused = false
@@ -159,10 +156,7 @@ export class StreamReader {
     })
   }
 
-  /**
-   * Why the response is not a usable stream, or undefined if it is. Calls `onRemoved` if it says that this member has
-   * been removed.
-   */
+  /** Why the response is not a usable stream, if it is not. Calls `onRemoved` if this member has been removed. */
   #errorOf(response: IncomingMessage): string | undefined {
     const { statusCode, headers } = response
     if (saysBadCertificate(headers)) return BAD_CERTIFICATE

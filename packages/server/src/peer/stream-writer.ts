@@ -13,10 +13,7 @@ const QUEUED_MESSAGES_MAX = 4096
 const QUEUED_BYTES_MAX = 32 * 1024 * 1024
 /** Maximum size of one socket write, which must complete within `IDLE_TIMEOUT_MS`. */
 const WRITE_BYTES_MAX = 256 * 1024
-/**
- * A chunk is cut at this size, so that a backlog of thousands of entries is encoded over several event-loop
- * iterations.
- */
+/** Chunks are cut at this size, so that a large backlog is encoded over several event-loop iterations. */
 const CHUNK_BYTES = 128 * 1024
 
 /** How long a deferrable message waits to be coalesced with another. */

@@ -18,10 +18,7 @@ import { type Rewriting, unchanged } from './namespace.ts'
 /** The metadata that members act on. All other metadata is hop-by-hop. */
 const FORWARDED = ['token', 'authorization', 'hasleader', 'client-api-version']
 
-/**
- * @param transport connects to the members
- * @param rewritings keyed by method path
- */
+/** @param rewritings keyed by method path */
 export function forwardingServices(
   transport: Transport,
   rewritings: ReadonlyMap<string, Rewriting>,

@@ -22,10 +22,7 @@ export interface GatewayOptions {
   readonly logger: Logger
 }
 
-/**
- * `etcd gateway`: a TCP proxy that balances connections across members. It never inspects the traffic, so TLS is end
- * to end.
- */
+/** `etcd gateway`: balances TCP connections across members. It never inspects the traffic, so TLS is end to end. */
 export class Gateway {
   readonly #targets: readonly Target[]
   readonly #options: GatewayOptions
@@ -71,10 +68,7 @@ export class Gateway {
     client.destroy()
   }
 
-  /**
-   * Picks among the active members with the lowest priority value: at random by weight, or round-robin without
-   * weights.
-   */
+  /** Picks among the active members with the lowest priority value: by weight, or round-robin without weights. */
   #pick(): Target | undefined {
     const active = this.#targets.filter(({ isActive }) => isActive)
     const best = Math.min(...active.map(({ priority }) => priority))

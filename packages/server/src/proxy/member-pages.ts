@@ -7,11 +7,7 @@ import type { ProxyEndpoint } from './endpoints.ts'
 
 const TIMEOUT_MS = 5000
 
-/**
- * Fetches `path` from the first endpoint that responds with 200.
- *
- * @throws Error from the last endpoint if none does
- */
+/** Fetches `path` from the first endpoint that responds with 200. @throws the last endpoint's error */
 export async function pageOfMember(
   path: string,
   endpoints: readonly ProxyEndpoint[],

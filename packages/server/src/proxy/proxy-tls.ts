@@ -41,10 +41,7 @@ function requireWith(flags: ProxyValues, given: string, needed: string): void {
     throw new Error(`--${given} needs --${needed} as well`)
 }
 
-/**
- * A member with `--client-cert-auth` would authenticate every anonymous client of the proxy as the user with this
- * common name.
- */
+/** With `--client-cert-auth`, a member would authenticate the proxy's anonymous clients as this common name. */
 function rejectCommonName(pem: string | Buffer, path: string): void {
   // Despite its type, `subject` is undefined for a certificate with an empty subject.
   const [, name] = /(?:^| \+ )CN=(.+)$/m.exec(new X509Certificate(pem).subject ?? '') ?? []
@@ -56,11 +53,7 @@ function rejectCommonName(pem: string | Buffer, path: string): void {
   )
 }
 
-/**
- * TLS for client connections to `url`; undefined if no certificate is configured.
- *
- * @throws Error that names the flag and the file, if a file cannot be used
- */
+/** Undefined if no certificate is configured. @throws Error that names the flag and the unusable file */
 export function proxyListenerTls(
   flags: ProxyValues,
   url: EndpointUrl,

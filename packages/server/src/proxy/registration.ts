@@ -15,10 +15,7 @@ export interface RegistrationOptions {
 
 const RETRY_MS = 1000
 
-/**
- * Publishes the proxy's address in a key attached to a lease, and registers again whenever the lease is lost. Never
- * returns.
- */
+/** Publishes the proxy's address in a leased key, and registers again whenever the lease is lost. */
 export async function stayRegistered(options: RegistrationOptions): Promise<never> {
   const { client, prefix, address, ttlSeconds, logger } = options
   const value = JSON.stringify({ Op: 0, Addr: address, Metadata: JSON.stringify({ name: hostname() }) })

@@ -27,10 +27,7 @@ export class SpaceAlarm {
     parts.quota.warnIfUnreachable(parts.logger)
   }
 
-  /**
-   * @throws ApiError `noSpace` if the write would exceed the quota, `tooManyRequests` if the backend has fallen
-   *   behind
-   */
+  /** @throws ApiError `noSpace` beyond the quota, `tooManyRequests` if the backend has fallen behind */
   checkRoom(cost: number): void {
     const { quota, backend } = this.#parts
     if (!quota.allows(cost)) {

@@ -58,10 +58,7 @@ function allocateEntry(length: number): Buffer {
   return chunk.subarray(at, chunkNext)
 }
 
-/**
- * Writes the 64-bit id `prefix << 48 | suffix` as a varint without using a bigint. The seventh byte holds bits of
- * both halves.
- */
+/** Writes the id `prefix << 48 | suffix` as a varint without a bigint. The seventh byte has bits of both. */
 function writeRequestId(out: Uint8Array, at: number, prefix: number, suffix: number): number {
   if (prefix === 0) return writeVarint(out, at, suffix)
   let low = suffix
@@ -73,10 +70,7 @@ function writeRequestId(out: Uint8Array, at: number, prefix: number, suffix: num
   return writeVarint(out, at, low + prefix * 64)
 }
 
-/**
- * Cache of encoded header fields. There is one `Requester` object per token, so all writes with that token share an
- * entry.
- */
+/** There is one `Requester` object per token, so all writes with that token share its encoded header fields. */
 const encoded = new WeakMap<Requester, Uint8Array>()
 
 function encodeRequester(requester: Requester): Uint8Array {
@@ -113,10 +107,7 @@ export function requesterOf(header: etcdserverpb.RequestHeader | undefined): Req
   return { user: header.username, authRevision: header.authRevision }
 }
 
-/**
- * Allocates an entry for a request of `size` bytes and writes the envelope. The caller writes the request at
- * `messageAt(size)`.
- */
+/** Allocates an entry and writes the envelope. The caller writes the `size` request bytes at `messageAt(size)`. */
 function newProposal(
   ids: RequestIds,
   requestId: number,

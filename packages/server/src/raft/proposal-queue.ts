@@ -148,10 +148,7 @@ export class LostProposals {
     this.#proposals = proposals
   }
 
-  /**
-   * Records that the leader of `term` has exited. @param requestIds all pending proposals sent to it or to an earlier
-   * leader
-   */
+  /** The leader of `term` has exited. @param requestIds all pending proposals sent to it or to an earlier leader */
   replace(requestIds: readonly number[], term: number): void {
     this.#requestIds = requestIds
     this.#term = term

@@ -4,10 +4,7 @@ import { AscendingMap } from '@etcd-ts/platform/ascending-map'
 import { type Counters, operationName } from '../metrics/index.ts'
 import { ProposalField } from './entry-codec.ts'
 
-/**
- * A request that waits for its entry to be applied on this member. Exactly one of `applied` and `failed` is called,
- * once.
- */
+/** Waits for an entry to be applied on this member. Exactly one of `applied` and `failed` is called, once. */
 export interface Waiter<Result = unknown> {
   /** Monotonic time after which `failed` is called with a timeout error. */
   readonly deadlineMs: number

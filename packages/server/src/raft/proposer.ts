@@ -116,10 +116,7 @@ export class Proposer {
     return this.proposeAndWait({ alarm: request }, requester)
   }
 
-  /**
-   * Proposes a compaction. @returns whether the store is now compacted to `revision`, by this request or an earlier
-   * one
-   */
+  /** @returns whether the store is now compacted to `revision`, by this proposal or an earlier one */
   async compaction(revision: number): Promise<boolean> {
     try {
       await this.proposeAndWait({ compaction: { revision: BigInt(revision) } })

@@ -108,10 +108,7 @@ export class RaftLoop {
     return this.#isLeader
   }
 
-  /**
-   * Whether this member is the leader of `term`. Reads Raft's own state, which is ahead of `isLeader` until the next
-   * Ready.
-   */
+  /** Reads Raft's own state, which is ahead of `isLeader` until the next Ready. */
   leadsIn(term: number): boolean {
     const { raft } = this.#node
     return raft.term === term && raft.raftState === 'leader'
@@ -152,10 +149,7 @@ export class RaftLoop {
     return this.#node.status()
   }
 
-  /**
-   * Highest index known to be replicated on member `id`. Undefined for an unknown member, or if this one is not the
-   * leader.
-   */
+  /** The highest index known to be replicated on `id`. Undefined on a non-leader, or for an unknown member. */
   matchOf(id: bigint): number | undefined {
     return this.#node.status().progress.get(id)?.match
   }
@@ -274,10 +268,7 @@ export class RaftLoop {
     this.#input(() => this.#node.reportUnreachable(id))
   }
 
-  /**
-   * Reports that a peer's process has exited. If it was the leader, an election starts without waiting for the
-   * election timeout.
-   */
+  /** A peer's process has exited. If it was the leader, an election starts without waiting for the timeout. */
   reportGone(id: bigint): void {
     this.#input(() => {
       if (id === this.#node.raft.lead) this.#queue.leaderGone(this.term)
@@ -338,10 +329,7 @@ export class RaftLoop {
     })
   }
 
-  /**
-   * The only voter campaigns immediately. The election timeout exists to hear from a leader, and there can be no
-   * other.
-   */
+  /** The only voter campaigns immediately: there can be no other leader to hear from during an election timeout. */
   #leadIfAlone(): void {
     if (this.#leader !== 0n || !this.#isFollower) return
     if (!this.#node.raft.tracker.isOnlyVoter(this.#options.memberId)) return

@@ -17,10 +17,7 @@ export interface PendingRead {
 }
 
 interface Round {
-  /**
-   * One id per attempt. Every attempt was sent after the reads started, so a response to any of them confirms the
-   * round.
-   */
+  /** One per attempt. Each was sent after the reads started, so a response to any of them confirms the round. */
   readonly requestIds: number[]
   /** Start of the latest attempt. */
   startedMs: number

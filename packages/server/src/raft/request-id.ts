@@ -1,7 +1,4 @@
-/**
- * Upper bound of the initial counter. At a million requests per second, the counter then takes at least four years to
- * wrap.
- */
+/** At a million requests per second, a counter that starts below this takes at least four years to wrap. */
 export const FIRST_COUNTER_LIMIT = 2 ** 47
 
 /**

@@ -1,9 +1,6 @@
 import type { Clock, Timer } from '@etcd-ts/platform'
 
-/**
- * Owns a member's background tasks: periodic timers, promises that shutdown waits for, and the handling of fatal
- * errors.
- */
+/** Owns a member's periodic timers, the promises that shutdown waits for, and the handling of fatal errors. */
 export class Tasks {
   /** Aborts when the member stops. */
   readonly signal: AbortSignal

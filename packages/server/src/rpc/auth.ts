@@ -152,10 +152,7 @@ async function hashFor(
   }
 }
 
-/**
- * Like `hashFor`, for a base64 hash from the client. Only canonical base64 is accepted, so that all members decode it
- * alike.
- */
+/** Like `hashFor`, for a client's hash. Only canonical base64 is accepted, so that all members decode it alike. */
 function givenHash({ cluster }: AuthParts, hashedPassword: string): { hashedPassword: string } {
   if (isBefore35(cluster.version))
     throw new Error('auth: hashedPassword needs the cluster version 3.5 or later; send the password instead')

@@ -10,10 +10,7 @@ export interface HeaderSource {
   readonly store: Pick<MvccStore, 'revision'>
 }
 
-/**
- * @param revision the revision at which the request took effect. The default is correct only if no await lies between
- *   that and this call
- */
+/** @param revision at which the request took effect. The default is correct only with no await in between */
 export function fullHeader(
   source: HeaderSource,
   revision = source.store.revision,

@@ -17,11 +17,7 @@ import type { CallObserver, GrpcMetrics } from '../metrics/index.ts'
 const TIMER_MS_MAX = 2 ** 31 - 1
 
 export interface LocalCaller {
-  /**
-   * Receives one response message, which is valid only during the call.
-   *
-   * @returns false to pause the service until `LocalCall.drained`
-   */
+  /** The message is valid only during the call. @returns false to pause the service until `LocalCall.drained` */
   onMessage(message: Uint8Array): boolean
   /**
    * Receives a large unary response in chunks, instead of `onMessage` and `onEnd`. If omitted, the chunks are

@@ -54,10 +54,7 @@ async function respond(
     return
   }
   if (!request.serializable) await loop.catchUp()
-  /**
-   * The store's revision at the first read. It goes into the header, and is the one read unless the request names
-   * another.
-   */
+  /** The store's revision at the first read: the one in the header, and the default one to read. */
   let revision: number | undefined
   function* read(part: Partial<etcdserverpb.RangeRequest>): Task<RangeResult<PackedPairs>> {
     checkPermission(call, request, parts)

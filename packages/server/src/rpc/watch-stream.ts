@@ -239,10 +239,7 @@ export class WatchStream extends WatchReceiver {
     return accepts || this.#pause()
   }
 
-  /**
-   * Large responses wait while unread ones exhaust the member's budget. Queuing there makes it drop stalled streams
-   * sooner.
-   */
+  /** Large responses wait while unread ones exhaust the budget. Queuing there drops stalled streams sooner. */
   override hasMemoryFor(sizeBytes: number): boolean {
     const { responseBudget, watches } = this.#parts
     if (!responseBudget.isExhausted) return true

@@ -18,13 +18,7 @@ const TOKEN = /^[!#$%&'*+.^_`|~0-9A-Za-z-]+/
 const PARAMETER =
   /^\s*;\s*([!#$%&'*+.^_`|~0-9A-Za-z-]+)\s*=\s*([!#$%&'*+.^_`|~0-9A-Za-z-]+|"(?:[^"\\\r\n]|\\.)*")/
 
-/**
- * Parses the form body and then the query string, so body parameters take precedence.
- *
- * @param query still percent-encoded
- * @param body undefined if the request has no form body
- * @throws FormError
- */
+/** Parameters in `body` take precedence over those in the percent-encoded `query`. @throws FormError */
 export function parseForm(query: string, body: string | undefined): Form {
   const form = new Map<string, string>()
   const problems = [body === undefined ? undefined : addPairs(form, body), addPairs(form, query)]
@@ -58,12 +52,7 @@ function decode(text: string, isPlain: boolean): ReturnType<typeof unescape> {
   return isPlain ? text : unescape(text.replaceAll('+', ' '))
 }
 
-/**
- * Whether a body of this content type is a URL-encoded form.
- *
- * @param contentType empty if the header is missing
- * @throws FormError if the content type is malformed
- */
+/** @param contentType empty if the header is missing @throws FormError if it is malformed */
 export function isForm(contentType: string): boolean {
   if (contentType === 'application/x-www-form-urlencoded') return true
   if (contentType === '') return false

@@ -80,10 +80,7 @@ export function parseKeysRequest(method: string, key: string, form: Form): KeysR
   }
 }
 
-/**
- * A request without parameters. Written as a literal, because spreading this many fields would take a tenth of a
- * GET's time.
- */
+/** Written as a literal, because spreading this many fields would take a tenth of a GET's time. */
 function plainRequest(path: string): KeysRequest {
   return {
     path,

@@ -154,11 +154,7 @@ function collectUrls(
   })
 }
 
-/**
- * Parses `{"peerURLs":[..]}` and sorts the URLs. The field name is case-insensitive.
- *
- * @throws JsonError, or ConfigError for an invalid URL; both with etcd's message
- */
+/** Parses `{"peerURLs":[..]}` (in any case) and sorts the URLs. @throws JsonError, ConfigError with etcd's text */
 export function parseUrls(text: string): readonly string[] {
   const json = parseJson(text)
   const target = 'Go value of type struct { PeerURLs []string "json:\\"peerURLs\\"" }'

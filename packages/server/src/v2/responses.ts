@@ -65,10 +65,7 @@ export function whenResolved<Value>(
 
 const JSON_BYTES_MAX = 1024 * 1024
 
-/**
- * Passes the JSON body of a request to `onText`. Responds with 415 for another content type, and with 400 if it is
- * too large.
- */
+/** Responds with 415 for a content type other than JSON, and with 400 if the body is too large. */
 export function collectJson(
   request: HttpRequest,
   response: HttpResponse,

@@ -4,10 +4,7 @@ import { V2Code, V2Error, type V2Store } from '@etcd-ts/v2store'
 import type { Proposer } from '../raft/proposer.ts'
 
 const MIB = 1024 * 1024
-/**
- * The rest of the heap is left for the event history, nodes retained by a snapshot in progress, in-flight requests
- * and the v3 API.
- */
+/** The rest of the heap is for the event history, a snapshot in progress, in-flight requests and the v3 API. */
 const HEAP_SHARE = 1 / 4
 
 /**
@@ -21,10 +18,7 @@ export class V2Quota implements Pick<Proposer, 'v2'> {
   readonly #store: V2Store
   readonly #proposer: Pick<Proposer, 'v2'>
   readonly #limitBytes: number
-  /**
-   * Totals over in-flight proposals: the bytes that they will add to the store, and the bytes that they hold until
-   * applied.
-   */
+  /** The bytes that in-flight proposals will add to the store, and the bytes that they hold until applied. */
   #growthBytes = 0
   #waitingBytes = 0
 
@@ -78,10 +72,7 @@ export class V2Quota implements Pick<Proposer, 'v2'> {
   }
 }
 
-/**
- * Whether `text` exceeds `bytes` once escaped for a response or snapshot, where one character can expand to six
- * (`\u003c`).
- */
+/** Whether `text` exceeds `bytes` once escaped, when one character can expand to six (`\u003c`). */
 function isLongerInJson(text: string, bytes: number): boolean {
   if (6 * text.length <= bytes) return false
   let length = 0

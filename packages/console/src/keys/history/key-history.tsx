@@ -13,11 +13,7 @@ const PAGE_VERSIONS = 8
 /** The history of a deleted key is loaded only on request, because that needs a scan. */
 const NONE: Versions = { versions: [], before: 'others' }
 
-/**
- * Lists the versions of a key, newest first. For a deleted key, the list starts at the revision that is shown.
- *
- * @param shown the revision that the page shows, or undefined for the current one
- */
+/** Lists a key's versions, newest first. For a deleted key, it starts at revision `shown` (default: current). */
 export function KeyHistory({
   name,
   now,

@@ -13,21 +13,13 @@ export interface Version {
 export interface Versions {
   /** Newest first. */
   readonly versions: readonly Version[]
-  /**
-   * What precedes the list: `more` versions, possibly `others` from an earlier generation of the key, `compacted`
-   * history, or `nothing`.
-   */
+  /** What precedes the list. `others` means that an earlier generation of the key may exist. */
   readonly before: 'more' | 'others' | 'compacted' | 'nothing'
 }
 
 const NONE_KNOWN: Versions = { versions: [], before: 'more' }
 
-/**
- * Walks backwards through the versions of a key, with one request per version.
- *
- * @param from the revision to start at
- * @param known an earlier result, whose versions are not read again
- */
+/** Walks back from revision `from`, with one request per version that is not in the earlier result `known`. */
 export async function readVersions(
   key: string,
   from: number,

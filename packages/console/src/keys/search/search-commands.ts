@@ -3,11 +3,7 @@ import { base64 } from '../../commands/base64.ts'
 import { type Commands, curl, etcdctl, redirected, type Target } from '../../commands/command-line.ts'
 import type { Criteria } from './criteria.ts'
 
-/**
- * Reads all keys with the prefix `start` and filters them with `jq`.
- *
- * @param end the range end of that prefix
- */
+/** Reads all keys from the prefix `start` to its range end `end`, and filters them with `jq`. */
 export function searchCommands(
   target: Target,
   start: string,
@@ -24,10 +20,7 @@ export function searchCommands(
   }
 }
 
-/**
- * The criteria as a jq filter. It must accept 64-bit integers both as numbers (`etcdctl`) and as strings (the JSON
- * gateway).
- */
+/** The jq filter must accept 64-bit integers as numbers (`etcdctl`) and as strings (the JSON gateway). */
 function conditionOf({ inKey, inValue, bytesMin, lease }: Criteria): string {
   const has = (field: string, text: string): string =>
     `(${field} | @base64d | ascii_downcase | contains(${JSON.stringify(text.toLowerCase())}))`

@@ -4,10 +4,7 @@ import { type KeyChange, type Undone, undoChanges } from '@etcd-ts/client/web'
 import { request } from '../../session/session.ts'
 import { type FilePart, partsOf } from './pairs-file.ts'
 
-/**
- * A key whose value differs between the file (`there`) and the store (`here`). `newer` means it was modified after
- * the export.
- */
+/** A key that differs between the file (`there`) and the store (`here`). `newer`: modified after the export. */
 export interface Difference {
   readonly type: 'created' | 'changed' | 'newer'
   readonly there: mvccpb.KeyValue
@@ -75,12 +72,7 @@ export interface Confirmation {
   readonly withNewer: boolean
 }
 
-/**
- * Writes the keys of a file that differ from the store.
- *
- * @param onStep called with the number of pairs processed since the previous call
- * @returns the numbers of keys written and skipped
- */
+/** Writes the keys that differ from the store. `onStep` gets the number of pairs since its previous call. */
 export function writeFrom(
   file: Blob,
   { revision, withNewer }: Confirmation,

@@ -8,11 +8,7 @@ export interface Steps {
   readonly total: number | undefined
 }
 
-/**
- * Exports all keys with the prefix `path` at a single revision.
- *
- * @returns undefined if `signal` aborted
- */
+/** Exports all keys with the prefix `path` at a single revision. @returns undefined if `signal` aborted */
 export async function readIntoFile(
   path: string,
   onStep: (steps: Steps) => void,

@@ -24,11 +24,7 @@ export class Folder {
     this.#childrenMax = this.children.length + ADDED_MAX
   }
 
-  /**
-   * Inserts a child in order, unless it is present already or belongs to a page that has not been loaded.
-   *
-   * @returns whether it was inserted
-   */
+  /** Inserts a child in order. @returns false if it is present already, or its page has not been loaded */
   add(child: Child): boolean {
     if (this.next !== undefined && compareBytes(bytesOf(child.path), this.next) >= 0) return false
     const at = this.#placeOf(child.path)

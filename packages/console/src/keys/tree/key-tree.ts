@@ -29,10 +29,7 @@ export interface Row {
 const PAGE_CHILDREN = 100
 const RECOUNT_MS = 300
 
-/**
- * The keys with a prefix, as a tree. Folders are loaded page by page when they are opened, and `apply` keeps them up
- * to date.
- */
+/** The keys with a prefix, as a tree. Folders load page by page when opened, and `apply` keeps them current. */
 export class KeyTree {
   readonly rows = signal<readonly Row[]>([])
   /** False until the first page of the root has been loaded. */

@@ -1,11 +1,6 @@
 import type { Row } from './key-tree.ts'
 
-/**
- * Keyboard navigation: returns the row that a key press selects, if any.
- *
- * @param at the index of the current row, or -1
- * @param page the number of visible rows
- */
+/** The row that a key press selects. `at` is the current row or -1, and `page` the number of visible rows. */
 export function rowAfter(rows: readonly Row[], at: number, key: string, page: number): Row | undefined {
   const last = rows.findLastIndex(({ kind }) => kind !== 'more')
   switch (key) {

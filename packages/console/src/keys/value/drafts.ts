@@ -26,11 +26,7 @@ export interface Draft<Base extends Version> {
 }
 
 export interface ValueStore<Base extends Version> {
-  /**
-   * Writes a value if the key is still at `base`.
-   *
-   * @returns the new revision, or the conflicting version
-   */
+  /** Writes a value if the key is still at `base`. @returns the new revision, or the conflicting version */
   readonly write: (
     key: string,
     value: Uint8Array,
@@ -92,12 +88,7 @@ export class Drafts<Base extends Version> {
     this.set(key, { ...draft, base: conflict, packed, isMerge, round: draft.round + 1 })
   }
 
-  /**
-   * Saves a draft. On a conflict, switches it to the merge view instead.
-   *
-   * @returns the new revision, or undefined on a conflict
-   * @throws EtcdError, HexError
-   */
+  /** @returns the new revision, or undefined on a conflict, which opens the merge view @throws EtcdError, HexError */
   async save(key: string, draft: Draft<Base>): Promise<number | undefined> {
     const written = writtenAs(draft.format, draft.text)
     const value = (await draft.packed?.pack?.(written)) ?? written

@@ -16,11 +16,7 @@ export function readEntry(key: string, revision?: number): Promise<Found> {
   return request((etcd) => etcd.at('', bytes).get(key, { revision }))
 }
 
-/**
- * Reads a key. At the current revision, reads it again whenever it changes.
- *
- * @param revision undefined for the current revision
- */
+/** Reads a key. Without `revision`, reads it again whenever it changes. */
 export function useEntry(key: string, revision: number | undefined): Reading {
   const [reading, setReading] = useState<Reading & { readonly key?: string }>({ is: 'reading' })
   const feed = live.value?.feed

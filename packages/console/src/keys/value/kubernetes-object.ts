@@ -9,10 +9,7 @@ import { joinBytes, sizeOfVarint, writeVarint } from '@etcd-ts/api'
 
 const MAGIC = Uint8Array.of(0x6b, 0x38, 0x73, 0)
 
-/**
- * Replaces the field that spans the bytes `[start, end)` with `content`. @returns undefined if no field spans exactly
- * those
- */
+/** Replaces the field that spans exactly the bytes `[start, end)`. @returns undefined if there is none */
 export function withField(
   object: Uint8Array,
   start: number,

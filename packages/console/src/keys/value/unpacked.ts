@@ -16,10 +16,7 @@ const IN_BASE64 = /(?:H4sI|SDRzS)[A-Za-z0-9+/]{20,}={0,2}/
 
 export interface Unpacked {
   readonly content: Uint8Array
-  /**
-   * Rebuilds the value with new content. Undefined if the enclosing format is unknown, so that a change could corrupt
-   * it.
-   */
+  /** Rebuilds the value with new content. Undefined if the enclosing format is unknown and could be corrupted. */
   readonly pack: ((content: Uint8Array) => Promise<Uint8Array>) | undefined
 }
 

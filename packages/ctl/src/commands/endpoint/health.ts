@@ -54,10 +54,7 @@ async function run(invocation: Invocation): Promise<void> {
   if (!results.every(({ healthy }) => healthy)) throw new ExitError(ExitCode.Error, 'unhealthy cluster')
 }
 
-/**
- * An endpoint is healthy if it serves a linearizable read and no alarm is active. "Permission denied" counts as
- * served.
- */
+/** Healthy means no active alarm and a served linearizable read. "Permission denied" counts as served. */
 async function probe(session: Session, endpoint: string): Promise<Health> {
   let started = process.hrtime.bigint()
   const took = (): string => formatDuration(process.hrtime.bigint() - started)

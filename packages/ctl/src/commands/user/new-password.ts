@@ -9,10 +9,7 @@ export const interactiveFlag: FlagSpec = {
   usage: 'prompt for the password, twice; false: read it from standard input, once',
 }
 
-/**
- * Reads a new password for `user` from a prompt or from standard input, depending on `--interactive`. @throws
- * ExitError
- */
+/** Reads from a prompt or from standard input, depending on `--interactive`. @throws ExitError */
 export async function readNewPassword({ flags, io }: Invocation, user: string): Promise<string> {
   // Trimmed, like a password typed at a prompt.
   if (!flags.bool('interactive')) return ((await io.readLine()) ?? '').trim()

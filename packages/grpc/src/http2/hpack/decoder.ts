@@ -3,10 +3,7 @@ import { HeaderField } from './header-field.ts'
 import { huffmanDecode } from './huffman.ts'
 import { STATIC_COUNT, staticTable } from './static-table.ts'
 
-/**
- * A header block cannot be decoded. The tables are then out of sync, so this is a connection error
- * (COMPRESSION_ERROR).
- */
+/** An undecodable block leaves the tables out of sync, so it is a connection error (COMPRESSION_ERROR). */
 export class HpackError extends Error {
   override readonly name = 'HpackError'
 }
@@ -21,10 +18,7 @@ const SIZE_UPDATES_MAX = 2
 
 let scratch = Buffer.allocUnsafeSlow(4096)
 
-/**
- * Decodes the header blocks that one connection receives. The result is in `fields[0, count)`, valid until the next
- * call of `decode`.
- */
+/** Decodes the header blocks of one connection into `fields[0, count)`, valid until the next `decode`. */
 export class HpackDecoder {
   readonly table: DynamicTable
   readonly fields: HeaderField[] = []
@@ -106,10 +100,7 @@ export class HpackDecoder {
     return scratch.toString('latin1', 0, decoded)
   }
 
-  /**
-   * Decodes a prefixed integer (RFC 7541, 5.1). Every valid value here fits 28 bits, so longer encodings are
-   * rejected.
-   */
+  /** Decodes a prefixed integer (RFC 7541, 5.1). Valid values fit 28 bits, so longer encodings are rejected. */
   #integer(block: Buffer, end: number, prefixBits: number): number {
     const mask = (1 << prefixBits) - 1
     let value = block[this.#at++]! & mask

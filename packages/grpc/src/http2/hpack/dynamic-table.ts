@@ -1,9 +1,6 @@
 import type { HeaderField } from './header-field.ts'
 
-/**
- * The dynamic table of one direction (RFC 7541, 2.3.2). The newest entry has index 1, and the oldest is evicted
- * first.
- */
+/** The table of one direction (RFC 7541, 2.3.2). The newest entry has index 1; the oldest is evicted first. */
 export class DynamicTable {
   #ring: (HeaderField | undefined)[] = new Array<HeaderField | undefined>(16).fill(undefined)
   /** Position of the newest entry in the ring. */

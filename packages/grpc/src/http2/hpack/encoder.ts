@@ -108,10 +108,7 @@ export class HpackEncoder {
     return writeSizeUpdate(out, at, this.table.sizeMax)
   }
 
-  /**
-   * Writes a field as an index if either table contains it, otherwise as a literal that is indexed if it fits the
-   * table.
-   */
+  /** Writes an index if either table has the field, otherwise a literal that is indexed if it fits the table. */
   write(out: Uint8Array, at: number, name: string, value: string): number {
     const index = staticIndex(name, value)
     if (index > 0) return writeInteger(out, at, 0x80, 7, index)

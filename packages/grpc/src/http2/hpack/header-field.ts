@@ -50,10 +50,7 @@ const kinds = new Map<string, Kind>([
 /** Added to the lengths of name and value to give the size of a table entry (RFC 7541, 4.1). */
 export const FIELD_OVERHEAD_BYTES = 32
 
-/**
- * An immutable header field, validated on construction. Blocks that reference the same table entry share the
- * instance.
- */
+/** Immutable, and validated on construction. Blocks that reference the same table entry share the instance. */
 export class HeaderField {
   readonly name: string
   /** Latin-1: one character per byte. */

@@ -17,12 +17,7 @@ export class Backoff {
     this.#fields = fields
   }
 
-  /**
-   * Retries `request` until it succeeds.
-   *
-   * @param step the request's name in the log
-   * @param failed called with each error; throws if the error is permanent
-   */
+  /** Retries `request`, logged as `step`, until it succeeds or `failed` throws because an error is permanent. */
   async retried<T>(step: string, request: () => Promise<T>, failed: (error: unknown) => void): Promise<T> {
     for (;;) {
       try {

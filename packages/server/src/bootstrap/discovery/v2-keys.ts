@@ -62,22 +62,14 @@ export class V2Keys {
     return read(await this.#send({ url, method: 'GET', timeoutMs: REQUEST_MS }))
   }
 
-  /**
-   * Creates a key that must not exist yet.
-   *
-   * @throws V2Error, V2UnavailableError or V2ResponseError
-   */
+  /** Creates a key that must not exist yet. @throws V2Error, V2UnavailableError or V2ResponseError */
   async create(key: string, value: string): Promise<void> {
     const url = this.#url(key, { prevExist: 'false' })
     const form = new URLSearchParams({ value })
     read(await this.#send({ url, method: 'PUT', form, timeoutMs: REQUEST_MS }))
   }
 
-  /**
-   * Waits up to a minute for a change to `key` or its descendants after `index`.
-   *
-   * @throws V2Error, V2UnavailableError or V2ResponseError
-   */
+  /** Waits up to a minute for a change to `key` or its descendants after `index`. */
   async changed(key: string, index: number): Promise<void> {
     const url = this.#url(key, { recursive: 'true', wait: 'true', waitIndex: String(index + 1) })
     let response: ExchangeResponse

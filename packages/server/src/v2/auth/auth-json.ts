@@ -1,9 +1,6 @@
 import { JsonError, JsonNumber, JsonReader, type JsonValue } from '@etcd-ts/api'
 
-/**
- * The fields of a JSON object, keyed by lower-case name. As in Go, names are case-insensitive and the last duplicate
- * wins.
- */
+/** A JSON object by lower-case field name. As in Go, names are case-insensitive and the last duplicate wins. */
 export type Fields = ReadonlyMap<string, JsonValue>
 
 /** Parses the first JSON value in `text` and ignores the rest. @throws JsonError unless it is an object or null */

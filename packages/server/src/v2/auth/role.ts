@@ -69,10 +69,7 @@ export function isEmpty({ read, write }: Permissions): boolean {
   return (read?.length ?? 0) === 0 && (write?.length ?? 0) === 0
 }
 
-/**
- * Applies grants and revocations.
- * @throws V2AuthError if a granted permission is already present
- */
+/** @throws V2AuthError if a granted permission is already present */
 export function changePermissions(before: Permissions, grant: Permissions, revoke: Permissions): Permissions {
   return {
     read: changeList(before.read, grant.read, revoke.read, 'read'),

@@ -40,10 +40,7 @@ export function parseUser(fields: Fields): User {
   }
 }
 
-/**
- * The user `root` keeps the role `root` even if it was revoked. Otherwise no user might be left who could grant it
- * again.
- */
+/** The user `root` keeps the role `root` even if it was revoked, or no user might be left to grant it again. */
 export function withRootRole(name: string, roles: readonly string[] | null): readonly string[] | null {
   return name !== ROOT || roles?.includes(ROOT) === true ? roles : [...(roles ?? []), ROOT]
 }
