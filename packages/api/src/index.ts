@@ -1,6 +1,6 @@
 export { base64Text, compareBytes, joinBytes } from '@etcd-ts/platform/bytes'
 export { decodeBase64 } from './base64.ts'
-export { bytesOf, runesOf, textOf, type Rune } from './byte-text.ts'
+export { bytesOf, textOf } from './byte-text.ts'
 export type { AnyCodec, Codec, Field, Service, ServiceMethod } from './codec.ts'
 export { editDistance } from './edit-distance.ts'
 export { ApiError, errorReason, errorTable, type ErrorReason, type ErrorRow } from './errors.ts'

@@ -14,17 +14,10 @@ export type {
   TxnResult,
 } from './results.ts'
 export { DamagedRowsError } from './maintenance/restore.ts'
-export type { ChangeLimits, ChangeListener } from './read/changes.ts'
 export { MvccStore } from './store.ts'
-export {
-  COMPACTION_BATCH_ROWS,
-  COMPACTION_PAUSE_MS,
-  type Compacted,
-  type MvccStoreOptions,
-} from './store-options.ts'
+export type { Compacted, MvccStoreOptions } from './store-options.ts'
 export {
   hashStoredHistory,
-  isDeletion,
   newestRevision,
   revisionOf,
   rowOfChange,

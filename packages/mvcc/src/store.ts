@@ -174,13 +174,9 @@ export class MvccStore {
   }
 
   /**
-   * The latest revision whose changes are readable. It lags `revision` while a large deletion writes its tombstones.
+   * The latest revision whose changes are readable. It lags `revision` while a large deletion writes its tombstones,
+   * unless the reader starts `from` a later revision.
    */
-  get readableRevision(): number {
-    return this.readableUntil(0)
-  }
-
-  /** Like `readableRevision`, for a reader that starts at `from` and so is not affected by earlier deletions. */
   readableUntil(from: number): number {
     return this.#rows.index.deletions.completeRevision(this.#revision, from)
   }

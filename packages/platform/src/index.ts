@@ -10,7 +10,6 @@ export {
   type OpenMode,
   errorCode,
   makeDurableDirectory,
-  withPath,
 } from './disk.ts'
 export { directoryHolder, isLockFileName } from './disk-lock.ts'
 export { SystemDisk, systemDisk } from './disk-system.ts'
@@ -26,12 +25,4 @@ export { SortedMap } from './sorted-map.ts'
 export { SortedRuns } from './sorted-runs.ts'
 export { exitWithTrace, withSourcePositions } from './stack-trace.ts'
 export { TextError, decodeText, encodingOf } from './text.ts'
-export {
-  TlsFileError,
-  certificatesIn,
-  chainOf,
-  derIn,
-  privateKeyIn,
-  validFromMs,
-  validToMs,
-} from './tls-files.ts'
+export { certificatesIn, chainOf, derIn, privateKeyIn, validFromMs, validToMs } from './tls-files.ts'

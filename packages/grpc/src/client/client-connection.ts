@@ -239,15 +239,15 @@ export class ClientConnection extends FramedConnection<CallStream> {
       code: Code.Unavailable,
       message: `closing transport due to: connection error: desc = "error reading from server: EOF", ${reason}`,
     }
-    const refusal: Status = {
+    const status: Status = {
       code: Code.Unavailable,
       message: calm ? this.lostStatus.message : `the connection is draining: ${reason}`,
     }
-    this.#refuseWaiting(refusal)
+    this.#refuseWaiting(status)
     for (const stream of this.streams.values())
       if (stream.id > lastStreamId) {
         this.cancelStream(stream, ErrorCode.RefusedStream)
-        stream.refused(refusal)
+        stream.refused(status)
       }
     if (this.streams.size === 0) this.finish('no calls left')
   }

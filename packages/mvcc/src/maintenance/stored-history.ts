@@ -8,7 +8,6 @@ import { keyValueSize, tombstoneSize, writeKeyValue, writeTombstone } from '../r
 import {
   TOMBSTONE_BYTES,
   checkRevisionKey,
-  isTombstoneKey,
   readMain,
   revisionKey,
   writeTombstoneKey,
@@ -69,12 +68,6 @@ function firstRevisionFrom(rows: RowReader, revision: number): number | undefine
 export function revisionOf(key: Uint8Array): number {
   checkRevisionKey(key)
   return readMain(key)
-}
-
-/** Whether a key in the bucket `key` is that of a tombstone. @throws RevisionKeyError */
-export function isDeletion(key: Uint8Array): boolean {
-  checkRevisionKey(key)
-  return isTombstoneKey(key)
 }
 
 /**

@@ -412,7 +412,7 @@ void describe('during a large deletion', () => {
     put('a')
     watch('a', { start: revision + 1 })
     while (clock.turn());
-    assert.equal(store.readableRevision, revision - 1)
+    assert.equal(store.readableUntil(0), revision - 1)
     assert.deepEqual(receiver.got, Array(3).fill(`a@${revision + 1}`))
   })
 

@@ -372,7 +372,7 @@ class Run {
     const eventsBefore = history.events.length
     for (let i = random.below(100); steps.next().done !== true; i--) if (i === 0) return
     this.#largeChange = undefined
-    if (store.readableRevision < store.revision) counts.lateRows++
+    if (store.readableUntil(0) < store.revision) counts.lateRows++
     const events = history.events.slice(eventsBefore)
     for (const watcher of isChecked ? synced : []) {
       if (!events.some(({ key }) => watcher.covers(key)))

@@ -70,9 +70,9 @@ export class AuditedCall extends AuditedContext<UnaryCall> implements UnaryCall 
     this.call.respond(bytes, start, end)
   }
 
-  respondChunks(pieces: readonly Uint8Array[]): Promise<void> {
-    this.#succeeded(() => outcomeOfPieces(this.path, pieces))
-    return this.call.respondChunks(pieces)
+  respondChunks(chunks: readonly Uint8Array[]): Promise<void> {
+    this.#succeeded(() => outcomeOfChunks(this.path, chunks))
+    return this.call.respondChunks(chunks)
   }
 
   #succeeded(outcomeOf: () => Outcome): void {
@@ -114,7 +114,7 @@ function outcomeOf(path: string, encoded: Uint8Array): Outcome {
  * For a response that is too large to decode. The first chunk is the header, and the second starts with the next
  * field.
  */
-function outcomeOfPieces(path: string, [header, next]: readonly Uint8Array[]): Outcome {
+function outcomeOfChunks(path: string, [header, next]: readonly Uint8Array[]): Outcome {
   const revision = header && revisionOf(header)
   if (path !== etcdserverpb.KVService.Txn.path) return { revision }
   return { succeeded: next?.[0] === SUCCEEDED_TAG, revision }
@@ -201,7 +201,7 @@ export class AuditedStream extends AuditedContext<StreamCall> implements StreamC
   write(bytes: Uint8Array, start?: number, end?: number): boolean {
     return this.call.write(bytes, start, end)
   }
-  writeChunks(pieces: readonly Uint8Array[]): boolean {
-    return writeChunked(this.call, pieces)
+  writeChunks(chunks: readonly Uint8Array[]): boolean {
+    return writeChunked(this.call, chunks)
   }
 }

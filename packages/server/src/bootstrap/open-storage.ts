@@ -77,7 +77,7 @@ export interface StoragePorts {
   /** Used to query peers if there is no WAL yet. */
   readonly peerHttp: PeerHttp
   /** Cancels the wait for a locked data directory. */
-  readonly giveUp?: AbortSignal | undefined
+  readonly lockSignal?: AbortSignal | undefined
   /** Called after a failed backend write. The member must stop. */
   writeFailed(error: Error): void
 }
@@ -109,10 +109,10 @@ export async function openStorage(config: ServerConfig, ports: StoragePorts): Pr
  */
 async function waitForLock(
   paths: DataPaths,
-  { disk, clock, logger, giveUp }: StoragePorts,
+  { disk, clock, logger, lockSignal }: StoragePorts,
 ): Promise<MemberLock> {
   for (let isFirst = true; ; isFirst = false) {
-    giveUp?.throwIfAborted()
+    lockSignal?.throwIfAborted()
     try {
       return lockDataDirectory(disk, paths)
     } catch (error) {

@@ -1,9 +1,8 @@
 export type { AuthToken } from './auth-token.ts'
 export type { AutoCompaction } from './auto-compaction.ts'
 export { opensslCiphers, tlsVersions } from './tls-protocol.ts'
-export { detectDefaultHost, type ReadFile } from './default-host.ts'
-export { ConfigError, systemErrorText, type Note, type NoteField } from './diagnostics.ts'
-export { describeFeatures, type Features, type FeatureName } from './feature-gates.ts'
+export { ConfigError, systemErrorText, type Note } from './diagnostics.ts'
+export { describeFeatures, type Features } from './feature-gates.ts'
 export {
   defaultLogSettings,
   isLogFile,
@@ -14,13 +13,7 @@ export {
 export { type FlagOptions, isLogOption, readMemberOptions } from './member-options.ts'
 export { ineffectiveProxyFlags } from './proxy-flags.ts'
 export { parseServerArguments, type ServerArguments } from './server-arguments.ts'
-export {
-  type DiscoveryConfig,
-  type ServerConfig,
-  type TlsConfig,
-  type TlsVersion,
-  noTls,
-} from './server-config.ts'
+export { type DiscoveryConfig, type ServerConfig, type TlsConfig, noTls } from './server-config.ts'
 export {
   formatInitialCluster,
   isSecure,
@@ -36,4 +29,4 @@ export {
 } from '@etcd-ts/data-dir'
 export { type ProxyArguments, type ProxyValues, parseProxyArguments } from './subcommands.ts'
 export { clientsUseTls } from './tls-files.ts'
-export { BUILD_ID, MIN_CLUSTER_VERSION, platformName, RUNTIME_VERSION, versionText } from './version.ts'
+export { MIN_CLUSTER_VERSION, platformName, RUNTIME_VERSION } from './version.ts'

@@ -122,7 +122,7 @@ export interface ServerConfig {
 
   readonly maxTxnOps: number
   readonly maxRequestBytes: number
-  readonly maxUnreadAnswerBytes: number
+  readonly maxUnreadResponseBytes: number
   readonly maxConcurrentStreams: number
   readonly grpcKeepAliveMinTimeMs: number
   /** Infinity disables pings. */

@@ -79,7 +79,7 @@ export async function runMember(config: ServerConfig, host: HostOptions): Promis
       clock: host.clock,
       disk: host.disk,
       connected: host.connected,
-      giveUp: host.signal,
+      lockSignal: host.signal,
       removed: () => lose(new Error('the member has been removed from its cluster')),
       fatal: lose,
     })

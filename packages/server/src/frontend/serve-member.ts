@@ -58,7 +58,7 @@ export interface MemberHost {
   /** Called for each incoming and outgoing connection of the member. */
   readonly connected?: ((socket: Socket) => void) | undefined
   /** Aborts the wait for a data directory that another process has locked. */
-  readonly giveUp?: AbortSignal | undefined
+  readonly lockSignal?: AbortSignal | undefined
   /** Called when the member has been removed from the cluster. The host must close it and never restart it. */
   removed(): void
   /** Called after an unrecoverable error has stopped the member. */
@@ -153,7 +153,7 @@ export async function serveMember(config: ServerConfig, host: MemberHost): Promi
           minClusterVersion: MIN_CLUSTER_VERSION,
           advertisePeerUrls: bound.advertisePeerUrls.map((url) => url.text).sort(),
         }),
-      giveUp: host.giveUp,
+      lockSignal: host.lockSignal,
       removed: () => host.removed(),
       fatal: (error) => host.fatal(error),
     })

@@ -1,6 +1,6 @@
 import { etcdserverpb } from '@etcd-ts/api'
 import type { MvccStore } from '@etcd-ts/mvcc'
-import type { Clock } from '@etcd-ts/platform'
+import { type Clock, messageOf } from '@etcd-ts/platform'
 import { type Alarms, alarmName } from '../apply/alarms.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import type { Counters } from '../metrics/index.ts'
@@ -39,11 +39,11 @@ async function read(
   let success = false
   try {
     if (!serializable) await loop.catchUp()
-    const beganMs = clock.monotonicMs()
+    const startMs = clock.monotonicMs()
     store.range(firstKey)
     success = true
     metrics.mvcc.ranges++
-    metrics.requests.rangeReads.observe(true, clock.monotonicMs() - beganMs)
+    metrics.requests.rangeReads.observe(true, clock.monotonicMs() - startMs)
   } finally {
     metrics.requests.ranges.observe(success, clock.monotonicMs() - arrivedMs)
   }
@@ -52,10 +52,6 @@ async function read(
 }
 
 const TEXT = 'text/plain; charset=utf-8'
-
-function textOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error)
-}
 
 async function unhealthyReason(parts: HealthParts, query: URLSearchParams): Promise<string | undefined> {
   const excluded = query.getAll('exclude')
@@ -67,7 +63,7 @@ async function unhealthyReason(parts: HealthParts, query: URLSearchParams): Prom
     await read(parts, { serializable })
     return undefined
   } catch (error) {
-    return `RANGE ERROR:${textOf(error)}`
+    return `RANGE ERROR:${messageOf(error)}`
   }
 }
 
@@ -125,7 +121,7 @@ async function serveProbe(
     } catch (error) {
       failed = true
       countCheck(parts, probe, name, false)
-      lines.push(`[-]${name} failed: ${textOf(error)}\n`)
+      lines.push(`[-]${name} failed: ${messageOf(error)}\n`)
     }
   }
   if (failed) {

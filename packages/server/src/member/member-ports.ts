@@ -28,7 +28,7 @@ export interface MemberPorts {
   /** HTTP client for all other requests to peers. */
   readonly peerHttp: PeerHttp
   /** Aborts the wait for a data directory that another process has locked. */
-  readonly giveUp?: AbortSignal | undefined
+  readonly lockSignal?: AbortSignal | undefined
   /** Called when the member has been removed from the cluster. The owner must stop it and never restart it. */
   removed(): void
   /** Called after the member has stopped on an unrecoverable error, such as a failed sync or a violated invariant. */

@@ -120,7 +120,7 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
   const snapshots = new Snapshots(state)
   const resync = new Resync({ ...state, corruptionChecks, leaderTransfer })
 
-  const responseBudget = new ResponseBudget(config.maxUnreadAnswerBytes)
+  const responseBudget = new ResponseBudget(config.maxUnreadResponseBytes)
   const streams = new OpenStreams(clock, config.electionTimeoutMs, loop)
   return {
     ...member,

@@ -13,7 +13,7 @@ export async function measuredExport(
   { backend, clock, metrics }: ExportParts,
   options: Parameters<Backend['exportBbolt']>[0],
 ): Promise<BboltExport> {
-  const beganMs = clock.monotonicMs()
+  const startMs = clock.monotonicMs()
   const database = await backend.exportBbolt(options)
   let isOpen = true
   metrics.mvcc.dbOpenReadTransactions++
@@ -25,7 +25,7 @@ export async function measuredExport(
       if (!isOpen) return
       isOpen = false
       metrics.mvcc.dbOpenReadTransactions--
-      metrics.disk.backendSnapshotSeconds.observe((clock.monotonicMs() - beganMs) / 1000)
+      metrics.disk.backendSnapshotSeconds.observe((clock.monotonicMs() - startMs) / 1000)
     },
   }
 }

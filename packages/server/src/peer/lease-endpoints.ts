@@ -53,14 +53,14 @@ export async function serveLease(
     return
   }
   try {
-    const answer = await handlers.get(pathname)?.(parts, body, response)
-    if (answer === undefined) {
+    const encoded = await handlers.get(pathname)?.(parts, body, response)
+    if (encoded === undefined) {
       sendError(response, 404, 'lease not found')
       return
     }
     response.setHeader('Content-Type', 'application/protobuf')
-    if (answer instanceof Uint8Array) response.end(answer)
-    else await parts.scheduler.run(writeChunks(response, answer), { priority: 'request' })
+    if (encoded instanceof Uint8Array) response.end(encoded)
+    else await parts.scheduler.run(writeChunks(response, encoded), { priority: 'request' })
   } catch (error) {
     respondWithError(response, error, pathname)
   }

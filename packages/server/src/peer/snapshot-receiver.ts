@@ -1,5 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { hexId } from '@etcd-ts/api'
+import { messageOf } from '@etcd-ts/platform'
 import { type Message, MessageType } from '@etcd-ts/raft'
 import { sendError } from '../http/responses.ts'
 import { ChunkReader } from './chunk-reader.ts'
@@ -46,7 +47,7 @@ export class SnapshotReceiver {
       checkSender(message)
       if (message.from !== senderId) throw new ProtocolError(`unexpected message from ${hexId(message.from)}`)
     } catch (error) {
-      sendError(response, 400, `failed to decode raft message (${textOf(error)})`)
+      sendError(response, 400, `failed to decode raft message (${messageOf(error)})`)
       return
     }
     if (message.type !== MessageType.MsgSnap || message.snapshot === undefined) {
@@ -68,7 +69,7 @@ export class SnapshotReceiver {
       await saved
       response.writeHead(204).end()
     } catch (error) {
-      sendError(response, 500, `failed to save KV snapshot (${textOf(error)})`)
+      sendError(response, 500, `failed to save KV snapshot (${messageOf(error)})`)
     } finally {
       this.#transfers.delete(message.from)
     }
@@ -156,8 +157,4 @@ async function* counted(
     count(chunk)
     yield chunk
   }
-}
-
-function textOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error)
 }

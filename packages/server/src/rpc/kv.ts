@@ -55,22 +55,10 @@ function isSerializable(txn: etcdserverpb.TxnRequest): boolean {
 
 /** The KV service: Range, RangeStream, Put, DeleteRange, Txn, Compact. */
 export function kvService(parts: KvParts): [path: string, method: Method][] {
-  const { memberId, cluster, store, access, requesters, loop, scheduler } = parts
-  const { proposer, alarms, spaceAlarm, config, clock, metrics, requestTimeoutMs } = parts
+  const { memberId, cluster, access, requesters, loop, proposer, alarms, spaceAlarm, config } = parts
   const writer = new ResponseWriter(cluster.id, memberId)
   const ranges = new RangeResponder(parts, writer)
-  const callParts: CallParts = {
-    store,
-    access,
-    requesters,
-    loop,
-    scheduler,
-    writer,
-    ranges,
-    clock,
-    metrics,
-    requestTimeoutMs,
-  }
+  const callParts: CallParts = { ...parts, writer, ranges }
 
   const range = unary((call, bytes) => {
     const request = etcdserverpb.RangeRequest.decode(bytes)

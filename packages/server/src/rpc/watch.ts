@@ -7,27 +7,15 @@ import { WatchStream, type WatchStreamParts } from './watch-stream.ts'
 import { WatchWriter } from './watch-writer.ts'
 
 export interface WatchParts
-  extends
-    HeaderSource,
-    Pick<
-      WatchStreamParts,
-      'watches' | 'authStore' | 'requesters' | 'audit' | 'responseBudget' | 'clock' | 'random' | 'metrics'
-    > {
+  extends HeaderSource, Omit<WatchStreamParts, 'writer' | 'progressIntervalMs' | 'fragmentBytes'> {
   readonly config: Pick<ServerConfig, 'watchProgressNotifyIntervalMs' | 'maxRequestBytes'>
 }
 
 export function watchService(parts: WatchParts): [path: string, method: Method][] {
-  const { watches, authStore, requesters, audit, responseBudget, clock, random, metrics, config } = parts
+  const { config } = parts
   const streamParts: WatchStreamParts = {
-    watches,
-    authStore,
-    requesters,
-    audit,
-    responseBudget,
+    ...parts,
     writer: new WatchWriter(parts),
-    clock,
-    random,
-    metrics,
     progressIntervalMs: config.watchProgressNotifyIntervalMs,
     fragmentBytes: messageBytesMax(config),
   }

@@ -19,7 +19,7 @@ export const execWatch: Command = {
     const stop = new AbortController()
     interruption(['SIGINT']).addEventListener('abort', () => stop.abort())
     let notStarted: string | undefined
-    const giveUp = (text: string): void => {
+    const abort = (text: string): void => {
       notStarted ??= text
       stop.abort()
     }
@@ -32,8 +32,8 @@ export const execWatch: Command = {
         }
         // The command runs concurrently with later events, and its exit status is ignored.
         runProgram(program, variablesOf(change), io).then(
-          (failure) => failure?.started === false && giveUp(failure.text),
-          (error: unknown) => giveUp(messageOf(error)),
+          (failure) => failure?.started === false && abort(failure.text),
+          (error: unknown) => abort(messageOf(error)),
         )
       }
     } catch (error) {
