@@ -15,7 +15,9 @@ export interface Field {
   /** A 64-bit field whose values are `number`; without it they are `bigint`. */
   readonly counter?: true
   readonly oneof?: { readonly name: string; readonly property: string }
+  /** The numbers of an enum by name. */
   readonly values?: Readonly<Record<string, number>>
+  /** The codec of a message. */
   readonly codec?: () => AnyCodec
 }
 
@@ -43,8 +45,13 @@ export interface Codec<Message, Init = Message> {
    */
   merge(message: Message, bytes: Uint8Array, start: number, end: number, depth: number): void
   encode(message: Init): Uint8Array
+  /** Returns the number of bytes that `write` needs. */
   encodedSize(message: Init): number
-  /** Writes to `out` at `at`, which must have space for `encodedSize` bytes. @returns the next offset */
+  /**
+   * Writes to `out` at `at`, where there must be space for `encodedSize` bytes.
+   *
+   * @returns the next offset
+   */
   write(message: Init, out: Uint8Array, at: number): number
   /** proto3 JSON as etcd's gateway writes it. */
   toJson(message: Message): JsonValue
@@ -52,8 +59,10 @@ export interface Codec<Message, Init = Message> {
   fromJson(value: JsonValue): Message
 }
 
+/** A codec of any message type. */
 export type AnyCodec = Codec<unknown, unknown>
 
+/** A method of a service. */
 export interface ServiceMethod {
   /** The `:path` of its calls. */
   readonly path: string
@@ -63,4 +72,5 @@ export interface ServiceMethod {
   readonly serverStreaming: boolean
 }
 
+/** The methods of a service by name. */
 export type Service = Readonly<Record<string, ServiceMethod>>

@@ -168,6 +168,7 @@ export const errorTable = {
   unknownHealthService: { code: code.notFound, text: 'unknown service' },
 } as const satisfies Record<string, ErrorRow>
 
+/** Why a request failed: a row of `errorTable`. */
 export type ErrorReason = keyof typeof errorTable
 
 const reasonByText: ReadonlyMap<string, ErrorReason> = new Map(
@@ -183,6 +184,7 @@ export function errorReason(text: string): ErrorReason | undefined {
 export class ApiError extends Error {
   override readonly name = 'ApiError'
   readonly reason: ErrorReason
+  /** gRPC status code. */
   readonly code: number
 
   constructor(reason: ErrorReason, options?: ErrorOptions) {

@@ -3,7 +3,10 @@ export interface Timer {
   cancel(): void
 }
 
-/** Simulations inject their own clock, so code that runs in them must not use `Date`, `performance` or timers. */
+/**
+ * The source of time. Simulations inject their own, so code that runs in them must not use `Date`, `performance` or
+ * timers.
+ */
 export interface Clock {
   /** Milliseconds since the Unix epoch. It can jump in either direction, so use it only for display, IDs and logs. */
   wallMs(): number

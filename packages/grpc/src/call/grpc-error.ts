@@ -7,7 +7,10 @@ export interface GrpcErrorOptions {
   readonly details?: Uint8Array
   /** The trailing metadata that accompanied the status. */
   readonly metadata?: Metadata
-  /** True if the server is known not to have processed the call, so that a retry is safe (RFC 9113, 8.7). */
+  /**
+   * True if the server is known not to have processed the call, so that a retry is safe (RFC 9113, 8.7). Default:
+   * false.
+   */
   readonly unprocessed?: boolean
   /** Host and port of the server that was called. */
   readonly authority?: string
@@ -33,7 +36,10 @@ export class GrpcError extends Error implements Status {
   }
 }
 
-/** A `GrpcError` keeps its status. Any other error becomes Unknown, with its message. */
+/**
+ * The status for an error that a handler has thrown: its own for a `GrpcError`, otherwise Unknown with the error's
+ * message.
+ */
 export function statusOf(error: unknown): Status {
   if (error instanceof GrpcError) return error
   return { code: Code.Unknown, message: error instanceof Error ? error.message : String(error) }

@@ -15,7 +15,12 @@ export interface CallOptions {
 
 /** Makes calls without retrying. An error's `unprocessed` flag tells the caller when a retry is safe. */
 export interface Transport {
-  /** @returns the response, which the caller owns @throws GrpcError with the call's status */
+  /**
+   * Makes a unary call.
+   *
+   * @returns the response, which the caller owns
+   * @throws GrpcError with the call's status
+   */
   unary(path: string, request: Uint8Array, options?: CallOptions): Promise<Uint8Array>
   /**
    * Opens a streaming call, and resolves when messages can be sent.
@@ -35,8 +40,12 @@ export interface StreamListener {
   onEnd(error: GrpcError | undefined): void
 }
 
+/** The client side of an open streaming call. */
 export interface TransportStream {
-  /** The buffer may be reused once this returns. @returns false if the caller should wait for `onDrain` */
+  /**
+   * Sends one message. The buffer may be reused once this returns.
+   * @returns false if the caller should wait for `onDrain`
+   */
   write(message: Uint8Array): boolean
   /** Signals that no more messages follow. */
   halfClose(): void
