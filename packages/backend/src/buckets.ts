@@ -14,7 +14,6 @@ export const bucketNames = [
 
 export type Bucket = (typeof bucketNames)[number]
 
-/** Maps a bucket to its index in `bucketNames`. */
 export const bucketIndex = Object.fromEntries(bucketNames.map((name, index) => [name, index])) as Readonly<
   Record<Bucket, number>
 >

@@ -3,7 +3,6 @@ import { type Bucket, bucketIndex } from './buckets.ts'
 import { type PendingRow, REMOVED, type RowBatch, compareKeys, compareToKey } from './row-batch.ts'
 import type { StoreReader } from './row-store.ts'
 
-/** A sorted list of pending rows, with the scan's position in it. */
 interface PendingSource {
   readonly rows: readonly PendingRow[]
   at: number

@@ -20,7 +20,6 @@ export function getFrom(store: StoreReader, bucket: Bucket, key: Uint8Array): Ui
   return value === undefined ? undefined : new Uint8Array(value)
 }
 
-/** Adapts a view of committed rows to `RowReader`. */
 export function readerOf(view: StoreReader): RowReader {
   return {
     get: (bucket, key) => getFrom(view, bucket, key),

@@ -2,7 +2,6 @@ import type { Bucket } from './buckets.ts'
 import type { BboltExport, DefragmentStep, ExportOptions, RowCursor, RowVisitor } from './backend.ts'
 import type { RowBatch } from './row-batch.ts'
 
-/** Reads committed rows. */
 export interface StoreReader {
   /** Returns a view of the value that is valid until the next call to the store, or undefined. */
   peek(bucket: Bucket, key: Uint8Array): Uint8Array | undefined
@@ -12,7 +11,6 @@ export interface StoreReader {
   allRows?(bucket: Bucket): RowCursor
 }
 
-/** A point-in-time view of the committed rows. */
 export interface StoreSnapshot extends StoreReader {
   close(): void
 }

@@ -1,7 +1,6 @@
 import type { Entry, SnapshotRecord } from './frame.ts'
 import { WalError } from './wal-error.ts'
 
-/** `EntryConfChangeV2`. */
 const ENTRY_TYPE_MAX = 2
 
 /**

@@ -5,7 +5,6 @@ import { BackendError, type BackendErrorReason } from '../error.ts'
 export interface SentError {
   readonly reason: BackendErrorReason
   readonly message: string
-  /** The system error code, such as `ENOSPC`. */
   readonly code?: string
 }
 

@@ -10,7 +10,6 @@ import {
 
 const FIELDS = 3
 
-/** A branch or leaf page under construction. */
 export class OpenPage {
   readonly #kind: typeof BRANCH | typeof LEAF
   /** Three numbers per element: flags (leaf) or child page (branch), key length, value length. Those past `count` are stale. */
@@ -24,7 +23,6 @@ export class OpenPage {
     this.#kind = kind
   }
 
-  /** The encoded length, without padding. */
   get byteLength(): number {
     return this.headBytes + this.#dataLength
   }
@@ -72,7 +70,6 @@ export class OpenPage {
     this.#data.set(row, this.#dataLength - row.length)
   }
 
-  /** Returns a copy of the first key. */
   firstKey(): Uint8Array {
     const key = new Uint8Array(this.#fields[1]!)
     // `slice` would allocate outside the heap, which costs more than this loop for a short key.
@@ -80,7 +77,6 @@ export class OpenPage {
     return key
   }
 
-  /** Removes the last element of a branch and returns it. */
   takeLast(): { readonly page: number; readonly key: Uint8Array } {
     const at = FIELDS * --this.count
     const end = this.#dataLength

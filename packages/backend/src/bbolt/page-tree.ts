@@ -5,7 +5,6 @@ import type { PageWriter } from './page-writer.ts'
 
 /** A bucket up to this length is stored inline in its parent's value. */
 const INLINE_BYTES_MAX = PAGE_BYTES / 4
-/** A branch has at least two children. */
 const CHILDREN_MIN = 2
 const EMPTY = new Uint8Array(0)
 

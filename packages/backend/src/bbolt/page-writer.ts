@@ -3,7 +3,6 @@ import type { OpenPage } from './open-page.ts'
 
 export const CHUNK_BYTES = 128 * 1024
 
-/** Receives pages in file order. */
 export interface PageWriter {
   /** The first unallocated page. */
   readonly nextPage: number
@@ -13,7 +12,6 @@ export interface PageWriter {
   write(page: OpenPage): number
 }
 
-/** Counts pages without writing them. */
 export class PageCounter implements PageWriter {
   readonly needsContent = false
   nextPage = FIRST_PAGE
@@ -87,7 +85,6 @@ export class PageEncoder implements PageWriter {
     this.#at = 0
   }
 
-  /** Completes the last, partial chunk. */
   end(): void {
     if (this.#at > 0) this.full.push(this.#chunk.subarray(0, this.#at))
     this.#at = 0

@@ -34,7 +34,6 @@ export class CompactionPoll {
     return oldest > this.#saved.oldest ? { revision: oldest, notBefore: this.#saved.newest } : undefined
   }
 
-  /** Marks the result of the last poll as saved. */
   saved(): void {
     this.#saved = this.#polled
   }

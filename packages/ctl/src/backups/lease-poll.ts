@@ -57,7 +57,6 @@ export class LeasePoll {
     return { leases, endedLeases }
   }
 
-  /** Marks the result of the last poll as saved. */
   saved(): void {
     this.#polled.clear()
   }

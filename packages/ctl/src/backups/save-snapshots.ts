@@ -11,7 +11,6 @@ import { hashOfMember } from './member-hash.ts'
 
 /** The longest delay before a retry, after all members have failed. */
 const RETRY_MS_MAX = 60_000
-/** The longest delay that a timer accepts. */
 const TIMER_MS_MAX = 2 ** 31 - 1
 
 /** Saves snapshots when they are due, and removes expired ones. After a failure it tries the next member. */

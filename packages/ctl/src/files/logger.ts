@@ -2,7 +2,6 @@ import type { Reporter } from '@etcd-ts/data-dir'
 import { logLine } from '../connection/environment.ts'
 import type { Io } from '../process/io.ts'
 
-/** Logs the progress of file operations to stderr. */
 export function loggerOf(io: Io): Reporter {
   return {
     info: (message, fields) => logLine(io, 'info', message, fields),

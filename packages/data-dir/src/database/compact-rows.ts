@@ -2,7 +2,6 @@ import type { Backend, RowEditor } from '@etcd-ts/backend'
 import { MvccStore, type MvccStoreOptions, revisionOf } from '@etcd-ts/mvcc'
 import { systemClock, systemRandom } from '@etcd-ts/platform'
 
-/** The key in `meta` of the last finished compaction. */
 const FINISHED_ROW = Buffer.from('finishedCompactRev')
 
 /**

@@ -10,12 +10,10 @@ import { crc32c, systemDisk } from '@etcd-ts/platform'
 import { formatOf } from './copy-database.ts'
 import { VERSION_ROW } from './migrate-database.ts'
 
-/** What `snapshot status` reports. */
 export interface DatabaseFacts {
   /** CRC-32C over all bucket names, keys and values. */
   readonly hash: number
   readonly revision: number
-  /** The number of rows in all buckets. */
   readonly rows: number
   readonly sizeBytes: number
   /** The storage version, such as `3.6.0`. Releases before 3.6 record none. */

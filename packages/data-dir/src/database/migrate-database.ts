@@ -12,13 +12,11 @@ import { memberDatabase } from './member-database.ts'
 const MINOR_MAX = 7
 /** The first etcd 3.N that records a storage version. */
 const MINOR_WITH_VERSION = 6
-/** The key of the storage version in `meta`. */
 export const VERSION_ROW = Buffer.from('storageVersion')
 
 export interface MigrationOptions {
   /** The N of the target release 3.N. */
   readonly minor: number
-  /** Migrates even if the checks fail. */
   readonly force: boolean
   readonly logger: Reporter
 }

@@ -1,4 +1,3 @@
-/** Opens a stopped member's database for the duration of a callback. */
 import { BboltEditor, type DataFile, checkDataFile, checkPages, openDataFile } from '@etcd-ts/backend'
 import { systemDisk } from '@etcd-ts/platform'
 

@@ -1,14 +1,12 @@
 import { Resolver as DnsResolver, lookup } from 'node:dns/promises'
 import { isIP } from 'node:net'
 
-/** A server from an SRV record. */
 export interface ServiceRecord {
   /** A host name, possibly with a trailing dot. */
   readonly target: string
   readonly port: number
 }
 
-/** The DNS queries of a starting member. */
 export interface Resolver {
   /** The address of a host, preferably IPv4. @throws Error if it has none */
   address(hostname: string): Promise<string>
@@ -44,7 +42,6 @@ export async function queryServices(resolver: DnsResolver, name: string): Promis
   }
 }
 
-/** Returns Go's text for a resolver error. */
 function reasonOf(error: unknown): string {
   const code = error instanceof Error && 'code' in error ? String(error.code) : ''
   if (code === 'ENOTFOUND' || code === 'ENODATA' || code === 'NOTFOUND') return 'no such host'

@@ -51,7 +51,6 @@ export class UrlComparer {
     return texts.sort()
   }
 
-  /** @throws Error */
   async #resolve(url: EndpointUrl): Promise<string> {
     // A socket file has no address, and `localhost` needs no DNS query.
     if (isUnix(url) || url.hostname === 'localhost') return url.text

@@ -21,12 +21,10 @@ export interface EndpointUrl {
   readonly text: string
 }
 
-/** Whether the URL requires TLS. */
 export function isSecure(url: EndpointUrl): boolean {
   return url.scheme === 'https' || url.scheme === 'unixs'
 }
 
-/** Whether the URL names a socket file. */
 export function isUnix(url: EndpointUrl): boolean {
   return url.scheme === 'unix' || url.scheme === 'unixs'
 }
@@ -36,7 +34,6 @@ export function socketPath(url: EndpointUrl): string {
   return url.host + url.path
 }
 
-/** The URL of another host with the same scheme. */
 export function withHost(url: EndpointUrl, host: string): EndpointUrl {
   return parseUrl(`${url.scheme}://${host}`)
 }
@@ -56,7 +53,6 @@ export function parseUrlList(list: string): readonly EndpointUrl[] {
   return [...byText.values()].sort((a, b) => (a.text < b.text ? -1 : a.text > b.text ? 1 : 0))
 }
 
-/** @throws ConfigError */
 export function parseUrl(entry: string): EndpointUrl {
   const url = splitUrl(entry.trim())
   if (url.scheme === 'unix' || url.scheme === 'unixs')

@@ -10,7 +10,6 @@ import {
 } from '@etcd-ts/raft'
 import { memberJson } from '../members/member.ts'
 
-/** The log of a member whose cluster is lost. */
 export interface LostCluster {
   readonly memberId: bigint
   readonly hardState: HardState
@@ -22,7 +21,6 @@ export interface LostCluster {
   readonly lastIndex: number
 }
 
-/** The log changes that produce a single-member cluster. */
 export interface ForcedLog {
   /** Entries that overwrite the log from their first index on. */
   readonly append: readonly Entry[]

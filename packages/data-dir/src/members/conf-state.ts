@@ -1,7 +1,6 @@
 import { type ConfState, emptyConfState } from '@etcd-ts/raft'
 import type { Member } from './member.ts'
 
-/** Splits `members` into voters and learners. */
 export function confStateOf(members: readonly Member[]): ConfState {
   const idsOf = (isLearner: boolean): bigint[] =>
     members.filter((member) => member.isLearner === isLearner).map(({ id }) => id)

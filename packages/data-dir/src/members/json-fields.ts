@@ -3,7 +3,6 @@ import { JsonNumber, type JsonValue } from '@etcd-ts/api'
 /** The fields of a JSON object. Each may be missing or have an unexpected type. */
 export type JsonFields = Readonly<Record<string, JsonValue | undefined>>
 
-/** The fields of `value`; none when it is not an object. */
 export function jsonFields(value: JsonValue | undefined): JsonFields {
   return typeof value === 'object' &&
     value !== null &&

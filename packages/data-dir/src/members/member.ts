@@ -1,7 +1,6 @@
 import { JsonNumber, type JsonValue, formatJson, parseJson } from '@etcd-ts/api'
 import { jsonFields } from './json-fields.ts'
 
-/** A member as recorded in the replicated membership. */
 export interface Member {
   readonly id: bigint
   /** In the given order, which is sorted unless an update has changed it. */
@@ -12,7 +11,6 @@ export interface Member {
   readonly clientUrls: readonly string[]
 }
 
-/** What a member publishes at startup. */
 export interface MemberAttributes {
   readonly name: string
   readonly clientUrls: readonly string[]
@@ -31,12 +29,10 @@ export function memberJson(member: Member): string {
   return `{"id":${member.id},"peerURLs":${urlsJson(member.peerUrls)}${learner}${name}${client}}`
 }
 
-/** The body of a `/members` response. */
 export function membersJson(members: readonly Member[]): string {
   return `[${members.map(memberJson).join(',')}]`
 }
 
-/** The ConfChange context that promotes a learner. */
 export function promotionJson(id: bigint): string {
   return `{"id":${id},"peerURLs":null,"isPromote":true}`
 }
