@@ -127,3 +127,17 @@ void test('a watch that the store ends, since a snapshot replaced it, ends witho
   world.store.restore(world.store.format())
   assert.equal(await textOf(response), '')
 })
+
+void test('a stream is written between Raft batches, so consecutive batches do not overflow its buffer', async (t) => {
+  const world = await V2World.open(t)
+  const stream = await world.start('GET', '/v2/keys/a?wait=true&stream=true')
+  const applyBatches = (left: number): void => {
+    for (let i = 0; i < 60; i++) world.store.set('/1/a', { value: '' })
+    world.scheduler.expectMore()
+    if (left > 1) world.scheduler.beforeSlice('raft', () => applyBatches(left - 1))
+  }
+  applyBatches(3)
+  const next = eventsOf(stream)
+  for (let index = 1; index <= 180; index++) assert.equal((await next()).node.modifiedIndex, index)
+  stream.destroy()
+})

@@ -1,4 +1,3 @@
-import type { Task } from '@etcd-ts/platform'
 import { type V2Event, type V2Watcher, eventText } from '@etcd-ts/v2store'
 import type { HttpResponse } from '../http/messages.ts'
 import { setStoreHeaders } from './responses.ts'
@@ -6,8 +5,8 @@ import { KEYS_ROOT, type KeysRequest } from './keys-request.ts'
 import type { V2Parts } from './v2-parts.ts'
 
 /**
- * A task writes to this many steps' worth of clients. The system calls happen after its slice, where the scheduler cannot measure
- * them, so time alone would not bound them.
+ * An event-loop iteration writes to this many steps' worth of clients. The system calls happen later, where the scheduler cannot
+ * measure them, so time would not bound them.
  */
 const WRITE_STEPS_MAX = 4
 
@@ -49,24 +48,27 @@ export class KeyWatches {
 
   #schedule(watch: KeyWatch): void {
     this.#ready.add(watch)
-    if (!this.#isScheduled) void this.#writeAll()
+    this.#scheduleWrites()
   }
 
-  async #writeAll(): Promise<void> {
+  /** The writes must precede the next Raft batch. A task could be postponed for several, and overflow a watcher that keeps up. */
+  #scheduleWrites(): void {
+    if (this.#isScheduled) return
     this.#isScheduled = true
-    while (this.#ready.size > 0) await this.#parts.scheduler.run(this.#writeSome(), { priority: 'watch' })
-    this.#isScheduled = false
+    this.#parts.scheduler.beforeSlice('watch', () => {
+      this.#isScheduled = false
+      this.#writeSome()
+      if (this.#ready.size > 0) this.#scheduleWrites()
+    })
   }
 
-  *#writeSome(): Task<void> {
-    const { rowsPerStep } = this.#parts.scheduler.limits
+  #writeSome(): void {
     const lines = new Map<V2Event, string>()
-    let written = 0
+    let left = WRITE_STEPS_MAX * this.#parts.scheduler.limits.rowsPerStep
     for (const watch of this.#ready) {
       this.#ready.delete(watch)
       this.#write(watch, lines)
-      if (++written === WRITE_STEPS_MAX * rowsPerStep) return
-      if (written % rowsPerStep === 0) yield
+      if (--left === 0) return
     }
   }
 

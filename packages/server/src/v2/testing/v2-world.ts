@@ -57,6 +57,7 @@ export class V2World {
   /** Simulates a committed but unapplied change: it runs when a quorum read catches up. */
   unapplied: (() => void) | undefined
   leader = MEMBER_ID
+  readonly scheduler = new Scheduler(this.clock, { sliceMs: 0 })
   readonly #server: Server
   readonly #requestIds = new RequestIds(MEMBER_ID, 5)
   readonly #proposals = new Proposals()
@@ -77,7 +78,7 @@ export class V2World {
       proposer: { v2: (request) => this.#propose(request) },
       reconfiguration,
       clock,
-      scheduler: new Scheduler(clock, { sliceMs: 0 }),
+      scheduler: this.scheduler,
       metrics,
     }
     const v2 = new V2Http(member, { admits: () => true }, guard, { handle: () => false })
