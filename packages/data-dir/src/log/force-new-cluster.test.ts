@@ -100,3 +100,9 @@ void test('both halves of a change that is under way leave', () => {
   const confState = { voters: [SELF, 1n], votersOutgoing: [SELF, 2n], learnersNext: [2n], learners: [3n] }
   assert.deepEqual(forced(7, [], confState), ['8 -1', '9 -2', '10 -3'])
 })
+
+void test('a member whose removal may have been rejected, as that of the last voter, is removed again', () => {
+  const entries = [change(8, remove, 5n)]
+  assert.equal(forced(8, entries, { voters: [5n], learners: [SELF] }).at(-1), '10 -5')
+  assert.deepEqual(forced(9, [...entries, change(9, add, SELF)], { voters: [5n] }), ['10 -5'])
+})

@@ -52,7 +52,7 @@ export function forceNewCluster(lost: LostCluster): ForcedLog {
   )
   const changedAt = kept.findIndex((entry, i) => entry !== entries[i])
   const append = changedAt < 0 ? [] : kept.slice(changedAt)
-  const roles = rolesAfter(confState, kept)
+  const roles = rolesAfter(confState, kept, memberId)
   let index = lastIndex
   const add = (type: ConfChangeType, nodeId: bigint, context?: string): void => {
     const data = encodeConfChange({
@@ -90,7 +90,11 @@ function withoutEffect({ term, index }: Entry): Entry {
   return { type: EntryType.EntryNormal, term, index, data: undefined }
 }
 
-function rolesAfter(confState: ConfState, entries: readonly Entry[]): Map<bigint, Role> {
+/**
+ * Returns every member that may remain after `entries`. The removal of the last voter is rejected when it is applied, so a removal
+ * counts only while `memberId` is a voter. Removing a member twice has no effect.
+ */
+function rolesAfter(confState: ConfState, entries: readonly Entry[], memberId: bigint): Map<bigint, Role> {
   const roles = new Map<bigint, Role>()
   for (const id of [...confState.voters, ...confState.votersOutgoing]) roles.set(id, 'voter')
   for (const id of [...confState.learners, ...confState.learnersNext]) {
@@ -102,7 +106,8 @@ function rolesAfter(confState: ConfState, entries: readonly Entry[]): Map<bigint
     for (const { type, nodeId } of toConfChangeV2(change).changes) {
       if (type === ConfChangeType.ConfChangeAddNode) roles.set(nodeId, 'voter')
       else if (type === ConfChangeType.ConfChangeAddLearnerNode) roles.set(nodeId, 'learner')
-      else if (type === ConfChangeType.ConfChangeRemoveNode) roles.delete(nodeId)
+      else if (type === ConfChangeType.ConfChangeRemoveNode && roles.get(memberId) === 'voter')
+        roles.delete(nodeId)
     }
   }
   return roles

@@ -32,7 +32,8 @@ function change(members: Map<bigint, Member>, { type, nodeId, context }: raftpb.
   const known = members.get(nodeId)
   const text = Buffer.from(context ?? []).toString('utf8')
   if (type === raftpb.ConfChangeType.ConfChangeRemoveNode) {
-    members.delete(nodeId)
+    const leavesVoter = [...members.values()].some(({ id, isLearner }) => id !== nodeId && !isLearner)
+    if (leavesVoter) members.delete(nodeId)
   } else if (type === raftpb.ConfChangeType.ConfChangeUpdateNode) {
     if (known !== undefined) members.set(nodeId, { ...known, peerUrls: parseMember(text).peerUrls })
   } else if (isPromotion(text)) {

@@ -166,3 +166,12 @@ void test('directories of different clusters are not mixed, and empty ones are n
   assert.throws(() => planRecovery([one, stranger]), { message: 'm1 and m2 belong to different clusters' })
   assert.throws(() => planRecovery([survey(1n, {})]), /none of the directories/)
 })
+
+void test('the last voter stays a member, because the log can contain its rejected removal', () => {
+  const changes = [2n, 3n, 1n].map((nodeId, i) => {
+    const data = raftpb.ConfChange.encode({ type: raftpb.ConfChangeType.ConfChangeRemoveNode, nodeId })
+    return { type: raftpb.EntryType.EntryConfChange, index: 9 + i, term: 2, data }
+  })
+  const plan = planRecovery([survey(1n, { log: '11/2', db: '8/2', changes })])
+  assert.deepEqual([plan.survivor?.id, plan.members.map(({ id }) => id)], [1n, [1n, 4n]])
+})
