@@ -25,7 +25,7 @@ export { API_VERSION, COMPAT_CLUSTER_VERSION, COMPAT_VERSION, USER_AGENT } from 
 export {
   DecodeError,
   EMPTY,
-  fieldPieces,
+  fieldChunks,
   readLength,
   sizeOfPayload,
   sizeOfVarint,

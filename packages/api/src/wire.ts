@@ -403,9 +403,9 @@ export function allocate(size: number): Uint8Array {
 }
 
 /** Encodes the length-delimited field `number` without a copy: its tag and length, followed by `content`. */
-export function fieldPieces(number: number, content: readonly Uint8Array[]): Uint8Array[] {
+export function fieldChunks(number: number, content: readonly Uint8Array[]): Uint8Array[] {
   const tag = (number << 3) | 2
-  const length = content.reduce((sum, piece) => sum + piece.length, 0)
+  const length = content.reduce((sum, chunk) => sum + chunk.length, 0)
   const head = new Uint8Array(sizeOfVarint(tag) + sizeOfVarint(length))
   writeVarint(head, writeVarint(head, 0, tag), length)
   return [head, ...content]

@@ -30,7 +30,6 @@ export interface RowCursor {
 
 /** Keys are ordered by unsigned byte value, and a prefix sorts before its extensions. */
 export interface RowReader {
-  /** Returns a copy of the value, or undefined if the key is absent. */
   get(bucket: Bucket, key: Uint8Array): Uint8Array | undefined
   /**
    * Calls `visit` for each row in `[from, to)`, in key order, until it returns false.
@@ -149,7 +148,6 @@ export interface Backend extends RowReader {
 
   /** Returns the size of the data file in bytes, up to its high-water mark. */
   size(): number
-  /** Estimates what `size` would be after a defragmentation. */
   sizeInUse(): number
   /**
    * Estimates what `size` will be once all buffered writes are committed, erring on the high side.
@@ -206,7 +204,6 @@ export interface Backend extends RowReader {
    */
   install(replacement: BackendReplacement | string, swapped?: () => void): Promise<void>
 
-  /** Commits everything and closes the data file. */
   close(): Promise<void>
   /** Closes the data file and discards buffered writes. Use it when they may contain a partial change. */
   abandon(): Promise<void>

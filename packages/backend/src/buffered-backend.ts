@@ -32,7 +32,6 @@ export interface BufferedBackendOptions {
   readonly batchLimit?: number
   /** `drained` waits while more bytes than this are not durable. Default: 64 MiB. */
   readonly pendingBytesMax?: number
-  /** Called after each commit with its latency. */
   onCommitted?(durationMs: number): void
   /** Called once, on the first failed commit. No later write will become durable. */
   onWriteFailed(error: BackendError): void

@@ -25,17 +25,12 @@ export { importBbolt } from './rewrite-thread.ts'
 export { BboltEditor } from './bbolt/editor.ts'
 export { BboltReader } from './bbolt/reader.ts'
 export { type Bucket, bucketNames } from './buckets.ts'
-export {
-  BATCH_INTERVAL_MS,
-  BATCH_LIMIT,
-  BufferedBackend,
-  type BufferedBackendOptions,
-} from './buffered-backend.ts'
+export { BufferedBackend, type BufferedBackendOptions } from './buffered-backend.ts'
 export { type ConsistentIndex, readConsistentIndex, writeConsistentIndex } from './consistent-index.ts'
 export { BackendError, type BackendErrorReason } from './error.ts'
 export { checkDataFile } from './lmdb-file.ts'
 export { checkPages } from './lmdb-pages.ts'
 export { type DataFile, type DataFileOptions, openDataFile } from './lmdb-reader.ts'
 export { type LmdbBackendOptions, openLmdbBackend } from './lmdb-store.ts'
-export { type PendingRow, REMOVED, type RowBatch } from './row-batch.ts'
-export type { PinnedExport, RowStore, StoreReader, StoreReplacement, StoreSnapshot } from './row-store.ts'
+export { REMOVED, type RowBatch } from './row-batch.ts'
+export type { RowStore, StoreReader, StoreReplacement, StoreSnapshot } from './row-store.ts'

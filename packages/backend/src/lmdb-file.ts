@@ -88,7 +88,6 @@ export function checkRoom(path: string, bytes: number): void {
   throw Object.assign(new Error(message), { code: 'ENOSPC' })
 }
 
-/** Returns the path that a defragmentation of `path` writes to. */
 export function temporaryFileOf(path: string): string {
   return `${path}.tmp.defragment`
 }
@@ -172,7 +171,6 @@ export function checkDataFile(path: string): void {
   }
 }
 
-/** Calls fsync on a file or directory. */
 export async function syncPath(path: string): Promise<void> {
   // Not with a FileHandle: Yarn's Plug'n'Play replaces that class with one that cannot sync.
   const file = openSync(path, 'r')
@@ -183,7 +181,6 @@ export async function syncPath(path: string): Promise<void> {
   }
 }
 
-/** The blocking form of `syncPath`. */
 export function syncPathNow(path: string): void {
   const file = openSync(path, 'r')
   try {

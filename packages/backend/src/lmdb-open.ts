@@ -68,7 +68,6 @@ export interface LmdbFileOptions {
   readonly mapBytes: number
   /** Skips the sync after each commit. */
   readonly noSync?: boolean
-  /** The file must exist. */
   readonly readOnly?: boolean
 }
 
@@ -79,7 +78,6 @@ export class LmdbFile implements StoreReader {
   readonly mapBytes: number
   /** Must be updated when the file is renamed. */
   path: string
-  /** The number of open snapshots. */
   #snapshots = 0
   /** Set once the file has been replaced. It is then closed with its last snapshot. */
   #closer: Closer | undefined
@@ -178,7 +176,6 @@ export class LmdbFile implements StoreReader {
     return bytes
   }
 
-  /** Returns the number of rows in all buckets. */
   rowCount(): number {
     return this.tables.reduce((sum, table) => sum + (table.getStats() as FileStats).entryCount, 0)
   }

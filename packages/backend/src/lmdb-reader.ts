@@ -10,7 +10,6 @@ import { LmdbFile } from './lmdb-open.ts'
 import { readerOf } from './reading.ts'
 import { withoutUnfinished } from './unfinished-change.ts'
 
-/** A data file opened read-only. */
 export interface DataFile extends RowReader {
   readonly sizeBytes: number
   close(): Promise<void>

@@ -99,7 +99,6 @@ export class PagedRows implements RowCursor {
     return true
   }
 
-  /** Advances to the next non-empty leaf. */
   #nextLeaf(): boolean {
     do {
       if (this.#leavesLeft > 0) this.#leafAt += this.#pages.pageSize
@@ -162,7 +161,6 @@ export class PageFile {
     return new PagedRows(this, this.tableOf(bucket), onClose)
   }
 
-  /** Returns the record of a bucket's table. */
   tableOf(bucket: Bucket): Buffer {
     // lmdb-js NUL-terminates table names.
     const name = Buffer.from(`${bucket}\0`)

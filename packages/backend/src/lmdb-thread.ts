@@ -1,7 +1,6 @@
 import { Worker, workerData } from 'node:worker_threads'
 import { freeAddressSpace, noAddressSpace } from './lmdb-map.ts'
 
-/** The `workerData` of the thread. */
 interface Start {
   readonly task: unknown
   /** Two shared flags, at IS_OUTSIDE and IS_EXITING. */
@@ -46,7 +45,6 @@ export function startLmdbThread(program: URL, name: string, task: unknown): Work
   return worker
 }
 
-/** Returns the task of the current thread. */
 export function lmdbTask<Task>(): Task {
   const { task, state } = workerData as Start
   process.once('exit', () => leaveLibrary(state))

@@ -16,7 +16,6 @@ export interface RewriteTask {
   readonly target: string
 }
 
-/** Sent by the worker. */
 export type RewriteMessage =
   | { readonly kind: 'progress'; readonly progress: ImportProgress }
   | { readonly kind: 'done'; readonly imported: Imported | undefined }
@@ -45,8 +44,8 @@ export function rewriteRows(
       `${failed}: the worker thread has exited`,
     )
     // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a thread, not a window
-    const giveUp = (): void => worker.postMessage('stop')
-    signal?.addEventListener('abort', giveUp)
+    const onAbort = (): void => worker.postMessage('stop')
+    signal?.addEventListener('abort', onAbort)
     worker.on('message', (message: RewriteMessage) => {
       if (message.kind === 'progress') options.onProgress?.(message.progress)
       else if (message.kind === 'done') outcome = message.imported
@@ -56,7 +55,7 @@ export function rewriteRows(
       outcome = new BackendError('transferFailed', `${failed}: ${cause.message}`, { cause })
     })
     worker.on('exit', () => {
-      signal?.removeEventListener('abort', giveUp)
+      signal?.removeEventListener('abort', onAbort)
       if (signal?.aborted === true) reject(closed)
       else if (outcome instanceof BackendError) reject(outcome)
       else resolve(outcome)
@@ -64,7 +63,6 @@ export function rewriteRows(
   })
 }
 
-/** The `BackendImporter` for LMDB. It converts the file on a worker thread. */
 export async function importBbolt(options: ImportOptions): Promise<Imported> {
   const { source, target } = options
   const temporary = join(dirname(target), `tmp.import.${basename(target)}`)

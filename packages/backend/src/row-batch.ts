@@ -2,7 +2,6 @@ import type { RowSlot } from './backend.ts'
 import { bucketNames } from './buckets.ts'
 import { compareBytes } from './key-order.ts'
 
-/** The `valueLength` that marks a deletion. */
 export const REMOVED = -1
 
 /** A buffered put, or a deletion if `valueLength` is REMOVED. */
@@ -56,7 +55,6 @@ class RowList {
     this.#sorted = kept
   }
 
-  /** Returns the index of the first row whose key is at or above `key`. */
   lowerBound(key: Uint8Array): number {
     const rows = this.sorted()
     let low = 0

@@ -31,7 +31,6 @@ function readBeginning(reader: StoreReader): Beginning | undefined {
     : { bucket: bucketNames[row[0]!]!, from: new Uint8Array(row.subarray(1)) }
 }
 
-/** Rolls back a change that a crash interrupted. */
 export function removeUnfinished(backend: Backend): void {
   const beginning = readBeginning(backend)
   if (beginning === undefined) return

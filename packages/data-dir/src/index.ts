@@ -43,13 +43,7 @@ export { BackupWriter } from './continuous-backup/backup-writer.ts'
 export { Backups, type Position, type RestoreTarget } from './continuous-backup/backups.ts'
 export type { PolledCompaction, PolledLease, PolledState } from './continuous-backup/polled-rows.ts'
 export { type MemberHash, hashRestored, replayChanges } from './continuous-backup/replay-changes.ts'
-export {
-  type MemberLock,
-  checkStopped,
-  isMemberRunning,
-  lockDataDirectory,
-  lockMember,
-} from './lock-member.ts'
+export { type MemberLock, isMemberRunning, lockDataDirectory, lockMember } from './lock-member.ts'
 export { type NewLog, createLog } from './log/create-log.ts'
 export { type ForcedLog, type LostCluster, forceNewCluster } from './log/force-new-cluster.ts'
 export { type StoredLog, openLog, readLog } from './log/stored-log.ts'

@@ -2,7 +2,6 @@ import { join } from 'node:path'
 import { isBbolt } from '@etcd-ts/backend'
 import type { Disk } from '@etcd-ts/platform'
 
-/** The paths in a data directory, in etcd's layout. */
 export interface DataPaths {
   readonly dataDir: string
   /** The directory that a running member locks. */

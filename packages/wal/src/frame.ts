@@ -152,7 +152,6 @@ export class FrameWriter {
     this.#record(RecordType.snapshot, walpb.Snapshot.encode(snapshot))
   }
 
-  /** Encodes the first record of a segment. */
   crcRecord(): void {
     this.#reserve(FRAME_OVERHEAD_MAX)
     const at = this.#startHead(RecordType.crc)
@@ -233,9 +232,7 @@ export type FrameProblem =
 /** Reads frames sequentially. After a successful `next`, the fields describe the record that was read. */
 export class FrameReader {
   readonly bytes: Uint8Array
-  /** The offset of the last frame read. */
   start = 0
-  /** The offset of the next frame. */
   end = 0
   type = 0
   dataStart = 0

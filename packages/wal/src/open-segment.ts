@@ -16,7 +16,6 @@ const BROKEN_SUFFIX = '.broken'
 export interface SegmentContext {
   readonly disk: Disk
   readonly dir: string
-  /** The size at which the next segment is started. */
   readonly bytesMax: number
   readonly lock: WalLock | undefined
 }
@@ -31,7 +30,6 @@ export class OpenSegment {
   readonly name: SegmentName
   readonly #context: SegmentContext
   readonly #file: DiskFile
-  /** The offset of the next frame. */
   #offset: number
   /** The end of the preallocated zeros. */
   #zeroedTo: number
@@ -53,7 +51,6 @@ export class OpenSegment {
     this.#zeroedTo = file.size()
   }
 
-  /** Creates a segment under its temporary name. */
   static next(context: SegmentContext, name: SegmentName): OpenSegment {
     const { disk, dir, lock } = context
     const path = join(dir, `${name.sequence}.tmp`)

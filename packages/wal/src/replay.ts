@@ -13,10 +13,8 @@ export interface SnapshotPoint {
   readonly term: number
 }
 
-/** The end of the last segment. */
 export interface ReplayedTail {
   readonly segment: SegmentName
-  /** The offset of the next frame. */
   readonly offset: number
   readonly crc: number
   /** Whether a torn write starts at `offset`. */
@@ -45,7 +43,6 @@ export function replay(disk: Disk, dir: string, snapshot: SnapshotPoint): Replay
   return { ...collector.finish(dir), tail }
 }
 
-/** @see Wal.salvage */
 export function replayIntactPart(
   disk: Disk,
   dir: string,
@@ -63,7 +60,6 @@ export function replayIntactPart(
   return collector.finish(dir)
 }
 
-/** @see Wal.snapshotsIn */
 export function validSnapshots(disk: Disk, dir: string, since: number): SnapshotPoint[] {
   const run = lastRun(listSegments(disk, dir))
   // A snapshot's record is never in a segment that ends before its index.
@@ -100,7 +96,6 @@ export function validSnapshots(disk: Disk, dir: string, since: number): Snapshot
     .map(({ point }) => point)
 }
 
-/** A record is malformed for its type, or inconsistent with earlier records. */
 class BadRecordError extends Error {
   override readonly name = 'BadRecordError'
   readonly reason: WalErrorReason

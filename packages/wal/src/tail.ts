@@ -21,7 +21,6 @@ export interface Tail {
   readonly bytes: Uint8Array
   /** The offset of the first invalid frame. */
   readonly offset: number
-  /** The CRC over all valid frames. */
   readonly crc: number | undefined
   readonly problem: FrameProblem
   /** Index of the last entry or snapshot before `offset`. */

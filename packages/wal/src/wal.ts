@@ -9,7 +9,6 @@ import { type SegmentName, listSegments, segmentName } from './segment.ts'
 import { WalError, diskFailure } from './wal-error.ts'
 import type { WalLock } from './wal-lock.ts'
 
-/** etcd's segment size. */
 const SEGMENT_BYTES = 64_000_000
 /** A larger batch is split into several writes. */
 const WRITE_BYTES_MAX = 8 << 20
@@ -45,7 +44,6 @@ export interface NewWalOptions extends WalOptions {
 
 export interface OpenedWal {
   readonly wal: Wal
-  /** As passed to `Wal.create`. */
   readonly metadata: Uint8Array
   /** Undefined if none was written. Its commit index may be lower than the last one appended, but never higher. */
   readonly hardState: raftpb.HardState | undefined
@@ -270,7 +268,6 @@ export class Wal {
     return this.#tail.name.index
   }
 
-  /** Bytes written since the WAL was opened. */
   get bytesWritten(): number {
     return this.#bytesWritten
   }
@@ -419,7 +416,6 @@ export class Wal {
     if (this.#tail.isFull) this.#cut()
   }
 
-  /** Writes the buffered frames. */
   #flush(): void {
     const { encoded } = this.#writer
     if (encoded.length === 0) return

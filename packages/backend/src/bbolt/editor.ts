@@ -53,7 +53,6 @@ export class BboltEditor implements RowEditor {
     this.#rowsOf(bucket).delete(nameOf(key))
   }
 
-  /** Returns the last key of a bucket of any size, or undefined if it is empty. */
   lastKey(bucket: Bucket): Uint8Array | undefined {
     const leaf = this.#pathTo(bucket).at(-1)
     if (leaf === undefined) return this.range(bucket).at(-1)?.[0]

@@ -44,7 +44,6 @@ export const BUCKET = 1
 const MAGIC = 0xed0cdaed
 const VERSION = 2
 const NO_FREE_LIST = 0xffff_ffff_ffff_ffffn
-/** The first page after the two meta pages. */
 export const FIRST_PAGE = 2
 export const PAGE_BYTES_MIN = 512
 export const PAGE_BYTES_MAX = 65_536
@@ -57,7 +56,6 @@ export interface BboltSource {
   readAt(out: Uint8Array, position: number): number
 }
 
-/** Whether the file starts with bbolt's magic number. */
 export function isBbolt(source: BboltSource): boolean {
   const head = Buffer.alloc(PAGE_HEADER_BYTES + 4)
   return source.readAt(head, 0) === head.length && head.readUInt32LE(PAGE_HEADER_BYTES) === MAGIC

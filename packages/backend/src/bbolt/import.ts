@@ -13,7 +13,6 @@ export interface ImportProgress {
   readonly sourceBytes: number
 }
 
-/** A summary of an imported bbolt file. */
 export interface Imported {
   readonly rows: number
   readonly bytes: number

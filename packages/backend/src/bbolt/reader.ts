@@ -22,7 +22,6 @@ export interface BboltRow {
   readonly value: Uint8Array
 }
 
-/** A bucket's name and its value in the root bucket. */
 export interface BboltBucket {
   readonly name: string
   readonly value: Uint8Array
@@ -268,7 +267,6 @@ export function* rowsOf({ bytes, count }: Page): Generator<BboltRow> {
   }
 }
 
-/** Returns the child page of element `i` of a branch. */
 export function childOf({ bytes }: Page, i: number): number {
   return readPageNumber(bytes, PAGE_HEADER_BYTES + i * ELEMENT_BYTES + 8)
 }

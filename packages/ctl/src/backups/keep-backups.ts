@@ -9,7 +9,6 @@ import { followCluster } from './follow-changes.ts'
 import { type KeepOptions, RETRY_MS, newest, watchAfter, retryWhileFull } from './keeping.ts'
 import { OtherClusterError, severalClusters, untilOneCluster } from './one-cluster.ts'
 
-/** The position from which a watch starts. */
 interface Start extends Position {
   /** Whether the backups can restore that revision. */
   readonly isComplete: boolean

@@ -15,10 +15,8 @@ const ANY_KEY = { key: ZERO, countOnly: true }
 
 export interface KeepOptions {
   readonly client: Client
-  /** The timeout of a short request. */
   readonly timeoutMs: number
   readonly dir: string
-  /** The interval between snapshots. */
   readonly everyMs: number
   /** The retention period for point-in-time recovery. */
   readonly keepMs: number
@@ -30,7 +28,6 @@ export interface KeepOptions {
   readonly signal: AbortSignal
 }
 
-/** The context of one watch stream. */
 export interface Keeping extends KeepOptions {
   /** The cluster that the backups belong to. */
   readonly clusterId: bigint

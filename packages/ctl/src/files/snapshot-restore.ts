@@ -112,7 +112,6 @@ function clusterOf(text: string): InitialCluster {
   }
 }
 
-/** Validates the bootstrap flags and returns the members of the new cluster. */
 async function membersOf(flags: FlagSet, io: Io): Promise<readonly Member[]> {
   const name = flags.text('name')
   const advertisePeerUrls = parseUrlList(flags.text('initial-advertise-peer-urls'))

@@ -77,7 +77,6 @@ async function copy({ from, to, withV3, logger }: BackupOptions): Promise<void> 
   await wal.close()
 }
 
-/** Removes the members and the cluster version. */
 export function removeMembership(rows: RowEditor): void {
   for (const bucket of MEMBERSHIP) for (const [key] of rows.range(bucket)) rows.delete(bucket, key)
 }

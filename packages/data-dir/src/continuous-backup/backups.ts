@@ -30,7 +30,6 @@ export interface RestoreTarget {
   readonly timeMs?: number | undefined
 }
 
-/** A state that can be restored. */
 export interface RestorePoint {
   readonly revision: number
   /** The cluster had this state until this time. */
@@ -43,7 +42,6 @@ export interface RestorePoint {
   readonly untilMs: number
 }
 
-/** A revision of a particular cluster. */
 export interface Position {
   readonly clusterId: bigint
   readonly revision: number
@@ -57,7 +55,6 @@ function timeInName(timeMs: number): string {
   return timeText(timeMs).replace(/[-:]/g, '')
 }
 
-/** The backups of a cluster. */
 export class Backups {
   readonly store: BackupStore
   /** Oldest first, as are `changes`. */

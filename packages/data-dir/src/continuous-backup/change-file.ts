@@ -47,7 +47,6 @@ export interface ChangeRecord {
   readonly rows: readonly ChangeRow[]
 }
 
-/** Writes a new change file. */
 export class ChangeWriter {
   readonly #file: GrowingFile
   #end = FILE_HEAD_BYTES

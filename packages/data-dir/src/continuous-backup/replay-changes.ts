@@ -1,4 +1,3 @@
-/** Replays saved changes on a copy of a snapshot. */
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { leasepb, type mvccpb } from '@etcd-ts/api'
@@ -17,7 +16,6 @@ const LOOK_AHEAD_MS = 60_000
 /** For a lease whose TTL was never saved: long enough for an operator to rescue its keys or revoke it. */
 const UNKNOWN_TTL_SECONDS = 3600n
 
-/** A member's response to HashKV. */
 export type MemberHash = HashKvResult
 
 /**

@@ -73,7 +73,6 @@ export function removeAdopted(path: string, disk: Disk): void {
   if (disk.exists(original)) disk.unlink(original)
 }
 
-/** The path of a converted database before its final rename. */
 export function convertedOf(path: string): string {
   return `${path}.converted`
 }

@@ -28,7 +28,6 @@ export function formatOf(path: string): DatabaseFormat {
   }
 }
 
-/** A copy in progress. */
 export interface DatabaseCopy extends RowEditor {
   /** Bumps the current revision by `count` and marks all earlier ones as compacted. @returns the new revision */
   skipRevisions(count: number): number

@@ -3,7 +3,6 @@ import type { Disk } from '@etcd-ts/platform'
 import { type HardState, type OpenedWal, SnapshotStore, Wal, type WalOptions } from '@etcd-ts/wal'
 import type { DataPaths } from '../paths.ts'
 
-/** A member's log from its newest snapshot onward. */
 export interface StoredLog {
   readonly memberId: bigint
   readonly clusterId: bigint
@@ -38,7 +37,6 @@ export function readLog(disk: Disk, paths: DataPaths): StoredLog {
   return describe(Wal.read(disk, paths.wal, pointOf(snapshot)), snapshot, paths)
 }
 
-/** A log that may be incomplete because of corruption. */
 export interface SalvagedLog extends StoredLog {
   /** Whether no entries were lost. */
   readonly isIntact: boolean

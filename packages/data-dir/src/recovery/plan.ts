@@ -5,7 +5,6 @@ import type { Survey, SurveyedDatabase, SurveyedLog } from './survey.ts'
 
 /** The latest state that can be recovered from some data directories of a cluster that has lost its quorum. */
 export interface RecoveryPlan {
-  /** The most advanced directory. */
   readonly from: Survey
   /** The directory whose WAL is used; undefined if no WAL continues from `database`. */
   readonly log: Survey | undefined

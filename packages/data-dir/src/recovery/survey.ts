@@ -12,7 +12,6 @@ import { type LogPosition, type SalvagedLog, lastEntryOf, pointOf, salvageLog } 
 import { type Member, parseMember } from '../members/member.ts'
 import type { DataPaths } from '../paths.ts'
 
-/** The usable part of a data directory's WAL. */
 export interface SurveyedLog {
   readonly memberId: bigint
   readonly clusterId: bigint
@@ -36,7 +35,6 @@ export interface SurveyedDatabase {
   readonly members: readonly Member[]
 }
 
-/** The result of inspecting one data directory. */
 export interface Survey {
   readonly paths: DataPaths
   /** Undefined if it is unusable. */

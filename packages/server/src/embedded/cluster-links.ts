@@ -41,7 +41,7 @@ export class ClusterLinks {
   }
 
   /** Aborts the start of all members and rethrows `error`. */
-  giveUp(error: unknown): never {
+  failStart(error: unknown): never {
     this.#abort.abort(error)
     throw error
   }

@@ -115,7 +115,9 @@ export async function startCluster({
   let closing: Promise<void> | undefined
   const close = (): Promise<void> => (closing ??= closeAll())
   try {
-    await Promise.all(members.map((member) => member.start().catch((error: unknown) => links.giveUp(error))))
+    await Promise.all(
+      members.map((member) => member.start().catch((error: unknown) => links.failStart(error))),
+    )
   } catch (error) {
     await close()
     throw error

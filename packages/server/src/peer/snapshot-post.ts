@@ -7,7 +7,7 @@
  * therefore destroy the connection rather than end the body.
  */
 import { type ClientRequest, type IncomingMessage, request as httpRequest } from 'node:http'
-import { fieldPieces, raftpb } from '@etcd-ts/api'
+import { fieldChunks, raftpb } from '@etcd-ts/api'
 import type { Clock } from '@etcd-ts/platform'
 import type { Message } from '@etcd-ts/raft'
 import { type LocalIdentity, requestHeaders } from './compatibility.ts'
@@ -133,7 +133,7 @@ function headOf(message: Message): Uint8Array[] {
       ? [raftpb.Message.encode(message)]
       : [
           raftpb.Message.encode({ ...message, snapshot: { metadata } }),
-          ...fieldPieces(SNAPSHOT_FIELD, fieldPieces(STORE_FIELD, [data])),
+          ...fieldChunks(SNAPSHOT_FIELD, fieldChunks(STORE_FIELD, [data])),
         ]
   const size = Buffer.alloc(8)
   size.writeBigUInt64BE(BigInt(chunks.reduce((sum, { length }) => sum + length, 0)))

@@ -8,7 +8,6 @@ import type { SnapshotInbox } from '../peer/peer-context.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 
 export interface ReceivedSnapshotsParts {
-  /** The directory of the `.snap` files and received databases. */
   readonly snapshotDirectory: string
   readonly disk: Disk
   readonly clock: Clock

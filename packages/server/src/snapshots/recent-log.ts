@@ -25,7 +25,6 @@ export interface RecentLogParts {
   readonly config: Pick<ServerConfig, 'snapshotCatchupEntries'>
 }
 
-/** A point at which the log can be truncated. */
 interface Mark {
   readonly index: number
   /** The cumulative size of the entries applied since startup, through `index`. */

@@ -46,7 +46,6 @@ export class Resync {
     this.#parts = parts
   }
 
-  /** Runs until `signal` aborts. */
   async run(signal: AbortSignal): Promise<void> {
     const { clock, backend, logger } = this.#parts
     while (await clock.sleep(POLL_INTERVAL_MS, signal)) {

@@ -16,7 +16,6 @@ import { RecentLog } from './recent-log.ts'
 import { type StateParts, installState } from './install-state.ts'
 import { removeReceivedDatabases } from './received-database.ts'
 
-/** The maximum number of concurrent outgoing snapshots. */
 const SENDING_MAX = 16
 /** After a snapshot is sent, the log is not truncated for this long, so that the follower can catch up from it. */
 const KEEP_LOG_AFTER_SENDING_MS = 30_000
@@ -29,7 +28,6 @@ const SMALL_BYTES = 1024 * 1024
 const LOG_PER_SNAPSHOT = 2
 
 export interface SnapshotsParts extends StateParts {
-  /** The directory of the `.snap` files and received databases. */
   readonly snapshotDirectory: string
   readonly disk: Disk
   readonly snapshotStore: SnapshotStore

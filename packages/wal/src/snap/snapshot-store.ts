@@ -10,7 +10,7 @@
  * the file's name. It is used only if the WAL records it as committed (`Wal.snapshotsIn`).
  */
 import { join } from 'node:path'
-import { DecodeError, fieldPieces, raftpb, snappb } from '@etcd-ts/api'
+import { DecodeError, fieldChunks, raftpb, snappb } from '@etcd-ts/api'
 import { type Disk, type Scheduler, crc32c } from '@etcd-ts/platform'
 import type { SnapshotPoint } from '../replay.ts'
 import { diskFailure } from '../wal-error.ts'
@@ -60,12 +60,12 @@ export class SnapshotStore {
     const { index = 0, term = 0 } = snapshot.metadata ?? {}
     const name = snapshotName({ index, term })
     const data = [
-      ...(snapshot.data === undefined ? [] : fieldPieces(STORE_FIELD, [snapshot.data])),
+      ...(snapshot.data === undefined ? [] : fieldChunks(STORE_FIELD, [snapshot.data])),
       raftpb.Snapshot.encode({ metadata: snapshot.metadata }),
     ]
     let crc = 0
     for await (const chunk of this.#chunksOf(data)) crc = crc32c(chunk, 0, chunk.length, crc)
-    const content = [snappb.Snapshot.encode({ crc }), ...fieldPieces(SNAPSHOT_FIELD, data)]
+    const content = [snappb.Snapshot.encode({ crc }), ...fieldChunks(SNAPSHOT_FIELD, data)]
     const tmpPath = join(this.#dir, `${TMP_PREFIX}.${name}`)
     try {
       const file = this.#disk.open(tmpPath, 'replace', PERMISSIONS)

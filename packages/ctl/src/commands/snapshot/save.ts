@@ -79,14 +79,14 @@ async function run(invocation: Invocation): Promise<void> {
 }
 
 /** Runs a continuous backup into a directory until SIGINT or SIGTERM. */
-async function keep(invocation: Invocation, folder: string): Promise<void> {
+async function keep(invocation: Invocation, dir: string): Promise<void> {
   const { flags, io } = invocation
   const everyMs = milliseconds(flags.integer('every'))
   const keepMs = milliseconds(flags.integer('keep'))
   if (everyMs < EVERY_MS_MIN) throw badArguments('--every must be 1s or more')
   if (keepMs < 0) throw badArguments('--keep must not be negative')
-  if (systemDisk.stat(folder)?.kind === 'file') {
-    throw new ExitError(ExitCode.Interrupted, `${folder} is a file: --every needs a directory`)
+  if (systemDisk.stat(dir)?.kind === 'file') {
+    throw new ExitError(ExitCode.Interrupted, `${dir} is a file: --every needs a directory`)
   }
   const { keepBackups } = await import('../../backups/keep-backups.ts')
   const session = await openSession(invocation)
@@ -97,7 +97,7 @@ async function keep(invocation: Invocation, folder: string): Promise<void> {
     await keepBackups({
       client,
       timeoutMs: session.timeoutMs,
-      dir: folder,
+      dir,
       everyMs,
       keepMs: keepMs === 0 ? Infinity : keepMs,
       metricsFile: flags.text('metrics-file'),
