@@ -61,7 +61,7 @@ export class Listener {
   /**
    * Binds `url`. A hostname is bound on all of its addresses.
    *
-   * @param tls read anew for each connection; required for https and unixs
+   * @param tls read again for each connection; required for https and unixs
    * @throws Error with etcd's message: `listen tcp HOST:PORT: bind: address already in use`
    */
   static async open(url: EndpointUrl, tls?: CurrentTls, options: ListenerOptions = {}): Promise<Listener> {
