@@ -11,13 +11,13 @@ import { root, setup } from './setup.mjs'
 
 const USAGE = `npm run cluster [-- OPTIONS [-- FLAGS]]
 
-  --members N      how many members, 1 to 6 (default: 3)
-  --base-dir DIR   where their data goes (default: cluster.etcd); what is there is used again
-  --ports P,P,..   their client ports; each one's peer port is the next
+  --members N      number of members, 1 to 6 (default: 3)
+  --base-dir DIR   parent of the data directories (default: cluster.etcd); existing data is reused
+  --ports P,P,..   client ports; each peer port is the client port plus one
                    (default: 2379,22379,32379,42379,52379,62379)
-  --raw            show the log as the members write it, in JSON
-  --no-build       run what has been built before
-  FLAGS            more flags for every member, such as --snapshot-count 1000
+  --raw            print the members' JSON logs unformatted
+  --no-build       skip the build
+  FLAGS            extra flags for every member, such as --snapshot-count 1000
 
 While it runs, type: leader, status, stop N, kill N, start N, quit (or Ctrl-C).
 `
