@@ -98,7 +98,7 @@ const member = [
   flag('uint', 'max-request-bytes', '1572864', 'Member', 'Maximum size of a client request, in bytes.'),
   flag(
     'uint64',
-    'max-unread-answer-bytes',
+    'max-unread-response-bytes',
     '268435456',
     'Member',
     'Memory budget for responses that clients have not read yet, in bytes; large responses wait while it is exhausted.',
@@ -819,7 +819,7 @@ const proxy = [
   flag('uint', 'proxy-read-timeout', '0', 'v2 proxy', 'Read timeout, in milliseconds; 0 means no limit.'),
 ] as const
 
-const OLD = 'Flags of earlier etcd releases'
+const OLD = 'Flags of earlier releases'
 
 function renamed<const Name extends string, const Kind extends FlagKind>(
   kind: Kind,
@@ -840,6 +840,7 @@ function gated<const Name extends string>(
 }
 
 const olderNames = [
+  renamed('uint64', 'max-unread-answer-bytes', '268435456', 'max-unread-response-bytes'),
   // Flags that etcd 3.5 removed. They are accepted so that a 3.4 command line still starts this server.
   flag('bool', 'debug', 'false', OLD, 'Same as log-level=debug.'),
   renamed('set', 'log-output', 'default', 'log-outputs'),
@@ -975,6 +976,7 @@ export const ownFlags: readonly FlagName[] = [
   'cluster-version-max',
   'enable-console',
   'max-unread-answer-bytes',
+  'max-unread-response-bytes',
   'tls-processes',
 ]
 

@@ -40,7 +40,7 @@ export type HelpGroup =
   | 'Logging'
   | 'Tuning'
   | 'v2 proxy'
-  | 'Flags of earlier etcd releases'
+  | 'Flags of earlier releases'
   | 'Unsafe'
 
 export interface RowOptions {
