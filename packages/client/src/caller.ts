@@ -32,7 +32,7 @@ export interface CallOptions {
   /** Makes a member without a leader reject the request with `noLeader` instead of waiting for one. Default: false. */
   readonly requireLeader?: boolean
   /** @internal */
-  readonly retry?: ExtraRetries | undefined
+  readonly extraRetries?: ExtraRetries | undefined
 }
 
 /** Lets `Etcd` retry failures that `Client` reports to its caller. */
@@ -126,7 +126,7 @@ export class Caller {
     method: UnaryMethod<Init, Response>,
     request: Init,
     policy: RetryPolicy,
-    { timeoutMs = Infinity, signal, requireLeader = false, retry }: CallOptions = {},
+    { timeoutMs = Infinity, signal, requireLeader = false, extraRetries }: CallOptions = {},
   ): Promise<Response> {
     const bytes = method.request.encode(request)
     const { clock } = this
@@ -141,10 +141,10 @@ export class Caller {
         return method.response.decode(await this.#transport.unary(method.path, bytes, options))
       } catch (error) {
         await this.#prepareRetry(call, error, token).catch((failure: unknown) => {
-          if (retry === undefined) throw failure
+          if (extraRetries === undefined) throw failure
           call.failures = 0
           call.authRetry = undefined
-          return retry.backOff(failure)
+          return extraRetries.backOff(failure)
         })
       }
     }

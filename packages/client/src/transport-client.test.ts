@@ -141,3 +141,14 @@ for (const option of ['retryTimeoutMs', 'patienceMs']) {
     assert.ok(error instanceof ApiError && error.reason === 'noLeader')
   })
 }
+
+void test("an application's own `retry` option does not change the error of a call", async () => {
+  const transport = new StubTransport(() => {
+    throw failure('permissionDenied')
+  })
+  const client = new TransportClient({ transport })
+  for (const retry of [3, false, { limit: 3 }]) {
+    const options = { timeoutMs: 10_000, retry }
+    await assert.rejects(client.kv.range({ key }, options), { reason: 'permissionDenied' })
+  }
+})

@@ -80,7 +80,7 @@ export class Contender {
         success: [{ request: { case: 'requestPut', value: put } }, range(ownerRange(this.#name))],
         failure: [range({ key: this.key }), range(ownerRange(this.#name))],
       },
-      { retry, ...(signal && { signal }) },
+      { extraRetries: retry, ...(signal && { signal }) },
     )
     const pairs = responses.map(({ response }) => {
       return response?.case === 'responseRange' ? response.value.kvs[0] : undefined
@@ -109,14 +109,14 @@ export class Contender {
       sortOrder: SortOrder.DESCEND,
     }
     for (;;) {
-      const { kvs, header } = await this.#client.kv.range(ahead, { signal, retry })
+      const { kvs, header } = await this.#client.kv.range(ahead, { signal, extraRetries: retry })
       const [before] = kvs
       if (before === undefined) break
       await this.#deletion(before.key, header!.revision + 1, signal).catch(
         (error: unknown) => retry?.backOff(error) ?? Promise.reject(error),
       )
     }
-    const { kvs, header } = await this.#client.kv.range({ key: this.key }, { signal, retry })
+    const { kvs, header } = await this.#client.kv.range({ key: this.key }, { signal, extraRetries: retry })
     if (kvs[0]?.createRevision !== createRevision) throw new ApiError('sessionExpired')
     return header!
   }

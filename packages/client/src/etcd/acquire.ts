@@ -77,8 +77,12 @@ async function enqueue(
   signal: AbortSignal,
 ): Promise<QueuePosition> {
   const limits = { signal, timeoutMs: Infinity }
-  const position = await calls.repeatable(limits, ({ retry }) => contender.enter(value, signal, retry))
+  const position = await calls.repeatable(limits, ({ extraRetries }) =>
+    contender.enter(value, signal, extraRetries),
+  )
   if (waits && !position.isFirst)
-    await calls.repeatable(limits, ({ retry }) => contender.waitForTurn(position, signal, retry))
+    await calls.repeatable(limits, ({ extraRetries }) =>
+      contender.waitForTurn(position, signal, extraRetries),
+    )
   return position
 }

@@ -163,8 +163,8 @@ export class Calls {
     try {
       response = await attempt(
         signal === undefined
-          ? { timeoutMs, requireLeader, retry }
-          : { timeoutMs, requireLeader, retry, signal },
+          ? { timeoutMs, requireLeader, extraRetries: retry }
+          : { timeoutMs, requireLeader, extraRetries: retry, signal },
       )
     } catch (cause) {
       throw retry.record(cause)
