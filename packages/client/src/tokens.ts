@@ -36,7 +36,7 @@ export class Tokens implements TokenSource {
   renew(options: Deadline): Promise<boolean> {
     const credentials = this.#credentials
     if (!credentials || 'token' in credentials) return Promise.resolve(false)
-    const name = 'name' in credentials ? credentials.name : credentials.username
+    const { username = '', name = username }: { username?: string; name?: string } = credentials
     this.#renewal ??= this.#authenticate(name, credentials.password).finally(() => {
       this.#renewal = undefined
     })

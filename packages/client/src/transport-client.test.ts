@@ -152,3 +152,20 @@ void test("an application's own `retry` option does not change the error of a ca
     await assert.rejects(client.kv.range({ key }, options), { reason: 'permissionDenied' })
   }
 })
+
+void test('`name` takes precedence over `username` unless it is undefined', async () => {
+  const { Authenticate } = etcdserverpb.AuthService
+  const names: string[] = []
+  const transport: Transport = {
+    unary: async (path, request) => {
+      if (path === Authenticate.path) names.push(Authenticate.request.decode(request).name)
+      return new Uint8Array()
+    },
+    stream: () => assert.fail('no stream is expected'),
+  }
+  for (const name of ['old', undefined]) {
+    const credentials = { name, username: 'new', password: 'secret' }
+    await new TransportClient({ transport, credentials }).kv.range({ key })
+  }
+  assert.deepEqual(names, ['old', 'new'])
+})
