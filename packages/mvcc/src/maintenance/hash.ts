@@ -87,7 +87,7 @@ export class HistoryHash {
 export async function hashBackend(backend: Backend, scheduler: Scheduler): Promise<number> {
   const view = await backend.snapshot()
   try {
-    return await scheduler.run(hashBuckets(view, scheduler.limits), { priority: 'background' })
+    return await scheduler.run(hashBuckets(view, scheduler.limits), { priority: 'request' })
   } finally {
     view.close()
   }
@@ -124,5 +124,5 @@ export async function hashHistory(
     return { hash: hash.value, revision, compactRevision: compacted }
   }
   await index.deletions.written(revision, signal)
-  return scheduler.run(compute(), { priority: 'background', signal })
+  return scheduler.run(compute(), { priority: 'request', signal })
 }

@@ -213,7 +213,7 @@ export class Scheduler {
     return undefined
   }
 
-  /** All members compact and hash at the same time and may share a machine, so a rest also frees the CPU for the others. */
+  /** All members compact at the same time and may share a machine, so a rest also frees the CPU for the others. */
   #rest(workedMs: number): void {
     const restMs = Math.min(Math.round(workedMs), this.#batchesServed, REST_MS_MAX)
     if (restMs === 0) return

@@ -63,7 +63,7 @@ async function textOf(registry: Registry, scheduler: Scheduler): Promise<string>
     chars += text.length
     if (chars < CHARS_PER_STEP) continue
     chars = 0
-    await scheduler.pause({ priority: 'background' })
+    await scheduler.pause({ priority: 'request' })
   }
   return `${families.join('\n\n')}\n`
 }
