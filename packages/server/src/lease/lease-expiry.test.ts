@@ -111,6 +111,21 @@ void test('rejected revocations postpone an expiry only until the first of them 
   assert.deepEqual(world.ids, [1n])
 })
 
+void test('a postponement of an earlier term does not count in the next one', async () => {
+  const world = new Leader({ 1: 10 })
+  appendRevoke(world, 1n)
+  await world.clock.advance(12_000)
+  world.expiry.leadershipLost()
+  world.appliedIndex += world.ahead.splice(0).length
+  world.expiry.termStarted(world.term)
+  appendRevoke(world, 1n)
+  await world.clock.advance(13_000)
+  assert.deepEqual(world.ids, [])
+  world.appliedIndex += world.ahead.splice(0).length
+  await world.clock.advance(500)
+  assert.deepEqual(world.ids, [1n])
+})
+
 void test('sixteen leases are being revoked at a time, five hundred in a round', async () => {
   const world = new Leader(many(600, 10))
   await world.clock.advance(10_000)

@@ -48,8 +48,8 @@ const QUIET: readonly ErrorReason[] = ['leaseNotFound', 'leaderChanged', 'stoppe
 export class LeaseExpiry implements LeaderDuty {
   readonly #parts: LeaseExpiryParts
   readonly #unapplied: UnappliedLeaseChanges
-  /** The last log index when the lease's revocation was first postponed. */
-  readonly #dueAt = new WeakMap<Lease, number>()
+  /** The last log index when the lease's revocation was first postponed in this term. */
+  #dueAt = new WeakMap<Lease, number>()
 
   constructor(parts: LeaseExpiryParts) {
     this.#parts = parts
@@ -79,6 +79,7 @@ export class LeaseExpiry implements LeaderDuty {
 
   leadershipLost(): void {
     this.#parts.lessor.demote()
+    this.#dueAt = new WeakMap()
   }
 
   /** Clears the replicated checkpoint of a lease that is about to be renewed. @throws ApiError (as a rejection) */
