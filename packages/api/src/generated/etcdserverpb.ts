@@ -35,7 +35,7 @@ import * as mvccpb from './mvccpb.ts'
 
 export const AlarmType = {
   NONE: 0,
-  /** The database is as large as its quota. */
+  /** The database has reached its quota. */
   NOSPACE: 1,
   /** A member's data differs from the others'. */
   CORRUPT: 2,
@@ -487,9 +487,9 @@ export const Metadata: Codec<Metadata, MetadataInit> = {
 }
 
 export interface RequestHeader {
-  /** Unique in the cluster; its proposer waits for it. */
+  /** Identifies the request to its proposer. */
   ID: bigint
-  /** Who asks, when authentication is on. */
+  /** The authenticated user, if authentication is enabled. */
   username: string
   /** Revision of the auth store that the permission was checked at. */
   authRevision: number
@@ -2126,12 +2126,12 @@ export const DowngradeVersionTestRequest: Codec<
   },
 }
 
-/** Who answered, and when in the store's and in raft's time. */
+/** Identifies the responding member, and its revision and Raft term. */
 export interface ResponseHeader {
   clusterId: bigint
   /** The member that the client is connected to. */
   memberId: bigint
-  /** The store's newest revision when the request was applied. */
+  /** The store's revision when the request was served. */
   revision: number
   raftTerm: number
 }
@@ -2229,7 +2229,7 @@ function writeResponseHeader(message: ResponseHeaderInit, out: Uint8Array, at: n
 }
 
 let fieldsOfResponseHeader: readonly Field[] | undefined
-/** Who answered, and when in the store's and in raft's time. */
+/** Identifies the responding member, and its revision and Raft term. */
 export const ResponseHeader: Codec<ResponseHeader, ResponseHeaderInit> = {
   name: 'etcdserverpb.ResponseHeader',
   get fields() {
@@ -2301,7 +2301,7 @@ export const ResponseHeader: Codec<ResponseHeader, ResponseHeaderInit> = {
 }
 
 export const SortOrder = {
-  /** By the target, ascending, but cut to `limit` before sorting. */
+  /** Ascending by the sort target, but `limit` is applied before sorting. */
   NONE: 0,
   ASCEND: 1,
   DESCEND: 2,
@@ -2322,19 +2322,19 @@ export type SortTarget = (typeof SortTarget)[keyof typeof SortTarget]
 export interface RangeRequest {
   key: Uint8Array
   rangeEnd: Uint8Array
-  /** Pairs at most; 0 or less for all. */
+  /** The maximum number of keys; 0 or less for no limit. */
   limit: bigint
-  /** Revision to read at; 0 or less for the newest. */
+  /** The revision to read at; 0 or less for the current one. */
   revision: bigint
   sortOrder: SortOrder
   sortTarget: SortTarget
-  /** Read what this member has, which may be old, instead of asking the leader first. */
+  /** Read the member's local state, which may be stale, without confirming it with the leader. */
   serializable: boolean
-  /** Leave the values out. */
+  /** Omit the values. */
   keysOnly: boolean
-  /** Leave the pairs out. */
+  /** Return only the count. */
   countOnly: boolean
-  /** Bounds of the pairs' revisions, inclusive; 0 for none. */
+  /** Inclusive filters on the keys' revisions; 0 for none. */
   minModRevision: bigint
   maxModRevision: bigint
   minCreateRevision: bigint
@@ -2693,9 +2693,9 @@ export const RangeRequest: Codec<RangeRequest, RangeRequestInit> = {
 export interface RangeResponse {
   header: ResponseHeader | undefined
   kvs: mvccpb.KeyValue[]
-  /** Whether `limit` cut pairs off. */
+  /** Whether `limit` excluded any keys. */
   more: boolean
-  /** Keys in the range, whatever limit and bounds left of them. */
+  /** The number of keys in the range, regardless of limit and filters. */
   count: number
 }
 /** `RangeResponse` with every field optional. */
@@ -2870,7 +2870,7 @@ export const RangeResponse: Codec<RangeResponse, RangeResponseInit> = {
   },
 }
 
-/** A piece of a range; header, more and count come with the last one. */
+/** A chunk of a range. Only the last one has header, more and count. */
 export interface RangeStreamResponse {
   rangeResponse: RangeResponse | undefined
 }
@@ -2930,7 +2930,7 @@ function writeRangeStreamResponse(message: RangeStreamResponseInit, out: Uint8Ar
 }
 
 let fieldsOfRangeStreamResponse: readonly Field[] | undefined
-/** A piece of a range; header, more and count come with the last one. */
+/** A chunk of a range. Only the last one has header, more and count. */
 export const RangeStreamResponse: Codec<RangeStreamResponse, RangeStreamResponseInit> = {
   name: 'etcdserverpb.RangeStreamResponse',
   get fields() {
@@ -2974,11 +2974,11 @@ export const RangeStreamResponse: Codec<RangeStreamResponse, RangeStreamResponse
 export interface PutRequest {
   key: Uint8Array
   value: Uint8Array
-  /** Lease that the key shall live by, 0 for none. */
+  /** The lease to attach the key to; 0 for none. */
   lease: bigint
-  /** Answer the pair that was there before. */
+  /** Return the previous key-value pair. */
   prevKv: boolean
-  /** Keep the value, or the lease, that the key has. */
+  /** Keep the key's current value, or its current lease. */
   ignoreValue: boolean
   ignoreLease: boolean
 }
@@ -3294,7 +3294,7 @@ export const PutResponse: Codec<PutResponse, PutResponseInit> = {
 export interface DeleteRangeRequest {
   key: Uint8Array
   rangeEnd: Uint8Array
-  /** Answer the pairs that were deleted. */
+  /** Return the deleted key-value pairs. */
   prevKv: boolean
 }
 /** `DeleteRangeRequest` with every field optional. */
@@ -3413,7 +3413,7 @@ export const DeleteRangeRequest: Codec<DeleteRangeRequest, DeleteRangeRequestIni
 
 export interface DeleteRangeResponse {
   header: ResponseHeader | undefined
-  /** How many keys there were. */
+  /** The number of deleted keys. */
   deleted: number
   prevKvs: mvccpb.KeyValue[]
 }
@@ -4014,13 +4014,13 @@ export const CompareTarget = {
 /** A number that no name stands for is kept as it is. */
 export type CompareTarget = (typeof CompareTarget)[keyof typeof CompareTarget]
 
-/** A condition: what is stored, `result`, what is given here. */
+/** A condition of the form: stored field, `result` (the operator), operand. */
 export interface Compare {
   result: CompareResult
-  /** What of the stored pair is compared. A missing key has 0 in everything but VALUE, which never holds. */
+  /** The field to compare. For a missing key, all fields are 0, and a VALUE compare is always false. */
   target: CompareTarget
   key: Uint8Array
-  /** What it is compared with. */
+  /** The operand. */
   targetUnion:
     | { case: 'version'; value: bigint }
     | { case: 'createRevision'; value: bigint }
@@ -4192,7 +4192,7 @@ function writeCompare(message: CompareInit, out: Uint8Array, at: number): number
 }
 
 let fieldsOfCompare: readonly Field[] | undefined
-/** A condition: what is stored, `result`, what is given here. */
+/** A condition of the form: stored field, `result` (the operator), operand. */
 export const Compare: Codec<Compare, CompareInit> = {
   name: 'etcdserverpb.Compare',
   get fields() {
@@ -4305,9 +4305,9 @@ export const Compare: Codec<Compare, CompareInit> = {
 export interface TxnRequest {
   /** Conditions, of which all must hold. */
   compare: Compare[]
-  /** Done when they hold. */
+  /** Executed if all compares are true. */
   success: RequestOp[]
-  /** Done when they do not. */
+  /** Executed otherwise. */
   failure: RequestOp[]
 }
 /** `TxnRequest` with every field optional. */
@@ -4487,7 +4487,7 @@ export interface TxnResponse {
   header: ResponseHeader | undefined
   /** Whether the conditions held. */
   succeeded: boolean
-  /** One for each operation that was done. */
+  /** One for each executed operation. */
   responses: ResponseOp[]
 }
 /** `TxnResponse` with every field optional. */
@@ -4640,7 +4640,7 @@ export const TxnResponse: Codec<TxnResponse, TxnResponseInit> = {
 
 export interface CompactionRequest {
   revision: bigint
-  /** Answer only when the space has been freed in the database. */
+  /** Respond only after the compacted revisions have been removed from the database. */
   physical: boolean
 }
 /** `CompactionRequest` with every field optional. */
@@ -5036,17 +5036,17 @@ export type FilterType = (typeof FilterType)[keyof typeof FilterType]
 export interface WatchCreateRequest {
   key: Uint8Array
   rangeEnd: Uint8Array
-  /** First revision to tell of; 0 for what happens from now on. */
+  /** The first revision to deliver; 0 for changes from now on. */
   startRevision: bigint
-  /** Tell the revision now and then when there is nothing else to tell. */
+  /** Periodically send the current revision while there are no events. */
   progressNotify: boolean
   /** Events to leave out. */
   filters: FilterType[]
-  /** Send the pair before each change along. */
+  /** Include the previous key-value pair in each event. */
   prevKv: boolean
   /** Chosen by the client, 0 to let the server choose. */
   watchId: bigint
-  /** Split answers that would be too large. */
+  /** Split responses that would exceed the message size limit. */
   fragment: boolean
 }
 /** `WatchCreateRequest` with every field optional. */
@@ -5380,7 +5380,7 @@ export const WatchCancelRequest: Codec<WatchCancelRequest, WatchCancelRequestIni
   },
 }
 
-/** Asks for a progress notification of all watchers of the stream. */
+/** Requests a progress notification for all watchers of the stream. */
 export interface WatchProgressRequest {}
 /** `WatchProgressRequest` with every field optional. */
 export interface WatchProgressRequestInit {}
@@ -5418,7 +5418,7 @@ function writeWatchProgressRequest(_message: WatchProgressRequestInit, _out: Uin
 }
 
 let fieldsOfWatchProgressRequest: readonly Field[] | undefined
-/** Asks for a progress notification of all watchers of the stream. */
+/** Requests a progress notification for all watchers of the stream. */
 export const WatchProgressRequest: Codec<WatchProgressRequest, WatchProgressRequestInit> = {
   name: 'etcdserverpb.WatchProgressRequest',
   get fields() {
@@ -5450,16 +5450,16 @@ export const WatchProgressRequest: Codec<WatchProgressRequest, WatchProgressRequ
 
 export interface WatchResponse {
   header: ResponseHeader | undefined
-  /** The watcher; -1 in progress notifications that were asked for, and when none was created. */
+  /** -1 in a requested progress notification, and if a watcher could not be created. */
   watchId: bigint
-  /** Answers a WatchCreateRequest. */
+  /** Set in the response to a WatchCreateRequest. */
   created: boolean
-  /** The watcher is gone. */
+  /** The watcher was canceled and gets no more events. */
   canceled: boolean
-  /** When canceled because `start_revision` has been compacted: the first revision that can be watched. */
+  /** If the watcher was canceled by a compaction: the first revision that can be watched. */
   compactRevision: number
   cancelReason: string
-  /** More of the same revision follows in the next answer. */
+  /** The next response has more events of the same revision. */
   fragment: boolean
   events: mvccpb.Event[]
 }
@@ -5823,7 +5823,7 @@ export const LeaseGrantRequest: Codec<LeaseGrantRequest, LeaseGrantRequestInit> 
 export interface LeaseGrantResponse {
   header: ResponseHeader | undefined
   ID: bigint
-  /** Seconds granted, which may be more than were asked for. */
+  /** The granted TTL in seconds, which may exceed the requested one. */
   TTL: bigint
   error: string
 }
@@ -6159,7 +6159,7 @@ export const LeaseRevokeResponse: Codec<LeaseRevokeResponse, LeaseRevokeResponse
   },
 }
 
-/** What is left of a lease, so that a new leader does not start it afresh. */
+/** The remaining TTL of a lease, so that a new leader does not reset it. */
 export interface LeaseCheckpoint {
   ID: bigint
   /** Seconds. */
@@ -6231,7 +6231,7 @@ function writeLeaseCheckpoint(message: LeaseCheckpointInit, out: Uint8Array, at:
 }
 
 let fieldsOfLeaseCheckpoint: readonly Field[] | undefined
-/** What is left of a lease, so that a new leader does not start it afresh. */
+/** The remaining TTL of a lease, so that a new leader does not reset it. */
 export const LeaseCheckpoint: Codec<LeaseCheckpoint, LeaseCheckpointInit> = {
   name: 'etcdserverpb.LeaseCheckpoint',
   get fields() {
@@ -6575,7 +6575,7 @@ export const LeaseKeepAliveRequest: Codec<LeaseKeepAliveRequest, LeaseKeepAliveR
 export interface LeaseKeepAliveResponse {
   header: ResponseHeader | undefined
   ID: bigint
-  /** Seconds from now, 0 when there is no such lease. */
+  /** The new TTL in seconds; 0 if the lease does not exist. */
   TTL: bigint
 }
 /** `LeaseKeepAliveResponse` with every field optional. */
@@ -6714,7 +6714,7 @@ export const LeaseKeepAliveResponse: Codec<LeaseKeepAliveResponse, LeaseKeepAliv
 
 export interface LeaseTimeToLiveRequest {
   ID: bigint
-  /** Answer the lease's keys. */
+  /** Return the keys that are attached to the lease. */
   keys: boolean
 }
 /** `LeaseTimeToLiveRequest` with every field optional. */
@@ -6823,7 +6823,7 @@ export const LeaseTimeToLiveRequest: Codec<LeaseTimeToLiveRequest, LeaseTimeToLi
 export interface LeaseTimeToLiveResponse {
   header: ResponseHeader | undefined
   ID: bigint
-  /** Seconds left, -1 when there is no such lease. */
+  /** The remaining TTL in seconds; -1 if the lease does not exist. */
   TTL: bigint
   /** Seconds granted. */
   grantedTTL: bigint
@@ -7302,7 +7302,7 @@ export interface Member {
   peerURLs: string[]
   /** Empty until the member has started. */
   clientURLs: string[]
-  /** A learner gets the log but does not vote. */
+  /** A learner replicates the log but does not vote. */
   isLearner: boolean
 }
 /** `Member` with every field optional. */
@@ -7589,7 +7589,7 @@ export interface MemberAddResponse {
   header: ResponseHeader | undefined
   /** The new member. */
   member: Member | undefined
-  /** All members, as in the following answers. */
+  /** All members after the change. */
   members: Member[]
 }
 /** `MemberAddResponse` with every field optional. */
@@ -8225,7 +8225,7 @@ export const MemberUpdateResponse: Codec<MemberUpdateResponse, MemberUpdateRespo
 }
 
 export interface MemberListRequest {
-  /** Ask the leader first, as a linearizable range does. */
+  /** Confirm the list with the leader, like a linearizable range. */
   linearizable: boolean
 }
 /** `MemberListRequest` with every field optional. */
@@ -8949,7 +8949,7 @@ export const AlarmMember: Codec<AlarmMember, AlarmMemberInit> = {
 
 export interface AlarmResponse {
   header: ResponseHeader | undefined
-  /** The alarms asked for, raised or ended. */
+  /** The alarms that were listed, raised or disarmed. */
   alarms: AlarmMember[]
 }
 /** `AlarmResponse` with every field optional. */
@@ -9162,11 +9162,11 @@ export interface StatusResponse {
   raftIndex: number
   raftTerm: number
   raftAppliedIndex: number
-  /** Alarms, and that there is no leader. */
+  /** The active alarms, and the absence of a leader. */
   errors: string[]
   dbSizeInUse: number
   isLearner: boolean
-  /** Since release 3.6, as the rest. */
+  /** This and the following fields exist since etcd 3.6. */
   storageVersion: string
   dbSizeQuota: number
   downgradeInfo: DowngradeInfo | undefined
@@ -10009,7 +10009,7 @@ export const HashResponse: Codec<HashResponse, HashResponseInit> = {
 }
 
 export interface HashKVRequest {
-  /** Last revision that counts; 0 for the newest. */
+  /** The last revision to hash; 0 for the current one. */
   revision: bigint
 }
 /** `HashKVRequest` with every field optional. */
@@ -10334,7 +10334,7 @@ export const SnapshotRequest: Codec<SnapshotRequest, SnapshotRequestInit> = {
 
 export interface SnapshotResponse {
   header: ResponseHeader | undefined
-  /** Bytes of the database that are still to come. */
+  /** The remaining bytes of the database. */
   remainingBytes: number
   blob: Uint8Array
   /** Storage version, since release 3.6. */
@@ -11322,7 +11322,7 @@ export const AuthStatusRequest: Codec<AuthStatusRequest, AuthStatusRequestInit> 
 export interface AuthStatusResponse {
   header: ResponseHeader | undefined
   enabled: boolean
-  /** Grows with every change of users and roles. */
+  /** Incremented by every change to users and roles. */
   authRevision: number
 }
 /** `AuthStatusResponse` with every field optional. */
@@ -11691,7 +11691,7 @@ export const AuthenticateResponse: Codec<AuthenticateResponse, AuthenticateRespo
 
 export interface AuthUserAddRequest {
   name: string
-  /** In the clear from a client, empty in the raft log. */
+  /** Plaintext in a client's request; empty in the Raft log. */
   password: string
   options: authpb.UserAddOptions | undefined
   /** In the raft log: base64 of the bcrypt hash. */
@@ -14456,7 +14456,7 @@ export const AuthRoleRevokePermissionResponse: Codec<
 }
 
 export const KVService = {
-  /** Reads keys of one revision. */
+  /** Reads a range of keys at one revision. */
   Range: {
     path: '/etcdserverpb.KV/Range',
     request: RangeRequest,
@@ -14464,7 +14464,7 @@ export const KVService = {
     clientStreaming: false,
     serverStreaming: false,
   },
-  /** Writes one key, which makes a new revision. */
+  /** Writes one key, creating a new revision. */
   Put: {
     path: '/etcdserverpb.KV/Put',
     request: PutRequest,
@@ -14472,7 +14472,7 @@ export const KVService = {
     clientStreaming: false,
     serverStreaming: false,
   },
-  /** Deletes keys, which makes a new revision if there were any. */
+  /** Deletes a range of keys, creating a new revision if any existed. */
   DeleteRange: {
     path: '/etcdserverpb.KV/DeleteRange',
     request: DeleteRangeRequest,
@@ -14480,7 +14480,7 @@ export const KVService = {
     clientStreaming: false,
     serverStreaming: false,
   },
-  /** Does one list of operations or another, atomically; all writes share one revision. */
+  /** Evaluates compares and runs one of two lists of operations, atomically. All writes share one revision. */
   Txn: {
     path: '/etcdserverpb.KV/Txn',
     request: TxnRequest,
@@ -14488,7 +14488,7 @@ export const KVService = {
     clientStreaming: false,
     serverStreaming: false,
   },
-  /** Forgets what was overwritten or deleted before a revision. */
+  /** Discards the history before a revision. */
   Compact: {
     path: '/etcdserverpb.KV/Compact',
     request: CompactionRequest,
@@ -14496,7 +14496,7 @@ export const KVService = {
     clientStreaming: false,
     serverStreaming: false,
   },
-  /** A range in pieces, which release 3.7 added. */
+  /** Streams a range in chunks. Since etcd 3.7. */
   RangeStream: {
     path: '/etcdserverpb.KV/RangeStream',
     request: RangeRequest,
@@ -14507,7 +14507,7 @@ export const KVService = {
 } as const satisfies Service
 
 export const WatchService = {
-  /** Any number of watchers on one stream: requests create and cancel them, answers carry their events. */
+  /** Multiplexes watchers on one stream: requests create and cancel them, and responses carry their events. */
   Watch: {
     path: '/etcdserverpb.Watch/Watch',
     request: WatchRequest,
@@ -14525,7 +14525,7 @@ export const LeaseService = {
     clientStreaming: false,
     serverStreaming: false,
   },
-  /** Ends a lease and deletes its keys. */
+  /** Revokes a lease and deletes its keys. */
   LeaseRevoke: {
     path: '/etcdserverpb.Lease/LeaseRevoke',
     request: LeaseRevokeRequest,
@@ -14533,7 +14533,7 @@ export const LeaseService = {
     clientStreaming: false,
     serverStreaming: false,
   },
-  /** Renews leases: one answer for each request. */
+  /** Renews leases, with one response for each request. */
   LeaseKeepAlive: {
     path: '/etcdserverpb.Lease/LeaseKeepAlive',
     request: LeaseKeepAliveRequest,
@@ -14587,7 +14587,7 @@ export const ClusterService = {
     clientStreaming: false,
     serverStreaming: false,
   },
-  /** Makes a learner a voter. */
+  /** Promotes a learner to a voting member. */
   MemberPromote: {
     path: '/etcdserverpb.Cluster/MemberPromote',
     request: MemberPromoteRequest,
@@ -14597,7 +14597,7 @@ export const ClusterService = {
   },
 } as const satisfies Service
 
-/** About the one member that is asked, but for Alarm and Downgrade. */
+/** Except for Alarm and Downgrade, these methods concern only the member that receives the request. */
 export const MaintenanceService = {
   Alarm: {
     path: '/etcdserverpb.Maintenance/Alarm',
@@ -14613,7 +14613,7 @@ export const MaintenanceService = {
     clientStreaming: false,
     serverStreaming: false,
   },
-  /** Gives the database file's free space back to the file system. */
+  /** Releases the database file's free space to the file system. */
   Defragment: {
     path: '/etcdserverpb.Maintenance/Defragment',
     request: DefragmentRequest,
@@ -14621,7 +14621,7 @@ export const MaintenanceService = {
     clientStreaming: false,
     serverStreaming: false,
   },
-  /** Hash of the whole database: members differ in it although their keys are equal. */
+  /** Hashes the whole database. Members with identical keys may differ in this hash. */
   Hash: {
     path: '/etcdserverpb.Maintenance/Hash',
     request: HashRequest,
@@ -14629,7 +14629,7 @@ export const MaintenanceService = {
     clientStreaming: false,
     serverStreaming: false,
   },
-  /** Hash of all keys up to a revision, which is the same on all members. */
+  /** Hashes the key history up to a revision. The result is the same on all members. */
   HashKV: {
     path: '/etcdserverpb.Maintenance/HashKV',
     request: HashKVRequest,
@@ -14637,7 +14637,7 @@ export const MaintenanceService = {
     clientStreaming: false,
     serverStreaming: false,
   },
-  /** The database in pieces, then the SHA-256 of what was sent. */
+  /** Streams the database in chunks, followed by its SHA-256. */
   Snapshot: {
     path: '/etcdserverpb.Maintenance/Snapshot',
     request: SnapshotRequest,
@@ -14645,7 +14645,7 @@ export const MaintenanceService = {
     clientStreaming: false,
     serverStreaming: true,
   },
-  /** Hands leadership, which the member that is asked must have, to another. */
+  /** Transfers leadership to another member. The request must be sent to the leader. */
   MoveLeader: {
     path: '/etcdserverpb.Maintenance/MoveLeader',
     request: MoveLeaderRequest,
@@ -14684,7 +14684,7 @@ export const AuthService = {
     clientStreaming: false,
     serverStreaming: false,
   },
-  /** Trades name and password for a token. */
+  /** Exchanges a user name and password for a token. */
   Authenticate: {
     path: '/etcdserverpb.Auth/Authenticate',
     request: AuthenticateRequest,

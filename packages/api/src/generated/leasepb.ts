@@ -140,7 +140,7 @@ export const Lease: Codec<Lease, LeaseInit> = {
   },
 }
 
-/** What a member posts to the leader to answer LeaseTimeToLive. */
+/** A LeaseTimeToLive request that a follower forwards to the leader. */
 export interface LeaseInternalRequest {
   LeaseTimeToLiveRequest: etcdserverpb.LeaseTimeToLiveRequest | undefined
 }
@@ -206,7 +206,7 @@ function writeLeaseInternalRequest(message: LeaseInternalRequestInit, out: Uint8
 }
 
 let fieldsOfLeaseInternalRequest: readonly Field[] | undefined
-/** What a member posts to the leader to answer LeaseTimeToLive. */
+/** A LeaseTimeToLive request that a follower forwards to the leader. */
 export const LeaseInternalRequest: Codec<LeaseInternalRequest, LeaseInternalRequestInit> = {
   name: 'leasepb.LeaseInternalRequest',
   get fields() {

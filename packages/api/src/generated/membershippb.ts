@@ -21,7 +21,7 @@ import {
   writeVarint64,
 } from '../wire.ts'
 
-/** What the cluster must agree on about a member. */
+/** The attributes of a member that are set by configuration changes. */
 export interface RaftAttributes {
   peerUrls: string[]
   isLearner: boolean
@@ -96,7 +96,7 @@ function writeRaftAttributes(message: RaftAttributesInit, out: Uint8Array, at: n
 }
 
 let fieldsOfRaftAttributes: readonly Field[] | undefined
-/** What the cluster must agree on about a member. */
+/** The attributes of a member that are set by configuration changes. */
 export const RaftAttributes: Codec<RaftAttributes, RaftAttributesInit> = {
   name: 'membershippb.RaftAttributes',
   get fields() {
@@ -137,7 +137,7 @@ export const RaftAttributes: Codec<RaftAttributes, RaftAttributesInit> = {
   },
 }
 
-/** What a member says about itself once it has started. */
+/** The attributes that a member publishes when it starts. */
 export interface Attributes {
   name: string
   clientUrls: string[]
@@ -212,7 +212,7 @@ function writeAttributes(message: AttributesInit, out: Uint8Array, at: number): 
 }
 
 let fieldsOfAttributes: readonly Field[] | undefined
-/** What a member says about itself once it has started. */
+/** The attributes that a member publishes when it starts. */
 export const Attributes: Codec<Attributes, AttributesInit> = {
   name: 'membershippb.Attributes',
   get fields() {
@@ -393,7 +393,7 @@ export const Member: Codec<Member, MemberInit> = {
   },
 }
 
-/** Sets the version that all members have agreed to behave as. */
+/** Sets the cluster version. */
 export interface ClusterVersionSetRequest {
   ver: string
 }
@@ -453,7 +453,7 @@ function writeClusterVersionSetRequest(
 }
 
 let fieldsOfClusterVersionSetRequest: readonly Field[] | undefined
-/** Sets the version that all members have agreed to behave as. */
+/** Sets the cluster version. */
 export const ClusterVersionSetRequest: Codec<ClusterVersionSetRequest, ClusterVersionSetRequestInit> = {
   name: 'membershippb.ClusterVersionSetRequest',
   get fields() {
@@ -621,7 +621,7 @@ export const ClusterMemberAttrSetRequest: Codec<
 /** Starts or ends a downgrade of the cluster. */
 export interface DowngradeInfoSetRequest {
   enabled: boolean
-  /** Version to go down to; empty when not enabled. */
+  /** The target version; empty if no downgrade is enabled. */
   ver: string
 }
 /** `DowngradeInfoSetRequest` with every field optional. */

@@ -23,20 +23,17 @@ import {
   writeVarint64,
 } from '../wire.ts'
 
-/**
- * One key at one revision. The store keeps these bytes as they are and splices them into answers; the row
- * of a deletion has the key alone.
- */
+/** One key at one revision. The store copies these bytes unchanged into responses. A tombstone has only the key. */
 export interface KeyValue {
   key: Uint8Array
-  /** Revision at which the key last came into being: a deletion ends its life. */
+  /** The revision that created the key. It is reset when the key is deleted and put again. */
   createRevision: number
   /** Revision that wrote this value. */
   modRevision: number
-  /** Writes since the key came into being, this one included: 1 for the first. */
+  /** The number of writes since the key was created, starting at 1. */
   version: number
   value: Uint8Array
-  /** Lease that the key lives by, 0 for none. */
+  /** The lease that the key is attached to; 0 for none. */
   lease: bigint
 }
 /** `KeyValue` with every field optional. */
@@ -155,10 +152,7 @@ function writeKeyValue(message: KeyValueInit, out: Uint8Array, at: number): numb
 }
 
 let fieldsOfKeyValue: readonly Field[] | undefined
-/**
- * One key at one revision. The store keeps these bytes as they are and splices them into answers; the row
- * of a deletion has the key alone.
- */
+/** One key at one revision. The store copies these bytes unchanged into responses. A tombstone has only the key. */
 export const KeyValue: Codec<KeyValue, KeyValueInit> = {
   name: 'mvccpb.KeyValue',
   get fields() {
@@ -237,9 +231,9 @@ export type EventType = (typeof EventType)[keyof typeof EventType]
 /** A change of one key. */
 export interface Event {
   type: EventType
-  /** After a put, the pair as written. After a deletion, the key and, as mod_revision, when it was deleted. */
+  /** For a put, the new key-value pair. For a deletion, the key, with the revision of the deletion as mod_revision. */
   kv: KeyValue | undefined
-  /** The pair before the change, for watchers that asked for it. */
+  /** The previous key-value pair, if the watcher requested it. */
   prevKv: KeyValue | undefined
 }
 /** `Event` with every field optional. */

@@ -85,7 +85,7 @@ export interface Entry {
   type: EntryType
   term: number
   index: number
-  /** A request or a ConfChange; unset in the entry that a new leader begins its term with. */
+  /** A request or a ConfChange. Unset in the empty entry that starts a leader's term. */
   data: Uint8Array | undefined
 }
 /** `Entry` with every field optional. */
@@ -224,7 +224,7 @@ export const Entry: Codec<Entry, EntryInit> = {
   },
 }
 
-/** Which members vote, now and, while a joint change is under way, before it. */
+/** The voters and learners, including the outgoing voters of a joint configuration. */
 export interface ConfState {
   voters: bigint[]
   learners: bigint[]
@@ -232,7 +232,7 @@ export interface ConfState {
   votersOutgoing: bigint[]
   /** Voters of the outgoing configuration that become learners once it is left. */
   learnersNext: bigint[]
-  /** Whether the leader ends the joint configuration by itself. */
+  /** Whether the leader leaves the joint configuration automatically. */
   autoLeave: boolean
 }
 /** `ConfState` with every field optional. */
@@ -388,7 +388,7 @@ function writeConfState(message: ConfStateInit, out: Uint8Array, at: number): nu
 }
 
 let fieldsOfConfState: readonly Field[] | undefined
-/** Which members vote, now and, while a joint change is under way, before it. */
+/** The voters and learners, including the outgoing voters of a joint configuration. */
 export const ConfState: Codec<ConfState, ConfStateInit> = {
   name: 'raftpb.ConfState',
   get fields() {
@@ -455,7 +455,7 @@ export const ConfState: Codec<ConfState, ConfStateInit> = {
 export interface SnapshotMetadata {
   /** Configuration at `index`. */
   confState: ConfState
-  /** Last entry that the snapshot stands for, and its term. */
+  /** The index and term of the last entry that the snapshot includes. */
   index: number
   term: number
 }
@@ -699,7 +699,7 @@ export interface Message {
   type: MessageType
   to: bigint
   from: bigint
-  /** Sender's term; 0 in proposals and read requests, which belong to none. */
+  /** The sender's term; 0 in forwarded proposals and read requests. */
   term: number
   /** Term of the entry at `index`. */
   logTerm: number
@@ -1084,7 +1084,7 @@ export const Message: Codec<Message, MessageInit> = {
   },
 }
 
-/** What a member must not forget before it answers. */
+/** The state that a member must persist before it responds. */
 export interface HardState {
   term: number
   /** The member voted for in `term`, 0 for none. */
@@ -1153,7 +1153,7 @@ function writeHardState(message: HardStateInit, out: Uint8Array, at: number): nu
 }
 
 let fieldsOfHardState: readonly Field[] | undefined
-/** What a member must not forget before it answers. */
+/** The state that a member must persist before it responds. */
 export const HardState: Codec<HardState, HardStateInit> = {
   name: 'raftpb.HardState',
   get fields() {
@@ -1206,7 +1206,7 @@ export const HardState: Codec<HardState, HardStateInit> = {
 
 /** A change of one member: the data of an EntryConfChange. */
 export interface ConfChange {
-  /** Wakes the proposer; 0 in the entries that a cluster begins with. */
+  /** Identifies the change to its proposer; 0 in a cluster's bootstrap entries. */
   id: bigint
   type: ConfChangeType
   nodeId: bigint
@@ -1442,7 +1442,7 @@ export const ConfChangeSingle: Codec<ConfChangeSingle, ConfChangeSingleInit> = {
   },
 }
 
-/** Changes of several members at once: the data of an EntryConfChangeV2, which etcd never proposes. */
+/** A change of several members: the data of an EntryConfChangeV2, which etcd never proposes. */
 export interface ConfChangeV2 {
   transition: ConfChangeTransition
   changes: ConfChangeSingle[]
@@ -1535,7 +1535,7 @@ function writeConfChangeV2(message: ConfChangeV2Init, out: Uint8Array, at: numbe
 }
 
 let fieldsOfConfChangeV2: readonly Field[] | undefined
-/** Changes of several members at once: the data of an EntryConfChangeV2, which etcd never proposes. */
+/** A change of several members: the data of an EntryConfChangeV2, which etcd never proposes. */
 export const ConfChangeV2: Codec<ConfChangeV2, ConfChangeV2Init> = {
   name: 'raftpb.ConfChangeV2',
   get fields() {

@@ -24,7 +24,7 @@ import * as mvccpb from './mvccpb.ts'
 
 export interface CampaignRequest {
   name: Uint8Array
-  /** Leadership ends with this lease; 0 asks for one that the server keeps alive for the call. */
+  /** Leadership is lost when this lease expires. With 0, the server grants a lease and renews it during the call. */
   lease: bigint
   value: Uint8Array
 }
@@ -280,7 +280,7 @@ export const CampaignResponse: Codec<CampaignResponse, CampaignResponseInit> = {
 /** Proof of leadership, handed back in Proclaim and Resign. */
 export interface LeaderKey {
   name: Uint8Array
-  /** Exists as long as the leader leads. */
+  /** Exists for as long as the caller is the leader. */
   key: Uint8Array
   /** Its create_revision. */
   rev: bigint
@@ -1058,7 +1058,7 @@ export const ProclaimResponse: Codec<ProclaimResponse, ProclaimResponseInit> = {
 }
 
 export const ElectionService = {
-  /** Waits until the caller leads the election. */
+  /** Waits until the caller is elected. */
   Campaign: {
     path: '/v3electionpb.Election/Campaign',
     request: CampaignRequest,
@@ -1074,7 +1074,7 @@ export const ElectionService = {
     clientStreaming: false,
     serverStreaming: false,
   },
-  /** Asks who leads. */
+  /** Returns the current leader. */
   Leader: {
     path: '/v3electionpb.Election/Leader',
     request: LeaderRequest,
@@ -1082,7 +1082,7 @@ export const ElectionService = {
     clientStreaming: false,
     serverStreaming: false,
   },
-  /** Follows who leads and what it proclaims. */
+  /** Streams changes of the leader and of its value. */
   Observe: {
     path: '/v3electionpb.Election/Observe',
     request: LeaderRequest,
@@ -1090,7 +1090,7 @@ export const ElectionService = {
     clientStreaming: false,
     serverStreaming: true,
   },
-  /** Gives leadership up. */
+  /** Gives up leadership. */
   Resign: {
     path: '/v3electionpb.Election/Resign',
     request: ResignRequest,

@@ -23,7 +23,7 @@ import * as etcdserverpb from './etcdserverpb.ts'
 
 export interface LockRequest {
   name: Uint8Array
-  /** The lock is let go when this lease ends; 0 asks for a lease that the server keeps alive for the call. */
+  /** The lock is released when this lease expires. With 0, the server grants a lease and renews it during the call. */
   lease: bigint
 }
 /** `LockRequest` with every field optional. */
@@ -248,7 +248,7 @@ export const LockResponse: Codec<LockResponse, LockResponseInit> = {
 }
 
 export interface UnlockRequest {
-  /** As answered by Lock. */
+  /** The key that Lock returned. */
   key: Uint8Array
 }
 /** `UnlockRequest` with every field optional. */

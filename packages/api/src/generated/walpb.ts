@@ -136,11 +136,11 @@ export const Record: Codec<Record, RecordInit> = {
   },
 }
 
-/** Says that a snapshot was saved, and where the log goes on from. */
+/** Marks the log position of a saved snapshot, from which replay can start. */
 export interface Snapshot {
   index: number
   term: number
-  /** Since release 3.5; unset in the record that a new log begins with. */
+  /** Since etcd 3.5. Unset in the first record of a new log. */
   confState: raftpb.ConfState | undefined
 }
 /** `Snapshot` with every field optional. */
@@ -219,7 +219,7 @@ function writeSnapshot(message: SnapshotInit, out: Uint8Array, at: number): numb
 }
 
 let fieldsOfSnapshot: readonly Field[] | undefined
-/** Says that a snapshot was saved, and where the log goes on from. */
+/** Marks the log position of a saved snapshot, from which replay can start. */
 export const Snapshot: Codec<Snapshot, SnapshotInit> = {
   name: 'walpb.Snapshot',
   get fields() {

@@ -202,7 +202,7 @@ export class ReadTxnCall extends ReadCall<etcdserverpb.TxnRequest> {
   *#read(startedMs: number, hasWaited: boolean): Task<TxnResult> {
     let success = false
     try {
-      if (hasWaited) this.#checkPermissions() // they may have changed meanwhile
+      if (hasWaited) this.#checkPermissions() // they may have changed during the wait
       const result = yield* this.parts.store.txnInSteps(this.request)
       success = true
       return result
