@@ -1,6 +1,6 @@
-// Log lines of several members, for people: `etcd1 | info  message key=value`, from the JSON that members write.
+// Formats the JSON logs of several members as readable lines: `etcd1 | info  message key=value`.
 
-/** Longer lines are cut; what a member is started with fills a screen otherwise. */
+/** Longer lines are truncated, because a member's startup configuration would fill the screen. */
 const LENGTH_MAX = 400
 const HIDDEN = new Set(['level', 'ts', 'caller', 'logger', 'msg', 'stacktrace'])
 
@@ -10,23 +10,22 @@ const YELLOW = '33'
 const MEMBER_COLOURS = ['36', '35', '32', '34', '33', '31']
 const LEVEL_COLOURS = { debug: DIM, info: DIM, warn: YELLOW, error: RED, dpanic: RED, panic: RED, fatal: RED }
 
-/** Makes text coloured where colours are wanted. */
+/** Returns a function that colours text if `wanted`, and otherwise leaves it unchanged. */
 export function painter(wanted) {
   return (colour, text) => (wanted ? `\x1b[${colour}m${text}\x1b[0m` : text)
 }
 
-/** The prefix of the lines of member `index`. */
 export function prefixOf(name, index, paint) {
   return paint(MEMBER_COLOURS[index % MEMBER_COLOURS.length], `${name} |`)
 }
 
-/** One line of a member's log; what is not JSON stays as it is. */
+/** Formats one log line. Anything but JSON is passed through. */
 export function renderLine(line, paint) {
   let entry
   try {
     entry = JSON.parse(line)
   } catch {
-    return line // a message of the runtime, or of a program that logs in another form
+    return line // a message from Node, or a log in another format
   }
   if (entry === null || typeof entry !== 'object' || typeof entry.msg !== 'string') return line
   const level = String(entry.level ?? 'info')

@@ -1,4 +1,4 @@
-// `npm run cluster [-- OPTIONS]`: install what is missing, build, and run a cluster of several members on this machine.
+// `npm run cluster [-- OPTIONS]`: installs missing dependencies, builds, and runs a local multi-member cluster.
 import { spawn, spawnSync } from 'node:child_process'
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
@@ -75,7 +75,7 @@ function readOptions(args) {
   }
 }
 
-/** The members' addresses are part of their data: other ports or another number need another directory. */
+/** Member addresses are stored in the data, so different ports or a different cluster size need a new directory. */
 function openBaseDir({ baseDir, ports }) {
   const file = join(baseDir, 'ports')
   const line = `${ports.join(',')}\n`
@@ -112,7 +112,6 @@ async function checkPorts(ports) {
   }
 }
 
-/** One member and its process. */
 class Member {
   constructor(index, options) {
     this.index = index
@@ -151,7 +150,7 @@ class Member {
       ...flags,
     ]
     this.expectsEnd = false
-    // In a process group of its own: Ctrl-C is for this program, which then stops the members.
+    // Use a separate process group, so that Ctrl-C reaches only this script, which then stops the members.
     const child = spawn(program, args, { stdio: ['ignore', 'pipe', 'pipe'], detached: true })
     this.child = child
     for (const stream of [child.stdout, child.stderr]) {
@@ -168,7 +167,7 @@ class Member {
     })
   }
 
-  /** Ends it with a signal; after a while without mercy. */
+  /** Sends `signal`, followed by SIGKILL if the process does not exit in time. */
   async end(signal) {
     const { child } = this
     if (child === undefined) return
@@ -184,11 +183,11 @@ class Member {
       const answer = await fetch(`${this.url}/health`, { signal: AbortSignal.timeout(2_000) })
       return (await answer.json()).health === 'true'
     } catch {
-      return false // not yet there
+      return false // not listening yet
     }
   }
 
-  /** Its own id and the leader's, as it sees them; undefined when it does not answer. */
+  /** The member's id and that of its leader; undefined if it does not respond. */
   async status() {
     try {
       const options = { method: 'POST', body: '{}', signal: AbortSignal.timeout(2_000) }
@@ -226,7 +225,7 @@ function sayStatus(members) {
   })
 }
 
-/** Does what a line typed by the user says. */
+/** Executes a command that the user has typed. */
 async function obey(line, members, quit) {
   const [verb = '', number = ''] = line.trim().split(/\s+/)
   if (verb === '') return
@@ -261,7 +260,8 @@ async function quit(exitCode = 0) {
   }
   quitting = true
   say('stopping ...')
-  // One after the other: a leader hands over to one who stays, instead of waiting for one who stops, too.
+  // Stop members one at a time, so that a leader never waits to transfer leadership to a member that is also
+  // stopping.
   for (const member of members) await member.end('SIGTERM')
   process.exit(exitCode)
 }

@@ -1,18 +1,18 @@
-// Puts the pages of the web console beside the modules that serve them (packages/server/src/http/console.ts), with each file in its
-// compressed forms, too.
+// Copies the web console's files, with precompressed variants, next to the modules that serve them
+// (packages/server/src/http/console.ts).
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { brotliCompressSync, gzipSync } from 'node:zlib'
 
-/** Of a program in one file, and of the package that it is made of. */
+/** One location for the bundled server, and one for the unbundled package. */
 const PLACES = ['dist/console', 'packages/server/dist/http/console']
 
 /**
- * Builds the console, and has members serve it.
+ * Builds the console, and installs it where members serve it from.
  *
- * @param options `isWanted`: without it, members have no console
- * @returns the paths of the files that are bundled
+ * @param options `isWanted`: if false, members have no console
+ * @returns the paths of the bundled files
  */
 export async function publishConsole(root, { isWanted }) {
   const places = PLACES.map((place) => join(root, place))
@@ -29,7 +29,7 @@ export async function publishConsole(root, { isWanted }) {
   return inputs
 }
 
-/** Compressing takes a while, and a file whose name has its hash never changes. */
+/** Compression is slow, so existing files with a content hash in their name are reused. */
 function publish(site, names, place) {
   mkdirSync(place, { recursive: true })
   const kept = new Set(readdirSync(place))

@@ -1,11 +1,12 @@
-// Writes packages/api/src/generated/*.ts: one module for each package of packages/api/proto/**/*.proto, and this project's version.
+// Generates packages/api/src/generated/*.ts: one module per protobuf package in packages/api/proto, and one with this
+// project's version.
 //
-//     node scripts/generate-api.mjs            writes what has changed
-//     node scripts/generate-api.mjs --check    writes nothing, exits 1 when something would change
+//     node scripts/generate-api.mjs            writes the files that have changed
+//     node scripts/generate-api.mjs --check    writes nothing, and exits with 1 if a file is out of date
 //
-// protobufjs is the parser only. The code it emits is straight-line: one function that reads a message, one
-// that sizes it, one that writes it, with every tag a constant. See packages/api/src/codec.ts for what a
-// codec offers and packages/api/src/wire.ts for what the code is made of.
+// protobufjs is used only as a parser. The generated code is straight-line, with constant tags: each message gets one
+// function to read it, one to size it and one to write it. packages/api/src/codec.ts defines the codec interface, and
+// packages/api/src/wire.ts the primitives.
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -16,7 +17,7 @@ const root = path.dirname(path.dirname(fileURLToPath(import.meta.url)))
 const protoDir = path.join(root, 'packages/api/proto')
 const outDir = path.join(root, 'packages/api/src/generated')
 
-/** Declares options only, which the parser takes as they are: nothing is read or generated from it. */
+/** Declares only options, which the parser accepts without their declarations, so this file is skipped. */
 const OPTIONS_FILE = 'etcdts/options.proto'
 
 const WIRE_TYPE = { uint64: 0, int64: 0, uint32: 0, bool: 0, enum: 0, string: 2, bytes: 2, message: 2 }
@@ -47,20 +48,20 @@ const camel = (name) => name.replace(/_(\w)/g, (_, letter) => letter.toUpperCase
 const capital = (name) => name[0].toUpperCase() + name.slice(1)
 const fullName = (object) => object.fullName.slice(1)
 
-/** The package's namespace object of a message or enum. */
+/** The namespace of the protobuf package that contains a message or enum. */
 function packageOf(object) {
   let parent = object.parent
   while (parent instanceof protobuf.Type) parent = parent.parent
   return parent
 }
 
-/** A nested type goes by its own name, one that is just called Type by its message's name and its own. */
+/** A nested type keeps its own name, except that `Type` is prefixed with the name of its message. */
 function typeName(object) {
   if (object.name === 'Type') return object.parent.name + 'Type'
   return capital(object.name)
 }
 
-/** What the emitters need to know about one field. */
+/** The properties of a field that the emitters need. */
 function describe(field) {
   const type = field.resolvedType
   const kind = type === null ? field.type : type instanceof protobuf.Enum ? 'enum' : 'message'
@@ -114,7 +115,7 @@ class Module {
     return names[0]
   }
 
-  /** How this module refers to the codec, type or table of `object`, its init type with `suffix`. */
+  /** An expression for the codec, type or table of `object` in this module. `suffix` selects its init type. */
   ref(object, suffix = '') {
     const name = typeName(object) + suffix
     const namespace = packageOf(object)
@@ -123,7 +124,7 @@ class Module {
     return `${moduleName(namespace)}.${name}`
   }
 
-  // Calls that stay inside one module go to the plain function, which the engine inlines best.
+  // Calls within a module use the plain function, which V8 inlines best.
   call(object, action) {
     const own = packageOf(object) === this.namespace
     const name = typeName(object)
@@ -192,7 +193,7 @@ class Module {
     }
   }
 
-  /** Expression that reads one value at `at`; it leaves the offset behind it in `next`. */
+  /** An expression that reads one value at `at`, and sets `next` to the offset after it. */
   read(f) {
     const reader = {
       uint64: f.counter ? 'readUint' : 'readUint64',
@@ -208,7 +209,7 @@ class Module {
     return f.kind === 'enum' ? `${call} as ${this.ref(f.type)}` : call
   }
 
-  /** Expression for the bytes that `value` takes, without its tag. */
+  /** An expression for the encoded size of `value`, excluding its tag. */
   size(f, value) {
     switch (f.kind) {
       case 'uint64':
@@ -268,7 +269,7 @@ class Module {
     }
     const name = typeName(object)
     const fields = object.fieldsArray.map(describe).sort((a, b) => a.number - b.number)
-    // What the interface lists: a oneof stands at its first member.
+    // The interface's properties. A oneof takes the position of its first member.
     const members = fields.filter((f) => !f.oneof || f.oneof.fieldsArray[0] === f.field)
 
     const propertyType = (f, init) => {
@@ -562,7 +563,7 @@ class Module {
 
     this.use('allocate')
     const initName = members.length === 0 ? '_init' : 'init'
-    // Most programs need the fields of few messages, so that none are made when the module is loaded.
+    // Field tables are built lazily, because most programs need only a few.
     this.out.push(`let fieldsOf${name}: readonly Field[] | undefined
     ${doc(object.comment)}export const ${name}: Codec<${name}, ${name}Init> = {
       name: '${fullName(object)}',
@@ -670,12 +671,12 @@ const sorted = (names) => [...names].sort((a, b) => (a < b ? -1 : 1))
 const moduleName = (namespace) => fullName(namespace).replaceAll('.', '_')
 const fileName = (name) => `${name.split('.').join('-')}.ts`
 
-/** proto3 packs repeated numbers unless told otherwise, proto2 does not. */
+/** By default, proto3 packs repeated numeric fields and proto2 does not. */
 function packedByDefault(f) {
   return packageSyntax(f.field) === 'proto3'
 }
 
-/** A local of the emitted function must not hide a parameter or a function. */
+/** A local variable in generated code must not shadow a parameter or a function. */
 function safeLocal(property) {
   return ['message', 'out', 'at', 'size', 'delete', 'in'].includes(property) ? `${property}Value` : property
 }
@@ -722,7 +723,7 @@ function* packagesOf(namespace) {
   }
 }
 
-/** This project's version stands in the root's package.json alone. */
+/** The root package.json is the only source of the project's version. */
 function versionModule() {
   const { version } = JSON.parse(readFileSync(path.join(root, 'package.json'), 'utf8'))
   return `// Generated by scripts/generate-api.mjs from package.json: edit that.\nexport const OWN_VERSION = '${version}'\n`

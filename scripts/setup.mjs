@@ -8,7 +8,7 @@ import { writeNotices } from './notices.mjs'
 
 export const root = dirname(dirname(fileURLToPath(import.meta.url)))
 
-/** Packages and tests: every folder that `tsc -b` builds. */
+/** The directories that `tsc -b` builds: the packages and the tests. */
 export function workspaceFolders(from = root) {
   const packages = readdirSync(join(from, 'packages')).map((name) => join(from, 'packages', name))
   return [...packages, join(from, 'tests')].filter((folder) => existsSync(join(folder, 'package.json')))
@@ -54,7 +54,7 @@ export async function setup(options = {}) {
     process.exit(1)
   }
   if (!isInstalled()) {
-    // No dependency needs its scripts, and ours (`prepare`) would build what is built below.
+    // No dependency needs its install scripts, and our `prepare` script would duplicate the build below.
     const install = ['ci', '--ignore-scripts', '--no-fund', '--no-audit']
     run('Installing dependencies (once, about ten seconds) ...', 'npm', install)
   }

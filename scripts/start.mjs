@@ -1,4 +1,4 @@
-// `npm start [-- FLAGS]`: install what is missing, build, and run a member in this very process.
+// `npm start [-- FLAGS]`: installs missing dependencies, builds, and runs a member in this process.
 import { createRequire } from 'node:module'
 import { setup } from './setup.mjs'
 

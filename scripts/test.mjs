@@ -131,7 +131,7 @@ await Promise.all([
       phase: 'simulations, at a low priority',
       concurrency: processors,
       preload: new URL('testing/simulation-process.mjs', import.meta.url).href,
-      // They may get a small share of the CPU only.
+      // Simulations run at low priority, so they may get little CPU time.
       timeoutFactor: 6,
     }),
   ),

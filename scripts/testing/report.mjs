@@ -1,4 +1,4 @@
-// What `npm test` prints: failures as they come, and at the end where the time went and what was skipped.
+// The output of `npm test`: failures as they occur, then a summary of timings and skipped tests.
 const COSTLIEST_SHOWN = 15
 const ERROR_LINES_REPEATED = 12
 
@@ -16,10 +16,10 @@ export class Report {
   #processes = []
 
   /**
-   * Prints and counts what one process has done.
+   * Prints and counts the results of one process.
    *
-   * @param run `{ phase, sources, startMs, endMs, cpuMs, results }`: `sources` are its files, the times count from the start of the
-   *   runner, and `results` are those of `runTestProcess`, each with its `source`
+   * @param run `{ phase, sources, startMs, endMs, cpuMs, results }`: `sources` are its files, the times count from
+   *   the start of the runner, and `results` are those of `runTestProcess`, each with its `source`
    */
   add({ results, ...run }) {
     this.#processes.push(run)
@@ -56,7 +56,7 @@ export class Report {
   }
 
   #printTimes() {
-    // The lines of a few processes are summary enough.
+    // With only a few processes, their own lines already show the timings.
     if (this.#processes.length <= COSTLIEST_SHOWN) return
     const wallMs = ({ startMs, endMs }) => endMs - startMs
     const costliest = (cost) =>

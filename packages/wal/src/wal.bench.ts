@@ -1,13 +1,13 @@
 /**
- * What does the log cost? Run: node packages/wal/dist/wal.bench.js [folder]
+ * Measures WAL performance. Run: node packages/wal/dist/wal.bench.js [directory]
  *
- * encode    frames into memory: CRC, copy and all
- * append    the same and one write to the page cache a batch
- * + sync    the same and a sync a batch, each awaited, as with one client
- * shared    batches that go on while a sync runs: all that wait share the next one, as under load
- * open      reading it all back
+ *   encode    encoding frames in memory, including the CRC and the copy
+ *   append    encoding, plus one write to the page cache per batch
+ *   + sync    appending, plus one awaited sync per batch, as with a single client
+ *   shared    group commit, as under load: batches appended during a sync share the next one
+ *   open      reading the whole log back
  */
-// oxlint-disable-next-line no-restricted-imports -- only to make and remove a folder
+// oxlint-disable-next-line no-restricted-imports -- only to create and remove a directory
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

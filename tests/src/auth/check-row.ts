@@ -1,4 +1,4 @@
-// Checks rows of matrix.ts at a running member.
+// Checks the rows of matrix.ts against a running member.
 import assert from 'node:assert/strict'
 import type { GrpcClient } from '@etcd-ts/testkit'
 import type { Caller, Row } from './matrix.ts'
@@ -9,7 +9,7 @@ export type Tokens = Partial<Record<Caller, string>>
 
 const FORGED = 'abcdefghijklmnop.1'
 
-/** The text of a rejection for each caller who has no permission for a call. */
+/** The error that each caller gets for a call that it may not make. */
 const rejections: Readonly<Record<Caller, string>> = {
   nobody: 'user name is empty',
   forger: 'invalid auth token',
@@ -40,14 +40,14 @@ export async function signInCallers(grpc: GrpcClient): Promise<Tokens> {
 export async function checkRow(row: Row, wire: Wire, caller: Caller, tokens: Tokens): Promise<void> {
   const { method, request, may, isPlain, count } = row
   const { responses, error } = await wire.call(method, request, { token: tokens[caller], count })
-  // A watch stream stays open, and cancels the one watcher.
+  // On a watch stream, only the watcher is cancelled; the stream stays open.
   const status = error || ((responses[0] as { cancelReason?: string } | undefined)?.cancelReason ?? '')
   const what = `${method.path} ${jsonOf(method, request)} by ${wire.name} as ${caller}: "${status}"`
   if (may.includes(caller)) {
     assert.doesNotMatch(status, OF_AUTH, what)
     return
   }
-  // While the members elect a leader, they say nothing about permissions.
+  // A timeout during a leader election says nothing about permissions, so retry.
   if (status.includes(TIMED_OUT)) return checkRow(row, wire, caller, tokens)
   const text = `${isPlain ? 'auth' : 'etcdserver'}: ${rejections[caller]}`
   assert.ok(status.endsWith(text), `${what}, expected ${text}`)

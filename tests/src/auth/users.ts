@@ -1,10 +1,10 @@
-// Users for tests, with their own names as passwords.
+// Test users, whose passwords equal their names.
 import { authpb, etcdserverpb } from '@etcd-ts/api'
 import type { ClusterMember, GrpcClient } from '@etcd-ts/testkit'
 
 const { AuthService } = etcdserverpb
 
-/** Each password costs little time with this. */
+/** A low bcrypt cost, which makes password hashing fast. */
 export const QUICK_PASSWORDS = '--bcrypt-cost=4'
 
 /** A role's permission on a key range. An empty end means a single key. */

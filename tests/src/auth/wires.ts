@@ -8,7 +8,7 @@ import { type Scope, freeAfter } from '@etcd-ts/testkit'
 import { Client, Metadata, credentials } from '@grpc/grpc-js'
 import { WebSocket } from 'ws'
 
-/** A listener for clients. */
+/** A client listener. */
 export interface Address {
   /** `host:port`. */
   readonly endpoint: string
@@ -17,7 +17,7 @@ export interface Address {
 
 export interface Outcome {
   readonly responses: readonly unknown[]
-  /** The gRPC code and the message, with a blank between them; empty for success. */
+  /** The gRPC code and message, separated by a space; empty on success. */
   readonly error: string
 }
 
@@ -77,7 +77,7 @@ export interface HttpOptions {
 
 export type SendHttp = (method: string, path: string, options?: HttpOptions) => Promise<http.IncomingMessage>
 
-/** Sends HTTP/1.1 requests over connections that it keeps. */
+/** Sends HTTP/1.1 requests over persistent connections. */
 export function httpSender(scope: Scope, { endpoint, tls }: Address): SendHttp {
   const agent = tls ? new https.Agent({ keepAlive: true, ...tls }) : new http.Agent({ keepAlive: true })
   freeAfter(scope, () => agent.destroy())
@@ -98,7 +98,7 @@ export function jsonWire(scope: Scope, address: Address): Wire {
     })
     const lines: string[] = []
     const reader = createInterface({ input })
-    reader.on('error', () => undefined) // of a stream that is left
+    reader.on('error', () => undefined) // expected when the stream is abandoned
     for await (const line of reader) if (lines.push(line) === count) break
     if (!input.complete) input.destroy()
     return outcomeOf(method, lines)

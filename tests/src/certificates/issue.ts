@@ -1,4 +1,4 @@
-/** Writes certificates and revocation lists of any shape, also such as no tool would write. */
+/** Generates arbitrary certificates and CRLs, including ones that standard tools would not produce. */
 import {
   type KeyObject,
   constants,
@@ -91,13 +91,13 @@ export interface Draft {
   key: KeyObject
   version: number
   serial: number
-  /** From now. */
+  /** The validity period, in days from now. */
   days: readonly [from: number, to: number]
-  /** By object ID; a suffix after a space allows a second one. */
+  /** Keyed by OID. To repeat an extension, append a space and a suffix to its OID. */
   extensions: Record<string, { value: Buffer; isCritical?: boolean } | undefined>
-  /** The hash of the signature. */
+  /** The signature's hash algorithm. */
   hash: 'md5' | 'sha1' | 'sha224' | 'sha256' | 'sha384' | 'sha512'
-  /** Bytes of salt, if an RSA key is to sign with PSS and SHA-256. */
+  /** The salt length in bytes. If set, an RSA key signs with PSS and SHA-256. */
   salt?: number
   /** Default: the subject and the key of the issuer. */
   issuerName?: Buffer

@@ -3,7 +3,7 @@ import { type Draft, TRUE, commonNames, der, integer, issue, keyOf, oid, sequenc
 
 export interface SetUp {
   readonly name: string
-  /** PEM. No two set-ups have a CA of the same name, so one file can hold the CAs of all. */
+  /** PEM. CA names are unique across set-ups, so one file can hold all of them. */
   readonly trusted: string
   readonly cert: string
   readonly key: string
@@ -127,7 +127,7 @@ type Arrangement = (drafts: Draft[]) => { sent: string[]; trusted: string[] }
 
 const issued = (drafts: Draft[]): string[] =>
   drafts.map((draft, place) => issue(draft, drafts[place + 1] ?? draft))
-/** By places in the chain. */
+/** Selects certificates by their position in the chain. */
 const pick =
   (sent: number[], trusted: number[]): Arrangement =>
   (drafts) => {
@@ -418,7 +418,7 @@ export function unsendableCaSetUps(): SetUp[] {
   return unsendableCas.map(build)
 }
 
-/** @param randomCount how many combinations are added to the fixed set-ups */
+/** @param randomCount the number of random combinations to add to the fixed set-ups */
 export function chainSetUps(randomCount: number, below: (bound: number) => number): SetUp[] {
   const at = (places: readonly string[], changes: Record<string, Change>): Recipe[] =>
     Object.entries(changes).flatMap(([name, change]) =>

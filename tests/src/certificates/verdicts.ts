@@ -1,4 +1,4 @@
-/** Shows the certificates of set-ups to a program, and sees whether it accepts them. */
+/** Presents the certificates of each set-up to a program, and reports which it accepts. */
 import { once } from 'node:events'
 import { type AddressInfo, createServer } from 'node:net'
 import { type SecureContext, TLSSocket, connect, createSecureContext } from 'node:tls'
@@ -26,9 +26,9 @@ function acceptedOf(setUps: readonly SetUp[], verdicts: readonly boolean[]): Acc
 }
 
 /**
- * Sends a request to a server with each certificate. A set-up is accepted if it is served.
+ * Sends a request to a server with each certificate. A set-up is accepted if the request is served.
  *
- * @param resumes whether only a second connection counts, which offers the session of the first
+ * @param resumes whether to judge only a second connection, which tries to resume the TLS session of the first
  */
 export async function acceptedByServer(
   setUps: readonly SetUp[],
@@ -53,7 +53,7 @@ export async function acceptedByServer(
           resolve(/^HTTP\/1.1 (200|404) /.test(chunk.toString()))
           socket.destroy()
         })
-        socket.on('error', () => undefined) // an alert
+        socket.on('error', () => undefined) // a TLS alert
         socket.on('close', () => resolve(false))
         socket.write('GET /version HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n')
       })

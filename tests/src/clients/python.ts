@@ -3,7 +3,7 @@ import { promisify } from 'node:util'
 
 const run = promisify(execFile)
 
-/** The command of a Python that has a certain package, or undefined. */
+/** A Python interpreter that has the package `name`, or undefined. */
 async function pythonWith(name: string): Promise<string | undefined> {
   for (const command of ['python3', '/usr/bin/python3']) {
     const works = await run(command, ['-c', `import ${name}`]).then(

@@ -1,4 +1,4 @@
-// Certificates for tests. Each is its own CA.
+// Self-signed test certificates.
 import { join } from 'node:path'
 import { repositoryRoot } from '@etcd-ts/testkit'
 

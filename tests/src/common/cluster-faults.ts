@@ -1,4 +1,4 @@
-/** Clusters to disturb: their flags, timeouts and common questions. */
+/** Flags, timeouts and helpers for fault-injection tests on clusters. */
 import { etcdserverpb } from '@etcd-ts/api'
 import {
   type CallOptions,
@@ -13,33 +13,34 @@ import {
   ourServer,
 } from '@etcd-ts/testkit'
 
-/** Whether the server under test is ours; the tests themselves are checked with other programs. */
+/** Whether the server under test is ours. Other servers are used to validate the tests themselves. */
 export const isOurs = ourServer().title === 'etcd-ts'
 
 const UNAVAILABLE = 14
 
-/** A limit for everything that needs two or three elections, on a busy machine. */
+/** A timeout that allows for two or three elections on a busy machine. */
 export const SOON_MS = 120_000
-/** A limit for a member that has much to catch up with. */
+/** A timeout for a member that is far behind to catch up. */
 export const CATCH_UP_MS = 120_000
 
 /**
- * Flags of every member. The log is cut often, so that a member that comes back needs a snapshot; pre-votes keep single members
- * from disturbing the leader; and the membership can change before members have been connected for five seconds.
+ * Flags for every member. The log is compacted often, so that a returning member needs a snapshot. Pre-vote keeps a
+ * single member from disrupting the leader. The membership may change before members have been connected for five
+ * seconds.
  */
 export function faultFlags(program: ServerProgram): string[] {
   const flags = ['--snapshot-count=100', '--pre-vote=true', '--strict-reconfig-check=false']
   return program.title === 'etcd-ts' ? [...flags, '--snapshot-catchup-entries=50'] : flags
 }
 
-/** A cluster of the server under test, with all members up. */
+/** Starts a cluster of the server under test. */
 export function startCluster(scope: Scope, options: ClusterOptions = {}): Promise<ClusterProcess> {
   return ClusterProcess.start(scope, { flags: faultFlags, ...options })
 }
 
 /**
- * A cluster whose members wait long for their leader. It grows from one member, because the first election of several would
- * take as long.
+ * Starts a cluster with a long election timeout. It is grown from one member, because the first election among
+ * several would take that long.
  */
 export async function startPatientCluster(
   scope: Scope,
@@ -87,13 +88,12 @@ export function refusalOfLeader<Request, RequestInit, Response, ResponseInit>(
   })
 }
 
-/** The members of the cluster in the view of one of them. */
+/** The member list as one member reports it. */
 export async function memberListOf(member: ClusterMember): Promise<etcdserverpb.Member[]> {
   const { members } = await member.grpc.call(etcdserverpb.ClusterService.MemberList, {})
   return members
 }
 
-/** `members` without `some` of them. */
 export function others(
   members: readonly ClusterMember[],
   ...some: readonly ClusterMember[]
@@ -102,8 +102,8 @@ export function others(
 }
 
 /**
- * Checks the votes in a member's log, where our server writes them with `--log-level=debug`.
- * @throws when the member voted for two candidates in one term
+ * Checks the votes that our server logs with `--log-level=debug`.
+ * @throws if the member voted for two candidates in one term
  */
 export function assertVotesOnce(member: ClusterMember): void {
   const votes = new Map<string, string>()

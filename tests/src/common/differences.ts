@@ -5,7 +5,7 @@ import type { KvCall, TxnOperation } from '@etcd-ts/testkit'
 export interface KnownDifference {
   readonly what: string
   readonly reason: string
-  /** Calls that are not sent to real etcd because of it. */
+  /** Selects the affected calls, which are not sent to etcd. */
   readonly concerns?: (call: KvCall) => boolean
 }
 
@@ -46,7 +46,7 @@ export const knownDifferences: readonly KnownDifference[] = [
   },
 ]
 
-/** Whether real etcd can take the call. */
+/** Whether a call is unaffected by all known differences. */
 export function fitForRealEtcd(call: KvCall): boolean {
   return !knownDifferences.some((difference) => difference.concerns?.(call))
 }

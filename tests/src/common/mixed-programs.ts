@@ -1,4 +1,4 @@
-// Clusters of members of this project and of real etcd.
+// Helpers for clusters that mix our members with etcd's.
 import assert from 'node:assert/strict'
 import { etcdserverpb } from '@etcd-ts/api'
 import {
@@ -20,20 +20,20 @@ import {
 export const skipWithoutReal = skipWithout(realServer(), 'real etcd') ?? false
 
 export const ours = ourServer()
-/** Our server where real etcd is missing; the tests are then skipped. */
+/** Falls back to our server if etcd is missing, in which case the tests are skipped. */
 export const real = realServer() ?? ours
 
-/** The number of entries that etcd 3.4 keeps in its log behind a snapshot; no flag changes it. */
+/** The number of log entries that etcd 3.4 retains after a snapshot. It is not configurable. */
 const REAL_CATCH_UP_ENTRIES = 5000
 const FILL_TIMEOUT_MS = 120_000
 
-/** Flags with which the membership can change before members have been connected for five seconds, and etcd 3.4 can join. */
+/** Flags that let etcd 3.4 join, and allow membership changes before members have been connected for five seconds. */
 export function openFlags(program: ServerProgram): string[] {
   const flags = ['--strict-reconfig-check=false', '--snapshot-count=1500']
   return program.title === 'etcd-ts' ? [...flags, '--cluster-version-max=3.4'] : flags
 }
 
-/** The same with a short log, so that a follower that was away soon needs a snapshot. */
+/** `openFlags` plus a short log, so that a lagging follower soon needs a snapshot. */
 export function quickFlags(program: ServerProgram): string[] {
   const flags = [...openFlags(program), '--snapshot-count=600']
   return program.title === 'etcd-ts' ? [...flags, '--snapshot-catchup-entries=100'] : flags

@@ -3,8 +3,8 @@ import { readFileSync } from 'node:fs'
 export const MEBIBYTE = 1024 * 1024
 
 /**
- * The memory of a process in bytes; undefined where the system has no /proc.
- * @param kind `resident`: all memory; `anonymous`: memory without pages of files, which the system can take back
+ * The memory usage of a process in bytes; undefined on systems without /proc.
+ * @param kind `resident`: all resident memory; `anonymous`: without file-backed pages, which the kernel can reclaim
  */
 export function memoryBytes(pid: number, kind: 'resident' | 'anonymous'): number | undefined {
   const name = kind === 'resident' ? 'VmRSS' : 'RssAnon'

@@ -8,7 +8,7 @@ import {
   reservePort,
 } from '@etcd-ts/testkit'
 
-/** Starts `etcd gateway` or `etcd grpc-proxy`, and waits until it takes clients. @returns its address and its log */
+/** Starts `etcd gateway` or `etcd grpc-proxy`, and waits until it accepts clients. @returns its address and log */
 export async function startProxy(
   scope: Scope,
   program: ServerProgram,

@@ -1,4 +1,4 @@
-// Calls of one server compared with a model of the store, across crashes of the server.
+// Compares one server's responses with a model of the store, across crashes.
 import assert from 'node:assert/strict'
 import { etcdserverpb } from '@etcd-ts/api'
 import {

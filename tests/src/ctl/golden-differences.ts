@@ -1,6 +1,6 @@
 import type { SignedIn } from './golden-users.ts'
 
-/** The families of recorded calls that are repeated. */
+/** The families of recorded cases that are replayed. */
 export const families: readonly string[] = [
   'alarm',
   'auth',
@@ -45,7 +45,7 @@ export const families: readonly string[] = [
   'v2-watch',
 ]
 
-/** Where the recordings of a family are, if not with those of the main reference, which lacks the program. */
+/** The recordings for families whose program the main reference release lacks. */
 export const recordedIn: Readonly<Record<string, string>> = { etcdutl: '3.5.9' }
 
 /**
@@ -97,7 +97,7 @@ export const signedInFamilies: Readonly<Record<string, SignedIn>> = {
   'v2-watch': 'writer',
 }
 
-/** Steps that run with other settings than they were recorded with, by the start of their case's name. */
+/** Steps that are replayed with different settings than they were recorded with, by case name prefix. */
 export const adapted: readonly {
   readonly case: string
   readonly step: number

@@ -25,7 +25,7 @@ const MIXED: readonly Pair[] = ['our etcdctl, real etcd', 'real etcdctl, our etc
 const asked = process.env['ETCD_TS_GOLDEN']
 const isQuick = asked === undefined && !inCi
 
-/** The families that this run repeats. */
+/** The families that this run replays. */
 export const chosenFamilies = isQuick
   ? usualFamilies
   : families.filter((family) => asked === undefined || asked === 'all' || asked.split(',').includes(family))

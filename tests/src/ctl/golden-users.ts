@@ -1,4 +1,4 @@
-// Recorded calls with authentication on, and what is recorded of them then.
+// Adapts recorded cases and their expected output for replay with authentication enabled.
 import { QUICK_PASSWORDS } from '../auth/users.ts'
 
 export interface Step {
@@ -14,7 +14,7 @@ export interface Case {
   readonly id: string
   readonly server?: { readonly tls?: boolean; readonly members?: number; readonly flags?: readonly string[] }
   readonly env?: Readonly<Record<string, string>>
-  /** Calls before the recorded ones. */
+  /** Steps that run before the recorded ones. */
   readonly setup?: readonly Step[]
   readonly steps: readonly Step[]
 }
@@ -24,9 +24,9 @@ export type SignedIn = 'root' | 'writer'
 
 const PASSWORD = 'secret'
 
-/** Cases that go another way once there are users, by the start of their names. */
+/** Name prefixes of the cases that behave differently once users exist. */
 const unlike: readonly string[] = [
-  'alarm-03', // users take the room that its quota leaves
+  'alarm-03', // the users would exhaust its quota
   // Their keys and leases expire within seconds, which authentication alone may take.
   'lease-13',
   'lease-16',
@@ -34,8 +34,8 @@ const unlike: readonly string[] = [
   'v2-mkdir-03',
   'v2-set-08',
   'member-11', // the members have only just started
-  'member-25', // a learner signs nobody in
-  'v2-watch-09', // names an index that the users have taken
+  'member-25', // a learner does not serve Authenticate
+  'v2-watch-09', // uses an index that creating the users consumes
 ]
 
 /** One v2 HTTP case per kind of request. The others differ only in parameters that do not affect permissions. */
@@ -52,14 +52,14 @@ const aboutWords =
 const withoutNewCalls =
   /^(?:defrag-04|endpoint-10|kv-(?:05|10|14|24|37|44|45|46)|lease-03|lock-0[37]|member-16|move-leader-0[25]|snapshot-0[89]|txn-(?:05|06|10|12|16|20|22)|watch-(?:25|26|31)|v2-exec-watch-06|v2-member-02|v2-set-03|v2-watch-0[24])-/
 
-/** Whether a case can be repeated with authentication on, and may then go another way. */
+/** Whether a case can be replayed with authentication enabled, and could exercise different code that way. */
 export function canHaveUsers({ id, server, ...rest }: Case): boolean {
   const text = JSON.stringify(rest)
   return (
     // Without a member, the client fails during authentication instead of in the recorded request.
     !text.includes('${dead}') &&
     server?.members !== 0 &&
-    server?.tls !== true && // users are made over plain HTTP
+    server?.tls !== true && // users are created over plain HTTP
     !server?.flags?.includes('--enable-v2=false') &&
     !text.includes('/v2/auth') &&
     !unlike.some((name) => id.startsWith(`${name}-`)) &&
@@ -140,7 +140,7 @@ function basic(credentials: string): string {
 
 /** The v2 index after a member has started, and the number of indexes that `usersOfV2` consumes. */
 const [INDEX_AT_START, INDEXES_OF_USERS] = [3, 10]
-/** Where a recorded line has an index: a field, a header, a line of text, an error or the name of a key in order. */
+/** Matches a v2 index in a recorded line: in a field, a header, plain text, an error or the name of an in-order key. */
 const INDEX = /(?<=ndex(?:\\?": ?"?|: )|\/0{10,}|[( "]\[|!= )[1-9]\d*/g
 
 /** Shifts the v2 indexes in a recorded line to account for the creation of the users. */

@@ -4,7 +4,7 @@ import { execFile } from 'node:child_process'
 export interface ToolRun {
   readonly code: number
   readonly stdout: string
-  /** Without the lines of its log. */
+  /** Excludes log lines. */
   readonly stderr: string
 }
 

@@ -10,17 +10,17 @@ const TERMINALS = ['first', 'second', 'member'] as const
 
 export interface Step {
   readonly terminal: (typeof TERMINALS)[number]
-  /** Which of the guide's blocks it is in. */
+  /** The index of its block in the guide. */
   readonly block: number
   readonly command: string
   readonly output: readonly string[]
-  /** The command's line in the file, from 1. */
+  /** The command's 1-based line number. */
   readonly line: number
-  /** The output's lines, from 0, with an exclusive end. */
+  /** The output's line range: 0-based, with an exclusive end. */
   readonly outputLines: readonly [start: number, end: number]
 }
 
-/** A block of program text, which names the file that it is part of: ```js FILE or ```ts FILE. */
+/** A code block that names its source file: ```js FILE or ```ts FILE. */
 export interface Excerpt {
   readonly file: string
   readonly text: string
@@ -46,7 +46,7 @@ export class Guide {
     })
   }
 
-  /** Writes the guide with other outputs. */
+  /** Rewrites the guide with new outputs. */
   rewrite(outputs: ReadonlyMap<Step, readonly string[]>): void {
     const lines = [...this.#lines]
     for (const step of this.steps.toReversed()) {
@@ -97,7 +97,7 @@ export class Guide {
 interface Block {
   /** The words after the backticks. */
   readonly info: readonly string[]
-  /** The first line inside, from 0, and the one after the last. */
+  /** The line range of the block's content: 0-based, with an exclusive end. */
   readonly start: number
   readonly end: number
 }
@@ -116,7 +116,7 @@ const PLATFORM = /\bNode\.js v[\d.]+|\b(?:linux|darwin)\/(?:amd64|arm64)\b/g
 const LIFE = /(?<=^TTL: |"ttl":|remaining\()[1-9]\d*/g
 const LIFE_SPENT_MAX = 10
 
-/** Whether an output is what the guide shows: `...` stands for any number of lines. */
+/** Whether an output matches the guide, where `...` matches any number of lines. */
 export function agrees(
   expected: readonly string[],
   actual: readonly string[],

@@ -1,4 +1,4 @@
-/** The world of a guide's reader, on other ports: what is typed and what appears is translated between the two. */
+/** Runs a guide's commands on free ports, translating commands and output between those ports and the guide's. */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import {
@@ -15,7 +15,7 @@ import {
 const CLIENT_PORTS = [2379, 22379, 32379]
 const PEER_PORTS = CLIENT_PORTS.map((port) => port + 1)
 const TOKEN = 'etcd-cluster-1'
-/** The index of the v2 store in a new cluster of three. It is one more when two members were ready before the third. */
+/** The v2 store index of a new three-member cluster. It is one higher if two members were ready before the third. */
 const FIRST_INDEX = 7
 const WAIT_MS = 120_000
 
@@ -32,7 +32,7 @@ export class GuideWorld {
   readonly clientPort: number
   readonly #scope: Scope
   readonly #dir: string
-  /** Ports and member ids of the guide, and those that stand for them. */
+  /** Translates between the guide's ports and member ids and the actual ones. */
   readonly #theirs: ReadonlyMap<string, string>
   readonly #ours: ReadonlyMap<string, string>
   #indexShift = 0
@@ -45,7 +45,7 @@ export class GuideWorld {
     this.clientPort = Number(this.#theirs.get(String(CLIENT_PORTS[0])))
   }
 
-  /** Ids come from ports: the free ports are dealt out so that the members' ids are in the order of the guide's. */
+  /** Member ids depend on ports, so the ports are assigned such that the ids sort in the same order as in the guide. */
   static async create(scope: Scope): Promise<GuideWorld> {
     const clientPorts = await reservePorts(scope, CLIENT_PORTS.length)
     const byId = (ports: readonly number[]): number[] =>
@@ -63,12 +63,12 @@ export class GuideWorld {
 
   isGuideId = (text: string): boolean => this.#theirs.has(text)
 
-  /** A command of the guide, with the ports of here. */
+  /** Translates a command of the guide to the actual ports. */
   command(text: string): string {
     return text.replace(/\b[0-9a-f]+\b/g, (word) => this.#theirs.get(word) ?? word)
   }
 
-  /** An output, with the ports, ids and indexes of the guide; its lines. */
+  /** Translates an output to the guide's ports, ids and indexes, and splits it into lines. */
   output(text: string): string[] {
     const translated = text
       .replace(/\b[0-9a-f]+\b/g, (word) => this.#ours.get(word) ?? word)
@@ -89,7 +89,7 @@ export class GuideWorld {
       killAfter(this.#scope, child)
     }
     const clientPorts = CLIENT_PORTS.map((port) => this.command(String(port)))
-    // The version of the cluster is a write to the v2 store, and follows when every member's is known.
+    // The cluster version is written to the v2 store once every member's version is known.
     await eventually('three members', WAIT_MS, async () => {
       const versions = await Promise.all(clientPorts.map((port) => answerOf(`127.0.0.1:${port}/version`)))
       const areThere = versions.every((version) => /"etcdcluster":"3\.[1-9]/.test(version ?? ''))
@@ -115,7 +115,7 @@ export class GuideWorld {
     return new Shell(this.#scope, this.#environment)
   }
 
-  /** How many watches there are on all members, of both APIs. */
+  /** The total number of v2 and v3 watchers on all members. */
   async watcherCount(): Promise<number> {
     const counts = CLIENT_PORTS.map(async (port) => {
       const host = this.command(`127.0.0.1:${port}`)
@@ -143,11 +143,11 @@ async function answerOf(url: string): Promise<string | undefined> {
   try {
     return await (await fetch(`http://${url}`)).text()
   } catch {
-    return undefined // not yet there
+    return undefined // not ready yet
   }
 }
 
-/** With all the processes that it has started. */
+/** Kills a process and its descendants when `scope` ends. */
 function killAfter(scope: Scope, child: ChildProcess): void {
   const closed = once(child, 'close')
   freeAfter(scope, async () => {
@@ -156,7 +156,7 @@ function killAfter(scope: Scope, child: ChildProcess): void {
   })
 }
 
-/** A shell that is given one command after the other. */
+/** A shell that runs commands one at a time. */
 export class Shell {
   readonly #child: ChildProcess
   #output = ''
@@ -177,7 +177,7 @@ export class Shell {
     this.#child.stdin?.write('trap : INT\n')
   }
 
-  /** Types a command. */
+  /** Starts a command without waiting for it. */
   start(command: string): void {
     const end = `end of command ${Math.random()}`
     this.#output = ''
@@ -196,7 +196,7 @@ export class Shell {
     })
   }
 
-  /** Whether a command runs. */
+  /** Whether a command is running. */
   get isBusy(): boolean {
     return this.#isBusy
   }

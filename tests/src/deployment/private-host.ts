@@ -1,6 +1,6 @@
 /**
- * A host with nothing but a loopback interface and a hosts file of its own, on which the default ports are free: a network and a
- * mount namespace. Needs root, util-linux and iproute2.
+ * An isolated host on which the default ports are free: a network and a mount namespace with only a loopback
+ * interface and a private hosts file. Needs root, util-linux and iproute2.
  */
 import { execFile, spawn, spawnSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
@@ -21,7 +21,7 @@ export interface PrivateHostOptions {
   readonly hosts: string
   /** Whether the host has the address ::1. */
   readonly ipv6: boolean
-  /** Where commands are looked up first. */
+  /** The directory that is searched first for commands. */
   readonly programs: string
   /** The working directory of commands. Default: an empty one. */
   readonly directory?: string
@@ -40,7 +40,7 @@ export class PrivateHost {
     this.#env = env
   }
 
-  /** The host and its programs end with `scope`. */
+  /** Creates a host, which is removed with its processes when `scope` ends. */
   static async make(scope: Scope, options: PrivateHostOptions): Promise<PrivateHost> {
     const own = makeTempDir(scope, 'host')
     const { hosts, ipv6, programs, directory = own, userId = 0 } = options
@@ -50,7 +50,7 @@ export class PrivateHost {
       'ip link set lo up',
       ...(ipv6 ? [] : ['ip addr del ::1/128 dev lo']),
       'echo ready',
-      // Holds the namespaces, at most as long as this process lives.
+      // Keeps the namespaces alive, but no longer than this process.
       'exec cat',
     ]
     const child = spawn('unshare', ['--mount', '--net', 'sh', '-c', steps.join(' && '), join(own, 'hosts')])
@@ -68,7 +68,7 @@ export class PrivateHost {
     return program
   }
 
-  /** Runs such a command to its end. */
+  /** Like `start`, but waits for the command to exit. */
   run(...words: readonly string[]): Promise<Finished> {
     return new Promise((resolve) => {
       const options = { env: this.#env, timeout: 120_000 }

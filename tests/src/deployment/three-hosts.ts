@@ -57,7 +57,7 @@ export function makeHosts(scope: Scope, names: readonly string[]): Host[] {
     run(ip, namespace, 'link set lo up')
     run(ip, namespace, `addr add ${ADDRESSES}${i + 1}/24 dev eth0`)
     run(ip, namespace, 'link set eth0 up')
-    // It leads nowhere, but a host needs a default route to find its own address.
+    // The gateway does not exist, but a host needs a default route to find its own address.
     run(ip, namespace, `route add default via ${ADDRESSES}254`)
     const folder = `/etc/netns/${namespace}` // `ip netns exec` mounts what is in it over /etc
     mkdirSync(folder, { recursive: true })
@@ -96,13 +96,12 @@ interface Place {
   readonly name: string
   readonly namespace: string
   readonly hub: string
-  /** The switch's end of the host's cable. */
+  /** The host's interface on the switch. */
   readonly port: string
   /** The working directory of its programs. */
   readonly folder: string
 }
 
-/** One host. */
 export class Host {
   readonly name: string
   readonly #place: Place
@@ -125,7 +124,7 @@ export class Host {
     return program
   }
 
-  /** Runs a command to its end. */
+  /** Runs a command, and waits for it to exit. */
   run(folder: string, words: readonly string[]): Promise<Finished> {
     const { ip, namespace } = this.#place
     const options = { cwd: this.#place.folder, env: environment(folder), timeout: 30_000 }
@@ -138,7 +137,7 @@ export class Host {
     })
   }
 
-  /** Cuts the host off from the network. */
+  /** Disconnects the host from the network. */
   unplug(): void {
     run(this.#place.ip, this.#place.hub, `link set ${this.#place.port} down`)
   }
@@ -148,7 +147,6 @@ export class Host {
   }
 }
 
-/** A program that runs on a host. */
 export class HostProgram {
   readonly log = new OutputLog()
   readonly #child: ChildProcess
@@ -165,7 +163,7 @@ export class HostProgram {
     })
   }
 
-  /** Sends SIGKILL and waits for the end of the process. */
+  /** Sends SIGKILL, and waits for the process to exit. */
   async kill(): Promise<void> {
     this.#child.kill('SIGKILL')
     await this.#ended

@@ -1,6 +1,6 @@
 /**
- * A program that uses all that a client has, closes it and prints what keeps the process alive: `node
- * busy-client.js ENDPOINT DEAD-ENDPOINT SILENT-ENDPOINT`.
+ * Uses every feature of a client, closes it, and prints the resources that keep the process alive:
+ * `node busy-client.js ENDPOINT DEAD-ENDPOINT SILENT-ENDPOINT`.
  */
 import assert from 'node:assert/strict'
 import { Barrier, Etcd, everything, Queue, Semaphore, Services, Topic } from '@etcd-ts/client'

@@ -2,15 +2,15 @@ import assert from 'node:assert/strict'
 import { Etcd } from '@etcd-ts/client'
 import { ClientLink, type Direction, inCi, type Scope } from '@etcd-ts/testkit'
 
-/** Bytes from one place where a connection is cut to the next. */
+/** The distance in bytes between the offsets at which a connection is reset. */
 const STEP = inCi ? 1 : 7
 const AT_ONCE = 32
 
 /**
- * Runs `attempt` for each place at which a connection can be cut, in what a client sends and in what it gets, until there is
- * nothing left to cut.
+ * Runs `attempt` once for each offset at which the connection can be reset, in both directions, until the offset
+ * exceeds the traffic.
  *
- * @param attempt gets a client whose first connection is reset there; later ones are left alone
+ * @param attempt receives a client whose first connection is reset at that offset; later connections are unaffected
  */
 export async function cutEverywhere(
   scope: Scope,

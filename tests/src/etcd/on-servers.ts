@@ -1,4 +1,4 @@
-/** The public client on running servers: what its tests share. */
+/** Shared setup for the tests of the public client against running servers. */
 import { after, before, describe, type TestContext } from 'node:test'
 import { Etcd, type EtcdOptions, type Store } from '@etcd-ts/client'
 import {
@@ -17,7 +17,7 @@ export interface Setup {
   readonly server: () => ServerProcess
   /** A client that is closed at the end of the test. */
   readonly connect: (t: TestContext, options?: EtcdOptions) => Etcd
-  /** A store that the test has to itself. */
+  /** A store that no other test uses. */
   readonly storeFor: (t: TestContext) => Store
 }
 

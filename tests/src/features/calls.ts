@@ -14,7 +14,7 @@ import { reservePort } from '@etcd-ts/testkit'
 import { addRole, addUser, signIn } from '../auth/users.ts'
 import type { World } from './world.ts'
 
-/** A request, and what has to become of it. */
+/** A request and its expected outcome. */
 export interface Plan<Request = object, Response = never> {
   readonly request: Request
   /** For an endless stream: the number of responses to wait for. */
@@ -26,7 +26,7 @@ export interface Plan<Request = object, Response = never> {
 }
 
 export interface Traits {
-  /** The method of its line in the audit file; `true` for its own name. Default: it leaves no line. */
+  /** The method name in the call's audit record; `true` for its own name. By default, it is not audited. */
   readonly audited?: true | string
   readonly isServedByLearners?: true
   /** Default: the header has the ids of cluster and member, and the revision of the store. */
@@ -131,7 +131,7 @@ async function permittedKeys({ admin }: World, role: string): Promise<unknown[]>
   return (await admin.call(Auth.RoleGet, { role })).perm.map(({ key }) => text(key))
 }
 
-/** Checks whether authentication is on, and puts it back as the world has it. */
+/** Asserts whether authentication is enabled, and then restores the setting of this case. */
 async function expectAuth({ admin, hasAuth }: World, isEnabled: boolean): Promise<void> {
   assert.equal((await admin.call(Auth.AuthStatus, {})).enabled, isEnabled)
   if (hasAuth === isEnabled) return
@@ -210,7 +210,7 @@ export const callRows: readonly CallRow[] = [
           first.response.value.kvs.map((kv) => large.equals(kv.value)),
           [true, true, true, true],
         )
-        // Snapshots stay small.
+        // Compact, to keep snapshots small.
         await world.admin.call(KV.Compact, { revision: BigInt(header!.revision), physical: true })
       },
     }
@@ -284,7 +284,7 @@ export const callRows: readonly CallRow[] = [
       },
     }
   }),
-  // Only the leader can know this error.
+  // Only the leader can detect this error.
   row(Cluster.MemberPromote, MEMBERSHIP, async (world) => {
     const ID = await addLearner(world)
     const check = (): Promise<unknown> => world.admin.call(Cluster.MemberRemove, { ID })

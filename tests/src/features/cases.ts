@@ -1,4 +1,4 @@
-// The features, and the combinations of them that are run. A test checks that every two values meet in one of these.
+// The features, and the combinations that are run. A test checks that they cover every pair of values.
 
 export const factors = {
   audit: ['on', 'off'],
@@ -17,8 +17,9 @@ export type Factor = keyof typeof factors
 export type Features = { readonly [Name in Factor]: (typeof factors)[Name][number] }
 
 /**
- * By the tokens of the cluster that they share, since starting and warming up members takes most of the time. The learner is
- * promoted for the first case that needs a voter, so its cases come first, and agree on `audit`.
+ * Grouped by token type, with one cluster per group, because starting and warming up members takes most of the time.
+ * The learner is promoted for the first case that needs a voter, so the learner cases come first, and must agree on
+ * `audit`.
  */
 export const cases: Readonly<Record<'simple' | 'jwt', readonly Features[]>> = {
   simple: [

@@ -1,17 +1,17 @@
 // The expected response of each HTTP route to an anonymous client, under any combination of features.
 
 export interface RouteRow {
-  /** Its path in the member's table. */
+  /** The path in the member's route table. */
   readonly route: string
   readonly method: string
   /** Default: the route. */
   readonly path?: string
   readonly body?: string
-  /** Matches the status, a blank and the body. */
+  /** Matches the status and the body, separated by a space. */
   readonly response: RegExp
-  /** The same while authentication is on. Default: no other. */
+  /** Overrides `response` while authentication is enabled. */
   readonly withAuth?: RegExp
-  /** The same at a learner, whatever else is on. */
+  /** Overrides the other expectations on a learner. */
   readonly atLearner?: RegExp
 }
 

@@ -14,12 +14,12 @@ const FLAGS = [
   '--unsafe-no-fsync',
   '--strict-reconfig-check=false',
   '--max-learners=10',
-  // No load of the machine changes the leader.
+  // Long enough that machine load never causes a leader change.
   '--election-timeout=50000',
   '--heartbeat-interval=500',
 ]
 
-/** The flags with which members and the gRPC proxy accept clients. */
+/** The TLS flags for the client listeners of members and the gRPC proxy. */
 export const LISTENER_TLS = [
   `--cert-file=${localhost.certFile}`,
   `--key-file=${localhost.keyFile}`,
@@ -47,10 +47,10 @@ export interface Listening {
   readonly addresses: Readonly<Record<Features['tls'], Address>>
 }
 
-/** Two members, one of which has an audit file. At first the second one is a learner, and authentication is off. */
+/** Two members, one of which writes an audit log. Initially, the second is a learner and authentication is disabled. */
 export class TwoMembers {
   readonly cluster: ClusterProcess
-  /** By whether the member has the audit file. */
+  /** Keyed by whether the member writes the audit log. */
   readonly #byAudit: Readonly<Record<Features['audit'], Listening>>
   readonly #auditPath: string
   #auditBytes = 0
@@ -94,7 +94,7 @@ export class TwoMembers {
     return { ...target, other }
   }
 
-  /** A name that this cluster has not seen. */
+  /** A name that is unique in this cluster. */
   newName(): string {
     return `name-${++this.#names}`
   }
@@ -111,7 +111,7 @@ export class TwoMembers {
 /** These members run each function too seldom to repay optimizing it, which would take a quarter of their CPU time. */
 function withoutOptimizer(scope: Scope): Record<string, string> {
   const preload = join(makeTempDir(scope, 'preload'), 'no-optimizer.cjs')
-  // Not before the program is loaded: its cached code is valid only for the usual flags.
+  // Deferred until the program has loaded, because its code cache is valid only with the default flags.
   writeFileSync(preload, "setImmediate(() => require('node:v8').setFlagsFromString('--no-turbofan'))")
   return { NODE_OPTIONS: `--require ${JSON.stringify(preload)}` }
 }
@@ -123,7 +123,7 @@ async function startListening(
 ): Promise<Listening> {
   const { server, endpoint } = member
   const [relayed, own] = [`127.0.0.1:${await reservePort(scope)}`, `127.0.0.1:${await reservePort(scope)}`]
-  // The member itself does the TLS of an address that is listed as http, too.
+  // If an address is also listed as http, the member terminates its TLS in the main process.
   const urls = `--listen-client-urls=${server.clientUrl},https://${relayed},http://${own},https://${own}`
   server.flags = [...server.flags, ...flags, urls, ...LISTENER_TLS, '--client-cert-auth', '--tls-processes=1']
   await member.start()

@@ -1,4 +1,4 @@
-// One case of the feature matrix: a member with some features, and what stands between it and its clients.
+// One case of the feature matrix: a member with a set of features, and the path by which clients reach it.
 import { etcdserverpb } from '@etcd-ts/api'
 import {
   type ClusterMember,
@@ -18,7 +18,7 @@ interface Parts {
   readonly scope: Scope
   readonly features: Features
   readonly cluster: ClusterProcess
-  /** The member that has the features. */
+  /** The member under test. */
   readonly target: ClusterMember
   readonly other: ClusterMember
   readonly grpcAddress: Address
@@ -27,7 +27,10 @@ interface Parts {
 
 export class World {
   readonly parts: Parts
-  /** Calls a voter directly, as `root`: the target unless it is a learner, so that it has applied what this has done. */
+  /**
+   * A direct `root` client of a voter. That is the target unless it is a learner, so the target has applied this
+   * client's writes.
+   */
   readonly admin: GrpcClient
   readonly #members: TwoMembers
 
@@ -47,7 +50,7 @@ export class World {
     return this.parts.features.auth !== 'off'
   }
 
-  /** A name that this world has not used. */
+  /** A name that is unique in this case. */
   newName(): string {
     return this.#members.newName()
   }

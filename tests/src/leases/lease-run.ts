@@ -1,4 +1,4 @@
-/** Leases of a cluster, recorded and checked: the common part of the tests of leases. */
+/** Shared helpers for tests that record and check leases on a cluster. */
 import { etcdserverpb } from '@etcd-ts/api'
 import {
   type CallOptions,
@@ -114,8 +114,8 @@ export class LeaseRun {
   }
 
   /**
-   * Asserts that the keeper still has most of its leases. On a busy machine a renewal may come too late; whether members
-   * kept their promises is up to `check`.
+   * Asserts that the keeper still has most of its leases. On a busy machine a renewal may come too late; `check`
+   * verifies that no lease expired early.
    */
   assertKept(leases: readonly GrantedLease[]): void {
     const { lost } = this.keeper

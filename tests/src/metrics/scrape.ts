@@ -4,11 +4,11 @@ const LABEL = String.raw`\w+="(?:[^"\\]|\\["\\n])*"`
 const LABELS = new RegExp(LABEL, 'g')
 const SAMPLE = new RegExp(String.raw`^(\w+)(?:\{((?:${LABEL},?)*)\})? (\S+)$`)
 
-/** One reading of `/metrics`. */
+/** One scrape of `/metrics`. */
 export class Scrape {
-  /** By the name of the family: `counter`, `gauge`, `histogram` or `summary`. */
+  /** The type of each metric family: `counter`, `gauge`, `histogram` or `summary`. */
   readonly types = new Map<string, string>()
-  /** By `name{label="value",…}`, with the labels in alphabetical order, or by the name alone. */
+  /** Keyed by `name{label="value",…}` with the labels sorted, or by the name alone. */
   readonly values = new Map<string, number>()
 
   /** @throws AssertionError for a line that Prometheus would reject, or a duplicate series */
@@ -37,7 +37,7 @@ export class Scrape {
     return sum
   }
 
-  /** The name of a series, without the suffix of a histogram's parts. */
+  /** The family name of a series, without any histogram suffix. */
   familyOf(series: string): string {
     const name = nameOf(series)
     return this.types.has(name) ? name : name.replace(/_(?:bucket|sum|count)$/, '')

@@ -1,4 +1,4 @@
-/** The workload with failures that etcd's metrics and ours are compared after. */
+/** A workload with failures, after which our metrics are compared with etcd's. */
 import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { etcdserverpb } from '@etcd-ts/api'
@@ -38,14 +38,14 @@ export interface Observations {
   readonly called: Interval
   /** The metrics of the member that only applied them. */
   readonly other: Interval
-  /** All readings of each member, in their order. */
+  /** All scrapes of each member, in order. */
   readonly scrapes: readonly (readonly Scrape[])[]
 }
 
 const bytes = (text: string): Buffer => Buffer.from(text)
 const fails = (call: Promise<unknown>): Promise<void> => assert.rejects(call, GrpcError)
 
-/** Reads the metrics of members, and keeps all readings. */
+/** Scrapes members, and keeps every result. */
 class Monitor {
   readonly scrapes = new Map<ClusterMember, Scrape[]>()
 
@@ -69,7 +69,7 @@ class Monitor {
     })
   }
 
-  /** Waits until `other` has applied all that `member` has. */
+  /** Waits until `other` has caught up with `member`. */
   async caughtUp(other: ClusterMember, member: ClusterMember): Promise<Scrape> {
     const index = (await this.scrape(member)).sum('etcd_server_proposals_committed_total')
     return this.until(other, 'etcd_server_proposals_applied_total', { passes: (applied) => applied >= index })
@@ -142,7 +142,7 @@ async function useKeys({ grpc }: ClusterMember): Promise<void> {
   await grpc.call(KVService.Put, { key: a, ignoreValue: true })
   await fails(grpc.call(KVService.Put, { key: a, lease: 404n }))
   await fails(grpc.call(KVService.Put, {}))
-  // The way in which Kubernetes writes.
+  // The txn that Kubernetes uses for writes.
   await grpc.call(KVService.Txn, {
     compare: [exists(a)],
     success: [put({ key: b, value })],
@@ -321,7 +321,7 @@ async function loseQuorum(first: ClusterMember, second: ClusterMember, monitor: 
   const alone = await monitor.until(first, 'etcd_server_slow_read_indexes_total')
   assert.equal(alone.sum('etcd_server_has_leader'), 0)
   assert.ok(alone.sum('etcd_server_proposals_failed_total') > 0)
-  // The alert for members that are down needs failures for as long as they are.
+  // The alert for unreachable members needs the failure count to keep rising while they are down.
   const failures = 'etcd_network_peer_sent_failures_total'
   await monitor.until(first, failures, { passes: (sum) => sum > alone.sum(failures) })
 

@@ -8,7 +8,7 @@ export interface Impostor {
   answer(socket: Socket, request: string): void
 }
 
-/** A server that listens where a member is expected, and is none. */
+/** A fake peer that listens at a member's address. */
 export class ImpostorServer {
   #connections = 0
   readonly #waiters: { readonly connections: number; readonly resolve: () => void }[] = []

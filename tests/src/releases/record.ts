@@ -1,4 +1,4 @@
-// Records a member of a release of etcd, for releases.test.ts: `node record.js 3.6 PATH-OF-ETCD`. The script
+// Records a member of an etcd release for releases.test.ts: `node record.js 3.6 PATH-OF-ETCD`. The script
 // tests/releases/record builds the releases, and runs this for each.
 import { execFileSync } from 'node:child_process'
 import { mkdirSync, writeFileSync } from 'node:fs'
@@ -20,7 +20,7 @@ import { ada, factsOf, root, v2KeysOf } from './facts.ts'
 
 /** Releases up to 3.5 have the v2 API. */
 const LAST_MINOR_WITH_V2 = 5
-/** A day: the lease is still there when a test starts the member. */
+/** One day, so that the lease still exists when a test starts the member. */
 const LEASE_TTL = 86_400n
 
 async function writeKeys(client: Client): Promise<void> {
@@ -106,7 +106,7 @@ async function record(scope: Scope, release: string, path: string): Promise<void
   const target = join(repositoryRoot, 'tests', 'releases')
   mkdirSync(target, { recursive: true })
   writeFileSync(join(target, `${release}.json`), `${JSON.stringify(facts, undefined, 2)}\n`)
-  // etcd reserves 64 MB for its log. The copies have holes in the place of these zeros, which take no room.
+  // etcd preallocates 64 MB for its WAL. The copies are sparse files, so those zeros take no space.
   const packed = join(folder, 'packed')
   mkdirSync(packed)
   execFileSync('cp', ['--recursive', '--sparse=always', server.dataDir, snapshot, packed])

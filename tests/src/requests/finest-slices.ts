@@ -1,4 +1,5 @@
-// Our server with long work cut into slices as small as they can be, so that other requests come in between at every place.
+// Runs our server with the smallest scheduler slices, so that other requests interleave with every step of a long
+// task.
 import { runServer } from '@etcd-ts/server'
 
 await runServer(process.argv.slice(2), process.env, {

@@ -78,7 +78,7 @@ export function mutateBytes(random: SeededRandom, bytes: Uint8Array): Uint8Array
         splice(random.between(1, 8), new Uint8Array())
         break
       case 3:
-        // The same bytes twice: repeated fields and members of a oneof.
+        // Duplicate some bytes, which repeats fields and oneof members.
         splice(0, mutated.subarray(at, at + random.below(60)))
         break
       case 4:
@@ -107,7 +107,7 @@ export function mutateBytes(random: SeededRandom, bytes: Uint8Array): Uint8Array
   return mutated
 }
 
-/** A `TxnRequest` with one nested txn in another, `depth` deep. */
+/** A `TxnRequest` with txns nested `depth` levels deep. */
 export function nestedTxn(depth: number): Uint8Array {
   let bytes: Uint8Array = new Uint8Array()
   for (let i = 0; i < depth; i++) bytes = lengthPrefixed(2, lengthPrefixed(4, bytes))
@@ -169,7 +169,7 @@ export function mutateJson(random: SeededRandom, text: string): string {
     switch (random.below(7)) {
       case 0:
       case 1: {
-        // One value of the text is replaced.
+        // Replace one JSON value.
         const values = [...mutated.matchAll(/(?<=[:[,])("(?:[^"\\]|\\.)*"|true|false|null|-?\d+)/g)]
         const value = values.length > 0 ? random.pick(values) : undefined
         if (value === undefined) mutated = random.pick(TOKENS)

@@ -1,4 +1,4 @@
-// Streams of the JSON gateway, by HTTP and by WebSocket.
+// Streaming calls to the JSON gateway, over HTTP and WebSocket.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { type IncomingMessage, request } from 'node:http'
@@ -26,13 +26,13 @@ export class GatewayStream {
     this.#send = send
     this.#leave = leave
     this.ended = open(this)
-    this.ended.catch(() => undefined) // those who wait for it hear of it
+    this.ended.catch(() => undefined) // callers that await it still get the error
   }
 
   /** Opens a stream with an HTTP request, whose whole body is `text`. */
   static http(scope: Scope, origin: string, path: string, text: string): GatewayStream {
     const call = request(origin + path, { method: 'POST' })
-    call.on('error', () => undefined) // of a client that leaves
+    call.on('error', () => undefined) // expected when the client disconnects
     freeAfter(scope, () => void call.destroy())
     return new GatewayStream(
       () => assert.fail('the request has ended'),
@@ -76,7 +76,7 @@ export class GatewayStream {
     this.#send(text)
   }
 
-  /** Drops the connection without closing it first. */
+  /** Drops the connection abruptly. */
   leave(): void {
     this.#leave()
   }
@@ -86,7 +86,7 @@ export class GatewayStream {
     const end = this.ended.then(() => {
       if (this.told.length < count) throw new Error(`ended after ${JSON.stringify(this.told)}`)
     })
-    end.catch(() => undefined) // what is there by then is enough
+    end.catch(() => undefined) // the responses received so far suffice
     while (this.told.length < count)
       await Promise.race([end, new Promise<void>((resolve) => (this.#onTold = resolve))])
   }

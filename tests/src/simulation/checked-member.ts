@@ -17,10 +17,10 @@ import {
 } from '@etcd-ts/testkit'
 import type { Reply, RunningMember } from './running-member.ts'
 
-/** Takes a call to a member, and its response back. @returns undefined when the member dies or stops first */
+/** Delivers a call to a member, and returns its response. @returns undefined if the member dies or stops first */
 export type Send = (running: RunningMember, call: ServiceCall, user: string) => Promise<Reply | undefined>
 
-/** One run of a member, from its start to its end. */
+/** Checks one run of a member, from start to exit. */
 export class CheckedMember {
   readonly name: string
   readonly running: RunningMember
@@ -29,8 +29,8 @@ export class CheckedMember {
   /**
    * The member must not have applied anything yet.
    *
-   * @param fail gets what the checks find while the member applies entries
-   * @param applied is called after each entry, and may throw
+   * @param fail receives the violations that are found while the member applies entries
+   * @param applied called after each entry; may throw
    */
   constructor(
     name: string,
@@ -63,12 +63,12 @@ export class CheckedMember {
     }
   }
 
-  /** The last entry whose effects the member holds. */
+  /** The index of the last entry that the member's state reflects. */
   get index(): number {
     return this.running.member.parts.applier.consistentIndex
   }
 
-  /** Compares the member to the model. No entry may be applied in part. @throws HistoryError */
+  /** Compares the member with the model. No entry may be partially applied. @throws HistoryError */
   checkState(): void {
     const { store, lessor, alarms, authStore } = this.running.member.parts
     this.#history.applied(this.name, this.index, {
@@ -140,7 +140,7 @@ const sendDirectly: Send = (running, call, user) => {
   return isStream ? readStream(running, path, request, user) : running.call(path, request, user)
 }
 
-/** Sends one request, and reads all messages of the stream, one after the other. */
+/** Sends one request, and reads the response stream to its end. */
 function readStream(
   running: RunningMember,
   path: string,
@@ -159,7 +159,7 @@ function readStream(
   })
 }
 
-/** Whether a member needs its log for the response. It does not for what it holds, or is removing. */
+/** Whether the response depends on the member's log. Reading local state or waiting for rows to be removed does not. */
 function needsLog(call: ServiceCall | TxnOperation): boolean {
   if (call.kind === 'txn') return [...call.success, ...call.failure].some(needsLog)
   if (call.kind === 'compact') return call.physical !== true

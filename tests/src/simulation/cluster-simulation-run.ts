@@ -1,4 +1,7 @@
-/** The simulation with everything on: clients call all services of a cluster in trouble, and one model checks all of it. */
+/**
+ * The full cluster simulation: clients call all services while faults are injected, and one model checks every
+ * response.
+ */
 import { type Entry, EntryType } from '@etcd-ts/raft'
 import {
   AlarmAction,
@@ -26,11 +29,11 @@ import { disturb } from './troubles.ts'
 
 const BURST_CALLS_MAX = 6
 const FIRST_VERSION = '3.0.0'
-/** How often a call is repeated that has to succeed. */
+/** The maximum number of attempts for a call that must succeed. */
 const TRIES_MAX = 100
 
 export interface SimulationOptions extends Pick<ClusterOptions, 'members' | 'flags' | 'plant' | 'trace'> {
-  /** Instead of those that the seed would choose. */
+  /** Overrides the features that the seed would choose. */
   readonly features?: readonly Feature[] | undefined
 }
 
@@ -38,7 +41,7 @@ export class ClusterSimulation {
   readonly features: ReadonlySet<Feature>
   readonly cluster: SimCluster
   readonly history: LogHistory
-  /** How often each thing has happened: responses by the kind of their call, errors by their text. */
+  /** Counts responses by the kind of their call, and errors by their text. */
   readonly counts = new Map<string, number>()
   readonly #random: SeededRandom
   readonly #generator: ServiceGenerator
@@ -78,11 +81,15 @@ export class ClusterSimulation {
     this.#expiry = new ExpiryCheck(this.cluster, this.history)
   }
 
-  /** Starts the cluster, uses it while it is in trouble, lets it recover, and checks everything. @throws HistoryError */
+  /**
+   * Starts the cluster, sends requests while injecting faults, lets it recover, and runs all checks. @throws
+   * HistoryError
+   */
   async survive(): Promise<void> {
     const { cluster, features } = this
     cluster.found()
-    // Until the leader has reached all members, the cluster has the oldest version, whose rules are not the model's.
+    // Until the leader has reached all members, the cluster version is the oldest one, whose rules differ from the
+    // model's.
     const isCurrent = (node: Node): boolean => node.parts.cluster.version !== FIRST_VERSION
     await cluster.until('a cluster', () => cluster.isOne() && cluster.nodes.every(isCurrent))
     if (features.has('auth')) for (const call of authSetup) await this.#insist(cluster.founders[0]!, call)
@@ -93,7 +100,7 @@ export class ClusterSimulation {
     await this.recover()
   }
 
-  /** Writes so often through the leader. */
+  /** Sends `times` writes through the leader. */
   async write(times: number): Promise<void> {
     for (let i = 0; i < times; i++) {
       const { leader } = this.cluster
@@ -106,11 +113,11 @@ export class ClusterSimulation {
     }
   }
 
-  /** Ends all trouble. The members have to find together, take writes, expire leases, and hold what the model does. */
+  /** Heals all faults. The members must then converge, accept writes, expire leases, and match the model. */
   async recover(): Promise<void> {
     const { cluster, history } = this
     await cluster.rejoin()
-    // Every call has to end by itself, and not only when an operator disarms an alarm.
+    // Every call must complete without an operator disarming an alarm.
     if (this.features.has('timeouts') || this.features.has('corruptAlarms'))
       await cluster.until('a response to each call', () => this.#waitingCalls === 0)
     for (const alarm of history.state.alarms.filter(({ type }) => type === AlarmType.corrupt)) {
@@ -124,7 +131,7 @@ export class ClusterSimulation {
       'the expiry of leases',
       () => ![...history.log.stateAt(history.log.lastIndex).ttls.values()].some(isShort),
     )
-    // A membership change that nobody was told of may have come meanwhile.
+    // An unacknowledged membership change may have been applied in the meantime.
     await cluster.rejoin()
     this.#membership.compare()
     const nodes = this.#memberNodes()
@@ -164,7 +171,7 @@ export class ClusterSimulation {
     this.#checked.set(node, new CheckedMember(node.name, running, this.history, fail, applied))
   }
 
-  /** Entries are checked as they are applied. This covers snapshots, and work in the background. */
+  /** Entries are checked as they are applied. This check covers snapshots and background work. */
   #checkMembers(): void {
     for (const node of this.cluster.serving) {
       if (this.features.has('indexChecks')) node.parts.store.checkInvariants()
@@ -175,7 +182,7 @@ export class ClusterSimulation {
 
   // ---- clients ----
 
-  /** Makes calls in bursts, and waits for none of them. Calls of a burst mostly go to one member, as a pipeline does. */
+  /** Sends bursts of calls without awaiting them. Most calls of a burst go to one member, like pipelined requests. */
   async #useFor(ms: number, bursts: number): Promise<void> {
     const { cluster, history, features } = this
     const random = this.#random
@@ -197,7 +204,10 @@ export class ClusterSimulation {
     }
   }
 
-  /** With equal request ids, which chance all but excludes, members cannot tell equal requests apart, nor choose lease ids. */
+  /**
+   * With colliding request ids, which are very unlikely in practice, members can neither distinguish identical
+   * requests nor generate lease ids.
+   */
   #isUnique(call: ServiceCall): boolean {
     if (call.kind === 'leaseGrant' && call.id === 0n) return false
     const text = requestText(call)
@@ -218,7 +228,7 @@ export class ClusterSimulation {
     return answer
   }
 
-  /** Repeats a call until it succeeds, unless the member is a learner or has been removed. */
+  /** Retries a call until it succeeds, unless the member is a learner or has been removed. */
   async #insist(node: Node, call: ServiceCall): Promise<void> {
     const { cluster } = this
     for (let tries = 0; tries < TRIES_MAX; tries++) {

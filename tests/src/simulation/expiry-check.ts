@@ -1,9 +1,9 @@
-/** Checks that the leader of a simulated cluster does not leave expired leases alone. */
+/** Checks that the leader of a simulated cluster revokes expired leases promptly. */
 import { errorReason } from '@etcd-ts/api'
 import { HistoryError, type LogHistory } from '@etcd-ts/testkit'
 import type { SimCluster } from './sim-cluster.ts'
 
-/** The leader looks for expired leases every 500 ms. This allows for two rounds and a slow clock. */
+/** The leader checks for expired leases every 500 ms. This allows for two rounds and a slow clock. */
 const IDLE_MS_MAX = 1500
 
 export class ExpiryCheck {

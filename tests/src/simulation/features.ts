@@ -10,17 +10,17 @@ export const allFeatures = [
   'watchers',
   /** Half of the KV calls go through this project's client, with its retries. */
   'client',
-  /** The log is cut so often that a follower which falls behind needs a snapshot. */
+  /** The log is compacted so often that a lagging follower needs a snapshot. */
   'snapshots',
   /** A few dozen writes fill the quota. */
   'quota',
-  /** Every request counts as large, and others come in between its steps. */
+  /** Every request counts as large, and others interleave with its steps. */
   'finestSlices',
-  /** The ids of two members have the same last 16 bits, and their request counters run side by side. */
+  /** The ids of two members have the same low 16 bits, and their request counters overlap. */
   'collidingIds',
   /** The key index checks its invariants after each entry and every few milliseconds, not only at the end. */
   'indexChecks',
-  /** Each trouble lasts for several election timeouts. */
+  /** Each fault lasts for several election timeouts. */
   'longTroubles',
   /** By the end, every request must have completed, if only by timing out. */
   'timeouts',
@@ -51,13 +51,16 @@ export function chooseFeatures(random: SeededRandom): Feature[] {
   return chosen.filter((feature) => feature !== 'version34' || !chosen.includes('auth'))
 }
 
-/** How long the trouble lasts, the longest time between its events, and the bursts of calls in it. Most histories are short and dense. */
+/**
+ * The duration of the fault phase, the maximum time between its events, and its number of request bursts. Most
+ * histories are short and dense.
+ */
 export function lengthFor(
   features: ReadonlySet<Feature>,
   random: SeededRandom,
 ): { ms: number; paceMs: number; bursts: number } {
   if (features.has('longTroubles')) return { ms: 6000, paceMs: 700, bursts: 70 }
-  // Leases have to expire in the middle of it, and one membership change has to follow another.
+  // Allow time for leases to expire during the faults, and for consecutive membership changes.
   const needsTime = features.has('leases') || features.has('membership')
   return { ms: needsTime ? 2000 : random.pick([600, 1000]), paceMs: 150, bursts: 35 }
 }
@@ -67,7 +70,7 @@ export function optionsFor(features: ReadonlySet<Feature>, random: SeededRandom)
   const flags = [
     `--heartbeat-interval=${HEARTBEAT_MS}`,
     `--election-timeout=${HEARTBEAT_MS * random.pick([5, 10])}`,
-    // The strict check wants members to be connected for longer than a simulation lasts.
+    // The strict check requires members to be connected for longer than a simulation lasts.
     `--strict-reconfig-check=${random.chance(0.1)}`,
     '--client-cert-auth',
   ]
@@ -94,7 +97,7 @@ export function optionsFor(features: ReadonlySet<Feature>, random: SeededRandom)
 
 let token: string | undefined
 
-/** A cluster token with which the ids of the first two members have the same last 16 bits. */
+/** A cluster token that gives the ids of the first two members the same low 16 bits. */
 function collidingToken(): string {
   const lastBits = (name: string, tried: string): bigint =>
     bootstrapMemberId([`http://${name}:2380`], tried) & 0xffffn

@@ -48,10 +48,7 @@ export class LeaseSimulation {
     this.#watches = this.cluster.nodes.map((node) => new NodeWatch(this.cluster, node))
   }
 
-  /**
-   * Holders use leases while the cluster is in trouble and after that, and then let them go.
-   * @throws HistoryError
-   */
+  /** Clients hold leases during and after the faults, and then release them. @throws HistoryError */
   async survive(): Promise<LeaseReport> {
     const { cluster } = this
     await this.start()
@@ -66,14 +63,14 @@ export class LeaseSimulation {
     return this.check(2 * DISTURBANCE_MS + spreadMs)
   }
 
-  /** Starts all members and waits until they are one cluster. */
+  /** Starts all members, and waits until they have formed a cluster. */
   async start(): Promise<void> {
     this.cluster.found()
     await this.cluster.until('a cluster', () => this.cluster.isOne())
     for (const watch of this.#watches) void watch.run()
   }
 
-  /** Lets much time pass in which nothing happens. */
+  /** Advances the clock quickly through a long idle period. */
   async passFast(ms: number): Promise<void> {
     await this.cluster.clock.advance(ms)
     await this.cluster.pass(1)
@@ -193,7 +190,7 @@ export class LeaseSimulation {
     return code === Code.Ok ? { code, response: response.decode(reply.bytes) } : { code }
   }
 
-  /** Clocks differ in how fast they are: what a member promises is kept by the fastest of them. */
+  /** Clocks run at different rates, so a TTL is guaranteed only as measured by the fastest one. */
   #record(
     kind: LeaseCall['kind'],
     leaseId: bigint,
@@ -209,7 +206,7 @@ export class LeaseSimulation {
 
   // ---- holders ----
 
-  /** Takes one lease after the other, renews it for a while, and then revokes it or lets it end. */
+  /** Repeatedly grants a lease, renews it for a while, and then revokes it or lets it expire. */
   async #hold(): Promise<void> {
     const { random, cluster } = this
     while (!this.#isOver) {

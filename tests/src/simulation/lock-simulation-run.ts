@@ -39,10 +39,10 @@ export class LockSimulation {
   }
 
   /**
-   * Contenders lock and unlock while the cluster is in trouble and after that.
+   * Clients lock and unlock during and after the faults.
    *
-   * @returns how often the lock has changed hands
-   * @throws HistoryError when a holder has written after the next one had
+   * @returns the number of times that the lock changed holders
+   * @throws HistoryError if a holder wrote after its successor did
    */
   async survive(): Promise<number> {
     const { cluster } = this
@@ -77,12 +77,12 @@ export class LockSimulation {
       chance: random,
     })
     while (!this.#isOver) {
-      // Whatever fails in the trouble, the next session tries again.
+      // After any failure, retry with a new session.
       await this.#hold(client).catch(() => cluster.clock.sleep(100))
     }
   }
 
-  /** Takes the lock once, and writes in its name as long as it is held. */
+  /** Acquires the lock once, and makes guarded writes while holding it. */
   async #hold(client: TransportClient): Promise<void> {
     const { random, cluster } = this
     const session = await Session.open(client, { ttlSeconds: TTL_SECONDS })
@@ -98,7 +98,7 @@ export class LockSimulation {
         if (succeeded) this.writes.push({ revision: header!.revision, token })
         await cluster.clock.sleep(random.below(200))
       }
-      // Some leave without a word.
+      // Some holders abandon their session without unlocking.
       if (random.chance(0.3)) session.orphan()
       else await mutex.unlock({ timeoutMs: 1000 })
     } finally {
@@ -108,7 +108,7 @@ export class LockSimulation {
   }
 }
 
-/** Leads each call to one of the members that serve, and breaks it off when that one is over, as a connection would. */
+/** Routes each call to a serving member, and aborts it if that member exits, as a broken connection would. */
 export class ClusterTransport implements Transport {
   readonly #cluster: SimCluster
   readonly #random: SeededRandom

@@ -1,4 +1,4 @@
-/** Runs a member on a simulated computer, calls it, and checks it after each restart. */
+/** Runs a member on a simulated host, sends it requests, and checks it after each restart. */
 import type { Backend, BufferedBackendOptions } from '@etcd-ts/backend'
 import { Counters, Member, type ServerConfig, silentLogger } from '@etcd-ts/server'
 import {
@@ -18,18 +18,18 @@ const DATA_DIR = '/data'
 const FEATURES = new Set(['compactions', 'streams', 'alarms', 'maintenance'])
 
 export interface SimulationOptions {
-  /** Instead of what the seed would choose. */
+  /** Overrides the flags that the seed would choose. */
   readonly flags?: readonly string[]
   readonly walSegmentBytes?: number
   readonly callers?: number
   readonly paceMs?: number
-  /** Bugs, planted to see that the checks find them. */
+  /** Bugs that are injected to verify that the checks detect them. */
   readonly plant?: Plant
 }
 
 export interface Plant {
   readonly faults?: SimFaults
-  /** Changes the backend that the member is given. */
+  /** Modifies the member's backend. */
   readonly backend?: (backend: Backend) => void
 }
 
@@ -38,7 +38,7 @@ export interface LifeOptions {
   readonly calls: number
   /** How long the process keeps running after them. */
   readonly restMs?: number
-  /** The process dies in the middle of this call to the outside. */
+  /** Crashes the process during the I/O call with this number. */
   readonly dieAtCall?: number
   /** Stops the member gracefully after this time, unless the process has died. */
   readonly stopAfterMs?: number
@@ -50,12 +50,12 @@ export interface LifeOptions {
   readonly lingers?: boolean
 }
 
-/** How long callers wait between calls, at most. */
+/** Choices for the maximum pause between a client's calls. */
 const PACES_MS = [3, 3, 30, 300, 3000]
 /** How long the process keeps running after a fatal error of its member. */
 const LINGER_MS = 1000
 
-/** A member on its computer, through all its lives. A seed decides everything that the options do not. */
+/** One member on a simulated host, across restarts. The seed determines everything that the options leave open. */
 export class Simulation {
   readonly host: SimHost
   readonly history: LogHistory
@@ -102,10 +102,10 @@ export class Simulation {
   }
 
   /**
-   * Starts the member, compares what it holds to what was acknowledged in earlier lives, and has it called until the life is
-   * over one way or the other; the process is still there afterwards, dead or alive.
+   * Starts the member, checks its state against the writes acknowledged in earlier runs, and sends it requests until
+   * this run is over. The process, dead or alive, is left for the caller to end.
    *
-   * @returns the member, or undefined when it is dead
+   * @returns the member, or undefined if it has died
    */
   async live(options: LifeOptions): Promise<RunningMember | undefined> {
     const { calls, restMs = 0, dieAtCall = Infinity, stopAfterMs = Infinity, lingers = false } = options
@@ -132,7 +132,7 @@ export class Simulation {
       process.clock.setTimer(LINGER_MS, stop)
     }
     const opening = this.#open(process, fatal).catch((error: unknown) => {
-      // A start that fails without a reason is what these simulations look for.
+      // Without injected faults, a failed start is a bug.
       if (options.faults === undefined) throw error
       fatal(error)
       return undefined
@@ -160,7 +160,7 @@ export class Simulation {
     return this.#process?.calls ?? 0
   }
 
-  /** Three lives that end badly and two that do not, with everything checked at the start of each. */
+  /** Runs the member three times with a crash and twice without, checking its state after each start. */
   async surviveCrashes(): Promise<void> {
     for (let crash = 0; crash < 3; crash++) {
       await this.live({
@@ -182,7 +182,7 @@ export class Simulation {
     if (this.gaveUp.length > 0) throw new Error('the member gave up', { cause: this.gaveUp[0] })
   }
 
-  /** Keeps the first fault, of which later ones are mostly consequences. */
+  /** Keeps the first failure, because later ones are usually its consequences. */
   readonly #fail = (error: unknown): void => {
     this.#fault ??= error
   }

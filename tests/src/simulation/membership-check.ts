@@ -1,4 +1,4 @@
-/** Checks that the members of a simulated cluster agree on who belongs to it. */
+/** Checks that the members of a simulated cluster agree on its membership. */
 import { isDeepStrictEqual } from 'node:util'
 import { HistoryError, hexOfId } from '@etcd-ts/testkit'
 import type { SimCluster } from './sim-cluster.ts'
@@ -9,14 +9,17 @@ export class MembershipCheck {
   readonly #cluster: SimCluster
   /** Raft's configuration after each entry. */
   readonly #configurations = new Map<number, string>()
-  /** For each member, what had happened to it when it was last checked. */
+  /** Each member's state at its last check, for detecting changes. */
   readonly #seen = new Map<Node, readonly unknown[]>()
 
   constructor(cluster: SimCluster) {
     this.#cluster = cluster
   }
 
-  /** Checks a member between two entries, if it has started, got a snapshot or changed its configuration since the last time. */
+  /**
+   * Checks a member between two entries if, since the last check, it has restarted, received a snapshot or changed
+   * its configuration.
+   */
   checkIfChanged(node: Node): void {
     const { log, tracker } = node.parts.node.raft
     const now = [tracker.config, node.isReady, node.appliedIndex < log.firstIndex - 1]
@@ -25,11 +28,15 @@ export class MembershipCheck {
     this.check(node, node.appliedIndex)
   }
 
-  /** Raft's configuration of a member that has applied `index` is that of all others there, and equals its membership. */
+  /**
+   * At `index`, a member's Raft configuration must match both its own membership and every other member's
+   * configuration.
+   */
   check(node: Node, index: number): void {
     const { cluster, node: raftNode } = node.parts
     const { log, tracker } = raftNode.raft
-    // Raft takes the configuration of a snapshot before that is installed, and founders know each other from the start.
+    // Raft adopts a snapshot's configuration before the snapshot is installed, and initial members know each other
+    // from the start.
     if (index < log.firstIndex - 1 || index < this.#cluster.founders.length) return
     const found = describe(tracker.config.voters.incoming, tracker.config.learners)
     const known = this.#configurations.get(index) ?? found
@@ -47,7 +54,7 @@ export class MembershipCheck {
       )
   }
 
-  /** All members, which have applied the same entries, list the same members. */
+  /** Checks that all members report the same membership. They must have applied the same entries. */
   compare(): void {
     const cluster = this.#cluster
     const members = cluster.members()
@@ -86,7 +93,7 @@ function describe(voters: readonly bigint[], learners: readonly bigint[]): strin
   return `voters [${listed(voters)}] and learners [${listed(learners)}]`
 }
 
-/** The name that a founder has in the log is not in snapshots, until that member has published it. */
+/** An initial member's name is in the log, but is missing from snapshots until the member has published it. */
 function published(member: ClusterMember): ClusterMember {
   return member.clientUrls.length > 0 ? member : { ...member, name: '' }
 }

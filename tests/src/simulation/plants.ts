@@ -1,4 +1,4 @@
-/** Bugs that tests plant under simulated members. */
+/** Bugs that tests inject into simulated members. */
 import type { Backend } from '@etcd-ts/backend'
 import { type Message, MessageType, newMessage } from '@etcd-ts/raft'
 import type { MemberPorts } from '@etcd-ts/server'
@@ -11,7 +11,7 @@ export function lies(matches: (call: SimIoCall) => boolean, every = 1): SimFault
   return (call) => (matches(call) && count++ % every === 0 ? { lies: true } : undefined)
 }
 
-/** Lets `change` decide what is put into the backend instead of a row; undefined for nothing. */
+/** Passes each backend put through `change`, which returns the value to store, or undefined to drop the put. */
 export function puts(change: (bucket: string, key: string, value: Uint8Array) => Uint8Array | undefined): {
   readonly backend: (backend: Backend) => void
 } {

@@ -1,4 +1,4 @@
-/** The storage of a simulated raft member: the real log and the real snapshot files, on a simulated disk. */
+/** The storage of a simulated Raft member: the real WAL and snapshot files, on a simulated disk. */
 import { type Clock, makeDurableDirectory } from '@etcd-ts/platform'
 import type { HardState, Snapshot } from '@etcd-ts/raft'
 import {
@@ -23,7 +23,7 @@ const SYNCS_MAX = 2
 /** For `pointBeforeFile`. */
 const LATE_FILE_MS = 20
 
-/** Faults that can be planted on purpose under a member. */
+/** Storage bugs that tests can inject. */
 export type StorePlant =
   /** One fdatasync in fifty does nothing. */
   | 'syncSkipped'
@@ -31,7 +31,7 @@ export type StorePlant =
   | 'namesNotSynced'
   /** A corrupt log is truncated before the corruption, and then used. */
   | 'damageCutOff'
-  /** The log says that there is a snapshot some time before there is a file. */
+  /** The WAL records a snapshot before its file exists. */
   | 'pointBeforeFile'
 
 export interface WalStoreOptions {
@@ -50,13 +50,13 @@ interface Damage {
   readonly frameAt: number
 }
 
-/** One process on the store. */
+/** The state of one process that uses the store. */
 interface Run {
   readonly disk: SimDisk
   readonly snapshots: SnapshotStore
   wal: Wal | undefined
   isDead: boolean
-  /** Writes that wait for the one before them. */
+  /** Writes that are waiting for an earlier one. */
   queue: { readonly number: number; readonly write: StoreWrite }[]
   isBusy: boolean
   /** Writes in the log that are not known to be durable. */
@@ -166,7 +166,7 @@ export class WalStore implements MemberStore {
     const { term, vote } = found.hardState
     const isVoteKept =
       term > before.hardState.term || (term === before.hardState.term && vote === before.hardState.vote)
-    // A vote may have been given in the same term since.
+    // The member may have voted in the same term since then.
     if (!isVoteKept && !(term === before.hardState.term && before.hardState.vote === 0n)) {
       throw new Error(`the vote is gone: ${before.hardState.vote} in term ${before.hardState.term}`)
     }
@@ -325,7 +325,7 @@ function segmentsOf(disk: SimDisk): string[] {
   return disk.list(WAL_DIR).flatMap((name) => (name.endsWith('.wal') ? [`${WAL_DIR}/${name}`] : []))
 }
 
-/** Flips a bit of a frame that others follow. */
+/** Flips a bit in a frame other than the last. */
 function damage(disk: SimDisk, random: SimRandom): Damage | undefined {
   const paths = segmentsOf(disk)
   if (paths.length === 0) return undefined

@@ -1,4 +1,4 @@
-/** A member in this process, those who call it, and what can be seen of it from outside. */
+/** Runs a member in this process, sends it requests, and inspects its storage. */
 import type { Socket } from 'node:net'
 import { raftpb, walpb } from '@etcd-ts/api'
 import { Code, MetadataList, type Status, type StreamListener, type TransportStream } from '@etcd-ts/grpc'
@@ -16,11 +16,10 @@ import { Wal } from '@etcd-ts/wal'
 export interface Reply {
   readonly status: Status
   readonly bytes: Uint8Array
-  /** It came after the member had given up. */
+  /** Whether the response arrived after a fatal error of the member. */
   readonly isLate: boolean
 }
 
-/** A stream that a caller has opened. */
 export interface OpenStream {
   send(message: Uint8Array): void
   halfClose(): void
@@ -38,7 +37,7 @@ function connectionOf(user: string): Socket {
   return socket
 }
 
-/** A member that runs. `call` resolves to undefined when the process dies or the member is stopped first. */
+/** A running member. `call` resolves to undefined if the process dies or the member is stopped first. */
 export class RunningMember {
   readonly member: Member
   /** Aborts when the process dies or the member has stopped. */
@@ -161,7 +160,7 @@ export function configOf(flags: readonly string[]): ServerConfig {
   return parsed.config
 }
 
-/** The index of the last entry and of the newest snapshot point that counts, of a log that is whole. */
+/** The indexes of the last entry and of the newest valid snapshot record in an intact WAL. */
 function readLog(disk: Disk, dir: string): { lastIndex: number; snapshotIndex: number } {
   const snapshotIndex = Wal.snapshotsIn(disk, dir).at(-1)?.index ?? 0
   let lastIndex = snapshotIndex
@@ -179,7 +178,10 @@ function readLog(disk: Disk, dir: string): { lastIndex: number; snapshotIndex: n
   return { lastIndex, snapshotIndex }
 }
 
-/** The log, once it has been opened, reaches at least as far as the backend, and that as far as the newest snapshot. */
+/**
+ * Asserts that, once the WAL has been opened, its last index >= the backend's consistent index >= the newest
+ * snapshot's.
+ */
 export function checkStorage(process: SimProcess, walDir: string): void {
   process.look((disk, backend) => {
     const { lastIndex, snapshotIndex } = readLog(disk, walDir)

@@ -1,4 +1,4 @@
-/** Runs the code of real members on simulated computers and a simulated network. */
+/** Runs real member code on simulated hosts and a simulated network. */
 import type { Backend, BufferedBackendOptions } from '@etcd-ts/backend'
 import { Counters, type Logger, Member, type MemberPorts, silentLogger } from '@etcd-ts/server'
 import {
@@ -20,7 +20,7 @@ import { SimPeerNetwork, type StationPorts } from './sim-peer-network.ts'
 const DATA_DIR = '/data'
 const WAL_DIR = `${DATA_DIR}/member/wal`
 const STEP_MS = 10
-/** How many milliseconds pass for a process in one. */
+/** The range of a process's clock rate, relative to simulated time. */
 export const CLOCK_SPEED_MIN = 0.8
 export const CLOCK_SPEED_MAX = 1.2
 const HEARTBEAT_MS = 100
@@ -29,15 +29,15 @@ const RECOVERY_MS_MAX = 60_000
 
 export interface ClusterOptions {
   readonly members?: number
-  /** Instead of what the seed would choose. */
+  /** Overrides the flags that the seed would choose. */
   readonly flags?: readonly string[]
   readonly plant?: ClusterPlant
   /** The clock skew of every process. By default, each gets a different random one. */
   readonly time?: SimTime
   readonly trace?: ((text: string) => void) | undefined
-  /** Replaces some of what each member is given. */
+  /** Overrides some of each member's dependencies. */
   readonly ports?: (node: Node, process: SimProcess) => Partial<MemberPorts>
-  /** Is called with each member that has restored its state, before it applies anything. */
+  /** Called when a member has restored its state, before it applies anything. */
   readonly opened?: (node: Node, running: RunningMember) => void
   /**
    * Called every few milliseconds.
@@ -46,22 +46,25 @@ export interface ClusterOptions {
   readonly check?: () => void
 }
 
-/** Bugs, planted to see that the checks find them. */
+/** Bugs that are injected to verify that the checks detect them. */
 export interface ClusterPlant {
   readonly faults?: SimFaults
-  /** Changes the backend that a member is given. */
+  /** Modifies a member's backend. */
   readonly backend?: (backend: Backend) => void
-  /** Changes what a member is given. */
+  /** Modifies a member's dependencies. */
   readonly ports?: (ports: MemberPorts, process: SimProcess) => MemberPorts
 }
 
-/** A cluster whose members can crash, be cut off and be replaced. A seed decides everything that the options do not. */
+/**
+ * A cluster whose members can crash, be partitioned and be replaced. The seed determines everything that the options
+ * leave open.
+ */
 export class SimCluster {
   readonly clock = new SimClock()
   readonly random: SeededRandom
   readonly network: SimPeerNetwork
   readonly counts = { crashes: 0, elections: 0 }
-  /** One line for each thing that happened. */
+  /** One line per event. */
   readonly journal: string[] = []
   readonly nodes: Node[] = []
   readonly founders: readonly Node[]
@@ -102,7 +105,7 @@ export class SimCluster {
 
   // ---- members ----
 
-  /** Adds a computer, on which nothing runs yet. */
+  /** Adds a host without starting a member on it. */
   addNode(): Node {
     const node = new Node(`m${this.nodes.length + 1}`, new SimHost(this.random.fork(), { clock: this.clock }))
     this.nodes.push(node)
@@ -123,7 +126,7 @@ export class SimCluster {
     return leaders.sort((a, b) => b.loop.term - a.loop.term)[0]
   }
 
-  /** The membership as the member knows it that has applied most. */
+  /** The membership according to the member with the highest applied index. */
   members(): readonly ClusterMember[] {
     let newest: Node | undefined
     for (const node of this.serving) {
@@ -275,7 +278,7 @@ export class SimCluster {
     this.#options.trace?.(line)
   }
 
-  /** Starts the first members. */
+  /** Starts the initial members. */
   found(): void {
     for (const node of this.founders) this.start(node)
   }
@@ -305,7 +308,7 @@ export class SimCluster {
     }
   }
 
-  /** Lets time pass until `isTrue`. */
+  /** Advances the clock until `isTrue` holds. */
   async until(what: string, isTrue: () => boolean, msMax = RECOVERY_MS_MAX): Promise<void> {
     const giveUpMs = this.clock.monotonicMs() + msMax
     while (!isTrue()) {
@@ -341,7 +344,7 @@ export class SimCluster {
 
   // ---- recovery ----
 
-  /** Nothing disturbs the cluster any more: starts who is down, and waits until all members have applied the same. */
+  /** Heals all faults, restarts the members that are down, and waits until all have applied the same entries. */
   async rejoin(): Promise<void> {
     this.note('recovery')
     this.network.heal()

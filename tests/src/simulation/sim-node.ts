@@ -5,7 +5,7 @@ import { type RunningMember, consistentIndexOf } from './running-member.ts'
 /** A member as the membership lists it. */
 export type ClusterMember = ReturnType<Member['cluster']['members']>[number]
 
-/** A computer of a simulated cluster, and the member on it. */
+/** A host of a simulated cluster, and the member on it. */
 export class Node {
   readonly name: string
   readonly host: SimHost
@@ -38,7 +38,7 @@ export class Node {
     return this.process?.isAlive === true
   }
 
-  /** @throws when the member does not run */
+  /** @throws if the member is not running */
   get parts(): Member['parts'] {
     if (this.running === undefined) throw new Error(`${this.name} does not run`)
     return this.running.member.parts

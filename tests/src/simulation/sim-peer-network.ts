@@ -13,7 +13,7 @@ type PeerHttp = MemberPorts['peerHttp']
 type PeerRequest = Parameters<PeerHttp['request']>[0]
 type PeerResponse = Awaited<ReturnType<PeerHttp['request']>>
 
-/** How often a member looks which of the others it reaches. */
+/** How often a member probes which peers are reachable. */
 const PROBE_MS = 100
 /** How often the two ends of a transfer or request check that the other is still alive. */
 const WATCH_MS = 20
@@ -25,7 +25,7 @@ interface Packet {
   readonly message: Message
 }
 
-/** Where a member can be reached: its process, as others see it. */
+/** A process as its peers see it on the network. */
 interface Station {
   readonly address: string
   readonly process: SimProcess
@@ -42,7 +42,7 @@ export class SimPeerNetwork {
   readonly random: SeededRandom
   readonly #links: SimNetwork<Packet>
   readonly #stations = new Map<string, Station>()
-  /** How many databases were sent whole, and how many not. */
+  /** The numbers of completed and failed database transfers. */
   readonly transfers = { whole: 0, broken: 0 }
   /** The maximum delay between two chunks of a database. */
   pieceDelayMsMax = 20
@@ -69,7 +69,7 @@ export class SimPeerNetwork {
     this.#links.heal()
   }
 
-  /** Whether something sent from one address to the other arrives now. */
+  /** Whether traffic from one address currently reaches the other. */
   reaches(from: string, to: string): boolean {
     return this.#links.isAttached(to) && !this.#links.isCut(from, to)
   }
@@ -79,7 +79,7 @@ export class SimPeerNetwork {
     return !this.#links.isAttached(to) && !this.#links.isCut(from, to) && !this.#links.isCut(to, from)
   }
 
-  /** Gives a process its place. */
+  /** Connects a process to the network at `address`. */
   attach(address: string, process: SimProcess): StationPorts {
     const station: Station = { address, process, transport: undefined, member: undefined }
     this.#stations.set(address, station)
@@ -194,7 +194,7 @@ class SimPeerTransport implements PeerTransport {
     return Promise.resolve()
   }
 
-  /** Messages do not come by HTTP here. */
+  /** Raft messages bypass HTTP in the simulation. */
   handle(): boolean {
     return false
   }
@@ -242,7 +242,6 @@ class SimPeerTransport implements PeerTransport {
     })
   }
 
-  /** A packet has come. */
   arrived({ clusterId, fromId, toId, message }: Packet, from: string): void {
     const { memberId, cluster, loop } = this.#options
     if (this.isOver || clusterId !== cluster.id || toId !== memberId) return
@@ -250,13 +249,13 @@ class SimPeerTransport implements PeerTransport {
       this.#network.station(from)?.transport?.toldOfRemoval(memberId, fromId)
       return
     }
-    // Where a member can be reached stands in the headers of all its requests.
+    // A real peer sends its URLs in the headers of every request.
     this.addRemote(fromId, [`http://${from}`])
     // Copy, so that a duplicate is a distinct object, as it would be after decoding.
     loop.receive(copyOf(message))
   }
 
-  /** A peer has responded to a message of `memberId` that this member has been removed. */
+  /** Handles a peer's reply to a message from `memberId`, saying that this member has been removed. */
   toldOfRemoval(byId: bigint, memberId: bigint): void {
     if (!this.isOver && memberId === this.memberId) this.#options.removal.reportedBy(byId)
   }
@@ -269,7 +268,7 @@ class SimPeerTransport implements PeerTransport {
       return true
     } catch {
       transfers.broken++
-      return false // one of the two ends is gone, or the way is cut
+      return false // either end has died, or the link is cut
     }
   }
 

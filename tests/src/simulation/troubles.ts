@@ -20,7 +20,7 @@ export const troubleFeatures = [
 type Trouble = (typeof troubleFeatures)[number]
 
 export interface DisturbOptions {
-  /** Which of `troubleFeatures` happen. */
+  /** The enabled `troubleFeatures`. */
   readonly features?: ReadonlySet<string>
   /** The longest time between two events. */
   readonly paceMs?: number
@@ -70,7 +70,7 @@ function crashSome({ random, up }: SimCluster): void {
     return
   }
   const process = up.length === 0 ? undefined : random.pick(up).process
-  // Between two calls to the outside, or in the middle of one of the next.
+  // Crash either between two I/O calls, or during one of the next few.
   if (random.chance(0.4)) process?.die()
   else process?.dieAtCall(process.calls + random.between(1, 40))
 }
@@ -210,7 +210,7 @@ async function addMember(cluster: SimCluster, node: Node): Promise<void> {
   }
 }
 
-/** A call of an operator. @returns whether it has succeeded */
+/** Sends an operator's request. @returns whether it succeeded */
 async function operate(cluster: SimCluster, node: Node, path: string, request: Uint8Array): Promise<boolean> {
   const reply = await node.running?.call(path, request)
   if (reply !== undefined) cluster.note(`${node.name} ${path} ${reply.status.code} ${reply.status.message}`)

@@ -1,15 +1,14 @@
-// Random requests of the v2 API.
+// Random v2 API requests.
 import { bytesOf } from '@etcd-ts/api'
 import type { SeededRandom } from '@etcd-ts/testkit'
 
-/** A request of the v2 API. */
 export interface V2Request {
   readonly method: string
   /** The path, with the query. */
   readonly path: string
   /** A body, and its content type. */
   readonly body?: readonly [text: string, contentType: string]
-  /** A value of the header `Authorization`. */
+  /** The `Authorization` header. */
   readonly authorization?: string
 }
 
@@ -72,7 +71,7 @@ export class V2Generator {
   readonly #names: readonly string[]
   readonly #values: readonly string[]
 
-  /** @param anyBytes whether names and values may be other bytes than UTF-8 */
+  /** @param anyBytes whether names and values may be invalid UTF-8 */
   constructor(random: SeededRandom, { anyBytes = false } = {}) {
     this.#random = random
     this.#names = anyBytes ? [...NAMES, ...BYTES] : NAMES
@@ -84,7 +83,7 @@ export class V2Generator {
     this.#index = index
   }
 
-  /** Sets the time to live of new nodes in seconds; undefined: minutes to hours. */
+  /** Sets the TTL of new nodes in seconds; undefined chooses minutes to hours. */
   useShortTtl(seconds: number | undefined): void {
     this.#shortTtl = seconds
   }

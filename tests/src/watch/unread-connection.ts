@@ -11,8 +11,8 @@ const WINDOW_MAX = 0x7fff_ffff
 const STREAM = 1
 
 /**
- * An HTTP/2 connection whose client allows the server to send without limit, opens one watch stream and never reads. The
- * server has to keep everything that does not fit into the system's buffers.
+ * An HTTP/2 client that grants unlimited flow-control credit, opens one watch stream, and never reads. The server has
+ * to hold whatever does not fit into the kernel's socket buffers.
  */
 export class UnreadConnection {
   readonly socket: Socket
@@ -26,7 +26,7 @@ export class UnreadConnection {
     freeAfter(scope, () => void socket.destroy())
     await once(socket, 'connect')
     socket.pause()
-    socket.on('error', () => undefined) // the server may have had enough
+    socket.on('error', () => undefined) // the server may close the connection
     const window = Buffer.alloc(6)
     window.writeUInt16BE(INITIAL_WINDOW_SIZE)
     window.writeUInt32BE(WINDOW_MAX, 2)

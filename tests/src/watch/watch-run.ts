@@ -1,4 +1,4 @@
-/** Watches of a cluster, recorded and checked: the common part of the tests of watches. */
+/** Shared helpers for tests that record and check watches on a cluster. */
 import { etcdserverpb } from '@etcd-ts/api'
 import {
   type AskedCompaction,
@@ -26,7 +26,7 @@ export function recorderOf(scope: Scope, member: { readonly endpoint: string }):
   return new WatchRecorder(scope, { endpoints: () => [member.endpoint], trustsAskedProgress })
 }
 
-/** A watch of everything that ever happens in a member's store, started while the store is empty. */
+/** A watch on all keys, started while the member's store is empty. */
 export interface FullWatch {
   readonly member: ClusterMember
   readonly recorder: WatchRecorder
@@ -49,7 +49,10 @@ export interface CompactedStore {
   readonly member: Pick<ClusterMember, 'isUp' | 'grpc'>
 }
 
-/** Compacts again and again, but nothing that the first watch, or that of a running member, has yet to receive. */
+/**
+ * Compacts repeatedly, but never past a revision that the first watch, or that of a running member, has yet to
+ * receive.
+ */
 export class Compactions {
   /** All requested compactions, whether acknowledged or not. */
   readonly asked: AskedCompaction[] = []
@@ -59,7 +62,7 @@ export class Compactions {
   #timer: NodeJS.Timeout | undefined
   #running: Promise<void> | undefined
 
-  /** @param options `behindMax`: the number of past revisions that are kept, at most */
+  /** @param options `behindMax`: the maximum number of past revisions to keep */
   constructor(
     scope: Scope,
     watches: readonly CompactedStore[],
@@ -95,13 +98,13 @@ export class Compactions {
         { timeoutMs: 2000 },
       )
     } catch (error) {
-      // The compaction may have happened all the same.
+      // The compaction may have been applied despite the error.
       if (!(error instanceof GrpcError)) throw error
     }
   }
 }
 
-/** Waits until the watchers have received everything, and checks that it is what happened. */
+/** Waits until the watchers have caught up, and checks their events against the store's history. */
 export async function checkTold(
   recorders: readonly WatchRecorder[],
   truth: WatchTruth,
@@ -112,7 +115,7 @@ export async function checkTold(
     const isTold = (): boolean =>
       recorder.watches.every((watch) => watch.isOver || !truth.hasMoreFor(watch.ask, watch.nextRevision))
     await recorder.until('all watchers to be told the rest', isTold, CATCH_UP_MS).catch((error: unknown) => {
-      // A wrong event says more than a missing one.
+      // Check for wrong events first, because they are more informative than missing ones.
       checkWatches(recorder.watches, truth, options)
       throw error
     })
@@ -127,7 +130,7 @@ export async function checkTold(
 /** The keys of `mixedSteps`. */
 export const MIXED_KEYS = Array.from({ length: 50 }, (_, i) => `k/${String(i).padStart(3, '0')}`)
 
-/** Requests watchers of random keys, with random options, from a start near a revision. */
+/** Generates a watch request with random keys and options, and a start revision near `revision`. */
 export function randomAsk(random: SeededRandom, revision: number, keys: readonly string[]): WatchAsk {
   const [low = '', high = ''] = [random.pick(keys), random.pick(keys)].toSorted()
   const range = random.weighted<() => Pick<WatchAsk, 'key' | 'rangeEnd'>>([

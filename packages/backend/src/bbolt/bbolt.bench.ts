@@ -1,14 +1,14 @@
 /**
- * What do an export and an import cost? Run: node packages/backend/dist/bbolt/bbolt.bench.js [rows]
+ * Measures export and import. Run: node packages/backend/dist/bbolt/bbolt.bench.js [rows]
  *
- * held      how long the first commit after an export was asked for had to wait
- * layout    the first walk over all rows
- * export    the second one, and the chunks' way to this thread
- * import    from the file to one of LMDB, with its sync
- * still     the longest time that this thread did not look at its events meanwhile
+ *   held      how long the first commit after an export request was blocked
+ *   layout    the first pass over all rows
+ *   export    the second pass, including the transfer of chunks to this thread
+ *   import    converting the file to LMDB, including the sync
+ *   still     the longest event-loop pause on this thread during the operation
  */
 import { monitorEventLoopDelay } from 'node:perf_hooks'
-// oxlint-disable-next-line no-restricted-imports -- only to make and remove a folder
+// oxlint-disable-next-line no-restricted-imports -- only to create and remove a directory
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

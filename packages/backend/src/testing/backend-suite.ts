@@ -18,16 +18,16 @@ import { seeded } from './seeded.ts'
 
 export { type EtcdDatabase, etcdDatabases } from './etcd-databases.ts'
 
-/** A place for one backend: what one opening leaves there, the next one finds. */
+/** The storage of one backend, which persists when the backend is closed and reopened. */
 export interface BackendPlace {
   open(options: BufferedBackendOptions): Backend
-  /** Imports a bbolt file, beside the backend that is open. @returns the path for `openReplacement` */
+  /** Imports a bbolt file while the backend stays open. @returns the path for `openReplacement` */
   import(file: Uint8Array): Promise<string>
-  /** Removes the place; the backend is closed. */
+  /** Deletes the storage. The backend must be closed. */
   remove(): void
 }
 
-/** A clock whose timers fire when the test says so. */
+/** A clock whose timers the test fires manually. */
 class HeldClock implements Clock {
   readonly timers: { run: () => void; delayMs: number; cancelled: boolean }[] = []
   readonly soons: (() => void)[] = []
@@ -62,7 +62,7 @@ const rowsOf = (reader: RowReader, bucket: Bucket, from?: string, to?: string): 
   reader
     .range(bucket, from === undefined ? undefined : bytes(from), to === undefined ? undefined : bytes(to))
     .map(([key, value]) => `${text(key)}=${text(value)}`)
-/** The same for a whole bucket, by a cursor. */
+/** Like `rowsOf`, but reads a whole bucket through a cursor. */
 function walkedRowsOf(reader: RowReader, bucket: Bucket): string[] {
   const rows: string[] = []
   const row = reader.allRows(bucket)
@@ -90,7 +90,7 @@ async function contentOf(file: BboltExport, lendsChunks = false): Promise<Buffer
   return content
 }
 
-/** The rows of a bbolt file as `rowsOf` gives those of a bucket. */
+/** The rows of one bucket of a bbolt file, in the format of `rowsOf`. */
 function rowsIn(file: Uint8Array, bucket: Bucket): string[] {
   const rows: string[] = []
   for (const [name, { key, value }] of new BboltRows(sourceOf(file)).all()) {
@@ -108,7 +108,7 @@ const defaults: BufferedBackendOptions = { clock: systemClock, onWriteFailed: un
 /** The page size of macOS. Linux has a quarter of it. */
 const PAGE_BYTES_MAX = 16 * 1024
 
-/** What every backend has to do, whatever it keeps its rows in. */
+/** The conformance tests that every backend implementation must pass. */
 export function backendSuite(name: string, createPlace: () => BackendPlace): void {
   const withBackend = async (
     run: (backend: Backend, place: BackendPlace) => Promise<void>,
@@ -474,7 +474,7 @@ export function backendSuite(name: string, createPlace: () => BackendPlace): voi
           assert.deepEqual([clock.soons.length, closed], [1, 0])
           clock.soons[0]!()
           assert.equal(closed, 1)
-          // A batch that was closed by something else meanwhile is not closed again.
+          // A batch that has already been closed for another reason is not closed again.
           for (let i = 5; i < 9; i++) backend.put('key', bytes(`k${i}`), bytes(''))
           await backend.commit()
           clock.soons[1]!()
@@ -534,7 +534,7 @@ export function backendSuite(name: string, createPlace: () => BackendPlace): voi
         withBackend(async (backend) => {
           const below = seeded(seed)
           const rows = new Map<string, Uint8Array>()
-          // Stretches of rows that differ in their sizes, and in how many of them survive.
+          // Runs of rows that differ in row size and in the share of rows that survive.
           for (let stretch = 0; stretch < 4; stretch++) {
             const lengthMax = [40, 200, 600, 1500, 2500][below(5)]!
             const survivorsPercent = 20 + below(50)
@@ -630,7 +630,7 @@ export function backendSuite(name: string, createPlace: () => BackendPlace): voi
       for (let i = 0; i < 5000; i++) backend.put('key', bytes(`k${i}`), Buffer.alloc(500, i))
       const file = await backend.exportBbolt()
       const reading = contentOf(file).then(
-        () => undefined, // read to its end in time
+        () => undefined, // the read finished in time
         (error: unknown) => assert.ok(isReason('closed')(error), String(error)),
       )
       await backend.close()

@@ -1,7 +1,7 @@
-// Run by lmdb-crash.test.ts: writes to the backend at argv[2] until it is killed, in the way that argv[3] says.
+// Run by lmdb-crash.test.ts: writes to the backend at argv[2] until it is killed. argv[3] selects the mode.
 //
-// State after step i: rows `key`/j for i - WINDOW < j <= i, each with a value made from j, and `meta`/at = i, written
-// by the commit hook. Prints the step of each commit that has been acknowledged.
+// After step i, the backend has the rows `key`/j for i - WINDOW < j <= i, each with a value derived from j, and
+// `meta`/at = i, which the commit hook writes. The process prints the step of each acknowledged commit.
 // oxlint-disable-next-line no-restricted-imports -- a test, of LMDB's own I/O
 import { appendFileSync, rmSync, writeFileSync } from 'node:fs'
 import { systemClock } from '@etcd-ts/platform'
@@ -46,7 +46,7 @@ function reached(at: DefragmentStep | InstallStep): void {
   if (at === killAt) process.kill(process.pid, 'SIGKILL')
 }
 
-/** Writes the rows to a bbolt file, imports that and puts the outcome in the place of the rows, which it equals. */
+/** Exports the rows to a bbolt file, imports it, and replaces the backend's contents with this identical copy. */
 async function carryAround(): Promise<void> {
   const file = await backend.exportBbolt()
   const source = `${path}.export`

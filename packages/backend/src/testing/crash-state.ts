@@ -1,8 +1,8 @@
-// What crash-child.ts writes and lmdb-crash.test.ts checks.
+// The state that crash-child.ts writes and lmdb-crash.test.ts checks.
 import assert from 'node:assert/strict'
 import type { RowReader } from '../backend.ts'
 
-/** This many of the newest rows are there; older ones have been removed. */
+/** The number of most recent rows that are kept. */
 export const WINDOW = 500
 export const AT = Buffer.from('at')
 
@@ -16,12 +16,12 @@ export function rowValue(step: number): Uint8Array {
   return Buffer.alloc(20 + ((step * 7919) % 900), step % 251)
 }
 
-/** The step that the backend is at; 0 for an empty one. */
+/** The last step that the backend holds; 0 if it is empty. */
 export function stepOf(reader: RowReader): number {
   return Number(Buffer.from(reader.get('meta', AT) ?? '0').toString())
 }
 
-/** Checks that the rows are those of exactly the step that `meta`/at names. @returns it */
+/** Asserts that the rows match the step in `meta`/at exactly. @returns that step */
 export function checkState(reader: RowReader): number {
   const step = stepOf(reader)
   const rows = reader.range('key')

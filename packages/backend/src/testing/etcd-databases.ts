@@ -1,15 +1,15 @@
-// Databases that etcd itself wrote, as gzip in base64, for the tests of this package and of those above it.
+// Databases written by etcd (gzip, base64), for the tests of this package and its dependents.
 
 export interface EtcdDatabase {
   readonly version: string
   readonly packed: string
-  /** In all buckets. */
+  /** The total across all buckets. */
   readonly rows: number
-  /** Main of the last row of the bucket `key`. */
+  /** The main revision of the last row in the `key` bucket. */
   readonly newest: number
 }
 
-/** Of a member of 3.4.23: puts, deletes, a txn, leases, a compaction at 4, users and roles. */
+/** From etcd 3.4.23: puts, deletes, a txn, leases, a compaction at 4, users and roles. */
 const DATABASE_3_4 =
   'H4sIAAAAAAAC/+2aT2zbVBzHbedP3TR/XhJNMpMQlVchgarUz0mTNuoBaTAE6yTUqUUDts5JHCVr/nSxk7ZDSBMHQFy4AFfQTpxggLhwQL1x4cYF' +
   'duHEYYfedwM7/jl5flKbTqu6avt9qhf76+/zz7HjvOr7HEHwCMPy4EH8QHJXiKclIch/QBR0BpZffZzIvvDFzA0BQRAEQRAEQRAEQZAzhzgh/4cm' +
@@ -26,7 +26,7 @@ const DATABASE_3_4 =
   'yf6sJmN8XPtsRLokRjoEQRAEQRDkuSdygvnf1y9B/vd1EfK/r98Sg/VvcP37YjD/u89sw6BPM/+LJ5n/PSamdI8jI7jHhFjqx6sJcTLQ7WRCG4Ig' +
   'CIIgCIIgCHIW+R985R57AGAAAA=='
 
-/** Of a member of 3.5.9: a put, a range delete, a compaction at 3, users, auth on and off. */
+/** From etcd 3.5.9: a put, a range delete, a compaction at 3, users, and auth enabled and disabled. */
 const DATABASE_3_5 =
   'H4sIAAAAAAAC/+2ay28bRRzH12vHSfMAt5GgVEWqlnBBqe31M7ZAQrhJldSOwMRpyyvdeMfJ0n2Y3bGbtvRQBBI3hHhJXKi4gAQSXBBHOHFB4siB' +
   'K63UHvIHcILZ7NhZL3WdQAOJ+v1Ys7u/3fF4dmb28PmtBcEjwvebv41viu5BzItFoZc/OVEeH+H7j96amHzsvbHXBAAAAAAAAAAAAOw7QgP8PzzA' +

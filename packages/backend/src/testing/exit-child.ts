@@ -1,4 +1,4 @@
-// Run by exit.test.ts: ends while a thread of the kind that argv[3] names is at work on the backend at argv[2].
+// Run by exit.test.ts: exits while a worker thread of the kind argv[3] is using the backend at argv[2].
 import { systemClock } from '@etcd-ts/platform'
 // oxlint-disable-next-line no-restricted-imports -- a test, of LMDB's own I/O
 import { appendFileSync, writeFileSync } from 'node:fs'

@@ -1,2 +1,2 @@
-/** Whether tests run at full length, like `inCi` of the test kit, which lies above this package. */
+/** Whether tests run at full length. Duplicates the testkit's `inCi`, because the testkit depends on this package. */
 export const inCi = process.env['CI'] === 'true'

@@ -5,7 +5,6 @@ import { encodeBbolt, measureBbolt, sizeOf } from '../bbolt/encode.ts'
 import type { BboltSource } from '../bbolt/format.ts'
 import { BboltReader } from '../bbolt/reader.ts'
 
-/** A file in memory. */
 export function sourceOf(bytes: Uint8Array): BboltSource {
   return {
     path: 'memory',
@@ -20,7 +19,7 @@ export function sourceOf(bytes: Uint8Array): BboltSource {
 
 export type Rows = [key: string, value: string][]
 
-/** All rows of a file, by bucket, as text of one character a byte. @throws BackendError */
+/** All rows of a file, by bucket, as Latin-1 text. @throws BackendError */
 export function readAll(file: Uint8Array): Map<string, Rows> {
   const reader = new BboltReader(sourceOf(file))
   const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString('latin1')
@@ -33,7 +32,7 @@ export function readAll(file: Uint8Array): Map<string, Rows> {
   return buckets
 }
 
-/** What is wrong with a file, or undefined. @throws any other error than those of a file */
+/** Describes why a file is invalid, or returns undefined. Errors that are not about the file are rethrown. */
 export function faultOf(file: Uint8Array): string | undefined {
   try {
     readAll(file)
@@ -55,7 +54,7 @@ export function encodeAll(reader: StoreReader): Buffer {
   return file
 }
 
-/** Rows in memory, as a store would give them. */
+/** Presents in-memory rows as a store. */
 export function storeOf(buckets: ReadonlyMap<string, Rows>): StoreReader {
   const tables = new Map(
     [...buckets].map(([name, rows]) => [

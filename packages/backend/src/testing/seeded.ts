@@ -1,4 +1,4 @@
-/** A small generator of numbers (mulberry32): the same seed, the same run. */
+/** A small deterministic random number generator (mulberry32). */
 export function seeded(seed: number): (below: number) => number {
   let state = seed
   return (below) => {

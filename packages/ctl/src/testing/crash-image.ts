@@ -37,7 +37,7 @@ export function copyImage(dataDir: string, target: string): string {
           read(join(from[part], name), (chunk) => part === 'wal' && isZero(chunk)),
         )
       } catch (error) {
-        if (errorCode(error) !== 'ENOENT') throw error // another thread has renamed its draft
+        if (errorCode(error) !== 'ENOENT') throw error // another thread has renamed its temporary file
       }
     }
   }

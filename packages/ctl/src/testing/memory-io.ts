@@ -1,7 +1,6 @@
 import { Input } from '../process/input.ts'
 import type { Io } from '../process/io.ts'
 
-/** Input and output in memory, for tests. */
 export class MemoryIo implements Io {
   readonly program = 'etcdctl'
   readonly env: Record<string, string>

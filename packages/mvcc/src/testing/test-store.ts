@@ -1,4 +1,4 @@
-/** A store for tests, on a backend in its own folder, and short ways to make requests. */
+/** A test store on a backend in its own directory, and request helpers. */
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { ApiError, type ErrorReason, etcdserverpb } from '@etcd-ts/api'
@@ -16,7 +16,7 @@ const rethrow = (error: unknown): never => {
 
 type TestStoreOptions = Partial<MvccStoreOptions> & SchedulerOptions
 
-/** Opens and closes a store in one directory, again and again. */
+/** A store that can be closed and reopened in the same directory. */
 export class TestStore {
   readonly path: string
   readonly #options: TestStoreOptions
@@ -36,7 +36,7 @@ export class TestStore {
     return test
   }
 
-  /** Opens the store at `path`, which somebody else has closed. */
+  /** Opens an existing store at `path`, which must not be open elsewhere. */
   static async openAt(scope: Scope, path: string): Promise<TestStore> {
     const test = new TestStore(path, {})
     freeAfter(scope, () => test.close())
@@ -61,20 +61,20 @@ export class TestStore {
     await this.backend.close()
   }
 
-  /** Opens the directory again, as after a clean stop. */
+  /** Reopens the store after a clean shutdown. */
   async reopen(): Promise<void> {
     await this.close()
     this.backend = openBackend(this.path)
     await this.#openStore()
   }
 
-  /** Opens the directory again, as after the end of the process just when everything written so far was durable. */
+  /** Reopens the store after a simulated crash at which all writes so far were durable. */
   async crash(): Promise<void> {
     await this.backend.commit()
     await this.kill()
   }
 
-  /** Opens the directory again, as after the end of the process. What was not durable is gone. */
+  /** Reopens the store after a simulated crash that loses all writes that were not yet durable. */
   async kill(): Promise<void> {
     await this.store.close()
     await this.backend.abandon()
@@ -109,7 +109,7 @@ export function rangeRequest(
   return etcdserverpb.RangeRequest.create({ key: bytes(key), rangeEnd: bytes(rangeEnd), ...more })
 }
 
-/** The encoded pairs of a result, whether they are packed or not. */
+/** The encoded key-value pairs of a result, whether packed or not. */
 export function unpacked(pairs: Pairs): Buffer[] {
   if (!(pairs instanceof PackedPairs)) return pairs.map((pair) => Buffer.from(pair))
   const packed = Buffer.concat(pairs.finish())
@@ -162,7 +162,7 @@ export function dump(backend: Backend): string[] {
   )
 }
 
-/** Rows of the bucket `key` as `main/sub` and `t` for deletions. */
+/** The rows of the `key` bucket as `main/sub`, with `t` marking tombstones. */
 export function revisions(backend: Backend): string[] {
   return backend.range('key').map(([key]) => {
     const buffer = Buffer.from(key)

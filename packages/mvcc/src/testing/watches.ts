@@ -1,16 +1,16 @@
-/** A clock for tests of watches, and a way to read their events. */
+/** A clock and an event decoder for watch tests. */
 import { etcdserverpb, type mvccpb } from '@etcd-ts/api'
 import { type Clock, type Timer, systemClock } from '@etcd-ts/platform'
 import { BATCH_HEAD_BYTES, type WatchBatch } from '../watch/event.ts'
 
-/** A clock whose time passes by being looked at, and whose turns a test runs. */
+/** A clock that advances on each read, and whose event-loop iterations the test runs manually. */
 export class TurnClock implements Clock {
   readonly wallMs = (): number => systemClock.wallMs()
   readonly sleep = (delayMs: number): Promise<boolean> => systemClock.sleep(delayMs)
   #soon: (() => void)[] = []
   readonly #timers = new Map<() => void, number>()
   nowMs = 0
-  /** So long does it take to look. */
+  /** How far each read advances the clock. */
   lookMs = 0
 
   monotonicMs(): number {

@@ -6,7 +6,7 @@ import type { RaftOptions } from '../raft-options.ts'
 import { RawNode } from '../raw-node.ts'
 import type { ReadState } from '../read-only.ts'
 
-/** A member of a `CalmGroup`, with what came out of it. */
+/** A member of a `CalmGroup`, and its output so far. */
 export interface CalmMember {
   readonly node: RawNode
   readonly storage: MemoryStorage
@@ -21,18 +21,18 @@ export type CalmOptions = Partial<Omit<RaftOptions, 'id' | 'storage'>>
 /** A group without asynchronous storage writes, in which every message arrives unless a test removes it. */
 export class CalmGroup {
   readonly members = new Map<bigint, CalmMember>()
-  /** Under way. */
+  /** The messages in flight. */
   messages: Message[] = []
-  /** Messages for which this is true are lost. */
+  /** Selects the messages to drop. */
   isLost: (message: Message) => boolean = () => false
 
-  /** Founds a group of members `1n` to `count`. */
+  /** Bootstraps a group with the member ids `1n` to `count`. */
   constructor(count: number, options: CalmOptions = {}) {
     const peers = Array.from({ length: count }, (_, at) => ({ id: BigInt(at + 1) }))
     for (const { id } of peers) this.add(id, options).node.bootstrap(peers)
   }
 
-  /** A member that knows nothing, or what is in `storage`. */
+  /** Adds a member that starts from `storage`, which is empty by default. */
   add(id: bigint, options: CalmOptions = {}, storage = new MemoryStorage()): CalmMember {
     const log: string[] = []
     const keep = (text: string): void => void log.push(text)
@@ -68,7 +68,7 @@ export class CalmGroup {
     return this.node(id)
   }
 
-  /** Goes on until nobody has anything left to do. */
+  /** Runs the group until no member has pending work. */
   settle(): void {
     for (;;) {
       let isBusy = false

@@ -7,7 +7,6 @@ import { loggedRequest } from '../model/service-wire.ts'
 import { HistoryError } from './history-error.ts'
 import { type StoreRevision, newestRevision } from './revision-order.ts'
 
-/** An entry of the Raft log. */
 export interface LogEntry {
   readonly index: number
   readonly term: number
@@ -15,10 +14,10 @@ export interface LogEntry {
   readonly data?: Uint8Array | undefined
 }
 
-/** An entry with a request, and what the model made of it. */
+/** A log entry that carries a request, and the model's response to it. */
 export interface Step {
   readonly index: number
-  /** When the first member began to apply it. */
+  /** When the first member started to apply the entry. */
   readonly appliedMs: number
   /** The `requestText` of its request. */
   readonly text: string
@@ -31,19 +30,19 @@ const NO_BYTES = new Uint8Array()
 
 /** The entries that members have applied, and the state of the model after each. */
 export class CommittedLog {
-  /** In the order of the log. */
+  /** In log order. */
   readonly steps: Step[] = []
-  /** What each revision has changed. */
+  /** The changes of each revision. */
   readonly revisions: StoreRevision[] = []
   readonly #entries: LogEntry[] = []
-  /** By index. They are never changed, and an entry without effect shares that of the one before. */
+  /** The state after each index. States are immutable, so an entry without effect shares its predecessor's. */
   readonly #states = [new ServiceModel()]
   readonly #callOf: (text: string) => ServiceCall | undefined
   readonly #isVersion34: boolean
 
   /**
-   * @param callOf finds a call that a client has made by its `requestText`
-   * @param isVersion34 whether entries are applied as by etcd 3.4
+   * @param callOf looks up a client's call by its `requestText`
+   * @param isVersion34 whether to apply entries as etcd 3.4 does
    */
   constructor(callOf: (text: string) => ServiceCall | undefined, isVersion34: boolean) {
     this.#isVersion34 = isVersion34
@@ -54,19 +53,22 @@ export class CommittedLog {
     return this.#entries.length
   }
 
-  /** The state after an entry. Only a clone of it may be changed. */
+  /** The state after an entry. Clone it before modifying it. */
   stateAt(index: number): ServiceModel {
     const state = this.#states[index]
     if (state === undefined) throw new HistoryError(`a member is at entry ${index}, which nobody has applied`)
     return state
   }
 
-  /** The different states from that after entry `index` to the newest. */
+  /** The distinct states from the one after entry `index` to the newest. */
   statesFrom(index: number): ServiceModel[] {
     return [...new Set(this.#states.slice(index))]
   }
 
-  /** A member is about to apply an entry. @throws HistoryError when that is another one than others have applied there */
+  /**
+   * Records an entry that a member is about to apply.
+   * @throws HistoryError if another member applied a different entry at that index
+   */
   add(entry: LogEntry, nowMs: number): void {
     const { index, term, data = NO_BYTES } = entry
     const known = this.#entries[index - 1]

@@ -3,44 +3,46 @@ import type { TimedOperation } from './linearizability.ts'
 import { type RegisterInput, type RegisterOutput } from './register.ts'
 import { CompareResult, CompareTarget } from '../model/kv-types.ts'
 
-/** The known outcome of a call. */
+/** What the client knows about the outcome of a call. */
 export type Outcome =
   | { readonly kind: 'answered'; readonly answer: KvResult }
-  /** It has not happened and never will. */
+  /** The call did not take effect and never will. */
   | { readonly kind: 'refused'; readonly error: KvError }
-  /** It may have happened, may happen later, or never. */
+  /** The call may have taken effect, may do so later, or may never. */
   | { readonly kind: 'unknown'; readonly error: KvError | undefined }
 
-/** One call of a client to a cluster. */
 export interface HistoryCall {
   readonly client: string
-  /** Of one member, without a break in between. */
+  /** Identifies one uninterrupted connection to one member. */
   readonly connection: string
   readonly call: KvCall
-  /** Places in the one order of all beginnings and ends; `ended` is infinite as long as the outcome is unknown. */
+  /** Positions in the total order of invocations and responses. `ended` is infinite while the outcome is unknown. */
   readonly begun: number
   readonly ended: number
-  /** For the reader. */
+  /** Only for error messages. */
   readonly begunMs: number
   readonly endedMs: number
   readonly outcome: Outcome
 }
 
 const UNAVAILABLE = 14
-/** Invalid argument, not found, already exists, permission denied, exhausted, precondition, range, unimplemented, not authenticated. */
+/**
+ * The gRPC codes InvalidArgument, NotFound, AlreadyExists, PermissionDenied, ResourceExhausted, FailedPrecondition,
+ * OutOfRange, Unimplemented and Unauthenticated.
+ */
 const REFUSALS: readonly number[] = [3, 5, 6, 7, 8, 9, 11, 12, 16]
 
-/** Whether an error says that the call has not happened: it was refused for what it is, or never left the client. */
+/** Whether an error proves that the call had no effect: the server rejected it, or the client never sent it. */
 export function isRefusal({ code, message }: KvError): boolean {
   return REFUSALS.includes(code) || (code === UNAVAILABLE && message.startsWith('No connection established'))
 }
 
-/** The calls of a cluster's clients and their answers, in the order in which the calls began and ended. */
+/** The calls of a cluster's clients and their responses, in real-time order. */
 export class ConcurrentHistory {
   readonly calls: HistoryCall[] = []
   #moment = 0
 
-  /** Notes a call that is about to be made; the returned function notes what became of it. */
+  /** Records the invocation of a call. The returned function records its outcome. */
   begin(
     client: string,
     connection: string,
@@ -78,7 +80,7 @@ function outcomeOf(answer: KvResult | KvError | undefined): Outcome {
   return isRefusal(answer) ? { kind: 'refused', error: answer } : { kind: 'unknown', error: answer }
 }
 
-/** Whether an answer says that the store was changed. */
+/** Whether a response reports a change to the store. */
 export function changesStore(result: KvResult | TxnOperationResult): boolean {
   switch (result.kind) {
     case 'put':
@@ -93,11 +95,11 @@ export function changesStore(result: KvResult | TxnOperationResult): boolean {
 }
 
 /**
- * The calls on single keys as operations on registers, without their revisions: linearizable reads, puts, deletes, and
- * txns that put if the key holds a value (or is absent, by version 0) and read otherwise. Serializable reads promise
- * nothing here and are left out.
+ * Converts single-key calls to register operations, ignoring revisions. It accepts linearizable reads, puts, deletes,
+ * and txns that put if the key has a given value (or version 0, for an absent key) and read otherwise. Serializable
+ * reads may be stale, so they are omitted.
  *
- * @throws on a call of another form
+ * @throws on any other call
  */
 export function registerOperations(
   calls: readonly HistoryCall[],
@@ -115,7 +117,7 @@ export function registerOperations(
   return registers
 }
 
-/** A txn that puts `value` if `key` holds `expected` (undefined: if there is no such key), else reads it. */
+/** A txn that puts `value` if `key` holds `expected` (undefined: if the key is absent), and otherwise reads the key. */
 export function compareAndSet(key: string, expected: string | undefined, value: string): KvCall {
   const result = CompareResult.equal
   return {

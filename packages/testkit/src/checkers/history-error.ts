@@ -1,4 +1,4 @@
-/** A fault of the store, in words. */
+/** A history that violates one of the store's guarantees. */
 export class HistoryError extends Error {
   override readonly name = 'HistoryError'
 }

@@ -3,28 +3,28 @@ import type { StoreEvent, StoreRevision } from './revision-order.ts'
 import { HistoryError } from './history-error.ts'
 import type { WatchAnswer } from './watch-history.ts'
 
-/** A call about one lease. Times are milliseconds of one monotonic clock. */
+/** A request for one lease. Times are in milliseconds on a single monotonic clock. */
 export interface LeaseCall {
   readonly kind: 'grant' | 'renew' | 'revoke'
   readonly leaseId: bigint
   readonly calledMs: number
-  /** When the answer came, or the caller gave up. */
+  /** When the response arrived, or the caller gave up. */
   readonly endedMs: number
   /**
-   * The answer: the seconds that a grant or renewal promises; 0 when there is no such lease, or no more after a revoke.
-   * Undefined without one: the call may have had its effect.
+   * The TTL in seconds that a grant or renewal returned; 0 if the lease does not exist or has just been revoked.
+   * Undefined if there was no response, in which case the call may have taken effect.
    */
   readonly ttl: number | undefined
-  /** Of the store, as the answer's header has it. */
+  /** The store revision in the response header. */
   readonly revision: number
 }
 
-/** What a revision of the store changed, in the order in which a watcher of one member was told. */
+/** The changes of one revision, in the order in which a watcher on one member received them. */
 export interface SeenRevision extends StoreRevision {
   readonly seenMs: number
 }
 
-/** What a watcher of everything has seen, as the answers tell. */
+/** Groups the responses to a watcher of all keys by revision. */
 export function seenRevisions(answers: readonly WatchAnswer[]): SeenRevision[] {
   const seen: SeenRevision[] = []
   let events: StoreEvent[] = []
@@ -41,13 +41,16 @@ export function seenRevisions(answers: readonly WatchAnswer[]): SeenRevision[] {
 }
 
 export interface LeaseCheckOptions {
-  /** What the watchers of the members saw, by member; from the first put with a lease on, and all up to the same end. */
+  /**
+   * The revisions that each member's watcher received. All must cover the first put with a lease, and end at the same
+   * revision.
+   */
   readonly seen: ReadonlyMap<string, readonly SeenRevision[]>
-  /** When somebody became the leader: every lease begins anew then. */
+  /** The times of leader changes, each of which restarts the TTL of every lease. */
   readonly leaderChangesMs?: readonly number[]
-  /** How much longer than its time to live a lease may stay. */
+  /** How long a lease may outlive its TTL. */
   readonly lateMsMax: number
-  /** When the watching ended. */
+  /** When the watchers stopped. */
   readonly endMs: number
 }
 
@@ -55,14 +58,14 @@ export interface LeaseReport {
   readonly expired: number
   readonly revoked: number
   readonly alive: number
-  /** The least that a lease lived beyond what was promised, and the most; NaN when none expired. */
+  /** The shortest and longest time by which a lease outlived its TTL; NaN if none expired. */
   readonly lateMsLeast: number
   readonly lateMsMost: number
 }
 
 interface LeaseEnd {
   readonly revision: number
-  /** Where it was seen first. */
+  /** When a watcher first saw the deletion. */
   readonly seenMs: number
 }
 
@@ -73,12 +76,14 @@ interface Ends {
 }
 
 /**
- * Decides whether leases were kept as promised, for histories in which keys with a lease are only deleted by its end:
- * - a lease that nobody revokes does not end before its last grant or renewal was called plus the time promised, nor
- *   much later than after that was answered, or after the last change of the leader;
- * - the end deletes all keys of the lease and nothing else, in one revision, in the order of the keys, and is the same to
- *   the watchers of every member; nothing is put with the lease after it;
- * - no renewal succeeds that began after the end was seen or that somebody had been told, or whose answer has its revision.
+ * Checks the lease guarantees, for histories in which a leased key is deleted only by the expiry or revocation of its
+ * lease:
+ * - A lease expires no earlier than one TTL after its last grant or renewal was sent, and not much later than one TTL
+ *   after the response or the last leader change.
+ * - Expiry or revocation deletes exactly the lease's keys, in one revision and in key order, and the watchers on all
+ *   members see the same events. No later put uses the lease.
+ * - A renewal must not succeed if it started after a watcher or client learned that the lease was gone, or if its
+ *   response has reached the revision of the deletion.
  *
  * @throws HistoryError
  */
@@ -117,7 +122,7 @@ export function checkLeases(calls: readonly LeaseCall[], options: LeaseCheckOpti
   return { expired, revoked, alive: alive.size, lateMsLeast: leastMs, lateMsMost: mostMs }
 }
 
-/** The ends of leases, which every member has told alike. */
+/** The expiries and revocations of leases, on which all members must agree. */
 function endsOf(seen: LeaseCheckOptions['seen']): Ends {
   const ended = new Map<bigint, LeaseEnd>()
   let first: { member: string; revisions: readonly StoreRevision[]; alive: ReadonlySet<bigint> } | undefined
@@ -137,7 +142,7 @@ function endsOf(seen: LeaseCheckOptions['seen']): Ends {
   return { ended, alive: first?.alive ?? new Set() }
 }
 
-/** Adds the ends that one watcher saw to `ended`. @returns the leases that have keys after that */
+/** Adds the expiries and revocations that one watcher saw to `ended`. @returns the leases that still have keys */
 function replay(watched: readonly SeenRevision[], ended: Map<bigint, LeaseEnd>): Set<bigint> {
   const leaseOf = new Map<string, bigint>()
   const keysOf = new Map<bigint, Set<string>>()
@@ -192,12 +197,12 @@ function checkAnswers(leaseId: bigint, calls: readonly LeaseCall[], end: LeaseEn
   }
 }
 
-/** Until when clients were promised the lease. */
+/** The time until which the lease is guaranteed to exist. */
 function promisedMs(calls: readonly LeaseCall[]): number {
   return Math.max(...calls.map(({ calledMs, ttl = 0 }) => (ttl === 0 ? 0 : calledMs + ttl * 1000)))
 }
 
-/** Until when the lease may stay at most, by what may have been renewed up to `end`. */
+/** The latest time at which the lease may expire, counting every renewal that may have taken effect before `end`. */
 function latestEndMs(
   calls: readonly LeaseCall[],
   { leaderChangesMs = [], lateMsMax }: LeaseCheckOptions,

@@ -1,69 +1,73 @@
 /**
- * Decides whether a history of concurrent operations is linearizable: whether one order of them, in which no operation
- * comes before one that had ended when it began, explains every answer.
+ * Checks whether a concurrent history is linearizable: whether some total order of its operations respects real time
+ * and explains every response.
  *
- * The search goes through the ends of operations in the order of time and keeps every configuration that explains all
- * answers so far: the object's state, and which of the operations in progress have already taken effect (Wing and Gong 1993
- * with the memory of Lowe, "Testing for linearizability", 2017, in his just-in-time form). An operation is only made to
- * take effect when an answer needs it. One whose outcome nobody knows stays in progress for ever, and may take effect once
- * or never; of two configurations that differ in those only, the one that has used fewer can do all that the other can.
+ * The search visits responses in time order, and keeps every configuration that is consistent with those so far. A
+ * configuration is the object's state and the set of pending operations that have taken effect. This is Wing and
+ * Gong's algorithm (1993) with Lowe's memoization and just-in-time linearization ("Testing for linearizability",
+ * 2017): an operation is linearized only when a response requires it. An operation with an unknown outcome stays
+ * pending forever, and takes effect at most once. If two configurations differ only in such operations, the one that
+ * has used a subset of the other's dominates it.
  */
 
-/** An operation on an object. Times may have any unit; operations that touch are concurrent. */
+/** An operation on an object. Times may have any unit; operations whose intervals touch are concurrent. */
 export interface TimedOperation<Input, Output> {
   readonly input: Input
-  /** Undefined: nobody knows whether it took effect or ever will. */
+  /** Undefined if the outcome is unknown: the operation may take effect at any later time, or never. */
   readonly output: Output | undefined
   readonly begun: number
-  /** Of no meaning without an output. */
+  /** Ignored if there is no output. */
   readonly ended: number
 }
 
-/** An object, as if its operations came one after the other. States are values: a step gives a new one. */
+/** The sequential specification of an object. States are immutable: a step returns a new one. */
 export interface Specification<State, Input, Output> {
   readonly initial: State
   /**
-   * The state after the operation has taken effect in `state`.
+   * Applies an operation to `state`, and returns the next state.
    *
-   * @param output undefined: the operation may have had any answer
-   * @returns undefined when it could not have had that answer
+   * @param output undefined matches any response
+   * @returns undefined if the operation cannot return `output` in this state
    */
   step(state: State, input: Input, output: Output | undefined): State | undefined
-  /** Whether an operation that had this answer leaves every state as it is. */
+  /** Whether an operation with this response is read-only in every state. */
   isPure(input: Input, output: Output | undefined): boolean
-  /** Equal for equal states, and for no others. */
+  /** Two states have the same key if and only if they are equal. */
   keyOf(state: State): string
-  /** Also tells inputs apart: two with the same text do the same. */
+  /** Also identifies inputs: two with the same text must have the same effect. */
   describe(input: Input, output: Output | undefined): string
 }
 
 export interface SearchOptions {
-  /** The steps after which the search gives up. Default: 5,000,000. */
+  /** The search gives up after this many steps. Default: 5,000,000. */
   readonly stepsMax?: number
 }
 
-/** A piece of a history that no order explains, and that is explained with any answer less. */
+/**
+ * A minimal counterexample: a non-linearizable part of a history that is linearizable without any one of its
+ * responses.
+ */
 export interface Violation<Input, Output> {
-  /** The first operation whose answer cannot be explained by what had begun before it ended. */
+  /** The first operation whose response cannot be explained by the operations invoked before it returned. */
   readonly culprit: TimedOperation<Input, Output>
   /**
-   * Those whose answers are needed to see it, in the order of their beginnings, the culprit among them: whatever had been
-   * answered before, and whatever is answered later, these cannot all be true.
+   * The operations whose responses contradict each other, regardless of all earlier and later responses. They are in
+   * invocation order, and include the culprit.
    */
   readonly window: readonly TimedOperation<Input, Output>[]
-  /** The states that the object can have been in until the culprit ended. */
+  /** The states that the object may have been in before the culprit returned. */
   readonly states: readonly string[]
-  /** All of this in lines to be read. */
+  /** A human-readable description of the violation. */
   readonly text: string
 }
 
 export type Verdict<Input, Output> =
   | { readonly kind: 'linearizable' }
   | { readonly kind: 'violation'; readonly violation: Violation<Input, Output> }
-  /** The search gave up, which proves nothing. */
+  /** The search gave up, so the result is inconclusive. */
   | { readonly kind: 'untested' }
 
-/** Searches for an order that explains the whole history of one object. */
+/** Searches for a linearization of the history of one object. */
 export function checkLinearizable<State, Input, Output>(
   specification: Specification<State, Input, Output>,
   operations: readonly TimedOperation<Input, Output>[],
@@ -73,8 +77,8 @@ export function checkLinearizable<State, Input, Output>(
   const result = new Search(specification, operations, stepsMax).run()
   if (result.kind !== 'stuck') return { kind: result.kind }
   const { culprit } = result
-  // Nothing after the culprit's end matters. Of what is before it, answers are forgotten as long as the rest still cannot
-  // be explained: first from the oldest on, then one by one.
+  // Shrink the counterexample. Drop what was invoked after the culprit returned, then discard responses while the
+  // rest stays non-linearizable: first the oldest in bulk, then one by one.
   const before = operations.filter(({ begun }) => begun <= culprit.ended)
   const answered = before
     .filter((o) => o !== culprit && o.output !== undefined && o.ended <= culprit.ended)
@@ -102,7 +106,7 @@ export function checkLinearizable<State, Input, Output>(
   return { kind: 'violation', violation: { culprit, window, states: result.states, text } }
 }
 
-/** A history split into those of objects that know nothing of each other: it is linearizable exactly if each of them is. */
+/** Splits a history by independent objects. It is linearizable if and only if every partition is. */
 export function partitionBy<Input, Output>(
   operations: readonly TimedOperation<Input, Output>[],
   objectOf: (input: Input) => string,
@@ -129,9 +133,9 @@ type SearchResult<Input, Output> =
 interface Configuration<State> {
   readonly state: State
   readonly key: string
-  /** Bits of the slots of operations in progress that have taken effect. */
+  /** A bit set, by slot, of the pending operations that have taken effect. */
   readonly done: number
-  /** Bits of the operations without an answer that have taken effect. */
+  /** A bit set of the operations with an unknown outcome that have taken effect. */
   readonly used: bigint
 }
 
@@ -145,14 +149,14 @@ interface InProgress<Input, Output> {
 interface Unanswered<Input> {
   readonly input: Input
   readonly bit: bigint
-  /** Those of the same effect that began before: any of them can stand for this one. */
+  /** Earlier operations with the same effect, any of which can substitute for this one. */
   readonly alike: bigint
 }
 
-/** Up to so many answers are tried one by one. */
+/** The maximum number of responses that shrinking tries to discard one by one. */
 const SIFTED_MAX = 100
 
-/** Bits that an operator on numbers keeps. */
+/** The number of bits that bitwise operators on a number can hold, without the sign. */
 const SLOTS = 31
 
 class Search<State, Input, Output> {
@@ -166,7 +170,7 @@ class Search<State, Input, Output> {
   #stepsLeft: number
   #configurations: Configuration<State>[]
 
-  /** @param forgotten operations that took effect, and may have had any answer */
+  /** @param forgotten operations that took effect, but whose responses are ignored */
   constructor(
     specification: Specification<State, Input, Output>,
     operations: readonly TimedOperation<Input, Output>[],
@@ -183,7 +187,7 @@ class Search<State, Input, Output> {
       this.#moments.push({ at: operation.begun, ends: false, index })
       if (operation.output !== undefined) this.#moments.push({ at: operation.ended, ends: true, index })
     })
-    // At one moment, beginnings come first: operations that touch are concurrent.
+    // At equal times, invocations sort first, so that operations whose intervals touch are concurrent.
     this.#moments.sort((a, b) => a.at - b.at || Number(a.ends) - Number(b.ends))
   }
 
@@ -231,7 +235,7 @@ class Search<State, Input, Output> {
     this.#inProgress.set(index, { operation, output: known, isPure, slotBit })
   }
 
-  /** Every configuration in which `target` has taken effect; undefined when that takes too many steps. */
+  /** All configurations in which `target` has taken effect; undefined if the step limit is exceeded. */
   #through(target: InProgress<Input, Output>): Configuration<State>[] | undefined {
     const found = new Antichains<State>()
     const visited = new Antichains<State>()
@@ -249,7 +253,7 @@ class Search<State, Input, Output> {
     return found.all()
   }
 
-  /** What changes nothing and is true in this state takes effect at once: that never closes a way. */
+  /** Eagerly linearizes the read-only operations that match this state. That never rules out a linearization. */
   #withReads(from: Configuration<State>): Configuration<State> {
     let { done } = from
     for (const { operation, output, isPure, slotBit } of this.#inProgress.values()) {
@@ -275,7 +279,7 @@ class Search<State, Input, Output> {
     }
   }
 
-  /** Every state that the operations which have begun can lead to. */
+  /** All states that are reachable through the operations invoked so far. */
   #reachable(): string[] {
     const visited = new Antichains<State>()
     const queue = [...this.#configurations]
@@ -290,11 +294,11 @@ class Search<State, Input, Output> {
   }
 }
 
-/** Configurations without those that another one makes superfluous. */
+/** A set of configurations in which none dominates another. */
 class Antichains<State> {
   readonly #byKey = new Map<string, Configuration<State>[]>()
 
-  /** @returns false when there is one already that can do as much */
+  /** @returns false if an existing configuration dominates this one */
   add(configuration: Configuration<State>): boolean {
     const key = `${configuration.done} ${configuration.key}`
     const others = this.#byKey.get(key)
@@ -315,7 +319,7 @@ class Antichains<State> {
   }
 }
 
-/** How many operations before the window an explanation shows. */
+/** The number of operations before the window that a violation's text includes. */
 const CONTEXT = 6
 
 function explain<State, Input, Output>(

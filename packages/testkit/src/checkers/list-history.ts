@@ -3,7 +3,10 @@ import type { TxnOperation, TxnResult } from '../model/kv-types.ts'
 import type { StoreRevision } from './revision-order.ts'
 import type { ListStep, ListTransaction } from './transaction-cycles.ts'
 
-/** The list transactions that `listSteps` made. A transaction whose condition failed counts as two: an aborted one and a read. */
+/**
+ * Extracts the transactions of `listSteps`. One whose compare failed counts as two: an aborted transaction and a
+ * read.
+ */
 export function listTransactions(calls: readonly HistoryCall[]): ListTransaction[] {
   const transactions: ListTransaction[] = []
   calls.forEach(({ client, call, begun, ended, outcome }, i) => {
@@ -25,7 +28,6 @@ export function listTransactions(calls: readonly HistoryCall[]): ListTransaction
   return transactions
 }
 
-/** The final content of the lists. */
 export function finalLists(store: readonly StoreRevision[]): Map<string, string[]> {
   const lists = new Map<string, string[]>()
   for (const { events } of store) {

@@ -21,7 +21,7 @@ import { HistoryError } from './history-error.ts'
 
 export interface LogHistoryOptions {
   readonly clock: Pick<Clock, 'monotonicMs'>
-  /** How many milliseconds pass in one for the member with the fastest clock. Default: 1. */
+  /** The rate of the fastest member's clock, relative to real time. Default: 1. */
   readonly clockSpeedMax?: number
   /** Whether members can exceed their quota. The model has no sizes: a member may then raise an alarm or reject a write at any time. */
   readonly hasQuota?: boolean
@@ -29,7 +29,7 @@ export interface LogHistoryOptions {
   readonly isVersion34?: boolean
 }
 
-/** What a member holds after an entry, as far as that is cheap to find out. Lists are sorted. */
+/** The parts of a member's state that are cheap to read after each entry. Lists are sorted. */
 export interface AppliedState {
   readonly revision: number
   readonly compactRevision: number
@@ -39,28 +39,28 @@ export interface AppliedState {
   readonly authRevision: number
 }
 
-/** A call, from its beginning on. */
+/** A call that has been invoked. */
 interface Begun {
   readonly call: ServiceCall
   readonly user: string
   /** Its `requestText`, if it goes through the log. */
   readonly text: string | undefined
-  /** The last entry that any member had applied when it began, and the last one that its member had. */
+  /** The applied index at invocation: the highest in the cluster, and that of the call's member. */
   readonly clusterIndex: number
   readonly memberIndex: number
   readonly beganMs: number
 }
 
-/** A renewal that has succeeded, at some moment of its call. */
+/** A successful renewal, which took effect between its invocation and its response. */
 interface Renewal extends Pick<Begun, 'clusterIndex' | 'beganMs'> {
   readonly id: bigint
-  /** The last entry that any member had applied when it ended. */
+  /** The highest applied index in the cluster at the time of the response. */
   readonly endIndex: number
 }
 
-/** gRPC codes that leave open whether a call has taken effect: cancelled, deadline exceeded, unavailable. */
+/** gRPC codes after which a call may or may not have taken effect: Canceled, DeadlineExceeded, Unavailable. */
 const UNKNOWN_OUTCOMES: readonly number[] = [1, 4, 14]
-/** Errors with which a member turns away any call, whatever the state is. */
+/** Errors that a member may return for any call, in any state. */
 const TURNED_AWAY: readonly (ErrorReason | undefined)[] = [
   'notCapable',
   'notSupportedForLearner',
@@ -70,25 +70,26 @@ const TURNED_AWAY: readonly (ErrorReason | undefined)[] = [
 ]
 
 /**
- * What the clients of a cluster ask and are told, checked against the log that its members apply.
+ * Checks the requests and responses of a cluster's clients against the log that its members apply.
  *
- * The log is the order of all writes, so there is nothing to search for. `ServiceModel` applies it, and then:
- * - the response to a write, header included, is the model's for an entry of its own that was applied during the call;
- * - the response to a read is the model's in a state that was the newest at some moment of the call; for a serializable one,
- *   in a state that is not older than that of its member;
- * - an error that is definite is the model's in one of these two ways, and its call has written nothing;
- * - each entry that has an effect belongs to a call of its own, unless it expires a lease whose TTL is over, counted from
- *   its grant and from each successful renewal, or reports a quota.
+ * The log orders all writes, so no search is needed. `ServiceModel` applies the log, and these rules must hold:
+ * - The response to a write, including its header, equals the model's for a distinct entry that was applied during
+ *   the call.
+ * - The response to a read equals the model's in a state that was the newest at some time during the call. A
+ *   serializable read may use any state that is at least as new as its member's.
+ * - A definite error matches the model in one of these two ways, and its call has written nothing.
+ * - Every entry with an effect belongs to a distinct call, unless it reports an exceeded quota or revokes a lease
+ *   whose TTL has elapsed since its grant and since every successful renewal.
  *
- * Every method throws `HistoryError` for what breaks these rules.
+ * Every method throws `HistoryError` on a violation.
  */
 export class LogHistory {
   readonly log: CommittedLog
   readonly #options: LogHistoryOptions
   readonly #calls = new Map<string, ServiceCall>()
-  /** Writes that may have taken effect without a response that says so, in the order of their beginning. */
+  /** Unacknowledged writes that may have taken effect, in invocation order. */
   readonly #open = new Set<Begun>()
-  /** Steps whose call is known. */
+  /** Steps that have been matched to a call. */
   readonly #claimed = new Set<Step>()
   /** The last definite error for each `requestText`. */
   readonly #errors = new Map<string, KvError>()
@@ -99,7 +100,7 @@ export class LogHistory {
     this.log = new CommittedLog((text) => this.#calls.get(text), options.isVersion34 ?? false)
   }
 
-  /** The newest state, for a generator of calls. */
+  /** The newest state, for request generators. */
   get state(): ServiceState {
     const { kv, ttls, alarms } = this.log.stateAt(this.log.lastIndex)
     return {
@@ -110,12 +111,12 @@ export class LogHistory {
     }
   }
 
-  /** A member is about to apply an entry. */
+  /** Records an entry that a member is about to apply. */
   applying(entry: LogEntry): void {
     this.log.add(entry, this.#options.clock.monotonicMs())
   }
 
-  /** A member holds `found`, with the effects of all entries up to `index`. */
+  /** Compares `found`, the state of a member that has applied `index`, with the model. */
   applied(member: string, index: number, found: AppliedState): void {
     const { kv, ttls, alarms, auth } = this.log.stateAt(index)
     const expected: AppliedState = {
@@ -134,10 +135,10 @@ export class LogHistory {
   }
 
   /**
-   * A client makes a call.
+   * Records the invocation of a call.
    *
-   * @param memberIndex the last entry whose effects the member that is asked holds
-   * @returns the function to call with the response, if one comes
+   * @param memberIndex the applied index of the member that receives it
+   * @returns a function to call with the response, if one arrives
    */
   begin(call: ServiceCall, user: string, memberIndex: number): (answer: ServiceAnswer) => void {
     const text = call.kind === 'txn' && isReadOnly(call) ? undefined : requestText(call)
@@ -150,7 +151,7 @@ export class LogHistory {
     return (answer) => this.#answered(begun, answer)
   }
 
-  /** Checks where each entry comes from. Calls that are still waiting count as calls with an unknown outcome. */
+  /** Checks that every entry is accounted for. Pending calls count as having an unknown outcome. */
   finish(): void {
     const open = [...this.#open]
     for (const step of this.log.steps) {
@@ -203,7 +204,7 @@ export class LogHistory {
       this.#checkRenewal(begun, answer)
       return
     }
-    // The earliest step that fits is the one that calls which end later can best do without.
+    // Claim the earliest matching step, which leaves the most choice to calls that return later.
     const steps = text === undefined ? [] : this.#stepsOf(begun)
     const own = steps.find((step) => isSame(call, answer, step.answer))
     if (own !== undefined) this.#claimed.add(own)
@@ -215,7 +216,7 @@ export class LogHistory {
     } else this.#checkWithoutEntry(begun, answer)
   }
 
-  /** The TTL is linearizable. The header is that of the member, so it may be old. */
+  /** The TTL is linearizable. The header comes from the local member, so it may be stale. */
   #checkRenewal(begun: Begun, answer: ServiceAnswer & { kind: 'lease' }): void {
     const { call, clusterIndex, memberIndex, beganMs } = begun
     const { id, ttlSeconds, revision } = answer
@@ -243,7 +244,7 @@ export class LogHistory {
     const candidates = states.filter(({ kv }) => revision === 0 || kv.revision === revision)
     if (candidates.some((state) => isSame(call, answer, answerIn(state)))) return
     const [first, last] = [states[0]!, states.at(-1)!]
-    // A read in several steps can be overtaken: a stream by a compaction, and any read by a change of permissions.
+    // A multi-step read can be interrupted: a stream by a compaction, and any read by a change of permissions.
     const reason = answer.kind === 'error' ? errorReason(answer.message) : undefined
     if (reason === 'compacted' && call.kind === 'rangeStream' && last.kv.compactRevision > first.kv.revision)
       return
@@ -267,20 +268,20 @@ function fail(fault: string): never {
   throw new HistoryError(fault)
 }
 
-/** Whether an entry can be that of a call. It names no user if authentication was off at the member. */
+/** Whether an entry could belong to a call. An entry has no user if authentication was disabled on the member. */
 function mayBeOf({ index, text, call, requester, answer }: Step, begun: Begun): boolean {
   if (index <= begun.clusterIndex || (requester.user !== '' && requester.user !== begun.user)) return false
   if (call.kind !== 'leaseGrant' || begun.call.kind !== 'leaseGrant' || begun.call.id !== 0n)
     return text === begun.text
-  // An id that a member chooses has to be free.
+  // A lease id that a member generates must be unused.
   const isTaken = answer.kind === 'error' && errorReason(answer.message) === 'leaseExist'
   return call.ttlSeconds === begun.call.ttlSeconds && call.id > CHOSEN_LEASE_ID_MIN && !isTaken
 }
 
-/** Ids that members choose contain the time. Those that clients choose have to be below this. */
+/** Generated lease ids contain a timestamp. Ids that clients choose must be below this value. */
 const CHOSEN_LEASE_ID_MIN = 0xffffn
 
-/** Whether a member answers a call from its own state, which may be old. */
+/** Whether a member serves a call from its local state, which may be stale. */
 function isLocal(call: ServiceCall): boolean {
   switch (call.kind) {
     case 'range':

@@ -1,14 +1,13 @@
 import type { Specification } from './linearizability.ts'
 
-/** What can be done with a value that may be absent. */
+/** An operation on a register, which may be empty. */
 export type RegisterInput =
   | { readonly kind: 'read' }
   | { readonly kind: 'put'; readonly value: string }
   | { readonly kind: 'delete' }
-  /** Puts `value` if the register holds `expected` (undefined: nothing), else reads it. */
+  /** Puts `value` if the register holds `expected` (undefined: if it is empty), and otherwise reads it. */
   | { readonly kind: 'cas'; readonly expected: string | undefined; readonly value: string }
 
-/** What came of it. */
 export type RegisterOutput =
   | { readonly kind: 'read'; readonly value: string | undefined }
   | { readonly kind: 'put' }
@@ -22,7 +21,7 @@ interface RegisterState {
 
 const absent: RegisterState = { value: undefined }
 
-/** One key of a store, without its revisions. */
+/** Models one key of a store, ignoring revisions. */
 export const registerSpecification: Specification<RegisterState, RegisterInput, RegisterOutput> = {
   initial: absent,
 

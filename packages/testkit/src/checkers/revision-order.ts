@@ -6,7 +6,7 @@ import type { KeyValue, KvCall, TxnOperation } from '../model/kv-types.ts'
 import { HistoryError } from './history-error.ts'
 import { show } from '../base/show.ts'
 
-/** What one revision changed. */
+/** The changes of one revision. */
 export interface StoreRevision {
   readonly revision: number
   readonly events: readonly StoreEvent[]
@@ -15,7 +15,7 @@ export interface StoreRevision {
 export type StoreEvent =
   { readonly kind: 'put'; readonly kv: KeyValue } | { readonly kind: 'delete'; readonly key: string }
 
-/** What the newest revision of a model has changed, in the order of the changes. */
+/** The changes of a model's newest revision, in order. */
 export function newestRevision(model: KvModel): StoreRevision {
   const events = model
     .changesAt(model.revision)
@@ -23,25 +23,25 @@ export function newestRevision(model: KvModel): StoreRevision {
   return { revision: model.revision, events }
 }
 
-/** What came of calls that were not answered. */
+/** The outcomes of the calls that got no response. */
 export interface RevisionReport {
   readonly revision: number
-  /** They have happened. */
+  /** The number that took effect. */
   readonly unansweredDone: number
   readonly unansweredLost: number
 }
 
 /**
- * Explains the answers of a cluster by the revisions in them, given what each revision of its store changed from the first
- * on (nothing must have been compacted). In time O(n log n) this decides what the search for an order decides, and more:
- * every revision belongs to one call, every answer is what a model gives at its
- * revision, no answer is older than one that had come before the call, no acknowledged write is missing, and no call that
- * was refused has happened.
+ * Checks a cluster's responses against the store's complete, uncompacted history, using the revisions in the
+ * responses. It takes O(n log n) time, and checks more than a linearizability search: every revision belongs to one
+ * call, every response matches the model at its revision, no response is older than one that arrived before the call,
+ * no acknowledged write is lost, and no rejected call took effect.
  *
- * Put values must be unique; so an unanswered write is known by what it has put, and an unanswered delete by its key.
+ * Put values must be unique. An unacknowledged put is identified by its value, and an unacknowledged delete by its
+ * key.
  *
- * @param options `inOrder`: whether the changes of a revision are given in the order in which they were made; otherwise
- *   their order means nothing
+ * @param options `inOrder`: whether the changes within a revision are listed in execution order; if not, their order
+ *   is ignored
  * @throws HistoryError
  */
 export function checkRevisions(
@@ -114,7 +114,7 @@ export function checkRevisions(
   return { revision: last, unansweredDone: used.size, unansweredLost: unanswered - used.size }
 }
 
-/** For every call, the newest revision that any answer had shown when it began. */
+/** For each call, the highest revision in any response before its invocation. */
 function knownRevisions(calls: readonly HistoryCall[]): Map<HistoryCall, number> {
   const moments: { at: number; entry: HistoryCall; ends: boolean }[] = []
   for (const entry of calls) {
@@ -131,7 +131,7 @@ function knownRevisions(calls: readonly HistoryCall[]): Map<HistoryCall, number>
   return floors
 }
 
-/** One member's answers on one connection never go back in time. */
+/** Revisions must never decrease on one connection to a member. */
 function checkConnections(calls: readonly HistoryCall[]): void {
   const newest = new Map<string, HistoryCall>()
   for (const entry of calls.toSorted((a, b) => a.ended - b.ended)) {
@@ -147,8 +147,8 @@ function checkConnections(calls: readonly HistoryCall[]): void {
 }
 
 /**
- * The unanswered call that made these changes: that has put what was put. Of deletes of one key any one will do: all that
- * began early enough do the same.
+ * Finds the unacknowledged call that made these changes, by the values that it put. Deletes of the same key are
+ * interchangeable, provided that they started early enough.
  */
 function takeOpen(
   events: readonly StoreEvent[],
@@ -217,7 +217,7 @@ function checkAnswer(model: KvModel, entry: HistoryCall): void {
   }
 }
 
-/** Everything that a call can put. */
+/** All values that a call may put. */
 function valuesPut(call: KvCall | TxnOperation): string[] {
   if (call.kind === 'put') return [call.value ?? '']
   return call.kind === 'txn' ? [...call.success, ...call.failure].flatMap(valuesPut) : []

@@ -1,12 +1,13 @@
 /**
- * Decides whether a history of transactions on lists is strictly serializable, by looking for what no serial order allows.
+ * Checks whether a history of list-append transactions is strictly serializable, by searching for anomalies.
  *
- * Every element is appended once, so a list that is read tells the order of the transactions that made it; reads, writes
- * and time then order transactions pairwise, and a cycle of such edges is an anomaly. Names and method are those of Adya's
- * thesis (1999) and of Kingsbury and Alvaro, "Elle: inferring isolation anomalies from experimental observations" (2020).
+ * Every element is appended once, so each read reveals the order of the transactions that built the list. Reads,
+ * writes and real time then define a dependency graph, in which any cycle is an anomaly. The terms and the method
+ * come from Adya's thesis (1999) and from Kingsbury and Alvaro, "Elle: inferring isolation anomalies from
+ * experimental observations" (2020).
  */
 
-/** One step of a transaction. A read without a list is one whose answer is not known. */
+/** One step of a transaction. A read has no list if its result is unknown. */
 export type ListStep =
   | { readonly kind: 'append'; readonly key: string; readonly element: string }
   | { readonly kind: 'read'; readonly key: string; readonly list: readonly string[] | undefined }
@@ -14,14 +15,14 @@ export type ListStep =
 export interface ListTransaction {
   readonly name: string
   readonly steps: readonly ListStep[]
-  /** `aborted`: it has not happened; `unknown`: it may have. */
+  /** An `aborted` transaction had no effect; an `unknown` one may have committed. */
   readonly status: 'committed' | 'aborted' | 'unknown'
   readonly begun: number
-  /** Of no meaning unless committed. */
+  /** Ignored unless the transaction committed. */
   readonly ended: number
 }
 
-/** Why one transaction comes before another: it wrote what the other overwrote or read, or read what the other overwrote, or had ended when the other began. */
+/** Why one transaction precedes another: a write-write, write-read or read-write dependency, or real-time order. */
 export type EdgeKind = 'ww' | 'wr' | 'rw' | 'time'
 
 export interface CycleEdge {
@@ -32,47 +33,47 @@ export interface CycleEdge {
 }
 
 export type AnomalyKind =
-  /** A read of what an aborted transaction wrote. */
+  /** Aborted read: it observed a write of an aborted transaction. */
   | 'G1a'
-  /** A read of what its transaction had not finished. */
+  /** Intermediate read: it observed only some of a transaction's writes. */
   | 'G1b'
-  /** A cycle of writes. */
+  /** A cycle of write-write dependencies. */
   | 'G0'
-  /** A cycle of writes and reads of them. */
+  /** A cycle of write-write and write-read dependencies. */
   | 'G1c'
-  /** A cycle with one transaction that did not see another. */
+  /** A cycle with one read-write anti-dependency. */
   | 'G-single'
-  /** A cycle with more of those. */
+  /** A cycle with several anti-dependencies. */
   | 'G2'
-  /** A read of what nobody appended. */
+  /** A read of an element that was never appended. */
   | 'garbage'
-  /** An element is in a list twice. */
+  /** A list contains an element twice. */
   | 'duplicate'
-  /** Two reads of a key, neither of which is the beginning of the other. */
+  /** Two reads of a key, neither of which is a prefix of the other. */
   | 'incompatible-order'
   /** A transaction that does not see its own appends. */
   | 'internal'
-  /** A committed append that the final lists do not have. */
+  /** A committed append that is missing from the final lists. */
   | 'lost'
 
 export interface Anomaly {
   readonly kind: AnomalyKind
-  /** Whether the cycle has an edge of time: without it the history would still be serializable. */
+  /** Whether the cycle needs a real-time edge, so that it violates only strict serializability. */
   readonly usesTime: boolean
   readonly cycle: readonly CycleEdge[]
   readonly text: string
 }
 
 /**
- * @param finalLists what the store held in the end, where known; an append that is not in it is lost
- * @returns what is wrong, one anomaly of each kind and group of transactions; empty for a strictly serializable history
+ * @param finalLists the final contents of the store, where known; a committed append that is missing there is lost
+ * @returns one anomaly per kind and group of transactions; none for a strictly serializable history
  */
 export function findAnomalies(
   transactions: readonly ListTransaction[],
   finalLists?: ReadonlyMap<string, readonly string[]>,
 ): Anomaly[] {
   const lists = new Lists(transactions, finalLists)
-  // Without an order of the elements there are no edges.
+  // Dependencies cannot be inferred without a consistent order of the elements.
   if (lists.anomalies.some(({ kind }) => kind === 'duplicate' || kind === 'incompatible-order')) {
     return lists.anomalies
   }
@@ -82,10 +83,10 @@ export function findAnomalies(
   return [...lists.anomalies, ...cycleAnomalies(graph)]
 }
 
-/** The orders in which elements were appended, and what is wrong with single reads. */
+/** Infers the append order of each list, and collects the anomalies of individual reads. */
 class Lists {
   readonly anomalies: Anomaly[] = []
-  /** Committed ones, and those of unknown outcome that somebody has seen. */
+  /** Committed transactions, and those with an unknown outcome whose writes were observed. */
   readonly happened: ListTransaction[] = []
   readonly #appendedBy = new Map<string, ListTransaction>()
   readonly #order = new Map<string, readonly string[]>()
@@ -145,7 +146,7 @@ class Lists {
     this.#addUnseenWrites(graph, lastOf)
   }
 
-  /** Committed appends that no read has come to: they are later than all that any read has seen, as is their transaction. */
+  /** Adds edges for committed appends that no read observed. They must follow every observed append to their list. */
   #addUnseenWrites(graph: Graph, lastOf: ReadonlyMap<string, ListTransaction>): void {
     for (const transaction of this.happened) {
       for (const step of transaction.steps) {
@@ -210,7 +211,7 @@ class Lists {
     }
   }
 
-  /** Within a transaction, a read is what was read before and what was appended since. */
+  /** Within a transaction, a read must equal the previous read plus the transaction's own appends since then. */
   #checkInternal(transaction: ListTransaction): void {
     const known = new Map<string, string[]>()
     const appended = new Map<string, string[]>()
@@ -253,7 +254,7 @@ class Lists {
   }
 }
 
-/** The first read of each key that no append of the same transaction came before. */
+/** The first read of each key, unless the transaction has already appended to that key. */
 function externalReads({ steps }: ListTransaction): { key: string; list: readonly string[] }[] {
   const touched = new Set<string>()
   const reads: { key: string; list: readonly string[] }[] = []
@@ -291,7 +292,7 @@ class Graph {
   }
 }
 
-/** One edge for each pair that no third transaction lies between: paths of them connect all that time orders. */
+/** Adds the transitive reduction of real-time order: an edge for each ordered pair with no transaction in between. */
 function addTimeEdges(graph: Graph, transactions: readonly ListTransaction[]): void {
   const moments = transactions.flatMap((transaction) => [
     { at: transaction.begun, ends: false, transaction },
@@ -309,11 +310,11 @@ function addTimeEdges(graph: Graph, transactions: readonly ListTransaction[]): v
   }
 }
 
-/** From the gravest to the least; each is looked for without the edges of those that follow. */
+/** Most severe first. Each search ignores the edge kinds that later ones add. */
 const cycleSearches: readonly {
   readonly kind: AnomalyKind
   readonly kinds: readonly EdgeKind[]
-  /** The kind that the cycle must begin with. */
+  /** The kind of the cycle's first edge. */
   readonly needs: EdgeKind
 }[] = [
   { kind: 'G0', kinds: ['ww'], needs: 'ww' },
@@ -389,7 +390,7 @@ function stronglyConnected(graph: Graph, kinds: ReadonlySet<EdgeKind>): Set<List
   return components
 }
 
-/** The shortest of the cycles that begin with an edge of kind `first` and go on along `allowed` edges. */
+/** The shortest cycle that starts with an edge of kind `first` and continues along `allowed` edges. */
 function shortestCycle(
   graph: Graph,
   component: ReadonlySet<ListTransaction>,

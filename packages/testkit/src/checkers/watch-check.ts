@@ -11,7 +11,7 @@ import {
 } from './watch-history.ts'
 import type { WatchTruth } from './watch-truth.ts'
 
-/** A compaction that somebody has asked for, whether it was answered or not. */
+/** A requested compaction, acknowledged or not. */
 export interface AskedCompaction {
   readonly revision: number
   readonly calledMs: number
@@ -19,12 +19,12 @@ export interface AskedCompaction {
 
 export interface WatchCheckOptions {
   readonly compactions?: readonly AskedCompaction[]
-  /** Up to where watchers that are still open must have been told everything. Default: nowhere. */
+  /** Open watchers must have received all events up to this revision. By default, they may lag. */
   readonly untilRevision?: number
   /**
-   * Whether the faults of etcd 3.4.23 pass, on which the tests are tried: it forgets the deletes of a revision that it has
-   * been told to compact; it leaves out the pairs before once it has been asked to end a watcher; and it tells watchers of
-   * the future how far the present is.
+   * Whether to tolerate the bugs of etcd 3.4.23, against which the tests are validated. It loses the deletes at the
+   * compaction revision, omits `prev_kv` once a watcher's cancellation has been requested, and sends progress
+   * notifications to watchers of a future revision.
    */
   readonly isEtcd34?: boolean
 }
@@ -34,18 +34,18 @@ export interface WatchReport {
   readonly lives: number
   readonly events: number
   readonly progress: number
-  /** Watchers that a compaction ended. */
+  /** The number of watchers that a compaction cancelled. */
   readonly compacted: number
 }
 
 /**
- * Decides whether watchers were told what they had to be told, and nothing else: only what they
- * asked for (filter), in order, once, a whole revision at a time (atomic), nothing left out (reliable) from where they began
- * (resumable) except when a compaction has taken it, with the pairs as they were and as they were before (prev_kv, create);
- * never anything at or below a revision that was told as progress (bookmarkable); nothing after their end (cancel). As all
- * are compared with one truth, they also agree with each other.
+ * Checks the watch guarantees. A watcher receives only matching events (filter), in order, once each, and in whole
+ * revisions (atomic). It misses none (reliable) from its start revision on (resumable), unless they were compacted.
+ * Events carry the correct current and previous key-value pairs (prev_kv, create). No event arrives at or below the
+ * revision of a progress notification (bookmarkable), or after cancellation (cancel). All watchers are compared with
+ * the same history, so they also agree with each other.
  *
- * @throws HistoryError which names the watch and the promise
+ * @throws HistoryError that names the watch and the violated guarantee
  */
 export function checkWatches(
   histories: Iterable<WatchHistory>,
@@ -73,21 +73,21 @@ export function checkWatches(
 class LifeChecker {
   events = 0
   progress = 0
-  /** Of the compaction that ended the watcher; else 0. */
+  /** The revision of the compaction that cancelled the watcher, or 0. */
   compactRevision = 0
   readonly #name: string
   readonly #life: WatchLife
   readonly #truth: WatchTruth
   readonly #options: WatchCheckOptions
-  /** The first revision that the watcher is to be told; 0 before it is known. */
+  /** The first revision that the watcher must receive; 0 until it is known. */
   #start = 0
-  /** Where in the truth the next event may stand. */
+  /** The lowest index in the true history that the next event may have. */
   #place = 0
-  /** Up to where everything was told, in whole revisions. */
+  /** The last revision that has been delivered completely. */
   #told = 0
   #bookmark = 0
   #isEnded = false
-  /** The parts so far of an answer that comes in several. */
+  /** The events so far of a fragmented response. */
   #parts: WatchEvent[] = []
 
   constructor(name: string, life: WatchLife, truth: WatchTruth, options: WatchCheckOptions) {
@@ -117,7 +117,7 @@ class LifeChecker {
     }
   }
 
-  /** A watcher that follows another one begins where that one was, or where a compaction has left something. */
+  /** A resumed watcher must start where its predecessor stopped, or at the compaction revision. */
   checkSuccession(previous: LifeChecker): void {
     const { startRevision = 0 } = this.#life.ask
     const expected = previous.compactRevision > 0 ? previous.compactRevision : previous.#next
@@ -126,7 +126,7 @@ class LifeChecker {
     }
   }
 
-  /** Where the one who watches would resume. */
+  /** The revision at which the client would resume. */
   get #next(): number {
     return this.#start === 0 ? (this.#life.ask.startRevision ?? 0) : this.#told + 1
   }
@@ -134,7 +134,7 @@ class LifeChecker {
   #take(answer: WatchAnswer): void {
     if (answer.created) this.#fail('create', 'was created twice')
     if (this.#isEnded) {
-      // The id of a watcher that a compaction has ended is free once the client has ended it too.
+      // After a compaction has cancelled a watcher, its id is free once the client has cancelled it too.
       const isConfirmation =
         answer.canceled && this.compactRevision > 0 && this.#life.cancelAskedMs !== undefined
       if (isConfirmation && answer.events.length === 0 && answer.compactRevision === 0) return
@@ -215,7 +215,7 @@ class LifeChecker {
     if (modRevision <= this.#bookmark) {
       this.#fail('bookmarkable', `${show(event)} came after the progress to ${this.#bookmark}`)
     }
-    // What has been passed over would have been missed then.
+    // This must be a duplicate: skipping the event earlier would have failed the check for missing events.
     if (place < this.#place) this.#fail('unique', `was told again ${show(event)}`)
     const isFirst = this.events === 1
     this.#checkNothingMissing(place, isFirst ? 'resumable' : 'reliable', `before ${show(event)}`)
@@ -248,7 +248,7 @@ class LifeChecker {
     }
   }
 
-  /** Every event that stands before `place` was told, as far as it had to be. */
+  /** Checks that every matching event before `place` has been delivered. */
   #checkNothingMissing(place: number, promise: string, where: string): void {
     for (let at = this.#place; at < place; at++) {
       const event = this.#truth.events[at]

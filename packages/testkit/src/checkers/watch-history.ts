@@ -2,22 +2,22 @@ import { etcdserverpb, mvccpb } from '@etcd-ts/api'
 import { type ByteString, type KeyValue, inRange } from '../model/kv-types.ts'
 import { fromBytes, toBytes } from '../model/kv-wire.ts'
 
-/** What a watcher is asked for. */
+/** The parameters of a watch create request. */
 export interface WatchAsk {
   readonly key: ByteString
   readonly rangeEnd?: ByteString
-  /** Default: 0, which is from now on. */
+  /** Default: 0, for future events only. */
   readonly startRevision?: number
   readonly prevKv?: boolean
   readonly noPut?: boolean
   readonly noDelete?: boolean
   readonly fragment?: boolean
   readonly progressNotify?: boolean
-  /** Default: 0, the server's choice. */
+  /** Default: 0, which lets the server choose. */
   readonly watchId?: bigint
 }
 
-/** Of a delete, `kv` has the key and the revision alone. */
+/** For a delete, `kv` has only the key and the revision. */
 export interface WatchEvent {
   readonly kind: 'put' | 'delete'
   readonly kv: KeyValue
@@ -27,7 +27,7 @@ export interface WatchEvent {
 /** A response of a watch stream. */
 export interface WatchAnswer {
   readonly receivedMs: number
-  /** Of the header. */
+  /** The header's revision. */
   readonly revision: number
   readonly watchId: bigint
   readonly created: boolean
@@ -41,26 +41,26 @@ export interface WatchAnswer {
 /** One watcher on one stream. */
 export interface WatchLife {
   readonly ask: WatchAsk
-  /** That are about the watcher, in order; those about all watchers of its stream included. */
+  /** The responses for this watcher, in order, including those for all watchers of its stream. */
   readonly answers: readonly WatchAnswer[]
-  /** When the client has asked for its end, if it has. */
+  /** When the client requested cancellation, if it did. */
   readonly cancelAskedMs: number | undefined
-  /** Whether the stream and the watcher are still there and being read. */
+  /** Whether the stream and the watcher are still open and being read. */
   readonly isOpen: boolean
 }
 
-/** What a client saw that watched without a gap: whenever a stream broke, a new watcher went on where the last one was. */
+/** One logical watch. Whenever its stream broke, a new watcher resumed where the previous one had stopped. */
 export interface WatchHistory {
   readonly name: string
   readonly lives: readonly WatchLife[]
 }
 
-/** Whether a response says that nothing happened up to its revision but what was told. */
+/** Whether a response is a progress notification: all events up to its revision have been sent. */
 export function isProgress({ created, canceled, events }: WatchAnswer): boolean {
   return !created && !canceled && events.length === 0
 }
 
-/** Whether a watcher is to be told of an event. */
+/** Whether an event matches a watcher. */
 export function wants(
   ask: WatchAsk,
   { kind, kv }: { readonly kind: 'put' | 'delete'; readonly kv: { readonly key: ByteString } },

@@ -2,17 +2,17 @@ import type { KeyValue } from '../model/kv-types.ts'
 import type { StoreRevision } from './revision-order.ts'
 import { type WatchAsk, type WatchEvent, wants } from './watch-history.ts'
 
-/** Everything that ever happened in a store, in order. */
+/** The complete, ordered event history of a store. */
 export class WatchTruth {
-  /** As they have to be told; `prevKv` is the pair before the event, for those who ask for it. */
+  /** The events as watchers must receive them. `prevKv` applies only to watchers that request it. */
   readonly events: readonly WatchEvent[]
   /** The newest revision. */
   readonly revision: number
   readonly #places = new Map<string, number[]>()
 
   /**
-   * @param store what each revision changed, in the order of the changes, from the first revision on
-   * @throws TypeError when a revision is missing
+   * @param store the ordered changes of every revision, starting with the first
+   * @throws TypeError if a revision is missing
    */
   constructor(store: readonly StoreRevision[]) {
     const events: WatchEvent[] = []
@@ -26,7 +26,7 @@ export class WatchTruth {
         const kv = change.kind === 'put' ? change.kv : tombstone(change.key, revision)
         const name = `${revision} ${kv.key}`
         this.#places.set(name, [...(this.#places.get(name) ?? []), events.length])
-        // A revision can delete and put one key. The previous pair is always that of the revision before.
+        // A revision can delete and put the same key. `prevKv` always comes from the preceding revision.
         const prevKv = kv.createRevision === revision ? undefined : live.get(kv.key)
         events.push({ kind: change.kind, kv, prevKv })
       }
@@ -40,16 +40,16 @@ export class WatchTruth {
   }
 
   /**
-   * Where in `events` an event stands that changes this key at this revision; undefined when there is none.
+   * The index in `events` of the event with this key and revision, or undefined.
    *
-   * @param from of several such events, the first of the same kind from this place on is meant
+   * @param from if there are several, selects the first of the same kind at or after this index
    */
   placeOf({ kind, kv }: WatchEvent, from = 0): number | undefined {
     const places = this.#places.get(`${kv.modRevision} ${kv.key}`)
     return places?.find((place) => place >= from && this.events[place]?.kind === kind) ?? places?.[0]
   }
 
-  /** Where in `events` the first event stands at or after a revision. */
+  /** The index in `events` of the first event at or after a revision. */
   placeFrom(revision: number): number {
     let low = 0
     let high = this.events.length
@@ -61,7 +61,7 @@ export class WatchTruth {
     return low
   }
 
-  /** Whether a watcher that knows of everything before `revision` is still to be told something. */
+  /** Whether any event at or after `revision` matches the watcher. */
   hasMoreFor(ask: WatchAsk, revision: number): boolean {
     for (let place = this.placeFrom(revision); place < this.events.length; place++) {
       const event = this.events[place]

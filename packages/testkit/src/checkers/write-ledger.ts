@@ -1,10 +1,10 @@
 import type { KeyValue } from '../model/kv-types.ts'
 
-/** One write of a client, in one transaction: some keys are put, at most some others deleted. */
+/** One transaction of a client, which puts some keys and may delete others. */
 export interface LedgerWrite {
   readonly puts: readonly string[]
   readonly deletes: readonly string[]
-  /** Unique, and the value of every key put. */
+  /** The value of every key that it puts. Unique to this write. */
   readonly value: string
 }
 
@@ -15,10 +15,10 @@ interface Entry extends LedgerWrite {
 }
 
 /**
- * Who wrote what and what came of it: decides, after a crash, whether every acknowledged write is there, whether any write
- * is there in part, and whether a revision was given out twice.
+ * Records writes and their outcomes. After a crash, it checks that every acknowledged write survived, that no write
+ * was applied partially, and that no revision was assigned twice.
  *
- * Every key is put by one write only and deleted by one write only, so what a store holds names the writes that it holds.
+ * Each key is put by one write and deleted by at most one, so a store's contents identify the writes that it applied.
  */
 export class WriteLedger {
   readonly #entries: Entry[] = []
@@ -26,10 +26,10 @@ export class WriteLedger {
   readonly #putBy = new Map<string, Entry>()
   readonly #deletedBy = new Map<string, Entry>()
   readonly #byRevision = new Map<number, Entry>()
-  /** The highest revision that any answer has shown. */
+  /** The highest revision in any response. */
   revision = 0
 
-  /** Notes a write that is about to be sent. */
+  /** Records a write that is about to be sent. */
   begin(write: LedgerWrite): LedgerWrite {
     const entry: Entry = { ...write, fate: 'pending' }
     this.#entries.push(entry)
@@ -39,7 +39,7 @@ export class WriteLedger {
     return entry
   }
 
-  /** The server has acknowledged the write. @throws when its revision is not a new one */
+  /** Records the acknowledgement of a write. @throws if its revision is not new */
   acknowledged(write: LedgerWrite, revision: number): void {
     const entry = write as Entry
     const other = this.#byRevision.get(revision)
@@ -51,7 +51,7 @@ export class WriteLedger {
     this.revision = Math.max(this.revision, revision)
   }
 
-  /** The call ended without an answer: the write may have happened or not. */
+  /** Records that a write got no response, so that its outcome is unknown. */
   unanswered(write: LedgerWrite): void {
     ;(write as Entry).fate = 'unknown'
   }
@@ -67,10 +67,10 @@ export class WriteLedger {
   }
 
   /**
-   * Compares all live pairs of a restarted store, with nothing being written, with what must and may be there. The fate of
-   * unanswered writes is settled by what is found, for good.
+   * Compares all live key-value pairs of a restarted, idle store with the ledger. This permanently resolves the
+   * outcomes of unacknowledged writes.
    *
-   * @throws naming the first write that is missing, there in part, or unknown
+   * @throws an error that names the first missing, partial or unknown write
    */
   check(kvs: readonly KeyValue[], revision: number): void {
     if (revision < this.revision)
@@ -89,7 +89,7 @@ export class WriteLedger {
     for (const entry of this.#entries) this.#checkEntry(entry, stored)
   }
 
-  /** An unanswered write happened exactly if one of its keys, or of those it deletes, says so. */
+  /** Infers whether an unacknowledged write took effect from the keys that it puts or deletes. */
   #settle(entry: Entry, stored: ReadonlyMap<string, KeyValue>): void {
     const found = entry.puts.map((key) => stored.get(key)).find((kv) => kv !== undefined)
     if (found === undefined) entry.fate = 'absent'

@@ -108,7 +108,7 @@ export interface DeleteRangeResult {
 
 export interface TxnResult {
   readonly kind: 'txn'
-  /** Of the outer txn; a nested one has an empty header, which reads as 0. */
+  /** The revision of the outer txn. A nested txn has an empty header, which reads as 0. */
   readonly revision: number
   readonly succeeded: boolean
   readonly responses: readonly TxnOperationResult[]

@@ -96,7 +96,7 @@ export class ClusterMember {
     try {
       return await this.status({ timeoutMs: NO_ANSWER_MS })
     } catch {
-      return undefined // whoever asks looks at those who answer
+      return undefined // callers consider only the members that respond
     }
   }
 }

@@ -64,7 +64,7 @@ async function install(root: string): Promise<void> {
       try {
         fault = JSON.parse(original.readFileSync(file, 'utf8')) as Fault
       } catch {
-        continue // switched off, or claimed by another thread, a moment ago
+        continue // just removed, or claimed by another thread
       }
       const path = pathOf(target)
       if (!fault.calls.includes(call) || (path !== '' && !new RegExp(fault.path ?? '').test(path))) continue
@@ -72,7 +72,7 @@ async function install(root: string): Promise<void> {
         try {
           original.unlinkSync(file)
         } catch {
-          continue // another thread was faster
+          continue // another thread claimed it first
         }
       }
       original.appendFileSync(journal, `${call} ${path} ${fault.crash ?? fault.error ?? 'passed'}\n`)

@@ -37,7 +37,7 @@ export interface ClusterSettings {
   /** Default: `new`. */
   readonly state?: 'new' | 'existing'
   readonly token?: string
-  /** Default: where the server listens. */
+  /** Default: the listener's URL. */
   readonly advertisePeerUrl?: string
 }
 

@@ -1,10 +1,11 @@
 /**
- * How long does the log wait while a large snapshot is saved? Run: node packages/wal/dist/snap/snapshot-store.bench.js [folder]
+ * Measures how much saving a large snapshot delays WAL syncs.
+ * Run: node packages/wal/dist/snap/snapshot-store.bench.js [directory]
  *
- * It saves snapshots of `size`, and syncs a few bytes of another file every 2 ms meanwhile. It prints the slowest of these syncs, and
- * how long the snapshot took, as medians and the most of all rounds.
+ * While it saves a snapshot of `size`, it syncs a few bytes of another file every 2 ms. It prints the slowest sync
+ * and the snapshot's duration, as the median and maximum over all rounds.
  */
-// oxlint-disable-next-line no-restricted-imports -- only to make and remove a folder
+// oxlint-disable-next-line no-restricted-imports -- only to create and remove a directory
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

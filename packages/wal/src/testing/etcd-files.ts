@@ -3,7 +3,10 @@
  */
 import { gunzipSync } from 'node:zlib'
 
-/** The first 1896 bytes of a segment of a single 3.4.23 member: 37 records, the entries 1 to 17 each followed by its state. */
+/**
+ * The first 1896 bytes of a segment from a single 3.4.23 member: 37 records, with entries 1 to 17, each followed by a
+ * hard state.
+ */
 export const wal34 = unpack(
   'H4sIAAAAAAAC/33Vf2gTZxgH8Pcul/TtNUnPg0J8mbi9/tpKaO4ucdXgX+pAUIZUhYEIS0yKRduUeLqhCFlJW6utWlem+INNi1Yt' +
     '27QD/5hl1P2wcwUZG3ayzTk7yzam+Edxru0Ye983b3OXO2sKyeXu+vk+z5P3TSTAHnkoKexgfuH9O1BQvrv1NF+GquDYjdHpKxeH' +
@@ -46,7 +49,7 @@ export const wal35 = unpack(
     'IL2pr9HPix3/rLvJIQIpvSAwIYqFse1ae8c4ZObdVN0F1zGIkXfkVl8l25k32JW38fl5D7f+WAP7C/4fpJCKe0gMAAA=',
 )
 
-/** `0000000000000002-0000000000000015.snap` of the member of `wal34`: the whole v2 store. */
+/** `0000000000000002-0000000000000015.snap` from the same member as `wal34`. It holds the whole v2 store. */
 export const snap34 = unpack(
   'H4sIAAAAAAAC/+1YPW/TQBgGplIJCRUhMd/EYOI7pxDhrYRWRSoSNKVI1B0u9hti1V86v04bovwANv4GIxIzEgsszGwsbPwGFs7n' +
     'JrHjIBrabpdYj3T3fj3v3XvLs/Lr7ecf19e+tVY/tkZkN46R2CPyjGOf2MQkBmkL4Ajek8iDE2JTgzyNPb/nl3c2TxJfwJ4fgoyh' +
@@ -59,7 +62,7 @@ export const snap34 = unpack(
     'eDvOTk/5uFC586jZ0e1PdH9rvHZr9cbKzy/ff394//XTu6t3r9y8fefaH1n1tDDVGwAA',
 )
 
-/** A `.snap` file of term 1, index 1, one member, that 3.4.23 and 3.5.9 accept at their start. */
+/** A `.snap` file with term 1, index 1 and one member, which 3.4.23 and 3.5.9 accept at startup. */
 export const snapMinimal = unpack(
   'H4sIAAAAAAAC/+NoXdS+jlXoFDPXZuZqpaD8/BIlK4VqpYDEkgwgQ0lfSUdByTkjMyelKDUPLGOAKm+AoSA3NTcptagYTZk+TBhd' +
     'uWlyqmFaWpppWnJaWlKqpSUOffoY6tANKkpMK3EsKSnKTCotSS0m1hh9NG1AU8MSc0pTQdqqY5QKUlOLQoN8imOUrKJjlDJKSgqs' +
