@@ -30,15 +30,12 @@ void test('a program survives damaged compiled code, replaces it, and can be sta
 })
 
 void test(
-  'of the threads of a member, only those that help V8 come after others',
+  'no thread of a member has a lower priority, which would starve it on a busy host',
   { skip: process.platform !== 'linux' },
   async (t) => {
     const { pid } = await ServerProcess.start(t)
     const priorities = readdirSync(`/proc/${pid}/task`).map((thread) => getPriority(Number(thread)))
-    const usual = getPriority(pid)
-    assert.ok(priorities.some((priority) => priority > usual))
-    // The main thread, and the four that check passwords.
-    assert.ok(priorities.filter((priority) => priority === usual).length >= 5, priorities.join())
+    assert.deepEqual(new Set(priorities), new Set([getPriority(pid)]))
   },
 )
 
