@@ -9,7 +9,7 @@ import { statusOf } from './respond.ts'
  * On a busy member, a backup rests this many times as long as the main thread works on it. The export thread, the kernel and a client
  * on the same host together spend several times as much on each chunk.
  */
-const REST_PER_WORK = 40
+const REST_PER_WORK = 16
 
 type Dependencies = ExportParts & {
   readonly scheduler: Scheduler
