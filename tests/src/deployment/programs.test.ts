@@ -30,12 +30,15 @@ void test('a program survives damaged compiled code, replaces it, and can be sta
 })
 
 void test(
-  'no thread of a member has a lower priority, which would starve it on a busy host',
+  'only the helper threads of V8 have a lower priority, and not one that could starve them',
   { skip: process.platform !== 'linux' },
   async (t) => {
     const { pid } = await ServerProcess.start(t)
     const priorities = readdirSync(`/proc/${pid}/task`).map((thread) => getPriority(Number(thread)))
-    assert.deepEqual(new Set(priorities), new Set([getPriority(pid)]))
+    const usual = getPriority(pid)
+    assert.deepEqual(new Set(priorities), new Set([usual, Math.min(usual + 3, 19)]))
+    // The main thread, and the four that check passwords.
+    assert.ok(priorities.filter((priority) => priority === usual).length >= 5, priorities.join())
   },
 )
 

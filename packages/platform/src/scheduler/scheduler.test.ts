@@ -70,9 +70,9 @@ void test('background tasks rest only while the member is serving requests', asy
   assert.equal(await idle.during(idle.run('b', 6, 'background')), 'bb.bb.bb')
 
   const { scheduler, log, run } = setUp()
-  for (let i = 0; i < 3; i++) scheduler.beforeSlice('raft', () => log.push('R'))
-  await run('b', 6, 'background')
-  assert.equal(log.join(' '), 'R R R b b rest2 b b b b')
+  scheduler.beforeSlice('raft', () => log.push('R'))
+  await run('b', 14, 'background')
+  assert.equal(log.join(' '), `R ${'b b rest2 '.repeat(5)}b b b b`)
 })
 
 void test('work outside the scheduler rests in proportion to the load, and not on an idle member', async () => {
@@ -80,11 +80,11 @@ void test('work outside the scheduler rests in proportion to the load, and not o
   for (const batches of [0, 1, 0, 3, 9]) {
     for (let i = 0; i < batches; i++) scheduler.beforeSlice('raft', () => undefined)
     await scheduler.pause({ priority: 'background' })
-    await scheduler.rest(4.2)
+    await scheduler.rest(4.2, { msPerBatch: 1 })
   }
   scheduler.beforeSlice('raft', () => undefined)
-  await scheduler.rest(9, 6)
-  assert.equal(log.join(' '), 'rest1 rest3 rest5 rest7')
+  await scheduler.rest(19, { requests: 6, msPerBatch: 1 })
+  assert.equal(log.join(' '), 'rest1 rest3 rest5 rest11')
 })
 
 void test('other priorities run while background tasks rest', async () => {
@@ -93,7 +93,7 @@ void test('other priorities run while background tasks rest', async () => {
   scheduler.beforeSlice('raft', () => undefined)
   await nextIteration()
   await Promise.all([done, run('q', 1)])
-  assert.equal(log.join(' '), 'b b rest1 q b b')
+  assert.equal(log.join(' '), 'b b rest2 q b b rest2')
 })
 
 void test('Raft and watch callbacks precede the slice, but cannot postpone it for ever', async () => {

@@ -12,6 +12,8 @@ const SLICES_MISSED_MAX = 4
 const ITERATIONS_SKIPPED_MAX = 8
 /** Bounds the rest after a background slice that ran late, for example because the process was descheduled. */
 const REST_MS_MAX = 20
+/** How much rest each Raft or watch batch buys. A few dozen writes per second are enough to halve background work. */
+const REST_MS_PER_BATCH = 10
 
 /** The part of an `AbortSignal` that the scheduler reads. A call that already has an "ended" flag needs no controller. */
 export type TaskSignal = Pick<AbortSignal, 'aborted' | 'reason'>
@@ -43,8 +45,8 @@ interface Queue {
  * Shares the event loop between long tasks and everything else. In each iteration, all queued tasks together get one time slice,
  * in the order of their priorities. I/O and short requests are handled between slices.
  *
- * Background tasks rest for as long as they have run, but for at most a millisecond per Raft or watch batch since their last rest.
- * A light load therefore hardly slows them down, and on an idle member they do not rest at all.
+ * Background tasks rest for as long as they have run, but only on credit that Raft and watch batches have earned. An idle
+ * member earns almost none, so they run at full speed there.
  */
 export class Scheduler {
   readonly limits: Limits
@@ -59,7 +61,7 @@ export class Scheduler {
   #postponedFor: number = PRIORITIES.length
   #expectsMore = false
   #iterationsSkipped = 0
-  /** The number of calls of `beforeSlice` since background work last rested. */
+  /** The calls of `beforeSlice` whose credit has not been spent on rests yet. */
   #batchesServed = 0
   #isResting = false
 
@@ -115,10 +117,11 @@ export class Scheduler {
    *
    * @param requests the requests served since the caller's last call, if it knows. Each counts as a batch, because a saturated
    *   member runs few but large batches
+   * @param msPerBatch a lower value suits work that a client waits for: only a heavy load then slows it down
    */
-  rest(durationMs: number, requests = 0): Promise<void> {
+  rest(durationMs: number, { requests = 0, msPerBatch = REST_MS_PER_BATCH } = {}): Promise<void> {
     this.#batchesServed += requests
-    this.#rest(Math.ceil(durationMs))
+    this.#rest(Math.ceil(durationMs), msPerBatch)
     return this.pause({ priority: 'background' })
   }
 
@@ -214,10 +217,11 @@ export class Scheduler {
   }
 
   /** All members compact at the same time and may share a machine, so a rest also frees the CPU for the others. */
-  #rest(workedMs: number): void {
-    const restMs = Math.min(Math.round(workedMs), this.#batchesServed, REST_MS_MAX)
+  #rest(workedMs: number, msPerBatch = REST_MS_PER_BATCH): void {
+    const creditMs = Math.min(this.#batchesServed * msPerBatch, REST_MS_MAX)
+    const restMs = Math.round(Math.min(workedMs, creditMs))
     if (restMs === 0) return
-    this.#batchesServed = 0
+    this.#batchesServed = Math.max(0, creditMs - restMs) / msPerBatch
     this.#isResting = true
     void this.#clock.sleep(restMs).then(() => {
       this.#isResting = false

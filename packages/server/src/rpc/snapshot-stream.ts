@@ -62,7 +62,7 @@ async function send(call: StreamCall, parts: Dependencies): Promise<void> {
       await written
       const applied = loop.appliedIndex - appliedIndex
       appliedIndex += applied
-      await scheduler.rest(REST_PER_WORK * workMs, applied)
+      await scheduler.rest(REST_PER_WORK * workMs, { requests: applied, msPerBatch: 1 })
     }
     await write(digest.digest())
     call.end()
