@@ -25,9 +25,9 @@ const USAGE = `npm run bench [-- OPTIONS]
   --cluster-only, --watch-only, --v2-only, --clients-only, --auth-only, --tls-only
                   the same, without the single-member loads
   --big           add a store of a million keys: memory, start-up time, ranges
-  --fair          only the latency of small writes during large requests, on three members
+  --large         add the latency of small writes during large requests, on three members
+  --fair          the same, without the single-member loads
   --keys N        keys in the store for --fair (default 1000000)
-  --all           all of the above
   --docs          write the results to docs/reference/performance.md, README.md and benchmarks/results
 
 Needs h2load (Debian: nghttp2-client).
@@ -55,7 +55,7 @@ const { values: options } = parseOptions({
     big: { type: 'boolean', default: false },
     fair: { type: 'boolean', default: false },
     keys: { type: 'string', default: '1000000' },
-    all: { type: 'boolean', default: false },
+    large: { type: 'boolean', default: false },
     docs: { type: 'boolean', default: false },
   },
 })
@@ -188,9 +188,9 @@ const report = {
 }
 process.once('exit', endGenerators)
 
-const includes = (part) => options.all || options[part] || options[`${part}-only`]
+const includes = (part) => options[part] || options[`${part}-only`]
 const alone = ['cluster-only', 'watch-only', 'v2-only', 'clients-only', 'auth-only', 'tls-only', 'fair']
-if (options.all || !alone.some((only) => options[only])) report.loads.push(...(await measureLoads(servers)))
+if (!alone.some((only) => options[only])) report.loads.push(...(await measureLoads(servers)))
 if (includes('tls'))
   report.tls = await measureLoads(servers.map(({ name, command }) => new Server(name, command, true)))
 if (includes('watch')) {
@@ -251,7 +251,7 @@ if (includes('cluster')) {
   report.withoutLeader = await measureWithoutLeader(clusters)
   for (const cluster of clusters) await cluster.stop()
 }
-if (includes('fair')) {
+if (options.large || options.fair) {
   const clusters = servers.map((server) => {
     const flags = [`--snapshot-count=${SNAPSHOT_COUNT}`, ...(hasV2(server) ? ['--enable-v2'] : [])]
     return Object.assign(new ClusterServer(server.name, [...server.command, ...flags]), {
@@ -261,7 +261,7 @@ if (includes('fair')) {
   started.push(...clusters)
   report.fair = { keys, rows: await measureFair(clusters, keys, options.only) }
 }
-if (includes('big')) {
+if (options.big) {
   const big = servers.map((server) => new Server(server.name, server.command))
   started.push(...big)
   report.big = await measureBig(big)
