@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { describe, test } from 'node:test'
 import { type Backend, importBbolt } from '@etcd-ts/backend'
-import { Scheduler, systemClock } from '@etcd-ts/platform'
+import { type RunOptions, type Task, Scheduler, systemClock } from '@etcd-ts/platform'
 import type { LeaseIndex } from './lease-index.ts'
 import { DamagedRowsError } from './maintenance/restore.ts'
 import type { MvccStore } from './store.ts'
@@ -135,19 +135,26 @@ void describe('rows that replace all others', () => {
   })
 
   void test('a hash that is being taken is taken of the new rows', async (context) => {
-    // Each step takes a millisecond, and the rest after a background slice lasts until the test ends it.
-    let nowMs = 0
-    const rests = new EventEmitter()
-    const sleep = (): Promise<boolean> => new Promise((end) => rests.emit('rest', end))
-    const scheduler = new Scheduler({ ...systemClock, monotonicMs: () => nowMs++, sleep })
-    const { old, next } = await twoStores(context, 5000, { scheduler })
+    // The first hash does its first step, and is queued for the others only after the rows have been replaced.
+    const events = new EventEmitter()
+    let hasPaused = false
+    class PausingScheduler extends Scheduler {
+      override async run<Result>(task: Task<Result>, options: RunOptions): Promise<Result> {
+        if (options.priority === 'request' && !hasPaused) {
+          hasPaused = true
+          assert.equal(task.next().done, false)
+          await new Promise((resume) => events.emit('paused', resume))
+        }
+        return super.run(task, options)
+      }
+    }
+    const { old, next } = await twoStores(context, 5000, { scheduler: new PausingScheduler(systemClock) })
     const path = await carry(next.backend, old)
-    scheduler.beforeSlice('raft', () => undefined)
     const hashing = old.store.hashKv(0n)
     const compacted = old.store.hashKv(100n)
-    const [endRest] = (await once(rests, 'rest')) as [() => void]
+    const [resume] = (await once(events, 'paused')) as [() => void]
     await old.store.install(path)
-    endRest()
+    resume()
     assert.deepEqual(await hashing, await next.store.hashKv(0n))
     assert.deepEqual(await compacted, await next.store.hashKv(100n))
   })
