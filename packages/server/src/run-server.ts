@@ -25,7 +25,7 @@ export async function runServer(
   options: RunServerOptions = {},
 ): Promise<void> {
   const proxy = parseProxyArguments(argv)
-  if (proxy !== undefined) return runProxy(proxy)
+  if (proxy !== undefined) return runProxy(proxy, (logger) => notifySystemd(env, logger))
   const parsed = parseServerArguments(argv, env, (path) => decodeText(systemDisk.readFile(path)))
   if (parsed.kind === 'exit') {
     const logger = createLogger(defaultLogSettings, systemClock, 'etcdmain')

@@ -34,7 +34,8 @@ interface Link {
  * calls wait and the balancer redials with exponential backoff.
  */
 export class Balancer {
-  readonly #links: readonly Link[]
+  #links: readonly Link[] = []
+  readonly #newLink: (text: string) => Link
   readonly #log: (text: string) => void
   readonly #clock: Clock
   readonly #failsFast: boolean
@@ -49,12 +50,23 @@ export class Balancer {
     this.#failsFast = failFast
     this.#log = onLog ?? (() => undefined)
     this.#clock = options.clock
-    this.#links = endpoints.map((text) => {
+    this.#newLink = (text) => {
       const endpoint = parseEndpoint(text)
       const connect = () => dial(endpoint, options)
       const client = new GrpcClient({ ...grpc, connect, authority: authorityOf(endpoint) })
       return { endpoint, client, dialing: false }
-    })
+    }
+    this.setEndpoints(endpoints)
+  }
+
+  /** Replaces the endpoints. Calls in progress on a removed endpoint continue, and `close` does not end them. */
+  setEndpoints(endpoints: readonly string[]): void {
+    const before = this.#links
+    this.#links = endpoints.map(
+      (text) => before.find(({ endpoint }) => endpoint.text === text) ?? this.#newLink(text),
+    )
+    for (const link of before) if (!this.#links.includes(link)) link.client.drain()
+    if (this.#waiters.length > 0) this.#dialMissing()
   }
 
   /**
@@ -131,6 +143,7 @@ export class Balancer {
     link.client.connect().then(
       () => {
         link.dialing = false
+        if (!this.#links.includes(link)) return
         this.#log(`connected to ${link.endpoint.text}`)
         const waiters = this.#waiters
         this.#waiters = []
@@ -140,6 +153,7 @@ export class Balancer {
         }
       },
       (error: unknown) => {
+        if (!this.#links.includes(link)) return
         this.#lastError = `last connection error: ${(error as Error).message}`
         this.#log(`cannot connect to ${link.endpoint.text}: ${(error as Error).message}`)
         if (this.#closed) return

@@ -57,6 +57,11 @@ export class SocketTransport implements Transport {
     return stream
   }
 
+  /** Sends new calls to these endpoints. Calls in progress stay where they are. */
+  setEndpoints(endpoints: readonly string[]): void {
+    this.#balancer.setEndpoints(endpoints)
+  }
+
   /** Closes all connections. Pending calls and streams fail. */
   close(): void {
     this.#balancer.close()

@@ -265,6 +265,12 @@ export class ClientConnection extends FramedConnection<CallStream> {
 
   // ---- shutdown
 
+  /** Takes no new calls, and closes once the open ones have ended. */
+  drain(): void {
+    this.#becomeUnusable()
+    if (this.streams.size === 0) this.finish('no calls left')
+  }
+
   shutDown(): void {
     this.#lossKnown = true
     this.lostStatus = { code: Code.Cancelled, message: 'grpc: the client connection is closing' }

@@ -147,6 +147,12 @@ export class GrpcClient {
     this.#connection = undefined
   }
 
+  /** Rejects new calls, and closes the connection once its calls have ended. */
+  drain(): void {
+    this.#closed = true
+    this.#connection?.drain()
+  }
+
   #open(path: string, options: CallOptions, listener: CallListener): ClientCall | undefined {
     const failure = earlyStatus(options) ?? (this.#closed ? closedError() : undefined)
     const connection = failure === undefined ? this.#use() : undefined

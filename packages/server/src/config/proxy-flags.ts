@@ -22,7 +22,11 @@ const gatewayFlags: Readonly<Record<string, ProxyFlag>> = {
 }
 
 const grpcProxyFlags: Readonly<Record<string, ProxyFlag>> = {
-  'advertise-client-url': ['string', '"127.0.0.1:23790"', 'address to advertise to clients'],
+  'advertise-client-url': [
+    'string',
+    '"127.0.0.1:23790"',
+    'address to advertise to clients; if empty, the member list has the members of the cluster',
+  ],
   'auto-tls': ['bool', '', 'serve clients over TLS with a generated self-signed certificate'],
   cacert: ['string', '', 'CA file that verifies the certificates of members'],
   cert: ['string', '', 'client certificate file for connections to members; it must have no common name'],
@@ -39,8 +43,9 @@ const grpcProxyFlags: Readonly<Record<string, ProxyFlag>> = {
   'endpoints-auto-sync-interval': [
     'duration',
     '',
-    'interval between refreshes of the member list; 0 disables them',
+    'interval at which the endpoints are replaced by the client URLs of the voting members; 0 disables it',
   ],
+  'experimental-enable-grpc-logging': ['bool', '', 'log every message that the proxy exchanges with members'],
   'experimental-leasing-prefix': [
     'string',
     '',
@@ -83,11 +88,7 @@ const grpcProxyFlags: Readonly<Record<string, ProxyFlag>> = {
 }
 
 /** Flags that the gRPC proxy accepts for compatibility, and ignores with a warning. */
-export const ineffectiveProxyFlags: readonly string[] = [
-  'enable-pprof',
-  'endpoints-auto-sync-interval',
-  'experimental-leasing-prefix',
-]
+export const ineffectiveProxyFlags: readonly string[] = ['enable-pprof', 'experimental-leasing-prefix']
 
 export const proxyCommands = {
   gateway: { about: 'start a TCP proxy', group: 'gateway related command', flags: gatewayFlags },

@@ -12,6 +12,9 @@ for (const { args, code, stdout = '', stderr = '' } of [
   { args: ['grpc-proxy', 'start', '--help'], code: 0, stdout: 'start a gRPC proxy' },
   { args: ['gateway', '--nope'], code: 1, stderr: 'Error: unknown flag: --nope' },
   { args: ['grpc-proxy', 'start', '--nope'], code: 1, stderr: 'Error: unknown flag: --nope' },
+  { args: ['gateway', '--nope=1', 'start'], code: 1, stderr: 'Error: unknown flag: --nope' },
+  { args: ['gateway', '--endpoints=a:1'], code: 1, stderr: 'Error: unknown flag: --endpoints' },
+  { args: ['gateway', '--retry-delay=1s', 'start', '-h'], code: 0, stdout: 'start a TCP proxy' },
   { args: ['gateway', 'start', '-x'], code: 1, stderr: "Error: unknown shorthand flag: 'x' in -x" },
   {
     args: ['gateway', 'start', '--endpoints'],
@@ -53,6 +56,17 @@ for (const { args, code, stdout = '', stderr = '' } of [
     assert.equal(ending.stderr?.split('\n')[0] ?? '', stderr)
   })
 }
+
+void test('flags may precede `start`', () => {
+  const args = ['--namespace', 'start', '--endpoints=a:1', '--debug', 'start', '--endpoints=b:2']
+  const parsed = parseSubcommand('grpc-proxy', args)
+  assert.ok(parsed.kind === 'proxy')
+  const { flags } = parsed
+  assert.deepEqual(
+    [flags.text('namespace'), flags.list('endpoints'), flags.isOn('debug')],
+    ['start', ['a:1', 'b:2'], true],
+  )
+})
 
 void test('the flags of a proxy, given or not', () => {
   const args = [

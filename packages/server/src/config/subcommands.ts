@@ -33,10 +33,10 @@ export function parseProxyArguments([command, ...args]: readonly string[]): Prox
 
 /** Parses and validates the arguments after `etcd gateway` or `etcd grpc-proxy`, with etcd's messages. */
 export function parseSubcommand(command: ProxyCommand, args: readonly string[]): Exit | ProxyArguments {
-  const start = args[0] === 'start'
   const { group, about, flags } = proxyCommands[command]
+  const start = firstPositional(args, flags) === 'start'
   const usage = start ? startUsage(command) : groupUsage(command)
-  const parsed = parse(start ? args.slice(1) : args, start ? flags : {})
+  const parsed = parse(args, start ? flags : {})
   if (parsed.kind === 'invalid') {
     return { kind: 'exit', code: 1, stderr: `Error: ${parsed.error}\n${usage}\n` }
   }
@@ -53,6 +53,21 @@ export function parseSubcommand(command: ProxyCommand, args: readonly string[]):
     }
   }
   return { kind: 'proxy', command, flags: values }
+}
+
+/** Skips the flags before the subcommand, and their values. A request for help ends the search. */
+function firstPositional(
+  args: readonly string[],
+  flags: Readonly<Record<string, ProxyFlag>>,
+): string | undefined {
+  for (let at = 0; at < args.length; at++) {
+    const argument = args[at] ?? ''
+    if (!argument.startsWith('-')) return argument
+    if (['--', '--help', '-h'].includes(argument)) break
+    const [type = 'bool'] = Object.hasOwn(flags, argument.slice(2)) ? flags[argument.slice(2)]! : []
+    if (type !== 'bool') at++
+  }
+  return undefined
 }
 
 export class ProxyValues {

@@ -54,7 +54,7 @@ function fromRecord({ name, port, priority, weight }: SrvRecord, isSecure: boole
 }
 
 /** @param text `HOST:PORT`, with or without a scheme */
-function endpointAt(text: string): ProxyEndpoint {
+export function endpointAt(text: string): ProxyEndpoint {
   const address = text.replace(/^\w+:\/\//, '')
   const { host, port } = splitHostPort(address) ?? { host: address, port: '0' }
   return {

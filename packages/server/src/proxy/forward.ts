@@ -40,7 +40,7 @@ function forwarding(method: ServiceMethod, transport: Transport, rewriting: Rewr
     : { kind: 'unary', handle: (call, request) => void forwardUnary(call, request, transport, rewriting) }
 }
 
-function metadataOf({ metadata }: CallContext): MetadataList {
+export function metadataOf({ metadata }: CallContext): MetadataList {
   const forwarded = new MetadataList()
   for (const name of FORWARDED) {
     const value = metadata.get(name)
@@ -50,7 +50,7 @@ function metadataOf({ metadata }: CallContext): MetadataList {
 }
 
 /** Passes a member's status through unchanged, and converts local errors such as a malformed message. */
-function statusOfError(error: unknown): Status {
+export function statusOfError(error: unknown): Status {
   return error instanceof GrpcError ? error : statusOf(error)
 }
 

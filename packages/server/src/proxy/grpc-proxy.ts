@@ -1,16 +1,7 @@
 import { hostname } from 'node:os'
 import { errorReason, etcdserverpb } from '@etcd-ts/api'
-import { TransportClient, type TlsOptions } from '@etcd-ts/client'
-import { SocketTransport } from '@etcd-ts/client/sockets'
-import {
-  type ClientKeepalive,
-  GrpcError,
-  GrpcServer,
-  type Method,
-  type ServiceTable,
-  type Transport,
-  type UnaryCall,
-} from '@etcd-ts/grpc'
+import { TransportClient } from '@etcd-ts/client'
+import { GrpcError, GrpcServer, type Method, type ServiceTable, type UnaryCall } from '@etcd-ts/grpc'
 import { messageOf, systemClock } from '@etcd-ts/platform'
 import { type ProxyValues, ineffectiveProxyFlags, parseUrl } from '../config/index.ts'
 import { createHttpServer, serveByNode, split } from '../frontend/protocols.ts'
@@ -27,15 +18,14 @@ import { statusOf } from '../rpc/respond.ts'
 import type { ProxyEndpoint } from './endpoints.ts'
 import { forwardingServices } from './forward.ts'
 import { pageOfMember } from './member-pages.ts'
-import { type Rewriting, namespaced, unchanged } from './namespace.ts'
-import { memberTls, proxyListenerTls } from './proxy-tls.ts'
+import { Members, PING_TIMEOUT_MS, positive, receiveBytesMax } from './members.ts'
+import { logMessages } from './message-log.ts'
+import { type Rewriting, namespaced } from './namespace.ts'
+import { readInOrder } from './ordering.ts'
+import { proxyListenerTls } from './proxy-tls.ts'
 import { registeredProxies, stayRegistered } from './registration.ts'
 
-const DIAL_TIMEOUT_MS = 5000
 const HEALTH_TIMEOUT_MS = 1000
-/** The same minimum as in grpc-go. Members disconnect a client that pings much more often. */
-const PING_INTERVAL_MIN_MS = 10_000
-const PING_TIMEOUT_MS = 20_000
 const { RangeRequest, MemberListResponse, ClusterService, KVService } = etcdserverpb
 
 /**
@@ -52,20 +42,8 @@ export async function startGrpcProxy(
   for (const flag of ineffectiveProxyFlags.filter((name) => flags.isGiven(name))) {
     logger.warn('flag has no effect in this proxy', { flag })
   }
-  const tls = memberTls(flags)
-  const members = new SocketTransport(
-    endpoints.map(({ url }) => url),
-    {
-      tls,
-      clock: systemClock,
-      timeoutMs: DIAL_TIMEOUT_MS,
-      grpc: {
-        ...memberKeepalive(flags),
-        maxSendMessageBytes: flags.number('max-send-bytes'),
-        maxRecvMessageBytes: flags.number('max-recv-bytes'),
-      },
-    },
-  )
+  const members = new Members(flags, endpoints, logger)
+  const metrics = createProxyMetrics()
   const services = servicesOf(flags, members, logger)
 
   const address = flags.text('listen-addr')
@@ -75,18 +53,17 @@ export async function startGrpcProxy(
     parseUrl(`${listenerTls ? 'https' : 'http'}://${address}`),
     listenerTls,
   )
-  const metrics = createProxyMetrics()
   metrics.beforeRender = () => metrics.grpc.collect([grpc.stats])
-  const handle = pagesOf(endpoints, tls, members, metrics)
+  const handle = pagesOf(members, metrics)
   const onRequest = http2Handler(handle, new HttpDate(systemClock))
   const grpc = new GrpcServer({
     services,
-    maxRecvMessageBytes: flags.number('max-recv-bytes'),
+    maxRecvMessageBytes: receiveBytesMax(flags),
     maxConcurrentStreams: flags.number('max-concurrent-streams'),
     keepalive: {
       minTimeMs: flags.milliseconds('grpc-keepalive-min-time'),
-      intervalMs: positiveMs(flags, 'grpc-keepalive-interval') ?? Infinity,
-      timeoutMs: positiveMs(flags, 'grpc-keepalive-timeout') ?? PING_TIMEOUT_MS,
+      intervalMs: positive(flags.milliseconds('grpc-keepalive-interval')) ?? Infinity,
+      timeoutMs: positive(flags.milliseconds('grpc-keepalive-timeout')) ?? PING_TIMEOUT_MS,
     },
     onRequest,
   })
@@ -99,35 +76,21 @@ export async function startGrpcProxy(
     const http2 = new GrpcServer({ services: new Map(), onRequest })
     pages.serve((socket) => split(pages, socket, http2, (plain) => serveByNode(http, plain)))
   }
+  const syncIntervalMs = flags.milliseconds('endpoints-auto-sync-interval')
+  if (syncIntervalMs > 0) void members.staySynced(syncIntervalMs)
   logger.info('started gRPC proxy', { address })
 }
 
-/** Keepalive pings detect a member that has vanished without closing its connection. */
-function memberKeepalive(flags: ProxyValues): { keepalive?: ClientKeepalive } {
-  const intervalMs = positiveMs(flags, 'dial-keepalive-time')
-  if (intervalMs === undefined) return {}
-  return {
-    keepalive: {
-      intervalMs: Math.max(intervalMs, PING_INTERVAL_MIN_MS),
-      timeoutMs: positiveMs(flags, 'dial-keepalive-timeout') ?? PING_TIMEOUT_MS,
-      permitWithoutStream: flags.isOn('permit-without-stream'),
-    },
-  }
-}
-
-function positiveMs(flags: ProxyValues, name: string): number | undefined {
-  const ms = flags.milliseconds(name)
-  return ms > 0 ? ms : undefined
-}
-
-/** Forwards every method except MemberList, which returns the proxies so that clients do not bypass them. */
-function servicesOf(flags: ProxyValues, members: Transport, logger: Logger): ServiceTable {
+/** With an advertised address, MemberList returns the proxies, so that clients do not bypass them. */
+function servicesOf(flags: ProxyValues, members: Members, logger: Logger): ServiceTable {
   const namespace = flags.text('namespace')
   const rewritings = namespace === '' ? new Map<string, Rewriting>() : namespaced(Buffer.from(namespace))
   if (flags.isOn('experimental-serializable-ordering')) readInOrder(rewritings)
-  const forwarding = forwardingServices(members, rewritings)
-  const client = new TransportClient({ transport: new LocalTransport(() => forwarding, systemClock) })
+  if (flags.isOn('experimental-enable-grpc-logging')) logMessages(rewritings, logger)
+  const forwarding = forwardingServices(members.calls, rewritings)
   const address = flags.text('advertise-client-url')
+  if (address === '') return forwarding
+  const client = new TransportClient({ transport: new LocalTransport(() => forwarding, systemClock) })
   const prefix = flags.text('resolver-prefix')
   const ttlSeconds = flags.number('resolver-ttl')
   if (prefix !== '' && ttlSeconds > 0) void stayRegistered({ client, prefix, address, ttlSeconds, logger })
@@ -145,29 +108,12 @@ function servicesOf(flags: ProxyValues, members: Transport, logger: Logger): Ser
   return new Map([...forwarding, [ClusterService.MemberList.path, memberList]])
 }
 
-/**
- * Makes every range linearizable. Members may lag one another, so serializable reads could otherwise go back in time.
- */
-function readInOrder(rewritings: Map<string, Rewriting>): void {
-  const { path } = KVService.Range
-  const { request, response } = rewritings.get(path) ?? unchanged
-  rewritings.set(path, {
-    request: (bytes) => RangeRequest.encode({ ...RangeRequest.decode(request(bytes)), serializable: false }),
-    response,
-  })
-}
-
 /** The HTTP routes. `/metrics` returns a member's metrics, and `/proxy/metrics` the proxy's own. */
-function pagesOf(
-  endpoints: readonly ProxyEndpoint[],
-  tls: TlsOptions,
-  members: Transport,
-  metrics: ServerMetrics,
-): HttpHandler {
+function pagesOf(members: Members, metrics: ServerMetrics): HttpHandler {
   const serveHealth = async (response: HttpResponse): Promise<void> => {
     try {
       const request = RangeRequest.encode({ key: Buffer.from('health'), countOnly: true })
-      await members.unary(KVService.Range.path, request, { deadlineMs: HEALTH_TIMEOUT_MS })
+      await members.calls.unary(KVService.Range.path, request, { deadlineMs: HEALTH_TIMEOUT_MS })
     } catch (error) {
       // The proxy sends no credentials. A member checks them only after reaching a quorum, so this error still proves
       // health.
@@ -183,7 +129,7 @@ function pagesOf(
     const servePage = async (): Promise<void> => {
       if (pathname === '/health' || pathname === '/proxy/health') return serveHealth(response)
       if (pathname !== '/metrics' && pathname !== '/proxy/metrics') return sendNotFound(response)
-      const page = await (pathname === '/metrics' ? pageOfMember(pathname, endpoints, tls) : metrics.render())
+      const page = await (pathname === '/metrics' ? pageOfMember(pathname, members) : metrics.render())
       sendMetrics(request, response, page)
     }
     servePage().catch((error: unknown) => sendError(response, 500, messageOf(error)))

@@ -1,17 +1,16 @@
 import { type IncomingMessage, get as getPlain } from 'node:http'
 import { get as getSecure } from 'node:https'
 import { text } from 'node:stream/consumers'
-import { type TlsOptions, isSecure, parseEndpoint } from '@etcd-ts/client'
+import { isSecure, parseEndpoint } from '@etcd-ts/client'
 import { dialerOf } from '@etcd-ts/platform/tls'
-import type { ProxyEndpoint } from './endpoints.ts'
+import type { Members } from './members.ts'
 
 const TIMEOUT_MS = 5000
 
 /** Fetches `path` from the first endpoint that responds with 200. @throws the last endpoint's error */
 export async function pageOfMember(
   path: string,
-  endpoints: readonly ProxyEndpoint[],
-  tls: TlsOptions,
+  { endpoints, tls }: Members,
 ): Promise<{ readonly contentType: string; readonly body: string }> {
   let lastError: unknown
   for (const { address, hostname, port, url } of endpoints) {

@@ -1,6 +1,6 @@
 import { messageOf, systemClock } from '@etcd-ts/platform'
 import { type ProxyArguments, defaultLogSettings, parseUrl } from '../config/index.ts'
-import { createLogger } from '../log/index.ts'
+import { type Logger, createLogger } from '../log/index.ts'
 import { endpointsOf } from './endpoints.ts'
 import { Gateway } from './gateway.ts'
 import { startGrpcProxy } from './grpc-proxy.ts'
@@ -9,7 +9,10 @@ import { startGrpcProxy } from './grpc-proxy.ts'
 const UNSET_RETRY_DELAY_MS = 5 * 60_000
 
 /** Runs `etcd gateway start` or `etcd grpc-proxy start` until the process is signalled. */
-export async function runProxy({ command, flags }: ProxyArguments): Promise<void> {
+export async function runProxy(
+  { command, flags }: ProxyArguments,
+  onListening: (logger: Logger) => void,
+): Promise<void> {
   const level = command === 'grpc-proxy' && flags.isOn('debug') ? 'debug' : 'info'
   const logger = createLogger({ ...defaultLogSettings, level }, systemClock, `etcdmain/${command}`)
   try {
@@ -20,6 +23,7 @@ export async function runProxy({ command, flags }: ProxyArguments): Promise<void
       const gateway = new Gateway({ endpoints, retryDelayMs, clock: systemClock, logger })
       await gateway.listen(parseUrl(`http://${flags.text('listen-addr')}`))
     }
+    onListening(logger)
   } catch (error) {
     logger.close()
     process.stderr.write(`${messageOf(error)}\n`)
