@@ -3,15 +3,15 @@ export { type Fault, type FaultCall, FaultInjector } from './processes/fault-inj
 export { OutputLog } from './processes/output-log.ts'
 export { reservePort, reservePortBlock, reservePorts } from './processes/ports.ts'
 export {
+  type EtcdPrograms,
+  type EtcdRelease,
   type ServerProgram,
-  findEtcd37,
-  findEtcdctl37,
+  etcdReleases,
+  findEtcd,
   findGoProgram,
   findProgram,
   ourCtlCommand,
   ourServer,
-  builtGoClient,
-  builtServer,
   ourUtlCommand,
   realServer,
   repositoryRoot,

@@ -9,7 +9,7 @@ import {
   GrpcClient,
   ServerProcess,
   type ServerProgram,
-  findEtcd37,
+  findEtcd,
   freeAfter,
   makeTempDir,
   ourServer,
@@ -19,7 +19,7 @@ import { hashSync } from 'bcrypt'
 import { QUICK_PASSWORDS, addUser, enableAuth, signIn } from './users.ts'
 
 const { UserChangePassword, UserGet } = etcdserverpb.AuthService
-const etcd = findEtcd37()
+const etcd = findEtcd('3.7')?.server
 const skip = skipWithout(etcd, 'etcd 3.7') ?? false
 
 /** `$2b$` ignores what follows the first 72 bytes, as Go did when etcd 3.4 still accepted longer passwords. */

@@ -13,8 +13,7 @@ import {
   ServerProcess,
   type ServerProgram,
   count,
-  findEtcd37,
-  findEtcdctl37,
+  findEtcd,
   firstSeed,
   freeAfter,
   makeTempDir,
@@ -38,7 +37,7 @@ import {
 } from './set-ups.ts'
 import { type Accepted, acceptedByClient, acceptedByServer } from './verdicts.ts'
 
-const [etcd, etcdctl] = [findEtcd37(), findEtcdctl37()]
+const { server: etcd, etcdctl } = findEtcd('3.7') ?? {}
 
 /** The cases that only etcd accepts. docs/reference/differences.md gives the reasons. */
 const REJECTED_CLIENTS = ['the trusted intermediate CA is revoked, and not sent']

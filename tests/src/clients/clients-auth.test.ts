@@ -8,7 +8,7 @@ import {
   GrpcClient,
   ManualScope,
   ServerProcess,
-  builtGoClient,
+  findGoProgram,
   freeAfter,
   reservePort,
   skipWithout,
@@ -21,7 +21,7 @@ const run = promisify(execFile)
 const file = (name: string): string =>
   fileURLToPath(new URL(`../../../packages/server/testdata/${name}`, import.meta.url))
 
-const goClient = builtGoClient()
+const goClient = findGoProgram('3.5', 'sign-in')
 
 const PYTHON_CLIENT = `
 import sys, etcd3

@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process'
 import { test } from 'node:test'
 import { ClusterProcess, OutputLog, findGoProgram, freeAfter, skipWithout } from '@etcd-ts/testkit'
 
-const program = findGoProgram('outage')
+const program = findGoProgram('3.7', 'outage')
 const skip = skipWithout(program, 'tests/etcd-3.7/bin/outage')
 const WAIT = { timeoutMs: 120_000 }
 

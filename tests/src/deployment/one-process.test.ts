@@ -8,7 +8,7 @@ import { startMember } from '@etcd-ts/server'
 import {
   ServerProcess,
   type ServerProgram,
-  findEtcd37,
+  findEtcd,
   makeTempDir,
   ourServer,
   ourUtlCommand,
@@ -22,7 +22,7 @@ const CONTAINER = ['unshare', '--user', '--map-root-user', '--pid', '--fork', '-
 const hasContainers = spawnSync('unshare', [...CONTAINER.slice(1), 'true']).status === 0
 const skipContainers = skipWithout(hasContainers, 'the permission to create namespaces')
 const contained: ServerProgram = { ...ourServer(), command: [...CONTAINER, ...ourServer().command] }
-const etcd = findEtcd37()
+const etcd = findEtcd('3.7')?.server
 const skipEtcd = skipWithout(etcd, 'etcd 3.7')
 
 void test(

@@ -17,14 +17,7 @@ import { test } from 'node:test'
 import { dataPaths, removeUnusedDatabase } from '@etcd-ts/data-dir'
 import { systemDisk } from '@etcd-ts/platform'
 import { type MemberOptions, startMember } from '@etcd-ts/server'
-import {
-  ServerProcess,
-  findEtcd37,
-  makeTempDir,
-  ourServer,
-  ourUtlCommand,
-  skipWithout,
-} from '@etcd-ts/testkit'
+import { ServerProcess, findEtcd, makeTempDir, ourServer, ourUtlCommand, skipWithout } from '@etcd-ts/testkit'
 import { checkMany, clientOf, putMany } from '../crash/written-server.ts'
 
 /** Starts a member, counts its start in a key, and stops it. @returns the count */
@@ -65,7 +58,7 @@ void test('each directory may be a symbolic link, and stays one', async (t) => {
   assert.ok(links.every((link) => lstatSync(link).isSymbolicLink()))
 })
 
-const etcd = findEtcd37()
+const etcd = findEtcd('3.7')?.server
 
 void test(
   'a member starts where the first start of etcd has failed',

@@ -2,7 +2,7 @@
 import { after, before, describe, type TestContext } from 'node:test'
 import { Etcd, type EtcdOptions, type Store } from '@etcd-ts/client'
 import {
-  builtServer,
+  findEtcd,
   ManualScope,
   ourServer,
   realServer,
@@ -23,7 +23,7 @@ export interface Setup {
 
 /** Declares a suite for each server: the etcd of this machine, etcd 3.5, and ours. */
 export function onServers(title: string, declare: (setup: Setup) => void): void {
-  const [installed, built] = [realServer(), builtServer()]
+  const [installed, built] = [realServer(), findEtcd('3.5')?.server]
   for (const { name, program, skip } of [
     { name: 'real etcd', program: installed, skip: skipWithout(installed, 'etcd') ?? false },
     { name: 'etcd 3.5', program: built, skip: skipWithout(built, 'etcd 3.5') ?? false },

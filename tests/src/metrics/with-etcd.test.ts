@@ -1,7 +1,7 @@
 // One workload with failures goes through a cluster of etcd 3.7 and one of ours, and their metrics are compared.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { findEtcd37, ourServer, skipWithout } from '@etcd-ts/testkit'
+import { findEtcd, ourServer, skipWithout } from '@etcd-ts/testkit'
 import { type Interval, type Observations, runWorkload } from './workload.ts'
 
 /** Metrics that only etcd exports. docs/reference/differences.md says why. */
@@ -124,7 +124,7 @@ function changes({ before, after }: Interval, ignored: RegExp): Record<string, n
   return changes
 }
 
-const etcd = findEtcd37()
+const etcd = findEtcd('3.7')?.server
 
 void test('metrics, compared with etcd 3.7', { skip: skipWithout(etcd, 'etcd 3.7') }, async (t) => {
   const [theirs, ours] = await Promise.all([runWorkload(t, etcd!, false), runWorkload(t, ourServer(), true)])

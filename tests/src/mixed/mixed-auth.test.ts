@@ -8,7 +8,7 @@ import {
   type GrpcClient,
   GrpcError,
   type UnaryMethod,
-  builtServer,
+  findEtcd,
   toBytes,
   skipWithout,
 } from '@etcd-ts/testkit'
@@ -17,7 +17,7 @@ import { openFlags, ours, real, skipWithoutReal } from '../common/mixed-programs
 
 const { AuthService, KVService } = etcdserverpb
 
-const built = builtServer()
+const built = findEtcd('3.5')?.server
 /** Enables authentication. alice has the role `team` and its permissions; bob does not. */
 async function protect(grpc: GrpcClient): Promise<void> {
   await addRole(grpc, 'team', [

@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process'
 import { accessSync, constants, existsSync } from 'node:fs'
 import { delimiter, dirname, join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -58,35 +59,34 @@ export function realServer(): ServerProgram | undefined {
   return path === undefined ? undefined : realServerAt(path, 'real etcd')
 }
 
-/** The etcd 3.5 that `.ci/run` has built, or undefined: it needs Go. */
-export function builtServer(): ServerProgram | undefined {
-  const path = findBuilt('etcd-3.5', 'etcd')
-  return path === undefined ? undefined : realServerAt(path, 'etcd 3.5')
+/** The releases of etcd that tests compare with. The last one is the reference where they differ. */
+export const etcdReleases = ['3.4', '3.5', '3.6', '3.7'] as const
+
+export type EtcdRelease = (typeof etcdReleases)[number]
+
+/** The programs of one release of etcd. */
+export interface EtcdPrograms {
+  readonly server: ServerProgram
+  /** The path of etcdctl. */
+  readonly etcdctl: string
+  /** The path of etcdutl. In 3.4 it is that of etcdctl, which had the offline commands then. */
+  readonly etcdutl: string
 }
 
-/** The program with etcd's Go client that `.ci/run` has built, or undefined: see tests/etcd-3.5/sign-in/main.go. */
-export function builtGoClient(): string | undefined {
-  return findBuilt('etcd-3.5', 'sign-in', 'sign-in')
+/** The programs of a release, or undefined if any is missing. 3.4 comes from PATH; `.ci/run` builds the others with Go. */
+export function findEtcd(release: EtcdRelease): EtcdPrograms | undefined {
+  const [etcd, etcdctl, etcdutl] =
+    release === '3.4'
+      ? ['etcd', 'etcdctl', 'etcdctl'].map(findProgram)
+      : ['etcd', 'etcdctl', 'etcdutl'].map((name) => findGoProgram(release, name))
+  if (etcd === undefined || etcdctl === undefined || etcdutl === undefined) return undefined
+  if (release === '3.4' && !execFileSync(etcd, ['--version']).includes('Version: 3.4.')) return undefined
+  return { server: realServerAt(etcd, `etcd ${release}`), etcdctl, etcdutl }
 }
 
-/** The etcd 3.7 that `.ci/run` has built, or undefined. It is the reference where etcd releases differ. */
-export function findEtcd37(): ServerProgram | undefined {
-  const path = findGoProgram('etcd')
-  return path === undefined ? undefined : realServerAt(path, 'etcd 3.7')
-}
-
-/** The path of the etcdctl 3.7 that `.ci/run` has built, or undefined. */
-export function findEtcdctl37(): string | undefined {
-  return findGoProgram('etcdctl')
-}
-
-/** The path of the program that `.ci/run` has built from the directory `name` of tests/etcd-3.7, or undefined. */
-export function findGoProgram(name: string): string | undefined {
-  return findBuilt('etcd-3.7', 'bin', name)
-}
-
-function findBuilt(...names: string[]): string | undefined {
-  const path = join(repositoryRoot, 'tests', ...names)
+/** The path of a program that `.ci/run` has built from the Go module tests/etcd-RELEASE, or undefined. */
+export function findGoProgram(release: EtcdRelease, name: string): string | undefined {
+  const path = join(repositoryRoot, 'tests', `etcd-${release}`, 'bin', name)
   return !isQuickRun && existsSync(path) ? path : undefined
 }
 
