@@ -22,7 +22,6 @@ import type { Change, OperationResult } from './results.ts'
 import type { MvccStore } from './store.ts'
 import { TestStore, allKeys, unpacked } from './testing/test-store.ts'
 import { checkDeleteRange, checkPut, checkRange, checkTxn } from './write/checks.ts'
-import { nestRanges, unnestRanges } from './write/txn-nesting.ts'
 
 const TXN_OPS_MAX = 128
 
@@ -120,7 +119,7 @@ function answer(store: MvccStore, call: KvCall): KvAnswer {
       case 'txn': {
         const txn = etcdserverpb.TxnRequest.decode(request)
         checkTxn(txn, TXN_OPS_MAX)
-        return answerOf(call, unnestRanges(txn, store.txn(nestRanges(txn))))
+        return answerOf(call, store.txn(txn))
       }
       case 'compact':
         void store.compact(call.revision)

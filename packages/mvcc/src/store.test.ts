@@ -25,7 +25,6 @@ import {
   txnRequest,
 } from './testing/test-store.ts'
 import { checkTxn } from './write/checks.ts'
-import { nestRanges } from './write/txn-nesting.ts'
 
 const text = (part: Uint8Array): string => Buffer.from(part).toString('latin1')
 const unlimited = { rowsMax: Infinity, changesMax: Infinity, bytesMax: Infinity }
@@ -328,7 +327,7 @@ void describe('a txn that writes and reads at a revision that it cannot read (D-
     { name: 'compacted', revision: 2n, reason: 'compacted' },
     { name: 'future', revision: 99n, reason: 'futureRevision' },
   ] as const) {
-    void test(`${name}: nested, it fails as a whole; as etcd proposes it, it writes on every member alike`, async (context) => {
+    void test(`${name}: it fails as a whole`, async (context) => {
       const { store } = await TestStore.open(context)
       for (let i = 0; i < 5; i++) store.put(putRequest('a', String(i)))
       await store.compact(4n)
@@ -337,12 +336,9 @@ void describe('a txn that writes and reads at a revision that it cannot read (D-
         rangeOp(rangeRequest('a', '', { revision })),
         putOp(putRequest('c', 'v')),
       ])
-      assert.throws(() => store.txn(nestRanges(txn)), refused(reason))
-      assert.equal(store.revision, 6)
       assert.throws(() => store.txn(txn), refused(reason))
-      assert.equal(store.revision, 7)
-      assert.deepEqual(pairs(store.range(allKeys).kvs), ['a=4@6', 'b=v@7', 'c=v@7'])
-      // Read-only, it never gets into the log and may fail as a whole.
+      assert.equal(store.revision, 6)
+      assert.deepEqual(pairs(store.range(allKeys).kvs), ['a=4@6'])
       assert.throws(
         () => store.txn(txnRequest([rangeOp(rangeRequest('a', '', { revision }))])),
         refused(reason),
@@ -350,13 +346,14 @@ void describe('a txn that writes and reads at a revision that it cannot read (D-
     })
   }
 
-  void test('the branch that is not taken does not matter, nor a txn that fails before', async (context) => {
+  void test('the branch that is not taken does not matter, and the first error in order is reported', async (context) => {
     const { store } = await TestStore.open(context)
     const range = rangeOp(rangeRequest('a', '', { revision: 99n }))
     const never = etcdserverpb.Compare.create({ key: bytes('x'), target: 2, result: 1 })
-    assert.equal(store.txn(nestRanges(txnRequest([range], [putOp(putRequest('a'))], [never]))).revision, 2)
-    const leased = txnRequest([range, putOp(putRequest('a', '', { lease: 5n }))])
-    assert.throws(() => store.txn(nestRanges(leased)), refused('leaseNotFound'))
+    assert.equal(store.txn(txnRequest([range], [putOp(putRequest('a'))], [never])).revision, 2)
+    const leased = putOp(putRequest('missing', '', { lease: 5n, ignoreValue: true }))
+    assert.throws(() => store.txn(txnRequest([range, leased])), refused('futureRevision'))
+    assert.throws(() => store.txn(txnRequest([leased, range])), refused('leaseNotFound'))
   })
 })
 

@@ -318,15 +318,13 @@ export class MvccStore {
    * Runs a txn that has passed `checkTxn`.
    *
    * @param defersReads whether a writing txn may return large reads in `unread` instead of performing them
-   * @throws ApiError `keyNotFound`, `leaseNotFound`, `futureRevision`, `compacted`. Nothing was written then, unless
-   *   a top-level range of a writing txn failed, which `nestRanges` prevents
+   * @throws ApiError `keyNotFound`, `leaseNotFound`, `futureRevision`, `compacted`, in which case nothing was written
    */
   *txnInSteps(request: etcdserverpb.TxnRequest, defersReads = false): Task<TxnResult> {
     if (isReadOnlyTxn(request)) return yield* this.#read((view) => readTxn(request, view))
     const txn = this.#begin()
     const view = this.#view()
-    const { result, rangeError, unread } = yield* txn.run(writeTxn(request, txn, view, defersReads))
-    if (rangeError !== undefined) throw rangeError
+    const { result, unread } = yield* txn.run(writeTxn(request, txn, view, defersReads))
     if (unread === undefined) return result
     return { ...result, unread: this.#defer({ ...unread, revision: view.compacted }) }
   }

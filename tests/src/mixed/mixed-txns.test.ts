@@ -2,7 +2,14 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
-import { ClusterProcess, type GrpcClient, toBytes } from '@etcd-ts/testkit'
+import {
+  ClusterProcess,
+  type GrpcClient,
+  findEtcd37,
+  realServer,
+  skipWithout,
+  toBytes,
+} from '@etcd-ts/testkit'
 import { openFlags, ours, real, skipWithoutReal } from '../common/mixed-programs.ts'
 
 const { Compact, Put, Range, Txn } = etcdserverpb.KVService
@@ -13,14 +20,15 @@ const putOp = (key: string) => ({ request: { case: 'requestPut', value: { key: t
 const nestedPut = (key: string) =>
   ({ success: [{ request: { case: 'requestTxn', value: { success: [putOp(key)] } } }] }) as const
 
+const putAndRead = (key: string, revision: bigint) =>
+  ({
+    success: [putOp(key), { request: { case: 'requestRange', value: { key: toBytes('a'), revision } } }],
+  }) as const
+
 void test('ranges at bad revisions, and nested puts under NOSPACE', { skip: skipWithoutReal }, async (t) => {
   const cluster = await ClusterProcess.start(t, { programs: [real, ours, real], flags: openFlags })
   const [theirs, mine] = cluster.members.map(({ grpc }) => grpc) as [GrpcClient, GrpcClient]
   const exists = async (key: string) => (await mine.call(Range, { key: toBytes(key) })).count === 1
-  const putAndRead = (key: string, revision: bigint) =>
-    ({
-      success: [putOp(key), { request: { case: 'requestRange', value: { key: toBytes('a'), revision } } }],
-    }) as const
   await cluster.leader()
   for (let i = 0; i < 4; i++) await mine.call(Put, { key: toBytes('a') })
   await mine.call(Compact, { revision: 3n })
@@ -45,3 +53,36 @@ void test('ranges at bad revisions, and nested puts under NOSPACE', { skip: skip
   await mine.call(Txn, nestedPut('disarmed'))
   await cluster.assertEqualHashes()
 })
+
+// etcd 3.7 rejects such a txn on every member, and 3.4 only on the one that was asked.
+for (const [release, program, flags] of [
+  ['3.4', realServer(), openFlags],
+  ['3.7', findEtcd37(), ['--strict-reconfig-check=false']],
+] as const) {
+  const skip = skipWithout(program, `etcd ${release}`)
+  void test(
+    `under our leader, a bad revision sent to etcd ${release} writes on no member`,
+    { skip },
+    async (t) => {
+      const cluster = await ClusterProcess.start(t, { programs: [ours], flags })
+      const mine = cluster.members[0]!
+      for (let i = 0; i < 4; i++) await mine.grpc.call(Put, { key: toBytes('a') })
+      await mine.grpc.call(Compact, { revision: 3n })
+      await cluster.join({ program: program! })
+      await cluster.moveLeader(mine)
+
+      for (const { grpc } of cluster.members) {
+        await assert.rejects(grpc.call(Txn, putAndRead('bad', 2n)), /compacted/)
+        await assert.rejects(grpc.call(Txn, putAndRead('bad', -2n)), /compacted/)
+        await assert.rejects(grpc.call(Txn, putAndRead('bad', 99n)), /future revision/)
+        const { responses } = await grpc.call(Txn, putAndRead('good', 4n))
+        assert.deepEqual(
+          responses.map(({ response }) => response?.case),
+          ['responsePut', 'responseRange'],
+        )
+      }
+      assert.equal((await mine.grpc.call(Range, { key: toBytes('bad') })).count, 0)
+      await cluster.assertEqualHashes()
+    },
+  )
+}

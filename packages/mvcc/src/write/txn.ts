@@ -24,21 +24,29 @@ function isRange({ request }: etcdserverpb.RequestOp): boolean {
   return request?.case === 'requestRange'
 }
 
-function checkPuts({ operations, nested }: Path, view: TxnView): void {
+/** Checks the operations in order, so that a txn with several errors reports the same one as etcd. */
+function checkPath({ operations, nested }: Path, view: TxnView): void {
   let next = 0
   for (const { request } of operations) {
-    if (request?.case === 'requestTxn') checkPuts(nested[next++]!, view)
+    if (request?.case === 'requestTxn') checkPath(nested[next++]!, view)
     else if (request?.case === 'requestPut') checkPut(request.value, view)
+    else if (request?.case === 'requestRange') checkRevision(request.value, view)
   }
 }
 
 function checkPut({ key, lease, ignoreValue, ignoreLease }: etcdserverpb.PutRequest, view: TxnView): void {
+  if (lease !== 0n && !view.leases.has(lease)) throw new ApiError('leaseNotFound')
   if (ignoreValue || ignoreLease) {
     const { index } = view.rows
     const id = index.find(key)
     if (id === 0 || !index.findLiveAt(id, view.current)) throw new ApiError('keyNotFound')
   }
-  if (lease !== 0n && !view.leases.has(lease)) throw new ApiError('leaseNotFound')
+}
+
+/** In a txn, unlike in a stand-alone range, a negative revision does not mean the current one. */
+function checkRevision({ revision }: etcdserverpb.RangeRequest, { current, compacted }: TxnView): void {
+  if (revision > current) throw new ApiError('futureRevision')
+  if (revision !== 0n && revision < compacted) throw new ApiError('compacted')
 }
 
 /**
@@ -58,23 +66,11 @@ function checkKept({ operations, nested }: Path, deletions: etcdserverpb.DeleteR
   }
 }
 
-/** @param depth ranges that are nested less deeply than this are not checked */
-function checkRanges({ operations, nested }: Path, view: TxnView, depth: number): void {
-  let next = 0
-  for (const { request } of operations) {
-    if (request?.case === 'requestTxn') checkRanges(nested[next++]!, view, depth - 1)
-    else if (request?.case === 'requestRange' && depth <= 0) {
-      const error = rangeError(request.value, view)
-      if (error !== undefined) throw error
-    }
-  }
-}
-
 /** Runs a read-only txn. @throws ApiError `futureRevision`, `compacted` */
 export function* readTxn(request: etcdserverpb.TxnRequest, view: TxnView): Task<TxnResult> {
   const { rows, current, compacted, limits } = view
   const path = yield* choosePath(request, view)
-  checkRanges(path, view, 0)
+  checkPath(path, view)
   countRanges(view.counts, path.compares + path.operations.length)
   const responses: OperationResult[] = []
   for (const operation of path.operations) {
@@ -88,18 +84,12 @@ export function* readTxn(request: etcdserverpb.TxnRequest, view: TxnView): Task<
 
 export interface WrittenTxn {
   readonly result: TxnResult
-  /** The error of a top-level range. The writes were applied regardless. */
-  readonly rangeError: ApiError | undefined
   /** Completes `result`, if large reads were left for later. */
   readonly unread: Omit<DeferredRead<TxnResult>, 'revision'> | undefined
 }
 
 /**
  * Runs a txn in `txn`, which the caller begins and ends.
- *
- * Every failure is detected before the first write, except a bad revision in a top-level range. etcd members without
- * a waiting client skip those ranges, so failing on them would make members diverge (etcd issue 18667). Our members
- * never propose such ranges: see `nestRanges`.
  *
  * @param defersReads whether to defer large reads where that gives the same result
  * @throws ApiError `keyNotFound`, `leaseNotFound`, `futureRevision`, `compacted`, in which case nothing was written
@@ -112,13 +102,12 @@ export function* writeTxn(
 ): Task<WrittenTxn> {
   const path = yield* choosePath(request, view)
   countRanges(view.counts, checksOf(path))
-  checkPuts(path, view)
-  checkRanges(path, view, 1)
+  checkPath(path, view)
   checkKept(path, [])
   countOperations(view.counts, path)
   const run = new TxnRun(path, txn, view, defersReads)
   const result = yield* run.write()
-  return { result, rangeError: run.rangeError, unread: run.unread(result) }
+  return { result, unread: run.unread(result) }
 }
 
 interface DeferredResponse {
@@ -136,7 +125,6 @@ class TxnRun {
   readonly #view: TxnView
   readonly #defersReads: boolean
   #deferred: DeferredResponse[] | undefined
-  rangeError: ApiError | undefined
 
   constructor(path: Path, txn: WriteTxn, view: TxnView, defersReads: boolean) {
     this.#path = path
@@ -177,13 +165,10 @@ class TxnRun {
         case 'requestTxn':
           responses.push(yield* this.#run(nested[next++]!))
           break
-        case 'requestRange': {
-          const error = path === this.#path ? rangeError(inner.value, this.#view) : undefined
-          if (error !== undefined) this.rangeError ??= error
-          else if (this.#shouldDefer(inner.value)) yield* this.#readMany(operation, inner.value, responses)
+        case 'requestRange':
+          if (this.#shouldDefer(inner.value)) yield* this.#readMany(operation, inner.value, responses)
           else responses.push(yield* txn.range(inner.value))
           break
-        }
         case undefined: // rejected before it was proposed
           break
       }
@@ -269,16 +254,6 @@ function operationsOf({ operations, nested }: Path): etcdserverpb.RequestOp[] {
   return operations.flatMap((operation) =>
     operation.request?.case === 'requestTxn' ? operationsOf(nested[next++]!) : operation,
   )
-}
-
-/** In a txn, unlike in a stand-alone range, a negative revision does not mean the current one. */
-function rangeError(
-  { revision }: etcdserverpb.RangeRequest,
-  { current, compacted }: TxnView,
-): ApiError | undefined {
-  if (revision === 0n) return undefined
-  if (revision > current) return new ApiError('futureRevision')
-  return revision < compacted ? new ApiError('compacted') : undefined
 }
 
 /** Whether any of the flattened operations may change a key of `range`. */

@@ -321,3 +321,18 @@ void test("a peer's entry with the id of a pending proposal is applied as writte
   world.apply(entryOf('mine'))
   assert.deepEqual(await outcome, { kind: 'put', revision: 3, prevKv: undefined })
 })
+
+for (const { version, revision } of [
+  { version: '3.6.0', revision: 2 },
+  { version: '3.7.0', revision: 1 },
+]) {
+  void test(`a txn of etcd that reads at a future revision leaves revision ${revision} at cluster version ${version}`, async (context) => {
+    const world = await World.open(context, { serverVersion: '3.7.4' })
+    world.propose({ clusterVersionSet: { ver: version } })
+    const key = Buffer.from('a')
+    const put = { request: { case: 'requestPut', value: { key } } } as const
+    const range = { request: { case: 'requestRange', value: { key, revision: 99n } } } as const
+    world.propose({ txn: { success: [put, range] } })
+    assert.equal(world.store.revision, revision)
+  })
+}

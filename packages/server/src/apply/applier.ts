@@ -11,7 +11,7 @@ import type { LeaseExpiry } from '../lease/lease-expiry.ts'
 import type { Logger } from '../log/index.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import type { ClusterVersionMonitor } from '../membership/cluster-version.ts'
-import { isBefore35 } from '../membership/version.ts'
+import { isBefore35, isBefore37 } from '../membership/version.ts'
 import { type AppliedOperation, operationName } from '../metrics/index.ts'
 import type { EntryApplier } from '../raft/driven-parts.ts'
 import {
@@ -30,6 +30,7 @@ import { MembershipApplier, type MembershipApplierParts } from './membership-app
 import { LEASE_GRANT_COST, type Quota, putCost, txnCost } from '../quota/quota.ts'
 import type { SpaceAlarm } from '../quota/space-alarm.ts'
 import type { SlowApplies } from './slow-applies.ts'
+import { readsAtRevision, skipRanges } from './txn-revisions.ts'
 import { V2Applier } from './v2-applier.ts'
 
 /** The state machine, the pending proposals, and the components that are notified of certain entries. */
@@ -283,7 +284,9 @@ export class Applier implements EntryApplier {
     access.appliedTxn(requester, request)
     // etcd 3.4 ignores nested puts here. Rejecting a txn that it applies would make replicas diverge.
     this.#checkSpace(txnCost(request, !(alarms.noSpace && isBefore35(cluster.version))))
-    return yield* store.txnInSteps(request, true)
+    // No local request waits for the skipped ranges: this member nests them when it proposes.
+    const skipsRanges = readsAtRevision(request) && isBefore37(cluster.version)
+    return yield* store.txnInSteps(skipsRanges ? skipRanges(request) : request, true)
   }
 
   #grant(request: etcdserverpb.LeaseGrantRequest): Lease {

@@ -5,6 +5,7 @@ import type { Lessor } from '@etcd-ts/lease'
 import { type MvccStore, WatchHub } from '@etcd-ts/mvcc'
 import { Alarms } from '../apply/alarms.ts'
 import { Applier } from '../apply/applier.ts'
+import { ForwardedTxns } from '../apply/forwarded-txns.ts'
 import { SlowApplies } from '../apply/slow-applies.ts'
 import { Audit } from '../audit/audit.ts'
 import { Access } from '../auth/access.ts'
@@ -106,6 +107,7 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
   const leaderLeases = new LeaderLeases({ ...member, leaseExpiry })
   const leaseRouter = new LeaseRouter({ ...member, leaderLeases })
   const v2Expiry = new V2Expiry(member)
+  const forwardedTxns = new ForwardedTxns(member)
 
   // The state machine, which changes only by applying entries, and its watchers.
   const alarms = new Alarms(storage.backend)
@@ -132,6 +134,7 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
     leaderLeases,
     leaseRouter,
     v2Expiry,
+    forwardedTxns,
     alarms,
     quota,
     slowApplies,

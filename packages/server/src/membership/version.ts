@@ -48,3 +48,11 @@ export function isBefore35(clusterVersion: string | undefined): boolean {
     compareMinors(knownVersion(clusterVersion), { major: 3, minor: 5, patch: 0 }) < 0
   )
 }
+
+/** Whether a cluster at this version may contain members older than 3.7. */
+export function isBefore37(clusterVersion: string | undefined): boolean {
+  return (
+    clusterVersion === undefined ||
+    compareMinors(knownVersion(clusterVersion), { major: 3, minor: 7, patch: 0 }) < 0
+  )
+}

@@ -11,6 +11,7 @@ export interface DrivenParts {
   readonly snapshots: SnapshotKeeper
   readonly transport: PeerTransport
   readonly leaseExpiry: LeaderDuty
+  readonly forwardedTxns: ProposalReviewer
 }
 
 export interface EntryApplier {
@@ -38,4 +39,13 @@ export interface SnapshotKeeper {
 export interface LeaderDuty {
   /** Called when this member observes a leader change and is not the leader afterwards. */
   leadershipLost(): void
+}
+
+export interface ProposalReviewer {
+  /**
+   * Sees each `MsgProp` of a peer before Raft does.
+   *
+   * @returns whether it has taken the message, in which case it passes it to `propose` later or drops it
+   */
+  intercept(message: Message, propose: (message: Message) => void): boolean
 }

@@ -255,6 +255,11 @@ export class RaftLoop {
       this.#heldSnapshot = message
       return
     }
+    const isProposal = message.type === MessageType.MsgProp && this.#isStarted
+    if (!isProposal || !this.#driven.forwardedTxns.intercept(message, this.#step)) this.#step(message)
+  }
+
+  readonly #step = (message: Message): void => {
     this.#input(() => {
       if (this.#node.step(message) === 'proposalDropped') this.#queue.hold(message)
     })

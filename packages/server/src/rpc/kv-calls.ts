@@ -1,16 +1,10 @@
 /** KV calls that respond asynchronously: after their entry is applied, or their read index is confirmed. */
 import { ApiError, type etcdserverpb } from '@etcd-ts/api'
 import type { UnaryCall } from '@etcd-ts/grpc'
-import {
-  type DeferredRead,
-  type DeleteRangeResult,
-  type MvccStore,
-  type PutResult,
-  type TxnResult,
-  unnestRanges,
-} from '@etcd-ts/mvcc'
+import type { DeferredRead, DeleteRangeResult, MvccStore, PutResult, TxnResult } from '@etcd-ts/mvcc'
 import type { Clock, Scheduler, Task } from '@etcd-ts/platform'
 import type { CompactionResult } from '../apply/applier.ts'
+import { unnestRanges } from '../apply/txn-revisions.ts'
 import type { Access } from '../auth/access.ts'
 import type { Requesters } from '../auth/requesters.ts'
 import type { Counters } from '../metrics/index.ts'

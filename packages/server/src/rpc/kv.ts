@@ -1,15 +1,8 @@
 import { etcdserverpb } from '@etcd-ts/api'
 import type { Method, UnaryCall } from '@etcd-ts/grpc'
-import {
-  checkDeleteRange,
-  checkPut,
-  checkRange,
-  checkTxn,
-  isReadOnlyTxn,
-  needsNesting,
-  nestRanges,
-} from '@etcd-ts/mvcc'
+import { checkDeleteRange, checkPut, checkRange, checkTxn, isReadOnlyTxn } from '@etcd-ts/mvcc'
 import type { Alarms } from '../apply/alarms.ts'
+import { nestRanges, readsAtRevision } from '../apply/txn-revisions.ts'
 import type { Access } from '../auth/access.ts'
 import type { Requesters } from '../auth/requesters.ts'
 import { hasOnlyNestedPuts, putCost, txnCost } from '../quota/quota.ts'
@@ -90,7 +83,7 @@ export function kvService(parts: KvParts): [path: string, method: Method][] {
     const requester = requesters.of(call)
     access.proposedTxn(requester, request)
     spaceAlarm.checkRoom(txnCost(request))
-    if (!needsNesting(request)) {
+    if (!readsAtRevision(request)) {
       proposer.propose(sent, new TxnCall(call, callParts, sent.kept), requester)
       return
     }

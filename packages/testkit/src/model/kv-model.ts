@@ -195,15 +195,13 @@ export class KvModel {
   #write(call: PutCall | DeleteRangeCall | TxnCall): KvAnswer {
     if (call.kind === 'txn' && isReadOnly(call)) {
       const path = this.#choosePath(call)
-      return this.#checkPathRanges(path) ?? this.#runPath(path, new Writes(this.revision), this.revision)
+      return this.#checkPath(path) ?? this.#runPath(path, new Writes(this.revision), this.revision)
     }
     if (sizeOf(call) > this.#requestBytesMax) return requestTooLarge
 
     const path = call.kind === 'txn' ? this.#choosePath(call) : undefined
     const refused =
-      path === undefined
-        ? this.#checkWrite(call as PutCall | DeleteRangeCall)
-        : (this.#checkPathPuts(path) ?? this.#checkPathRanges(path))
+      path === undefined ? this.#checkWrite(call as PutCall | DeleteRangeCall) : this.#checkPath(path)
     if (refused !== undefined) return refused
 
     const writes = new Writes(this.revision)
@@ -251,24 +249,12 @@ export class KvModel {
     return this.#lacksKey(call) ? keyNotFound : undefined
   }
 
-  #checkPathPuts(path: Path): KvError | undefined {
+  #checkPath(path: Path): KvError | undefined {
     for (const operation of path.operations) {
       let error: KvError | undefined
-      if (operation.kind === 'path') error = this.#checkPathPuts(operation)
-      else if (operation.kind === 'put') {
-        if (this.#lacksKey(operation)) error = keyNotFound
-        else if (this.#lacksLease(operation)) error = leaseNotFound
-      }
-      if (error !== undefined) return error
-    }
-    return undefined
-  }
-
-  #checkPathRanges(path: Path): KvError | undefined {
-    for (const operation of path.operations) {
-      let error: KvError | undefined
-      if (operation.kind === 'path') error = this.#checkPathRanges(operation)
+      if (operation.kind === 'path') error = this.#checkPath(operation)
       else if (operation.kind === 'range') error = this.#checkRangeRevision(operation, true)
+      else error = this.#checkWrite(operation)
       if (error !== undefined) return error
     }
     return undefined

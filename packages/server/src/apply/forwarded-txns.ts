@@ -1,0 +1,82 @@
+import { DecodeError, etcdserverpb } from '@etcd-ts/api'
+import type { MvccStore } from '@etcd-ts/mvcc'
+import type { Entry, Message } from '@etcd-ts/raft'
+import type { Cluster } from '../membership/cluster.ts'
+import { isBefore37 } from '../membership/version.ts'
+import type { ProposalReviewer } from '../raft/driven-parts.ts'
+import { ProposalField } from '../raft/entry-codec.ts'
+import type { RaftLoop } from '../raft/raft-loop.ts'
+import { guardRanges, readsAtRevision } from './txn-revisions.ts'
+
+const { InternalRaftRequest } = etcdserverpb
+
+export interface ForwardedTxnsParts {
+  readonly cluster: Pick<Cluster, 'version'>
+  readonly store: Pick<MvccStore, 'revision' | 'compactedRevision'>
+  readonly loop: Pick<RaftLoop, 'isLeader' | 'catchUp' | 'appliedIndex' | 'lastIndex' | 'logEntries'>
+}
+
+/**
+ * Reviews the txns that members of etcd forward to this leader.
+ *
+ * Below cluster version 3.7 the members can disagree on a txn that reads at a bad revision (see `txn-revisions.ts`).
+ * The leader is the last to see it before it enters the log, and rewrites it so that all of them reject it.
+ */
+export class ForwardedTxns implements ProposalReviewer {
+  readonly #parts: ForwardedTxnsParts
+
+  constructor(parts: ForwardedTxnsParts) {
+    this.#parts = parts
+  }
+
+  intercept(message: Message, propose: (message: Message) => void): boolean {
+    const { cluster, loop } = this.#parts
+    if (!loop.isLeader || !isBefore37(cluster.version) || !message.entries.some(needsReview)) return false
+    // The client may know a revision that this member has not applied yet. If the wait fails, the proposal is lost, as
+    // it could be in the network.
+    loop.catchUp().then(
+      () => propose(loop.isLeader ? this.#guard(message) : message),
+      () => {},
+    )
+    return true
+  }
+
+  #guard(message: Message): Message {
+    const lowest = this.#compactedRevision()
+    const highest = this.#parts.store.revision
+    const entries = message.entries.map((entry) => {
+      const request = requestIn(entry, ProposalField.txn)
+      if (request?.txn === undefined) return entry
+      const txn = guardRanges(request.txn, (revision) => revision >= lowest && revision <= highest)
+      return txn === undefined ? entry : { ...entry, data: InternalRaftRequest.encode({ ...request, txn }) }
+    })
+    return { ...message, entries }
+  }
+
+  /** The compacted revision once the whole log has been applied, assuming that its compactions succeed. */
+  #compactedRevision(): number {
+    const { store, loop } = this.#parts
+    let revision = store.compactedRevision
+    for (const entry of loop.logEntries(loop.appliedIndex + 1, loop.lastIndex)) {
+      const compaction = requestIn(entry, ProposalField.compaction)?.compaction
+      if (compaction !== undefined) revision = Math.max(revision, Number(compaction.revision))
+    }
+    return revision
+  }
+}
+
+function needsReview(entry: Entry): boolean {
+  const txn = requestIn(entry, ProposalField.txn)?.txn
+  return txn !== undefined && readsAtRevision(txn)
+}
+
+/** Decodes an entry only if it begins with `field`. Every release writes the request before the header. */
+function requestIn({ data }: Entry, field: number): etcdserverpb.InternalRaftRequest | undefined {
+  if (data?.[0] !== ((field << 3) | 2)) return undefined
+  try {
+    return InternalRaftRequest.decode(data)
+  } catch (error) {
+    if (error instanceof DecodeError) return undefined
+    throw error
+  }
+}
