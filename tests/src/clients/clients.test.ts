@@ -162,7 +162,10 @@ void describe('clients of etcd', () => {
     assert.equal(await call('/v3/kv/put'), 'Method Not Allowed\n 405')
     assert.equal(await call('/v3/kv/none', '{}'), 'Not Found\n 404')
     assert.equal(await call('/none'), '404 page not found\n 404')
-    assert.match(await call('/version'), /^\{"etcdserver":"3\.\d+\.\d+","etcdcluster":"3\.\d+\.0"\} 200$/)
+    assert.match(
+      await call('/version'),
+      /^\{"etcdserver":"3\.\d+\.\d+","etcdcluster":"3\.\d+\.0"(,"storage":"3\.\d+\.0","etcdts":"[^"]+")?\} 200$/,
+    )
     assert.match(await call('/health'), /^\{"health":"true".*\} 200$/)
     const metrics = await call('/metrics')
     for (const name of [

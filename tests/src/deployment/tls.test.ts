@@ -168,7 +168,7 @@ const servesBoth = (processes: number) => (): void => {
     })
     const plain = await (await fetch(`http://127.0.0.1:${plainPort}/version`)).text()
     assert.equal(secure, plain)
-    assert.match(plain, /"etcdserver":"3\.5\.33"/)
+    assert.match(plain, /"etcdserver":"3\.7\.4"/)
   })
 }
 

@@ -328,7 +328,7 @@ void test('a program with the client bundles into one file', { skip: skipLong },
   writeFileSync(elsewhere, outputFiles[0]!.contents)
   assert.match(
     execFileSync(process.execPath, [elsewhere, server.endpoint], { encoding: 'utf8' }),
-    /^3\.5\.\d+\n$/,
+    /^3\.7\.\d+\n$/,
   )
 })
 

@@ -165,46 +165,45 @@ void test('attributes of a removed member are ignored, and those of an unknown m
 })
 
 void test('a cluster version above this release stops the member', async (context) => {
-  const world = await World.open(context, { serverVersion: '3.5.33' })
+  const world = await World.open(context)
   assert.throws(
-    () => world.put('/0/version', '3.6.0'),
+    () => world.put('/0/version', '3.8.0'),
     /server version is lower than determined cluster version/,
   )
   assert.throws(() => world.put('/0/version', 'new'), /new is not a version/)
 })
 
 void test('a single member takes over the data of a newer release', async (context) => {
-  const world = await World.open(context, { serverVersion: '3.5.33' })
+  const world = await World.open(context)
   world.confChange(ConfChangeAddNode, 0xabn, added(0xabn))
-  world.put('/0/version', '3.7.0')
-  assert.equal(world.cluster.version, '3.7.0')
+  world.put('/0/version', '3.8.0')
+  assert.equal(world.cluster.version, '3.8.0')
 })
 
 void test('so does a member that forces a new cluster, before it has applied the removals', async (context) => {
-  const world = await World.open(context, { serverVersion: '3.5.33', isForcedNew: true })
+  const world = await World.open(context, { isForcedNew: true })
   three(world)
-  world.put('/0/version', '3.7.0')
-  assert.equal(world.cluster.version, '3.7.0')
+  world.put('/0/version', '3.8.0')
+  assert.equal(world.cluster.version, '3.8.0')
 })
 
-void test('a downgrade is kept in the backend, and rules out members of another release', async (context) => {
+void test('a downgrade is kept in the backend, and a snapshot follows every entry that the older release cannot replay', async (context) => {
   const world = await World.open(context)
+  world.propose({ clusterVersionSet: { ver: '3.5.0' } })
   world.propose({ downgradeInfoSet: { enabled: true, ver: '3.4.0' } })
   assert.equal(world.row('cluster', 'downgrade'), '{"target-version":"3.4.0","enabled":true}')
-  assert.throws(() => world.put('/0/version', '3.4.0'), /not allowed to join when downgrade is enabled/)
+  world.put('/0/version', '3.4.0')
   world.propose({ downgradeInfoSet: { enabled: false } })
   assert.equal(world.row('cluster', 'downgrade'), '{"target-version":"","enabled":false}')
-  world.put('/0/version', '3.4.0')
+  assert.deepEqual(world.notifications, ['version 3.5.0', 'version 3.4.0', 'snapshot', 'snapshot'])
 })
 
-void test('a member that a downgrade rules out does not start', async (context) => {
-  const downgrade = Buffer.from('{"target-version":"3.4.0","enabled":true}')
-  await assert.rejects(
-    World.open(context, {
-      prepare: (backend) => backend.put('cluster', Buffer.from('downgrade'), downgrade),
-    }),
-    /not allowed to join when downgrade is enabled/,
-  )
+void test('a member starts during a downgrade', async (context) => {
+  const downgrade = Buffer.from('{"target-version":"3.6.0","enabled":true}')
+  const world = await World.open(context, {
+    prepare: (backend) => backend.put('cluster', Buffer.from('downgrade'), downgrade),
+  })
+  assert.deepEqual(world.cluster.downgrade, { enabled: true, targetVersion: '3.6.0' })
 })
 
 void test('entries that the backend holds already change the memory alone', async (context) => {

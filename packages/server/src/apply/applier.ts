@@ -48,7 +48,7 @@ export interface ApplierParts extends MembershipApplierParts, AuthApplierParts, 
   readonly quota: Quota
   readonly spaceAlarm: Pick<SpaceAlarm, 'raise'>
   readonly leaseExpiry: Pick<LeaseExpiry, 'termStarted'>
-  readonly versionMonitor: Pick<ClusterVersionMonitor, 'termStarted'>
+  readonly versionMonitor: Pick<ClusterVersionMonitor, 'termStarted' | 'checkNow'>
   readonly slowApplies: Pick<SlowApplies, 'begin' | 'applied'>
   readonly logger: Logger
 }
@@ -146,7 +146,7 @@ export class Applier implements EntryApplier {
     const { data } = entry
     if (data === undefined || data.length === 0) {
       this.#parts.leaseExpiry.termStarted(entry.term)
-      this.#parts.versionMonitor.termStarted()
+      this.#parts.versionMonitor.termStarted(entry.term)
       return undefined
     }
     // Fast path for replay, where most entries are already in the backend.

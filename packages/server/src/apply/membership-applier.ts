@@ -13,8 +13,9 @@ import type { ConfState } from '@etcd-ts/raft'
 import type { Logger } from '../log/index.ts'
 import type { Cluster, DowngradeInfo, MembershipChange, RejectedChange } from '../membership/cluster.ts'
 import type { Removal } from '../membership/removal.ts'
-import type { VersionGate } from '../membership/cluster-version.ts'
-import { compareMinors, knownVersion, parseVersion } from '../membership/version.ts'
+import type { ClusterVersionMonitor, VersionGate } from '../membership/cluster-version.ts'
+import type { StorageVersion } from '../membership/storage-version.ts'
+import { compareMinors, isBefore35, knownVersion, parseVersion, shortVersion } from '../membership/version.ts'
 import type { PeerTransport } from '../raft/transport.ts'
 
 export interface MembershipApplierParts {
@@ -26,6 +27,8 @@ export interface MembershipApplierParts {
   /** Set if `--force-new-cluster` has appended the removal of all other members to the log on this start. */
   readonly isForcedNew: boolean
   readonly versionGate: Pick<VersionGate, 'set'>
+  readonly versionMonitor: Pick<ClusterVersionMonitor, 'checkNow'>
+  readonly storageVersion: Pick<StorageVersion, 'update' | 'updateAfterSnapshot'>
   /** Also updated during replay, so that the set of peers follows the changes since the snapshot. */
   readonly transport: Pick<PeerTransport, 'addPeer' | 'updatePeer' | 'removePeer'>
   readonly removal: Pick<Removal, 'applied'>
@@ -50,7 +53,8 @@ export class MembershipApplier {
   /** Call after the cluster and the backend have been restored from a snapshot. @throws Error like the constructor */
   restored(): void {
     this.#recoverVersions()
-    const { cluster, backend } = this.#parts
+    const { cluster, backend, storageVersion } = this.#parts
+    storageVersion.update()
     // Some etcd releases leave stale rows for removed or promoted members. The v2 store is authoritative.
     for (const [key, value] of backend.range('members')) {
       const known = cluster.member(BigInt(`0x${Buffer.from(key).toString()}`))
@@ -112,8 +116,9 @@ export class MembershipApplier {
 
   /** Applies a cluster version. @throws Error if it is invalid or incompatible with this release */
   version(version: string, isNew: boolean): void {
-    const { cluster, backend, logger, versionGate, memberId } = this.#parts
-    knownVersion(version)
+    const { cluster, backend, logger, versionGate, storageVersion, memberId } = this.#parts
+    const next = knownVersion(version)
+    const hasFallen = cluster.version !== undefined && compareMinors(next, knownVersion(cluster.version)) < 0
     const ids = { 'cluster-id': hexId(cluster.id), 'local-member-id': hexId(memberId) }
     if (cluster.version === undefined)
       logger.info('set initial cluster version', { ...ids, 'cluster-version': shortVersion(version) })
@@ -128,18 +133,17 @@ export class MembershipApplier {
     cluster.applyVersion(version)
     if (isNew) backend.put('cluster', Buffer.from('clusterVersion'), Buffer.from(version))
     versionGate.set(version)
+    if (hasFallen) storageVersion.updateAfterSnapshot()
+    else storageVersion.update()
   }
 
   downgrade(info: DowngradeInfo, isNew: boolean): void {
-    const { cluster, backend, logger, serverVersion } = this.#parts
+    const { cluster, backend, versionMonitor, storageVersion } = this.#parts
     cluster.downgrade = info
     if (isNew) backend.put('cluster', DOWNGRADE_KEY, Buffer.from(downgradeJson(info)))
-    if (info.enabled) {
-      logger.info('The server is ready to downgrade', {
-        'target-version': info.targetVersion,
-        'server-version': serverVersion,
-      })
-    }
+    versionMonitor.checkNow()
+    // etcd 3.4 would panic when it replays this entry.
+    if (isBefore35(cluster.version)) storageVersion.updateAfterSnapshot()
   }
 
   storeConfState(state: ConfState): void {
@@ -162,13 +166,6 @@ export class MembershipApplier {
   #checkVersions(clusterVersion: string | undefined): void {
     const { cluster, serverVersion, isForcedNew } = this.#parts
     const own = knownVersion(serverVersion)
-    const { enabled, targetVersion } = cluster.downgrade
-    if (enabled && targetVersion !== '') {
-      if (compareMinors(own, knownVersion(targetVersion)) === 0) return
-      throw new Error(
-        `invalid downgrade; server version is not allowed to join when downgrade is enabled (current-server-version ${serverVersion}, target-cluster-version ${targetVersion})`,
-      )
-    }
     const determined = clusterVersion === undefined ? undefined : parseVersion(clusterVersion)
     if (determined === undefined || compareMinors(own, determined) >= 0) return
     // A sole member that took over a newer release's data has no peer that needs that version. As leader, it will
@@ -260,11 +257,6 @@ function contextMember(context: string, nodeId: bigint): Member {
       `configuration change for member ${hexId(nodeId)} has the context of member ${hexId(member.id)}`,
     )
   return member
-}
-
-/** Formats a cluster version for log messages, as `X.Y`. */
-function shortVersion(version: string): string {
-  return version.replace(/\.0$/, '')
 }
 
 /** The value of the key `downgrade` in the `cluster` bucket. */

@@ -261,30 +261,15 @@ void test('a member that has been part of the cluster may not join without its l
   await assert.rejects(start('existing', [url]), { message: 'member 2 has already been bootstrapped' })
 })
 
-/** One voter is up, which is a quorum because this member joins as a learner. */
-const withLearner = (url: string): string =>
-  twoMembers(url).replace('"http://127.0.0.1:1"]}', '"http://127.0.0.1:1"],"isLearner":true}')
-
 for (const { name, answers, compatible } of [
   { name: 'an older cluster', answers: { '/version': versions.replace('3.5.0', '3.0.0') }, compatible: true },
   {
-    name: 'a cluster of 3.4, which knows no downgrade',
-    answers: {
-      '/version': '{"etcdserver":"3.4.23","etcdcluster":"3.4.0"}',
-      '/downgrade/enabled': (_: unknown, response: ServerResponse) => response.writeHead(404).end(),
-    },
-    compatible: true,
-  },
-  {
-    name: 'a cluster that cannot tell whether it is downgraded',
-    answers: {
-      '/downgrade/enabled': (_: unknown, response: ServerResponse) =>
-        response.writeHead(500).end('failed linearized read: etcdserver: no leader'),
-    },
+    name: 'the newest cluster',
+    answers: { '/version': versions.replace('3.5.0', '3.7.0') },
     compatible: true,
   },
   { name: 'too old', answers: { '/version': versions.replace('3.5.0', '2.3.0') }, compatible: false },
-  { name: 'too new', answers: { '/version': versions.replace('3.5.0', '3.6.0') }, compatible: false },
+  { name: 'too new', answers: { '/version': versions.replace('3.5.0', '3.8.0') }, compatible: false },
   {
     name: 'no version yet',
     answers: { '/version': versions.replace('3.5.0', 'not_decided') },
@@ -297,26 +282,15 @@ for (const { name, answers, compatible } of [
     answers: { '/version': (_: unknown, response: ServerResponse) => response.writeHead(500).end(versions) },
     compatible: false,
   },
-  { name: 'downgraded to an older version', answers: { '/downgrade/enabled': 'true' }, compatible: false },
-  {
-    name: 'downgraded to this version',
-    answers: { '/version': versions.replace('3.5.0', '3.6.0'), '/downgrade/enabled': 'true' },
-    compatible: true,
-  },
+  { name: 'a cluster that is being downgraded', answers: { '/downgrade/enabled': 'true' }, compatible: true },
 ]) {
   void test(`${compatible ? 'joined' : 'rejected'}: ${name}`, async (context) => {
-    const url = await memberOf(context, withLearner, answers)
+    const url = await memberOf(context, twoMembers, answers)
     const joining = start('existing', [url])
     if (compatible) assert.equal((await joining).kind, 'join')
     else await assert.rejects(joining, { message: 'incompatible with current running cluster' })
   })
 }
-
-void test('the downgrade status is not queried without a quorum', async (context) => {
-  const downgrade = { '/downgrade/enabled': () => assert.fail('it cannot tell') }
-  const url = await memberOf(context, twoMembers, downgrade)
-  assert.equal((await start('existing', [url])).kind, 'join')
-})
 
 void test('a discovery token is rejected when joining an existing cluster', () =>
   assert.rejects(

@@ -1,4 +1,5 @@
 import type { EndpointUrl } from '@etcd-ts/data-dir'
+import { clusterVersionMaxOf } from './cluster-version-max.ts'
 import { parseAuthToken } from './auth-token.ts'
 import { parseAutoCompaction } from './auto-compaction.ts'
 import { ConfigError } from './diagnostics.ts'
@@ -51,7 +52,7 @@ export function buildConfig(values: FlagValues, addresses: Addresses): ServerCon
     strictReconfigCheck: values.get('strict-reconfig-check'),
     maxLearners: values.get('max-learners'),
     becomeVoter: values.get('become-voter'),
-    clusterVersionMax: values.get('cluster-version-max') && `${values.get('cluster-version-max')}.0`,
+    clusterVersionMax: clusterVersionMaxOf(values.get('cluster-version-max')),
     listenPeerUrls: values.get('listen-peer-urls'),
     listenClientUrls: values.get('listen-client-urls'),
     listenClientHttpUrls: values.get('listen-client-http-urls'),

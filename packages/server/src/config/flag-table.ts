@@ -281,7 +281,7 @@ const clustering = [
     'cluster-version-max',
     '',
     'Clustering',
-    "Highest cluster version that this member sets as leader, such as '3.4', so that older members can join.",
+    "Highest cluster version that this member allows, from '3.4' to '3.7'. Without it, an etcd-ts leader raises the version to 3.5 at most.",
   ),
 ] as const
 

@@ -1,5 +1,6 @@
 import { TextError, messageOf } from '@etcd-ts/platform'
 import { buildConfig, WATCH_PROGRESS_MS_MIN, type Addresses } from './build-config.ts'
+import { clusterVersionMaxOf } from './cluster-version-max.ts'
 import { parseCommandLine, withoutSecrets } from './command-line.ts'
 import { readConfigFile } from './config-file.ts'
 import { detectDefaultHost, type ReadFile } from './default-host.ts'
@@ -153,6 +154,9 @@ function warningsAbout(values: FlagValues): readonly Note[] {
     const fields = { 'min-watch-progress-notify-interval': `${WATCH_PROGRESS_MS_MIN}ms` }
     warnings.push(note('warn', 'adjusting watch progress notify interval to minimum period', fields))
   }
+  const max = values.get('cluster-version-max')
+  if (max !== '' && clusterVersionMaxOf(max) === '')
+    warnings.push(note('warn', 'ignoring --cluster-version-max; it names an unknown release', { value: max }))
   return warnings
 }
 

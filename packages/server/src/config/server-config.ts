@@ -87,7 +87,7 @@ export interface ServerConfig {
   readonly maxLearners: number
   /** Whether a learner promotes itself once it has caught up. */
   readonly becomeVoter: boolean
-  /** `X.Y.0`; empty means this server's own version. */
+  /** `X.Y.0`, or empty if there is none. */
   readonly clusterVersionMax: string
 
   readonly listenPeerUrls: readonly EndpointUrl[]

@@ -5,6 +5,6 @@ import { versionText } from './version.ts'
 void test('--version has the four lines of etcd', () => {
   assert.match(
     versionText(),
-    /^etcd Version: 3\.5\.33\nGit SHA: etcd-ts .*\nGo Version: Node\.js v.*\nGo OS\/Arch: \w+\/\w+\n$/,
+    /^etcd Version: 3\.7\.4\nGit SHA: etcd-ts .*\nGo Version: Node\.js v.*\nGo OS\/Arch: \w+\/\w+\n$/,
   )
 })

@@ -1,4 +1,5 @@
 import type { IncomingMessage, Server } from 'node:http'
+import { COMPAT_VERSION } from '@etcd-ts/api'
 import type { AuthStore } from '@etcd-ts/auth'
 import { type ClientRoute, clientRoutes, routeOf } from '../auth/access-table.ts'
 import { commonNameOf } from '../auth/common-name.ts'
@@ -16,7 +17,7 @@ import type {
 import { sendMetrics } from '../http/metrics-page.ts'
 import { type RequestTarget, sendBadTarget, parseTarget, redirectsToClean } from '../http/target.ts'
 import { isWebSocketUpgrade, rejectWebSocket, serveWithoutUpgrade } from '../http/upgrade.ts'
-import { handleVersion } from '../http/version.ts'
+import { type VersionParts, handleVersion } from '../http/version.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import type { MetricsPage } from '../metrics/index.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
@@ -27,11 +28,12 @@ import { allowsAllOrigins, isDisallowedOrigin, isListed } from './origins.ts'
 /** The handlers behind a client URL. `auth/access-table.ts` maps each path to one of them. */
 export interface ClientHttpParts {
   /** Serves `/health`, `/version` and `/debug/vars`. */
-  readonly member: HealthParts & {
-    readonly authStore: Pick<AuthStore, 'isEnabled'>
-    readonly cluster: Pick<Cluster, 'members' | 'version'>
-    readonly loop: Pick<RaftLoop, 'status'>
-  }
+  readonly member: HealthParts &
+    VersionParts & {
+      readonly authStore: Pick<AuthStore, 'isEnabled'>
+      readonly cluster: Pick<Cluster, 'members' | 'version'>
+      readonly loop: Pick<RaftLoop, 'status'>
+    }
   readonly metrics: () => Promise<MetricsPage>
   /** Serves `/v3/...`; undefined with `--enable-grpc-gateway=false`. */
   readonly gateway: Pick<JsonGateway, 'handle' | 'upgrade'> | undefined
@@ -176,7 +178,7 @@ function dispatch(
     case 'health':
       return handleHealth(parts.member, request, response)
     case 'version':
-      return handleVersion(parts.member.cluster, request, response)
+      return handleVersion(parts.member, COMPAT_VERSION, request, response)
     case 'metrics':
       return handleMetrics(parts.metrics, request, response)
     case 'debugVars':

@@ -113,8 +113,9 @@ export class Member {
     tasks.track(parts.resync.run(signal))
     await publish(parts, signal)
     if (config.becomeVoter) tasks.track(becomeVoter(parts, signal))
-    await versionGate.opened(signal)
+    await parts.storageVersion.start(parts.snapshots)
     if (tasks.isStopped) return
+    parts.versionMonitor.warnIfAboveMax()
     // Persist the cluster id before serving clients, so that a restart can detect a WAL from another cluster.
     await parts.backend.commit()
     tasks.track(runAutoCompaction(config.autoCompaction, parts, signal))

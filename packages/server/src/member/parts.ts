@@ -23,6 +23,8 @@ import { Downgrades } from '../membership/downgrade.ts'
 import { LeaderTransfer } from '../membership/leader-transfer.ts'
 import { Reconfiguration } from '../membership/reconfiguration.ts'
 import { Removal } from '../membership/removal.ts'
+import { StorageVersion } from '../membership/storage-version.ts'
+import { announcedVersionOf } from '../membership/version.ts'
 import { Quota } from '../quota/quota.ts'
 import { SpaceAlarm } from '../quota/space-alarm.ts'
 import { newRawNode } from '../raft/new-raw-node.ts'
@@ -58,7 +60,11 @@ export type MemberParts = ReturnType<typeof assembleParts>
 export function assembleParts(ports: MemberPorts, restored: RestoredState) {
   const { config, storage, tasks } = restored
   const { clock, logger } = ports
-  const base = { ...ports, ...restored, ...storage, ...timingOf(config), serverVersion: COMPAT_VERSION }
+  const versions = {
+    serverVersion: COMPAT_VERSION,
+    announcedVersion: announcedVersionOf(COMPAT_VERSION, config.clusterVersionMax),
+  }
+  const base = { ...ports, ...restored, ...storage, ...timingOf(config), ...versions }
 
   // Raft: proposals in, committed entries out.
   const node = newRawNode(base)
@@ -101,6 +107,7 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
   const leaderTransfer = new LeaderTransfer(member)
   const versionGate = new VersionGate(logger)
   const versionMonitor = new ClusterVersionMonitor(member)
+  const storageVersion = new StorageVersion(member)
   const downgrades = new Downgrades(member)
   const corruptionChecks = new CorruptionChecks(member)
   const leaseExpiry = new LeaseExpiry(member)
@@ -113,7 +120,7 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
   const alarms = new Alarms(storage.backend)
   const quota = new Quota(config.quotaBackendBytes, storage.backend)
   const spaceAlarm = new SpaceAlarm({ ...member, quota })
-  const duties = { leaseExpiry, versionMonitor, versionGate, spaceAlarm }
+  const duties = { leaseExpiry, versionMonitor, versionGate, storageVersion, spaceAlarm }
   const slowApplies = new SlowApplies({ ...member, sizeOf: responseSize })
   const isForcedNew = config.forceNewCluster && storage.isRestart
   const applier = new Applier({ ...member, ...duties, alarms, quota, slowApplies, isForcedNew })

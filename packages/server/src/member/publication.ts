@@ -1,40 +1,46 @@
 import { hexId } from '@etcd-ts/api'
 import { attributesJson } from '@etcd-ts/data-dir'
 import type { Clock } from '@etcd-ts/platform'
-import type { ServerConfig } from '../config/index.ts'
-import type { Logger } from '../log/index.ts'
-import type { Cluster } from '../membership/cluster.ts'
+import { MIN_CLUSTER_VERSION, type ServerConfig } from '../config/index.ts'
+import type { VersionGate } from '../membership/cluster-version.ts'
+import {
+  type PeerVersion,
+  type PeerVersionsParts,
+  isEtcdFrom,
+  needsV2Form,
+  peerVersions,
+} from '../membership/peer-versions.ts'
 import type { Proposer } from '../raft/proposer.ts'
+import type { RaftLoop } from '../raft/raft-loop.ts'
+import type { Tasks } from '../raft/tasks.ts'
 
 /** Delay between attempts. A proposal can fail immediately, and the loop must not spin. */
 const RETRY_MS = 50
+/** Clients are not served yet, so a member that is down must not cost a whole request timeout. */
+const PEER_TIMEOUT_MS = 1000
+const VERSION_POLL_MS = 500
 
-export interface PublicationParts {
-  readonly memberId: bigint
-  readonly cluster: Pick<Cluster, 'id'>
-  readonly proposer: Pick<Proposer, 'putV2'>
+export interface PublicationParts extends PeerVersionsParts {
+  readonly loop: Pick<RaftLoop, 'catchUp'>
+  readonly versionGate: Pick<VersionGate, 'opened'>
+  readonly proposer: Pick<Proposer, 'putV2' | 'publish'>
   readonly config: Pick<ServerConfig, 'name' | 'advertiseClientUrls'>
-  readonly requestTimeoutMs: number
+  readonly tasks: Pick<Tasks, 'track'>
   readonly clock: Clock
-  readonly logger: Logger
 }
 
-/** Publishes the member's name and client URLs through Raft. Retries until applied locally or `signal` aborts. */
+/**
+ * Publishes the member's name and client URLs through Raft, once the cluster version is known. Retries until applied
+ * locally or `signal` aborts.
+ */
 export async function publish(parts: PublicationParts, signal: AbortSignal): Promise<void> {
-  const { memberId, cluster, proposer, config, requestTimeoutMs, clock, logger } = parts
-  const path = `/0/members/${hexId(memberId)}/attributes`
-  const clientUrls = config.advertiseClientUrls.map((url) => url.text)
-  const attributes = attributesJson({ name: config.name, clientUrls })
+  const { memberId, loop, versionGate, clock, logger } = parts
   while (!signal.aborted) {
     try {
-      await proposer.putV2(path, attributes)
-      logger.info('published local member to cluster through raft', {
-        'local-member-id': hexId(memberId),
-        'local-member-attributes': attributes,
-        'request-path': path,
-        'cluster-id': hexId(cluster.id),
-        'publish-timeout': `${requestTimeoutMs / 1000}s`,
-      })
+      // The form of the entry depends on the cluster's current version, not on one that is being replayed.
+      await loop.catchUp()
+      await versionGate.opened(signal)
+      if (!signal.aborted) await propose(parts, signal)
       return
     } catch (error) {
       if (signal.aborted) return
@@ -45,4 +51,35 @@ export async function publish(parts: PublicationParts, signal: AbortSignal): Pro
       await clock.sleep(RETRY_MS, signal)
     }
   }
+}
+
+async function propose(parts: PublicationParts, signal: AbortSignal): Promise<void> {
+  const { memberId, cluster, proposer, config, tasks, requestTimeoutMs, logger } = parts
+  const attributes = { name: config.name, clientUrls: config.advertiseClientUrls.map((url) => url.text) }
+  // A new cluster has the minimum version until all members have responded, whatever they run.
+  const isUndecided = cluster.version === MIN_CLUSTER_VERSION
+  const peers = isUndecided ? await askPeers(parts) : []
+  const path = `/0/members/${hexId(memberId)}/attributes`
+  if (needsV2Form(cluster.version ?? MIN_CLUSTER_VERSION, peers)) {
+    await proposer.putV2(path, attributesJson(attributes))
+    if (isUndecided) tasks.track(repeatForEtcd37(parts, signal))
+  } else await proposer.publish({ memberID: memberId, memberAttributes: attributes })
+  logger.info('published local member to cluster through raft', {
+    'local-member-id': hexId(memberId),
+    'local-member-attributes': attributesJson(attributes),
+    'request-path': path,
+    'cluster-id': hexId(cluster.id),
+    'publish-timeout': `${requestTimeoutMs / 1000}s`,
+  })
+}
+
+/** Publishes again if a member that started late turns out to run etcd 3.7, which has skipped the v2 request. */
+async function repeatForEtcd37(parts: PublicationParts, signal: AbortSignal): Promise<void> {
+  const { cluster, clock } = parts
+  while (cluster.version === MIN_CLUSTER_VERSION) if (!(await clock.sleep(VERSION_POLL_MS, signal))) return
+  if ((await askPeers(parts)).some((peer) => isEtcdFrom(peer, 7))) await publish(parts, signal)
+}
+
+function askPeers(parts: PublicationParts): Promise<(PeerVersion | undefined)[]> {
+  return peerVersions({ ...parts, requestTimeoutMs: PEER_TIMEOUT_MS })
 }

@@ -18,7 +18,7 @@ export type MembershipChange =
   | { readonly kind: 'remove'; readonly id: bigint }
   | { readonly kind: 'update'; readonly id: bigint; readonly peerUrls: readonly string[] }
 
-/** State of an operator-initiated downgrade. While it is enabled, members of `targetVersion` (`X.Y.0`) may join. */
+/** State of an operator-initiated downgrade. `targetVersion` is `X.Y.0` while it is enabled, and otherwise empty. */
 export interface DowngradeInfo {
   readonly enabled: boolean
   readonly targetVersion: string

@@ -4,31 +4,28 @@ import { ApiError, type ErrorReason } from '@etcd-ts/api'
 import { silentLogger } from '../log/index.ts'
 import type { Cluster } from './cluster.ts'
 import { Downgrades } from './downgrade.ts'
+import { type Announcement, announcingPeers } from './testing/announcing-peers.ts'
 import { sampleCluster, sampleMember } from './testing/sample-cluster.ts'
 import { SteppingClock } from './testing/stepping-clock.ts'
 
 function downgradesOf(
   cluster: Cluster,
-  clusterVersions: readonly string[] = [],
+  /** What member 2 announces in successive polls. */
+  announcements: readonly Announcement[] = [],
+  announcedVersion = '3.7.4',
 ): [Downgrades, SteppingClock] {
   const clock = new SteppingClock()
   let asked = 0
   const downgrades = new Downgrades({
     memberId: 1n,
-    serverVersion: '3.5.33',
+    announcedVersion,
     cluster,
     clock,
     logger: silentLogger,
     requestTimeoutMs: 7000,
     loop: { isLeader: true, catchUp: () => Promise.resolve() },
     config: { downgradeCheckIntervalMs: 5000 },
-    peerHttp: {
-      request: () => {
-        const version = clusterVersions[asked++] ?? 'not_decided'
-        const body = Buffer.from(`{"etcdserver":"3.4.40","etcdcluster":"${version}"}`)
-        return Promise.resolve({ status: 200, headers: {}, body })
-      },
-    },
+    peerHttp: announcingPeers(() => [announcements[asked++]]),
     proposer: {
       proposeAndWait: ({ downgradeInfoSet }) => {
         const { enabled = false, ver = '' } = downgradeInfoSet ?? {}
@@ -108,26 +105,35 @@ for (const { name, cluster, target, refused } of validations) {
   })
 }
 
-void test('a downgrade can be enabled once and cancelled once', async () => {
-  const cluster = clusterOf('3.5.0')
+void test('a downgrade can be enabled once, and cancelling succeeds with or without one', async () => {
+  const cluster = clusterOf('3.7.0')
   const [downgrades] = downgradesOf(cluster)
-  await assert.rejects(downgrades.cancel(), new ApiError('noInflightDowngrade'))
-  assert.equal(await downgrades.enable('3.4.9'), '3.5.0')
-  assert.deepEqual(cluster.downgrade, { enabled: true, targetVersion: '3.4.0' })
-  await assert.rejects(downgrades.enable('3.4'), new ApiError('downgradeInProcess'))
-  assert.equal(await downgrades.cancel(), '3.5.0')
+  assert.equal(await downgrades.cancel(), '3.7')
+  assert.equal(await downgrades.enable('3.6.9'), '3.7')
+  assert.deepEqual(cluster.downgrade, { enabled: true, targetVersion: '3.6.0' })
+  await assert.rejects(downgrades.enable('3.6'), new ApiError('downgradeInProcess'))
+  assert.equal(await downgrades.cancel(), '3.7')
   assert.equal(cluster.downgrade.enabled, false)
 })
 
-void test('a downgrade completes when all members report the target version', async () => {
+void test('a downgrade is not cancelled while a member may run etcd 3.4', async () => {
   const cluster = clusterOf('3.4.0', '3.4.0')
-  const [downgrades, clock] = downgradesOf(cluster, ['3.5.0', '3.4.0'])
+  const [downgrades] = downgradesOf(cluster, ['3.4.23', undefined, 'ts 3.4.0'])
+  await assert.rejects(downgrades.cancel(), new ApiError('notCapable'))
+  await assert.rejects(downgrades.cancel(), new ApiError('notCapable'))
+  await downgrades.cancel()
+  assert.equal(cluster.downgrade.enabled, false)
+})
+
+void test('a downgrade completes when all members announce the target release', async () => {
+  const cluster = clusterOf('3.6.0', '3.6.0')
+  const [downgrades, clock] = downgradesOf(cluster, ['3.7.4', undefined, '3.6.18'], '3.6.0')
   const controller = new AbortController()
   const enabled: boolean[] = []
   clock.onSleep = () => {
     enabled.push(cluster.downgrade.enabled)
-    if (enabled.length === 3) controller.abort()
+    if (enabled.length === 4) controller.abort()
   }
   await downgrades.run(controller.signal)
-  assert.deepEqual(enabled, [true, true, false])
+  assert.deepEqual(enabled, [true, true, true, false])
 })

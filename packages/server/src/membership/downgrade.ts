@@ -3,14 +3,17 @@ import { type Clock, messageOf } from '@etcd-ts/platform'
 import type { ServerConfig } from '../config/index.ts'
 import type { ProposedRequest } from '../raft/proposer.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
-import { type PeerVersionsParts, peerVersions } from './peer-versions.ts'
+import { type PeerVersion, type PeerVersionsParts, isEtcdBefore, peerVersions } from './peer-versions.ts'
 import {
   type Version,
   clusterVersionText,
   compareMinors,
   downgradeTarget,
+  isAtLeast,
+  isBefore35,
   knownVersion,
   parseVersion,
+  shortVersion,
 } from './version.ts'
 
 export interface DowngradeParts extends PeerVersionsParts {
@@ -21,8 +24,8 @@ export interface DowngradeParts extends PeerVersionsParts {
 }
 
 /**
- * Downgrades the cluster by one minor version. A downgrade lasts until every member reports the target version or an
- * operator cancels it.
+ * Downgrades the cluster by one minor version. A downgrade lasts until every member announces the target release or an
+ * operator cancels it. Meanwhile `ClusterVersionMonitor` lowers the cluster version.
  */
 export class Downgrades {
   readonly #parts: DowngradeParts
@@ -43,49 +46,56 @@ export class Downgrades {
     await this.#parts.loop.catchUp()
     const { version, downgrade } = this.#parts.cluster
     if (version === undefined) throw new ApiError('clusterVersionUnavailable')
-    const current = knownVersion(version)
-    // Members older than this release would stop on the downgrade entry, so it is not proposed while any may be
-    // present.
-    const isTooOld = compareMinors(current, knownVersion(this.#parts.serverVersion)) < 0
-    if (isTooOld || compareMinors(requested, downgradeTarget(current)) !== 0)
+    // etcd 3.4 panics on the downgrade entry, so it is not proposed while such a member may be present.
+    if (isBefore35(version) || compareMinors(requested, downgradeTarget(knownVersion(version))) !== 0)
       throw new ApiError('invalidDowngradeTargetVersion')
     if (downgrade.enabled) throw new ApiError('downgradeInProcess')
-    return version
+    return responseVersion(version)
   }
 
-  /** Starts a downgrade. @returns the current cluster version @throws ApiError from `validate` or the proposal */
+  /** Starts a downgrade. @returns the cluster version before it @throws ApiError from `validate` or the proposal */
   async enable(target: string): Promise<string> {
     const { proposer, logger } = this.#parts
     try {
-      await this.validate(target)
+      const version = await this.validate(target)
       const ver = clusterVersionText(parseTarget(target))
       await proposer.proposeAndWait({ downgradeInfoSet: { enabled: true, ver } })
+      return version
     } catch (error) {
       logger.warn('reject downgrade request', { error: messageOf(error) })
       throw error
     }
-    return this.#parts.cluster.version ?? ''
   }
 
-  /** Cancels a downgrade. @returns the current cluster version @throws ApiError `noInflightDowngrade` */
+  /**
+   * Cancels the downgrade, if there is one.
+   *
+   * @returns the current cluster version
+   * @throws ApiError `notCapable` while a member may run etcd 3.4, and the errors of a linearizable read or a proposal
+   */
   async cancel(): Promise<string> {
-    const { cluster, loop, proposer } = this.#parts
+    const { cluster, loop, proposer, logger } = this.#parts
     await loop.catchUp()
-    if (!cluster.downgrade.enabled) throw new ApiError('noInflightDowngrade')
+    const version = cluster.version ?? ''
+    if (!cluster.downgrade.enabled) return responseVersion(version)
+    if (isBefore35(version) && (await peerVersions(this.#parts)).some(mayBeEtcd34)) {
+      logger.warn('cannot cancel the downgrade while a member runs etcd 3.4 or is unreachable')
+      throw new ApiError('notCapable')
+    }
     await proposer.proposeAndWait({ downgradeInfoSet: { enabled: false } })
-    return cluster.version ?? ''
+    return responseVersion(version)
   }
 
-  /** On the leader, completes a downgrade once every member reports the target cluster version. */
+  /** On the leader, completes a downgrade once every member announces the target release. */
   async run(signal: AbortSignal): Promise<void> {
     const { clock, cluster, loop, config, logger } = this.#parts
     const { downgradeCheckIntervalMs: intervalMs } = config
     if (intervalMs <= 0) return
     while (await clock.sleep(intervalMs, signal)) {
-      if (!loop.isLeader || !cluster.downgrade.enabled) continue
-      const target = cluster.downgrade.targetVersion
-      const versions = await peerVersions(this.#parts)
-      if (!versions.every((version) => version?.cluster === target)) continue
+      const { enabled, targetVersion: target } = cluster.downgrade
+      if (!loop.isLeader || !enabled || cluster.version !== target) continue
+      const peers = await peerVersions(this.#parts)
+      if (peers.some(mayBeEtcd34) || !peers.every((peer) => announces(peer, target))) continue
       logger.info('the cluster has been downgraded', { 'cluster-version': target })
       try {
         await this.cancel()
@@ -94,6 +104,20 @@ export class Downgrades {
       }
     }
   }
+}
+
+function mayBeEtcd34(peer: PeerVersion | undefined): boolean {
+  return peer === undefined || isEtcdBefore(peer, 5)
+}
+
+function announces(peer: PeerVersion | undefined, clusterVersion: string): boolean {
+  const release = peer && parseVersion(peer.server)
+  return release !== undefined && clusterVersionText(release) === clusterVersion
+}
+
+/** A cluster version as the release of that version reports it: `3.5.0`, but `3.6`. */
+function responseVersion(clusterVersion: string): string {
+  return isAtLeast(clusterVersion, 6) ? shortVersion(clusterVersion) : clusterVersion
 }
 
 function parseTarget(text: string): Version {

@@ -1,4 +1,4 @@
-/** A semantic version, such as `3.5.33`. In a cluster version only major and minor are significant. */
+/** A semantic version, such as `3.7.4`. In a cluster version only major and minor are significant. */
 export interface Version {
   readonly major: number
   readonly minor: number
@@ -41,12 +41,31 @@ export function downgradeTarget(version: Version): Version {
   return { major: version.major, minor: version.minor - 1, patch: 0 }
 }
 
+/** Whether `version` is that of etcd 3.`minor` or later. False if it is undefined or malformed. */
+export function isAtLeast(version: string | undefined, minor: number): boolean {
+  const parsed = version === undefined ? undefined : parseVersion(version)
+  return parsed !== undefined && compareMinors(parsed, { major: 3, minor, patch: 0 }) >= 0
+}
+
 /** Whether a cluster at this version may contain etcd 3.4 members. */
 export function isBefore35(clusterVersion: string | undefined): boolean {
-  return (
-    clusterVersion !== undefined &&
-    compareMinors(knownVersion(clusterVersion), { major: 3, minor: 5, patch: 0 }) < 0
-  )
+  return clusterVersion !== undefined && !isAtLeast(clusterVersion, 5)
+}
+
+/** Formats a cluster version as `X.Y`. */
+export function shortVersion(clusterVersion: string): string {
+  return clusterVersion.replace(/\.0$/, '')
+}
+
+/**
+ * The release that a member announces to its peers. Every leader, etcd included, keeps the cluster version at or below
+ * it.
+ *
+ * @param max `--cluster-version-max` as `X.Y.0`, or empty
+ */
+export function announcedVersionOf(serverVersion: string, max: string): string {
+  if (max === '' || compareMinors(knownVersion(max), knownVersion(serverVersion)) >= 0) return serverVersion
+  return clusterVersionText(knownVersion(max))
 }
 
 /** Whether a cluster at this version may contain members older than 3.7. */

@@ -93,9 +93,12 @@ void test('/members lists the members, ids to the last digit', async (context) =
   assert.deepEqual([refused.status, refused.body], [405, 'Method Not Allowed\n'])
 })
 
-void test('/version matches the client listener, and unknown paths are not handled', async (context) => {
+void test('/version has the announced release, and unknown paths are not handled', async (context) => {
   const ask = await serve(context)
-  assert.equal((await ask('/version')).body, '{"etcdserver":"3.5.33","etcdcluster":"3.5.0"}')
+  assert.match(
+    (await ask('/version')).body,
+    /^\{"etcdserver":"3.6.0","etcdcluster":"3.5.0","storage":"3.5.0","etcdts":"[^"]+"\}$/,
+  )
   for (const path of ['/members/', '/members/hashkv/', '/leases/', '/downgrade', '/'])
     assert.equal((await ask(path)).body, 'other', path)
 })

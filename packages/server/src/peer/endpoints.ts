@@ -5,7 +5,7 @@ import type { MvccStore } from '@etcd-ts/mvcc'
 import { HASH_KV_PATH } from '../corruption/peer-hashes.ts'
 import { STATE_PATH } from '../corruption/state-request.ts'
 import { sendOk, sendError, rejectsMethod, targetOf } from '../http/responses.ts'
-import { handleVersion } from '../http/version.ts'
+import { type VersionParts, handleVersion } from '../http/version.ts'
 import { readBody } from '../http/whole-body.ts'
 import type { Logger } from '../log/index.ts'
 import type { Cluster } from '../membership/cluster.ts'
@@ -14,7 +14,8 @@ import type { SnapshotKeeper } from '../raft/driven-parts.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import { type LeaseEndpointsParts, serveLease, isLeasePath } from './lease-endpoints.ts'
 
-export interface PeerEndpointsParts extends LeaseEndpointsParts {
+export interface PeerEndpointsParts extends LeaseEndpointsParts, VersionParts {
+  readonly announcedVersion: string
   readonly cluster: Cluster
   readonly store: Pick<MvccStore, 'revision' | 'hashKv'>
   readonly memberId: bigint
@@ -54,7 +55,7 @@ export function peerEndpoints(
       const id = pathname.slice(PROMOTE_PREFIX.length)
       return run(servePromotion(parts, id, request, response), response)
     }
-    return handleVersion(parts.cluster, request, response)
+    return handleVersion(parts, parts.announcedVersion, request, response)
   }
 }
 

@@ -142,7 +142,15 @@ export class Proposer {
     })
   }
 
-  /** Proposes a v2 PUT. etcd 3.5 publishes member attributes and the cluster version this way. */
+  /** Proposes a member's attributes. `--max-request-bytes` does not apply, because no client has sent them. */
+  publish(clusterMemberAttrSet: NonNullable<ProposedRequest['clusterMemberAttrSet']>): Promise<void> {
+    return this.#promise((waiter: Waiter<void>) => {
+      const requestId = this.#parts.requestIds.next()
+      this.#submit(requestId, this.#encode(requestId, { clusterMemberAttrSet }, undefined), waiter)
+    })
+  }
+
+  /** Proposes a v2 PUT, the only form in which etcd 3.4 can apply member attributes and the cluster version. */
   putV2(path: string, value: string): Promise<void> {
     return this.v2({ Method: 'PUT', Path: path, Val: value })
   }

@@ -74,6 +74,8 @@ export class RaftLoop {
   #isLeader = false
   #isFollower = true
   #leaderSinceMs = 0
+  /** Until then reads wait without a round, so that an ordinary start does not count as a failed one. */
+  #hasSeenLeader = false
   #appliedIndex: number
   /** Set while a received snapshot is being persisted and installed. */
   #installing: Promise<void> | undefined
@@ -309,13 +311,17 @@ export class RaftLoop {
     if (this.#isStopped) return
     try {
       this.#queue.propose(this.#driven.transport)
-      const context = this.#reads.startRound(this.#options.clock.monotonicMs())
-      if (context !== undefined) this.#node.readIndex(context)
+      if (this.#hasSeenLeader) this.#startReadRound()
       this.#handleReady()
       this.#leadIfAlone()
     } catch (error) {
       this.#fail(error)
     }
+  }
+
+  #startReadRound(): void {
+    const context = this.#reads.startRound(this.#options.clock.monotonicMs())
+    if (context !== undefined) this.#node.readIndex(context)
   }
 
   #armTick(): void {
@@ -396,6 +402,7 @@ export class RaftLoop {
     this.#isLeader = isLeader
     if (!isLeader) this.#driven.leaseExpiry.leadershipLost()
     if (leader !== 0n) {
+      this.#hasSeenLeader = true
       metrics.server.leaderChangesSeen++
       this.#leaderSinceMs = clock.monotonicMs()
     }

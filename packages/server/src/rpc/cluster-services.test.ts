@@ -58,7 +58,7 @@ function services(cluster: Cluster): Map<string, Method> {
     ...authParts(),
     memberId: 1n,
     cluster,
-    serverVersion: '3.5.33',
+    announcedVersion: '3.7.4',
     loop: loop as unknown as RaftLoop,
     proposer: proposer as unknown as Proposer,
     transport: { activeSinceMs: () => 0 },
@@ -169,12 +169,8 @@ void test('a downgrade is looked at, begun and ended', async () => {
   const table = services(cluster)
   const { VALIDATE, ENABLE, CANCEL } = etcdserverpb.DowngradeAction
   const expected = { header: withRevision, version: '3.5.0' }
-  for (const action of [VALIDATE, ENABLE, CANCEL])
+  for (const action of [VALIDATE, ENABLE, CANCEL, CANCEL])
     assert.deepEqual(await call(table, MaintenanceService.Downgrade, { action, version: '3.4' }), expected)
-  await assert.rejects(
-    call(table, MaintenanceService.Downgrade, { action: CANCEL }),
-    refusal(new ApiError('noInflightDowngrade')),
-  )
   const unknown = 9 as etcdserverpb.DowngradeAction
   await assert.rejects(call(table, MaintenanceService.Downgrade, { action: unknown }), {
     message: '2 etcdserver: unknown method',

@@ -76,7 +76,25 @@ export class Snapshots implements SnapshotKeeper {
   /** Takes a snapshot if one is due. */
   applied(last: Entry): void {
     this.#recentLog.applied(last, !this.#mayCutLog())
-    if (this.#taking !== undefined || !this.#isDue(last)) return
+    if (this.#taking === undefined && this.#isDue(last)) this.#startTaking(last)
+  }
+
+  /**
+   * Takes a snapshot of all applied entries, due or not. Afterwards neither a restart nor a new member replays them.
+   */
+  async takeNow(): Promise<void> {
+    const { loop, log, tasks } = this.#parts
+    await loop.betweenEntries(async () => {
+      await this.#taking
+      const index = loop.appliedIndex
+      if (index > this.#index && !tasks.isStopped) this.#startTaking({ index, term: log.term(index) })
+    })
+    await this.#taking
+    // Without the first entry, a new member is sent a snapshot. Followers that lag can still catch up from the log.
+    if (log.firstIndex() === 1 && !tasks.isStopped) log.compact(1)
+  }
+
+  #startTaking(last: Pick<Entry, 'index' | 'term'>): void {
     this.#taking = this.#take(last)
       .catch((error: unknown) => this.#parts.tasks.fail(error))
       .finally(() => {
@@ -100,7 +118,7 @@ export class Snapshots implements SnapshotKeeper {
   }
 
   /** Takes a snapshot at an applied entry, so that the log before it can be truncated. */
-  async #take({ index, term }: Entry): Promise<void> {
+  async #take({ index, term }: Pick<Entry, 'index' | 'term'>): Promise<void> {
     const { backend, wal, log, logger, applier, clock, cluster } = this.#parts
     const { confState } = applier
     const { bytesWritten } = wal

@@ -62,7 +62,6 @@ export class World {
     lessor: Lessor,
     store: MvccStore,
     cluster: Cluster,
-    serverVersion: string,
     isForcedNew: boolean,
   ) {
     this.backend = backend
@@ -78,7 +77,7 @@ export class World {
       ...this.auth,
       memberId: 1n,
       cluster,
-      serverVersion,
+      serverVersion: '3.7.4',
       isForcedNew,
       store,
       lessor,
@@ -101,7 +100,11 @@ export class World {
       node: { applyConfChange: (change) => this.#applyToRaft(change as ConfChange) },
       spaceAlarm: { raise: () => this.notifications.push('out of space') },
       leaseExpiry: { termStarted: () => this.notifications.push('term started') },
-      versionMonitor: { termStarted: () => undefined },
+      versionMonitor: { termStarted: () => undefined, checkNow: () => undefined },
+      storageVersion: {
+        update: () => undefined,
+        updateAfterSnapshot: () => this.notifications.push('snapshot'),
+      },
       versionGate: { set: (version) => this.notifications.push(`version ${version}`) },
       transport: {
         addPeer: (id) => this.notifications.push(`added ${id}`),
@@ -115,7 +118,6 @@ export class World {
   static async open(
     context: TestContext,
     options: {
-      serverVersion?: string
       isForcedNew?: boolean
       cluster?: Cluster
       prepare?: (backend: Backend) => void
@@ -136,14 +138,7 @@ export class World {
       await backend.close()
     })
     options.prepare?.(backend)
-    return new World(
-      backend,
-      lessor,
-      store,
-      options.cluster ?? new Cluster(7n),
-      options.serverVersion ?? '3.5.33',
-      options.isForcedNew ?? false,
-    )
+    return new World(backend, lessor, store, options.cluster ?? new Cluster(7n), options.isForcedNew ?? false)
   }
 
   #applyToRaft(change: ConfChange): ConfState {

@@ -5,7 +5,7 @@ import type { PeerEndpointsParts } from '../endpoints.ts'
 /** Stubs for tests that use neither the lease endpoints nor the snapshot request endpoint. */
 export const unusedParts: Pick<
   PeerEndpointsParts,
-  'leaderLeases' | 'clock' | 'scheduler' | 'memberId' | 'snapshots'
+  'leaderLeases' | 'clock' | 'scheduler' | 'memberId' | 'snapshots' | 'announcedVersion' | 'storageVersion'
 > = {
   leaderLeases: {
     renew: () => assert.fail('no lease is to be renewed'),
@@ -15,5 +15,7 @@ export const unusedParts: Pick<
   clock: systemClock,
   scheduler: new Scheduler(systemClock),
   memberId: 1n,
+  announcedVersion: '3.6.0',
+  storageVersion: { current: '3.5.0' },
   snapshots: { deliver: () => assert.fail('nobody needs the state') },
 }
