@@ -203,6 +203,12 @@ export interface Backend extends RowReader {
    *   nothing has changed
    */
   install(replacement: BackendReplacement | string, swapped?: () => void): Promise<void>
+  /**
+   * Renames the live data file within its directory, atomically and durably. No export may be open.
+   *
+   * @throws BackendError `writeFailed` if it is unknown which name would survive a crash
+   */
+  moveTo(path: string): Promise<void>
 
   close(): Promise<void>
   /** Closes the data file and discards buffered writes. Use it when they may contain a partial change. */

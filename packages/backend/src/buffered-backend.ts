@@ -265,6 +265,10 @@ export class BufferedBackend implements Backend {
     for (const waiter of superseded) waiter.replaced()
   }
 
+  moveTo(path: string): Promise<void> {
+    return this.#exclusively(() => this.#store.moveTo(path))
+  }
+
   /** Discards every batch that the store is not writing yet. @returns their waiters */
   #discard(): Waiter[] {
     this.#timer?.cancel()

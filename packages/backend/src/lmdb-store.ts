@@ -59,7 +59,7 @@ export function openLmdbBackend(options: LmdbBackendOptions): Backend {
  * Reads run on the calling thread, directly from the memory map.
  */
 export class LmdbStore implements RowStore {
-  readonly #path: string
+  #path: string
   readonly #isSynced: boolean
   /**
    * The size to which any file of this store should be able to grow: the quota, capped by the capacity of the first
@@ -224,6 +224,14 @@ export class LmdbStore implements RowStore {
     this.#useInstead(replacement.take(), closer)
     swapped()
     await this.#settle(path)
+  }
+
+  async moveTo(path: string): Promise<void> {
+    const from = this.#path
+    renameSync(from, path)
+    this.#path = path
+    this.#file.path = path
+    await this.#settle(from)
   }
 
   /** Switches to `next`, which has already been renamed to the live path. */

@@ -29,7 +29,7 @@ export interface PinnedExport {
 /**
  * The durable storage under a `BufferedBackend`: LMDB, or a simulated disk in tests.
  *
- * The backend runs at most one of `commit`, `defragment`, `pinExport`, `install` and `close` at a time.
+ * The backend runs at most one of `commit`, `defragment`, `pinExport`, `install`, `moveTo` and `close` at a time.
  */
 export interface RowStore extends StoreReader {
   /**
@@ -60,5 +60,7 @@ export interface RowStore extends StoreReader {
    * @param swapped called synchronously when reads switch to the new file
    */
   install(replacement: StoreReplacement, swapped: () => void): Promise<void>
+  /** @see Backend.moveTo */
+  moveTo(path: string): Promise<void>
   close(): Promise<void>
 }

@@ -2,7 +2,10 @@ export { backUpMember, type BackupOptions } from './backup/back-up-member.ts'
 export {
   adoptDatabase,
   type AdoptionPorts,
-  removeAdopted,
+  convertDatabase,
+  convertedOf,
+  discardConversion,
+  finishAdoption,
   removeUnusedDatabase,
 } from './database/adopt-database.ts'
 export { type DatabaseFormat, formatOf, rewriteDatabase } from './database/copy-database.ts'
@@ -14,6 +17,8 @@ export {
   ownDatabase,
   receivedDatabaseName,
 } from './database/member-database.ts'
+export { withDatabase } from './database/read-database.ts'
+export { MINOR_MAX, checkStorageVersion, minorOf } from './storage-version.ts'
 export { writeFileFrom } from './database/write-file.ts'
 export { hashKvOf } from './database/hash-history.ts'
 export { type DatabaseFacts, inspectDatabase } from './database/inspect-database.ts'
@@ -44,11 +49,27 @@ export { Backups, type Position, type RestoreTarget } from './continuous-backup/
 export type { PolledCompaction, PolledLease, PolledState } from './continuous-backup/polled-rows.ts'
 export { type MemberHash, hashRestored, replayChanges } from './continuous-backup/replay-changes.ts'
 export { type MemberLock, isMemberRunning, lockDataDirectory, lockMember } from './lock-member.ts'
+export {
+  type AppliedState,
+  type ReplayedCluster,
+  type SnapshottedLog,
+  readAppliedState,
+  saveSnapshot,
+  takeSnapshot,
+} from './log/applied-state.ts'
+export { checkMatch, isRestored } from './log/check-match.ts'
+export { isV2Call, proposalOf, versionSetBy } from './log/entry-support.ts'
 export { type NewLog, createLog } from './log/create-log.ts'
 export { type ForcedLog, type LostCluster, forceNewCluster } from './log/force-new-cluster.ts'
-export { type StoredLog, openLog, readLog } from './log/stored-log.ts'
-export { type V2Content, findV2Content } from './log/v2-content.ts'
+export { type StoredLog, openLog, pointOf, readLog } from './log/stored-log.ts'
+export { type V2Content, findV2Content, holdsV2Data } from './log/v2-content.ts'
 export { HashGroups } from './members/hash-groups.ts'
+export {
+  type ClusterState,
+  readClusterState,
+  writeClusterState,
+  writeV2ClusterState,
+} from './members/cluster-state.ts'
 export { confStateJson } from './members/conf-state.ts'
 export { addedMemberId, bootstrapMemberId, clusterIdOf } from './members/ids.ts'
 export { type JsonFields, jsonFields } from './members/json-fields.ts'
@@ -67,7 +88,7 @@ export {
   raftAttributesJson,
 } from './members/member.ts'
 export { memberNamed, newMembers } from './members/new-members.ts'
-export { type DataPaths, dataPaths } from './paths.ts'
+export { type DataPaths, dataPaths, isBboltFile } from './paths.ts'
 export { compareData } from './recovery/compare-data.ts'
 export { type Certainty, type RecoveryPlan, planRecovery } from './recovery/plan.ts'
 export { type RecoveryOptions, SKIPPED_REVISIONS, recoverCluster } from './recovery/recover-cluster.ts'

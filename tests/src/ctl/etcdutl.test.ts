@@ -122,7 +122,7 @@ void test('a release that cannot read the directory is refused, unless forced', 
     runTool(utl, 'migrate', `--data-dir=${server.dataDir}`, `--target-version=${version}`, ...flags)
   for (const [version, code, error] of [
     ['3', 128, 'wrong target version format, expected "X.Y", got "3"'],
-    ['3.4', 128, 'target version "3.4" not supported. Minimal "3.5"'],
+    ['3.3', 128, 'target version "3.3" not supported. Minimal "3.4"'],
     ['3.99', 1, 'cannot create migration plan: version "3.99.0" is not supported'],
   ] as const) {
     assert.deepEqual(await migrate(version), { code, stdout: '', stderr: `Error: ${error}\n` })

@@ -80,7 +80,8 @@ void suite('releases of etcd', { skip, concurrency: 2 }, () => {
       const found = await runTool(utl, 'check', 'v2store', `--data-dir=${dataDir}`)
       assert.equal(found.code, v2 === undefined ? 0 : 1, found.stderr)
       for (const version of ['3.6', '3.5']) {
-        await runWell(utl, 'migrate', `--data-dir=${dataDir}`, `--target-version=${version}`)
+        const force = v2 !== undefined && version === '3.6' ? ['--force'] : []
+        await runWell(utl, 'migrate', `--data-dir=${dataDir}`, `--target-version=${version}`, ...force)
         assert.deepEqual(await hashOf(database), expected)
       }
     })

@@ -6,6 +6,7 @@ import { errorCode, makeDurableDirectory, systemDisk } from '@etcd-ts/platform'
 import { SnapshotStore, Wal, WalError } from '@etcd-ts/wal'
 import { copyDatabase, formatOf } from '../database/copy-database.ts'
 import { memberDatabase, ownDatabase } from '../database/member-database.ts'
+import { VERSION_ROW, checkStorageVersion } from '../storage-version.ts'
 import { lockMember } from '../lock-member.ts'
 import { type StoredLog, readLog } from '../log/stored-log.ts'
 import type { DataPaths } from '../paths.ts'
@@ -77,8 +78,15 @@ async function copy({ from, to, withV3, logger }: BackupOptions): Promise<void> 
   await wal.close()
 }
 
+/**
+ * Also removes the storage version, which follows the cluster version. Any release can then start on the rows.
+ *
+ * @throws Error if the storage version is unknown
+ */
 export function removeMembership(rows: RowEditor): void {
+  checkStorageVersion(rows)
   for (const bucket of MEMBERSHIP) for (const [key] of rows.range(bucket)) rows.delete(bucket, key)
+  rows.delete('meta', VERSION_ROW)
 }
 
 /** Retries `read` on a corruption error, because a running member may be in the middle of a write. */

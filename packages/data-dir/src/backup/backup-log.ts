@@ -44,5 +44,6 @@ function reasonToDrop({ type, data }: Entry, withV3: boolean): string | undefine
     const isAttributes = method === 'PUT' && ATTRIBUTES.test(path)
     return isAttributes ? `member attribute update on ${path}` : undefined
   }
+  if (proposal.request.clusterMemberAttrSet !== undefined) return 'member attribute update'
   return withV3 || proposal.request.header === undefined ? undefined : 'v3 raft entry'
 }

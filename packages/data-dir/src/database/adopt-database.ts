@@ -1,9 +1,7 @@
-import { dirname } from 'node:path'
-import { type BackendImporter, BboltEditor, readConsistentIndex } from '@etcd-ts/backend'
+import { type Backend, type BackendImporter, BboltEditor, readConsistentIndex } from '@etcd-ts/backend'
 import type { Clock, Disk } from '@etcd-ts/platform'
 import { lockDatabase } from '../lock-member.ts'
-import { readLog } from '../log/stored-log.ts'
-import { type DataPaths, isBboltFile } from '../paths.ts'
+import type { DataPaths } from '../paths.ts'
 import type { Reporter } from '../reporter.ts'
 
 const PROGRESS_EVERY_MS = 5000
@@ -16,27 +14,36 @@ export interface AdoptionPorts {
 }
 
 /**
- * Converts etcd's database in place if there is one, and keeps the original as `db.etcd`. The original keeps its name
- * until the conversion is complete, so etcd can still start after an interrupted one.
+ * Replaces etcd's database with its conversion.
  *
- * @param paths the database may already be converted, or missing
- * @throws BackendError if the database is corrupt, or as `readLog` if the WAL is. The directory is then unchanged
+ * @param converted open on the file that `convertedOf` names
+ * @param options `keepsOriginal` leaves etcd's file as `db.etcd`
  */
-export async function adoptDatabase(paths: DataPaths, ports: AdoptionPorts): Promise<void> {
-  const { disk } = ports
-  const path = paths.db
-  const converted = convertedOf(path)
-  if (isBboltFile(disk, path)) {
-    // Check the WAL first. etcd accepts some WALs that etcd-ts rejects, but could not start once the database is
-    // converted.
-    readLog(disk, paths)
-    await convert(path, converted, ports)
-    disk.rename(path, originalOf(path))
+export async function adoptDatabase(
+  { db }: DataPaths,
+  disk: Disk,
+  converted: Backend,
+  { keepsOriginal }: { readonly keepsOriginal: boolean },
+): Promise<void> {
+  if (keepsOriginal) disk.rename(db, originalOf(db))
+  try {
+    await converted.moveTo(db)
+  } catch (error) {
+    if (!disk.exists(db)) disk.rename(originalOf(db), db)
+    throw error
   }
-  // This also completes a start that was interrupted between the two renames.
-  if (disk.exists(path) || !disk.exists(converted)) return
-  disk.rename(converted, path)
-  disk.syncDirectoryNow(dirname(path))
+}
+
+/** Completes an `adoptDatabase` that a crash interrupted between its two renames, if there was one. */
+export function finishAdoption({ db, snap }: DataPaths, disk: Disk): void {
+  if (disk.exists(db) || !disk.exists(convertedOf(db))) return
+  disk.rename(convertedOf(db), db)
+  disk.syncDirectoryNow(snap)
+}
+
+/** Removes a conversion that has not replaced etcd's database, if there is one. */
+export function discardConversion({ db }: DataPaths, disk: Disk): void {
+  for (const path of [convertedOf(db), `${convertedOf(db)}-lock`]) if (disk.exists(path)) disk.unlink(path)
 }
 
 /**
@@ -67,12 +74,6 @@ function hasData(path: string, disk: Disk): boolean {
   }
 }
 
-/** Removes the original that `adoptDatabase` kept, for when it was only a copy of a snapshot. */
-export function removeAdopted(path: string, disk: Disk): void {
-  const original = originalOf(path)
-  if (disk.exists(original)) disk.unlink(original)
-}
-
 export function convertedOf(path: string): string {
   return `${path}.converted`
 }
@@ -81,7 +82,8 @@ function originalOf(path: string): string {
   return `${path}.etcd`
 }
 
-async function convert(source: string, target: string, ports: AdoptionPorts): Promise<void> {
+/** Converts a bbolt file to LMDB, and logs the progress. @throws BackendError */
+export async function convertDatabase(source: string, target: string, ports: AdoptionPorts): Promise<void> {
   const { disk, clock, logger, importBackend } = ports
   logger.info('converting the database from bbolt to LMDB', {
     path: source,

@@ -178,17 +178,22 @@ async function exportCopy(sourceFormat: DatabaseFormat | undefined, options: Cop
 /**
  * Atomically replaces the database at `path` with an edited or converted copy.
  *
- * @param options `source` defaults to `path`
+ * @param options `source` defaults to `path`. `onCopied` runs when the copy is durable, before it replaces anything
  */
 export async function rewriteDatabase(
   path: string,
-  options: Partial<Omit<CopyOptions, 'target'>>,
+  options: Partial<Omit<CopyOptions, 'target'>> & { readonly onCopied?: () => Promise<void> },
 ): Promise<void> {
   // Both etcd and etcd-ts remove files with this prefix at startup.
   const target = `${path}.tmp.copy`
   await rm(target, { force: true })
   await copyDatabase({ source: path, ...options, target })
-  await rename(target, path)
+  try {
+    await options.onCopied?.()
+    await rename(target, path)
+  } finally {
+    await rm(target, { force: true })
+  }
   await rm(`${path}-lock`, { force: true })
   await systemDisk.syncDirectory(dirname(path))
 }

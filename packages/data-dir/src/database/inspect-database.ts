@@ -8,7 +8,7 @@ import {
 } from '@etcd-ts/backend'
 import { crc32c, systemDisk } from '@etcd-ts/platform'
 import { formatOf } from './copy-database.ts'
-import { VERSION_ROW } from './migrate-database.ts'
+import { VERSION_ROW } from '../storage-version.ts'
 
 export interface DatabaseFacts {
   /** CRC-32C over all bucket names, keys and values. */

@@ -3,15 +3,14 @@
  * `db`.
  */
 import { dirname, join, resolve } from 'node:path'
-import { decodeProposal, raftpb } from '@etcd-ts/api'
 import { readConsistentIndex } from '@etcd-ts/backend'
 import { systemDisk } from '@etcd-ts/platform'
 import { isMemberRunning } from '../lock-member.ts'
+import { proposalOf } from '../log/entry-support.ts'
 import { lastEntryOf, readLog, salvageLog } from '../log/stored-log.ts'
 import { type DataPaths, dataPaths } from '../paths.ts'
 import { convertedOf } from './adopt-database.ts'
-import { formatOf } from './copy-database.ts'
-import { withBboltFile, withDataFile } from './read-database.ts'
+import { withDatabase } from './read-database.ts'
 
 /** The file name of a received database until it is installed. @param index the index of its snapshot */
 export function receivedDatabaseName(index: number): string {
@@ -62,19 +61,14 @@ export async function entriesBeyond(
     const log = readLog(systemDisk, paths)
     // etcd does not advance its consistent index for a new leader's empty entry or for membership entries.
     const hasMore =
-      log.snapshotIndex > applied || log.entries.some((entry) => entry.index > applied && isRequest(entry))
+      log.snapshotIndex > applied ||
+      log.entries.some((entry) => entry.index > applied && proposalOf(entry)?.kind === 'v3')
     return hasMore ? { applied, last: lastEntryOf(log).index } : undefined
   } catch {
     return undefined // the caller needs only the file itself
   }
 }
 
-function isRequest({ type, data }: raftpb.Entry): boolean {
-  const isNormal = type === raftpb.EntryType.EntryNormal && data !== undefined && data.length > 0
-  return isNormal && decodeProposal(data).kind === 'v3'
-}
-
 async function consistentIndexOf(path: string): Promise<number> {
-  if (formatOf(path) === 'etcd') return withBboltFile(path, readConsistentIndex).index
-  return (await withDataFile(path, readConsistentIndex)).index
+  return (await withDatabase(path, readConsistentIndex)).index
 }

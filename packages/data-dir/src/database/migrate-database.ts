@@ -1,56 +1,73 @@
-import { decodeProposal, raftpb } from '@etcd-ts/api'
-import { type RowEditor, readConsistentIndex } from '@etcd-ts/backend'
-import { systemDisk } from '@etcd-ts/platform'
+import { parseJson, raftpb } from '@etcd-ts/api'
+import { type RowEditor, writeConsistentIndex } from '@etcd-ts/backend'
+import { messageOf, systemDisk } from '@etcd-ts/platform'
+import { Wal } from '@etcd-ts/wal'
 import { lockMember } from '../lock-member.ts'
-import { readLog } from '../log/stored-log.ts'
+import {
+  type AppliedState,
+  type ReplayCluster,
+  readAppliedState,
+  saveSnapshot,
+  takeSnapshot,
+} from '../log/applied-state.ts'
+import { unsupportedBy } from '../log/entry-support.ts'
+import { pointOf } from '../log/stored-log.ts'
+import { holdsV2Data } from '../log/v2-content.ts'
+import { type Rows, writeClusterState } from '../members/cluster-state.ts'
+import { confStateJson, confStateOf } from '../members/conf-state.ts'
+import { jsonFields } from '../members/json-fields.ts'
 import type { DataPaths } from '../paths.ts'
 import type { Reporter } from '../reporter.ts'
 import { rewriteDatabase } from './copy-database.ts'
 import { memberDatabase } from './member-database.ts'
+import { withDatabase } from './read-database.ts'
+import {
+  MINOR_MAX,
+  MINOR_WITH_VERSION,
+  VERSION_ROW,
+  checkStorageVersion,
+  minorOf,
+} from '../storage-version.ts'
 
-/** The latest etcd 3.N whose storage format is known. */
-const MINOR_MAX = 7
-/** The first etcd 3.N that records a storage version. */
-const MINOR_WITH_VERSION = 6
-export const VERSION_ROW = Buffer.from('storageVersion')
+const DOWNGRADE_ROW = Buffer.from('downgrade')
+const CONF_STATE_ROW = Buffer.from('confState')
+const TERM_ROW = Buffer.from('term')
 
 export interface MigrationOptions {
   /** The N of the target release 3.N. */
   readonly minor: number
+  /** Turns each reason to refuse into a warning. No keys are deleted either way. */
   readonly force: boolean
+  readonly replay: ReplayCluster
   readonly logger: Reporter
 }
 
 /**
- * Converts a stopped member's data directory for etcd 3.N: the database becomes a bbolt file with that storage
- * version. The WAL and snapshots are already in etcd's format. etcd-ts can also start on the result.
+ * Converts a stopped member's data directory for etcd 3.N. The database becomes a bbolt file with that storage
+ * version and the exact membership. If the release could not replay the applied entries, a new snapshot covers them.
+ * etcd-ts can also start on the result.
  *
- * @throws Error if a member is running on the directory, or if that release could not read it. Nothing is changed
- *   then
+ * @throws Error if a member is running on the directory, or if that release could not take it over. Nothing is
+ *   changed then
  */
-export async function migrateDatabase(
-  paths: DataPaths,
-  { minor, force, logger }: MigrationOptions,
-): Promise<void> {
+export async function migrateDatabase(paths: DataPaths, options: MigrationOptions): Promise<void> {
+  const { minor, logger } = options
   const lock = lockMember(paths)
   try {
-    const { snapshotIndex, entries } = readLog(systemDisk, paths)
-    const fault = faultOf(minor, entries)
-    if (fault !== undefined && !force) throw new Error(fault)
-    if (fault !== undefined) logger.warn('normal migrate failed, trying with force', { error: fault })
+    const source = await memberDatabase(paths)
+    const plan = await withDatabase(source, (rows) => planMigration(paths, rows, options))
     let reportedRows = 0
     await rewriteDatabase(paths.db, {
-      source: await memberDatabase(paths),
+      source,
       format: 'etcd',
-      change(copy) {
-        checkComplete(copy, snapshotIndex)
-        if (minor < MINOR_WITH_VERSION) copy.delete('meta', VERSION_ROW)
-        else copy.put('meta', VERSION_ROW, Buffer.from(`3.${minor}.0`))
-      },
+      change: (copy) => changeRows(copy, plan, minor),
       onProgress({ rows }) {
         if (rows - reportedRows < 1_000_000) return
         reportedRows = rows
         logger.info('migrating', { rows })
+      },
+      async onCopied() {
+        if (plan.needsSnapshot) await addSnapshot(paths, plan, logger)
       },
     })
     logger.info('updated storage version', { 'new-storage-version': `3.${minor}.0` })
@@ -59,26 +76,108 @@ export async function migrateDatabase(
   }
 }
 
-/** Returns the error with which etcd would reject the migration, if any. */
-function faultOf(minor: number, entries: readonly raftpb.Entry[]): string | undefined {
-  if (minor > MINOR_MAX) return `cannot create migration plan: version "3.${minor}.0" is not supported`
-  return minor < MINOR_WITH_VERSION && entries.some(needsVersion)
-    ? 'cannot downgrade storage, WAL contains newer entries'
-    : undefined
+/** The state that the directory will have. */
+interface Plan extends AppliedState {
+  readonly endsDowngrade: boolean
 }
 
-/** Whether the entry requires etcd 3.6 or later. */
-function needsVersion({ type, data }: raftpb.Entry): boolean {
-  if (type !== raftpb.EntryType.EntryNormal || data === undefined || data.length === 0) return false
-  const proposal = decodeProposal(data)
-  return proposal.kind === 'v3' && proposal.request.downgradeVersionTest !== undefined
+function planMigration(
+  paths: DataPaths,
+  rows: Rows,
+  { minor, force, replay, logger }: MigrationOptions,
+): Plan {
+  const refuse = (reason: string): void => {
+    if (!force) throw new Error(reason)
+    logger.warn('normal migrate failed, trying with force', { error: reason })
+  }
+  if (minor > MINOR_MAX) refuse(`cannot create migration plan: version "3.${minor}.0" is not supported`)
+  try {
+    checkStorageVersion(rows)
+  } catch (error) {
+    refuse(messageOf(error))
+  }
+  const state = readAppliedState(systemDisk, paths, rows, replay)
+  const { log, applied, cluster } = state
+  const release = `etcd 3.${minor}`
+
+  // A member without peers has nobody to disagree with, so its versions can simply be rewritten.
+  const isAlone =
+    cluster.members.length === 1 &&
+    !log.entries.some(({ index, type }) => index > applied.index && type === raftpb.EntryType.EntryConfChange)
+  const lowersVersion = minorOf(cluster.version) > minor
+  if (lowersVersion && !isAlone) {
+    refuse(
+      `${release} cannot run at cluster version ${cluster.version}: lower it first with "etcdctl downgrade enable 3.${minorOf(cluster.version) - 1}", ` +
+        'or stop all members and migrate each with --force',
+    )
+  }
+  const downgradeTarget = downgradeTargetOf(rows)
+  // Only 3.5 stops if it is not the target.
+  const isOtherDowngrade = minor === 5 && downgradeTarget !== undefined && minorOf(downgradeTarget) !== minor
+  if (isOtherDowngrade && !isAlone) {
+    refuse(
+      `${release} cannot run during the downgrade to ${downgradeTarget}: finish it, or run "etcdctl downgrade cancel"`,
+    )
+  }
+  if (minor >= MINOR_WITH_VERSION && holdsV2Data(state.v2)) {
+    refuse(
+      `${release} has no v2 API, but the member has v2 keys, users or roles: delete them first, or migrate to 3.5. ` +
+        'With --force, etcd discards them (3.6 only if started with --v2-deprecation=write-only-skip-check)',
+    )
+  }
+  let needsSnapshot = state.needsSnapshot || lowersVersion
+  for (const entry of log.entries) {
+    const what = unsupportedBy(minor, entry)
+    if (what === undefined) continue
+    if (entry.index <= applied.index) needsSnapshot = true
+    else {
+      refuse(
+        `entry ${entry.index} of the WAL holds ${what}, which ${release} cannot apply, and the database does not include it yet: ` +
+          'start etcd-ts on the directory, wait until it is healthy, and stop it with SIGTERM',
+      )
+      break
+    }
+  }
+  return {
+    ...state,
+    cluster: lowersVersion ? { ...cluster, version: `3.${minor}.0` } : cluster,
+    needsSnapshot,
+    endsDowngrade: lowersVersion || isOtherDowngrade,
+  }
 }
 
-/** A member cannot start on a database that is older than its WAL's snapshot. */
-function checkComplete(copy: RowEditor, snapshotIndex: number): void {
-  const { index } = readConsistentIndex(copy)
-  if (index >= snapshotIndex) return
-  throw new Error(
-    `the database ends at entry ${index}, before the snapshot at ${snapshotIndex}: it does not belong to this log`,
-  )
+/** The target version of the downgrade in progress, if any. */
+function downgradeTargetOf(rows: Rows): string | undefined {
+  const row = rows.get('cluster', DOWNGRADE_ROW)
+  if (row === undefined) return undefined
+  const { enabled, 'target-version': target } = jsonFields(parseJson(Buffer.from(row).toString('utf8')))
+  return enabled === true && typeof target === 'string' ? target : undefined
+}
+
+function changeRows(rows: RowEditor, { applied, cluster, endsDowngrade }: Plan, minor: number): void {
+  writeClusterState(rows, cluster)
+  if (endsDowngrade) rows.delete('cluster', DOWNGRADE_ROW)
+  if (minor < MINOR_WITH_VERSION) rows.delete('meta', VERSION_ROW)
+  else rows.put('meta', VERSION_ROW, Buffer.from(`3.${minor}.0`))
+  if (minor < 5) {
+    // 3.4 would not update these, and a later release would trust the stale values.
+    rows.delete('meta', TERM_ROW)
+    rows.delete('meta', CONF_STATE_ROW)
+  } else {
+    writeConsistentIndex(rows, applied)
+    rows.put('meta', CONF_STATE_ROW, Buffer.from(confStateJson(confStateOf(cluster.members))))
+  }
+}
+
+async function addSnapshot(paths: DataPaths, plan: Plan, logger: Reporter): Promise<void> {
+  const { wal } = Wal.open(systemDisk, paths.wal, pointOf(plan.log.snapshot))
+  try {
+    await saveSnapshot(systemDisk, paths, wal, takeSnapshot(plan))
+  } finally {
+    await wal.close()
+  }
+  logger.info('saved snapshot', {
+    'snapshot-index': plan.applied.index,
+    'cluster-version': plan.cluster.version,
+  })
 }

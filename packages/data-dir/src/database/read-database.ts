@@ -1,5 +1,12 @@
 import { BboltEditor, type DataFile, checkDataFile, checkPages, openDataFile } from '@etcd-ts/backend'
 import { systemDisk } from '@etcd-ts/platform'
+import type { Rows } from '../members/cluster-state.ts'
+import { formatOf } from './copy-database.ts'
+
+/** Reads a database of either format. @throws BackendError, a file system error */
+export async function withDatabase<Result>(path: string, read: (rows: Rows) => Result): Promise<Result> {
+  return formatOf(path) === 'etcd' ? withBboltFile(path, read) : withDataFile(path, read)
+}
 
 /** @throws BackendError, a file system error */
 export function withBboltFile<Result>(path: string, read: (rows: BboltEditor) => Result): Result {

@@ -1,4 +1,4 @@
-import { etcdserverpb, type raftpb } from '@etcd-ts/api'
+import { etcdserverpb, raftpb } from '@etcd-ts/api'
 import type { Disk } from '@etcd-ts/platform'
 import { type HardState, type OpenedWal, SnapshotStore, Wal, type WalOptions } from '@etcd-ts/wal'
 import type { DataPaths } from '../paths.ts'
@@ -35,6 +35,18 @@ export function openLog(
 export function readLog(disk: Disk, paths: DataPaths): StoredLog {
   const snapshot = new SnapshotStore(disk, paths.snap).readNewest(confirmedBy(disk, paths))
   return describe(Wal.read(disk, paths.wal, pointOf(snapshot)), snapshot, paths)
+}
+
+/**
+ * Reads a member's WAL from its last snapshot record, as etcd 3.7 does. The snapshot has neither data nor a Raft
+ * configuration.
+ *
+ * @throws as `openLog`
+ */
+export function readLogWithoutSnap(disk: Disk, paths: DataPaths): StoredLog {
+  const point = Wal.snapshotsIn(disk, paths.wal).at(-1) ?? pointOf(undefined)
+  const snapshot = point.index === 0 ? undefined : raftpb.Snapshot.create({ metadata: point })
+  return describe(Wal.read(disk, paths.wal, point), snapshot, paths)
 }
 
 export interface SalvagedLog extends StoredLog {

@@ -231,7 +231,7 @@ const confChangeError = {
 } as const satisfies Record<RejectedChange | 'lastVoter', string>
 
 /** @throws Error if the change is not one that etcd would write */
-function membershipChangeOf(confChange: raftpb.ConfChange): MembershipChange {
+export function membershipChangeOf(confChange: raftpb.ConfChange): MembershipChange {
   const context = Buffer.from(confChange.context ?? new Uint8Array()).toString('utf8')
   const { ConfChangeType } = raftpb
   switch (confChange.type) {

@@ -6,8 +6,8 @@ import type { MembershipApplier } from './membership-applier.ts'
 
 export interface V2ApplierOptions {
   readonly store: V2Store
-  readonly membership: MembershipApplier
-  readonly proposals: Proposals
+  readonly membership: Pick<MembershipApplier, 'attributes' | 'version'>
+  readonly proposals: Pick<Proposals, 'resolve' | 'reject'>
 }
 
 const ATTRIBUTES_PATH = /^\/0\/members\/([0-9a-fA-F]{1,16})\/attributes$/

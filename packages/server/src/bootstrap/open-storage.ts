@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { hexId, raftpb } from '@etcd-ts/api'
+import { hexId } from '@etcd-ts/api'
 import {
   type Backend,
   type BackendImporter,
@@ -11,13 +11,15 @@ import {
   type DataPaths,
   type Member,
   type MemberLock,
-  adoptDatabase,
+  type StoredLog,
+  checkMatch,
   createLog,
   dataPaths,
+  finishAdoption,
   forceNewCluster,
+  isBboltFile,
   lockDataDirectory,
   openLog,
-  removeAdopted,
   removeUnusedDatabase,
   receivedDatabaseName,
 } from '@etcd-ts/data-dir'
@@ -28,7 +30,7 @@ import {
   type Scheduler,
   makeDurableDirectory,
 } from '@etcd-ts/platform'
-import { type ConfState, EntryType, MemoryStorage, NO_LIMIT } from '@etcd-ts/raft'
+import { type ConfState, MemoryStorage } from '@etcd-ts/raft'
 import { SnapshotStore, Wal, type WalOptions } from '@etcd-ts/wal'
 import { BACKEND_PENDING_BYTES_MAX } from '../quota/space-alarm.ts'
 import { ConfigError, type ServerConfig, systemErrorText } from '../config/index.ts'
@@ -40,6 +42,7 @@ import type { PeerHttp } from '../membership/peer-http.ts'
 import { removeReceivedDatabases } from '../snapshots/received-database.ts'
 import { wallNs } from '../v2/wall-time.ts'
 import { decideStart } from './decide-start.ts'
+import { Takeover } from './takeover.ts'
 
 /** An open data directory, either existing or newly created. */
 export interface OpenStorage {
@@ -61,6 +64,8 @@ export interface OpenStorage {
   readonly snapshotIndex: number
   readonly confState: ConfState
   readonly consistent: ConsistentIndex
+  /** Set if the directory is still etcd's. The member must complete the takeover before it applies or sends anything. */
+  readonly takeover: Takeover | undefined
   close(): Promise<void>
 }
 
@@ -95,9 +100,13 @@ export async function openStorage(config: ServerConfig, ports: StoragePorts): Pr
     throw new ConfigError(`cannot access data directory: ${reason}`, { cause: error })
   }
   const lock = await waitForLock(paths, ports)
+  let takeover: Takeover | undefined
   try {
-    return await openLocked(config, ports, lock)
+    if (Wal.exists(disk, paths.wal) && isBboltFile(disk, paths.db))
+      takeover = await Takeover.prepare(paths, ports, lock)
+    return await openLocked(config, ports, lock, takeover)
   } catch (error) {
+    await takeover?.discard()
     lock.release()
     throw error
   }
@@ -128,7 +137,12 @@ async function waitForLock(
   }
 }
 
-async function openLocked(config: ServerConfig, ports: StoragePorts, lock: MemberLock): Promise<OpenStorage> {
+async function openLocked(
+  config: ServerConfig,
+  ports: StoragePorts,
+  lock: MemberLock,
+  takeover: Takeover | undefined,
+): Promise<OpenStorage> {
   const { disk, clock, logger } = ports
   const paths = dataPaths(config.dataDir, config.walDir)
   const hasLog = Wal.exists(disk, paths.wal)
@@ -136,10 +150,12 @@ async function openLocked(config: ServerConfig, ports: StoragePorts, lock: Membe
   const start = hasLog ? undefined : await decideStart(config, ports)
   if (!hasLog && !removeUnusedDatabase(paths, disk)) throw missingLog(paths)
   const snapshots = new SnapshotStore(disk, paths.snap, ports.scheduler)
-  snapshots.removeTemporaries()
-  if (hasLog) await adoptDatabase(paths, ports)
-  lock.releaseDatabase()
-  const backend = openDatabase(config, ports, paths.db)
+  if (takeover === undefined) {
+    snapshots.removeTemporaries()
+    if (hasLog) finishAdoption(paths, disk)
+    lock.releaseDatabase()
+  }
+  const backend = openDatabase(config, ports, takeover?.database ?? paths.db)
   const log = new MemoryStorage()
   try {
     const { walFsyncSeconds } = ports.metrics.disk
@@ -157,14 +173,16 @@ async function openLocked(config: ServerConfig, ports: StoragePorts, lock: Membe
       const members = kind === 'new' ? start.members : []
       await createLog(disk, paths.wal, { memberId, clusterId, members }, walOptions)
     }
-    const opened = restore(paths, disk, log, walOptions, {
+    const stored = takeover?.openLog(walOptions) ?? openLog(disk, paths, walOptions)
+    const opened = restore(stored, log, {
       learnersMax: config.maxLearners,
       nowNs: () => wallNs(clock),
     })
-    await useReceivedState(backend, opened.snapshotIndex, paths, disk, logger)
+    if (takeover === undefined) {
+      await useReceivedState(backend, opened.snapshotIndex, paths, disk, logger)
+      checkMatch(backend, stored, paths)
+    }
     const consistent = readConsistentIndex(backend)
-    checkMatch(backend, consistent, opened, log, paths)
-    if (isRestored(opened, consistent)) removeAdopted(paths.db, disk)
     raiseCommitIndex(log, consistent.index)
     if (config.forceNewCluster && hasLog) await makeNewCluster(opened, log, logger)
     await defragmentIfWorthwhile(config, backend, logger)
@@ -184,8 +202,10 @@ async function openLocked(config: ServerConfig, ports: StoragePorts, lock: Membe
       log,
       confState: log.initialState().confState,
       consistent,
+      takeover,
       async close() {
         try {
+          await takeover?.discard()
           await opened.wal.close()
         } finally {
           await backend.close().finally(() => lock.release())
@@ -224,19 +244,20 @@ interface OpenedLog {
   readonly snapshotIndex: number
 }
 
-/** Opens the WAL and rebuilds `log` and the membership from it. */
+/** Rebuilds `log` and the membership from the WAL. */
 function restore(
-  paths: DataPaths,
-  disk: Disk,
+  {
+    wal,
+    memberId,
+    clusterId,
+    snapshot,
+    snapshotIndex,
+    hardState,
+    entries,
+  }: StoredLog & { readonly wal: Wal },
   log: MemoryStorage,
-  options: WalOptions,
   clusterOptions: ClusterOptions,
 ): OpenedLog {
-  const { wal, memberId, clusterId, snapshot, snapshotIndex, hardState, entries } = openLog(
-    disk,
-    paths,
-    options,
-  )
   const cluster = new Cluster(clusterId, clusterOptions)
   if (snapshot !== undefined) {
     log.applySnapshot(snapshot)
@@ -315,61 +336,4 @@ async function makeNewCluster(opened: OpenedLog, log: MemoryStorage, logger: Log
 function raiseCommitIndex(log: MemoryStorage, index: number): void {
   const { hardState } = log.initialState()
   if (index > hardState.commit) log.setHardState({ ...hardState, commit: index })
-}
-
-/**
- * Whether the directory comes straight from `snapshot restore`. Only a restore creates a snapshot that covers exactly
- * the entries that add the members. The restore of etcd 3.4 leaves the old cluster's members in the backend, so
- * `checkSameCluster` would fail.
- */
-function isRestored({ cluster, snapshotIndex }: OpenedLog, { index }: ConsistentIndex): boolean {
-  return index === snapshotIndex && cluster.members().length === snapshotIndex
-}
-
-/** Rejects a WAL and a backend that do not belong together, or of which one has lost entries. */
-function checkMatch(
-  backend: Backend,
-  consistent: ConsistentIndex,
-  opened: OpenedLog,
-  log: MemoryStorage,
-  paths: DataPaths,
-): void {
-  const { index } = consistent
-  if (index < opened.snapshotIndex) {
-    throw new Error(
-      `the backend (${paths.db}) ends at entry ${index}, before the snapshot at ${opened.snapshotIndex}: it does not belong to this log`,
-    )
-  }
-  if (!isRestored(opened, consistent)) checkSameCluster(backend, opened.memberId, log, paths)
-  // An entry is applied only after it is durable in the WAL, so a WAL that ends earlier is truncated.
-  if (index > log.lastIndex()) {
-    throw new Error(
-      `the log in ${paths.wal} ends at entry ${log.lastIndex()}, but the backend (${paths.db}) contains entry ${index}: the log has lost entries`,
-    )
-  }
-}
-
-/**
- * Rejects a WAL from another cluster. The backend must list this member or, if the member joined and stopped before
- * applying its own addition, an earlier member from the same log.
- */
-function checkSameCluster(backend: Backend, memberId: bigint, log: MemoryStorage, paths: DataPaths): void {
-  const isKnown = (id: bigint): boolean => {
-    const key = Buffer.from(hexId(id))
-    return backend.get('members', key) !== undefined || backend.get('members_removed', key) !== undefined
-  }
-  if (backend.range('members').length === 0 || isKnown(memberId) || memberIdsIn(log).some(isKnown)) return
-  throw new Error(
-    `the log in ${paths.wal} belongs to member ${hexId(memberId)}, which the backend (${paths.db}) does not know: they come from different clusters`,
-  )
-}
-
-function memberIdsIn(log: MemoryStorage): bigint[] {
-  const { voters, learners } = log.snapshot().metadata.confState
-  const entries =
-    log.lastIndex() < log.firstIndex() ? [] : log.entries(log.firstIndex(), log.lastIndex() + 1, NO_LIMIT)
-  const changed = entries
-    .filter(({ type }) => type === EntryType.EntryConfChange)
-    .map(({ data = new Uint8Array() }) => raftpb.ConfChange.decode(data).nodeId)
-  return [...voters, ...learners, ...changed]
 }

@@ -97,8 +97,19 @@ export class Member {
     const { config, cluster, storage, tasks, loop, transport, versionGate } = parts
     const { signal } = tasks
     if (cluster.version !== undefined) versionGate.set(cluster.version)
-    if (config.features.InitialCorruptCheck && storage.isRestart)
-      await during('corruptionCheck', () => parts.corruptionChecks.initialCheck())
+    const { takeover } = storage
+    try {
+      if (config.features.InitialCorruptCheck && storage.isRestart)
+        await during('corruptionCheck', () => parts.corruptionChecks.initialCheck())
+      if (takeover !== undefined)
+        await during('storage', () =>
+          takeover.complete(parts.backend, parts.wal, parts.log.initialState().hardState),
+        )
+    } catch (error) {
+      await takeover?.discard()
+      throw error
+    }
+    if (tasks.isStopped) return
     for (const { id, peerUrls } of storage.remotes) transport.addRemote(id, peerUrls)
     for (const { id, peerUrls } of cluster.othersThan(this.id)) transport.addPeer(id, peerUrls)
     loop.start(parts)

@@ -187,6 +187,7 @@ export class SimBackendFile {
         file.sizeBytes = sizeOf(next)
         disk?.unlink(path)
       },
+      moveTo: () => Promise.reject(new Error('a simulated data file has no path')),
       close: async () => {
         await this.#pause(this.#call('close'))
       },

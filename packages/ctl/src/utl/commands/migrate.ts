@@ -5,7 +5,7 @@ import { loggerOf } from '../../files/logger.ts'
 import { waitUntilStopped } from '../../files/wait-until-stopped.ts'
 import { badArguments } from '../../process/exit.ts'
 
-const MINOR_MIN = 5
+const MINOR_MIN = 4
 
 export const migrate: Command = {
   name: 'migrate',
@@ -14,16 +14,17 @@ export const migrate: Command = {
   notes: 'Use this to move from etcd-ts back to etcd. Both servers can start on the converted directory.',
   flags: [
     { name: 'data-dir', type: 'string', required: true, usage: 'data directory of a stopped member' },
+    { name: 'wal-dir', type: 'string', usage: 'WAL directory of the member, if separate' },
     {
       name: 'target-version',
       type: 'string',
       required: true,
-      usage: 'etcd version, such as 3.6; 3.5 or later',
+      usage: 'etcd version, from 3.4 to 3.7',
     },
     {
       name: 'force',
       type: 'bool',
-      usage: 'migrate even if that version may not be able to read the directory',
+      usage: 'migrate in spite of v2 data or unapplied entries, and lower the cluster version if necessary',
     },
   ],
   run,
@@ -31,9 +32,16 @@ export const migrate: Command = {
 
 async function run({ flags, io }: Invocation): Promise<void> {
   const minor = minorOf(flags.text('target-version'))
-  const paths = dataPaths(flags.text('data-dir'))
+  const paths = dataPaths(flags.text('data-dir'), flags.text('wal-dir'))
   await waitUntilStopped(flags, paths.dataDir)
-  await migrateDatabase(paths, { minor, force: flags.bool('force'), logger: loggerOf(io) })
+  // Imported lazily, because the server takes longer to load than all of etcdutl.
+  const { replayCluster } = await import('@etcd-ts/server')
+  await migrateDatabase(paths, {
+    minor,
+    force: flags.bool('force'),
+    replay: replayCluster,
+    logger: loggerOf(io),
+  })
 }
 
 /** N of 3.N. @throws ExitError */

@@ -1,0 +1,59 @@
+import { hexId, raftpb } from '@etcd-ts/api'
+import { readConsistentIndex } from '@etcd-ts/backend'
+import type { Rows } from '../members/cluster-state.ts'
+import type { DataPaths } from '../paths.ts'
+import { type StoredLog, lastEntryOf } from './stored-log.ts'
+
+/** @throws Error if a WAL and a backend do not belong together, or if one of them has lost entries */
+export function checkMatch(rows: Rows, log: StoredLog, paths: DataPaths): void {
+  const { index } = readConsistentIndex(rows)
+  if (index < log.snapshotIndex) {
+    throw new Error(
+      `the backend (${paths.db}) ends at entry ${index}, before the snapshot at ${log.snapshotIndex}: it does not belong to this log`,
+    )
+  }
+  // The restore of etcd 3.4 leaves the old cluster's members in the backend.
+  if (!isRestored(log, index)) checkSameCluster(rows, log, paths)
+  // An entry is applied only after it is durable in the WAL, so a WAL that ends earlier is truncated.
+  const lastIndex = lastEntryOf(log).index
+  if (index > lastIndex) {
+    throw new Error(
+      `the log in ${paths.wal} ends at entry ${lastIndex}, but the backend (${paths.db}) contains entry ${index}: the log has lost entries`,
+    )
+  }
+}
+
+/**
+ * Whether the directory comes straight from `snapshot restore`. Only a restore creates a snapshot that covers exactly
+ * the entries that add the members.
+ */
+export function isRestored(log: StoredLog, consistentIndex: number): boolean {
+  return consistentIndex === log.snapshotIndex && snapshotMembers(log).length === log.snapshotIndex
+}
+
+/**
+ * Rejects a WAL from another cluster. The backend must list this member or, if the member joined and stopped before
+ * applying its own addition, an earlier member from the same log.
+ */
+function checkSameCluster(rows: Rows, log: StoredLog, paths: DataPaths): void {
+  const isKnown = (id: bigint): boolean => {
+    const key = Buffer.from(hexId(id))
+    return rows.get('members', key) !== undefined || rows.get('members_removed', key) !== undefined
+  }
+  if (rows.range('members').length === 0 || isKnown(log.memberId) || memberIdsIn(log).some(isKnown)) return
+  throw new Error(
+    `the log in ${paths.wal} belongs to member ${hexId(log.memberId)}, which the backend (${paths.db}) does not know: they come from different clusters`,
+  )
+}
+
+function snapshotMembers({ snapshot }: StoredLog): bigint[] {
+  const { voters = [], learners = [] } = snapshot?.metadata.confState ?? {}
+  return [...voters, ...learners]
+}
+
+function memberIdsIn(log: StoredLog): bigint[] {
+  const changed = log.entries
+    .filter(({ type }) => type === raftpb.EntryType.EntryConfChange)
+    .map(({ data = new Uint8Array() }) => raftpb.ConfChange.decode(data).nodeId)
+  return [...snapshotMembers(log), ...changed]
+}

@@ -1,0 +1,67 @@
+import { raftpb } from '@etcd-ts/api'
+import {
+  type ClusterState,
+  type MemberAttributes,
+  type ReplayedCluster,
+  type StoredLog,
+  proposalOf,
+} from '@etcd-ts/data-dir'
+import { membershipChangeOf } from '../apply/membership-applier.ts'
+import { V2Applier } from '../apply/v2-applier.ts'
+import { Cluster, type MembershipChange } from '../membership/cluster.ts'
+import { restoreV2Snapshot } from '../membership/v2-snapshot.ts'
+import { changesOnlyBackend } from '../raft/entry-codec.ts'
+
+/**
+ * Applies a log to the membership and the v2 store, without a running member.
+ *
+ * @param stored the backend's membership, which has applied at least these entries
+ */
+export function replayCluster(
+  { clusterId, snapshot, entries }: StoredLog,
+  stored: ClusterState,
+): ReplayedCluster {
+  const cluster = new Cluster(clusterId, { learnersMax: Infinity })
+  if (snapshot?.data !== undefined) restoreV2Snapshot(cluster, snapshot.data)
+  let hasSkipped = false
+  const membership = {
+    attributes(id: bigint, attributes: MemberAttributes): void {
+      if (cluster.member(id) === undefined && !cluster.isRemoved(id)) hasSkipped = true
+      else cluster.applyAttributes(id, attributes)
+    },
+    version: (version: string) => cluster.applyVersion(version),
+  }
+  const proposals = { resolve: () => undefined, reject: () => undefined }
+  const v2 = new V2Applier({ store: cluster.v2, membership, proposals })
+  for (const entry of entries) {
+    if (entry.data === undefined) continue
+    if (entry.type === raftpb.EntryType.EntryConfChange) {
+      const change = membershipChangeOf(raftpb.ConfChange.decode(entry.data))
+      if (isAccepted(change, cluster, stored)) cluster.apply(change)
+      else hasSkipped = true
+      continue
+    }
+    const proposal = changesOnlyBackend(entry.data) ? undefined : proposalOf(entry)
+    if (proposal?.kind === 'v2') v2.apply(-1, proposal.request, false)
+    if (proposal?.kind !== 'v3') continue
+    const { clusterVersionSet, clusterMemberAttrSet } = proposal.request
+    if (clusterVersionSet !== undefined) membership.version(clusterVersionSet.ver)
+    if (clusterMemberAttrSet === undefined) continue
+    const { name = '', clientUrls = [] } = clusterMemberAttrSet.memberAttributes ?? {}
+    membership.attributes(clusterMemberAttrSet.memberID, { name, clientUrls })
+  }
+  return {
+    cluster: { members: cluster.members(), removed: cluster.removedIds(), version: cluster.version },
+    v2: cluster.v2,
+    hasSkipped,
+  }
+}
+
+function isAccepted(change: MembershipChange, cluster: Cluster, stored: ClusterState): boolean {
+  if (cluster.validate(change) !== undefined) return false
+  if (change.kind === 'remove') return cluster.voters().some(({ id }) => id !== change.id)
+  if (change.kind !== 'add' || !change.member.isLearner) return true
+  // The directory does not record `--max-learners`, but the backend shows whether the learner was accepted.
+  const { id } = change.member
+  return stored.removed.includes(id) || stored.members.some((member) => member.id === id)
+}

@@ -1,0 +1,146 @@
+import { hexId, raftpb } from '@etcd-ts/api'
+import type { Backend } from '@etcd-ts/backend'
+import {
+  type AdoptionPorts,
+  type AppliedState,
+  type DataPaths,
+  MINOR_MAX,
+  type MemberLock,
+  type SnapshottedLog,
+  type StoredLog,
+  adoptDatabase,
+  checkStorageVersion,
+  convertDatabase,
+  convertedOf,
+  discardConversion,
+  isRestored,
+  memberDatabase,
+  minorOf,
+  pointOf,
+  proposalOf,
+  readAppliedState,
+  saveSnapshot,
+  takeSnapshot,
+  versionSetBy,
+  withDatabase,
+} from '@etcd-ts/data-dir'
+import type { HardState } from '@etcd-ts/raft'
+import { SnapshotStore, Wal, type WalOptions } from '@etcd-ts/wal'
+import { replayCluster } from './replay-cluster.ts'
+
+/**
+ * The first start on a directory whose database is etcd's.
+ *
+ * The member opens a converted copy of the database. etcd's files stay as they are until `complete`, which follows
+ * the last check that can refuse the start.
+ */
+export class Takeover {
+  /** The path of the converted database until `complete`. */
+  readonly database: string
+  readonly #paths: DataPaths
+  readonly #ports: AdoptionPorts
+  readonly #lock: MemberLock
+  readonly #source: string
+  readonly #state: AppliedState
+  readonly #snapshotted: SnapshottedLog | undefined
+  #completion: Promise<void> | undefined
+
+  private constructor(
+    paths: DataPaths,
+    ports: AdoptionPorts,
+    lock: MemberLock,
+    source: string,
+    state: AppliedState,
+  ) {
+    this.database = convertedOf(paths.db)
+    this.#paths = paths
+    this.#ports = ports
+    this.#lock = lock
+    this.#source = source
+    this.#state = state
+    this.#snapshotted = state.needsSnapshot ? takeSnapshot(state) : undefined
+  }
+
+  /** Checks the directory, and converts a copy of its database. @throws if etcd-ts cannot run on it */
+  static async prepare(paths: DataPaths, ports: AdoptionPorts, lock: MemberLock): Promise<Takeover> {
+    const source = await memberDatabase(paths)
+    const state = await withDatabase(source, (rows) => {
+      checkStorageVersion(rows)
+      return readAppliedState(ports.disk, paths, rows, replayCluster)
+    })
+    checkCanRun(state)
+    const takeover = new Takeover(paths, ports, lock, source, state)
+    await convertDatabase(source, takeover.database, ports)
+    return takeover
+  }
+
+  /** Opens the WAL, and returns its content as it will be after `complete`. */
+  openLog(options: WalOptions): StoredLog & { readonly wal: Wal } {
+    const { log } = this.#state
+    const { wal } = Wal.open(this.#ports.disk, this.#paths.wal, pointOf(log.snapshot), options)
+    return { ...(this.#snapshotted ?? log), wal }
+  }
+
+  /** Replaces etcd's database. From then on, etcd can start on the directory only after `etcdutl migrate`. */
+  complete(backend: Backend, wal: Wal, hardState: HardState): Promise<void> {
+    return (this.#completion ??= this.#complete(backend, wal, hardState))
+  }
+
+  async #complete(backend: Backend, wal: Wal, hardState: HardState): Promise<void> {
+    const { disk } = this.#ports
+    const paths = this.#paths
+    const { log, applied } = this.#state
+    if (this.#snapshotted !== undefined)
+      await saveSnapshot(disk, paths, wal, { ...this.#snapshotted, hardState })
+    // A restored database is only a copy of a snapshot file.
+    await adoptDatabase(paths, disk, backend, { keepsOriginal: !isRestored(log, applied.index) })
+    if (this.#source !== paths.db) disk.unlink(this.#source)
+    this.#lock.releaseDatabase()
+    new SnapshotStore(disk, paths.snap).removeTemporaries()
+  }
+
+  /** Removes the converted copy, unless the takeover is complete. */
+  async discard(): Promise<void> {
+    this.#completion ??= Promise.resolve()
+    await this.#completion.catch(() => undefined) // the caller of `complete` has the error
+    discardConversion(this.#paths, this.#ports.disk)
+  }
+}
+
+/** Rejects now what would otherwise stop the member while it applies its log. */
+function checkCanRun({ log, applied, cluster }: AppliedState): void {
+  checkVersion(cluster.version)
+  if (cluster.removed.includes(log.memberId)) {
+    throw new Error(
+      `the member has been permanently removed from the cluster: delete the data of ${hexId(log.memberId)}, and add a new member`,
+    )
+  }
+  for (const entry of log.entries) {
+    if (entry.index <= applied.index) continue
+    if (!isKnown(entry)) {
+      throw new Error(
+        `log entry ${entry.index} holds a request that this release cannot apply: start etcd on the directory, and stop it once it has caught up`,
+      )
+    }
+    checkVersion(versionSetBy(proposalOf(entry)))
+  }
+}
+
+function checkVersion(version: string | undefined): void {
+  if (minorOf(version) <= MINOR_MAX) return
+  throw new Error(
+    `cluster version "${version}" is not supported: downgrade the cluster to 3.${MINOR_MAX} with etcd first`,
+  )
+}
+
+/** The fields of a request that do not make it one that can be applied. */
+const INERT_FIELDS: ReadonlySet<string> = new Set(['header', 'ID', 'downgradeVersionTest'])
+
+function isKnown(entry: raftpb.Entry): boolean {
+  if (entry.type === raftpb.EntryType.EntryConfChangeV2) return false
+  const proposal = proposalOf(entry)
+  if (proposal?.kind !== 'v3') return true
+  return Object.entries(proposal.request).some(
+    ([name, value]) => value !== undefined && !INERT_FIELDS.has(name),
+  )
+}
