@@ -2,14 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
-import {
-  ClusterProcess,
-  type GrpcClient,
-  findEtcd37,
-  realServer,
-  skipWithout,
-  toBytes,
-} from '@etcd-ts/testkit'
+import { ClusterProcess, type GrpcClient, findEtcd, realServer, skipWithout, toBytes } from '@etcd-ts/testkit'
 import { openFlags, ours, real, skipWithoutReal } from '../common/mixed-programs.ts'
 
 const { Compact, Put, Range, Txn } = etcdserverpb.KVService
@@ -57,7 +50,7 @@ void test('ranges at bad revisions, and nested puts under NOSPACE', { skip: skip
 // etcd 3.7 rejects such a txn on every member, and 3.4 only on the one that was asked.
 for (const [release, program, flags] of [
   ['3.4', realServer(), openFlags],
-  ['3.7', findEtcd37(), ['--strict-reconfig-check=false']],
+  ['3.7', findEtcd('3.7')?.server, ['--strict-reconfig-check=false']],
 ] as const) {
   const skip = skipWithout(program, `etcd ${release}`)
   void test(

@@ -326,7 +326,7 @@ for (const { version, revision } of [
   { version: '3.7.0', revision: 1 },
 ]) {
   void test(`a txn of etcd that reads at a future revision leaves revision ${revision} at cluster version ${version}`, async (context) => {
-    const world = await World.open(context, { serverVersion: '3.7.4' })
+    const world = await World.open(context)
     world.propose({ clusterVersionSet: { ver: version } })
     const key = Buffer.from('a')
     const put = { request: { case: 'requestPut', value: { key } } } as const
