@@ -58,6 +58,7 @@ export {
   type CallOptions,
   GrpcClient,
   GrpcError,
+  type TlsFiles,
   type UnaryMethod,
   withoutHeader,
 } from './clients/grpc-client.ts'

@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs'
 import { type AnyCodec, type Codec } from '@etcd-ts/api'
 import { Client, Metadata, credentials } from '@grpc/grpc-js'
 import { GrpcStream, type StreamingMethod } from './grpc-stream.ts'
@@ -23,6 +24,13 @@ export interface UnaryMethod<Request, RequestInit, Response, ResponseInit> {
   readonly response: Codec<Response, ResponseInit>
 }
 
+/** The paths of the PEM files for mutual TLS. */
+export interface TlsFiles {
+  readonly caFile: string
+  readonly certFile: string
+  readonly keyFile: string
+}
+
 export interface CallOptions {
   readonly metadata?: Readonly<Record<string, string>>
   /** Default: 20,000. */
@@ -39,9 +47,22 @@ export class GrpcClient {
   token: string | undefined
   readonly #client: Client
 
-  /** @param endpoint `host:port`, plaintext */
-  constructor(endpoint: string) {
-    this.#client = new Client(endpoint, credentials.createInsecure(), {
+  /**
+   * @param endpoint `host:port`
+   * @param tls the server's certificate must be for `localhost`; default: plaintext
+   */
+  constructor(endpoint: string, tls?: TlsFiles) {
+    const security =
+      tls === undefined
+        ? credentials.createInsecure()
+        : credentials.createSsl(
+            readFileSync(tls.caFile),
+            readFileSync(tls.keyFile),
+            readFileSync(tls.certFile),
+          )
+    this.#client = new Client(endpoint, security, {
+      // Node does not accept an IP address as the server name.
+      ...(tls && { 'grpc.ssl_target_name_override': 'localhost' }),
       'grpc.max_receive_message_length': -1,
       'grpc.max_send_message_length': -1,
       'grpc.enable_retries': 0,

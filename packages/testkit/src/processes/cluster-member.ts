@@ -29,7 +29,7 @@ export class ClusterMember {
     this.peerUrl = peerUrl
     this.server = server
     this.isVoter = isVoter
-    this.grpc = new GrpcClient(server.endpoint)
+    this.grpc = new GrpcClient(server.endpoint, server.tlsFiles)
     freeAfter(scope, () => this.grpc.close())
   }
 

@@ -1,6 +1,6 @@
 import { etcdserverpb } from '@etcd-ts/api'
 import { ClusterMember } from './cluster-member.ts'
-import { GrpcError, type UnaryMethod } from '../clients/grpc-client.ts'
+import { GrpcError, type TlsFiles, type UnaryMethod } from '../clients/grpc-client.ts'
 import { bootstrapMemberId } from './member-id.ts'
 import { type Cut, PeerLinks } from './peer-links.ts'
 import { eventually } from '../clients/eventually.ts'
@@ -24,6 +24,8 @@ export interface ClusterOptions {
   /** Whether peer traffic goes through proxies that can block and delay it. Default: false. */
   readonly links?: boolean
   readonly token?: string
+  /** As in `ServerOptions`. Only for clusters without links. */
+  readonly tls?: TlsFiles
 }
 
 export interface JoinOptions {
@@ -364,6 +366,7 @@ export class ClusterProcess {
       ...(replaced === undefined ? {} : { ports: { client: replaced.clientPort, peer: replaced.peerPort } }),
       flags: typeof flags === 'function' ? flags(program) : flags,
       ...(this.#options.env === undefined ? {} : { env: this.#options.env }),
+      ...(this.#options.tls === undefined ? {} : { tls: this.#options.tls }),
     })
     if (this.#links === undefined) return { server, peerUrl: server.peerUrl }
     const port = await reservePort(this.#scope)

@@ -1,4 +1,5 @@
 import { type ChildProcess, spawn } from 'node:child_process'
+import type { TlsFiles } from '../clients/grpc-client.ts'
 import type { FaultInjector } from './fault-injector.ts'
 import { OutputLog } from './output-log.ts'
 import { reservePort } from './ports.ts'
@@ -28,6 +29,8 @@ export interface ServerOptions {
   readonly faults?: FaultInjector
   /** Default: a single-member cluster. */
   readonly cluster?: ClusterSettings
+  /** Mutual TLS on both ports, with one certificate for the server and its clients. Default: plaintext. */
+  readonly tls?: TlsFiles
 }
 
 /** The `--initial-*` flags of a server. */
@@ -40,6 +43,13 @@ export interface ClusterSettings {
   /** Default: the listener's URL. */
   readonly advertisePeerUrl?: string
 }
+
+const tlsFlags = (prefix: '' | 'peer-', tls: TlsFiles): Record<string, string> => ({
+  [`${prefix}cert-file`]: tls.certFile,
+  [`${prefix}key-file`]: tls.keyFile,
+  [`${prefix}trusted-ca-file`]: tls.caFile,
+  [`${prefix}client-cert-auth`]: 'true',
+})
 
 const live = new Set<ChildProcess>()
 process.on('exit', () => {
@@ -57,6 +67,7 @@ export class ServerProcess {
   readonly dataDir: string
   readonly clientPort: number
   readonly peerPort: number
+  readonly tlsFiles: TlsFiles | undefined
   /** The stdout and stderr of all runs so far. */
   readonly log = new OutputLog()
   /** Flags for later starts; a test may change them while the server is down. */
@@ -76,6 +87,7 @@ export class ServerProcess {
     this.dataDir = dataDir
     this.clientPort = ports.client
     this.peerPort = ports.peer
+    this.tlsFiles = options.tls
     this.flags = options.flags ?? []
     this.cluster = options.cluster
     this.#env = { PATH: process.env['PATH'] ?? '', HOME: process.env['HOME'] ?? '/', ...options.env }
@@ -104,11 +116,11 @@ export class ServerProcess {
   }
 
   get clientUrl(): string {
-    return `http://127.0.0.1:${this.clientPort}`
+    return this.#urlOf(this.clientPort)
   }
 
   get peerUrl(): string {
-    return `http://127.0.0.1:${this.peerPort}`
+    return this.#urlOf(this.peerPort)
   }
 
   /** `host:port` of the client listener. */
@@ -139,6 +151,7 @@ export class ServerProcess {
       name: this.name,
       'data-dir': this.dataDir,
       ...urls,
+      ...(this.tlsFiles && { ...tlsFlags('', this.tlsFiles), ...tlsFlags('peer-', this.tlsFiles) }),
       'initial-cluster': cluster.initialCluster,
       'initial-cluster-state': cluster.state ?? 'new',
       'initial-cluster-token': cluster.token ?? 'etcd-ts-test',
@@ -241,6 +254,10 @@ export class ServerProcess {
   /** Lines logged since the last start. */
   linesOfThisRun(): readonly string[] {
     return this.log.lines.slice(this.#startLine)
+  }
+
+  #urlOf(port: number): string {
+    return `${this.tlsFiles === undefined ? 'http' : 'https'}://127.0.0.1:${port}`
   }
 
   #ended(child: ChildProcess, exit: Exit, failure: string | undefined, resolve: (exit: Exit) => void): void {
