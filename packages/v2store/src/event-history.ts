@@ -13,7 +13,7 @@ export interface EventRing {
   readonly size: number
 }
 
-/** A ring buffer of the latest events, one per store index. Invariant: the newest event is always retained. */
+/** A ring buffer of the latest events, at most one per store index. Invariant: the newest event is always retained. */
 export class EventHistory {
   readonly #ring = Array.from<V2Event | undefined>({ length: HISTORY_CAPACITY })
   /** Index of the oldest event. */
@@ -59,9 +59,10 @@ export class EventHistory {
       throw new V2Error(V2Code.eventIndexCleared, cause, storeIndex)
     }
     const below = path === '/' ? '/' : `${path}/`
-    for (let i = sinceIndex - first; i < this.#size; i++) {
+    // Where indexes were skipped, this starts too early.
+    for (let i = Math.max(0, this.#size - 1 - (storeIndex - sinceIndex)); i < this.#size; i++) {
       const event = this.#at(i) as V2Event
-      if (event.refresh) continue
+      if (event.refresh || event.node.modifiedIndex < sinceIndex) continue
       const { key } = event.node
       if (key === path || (recursive && key.startsWith(below))) return event
       const isRemoved = event.action === 'delete' || event.action === 'expire'

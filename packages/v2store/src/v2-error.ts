@@ -13,6 +13,8 @@ const errors = {
   unauthorized: [110, 'The request requires user authentication'],
   /** Specific to etcd-ts: etcd's v2 store has no size limit. */
   storeFull: [190, 'The v2 store is full'],
+  /** Specific to etcd-ts: a member runs, or may run, a release of etcd that has no v2 API. */
+  readOnly: [191, 'The v2 store is read-only'],
   valueRequired: [200, 'Value is Required in POST form'],
   prevValueRequired: [201, 'PrevValue is Required in POST form'],
   ttlNotANumber: [202, 'The given TTL in POST form is not a number'],

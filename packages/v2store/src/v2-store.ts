@@ -74,6 +74,11 @@ export class V2Store {
     return this.#index
   }
 
+  /** Skips ahead, so that the next change has the index after `index`. Never lowers the index. */
+  skipTo(index: number): void {
+    this.#index = Math.max(this.#index, index)
+  }
+
   get stats(): Readonly<V2Stats> {
     return { ...this.#stats, watchers: this.#hub.size }
   }

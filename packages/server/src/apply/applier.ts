@@ -31,7 +31,7 @@ import { LEASE_GRANT_COST, type Quota, putCost, txnCost } from '../quota/quota.t
 import type { SpaceAlarm } from '../quota/space-alarm.ts'
 import type { SlowApplies } from './slow-applies.ts'
 import { readsAtRevision, skipRanges } from './txn-revisions.ts'
-import { V2Applier } from './v2-applier.ts'
+import { V2Applier, alignV2Index } from './v2-applier.ts'
 
 /** The state machine, the pending proposals, and the components that are notified of certain entries. */
 export interface ApplierParts extends MembershipApplierParts, AuthApplierParts, LeaseApplierParts {
@@ -162,6 +162,7 @@ export class Applier implements EntryApplier {
     const proposal = decodeProposal(data)
     if (proposal.kind === 'v2') {
       this.#operation = { version: 'v2', name: proposal.request.Method }
+      alignV2Index(this.#parts.cluster, proposal, entry.index)
       this.#outcome = this.#v2.apply(this.#pendingIdOf(proposal.request.ID, data), proposal.request, isNew)
       return undefined
     }

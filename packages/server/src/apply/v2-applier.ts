@@ -1,6 +1,8 @@
-import { ApiError, type etcdserverpb } from '@etcd-ts/api'
-import { parseAttributes } from '@etcd-ts/data-dir'
+import { ApiError, type Proposal, type etcdserverpb } from '@etcd-ts/api'
+import { holdsV2Data, isV2Call, parseAttributes } from '@etcd-ts/data-dir'
 import { V2Error, type V2Event, type V2Store } from '@etcd-ts/v2store'
+import type { Cluster } from '../membership/cluster.ts'
+import { isAtLeast } from '../membership/version.ts'
 import type { Proposals } from '../raft/proposals.ts'
 import type { MembershipApplier } from './membership-applier.ts'
 
@@ -86,6 +88,22 @@ export class V2Applier {
     }
     return store.set(path, { dir, value, expirationNs, refresh })
   }
+}
+
+/**
+ * Gives all members the same v2 index before a call that may store the first v2 data.
+ *
+ * etcd 3.6 and later rebuild the v2 store for each snapshot, so members that took over their directories or received
+ * their snapshots count differently, and would disagree on every `prevIndex`. No entry accounts for more than two
+ * changes, so twice the entry's index is above every member's count.
+ */
+export function alignV2Index(
+  cluster: Pick<Cluster, 'v2' | 'version'>,
+  proposal: Proposal,
+  entryIndex: number,
+): void {
+  if (!holdsV2Data(cluster.v2) && isAtLeast(cluster.version, 6) && isV2Call(proposal))
+    cluster.v2.skipTo(2 * entryIndex)
 }
 
 function hasComparison({ PrevValue: prevValue, PrevIndex: prevIndex }: etcdserverpb.Request): boolean {

@@ -7,7 +7,7 @@ import {
   proposalOf,
 } from '@etcd-ts/data-dir'
 import { membershipChangeOf } from '../apply/membership-applier.ts'
-import { V2Applier } from '../apply/v2-applier.ts'
+import { V2Applier, alignV2Index } from '../apply/v2-applier.ts'
 import { Cluster, type MembershipChange } from '../membership/cluster.ts'
 import { restoreV2Snapshot } from '../membership/v2-snapshot.ts'
 import { changesOnlyBackend } from '../raft/entry-codec.ts'
@@ -42,7 +42,10 @@ export function replayCluster(
       continue
     }
     const proposal = changesOnlyBackend(entry.data) ? undefined : proposalOf(entry)
-    if (proposal?.kind === 'v2') v2.apply(-1, proposal.request, false)
+    if (proposal?.kind === 'v2') {
+      alignV2Index(cluster, proposal, entry.index)
+      v2.apply(-1, proposal.request, false)
+    }
     if (proposal?.kind !== 'v3') continue
     const { clusterVersionSet, clusterMemberAttrSet } = proposal.request
     if (clusterVersionSet !== undefined) membership.version(clusterVersionSet.ver)

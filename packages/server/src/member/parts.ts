@@ -21,6 +21,7 @@ import { LeaseRouter } from '../lease/lease-router.ts'
 import { ClusterVersionMonitor, VersionGate } from '../membership/cluster-version.ts'
 import { Downgrades } from '../membership/downgrade.ts'
 import { LeaderTransfer } from '../membership/leader-transfer.ts'
+import { PeerReleases } from '../membership/peer-releases.ts'
 import { Reconfiguration } from '../membership/reconfiguration.ts'
 import { Removal } from '../membership/removal.ts'
 import { StorageVersion } from '../membership/storage-version.ts'
@@ -39,6 +40,8 @@ import { responseSize } from '../rpc/response-writer.ts'
 import { ReceivedSnapshots } from '../snapshots/received-snapshots.ts'
 import { Snapshots } from '../snapshots/snapshots.ts'
 import { Resync } from '../snapshots/resync.ts'
+import { V2Barrier } from '../snapshots/v2-barrier.ts'
+import { V2Admission } from '../v2/v2-admission.ts'
 import { V2Expiry } from '../v2/v2-expiry.ts'
 import type { MemberPorts } from './member-ports.ts'
 
@@ -79,7 +82,8 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
   // Peer transport.
   const removal = new Removal(base)
   const snapshotInbox = new ReceivedSnapshots({ ...base, loop })
-  const transport = ports.openTransport({ ...base, loop, snapshotInbox, removal })
+  const peerReleases = new PeerReleases(base)
+  const transport = ports.openTransport({ ...base, loop, snapshotInbox, removal, peerReleases })
 
   // Authentication and authorization.
   const authStore = new AuthStore(storage.backend)
@@ -100,6 +104,7 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
     removal,
     transport,
     snapshotInbox,
+    peerReleases,
   }
 
   // Cluster-wide background tasks. Most are active only on the leader.
@@ -113,8 +118,9 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
   const leaseExpiry = new LeaseExpiry(member)
   const leaderLeases = new LeaderLeases({ ...member, leaseExpiry })
   const leaseRouter = new LeaseRouter({ ...member, leaderLeases })
-  const v2Expiry = new V2Expiry(member)
-  const forwardedTxns = new ForwardedTxns(member)
+  const v2Admission = new V2Admission(member)
+  const v2Expiry = new V2Expiry({ ...member, v2Admission })
+  const proposalReviewers = [v2Admission, new ForwardedTxns(member)]
 
   // The state machine, which changes only by applying entries, and its watchers.
   const alarms = new Alarms(storage.backend)
@@ -126,7 +132,8 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
   const applier = new Applier({ ...member, ...duties, alarms, quota, slowApplies, isForcedNew })
   const watches = new WatchHub({ ...member, onFailed: (error) => tasks.fail(error) })
   const state = { ...member, versionGate, alarms, applier, watches }
-  const snapshots = new Snapshots(state)
+  const v2Barrier = new V2Barrier(state)
+  const snapshots = new Snapshots({ ...state, v2Barrier })
   const resync = new Resync({ ...state, corruptionChecks, leaderTransfer })
 
   const responseBudget = new ResponseBudget(config.maxUnreadResponseBytes)
@@ -140,8 +147,10 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
     corruptionChecks,
     leaderLeases,
     leaseRouter,
+    v2Admission,
     v2Expiry,
-    forwardedTxns,
+    v2Barrier,
+    proposalReviewers,
     alarms,
     quota,
     slowApplies,

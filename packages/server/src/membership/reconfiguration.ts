@@ -1,6 +1,13 @@
 import { ApiError, type ErrorReason, hexId } from '@etcd-ts/api'
 import type { AuthStore } from '@etcd-ts/auth'
-import { type Member, addedMemberId, memberJson, parseMembers, promotionJson } from '@etcd-ts/data-dir'
+import {
+  type Member,
+  addedMemberId,
+  holdsV2Data,
+  memberJson,
+  parseMembers,
+  promotionJson,
+} from '@etcd-ts/data-dir'
 import type { Clock } from '@etcd-ts/platform'
 import { type ConfChange, ConfChangeType } from '@etcd-ts/raft'
 import { ConfigError, type ServerConfig, parseUrl } from '../config/index.ts'
@@ -53,7 +60,7 @@ export class Reconfiguration {
 
   /** @throws ApiError `memberBadUrls`, `memberNotEnoughStarted`, `unhealthy`, or an error from applying the change */
   async add(urls: readonly string[], isLearner: boolean): Promise<Addition> {
-    const { clock } = this.#parts
+    const { clock, cluster, logger } = this.#parts
     const peerUrls = checkedUrls(urls)
     const id = addedMemberId(peerUrls, Math.floor(clock.wallMs() / 1000))
     const member: Member = { id, peerUrls, isLearner, name: '', clientUrls: [] }
@@ -64,6 +71,11 @@ export class Reconfiguration {
       context: Buffer.from(memberJson(member)),
     })
     this.#logApplied('add', id)
+    if (holdsV2Data(cluster.v2)) {
+      logger.warn('the cluster has v2 data, so the new member must not run etcd 3.6 or later', {
+        'added-peer-id': hexId(id),
+      })
+    }
     return { member, members }
   }
 

@@ -1,5 +1,6 @@
 import type { IncomingHttpHeaders } from 'node:http'
-import { hexId } from '@etcd-ts/api'
+import { OWN_VERSION, hexId } from '@etcd-ts/api'
+import type { PeerRelease } from '../membership/peer-releases.ts'
 
 /** Only the major and minor version determine whether two members are compatible. */
 interface MinorVersion {
@@ -42,11 +43,20 @@ function versionOf(headers: IncomingHttpHeaders, name: string): MinorVersion | u
   return parseVersion(text === '' ? FIRST_VERSION : text)
 }
 
+/** The headers of every request and stream response that name this member's release. etcd ignores the second. */
+export function releaseHeaders(local: LocalIdentity): Record<string, string> {
+  return { 'X-Server-Version': local.serverVersion, 'X-Etcd-Ts-Version': OWN_VERSION }
+}
+
+export function releaseOf(headers: IncomingHttpHeaders): PeerRelease {
+  return { version: headerOf(headers, 'x-server-version'), isEtcdTs: 'x-etcd-ts-version' in headers }
+}
+
 /** The headers of every stream, pipeline and snapshot request. */
 export function requestHeaders(local: LocalIdentity): Record<string, string> {
   return {
     'X-Server-From': hexId(local.memberId),
-    'X-Server-Version': local.serverVersion,
+    ...releaseHeaders(local),
     'X-Min-Cluster-Version': local.minClusterVersion,
     'X-Etcd-Cluster-ID': hexId(local.clusterId),
     'X-PeerURLs': local.advertisePeerUrls.join(','),

@@ -60,6 +60,7 @@ export class HttpPeerTransport implements PeerTransport {
         dialled,
       },
       http: systemPeerHttp(tls, clock, dialled),
+      peerReleases: options.peerReleases,
       appendsSent: options.metrics.network.appendsSent,
       metricsOf: (id) => options.metrics.network.peer(hexId(id)),
       receive: (message, remoteId) => this.#receive(message, remoteId),

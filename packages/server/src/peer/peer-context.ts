@@ -3,6 +3,7 @@ import type { Message } from '@etcd-ts/raft'
 import type { Logger } from '../log/index.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import type { PeerHttp } from '../membership/peer-http.ts'
+import type { PeerReleases } from '../membership/peer-releases.ts'
 import type { Removal } from '../membership/removal.ts'
 import type { PeerMetrics, RequestRate } from '../metrics/index.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
@@ -16,6 +17,7 @@ export interface TransportOptions {
   readonly loop: Pick<RaftLoop, 'receive' | 'reportUnreachable' | 'reportGone'>
   readonly snapshotInbox: SnapshotInbox
   readonly removal: Pick<Removal, 'reportedBy'>
+  readonly peerReleases: Pick<PeerReleases, 'connected'>
 }
 
 export interface SnapshotInbox {
@@ -30,6 +32,7 @@ export interface PeerContext {
   readonly http: PeerHttp
   readonly clock: Clock
   readonly logger: Logger
+  readonly peerReleases: TransportOptions['peerReleases']
   /** Rate of `MsgApp` sent, over all peers. */
   readonly appendsSent: RequestRate
   metricsOf(id: bigint): PeerMetrics

@@ -3,7 +3,7 @@ import { posix } from 'node:path'
 import { hexId, parseHexId } from '@etcd-ts/api'
 import type { Message } from '@etcd-ts/raft'
 import { sendError, rejectsMethod, targetOf } from '../http/responses.ts'
-import { headerOf, incompatibilityOf } from './compatibility.ts'
+import { headerOf, incompatibilityOf, releaseHeaders, releaseOf } from './compatibility.ts'
 import { rejectForbidden, checkMessage, decodeMessage } from './message-check.ts'
 import type { StreamType } from './stream-reader.ts'
 import type { PeerContext, TransportOptions } from './peer-context.ts'
@@ -64,7 +64,7 @@ export class PeerRequests {
     }
     if (rejectsMethod(request, response, [isStream ? 'GET' : 'POST'])) return true
     const { local, logger } = this.#context
-    if (isStream) response.setHeader('X-Server-Version', local.serverVersion)
+    if (isStream) response.setHeaders(new Map(Object.entries(releaseHeaders(local))))
     response.setHeader('X-Etcd-Cluster-ID', hexId(local.clusterId))
     const incompatibility = incompatibilityOf(request.headers, local)
     if (incompatibility !== undefined) {
@@ -84,6 +84,7 @@ export class PeerRequests {
     }
     const senderId = parseHexId(headerOf(request.headers, 'x-server-from'))
     this.#learn(request, senderId)
+    if (senderId !== undefined) this.#known.peer(senderId)?.posted(releaseOf(request.headers))
     const handled =
       path === PIPELINE_PATH
         ? this.#servePost(request, response, senderId)
@@ -136,7 +137,7 @@ export class PeerRequests {
       return
     }
     if (request.httpVersion !== '1.1' || response.socket === null) request.socket.destroy()
-    else peer.attach(type, response, response.socket)
+    else peer.attach(type, releaseOf(request.headers), response, response.socket)
   }
 
   async #servePost(

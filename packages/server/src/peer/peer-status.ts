@@ -3,6 +3,8 @@ import type { Logger } from '../log/index.ts'
 import type { PeerMetrics } from '../metrics/index.ts'
 
 export class PeerStatus {
+  /** Whether the peer has sent anything since the last failure. If not, another program may have taken its place. */
+  isIdentified = false
   readonly #id: string
   readonly #clock: Clock
   readonly #logger: Logger
@@ -30,6 +32,7 @@ export class PeerStatus {
 
   /** @param action completes "failed to …", for example "dial stream Message" */
   deactivate(action: string, error: string): void {
+    this.isIdentified = false
     if (this.#sinceMs === undefined) {
       this.#logger.debug('peer deactivated again', {
         'peer-id': this.#id,

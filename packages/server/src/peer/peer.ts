@@ -13,8 +13,10 @@ import { Pipeline } from './pipeline.ts'
 import { Prober } from './probing.ts'
 import { postSnapshot } from './snapshot-post.ts'
 import { UrlPicker } from './peer-address.ts'
+import type { PeerRelease } from '../membership/peer-releases.ts'
 import type { PeerMetrics } from '../metrics/index.ts'
 import type { SnapshotBody } from '../raft/transport.ts'
+import { holdsV2Call } from '../raft/v2-entries.ts'
 
 /** Minimum interval between warnings about dropped messages. */
 const DROP_REPORT_INTERVAL_MS = 10_000
@@ -58,6 +60,7 @@ export class Peer {
       clock: context.clock,
       logger: context.logger,
       metrics: this.metrics,
+      onConnected: (release: PeerRelease) => context.peerReleases.connected(id, release),
       onRemoved,
       onRefused: () => this.#reportIfExited(),
     }
@@ -104,6 +107,8 @@ export class Peer {
   #trySend(message: Message): boolean {
     const isAppend = message.type === MessageType.MsgApp
     const stream = (isAppend ? this.#appends : undefined) ?? this.#messages
+    // A POST reaches whatever listens at the peer's URL by now, which could be an etcd that a v2 call would crash.
+    if (stream === undefined && !this.status.isIdentified && message.entries.some(holdsV2Call)) return true
     const sizeBound = messageSizeBound(message)
     if (!isAppend) {
       const canWait = this.#isRepeated(message)
@@ -130,9 +135,16 @@ export class Peer {
     return false
   }
 
+  /** Reports a POST from the peer, before its message is delivered. */
+  posted(release: PeerRelease): void {
+    this.#context.peerReleases.connected(this.id, release)
+    this.status.isIdentified = true
+  }
+
   /** The response to the peer's stream request becomes the outgoing stream of that type, replacing any other. */
-  attach(type: StreamType, response: ServerResponse, socket: Socket): void {
-    const { clock, logger, local } = this.#context
+  attach(type: StreamType, release: PeerRelease, response: ServerResponse, socket: Socket): void {
+    const { clock, logger, local, peerReleases } = this.#context
+    peerReleases.connected(this.id, release)
     const previous = type === 'msgappv2' ? this.#appends : this.#messages
     const fields = {
       'stream-writer-type': streamTitles[type],

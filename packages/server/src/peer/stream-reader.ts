@@ -3,9 +3,16 @@ import type { Socket } from 'node:net'
 import { hexId } from '@etcd-ts/api'
 import type { Clock, Timer } from '@etcd-ts/platform'
 import type { Logger } from '../log/index.ts'
+import type { PeerRelease } from '../membership/peer-releases.ts'
 import type { PeerMetrics } from '../metrics/index.ts'
 import { Backoff, PAUSE_MAX_MS } from './backoff.ts'
-import { isFromCluster, type LocalIdentity, requestHeaders, supportsStreams } from './compatibility.ts'
+import {
+  isFromCluster,
+  type LocalIdentity,
+  releaseOf,
+  requestHeaders,
+  supportsStreams,
+} from './compatibility.ts'
 import { Deadline } from './deadline.ts'
 import { BAD_CERTIFICATE, isConnectionRefused, peerErrorText, saysBadCertificate } from './dial-error.ts'
 import { IDLE_TIMEOUT_MS } from './stream-writer.ts'
@@ -52,6 +59,7 @@ export interface StreamReaderOptions {
   readonly logger: Logger
   readonly metrics: PeerMetrics
   readonly newDecoder: () => FrameDecoder
+  readonly onConnected: (release: PeerRelease) => void
   readonly onRemoved: () => void
   readonly onRefused: () => void
 }
@@ -181,11 +189,13 @@ export class StreamReader {
     attempt.establishedMs = clock.monotonicMs()
     this.isRefused = false
     this.#lastDialError = ''
+    this.#options.onConnected(releaseOf(response.headers))
     status.activate()
     logger.info('established TCP streaming connection with remote peer', this.#fields())
     response.on('data', (chunk: Buffer) => {
       if (attempt.isOver || this.#isStopped) return
       alive()
+      status.isIdentified = true
       metrics.receivedBytes += chunk.length
       try {
         decoder.push(chunk)

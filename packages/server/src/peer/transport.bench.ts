@@ -42,6 +42,7 @@ async function open(
     metrics: createMetrics(),
     loop: { receive, reportUnreachable: () => undefined, reportGone: () => undefined },
     snapshotInbox: { receive: () => Promise.reject(new Error('none')) },
+    peerReleases: { connected: () => undefined },
     removal: { reportedBy: () => undefined },
   })
   return { transport, url }

@@ -11,7 +11,9 @@ export interface DrivenParts {
   readonly snapshots: SnapshotKeeper
   readonly transport: PeerTransport
   readonly leaseExpiry: LeaderDuty
-  readonly forwardedTxns: ProposalReviewer
+  /** Asked in order, until one takes the message. */
+  readonly proposalReviewers: readonly ProposalReviewer[]
+  readonly v2Barrier: OutgoingFilter
 }
 
 export interface EntryApplier {
@@ -43,9 +45,14 @@ export interface LeaderDuty {
 
 export interface ProposalReviewer {
   /**
-   * Sees each `MsgProp` of a peer before Raft does.
+   * Sees each `MsgProp` of a peer before Raft does, and may remove entries from it.
    *
    * @returns whether it has taken the message, in which case it passes it to `propose` later or drops it
    */
   intercept(message: Message, propose: (message: Message) => void): boolean
+}
+
+export interface OutgoingFilter {
+  /** Whether a message may be sent to its recipient. If not, it is dropped. */
+  passes(message: Message): boolean
 }

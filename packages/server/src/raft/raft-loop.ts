@@ -257,8 +257,11 @@ export class RaftLoop {
       this.#heldSnapshot = message
       return
     }
-    const isProposal = message.type === MessageType.MsgProp && this.#isStarted
-    if (!isProposal || !this.#driven.forwardedTxns.intercept(message, this.#step)) this.#step(message)
+    if (message.type === MessageType.MsgProp && this.#isStarted) {
+      for (const reviewer of this.#driven.proposalReviewers)
+        if (reviewer.intercept(message, this.#step)) return
+    }
+    this.#step(message)
   }
 
   readonly #step = (message: Message): void => {
@@ -371,7 +374,7 @@ export class RaftLoop {
 
   #handleReady(): void {
     const { memberId } = this.#options
-    const { snapshots, transport } = this.#driven
+    const { snapshots, transport, v2Barrier } = this.#driven
     while (this.#node.hasReady()) {
       const ready = this.#node.ready()
       if (ready.softState !== undefined) {
@@ -387,7 +390,7 @@ export class RaftLoop {
         else if (message.to === LOCAL_APPLY_THREAD) this.#applyQueue.add(message)
         else if (message.to === memberId) this.#node.step(message)
         else if (message.type === MessageType.MsgSnap) snapshots.send(message)
-        else outgoing.push(message)
+        else if (v2Barrier.passes(message)) outgoing.push(message)
       }
       if (outgoing.length > 0) transport.send(outgoing)
     }

@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { hexId, raftpb } from '@etcd-ts/api'
 import type { Backend } from '@etcd-ts/backend'
-import { receivedDatabaseName } from '@etcd-ts/data-dir'
+import { holdsV2Data, receivedDatabaseName } from '@etcd-ts/data-dir'
 import type { Clock, Disk } from '@etcd-ts/platform'
 import { type Entry, type MemoryStorage, type Message, MessageType, type Snapshot } from '@etcd-ts/raft'
 import type { SnapshotStore, Wal } from '@etcd-ts/wal'
@@ -9,9 +9,10 @@ import type { ServerConfig } from '../config/index.ts'
 import type { Logger } from '../log/index.ts'
 import { encodeV2Snapshot } from '../membership/v2-snapshot.ts'
 import { type Counters, measuredExport } from '../metrics/index.ts'
-import type { SnapshotKeeper } from '../raft/driven-parts.ts'
+import type { OutgoingFilter, SnapshotKeeper } from '../raft/driven-parts.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import type { Tasks } from '../raft/tasks.ts'
+import { type DiscardedV2DataParts, saveDiscardedV2Data } from './discarded-v2-data.ts'
 import { RecentLog } from './recent-log.ts'
 import { type StateParts, installState } from './install-state.ts'
 import { removeReceivedDatabases } from './received-database.ts'
@@ -27,7 +28,7 @@ const SMALL_BYTES = 1024 * 1024
  */
 const LOG_PER_SNAPSHOT = 2
 
-export interface SnapshotsParts extends StateParts {
+export interface SnapshotsParts extends StateParts, DiscardedV2DataParts {
   readonly snapshotDirectory: string
   readonly disk: Disk
   readonly snapshotStore: SnapshotStore
@@ -35,6 +36,7 @@ export interface SnapshotsParts extends StateParts {
   readonly log: MemoryStorage
   readonly backend: Backend
   readonly loop: RaftLoop
+  readonly v2Barrier: OutgoingFilter
   readonly tasks: Tasks
   readonly clock: Clock
   readonly logger: Logger
@@ -173,11 +175,12 @@ export class Snapshots implements SnapshotKeeper {
 
   /** @returns whether the recipient has stored the snapshot */
   async #send(message: Message): Promise<boolean> {
-    const { applier, loop, clock } = this.#parts
+    const { applier, loop, clock, v2Barrier } = this.#parts
     const { to } = message
     // After a restart, the backend can be ahead of the in-memory membership until the log has been replayed.
     const isBehind = loop.appliedIndex < applier.consistentIndex
     if (isBehind || this.#sendingTo.has(to) || this.#sendingTo.size >= SENDING_MAX) return false
+    if (!v2Barrier.passes(message)) return false
     this.#sendingTo.add(to)
     const isDelivered = await this.#sendState(message)
     this.#sendingTo.delete(to)
@@ -210,14 +213,16 @@ export class Snapshots implements SnapshotKeeper {
 
   /** Replaces the member's state with a received snapshot, which the WAL already records. */
   async install(snapshot: Snapshot): Promise<void> {
-    const { snapshotDirectory, disk, logger, wal, memberId, loop, metrics } = this.#parts
+    const { snapshotDirectory, disk, logger, wal, memberId, loop, metrics, cluster } = this.#parts
     const { index } = snapshot.metadata
     logger.info('applying snapshot', {
       'current-applied-index': loop.appliedIndex,
       'incoming-leader-snapshot-index': index,
     })
     metrics.server.snapshotApplyInProgress = true
+    const v2Data = holdsV2Data(cluster.v2) ? cluster.v2.image() : undefined
     await installState(this.#parts, join(snapshotDirectory, receivedDatabaseName(index)), snapshot)
+    if (v2Data !== undefined && !holdsV2Data(cluster.v2)) await saveDiscardedV2Data(this.#parts, v2Data)
     metrics.server.snapshotApplyInProgress = false
     this.#index = index
     wal.releaseTo(index)

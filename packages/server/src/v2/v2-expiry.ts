@@ -1,8 +1,8 @@
 import type { Clock } from '@etcd-ts/platform'
 import type { Cluster } from '../membership/cluster.ts'
-import type { Proposer } from '../raft/proposer.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import type { Tasks } from '../raft/tasks.ts'
+import type { V2Admission } from './v2-admission.ts'
 import { wallNs } from './wall-time.ts'
 
 const INTERVAL_MS = 500
@@ -10,7 +10,7 @@ const INTERVAL_MS = 500
 export interface V2ExpiryParts {
   readonly cluster: Pick<Cluster, 'v2'>
   readonly loop: Pick<RaftLoop, 'isLeader'>
-  readonly proposer: Pick<Proposer, 'v2'>
+  readonly v2Admission: Pick<V2Admission, 'v2'>
   readonly clock: Clock
   readonly tasks: Tasks
 }
@@ -32,13 +32,13 @@ export class V2Expiry {
   }
 
   #proposeSync(): void {
-    const { cluster, loop, proposer, clock } = this.#parts
+    const { cluster, loop, v2Admission, clock } = this.#parts
     if (this.#isProposing || !cluster.v2.hasTtlNodes || !loop.isLeader) return
     this.#isProposing = true
     const done = (): void => {
       this.#isProposing = false
     }
     // A failed proposal needs no handling: the next tick proposes again.
-    proposer.v2({ Method: 'SYNC', Time: wallNs(clock) }).then(done, done)
+    v2Admission.v2({ Method: 'SYNC', Time: wallNs(clock) }).then(done, done)
   }
 }

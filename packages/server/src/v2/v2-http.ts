@@ -12,6 +12,7 @@ import type { V2Guard, V2Parts } from './v2-parts.ts'
 import { Keys } from './keys.ts'
 import { Members, type MembersParts } from './members.ts'
 import { Stats, type StatsParts } from './stats.ts'
+import type { V2Admission } from './v2-admission.ts'
 import { V2Audit } from './v2-audit.ts'
 import { V2Gate, type V2GateParts } from './v2-gate.ts'
 import { V2Quota } from './v2-quota.ts'
@@ -56,8 +57,11 @@ export class V2Http<Gate extends Pick<V2Gate, 'admits'> = V2Gate> {
   }
 
   /** Assembles the v2 API of a member. @param trustsCertificates the value of `--client-cert-auth` */
-  static of(given: V2HttpParts & V2GateParts, trustsCertificates: boolean): V2Http {
-    const parts = { ...given, proposer: new V2Quota(given.cluster.v2, given.proposer) }
+  static of(
+    given: Omit<V2HttpParts, 'proposer'> & V2GateParts & { readonly v2Admission: V2Admission },
+    trustsCertificates: boolean,
+  ): V2Http {
+    const parts = { ...given, proposer: new V2Quota(given.cluster.v2, given.v2Admission) }
     const store = new V2AuthStore(parts)
     const audit = parts.audit && new V2Audit(parts.audit)
     const guard = new V2AuthGuard(store, trustsCertificates, audit)

@@ -85,6 +85,7 @@ export class TestMember {
           this.snapshots.push({ message, bytes: Buffer.concat(chunks) })
         },
       },
+      peerReleases: { connected: () => undefined },
       removal: new Removal({
         memberId,
         clock,

@@ -189,7 +189,7 @@ export class V2AuthHttp {
 
 function sendFailure(response: HttpResponse, error: unknown): void {
   if (error instanceof V2AuthError) sendMessage(response, error.status, error.message)
-  else if (error instanceof V2Error && error.code === V2Code.storeFull)
+  else if (error instanceof V2Error && (error.code === V2Code.storeFull || error.code === V2Code.readOnly))
     sendMessage(response, 400, `${error.message}: ${error.cause}`)
   else sendMessage(response, 500, 'Internal Server Error')
 }
