@@ -284,3 +284,17 @@ for (const { name, text } of [
     assert.throws(() => store.restore(text))
     assert.equal(store.format(), before)
   })
+
+void test('a watch finds past events on both sides of skipped indexes', () => {
+  const store = openStore()
+  store.set('/1/a', file('1'))
+  store.set('/1/a', file('2'))
+  store.skipTo(50)
+  store.set('/1/a', file('3'))
+  store.skipTo(10)
+  store.set('/1/a', file('4'))
+  const found = [1, 2, 3, 51, 52, 53].map((sinceIndex) => {
+    return store.watch('/1/a', { recursive: false, stream: false, sinceIndex }).unread[0]?.index
+  })
+  assert.deepEqual(found, [1, 2, 51, 51, 52, undefined])
+})

@@ -174,7 +174,9 @@ void test(
     // While the member is down, nobody can know that it will return as etcd.
     await third.stop()
     const [node, ...utl] = ourUtlCommand()
-    execFileSync(node!, [...utl, 'migrate', `--data-dir=${third.server.dataDir}`, '--target-version=3.7'])
+    execFileSync(node!, [...utl, 'migrate', `--data-dir=${third.server.dataDir}`, '--target-version=3.7'], {
+      stdio: 'pipe',
+    })
     await assertWrites(t, second, '/while-down')
     third.server.program = etcd('3.7')
     third.server.spawn()

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { request as httpRequest } from 'node:http'
 import type { Socket } from 'node:net'
 import test, { type TestContext } from 'node:test'
-import { raftpb } from '@etcd-ts/api'
+import { etcdserverpb, raftpb } from '@etcd-ts/api'
 import { type Clock, systemClock } from '@etcd-ts/platform'
 import { type Message, MessageType } from '@etcd-ts/raft'
 import { systemPeerHttp } from './system-peer-http.ts'
@@ -91,6 +91,22 @@ void test('a message to id 0 or an unknown member is dropped', async (context) =
   assert.deepEqual(
     b.received.map((message) => message.index),
     [5],
+  )
+})
+
+void test('a v2 call is not posted to a peer that has not identified itself', async (context) => {
+  const a = await TestMember.start(context, 1n)
+  const b = await TestMember.start(context, 2n)
+  // b does not know a, so it accepts POSTs but opens no stream.
+  a.transport.addPeer(2n, [b.url])
+  const put = (Path: string): Uint8Array => etcdserverpb.Request.encode({ ID: 1n, Method: 'PUT', Path })
+  a.transport.send([append(1n, 2n, 1, put('/1/key')), append(1n, 2n, 2, put('/0/version'))])
+  await b.changed.until(() => b.received.length > 0)
+  a.transport.send([append(1n, 2n, 3, Buffer.alloc(1))])
+  await b.changed.until(() => b.received.length > 1)
+  assert.deepEqual(
+    b.received.map(({ index }) => index),
+    [2, 3],
   )
 })
 
