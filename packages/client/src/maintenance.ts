@@ -38,14 +38,24 @@ export class MaintenanceClient {
   /**
    * Streams a snapshot of a member's database, followed by its SHA-256: the file that `etcdctl snapshot save` writes.
    *
+   * @param options `onVersion` receives the snapshot's storage version, such as `3.7.0`. Members before etcd 3.6 send none.
    * @throws ApiError or RpcError if the stream breaks
    */
   async *snapshot(
     endpoint: string,
-    options?: Pick<CallOptions, 'signal'>,
+    options?: Pick<CallOptions, 'signal'> & { readonly onVersion?: (version: string) => void },
   ): AsyncGenerator<Uint8Array, void, undefined> {
-    for await (const { blob } of responsesTo(this.#at(endpoint), MaintenanceService.Snapshot, {}, options))
+    let isFirst = true
+    for await (const { blob, version } of responsesTo(
+      this.#at(endpoint),
+      MaintenanceService.Snapshot,
+      {},
+      options,
+    )) {
+      if (isFirst && version !== '') options?.onVersion?.(version)
+      isFirst = false
       yield blob
+    }
   }
 
   /** Transfers leadership from the member at `endpoint`, which must be the leader, to the member `targetID`. */

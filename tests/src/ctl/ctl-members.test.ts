@@ -1,5 +1,5 @@
 // Commands about members with real etcdctl and with ours, on clusters of real etcd and of ours. Texts, output
-// streams and exit codes are the same, except for times and the ids of new members.
+// streams and exit codes are the same, except for times, the ids of new members, and what 3.7 has added.
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { after, before, describe, test } from 'node:test'
@@ -16,6 +16,7 @@ import {
   realServer,
   skipWithout,
 } from '@etcd-ts/testkit'
+import { withoutAdditions } from './golden-additions.ts'
 
 const WAIT_MS = 120_000
 const FORMATS = ['simple', 'json', 'fields', 'table', 'protobuf'] as const
@@ -120,7 +121,7 @@ function describeCommands(program: ServerProgram | undefined, title: string): vo
     ): Promise<void> {
       const all = [`--endpoints=${endpoints.join(',')}`, '--command-timeout=5s', ...args]
       const [theirs, ours] = [await runOne(programs[0]!, all), await runOne(programs[1]!, all)]
-      assert.deepEqual(masked(ours), masked(theirs), args.join(' '))
+      assert.deepEqual(masked({ ...ours, ...withoutAdditions(args, ours) }), masked(theirs), args.join(' '))
     }
 
     for (const [i, format] of FORMATS.entries()) {

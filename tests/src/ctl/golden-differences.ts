@@ -118,7 +118,7 @@ export const adapted: readonly {
 /** The combinations of client and server that are compared with the recording. */
 export type Pair = 'our etcdctl, our etcd' | 'our etcdctl, real etcd' | 'real etcdctl, our etcd'
 
-/** Steps whose output may differ from the recording of etcd 3.4.23, and why. */
+/** Steps whose output may differ from the recording of etcd 3.4.23, and why. See also `golden-additions.ts`. */
 export const expectedDifferences: readonly {
   /** `CASE step N`, or `CASE` for all of its steps. */
   readonly steps: readonly string[]
@@ -194,6 +194,11 @@ export const expectedDifferences: readonly {
     steps: ['alarm-02-out-of-space step 9'],
     pairs: ['our etcdctl, our etcd', 'our etcdctl, real etcd'],
     reason: 'the etcdctl of 3.4 calls an endpoint healthy in spite of an alarm',
+  },
+  {
+    steps: ['role-08-root-role step 2'],
+    pairs: ['our etcdctl, our etcd', 'our etcdctl, real etcd'],
+    reason: 'later releases show that the role root may read and write every key',
   },
   {
     steps: ['kv-27-count-only'],

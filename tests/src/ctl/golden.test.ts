@@ -16,6 +16,7 @@ import {
   skipWithout,
   skipWithoutShared,
 } from '@etcd-ts/testkit'
+import { withoutAdditions } from './golden-additions.ts'
 import { type Pair, adapted, expectedDifferences, recordedIn } from './golden-differences.ts'
 import { type Repetition, chosenFamilies, repetitionsOf } from './golden-plan.ts'
 import { type Case, type Step, afterUsers, signedIn } from './golden-users.ts'
@@ -159,6 +160,18 @@ function selectFamily(
   return { cases, recorded, count: answers.length }
 }
 
+/** Rewrites a recording of ours without what our etcdctl has added to the output of 3.4. */
+function removeAdditions(path: string): void {
+  const steps = linesOf(path).map((text) => {
+    const step = JSON.parse(text) as { cmd?: string[]; stdout: string; stderr: string }
+    const [program, ...args] = step.cmd ?? []
+    return program === ourCtlCommand().at(-1)
+      ? JSON.stringify({ ...step, ...withoutAdditions(args, step) })
+      : text
+  })
+  writeFileSync(path, `${steps.join('\n')}\n`)
+}
+
 async function compareFamily(t: TestContext, repetition: Repetition): Promise<void> {
   const { pair } = repetition
   const { cases, recorded, count } = selectFamily(t, repetition)
@@ -176,6 +189,7 @@ async function compareFamily(t: TestContext, repetition: Repetition): Promise<vo
   }
   const flags = Object.entries(target).map(([flag, value]) => `--${flag}=${value}`)
   const log = await runPython([join(golden, 'record.py'), ...flags])
+  removeAdditions(join(out, `${repetition.family}.jsonl`))
   const comparison = await runPython([join(golden, 'compare.py'), recorded, out, '--show', '100000'])
 
   const differing = new Map<string, string>()

@@ -36,7 +36,7 @@ export interface CommandEntry {
 export interface Invocation {
   readonly args: readonly string[]
   readonly flags: FlagSet
-  /** The global flags, which environment variables can also set. */
+  /** The global flags and those of the command's group, which environment variables can also set. */
   readonly globals: readonly FlagSpec[]
   readonly command: Command
   readonly root: Command

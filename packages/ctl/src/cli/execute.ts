@@ -42,7 +42,7 @@ export async function execute(root: Command, args: readonly string[], io: Io): P
     const names = missing.map(({ name }) => quote(name)).toSorted()
     return usageError(found.path, `required flag(s) ${names.join(', ')} not set`, io)
   }
-  const globals = root.sharedFlags ?? []
+  const globals = found.path.flatMap(({ sharedFlags = [] }) => sharedFlags)
   await command.run({ args: rest, flags, globals, command, root, io })
 }
 

@@ -36,7 +36,7 @@ const NAME_WIDTH = 11
 type Row = readonly [left: string, right: string]
 
 /** One line per flag, sorted by name: `  -w, --write-out string   purpose (default "simple")`. */
-function flagLines(specs: readonly FlagSpec[]): string {
+export function flagLines(specs: readonly FlagSpec[]): string {
   const rows = specs
     .toSorted((a, b) => (a.name < b.name ? -1 : 1))
     .map((spec): Row => {

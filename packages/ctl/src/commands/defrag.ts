@@ -1,3 +1,4 @@
+import { formatDuration } from '@etcd-ts/api'
 import { callErrorText } from '../connection/call-error.ts'
 import type { Command, Invocation } from '../cli/command.ts'
 import { ExitCode, ExitError } from '../process/exit.ts'
@@ -24,9 +25,11 @@ async function run(invocation: Invocation): Promise<void> {
   const client = await session.connect()
   let failures = 0
   for (const endpoint of endpoints) {
+    const started = process.hrtime.bigint()
     try {
       await client.maintenance.defragment(endpoint, session)
-      io.out(`Finished defragmenting etcd member[${endpoint}]\n`)
+      const took = formatDuration(process.hrtime.bigint() - started)
+      io.out(`Finished defragmenting etcd member[${endpoint}]. took ${took}\n`)
     } catch (error) {
       io.err(`Failed to defragment etcd member[${endpoint}] (${callErrorText(error)})\n`)
       failures++

@@ -21,14 +21,14 @@ export const downgrade: Command = {
 const validate: Command = {
   name: 'validate',
   use: 'validate <TARGET_VERSION>',
-  short: 'Checks whether the cluster can be downgraded to a version (such as 3.4)',
+  short: 'Checks whether the cluster can be downgraded to a version (such as 3.6)',
   run: (invocation) => requestDowngrade(invocation, 'VALIDATE', targetVersionOf(invocation.args)),
 }
 
 const enable: Command = {
   name: 'enable',
   use: 'enable <TARGET_VERSION>',
-  short: 'Starts a downgrade to a version (such as 3.4), so that members of that version can join',
+  short: 'Starts a downgrade to a version (such as 3.6), so that members of that version can join',
   run: (invocation) => requestDowngrade(invocation, 'ENABLE', targetVersionOf(invocation.args)),
 }
 

@@ -39,6 +39,7 @@ export const root: Command = {
     { name: 'user', load: async () => (await import('./user/user.ts')).user },
     { name: 'role', load: async () => (await import('./role/role.ts')).role },
     { name: 'check', load: async () => (await import('./check/check.ts')).check },
+    { name: 'options', load: async () => (await import('./options.ts')).options, isNewer: true },
     { name: 'help', load: async () => (await import('./help.ts')).help },
     {
       name: 'completion',

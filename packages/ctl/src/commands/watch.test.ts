@@ -54,12 +54,12 @@ for (const { format, stdout } of [
       '{"kv":{"key":"YQ==","create_revision":3,"mod_revision":8,"version":2,"value":"/w=="},' +
       '"prev_kv":{"key":"YQ==","create_revision":3,"mod_revision":3,"version":1,"value":"MQ=="}},' +
       '{"type":1,"kv":{"key":"Yg==","mod_revision":9}}],' +
-      '"CompactRevision":0,"Canceled":false,"Created":false}\n' +
+      '"CompactRevision":0,"Canceled":false,"Created":false,"CancelReason":""}\n' +
       'progress notify: 9\n' +
       `{"Header":{${headerJson},"revision":9,"raft_term":2},"Events":[],` +
-      '"CompactRevision":0,"Canceled":false,"Created":false}\n' +
+      '"CompactRevision":0,"Canceled":false,"Created":false,"CancelReason":""}\n' +
       `{"Header":{${headerJson},"raft_term":2},"Events":[],` +
-      '"CompactRevision":4,"Canceled":true,"Created":false}\n',
+      '"CompactRevision":4,"Canceled":true,"Created":false,"CancelReason":""}\n',
   },
   {
     format: 'fields',
@@ -98,7 +98,10 @@ void test('a rejected watch prints no header', async (t) => {
   const { endpoint } = await startMember(t, [{ canceled: true, cancelReason }])
   const io = new MemoryIo()
   assert.equal(await run(['--endpoints', endpoint, 'watch', 'a', '-w', 'json'], io), 5)
-  assert.equal(io.stdout, '{"Header":{},"Events":null,"CompactRevision":0,"Canceled":true,"Created":false}\n')
+  assert.equal(
+    io.stdout,
+    '{"Header":{},"Events":null,"CompactRevision":0,"Canceled":true,"Created":false,"CancelReason":""}\n',
+  )
   assert.equal(io.stderr, `watch was canceled (${cancelReason})\nError: watch is canceled by the server\n`)
 })
 

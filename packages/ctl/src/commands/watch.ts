@@ -9,7 +9,7 @@ import type { Io } from '../process/io.ts'
 import { display } from '../output/display.ts'
 import { eventFields, eventLines, eventsJson, typeName } from '../output/events.ts'
 import { headerFields } from '../output/fields.ts'
-import { messageJson } from '../output/json.ts'
+import { messageJson, textJson } from '../output/json.ts'
 import { openSession, type Session } from '../connection/session.ts'
 import { splitWords } from './txn-grammar.ts'
 import {
@@ -192,11 +192,12 @@ function showEnd(error: unknown, session: Session, io: Io): void {
 
 /** @param events already encoded as JSON */
 function watchJson(response: etcdserverpb.WatchResponse, events: string): string {
-  const { header, compactRevision, canceled, created } = response
+  const { header, compactRevision, canceled, created, cancelReason } = response
   const shownHeader = messageJson(ResponseHeader, header ?? {})
   return (
     `{"Header":${shownHeader},"Events":${events},` +
-    `"CompactRevision":${compactRevision},"Canceled":${canceled},"Created":${created}}`
+    `"CompactRevision":${compactRevision},"Canceled":${canceled},"Created":${created},` +
+    `"CancelReason":${textJson(cancelReason)}}`
   )
 }
 

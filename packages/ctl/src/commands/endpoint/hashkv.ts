@@ -13,6 +13,8 @@ export const hashkv: Command = {
   name: 'hashkv',
   use: 'hashkv',
   short: 'Shows a hash of the keys and their history for each endpoint',
+  notes:
+    'Prints the address, the hash, and the revision that was hashed. Members before etcd 3.6 may report 0 for it.',
   flags: [{ name: 'rev', type: 'int64', usage: 'highest revision to include (default: all revisions)' }],
   run,
 }
@@ -40,7 +42,7 @@ async function run(invocation: Invocation): Promise<void> {
   }
   display(io, session.format, {
     simple: () => results.map((result) => `${row(result).join(', ')}\n`).join(''),
-    table: () => table(['endpoint', 'hash'], results.map(row)),
+    table: () => table(['endpoint', 'hash', 'hash revision'], results.map(row)),
     json: () => `[${results.map(hashJson).join(',')}]\n`,
     fields: () => results.map(hashFields).join(''),
   })
@@ -48,7 +50,7 @@ async function run(invocation: Invocation): Promise<void> {
 }
 
 function row({ endpoint, response }: Hash): string[] {
-  return [endpoint, String(response.hash)]
+  return [endpoint, String(response.hash), String(response.hashRevision)]
 }
 
 function hashJson({ endpoint, response }: Hash): string {
@@ -56,5 +58,11 @@ function hashJson({ endpoint, response }: Hash): string {
 }
 
 function hashFields({ endpoint, response }: Hash): string {
-  return `${headerFields(response.header)}${fieldLine('Endpoint', endpoint)}${fieldLine('Hash', response.hash)}\n`
+  return [
+    headerFields(response.header),
+    fieldLine('Endpoint', endpoint),
+    fieldLine('Hash', response.hash),
+    fieldLine('HashRevision', response.hashRevision),
+    '\n',
+  ].join('')
 }

@@ -20,6 +20,9 @@ export const health: Command = {
   name: 'health',
   use: 'health',
   short: 'Checks whether each endpoint is healthy',
+  notes:
+    'An endpoint is healthy if it serves a linearizable read and no alarm is active. Healthy endpoints are reported on\n' +
+    'standard output and the others on standard error. Exits with 1 unless all are healthy.',
   run,
 }
 
@@ -75,14 +78,11 @@ function unlessDenied(error: unknown): undefined {
   if (!(error instanceof ApiError && error.reason === 'permissionDenied')) throw error
 }
 
-/** The simple format goes to stderr, like in etcdctl 3.4. */
+/** The simple format, which reports unhealthy endpoints on stderr. */
 function reportLines(io: Io, results: readonly Health[]): string {
   for (const { endpoint, healthy, took, error } of results) {
-    io.err(
-      healthy
-        ? `${endpoint} is healthy: successfully committed proposal: took = ${took}\n`
-        : `${endpoint} is unhealthy: failed to commit proposal: ${error}\n`,
-    )
+    if (healthy) io.out(`${endpoint} is healthy: successfully committed proposal: took = ${took}\n`)
+    else io.err(`${endpoint} is unhealthy: failed to commit proposal: ${error}\n`)
   }
   return ''
 }

@@ -16,7 +16,8 @@ export const status: Command = {
   short: 'Shows the status of each endpoint',
   long: [
     'For each endpoint, prints its address, member ID, version, database size, whether it is the leader or a',
-    'learner, its Raft term, index and applied index, and its errors.',
+    'learner, its Raft term, index and applied index, and its errors. Then come its storage version, the size in use,',
+    'the percentage not in use, the quota, the target version of a downgrade, and whether a downgrade is enabled.',
   ].join('\n'),
   run,
 }
@@ -26,6 +27,7 @@ interface Status {
   readonly response: etcdserverpb.StatusResponse
 }
 
+/** Scripts cut these by position, so the columns of etcdctl 3.4 come first. Later releases put theirs in between. */
 const HEADINGS = [
   'endpoint',
   'ID',
@@ -37,6 +39,12 @@ const HEADINGS = [
   'raft index',
   'raft applied index',
   'errors',
+  'storage version',
+  'in use',
+  'percentage not in use',
+  'quota',
+  'downgrade target version',
+  'downgrade enabled',
 ]
 
 async function run(invocation: Invocation): Promise<void> {
@@ -62,18 +70,24 @@ async function run(invocation: Invocation): Promise<void> {
 }
 
 function row({ endpoint, response }: Status): string[] {
-  const { header } = response
+  const { header, dbSize, dbSizeInUse, downgradeInfo } = response
   return [
     endpoint,
     (header?.memberId ?? 0n).toString(16),
     response.version,
-    humanSize(response.dbSize),
+    humanSize(dbSize),
     String(response.leader === header?.memberId),
     String(response.isLearner),
     String(response.raftTerm),
     String(response.raftIndex),
     String(response.raftAppliedIndex),
     response.errors.join(', '),
+    response.storageVersion,
+    humanSize(dbSizeInUse),
+    `${dbSize === 0 ? 0 : 100 - Math.floor((dbSizeInUse * 100) / dbSize)}%`,
+    humanSize(response.dbSizeQuota),
+    downgradeInfo?.targetVersion ?? '',
+    String(downgradeInfo?.enabled ?? false),
   ]
 }
 
@@ -85,13 +99,18 @@ function statusFields({ endpoint, response }: Status): string {
   return [
     headerFields(response.header),
     fieldLine('Version', response.version),
+    fieldLine('StorageVersion', response.storageVersion),
     fieldLine('DBSize', response.dbSize),
+    fieldLine('DBSizeInUse', response.dbSizeInUse),
+    fieldLine('DBSizeQuota', response.dbSizeQuota),
     fieldLine('Leader', response.leader),
     fieldLine('IsLearner', response.isLearner),
     fieldLine('RaftIndex', response.raftIndex),
     fieldLine('RaftAppliedIndex', response.raftAppliedIndex),
     `"Errors" : [${response.errors.join(' ')}]\n`,
     fieldLine('Endpoint', endpoint),
+    fieldLine('DowngradeTargetVersion', response.downgradeInfo?.targetVersion ?? ''),
+    fieldLine('DowngradeEnabled', response.downgradeInfo?.enabled ?? false),
     '\n',
   ].join('')
 }

@@ -10,6 +10,9 @@ import { permissionKeys } from './permission-range.ts'
 const { PermissionType } = authpb
 const typeNames = new Map(Object.entries(PermissionType).map(([name, type]) => [type, name]))
 
+/** What the role `root` may do. Members of older releases do not list it. */
+const EVERYTHING = authpb.Permission.create({ permType: PermissionType.READWRITE, rangeEnd: Buffer.of(0) })
+
 export const get: Command = {
   name: 'get',
   use: 'get <role name>',
@@ -36,7 +39,8 @@ export function displayRole(
 ): void {
   display(io, format, {
     ...messageViews(etcdserverpb.AuthRoleGetResponse, response),
-    simple: () => bytesOf(roleLines(role, response.perm)),
+    simple: () =>
+      bytesOf(roleLines(role, role === 'root' && response.perm.length === 0 ? [EVERYTHING] : response.perm)),
     fields: () => headerFields(response.header) + response.perm.map(permissionFields).join(''),
   })
 }

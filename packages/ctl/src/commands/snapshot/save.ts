@@ -66,8 +66,12 @@ async function run(invocation: Invocation): Promise<void> {
   // A transfer can take long, so `--command-timeout` applies only if it is set explicitly.
   const limit = flags.changed('command-timeout') ? AbortSignal.timeout(session.timeoutMs) : undefined
   const signal = AbortSignal.any([interruption(), ...(limit ? [limit] : [])])
+  let versionLine = ''
+  const onVersion = (version: string): void => {
+    versionLine = `Server version ${version}\n`
+  }
   try {
-    await writeFileFrom(systemDisk, part, databaseOf(session, io, signal))
+    await writeFileFrom(systemDisk, part, databaseOf(session, io, { signal, onVersion }))
     checkDigest(part)
     systemDisk.rename(part, path)
     await systemDisk.syncDirectory(dirname(path))
@@ -75,7 +79,7 @@ async function run(invocation: Invocation): Promise<void> {
     if (systemDisk.exists(part)) systemDisk.unlink(part)
     throw new ExitError(ExitCode.Interrupted, failureText(error, part, limit), { cause: error })
   }
-  io.out(`Snapshot saved at ${path}\n`)
+  io.out(`Snapshot saved at ${path}\n${versionLine}`)
 }
 
 /** Runs a continuous backup into a directory until SIGINT or SIGTERM. */
@@ -128,7 +132,11 @@ async function databaseSize(client: Client, endpoint: string, session: Session):
 }
 
 /** Streams the database of the single endpoint, followed by its checksum, and logs the progress. */
-async function* databaseOf(session: Session, io: Io, signal: AbortSignal): AsyncGenerator<Uint8Array> {
+async function* databaseOf(
+  session: Session,
+  io: Io,
+  options: Parameters<Client['maintenance']['snapshot']>[1],
+): AsyncGenerator<Uint8Array> {
   const [endpoint = ''] = session.endpoints
   if (session.endpoints.length !== 1) {
     const all = session.endpoints.join(' ')
@@ -141,7 +149,7 @@ async function* databaseOf(session: Session, io: Io, signal: AbortSignal): Async
   const report = (message: string): void => {
     logLine(io, 'info', message, { endpoint, size: humanSize(sizeBytes), 'db-size': humanSize(dbSize) })
   }
-  for await (const blob of client.maintenance.snapshot(endpoint, { signal })) {
+  for await (const blob of client.maintenance.snapshot(endpoint, options)) {
     yield blob
     sizeBytes += blob.length
     if (performance.now() - reportedMs < REPORT_EVERY_MS) continue
