@@ -1,4 +1,10 @@
-import { type Backend, type BackendImporter, BboltEditor, readConsistentIndex } from '@etcd-ts/backend'
+import {
+  type Backend,
+  BackendError,
+  type BackendImporter,
+  BboltEditor,
+  readConsistentIndex,
+} from '@etcd-ts/backend'
 import type { Clock, Disk } from '@etcd-ts/platform'
 import { lockDatabase } from '../lock-member.ts'
 import type { DataPaths } from '../paths.ts'
@@ -98,6 +104,11 @@ export async function convertDatabase(source: string, target: string, ports: Ado
       reportedMs = clock.monotonicMs()
       logger.info('converting the database from bbolt to LMDB', { ...progress })
     },
+  }).catch((error: unknown) => {
+    if (!(error instanceof BackendError) || error.reason !== 'transferFailed') throw error
+    // LMDB reports a full disk as an I/O error.
+    const text = `cannot convert ${source}: ${error.message}; check that the disk has room for a second copy`
+    throw new BackendError('transferFailed', text, { cause: error })
   })
   logger.info('converted the database from bbolt to LMDB', {
     rows,

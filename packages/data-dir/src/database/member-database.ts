@@ -5,6 +5,7 @@
 import { dirname, join, resolve } from 'node:path'
 import { readConsistentIndex } from '@etcd-ts/backend'
 import { systemDisk } from '@etcd-ts/platform'
+import { Wal } from '@etcd-ts/wal'
 import { isMemberRunning } from '../lock-member.ts'
 import { proposalOf } from '../log/entry-support.ts'
 import { lastEntryOf, readLog, salvageLog } from '../log/stored-log.ts'
@@ -35,13 +36,22 @@ export async function memberDatabase(paths: DataPaths): Promise<string> {
     return own
   let index: number
   try {
-    index = salvageLog(systemDisk, paths, Infinity, () => undefined).snapshotIndex
+    index = lastSnapshotIndex(paths)
   } catch {
     return own // a caller that needs the WAL will report the error
   }
   const received = join(paths.snap, receivedDatabaseName(index))
   if (!systemDisk.exists(received)) return own
   return (await consistentIndexOf(own).catch(() => 0)) < index ? received : own
+}
+
+function lastSnapshotIndex(paths: DataPaths): number {
+  try {
+    return Wal.snapshotsIn(systemDisk, paths.wal).at(-1)?.index ?? 0
+  } catch {
+    // A corrupt WAL cannot list its snapshots, but their files may still exist.
+    return salvageLog(systemDisk, paths, Infinity, () => undefined).snapshotIndex
+  }
 }
 
 /**

@@ -26,6 +26,8 @@ import {
 } from '@etcd-ts/data-dir'
 import type { HardState } from '@etcd-ts/raft'
 import { SnapshotStore, Wal, type WalOptions } from '@etcd-ts/wal'
+import type { PeerHttp } from '../membership/peer-http.ts'
+import { isRemovedByPeers } from './removed-member.ts'
 import { replayCluster } from './replay-cluster.ts'
 
 /**
@@ -62,13 +64,18 @@ export class Takeover {
   }
 
   /** Checks the directory, and converts a copy of its database. @throws if etcd-ts cannot run on it */
-  static async prepare(paths: DataPaths, ports: AdoptionPorts, lock: MemberLock): Promise<Takeover> {
+  static async prepare(
+    paths: DataPaths,
+    ports: AdoptionPorts & { readonly peerHttp: PeerHttp },
+    lock: MemberLock,
+  ): Promise<Takeover> {
     const source = await memberDatabase(paths)
     const state = await withDatabase(source, (rows) => {
       checkStorageVersion(rows)
       return readAppliedState(ports.disk, paths, rows, replayCluster)
     })
-    checkCanRun(state)
+    checkCanApply(state)
+    await checkIsMember(state, ports.peerHttp)
     const takeover = new Takeover(paths, ports, lock, source, state)
     await convertDatabase(source, takeover.database, ports)
     return takeover
@@ -108,13 +115,8 @@ export class Takeover {
 }
 
 /** Rejects now what would otherwise stop the member while it applies its log. */
-function checkCanRun({ log, applied, cluster }: AppliedState): void {
+function checkCanApply({ log, applied, cluster }: AppliedState): void {
   checkVersion(cluster.version)
-  if (cluster.removed.includes(log.memberId)) {
-    throw new Error(
-      `the member has been permanently removed from the cluster: delete the data of ${hexId(log.memberId)}, and add a new member`,
-    )
-  }
   for (const entry of log.entries) {
     if (entry.index <= applied.index) continue
     if (!isKnown(entry)) {
@@ -124,6 +126,16 @@ function checkCanRun({ log, applied, cluster }: AppliedState): void {
     }
     checkVersion(versionSetBy(proposalOf(entry)))
   }
+}
+
+async function checkIsMember({ log, applied, cluster }: AppliedState, peerHttp: PeerHttp): Promise<void> {
+  // The members of a restored cluster start together, and would wait for each other's response.
+  if (isRestored(log, applied.index)) return
+  if (!cluster.removed.includes(log.memberId) && !(await isRemovedByPeers(peerHttp, log, cluster.members)))
+    return
+  throw new Error(
+    `the member has been permanently removed from the cluster: delete the data of ${hexId(log.memberId)}, and add a new member`,
+  )
 }
 
 function checkVersion(version: string | undefined): void {
