@@ -43,20 +43,22 @@ function versionOf(headers: IncomingHttpHeaders, name: string): MinorVersion | u
   return parseVersion(text === '' ? FIRST_VERSION : text)
 }
 
-/** The headers of every request and stream response that name this member's release. etcd ignores the second. */
-export function releaseHeaders(local: LocalIdentity): Record<string, string> {
-  return { 'X-Server-Version': local.serverVersion, 'X-Etcd-Ts-Version': OWN_VERSION }
-}
+/** Tells etcd-ts from etcd, which ignores it. Sent with every request and every accepted stream. */
+export const OWN_VERSION_HEADER = 'X-Etcd-Ts-Version'
 
 export function releaseOf(headers: IncomingHttpHeaders): PeerRelease {
-  return { version: headerOf(headers, 'x-server-version'), isEtcdTs: 'x-etcd-ts-version' in headers }
+  return {
+    version: headerOf(headers, 'x-server-version'),
+    isEtcdTs: OWN_VERSION_HEADER.toLowerCase() in headers,
+  }
 }
 
 /** The headers of every stream, pipeline and snapshot request. */
 export function requestHeaders(local: LocalIdentity): Record<string, string> {
   return {
     'X-Server-From': hexId(local.memberId),
-    ...releaseHeaders(local),
+    'X-Server-Version': local.serverVersion,
+    [OWN_VERSION_HEADER]: OWN_VERSION,
     'X-Min-Cluster-Version': local.minClusterVersion,
     'X-Etcd-Cluster-ID': hexId(local.clusterId),
     'X-PeerURLs': local.advertisePeerUrls.join(','),

@@ -1,9 +1,9 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { posix } from 'node:path'
-import { hexId, parseHexId } from '@etcd-ts/api'
+import { OWN_VERSION, hexId, parseHexId } from '@etcd-ts/api'
 import type { Message } from '@etcd-ts/raft'
 import { sendError, rejectsMethod, targetOf } from '../http/responses.ts'
-import { headerOf, incompatibilityOf, releaseHeaders, releaseOf } from './compatibility.ts'
+import { OWN_VERSION_HEADER, headerOf, incompatibilityOf, releaseOf } from './compatibility.ts'
 import { rejectForbidden, checkMessage, decodeMessage } from './message-check.ts'
 import type { StreamType } from './stream-reader.ts'
 import type { PeerContext, TransportOptions } from './peer-context.ts'
@@ -64,7 +64,7 @@ export class PeerRequests {
     }
     if (rejectsMethod(request, response, [isStream ? 'GET' : 'POST'])) return true
     const { local, logger } = this.#context
-    if (isStream) response.setHeaders(new Map(Object.entries(releaseHeaders(local))))
+    if (isStream) response.setHeader('X-Server-Version', local.serverVersion)
     response.setHeader('X-Etcd-Cluster-ID', hexId(local.clusterId))
     const incompatibility = incompatibilityOf(request.headers, local)
     if (incompatibility !== undefined) {
@@ -136,6 +136,7 @@ export class PeerRequests {
       sendError(response, 412, 'to field mismatch')
       return
     }
+    response.setHeader(OWN_VERSION_HEADER, OWN_VERSION)
     if (request.httpVersion !== '1.1' || response.socket === null) request.socket.destroy()
     else peer.attach(type, releaseOf(request.headers), response, response.socket)
   }
