@@ -249,7 +249,8 @@ void test('an installed snapshot replaces membership, alarms and configuration, 
   assert.deepEqual(world.applier.confState, sender.applier.confState)
   assert.equal(world.alarms.corrupt, true)
   assert.equal(world.row('members', '99'), undefined)
-  assert.equal(world.row('members', 'ab'), sender.row('members', 'ab'))
+  for (const bucket of ['members', 'members_removed', 'cluster'] as const)
+    assert.deepEqual(world.backend.range(bucket), sender.backend.range(bucket), bucket)
   assert.deepEqual(treeOf(world), treeOf(sender))
 })
 

@@ -107,6 +107,12 @@ export class Applier implements EntryApplier {
     this.#membership.restored()
   }
 
+  /** Makes the backend's membership exact, because the recipient of a snapshot may read it from nowhere else. */
+  storeMembership(): void {
+    this.#membership.storeAll()
+    this.#membership.storeConfState(this.confState)
+  }
+
   /**
    * Applies `entries` in order. Only a large entry yields, and until it completes, readers see the state before it.
    *

@@ -8,6 +8,7 @@ import {
   jsonFields,
   memberJson,
   parseMember,
+  writeClusterState,
 } from '@etcd-ts/data-dir'
 import type { ConfState } from '@etcd-ts/raft'
 import type { Logger } from '../log/index.ts'
@@ -53,15 +54,18 @@ export class MembershipApplier {
   /** Call after the cluster and the backend have been restored from a snapshot. @throws Error like the constructor */
   restored(): void {
     this.#recoverVersions()
-    const { cluster, backend, storageVersion } = this.#parts
-    storageVersion.update()
-    // Some etcd releases leave stale rows for removed or promoted members. The v2 store is authoritative.
-    for (const [key, value] of backend.range('members')) {
-      const known = cluster.member(BigInt(`0x${Buffer.from(key).toString()}`))
-      if (known === undefined) backend.delete('members', key)
-      else if (Buffer.from(value).toString() !== memberJson(known))
-        backend.put('members', key, Buffer.from(memberJson(known)))
-    }
+    this.storeAll()
+    this.#parts.storageVersion.update()
+  }
+
+  /**
+   * Makes the backend's membership and cluster version equal to those in memory. etcd 3.4 and 3.5 can leave stale rows,
+   * which later releases would trust. Call only when no entry remains to be replayed.
+   */
+  storeAll(): void {
+    const { cluster, backend } = this.#parts
+    const { version } = cluster
+    writeClusterState(backend, { members: cluster.members(), removed: cluster.removedIds(), version })
   }
 
   /** Validates a committed change against the current configuration. @returns the error if it must not take effect */

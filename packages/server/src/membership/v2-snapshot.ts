@@ -9,8 +9,9 @@
  *
  * The same document holds the keys of the v2 API.
  */
+import { type ClusterState, writeV2ClusterState } from '@etcd-ts/data-dir'
 import { type Task, runToCompletion } from '@etcd-ts/platform'
-import { type V2Image, parseSnapshot } from '@etcd-ts/v2store'
+import { type V2Image, V2Store, parseSnapshot } from '@etcd-ts/v2store'
 import type { Cluster } from './cluster.ts'
 
 /** Encodes the v2 store as it was when `image` was taken. */
@@ -29,6 +30,13 @@ export function* encodeV2Snapshot(image: V2Image): Task<Uint8Array> {
     yield
   }
   return json
+}
+
+/** Encodes a v2 store that holds only `state`. */
+export function v2SnapshotOf(state: ClusterState): Uint8Array {
+  const store = new V2Store({ nowNs: () => 0n })
+  writeV2ClusterState(store, state)
+  return runToCompletion(encodeV2Snapshot(store.image()))
 }
 
 /** Restores `cluster` from the data of a Raft snapshot. @throws Error if it has no valid membership */

@@ -52,6 +52,11 @@ export function isBefore35(clusterVersion: string | undefined): boolean {
   return clusterVersion !== undefined && !isAtLeast(clusterVersion, 5)
 }
 
+/** Whether a cluster at this version may contain members older than 3.7. */
+export function isBefore37(clusterVersion: string | undefined): boolean {
+  return !isAtLeast(clusterVersion, 7)
+}
+
 /** Formats a cluster version as `X.Y`. */
 export function shortVersion(clusterVersion: string): string {
   return clusterVersion.replace(/\.0$/, '')
@@ -66,12 +71,4 @@ export function shortVersion(clusterVersion: string): string {
 export function announcedVersionOf(serverVersion: string, max: string): string {
   if (max === '' || compareMinors(knownVersion(max), knownVersion(serverVersion)) >= 0) return serverVersion
   return clusterVersionText(knownVersion(max))
-}
-
-/** Whether a cluster at this version may contain members older than 3.7. */
-export function isBefore37(clusterVersion: string | undefined): boolean {
-  return (
-    clusterVersion === undefined ||
-    compareMinors(knownVersion(clusterVersion), { major: 3, minor: 7, patch: 0 }) < 0
-  )
 }

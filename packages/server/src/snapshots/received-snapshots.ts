@@ -1,8 +1,9 @@
 import { join } from 'node:path'
 import type { BackendImporter } from '@etcd-ts/backend'
-import { receivedDatabaseName, writeFileFrom } from '@etcd-ts/data-dir'
+import { readClusterState, receivedDatabaseName, withDatabase, writeFileFrom } from '@etcd-ts/data-dir'
 import type { Clock, Disk } from '@etcd-ts/platform'
 import type { Message } from '@etcd-ts/raft'
+import { v2SnapshotOf } from '../membership/v2-snapshot.ts'
 import type { Counters } from '../metrics/index.ts'
 import type { SnapshotInbox } from '../peer/peer-context.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
@@ -73,7 +74,7 @@ export class ReceivedSnapshots implements SnapshotInbox {
       if (asked !== undefined && disk.exists(path)) disk.unlink(path)
       const isNeeded = asked !== undefined || index > loop.appliedIndex
       if (isNeeded && !disk.exists(path)) await this.#store(index, database)
-      if (asked === undefined) loop.receive(message)
+      if (asked === undefined) loop.receive(isNeeded ? await withMembership(message, path) : message)
       else asked.take({ path, last: { index, term } })
     } finally {
       this.#isReceiving = false
@@ -102,4 +103,15 @@ export class ReceivedSnapshots implements SnapshotInbox {
       if (disk.exists(draft)) disk.unlink(draft)
     }
   }
+}
+
+/**
+ * etcd 3.7 reads the membership from the database alone, so a sender may omit the v2 store. It is then rebuilt from the
+ * database at `path`, because installing the snapshot and restarting from it both need it.
+ */
+async function withMembership(message: Message, path: string): Promise<Message> {
+  const { snapshot } = message
+  if (snapshot === undefined || (snapshot.data?.length ?? 0) > 0) return message
+  const data = v2SnapshotOf(await withDatabase(path, readClusterState))
+  return { ...message, snapshot: { ...snapshot, data } }
 }

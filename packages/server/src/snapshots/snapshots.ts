@@ -192,6 +192,7 @@ export class Snapshots implements SnapshotKeeper {
     const { applier, cluster, logger, scheduler, transport } = this.#parts
     const { confState, consistentIndex: index, consistentTerm: term } = applier
     try {
+      applier.storeMembership()
       // Both capture their state synchronously, so they match although encoding takes time.
       const [data, database] = await Promise.all([
         scheduler.run(encodeV2Snapshot(cluster.v2.image()), { priority: 'raft' }),
