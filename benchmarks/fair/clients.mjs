@@ -13,7 +13,7 @@ const LINE_FEED = 0x0a
 const behaviours = {
   /** Reads a stream of the server to its end. */
   async download({ port, path, message }) {
-    await readStream(port, path, message, () => false)
+    await readStream(port, path, message)
   },
 
   /** Watches until so many events have come. */
@@ -39,7 +39,7 @@ const behaviours = {
   },
 }
 
-/** Sends one message and reads the answers, until the server ends the stream or `isLast` says that it has seen enough. */
+/** Sends one request and reads the responses, until the server ends the stream or the optional `isLast` accepts one. */
 function readStream(port, path, message, isLast) {
   const client = new GrpcClient({
     connect: () => connect(port, '127.0.0.1'),
@@ -49,10 +49,12 @@ function readStream(port, path, message, isLast) {
   return new Promise((resolve) => {
     const stream = client.stream(path)
     stream.onMessage = (answer) => {
-      if (isLast(answer)) resolve()
+      if (isLast?.(answer)) resolve()
     }
     stream.onEnd = resolve
     stream.write(message)
+    // etcd 3.7 starts a server-streaming call only after the end of its request.
+    if (isLast === undefined) stream.halfClose()
   })
 }
 
