@@ -11,7 +11,7 @@ import type { LeaseExpiry } from '../lease/lease-expiry.ts'
 import type { Logger } from '../log/index.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import type { ClusterVersionMonitor } from '../membership/cluster-version.ts'
-import { isBefore35, isBefore37 } from '../membership/version.ts'
+import { isAtLeast, isBefore35 } from '../membership/version.ts'
 import { type AppliedOperation, operationName } from '../metrics/index.ts'
 import type { EntryApplier } from '../raft/driven-parts.ts'
 import {
@@ -292,7 +292,7 @@ export class Applier implements EntryApplier {
     // etcd 3.4 ignores nested puts here. Rejecting a txn that it applies would make replicas diverge.
     this.#checkSpace(txnCost(request, !(alarms.noSpace && isBefore35(cluster.version))))
     // No local request waits for the skipped ranges: this member nests them when it proposes.
-    const skipsRanges = readsAtRevision(request) && isBefore37(cluster.version)
+    const skipsRanges = readsAtRevision(request) && !isAtLeast(cluster.version, 7)
     return yield* store.txnInSteps(skipsRanges ? skipRanges(request) : request, true)
   }
 

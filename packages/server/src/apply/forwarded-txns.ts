@@ -2,7 +2,7 @@ import { DecodeError, etcdserverpb } from '@etcd-ts/api'
 import type { MvccStore } from '@etcd-ts/mvcc'
 import type { Entry, Message } from '@etcd-ts/raft'
 import type { Cluster } from '../membership/cluster.ts'
-import { isBefore37 } from '../membership/version.ts'
+import { isAtLeast } from '../membership/version.ts'
 import type { ProposalReviewer } from '../raft/driven-parts.ts'
 import { ProposalField } from '../raft/entry-codec.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
@@ -31,7 +31,7 @@ export class ForwardedTxns implements ProposalReviewer {
 
   intercept(message: Message, propose: (message: Message) => void): boolean {
     const { cluster, loop } = this.#parts
-    if (!loop.isLeader || !isBefore37(cluster.version) || !message.entries.some(needsReview)) return false
+    if (!loop.isLeader || isAtLeast(cluster.version, 7) || !message.entries.some(needsReview)) return false
     // The client may know a revision that this member has not applied yet. If the wait fails, the proposal is lost, as
     // it could be in the network.
     loop.catchUp().then(
