@@ -76,5 +76,10 @@ etcd's \`go_*\`. The exact set depends on the operating system and the Node.js v
 
 \`etcd grpc-proxy\` serves its own metrics at \`/proxy/metrics\`: \`etcd_server_version\`, \`etcd_server_go_version\`, and the gRPC, scrape
 and process metrics above, without the latency histogram. Its \`/metrics\` returns the metrics of a member.
+
+| metric | type | meaning |
+| --- | --- | --- |
+| \`etcd_grpc_proxy_watchers_coalescing_total\` | gauge | Watchers of clients, minus the watchers at members that serve them. |
+| \`etcd_grpc_proxy_events_coalescing_total\` | counter | Watch responses that members did not have to send, because watchers are shared. |
 `
 }

@@ -22,6 +22,7 @@ const leftOut = [
   'tests/src/requests/heap-limits',
   'tests/src/v2/v2-slow',
   'tests/src/watch/client-watch',
+  'tests/src/watch/watch-proxy',
 ]
 
 /** @param source path of a test's source file, relative to the repository's root */

@@ -5,6 +5,7 @@ import {
   type ServerProgram,
   freeAfter,
   makeTempDir,
+  ourServer,
   reservePort,
 } from '@etcd-ts/testkit'
 
@@ -38,4 +39,14 @@ export async function startProxy(
   log.follow(child.stderr)
   await log.waitFor(/ready to proxy client requests|started gRPC proxy/, { timeoutMs: 60_000 })
   return { address, log }
+}
+
+/** Starts our gRPC proxy in front of `members`. @returns its address */
+export async function startGrpcProxy(
+  scope: Scope,
+  members: readonly { readonly endpoint: string }[],
+  flags: readonly string[] = [],
+): Promise<string> {
+  const endpoints = `--endpoints=${members.map(({ endpoint }) => endpoint).join()}`
+  return (await startProxy(scope, ourServer(), ['grpc-proxy', 'start', endpoints, ...flags])).address
 }

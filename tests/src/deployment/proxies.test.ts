@@ -5,8 +5,10 @@ import { test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
 import { Client, Etcd } from '@etcd-ts/client'
 import {
+  ClusterProcess,
   GrpcClient,
   ServerProcess,
+  eventually,
   freeAfter,
   ourServer,
   realServer,
@@ -16,7 +18,7 @@ import {
 import { QUICK_PASSWORDS, enableAuth } from '../auth/users.ts'
 import { grpcWire } from '../auth/wires.ts'
 import { localhost } from '../common/certificates.ts'
-import { startProxy } from '../common/proxies.ts'
+import { startGrpcProxy, startProxy } from '../common/proxies.ts'
 
 const bytes = (text: string) => Buffer.from(text)
 const texts = (all: readonly { readonly key: Uint8Array }[]) =>
@@ -122,4 +124,72 @@ void test('the gRPC proxy keeps a watch without a key in its namespace, and forw
   const { responses } = await wire.call(WatchService.Watch, request, { token: direct.token, count: 2 })
   const { events } = responses[1] as etcdserverpb.WatchResponse
   assert.deepEqual(texts(events.map(({ kv }) => kv!)), ['inside'])
+})
+
+void test('the gRPC proxy follows the voting members, and logs messages', async (t) => {
+  const { KVService, ClusterService } = etcdserverpb
+  const cluster = await ClusterProcess.start(t, { size: 1, flags: ['--strict-reconfig-check=false'] })
+  const first = cluster.members[0]!
+  const second = await cluster.join({ learner: true })
+  const { address, log } = await startProxy(t, ourServer(), [
+    'grpc-proxy',
+    `--endpoints=${first.endpoint}`,
+    '--endpoints-auto-sync-interval=100ms',
+    'start',
+    '--advertise-client-url=',
+    '--experimental-enable-grpc-logging',
+  ])
+  const proxied = new GrpcClient(address)
+  freeAfter(t, () => proxied.close())
+  const synced = (...members: readonly (typeof first)[]): Promise<string> => {
+    const urls = members.map(({ server }) => server.clientUrl).toSorted()
+    return log.waitFor(new RegExp(`synced the endpoints.*\\[${JSON.stringify(urls).slice(1)}`))
+  }
+  await synced(first)
+  const { members } = await proxied.call(ClusterService.MemberList, {})
+  assert.deepEqual(new Set(members.map(({ ID }) => ID)), new Set([first.id, second.id]))
+
+  await cluster.promote(second)
+  await synced(first, second)
+  const unstarted = await cluster.announce()
+  await cluster.remove(unstarted)
+  await cluster.moveLeader(second)
+  await cluster.remove(first)
+  await synced(second)
+  const { header } = await proxied.call(KVService.Put, { key: bytes('key') })
+  assert.equal(header?.memberId, second.id)
+  assert.equal(log.lines.filter((line) => line.includes('synced the endpoints')).length, 3)
+
+  await log.waitFor(/sent a request to a member.*KV\/Put.*a2V5/)
+  await proxied.call(etcdserverpb.AuthService.UserAdd, { name: 'alice', password: 'secret' })
+  await log.waitFor(/received a response from a member.*UserAdd/)
+  assert.equal(log.find(/secret/), undefined)
+})
+
+void test('with serializable ordering, the gRPC proxy does not read from a member that is behind', async (t) => {
+  const { KVService } = etcdserverpb
+  const cluster = await ClusterProcess.start(t, { links: true })
+  const leader = await cluster.leader()
+  const [behind] = await cluster.followers()
+  const address = await startGrpcProxy(t, [leader, behind!], ['--experimental-serializable-ordering'])
+  const proxied = new GrpcClient(address)
+  freeAfter(t, () => proxied.close())
+  const read = { key: bytes('key'), serializable: true }
+  cluster.isolate(behind!)
+  await cluster.call(KVService.Put, { key: read.key }, { except: behind! })
+  const options = { timeoutMs: 300 }
+  await eventually('a read', 120_000, () => proxied.call(KVService.Range, read, options))
+
+  await leader.kill()
+  assert.equal((await behind!.grpc.call(KVService.Range, read)).kvs.length, 0)
+  const txn = { success: [{ request: { case: 'requestRange' as const, value: read } }] }
+  // The first call may still go to the dead member.
+  await assert.rejects(proxied.call(KVService.Range, read, options))
+  await Promise.all([
+    assert.rejects(proxied.call(KVService.Range, read, options)),
+    assert.rejects(proxied.call(KVService.Txn, txn, options)),
+  ])
+  cluster.heal()
+  const { kvs } = await eventually('a read', 120_000, () => proxied.call(KVService.Range, read))
+  assert.deepEqual(texts(kvs), ['key'])
 })

@@ -142,7 +142,10 @@ async function checkCall(world: World, row: CallRow, wire: Wire): Promise<void> 
   const { features, target } = world.parts
   if (!target.isVoter && !row.isServedByLearners) {
     if (method === etcdserverpb.ClusterService.MemberList && features.proxy === 'grpc-proxy') return
-    assert.match((await wire.call(method, {}, { token: world.admin.token })).error, NOT_FOR_LEARNERS)
+    // The gRPC proxy contacts a member only for a stream's first watcher.
+    const request =
+      method === etcdserverpb.WatchService.Watch ? { requestUnion: { case: 'createRequest', value: {} } } : {}
+    assert.match((await wire.call(method, request, { token: world.admin.token })).error, NOT_FOR_LEARNERS)
     return
   }
   const plan = await row.plan(world, Buffer.from(`${world.newName()}/`))

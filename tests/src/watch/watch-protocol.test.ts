@@ -1,4 +1,4 @@
-// The responses on a watch stream, message by message, for our server and for etcd.
+// The responses on a watch stream, message by message, for our server, our gRPC proxy and etcd.
 import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
 import { type etcdserverpb as pb, etcdserverpb, mvccpb } from '@etcd-ts/api'
@@ -13,6 +13,7 @@ import {
   realServer,
   skipWithout,
 } from '@etcd-ts/testkit'
+import { startGrpcProxy } from '../common/proxies.ts'
 
 const { KVService, WatchService } = etcdserverpb
 const { NOPUT, NODELETE } = etcdserverpb.FilterType
@@ -369,6 +370,7 @@ const cases: readonly Case[] = [
 
 for (const [side, program] of [
   ['ours', ourServer()],
+  ['ours behind the gRPC proxy', ourServer()],
   ['etcd', realServer()],
 ] as const) {
   void describe(side, { skip: skipWithout(program, 'real etcd') ?? false }, () => {
@@ -376,7 +378,9 @@ for (const [side, program] of [
     let client: GrpcClient
     before(async () => {
       const server = await ServerProcess.start(scope, { program: program! })
-      client = new GrpcClient(server.endpoint)
+      client = new GrpcClient(
+        side.endsWith('proxy') ? await startGrpcProxy(scope, [server]) : server.endpoint,
+      )
       freeAfter(scope, () => client.close())
     })
     after(() => scope.end())

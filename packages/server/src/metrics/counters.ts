@@ -25,6 +25,7 @@ export class Counters {
   readonly auth = { revision: 1 }
   readonly v2store = { activity: new V2Activity(), watchers: 0 }
   readonly network = new NetworkMetrics()
+  readonly proxy = { watchersCoalescing: 0, eventsCoalescing: 0 }
   readonly grpc: GrpcMetrics
   readonly scrapes = { inFlight: 0, total: new LabelledValues(['code']) }
   beforeRender: () => void = () => undefined

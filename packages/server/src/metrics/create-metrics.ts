@@ -24,7 +24,7 @@ export function createMetrics(options: { readonly extensive?: boolean } = {}): S
   return withPage(new Counters(extensive), Object.values(familyGroups(extensive)).flat())
 }
 
-/** Creates the metrics of a gRPC proxy, which cover only its calls and its process. */
+/** Creates the metrics of a gRPC proxy, which cover only its calls, its watchers and its process. */
 export function createProxyMetrics(): ServerMetrics {
   return withPage(new Counters(false), proxyFamilies)
 }

@@ -495,8 +495,21 @@ const scrapes: readonly Family[] = [
   ),
 ]
 
+const proxy: readonly Family[] = [
+  gauge(
+    'etcd_grpc_proxy_watchers_coalescing_total',
+    'Watchers of clients, minus the watchers at members that serve them.',
+    (m) => m.proxy.watchersCoalescing,
+  ),
+  counter(
+    'etcd_grpc_proxy_events_coalescing_total',
+    'Watch responses that members did not have to send, because watchers are shared.',
+    (m) => m.proxy.eventsCoalescing,
+  ),
+]
+
 /** The families of a gRPC proxy, which has no store and no peers. */
-export const proxyFamilies: readonly Family[] = [...program, ...grpc, ...scrapes]
+export const proxyFamilies: readonly Family[] = [...program, ...proxy, ...grpc, ...scrapes]
 
 /** The families of a member in `/metrics` order, grouped by their section in the reference page. */
 export function familyGroups(extensive: boolean): Readonly<Record<string, readonly Family[]>> {

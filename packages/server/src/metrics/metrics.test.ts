@@ -23,6 +23,8 @@ void test('a proxy exports nothing about a store or peers', async () => {
   assert.deepEqual(names, [
     'etcd_server_version',
     'etcd_server_go_version',
+    'etcd_grpc_proxy_watchers_coalescing_total',
+    'etcd_grpc_proxy_events_coalescing_total',
     'etcd_network_client_grpc_received_bytes_total',
     'etcd_network_client_grpc_sent_bytes_total',
   ])

@@ -1,4 +1,4 @@
-/** The service table of the gRPC proxy, in which every method forwards its calls to a member. */
+/** Forwards the gRPC proxy's calls to a member, one for one. */
 import { type ServiceMethod, services } from '@etcd-ts/api'
 import {
   type CallContext,

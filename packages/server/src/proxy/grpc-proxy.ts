@@ -20,17 +20,18 @@ import { forwardingServices } from './forward.ts'
 import { pageOfMember } from './member-pages.ts'
 import { Members, PING_TIMEOUT_MS, positive, receiveBytesMax } from './members.ts'
 import { logMessages } from './message-log.ts'
-import { type Rewriting, namespaced } from './namespace.ts'
+import { type Rewriting, namespaced, unchanged } from './namespace.ts'
 import { readInOrder } from './ordering.ts'
 import { proxyListenerTls } from './proxy-tls.ts'
 import { registeredProxies, stayRegistered } from './registration.ts'
+import { watchMethod } from './watch/watch-method.ts'
 
 const HEALTH_TIMEOUT_MS = 1000
-const { RangeRequest, MemberListResponse, ClusterService, KVService } = etcdserverpb
+const { RangeRequest, MemberListResponse, ClusterService, KVService, WatchService } = etcdserverpb
 
 /**
- * Starts `etcd grpc-proxy`, which multiplexes the calls of its clients over a few connections to members, and can
- * confine them to a namespace.
+ * Starts `etcd grpc-proxy`, which multiplexes the calls of its clients over a few connections to members, shares
+ * their watchers, and can confine them to a namespace.
  *
  * @throws Error that names the invalid flag, or the address that cannot be bound
  */
@@ -44,7 +45,7 @@ export async function startGrpcProxy(
   }
   const members = new Members(flags, endpoints, logger)
   const metrics = createProxyMetrics()
-  const services = servicesOf(flags, members, logger)
+  const services = servicesOf(flags, members, metrics, logger)
 
   const address = flags.text('listen-addr')
   const plainUrl = parseUrl(`http://${address}`)
@@ -82,12 +83,25 @@ export async function startGrpcProxy(
 }
 
 /** With an advertised address, MemberList returns the proxies, so that clients do not bypass them. */
-function servicesOf(flags: ProxyValues, members: Members, logger: Logger): ServiceTable {
+function servicesOf(
+  flags: ProxyValues,
+  members: Members,
+  metrics: ServerMetrics,
+  logger: Logger,
+): ServiceTable {
   const namespace = flags.text('namespace')
   const rewritings = namespace === '' ? new Map<string, Rewriting>() : namespaced(Buffer.from(namespace))
   if (flags.isOn('experimental-serializable-ordering')) readInOrder(rewritings)
   if (flags.isOn('experimental-enable-grpc-logging')) logMessages(rewritings, logger)
-  const forwarding = forwardingServices(members.calls, rewritings)
+  const { path } = WatchService.Watch
+  const rewriting = rewritings.get(path) ?? unchanged
+  const watch = watchMethod({
+    members: members.watches,
+    rewriting,
+    clock: systemClock,
+    metrics: metrics.proxy,
+  })
+  const forwarding = new Map([...forwardingServices(members.calls, rewritings), [path, watch]])
   const address = flags.text('advertise-client-url')
   if (address === '') return forwarding
   const client = new TransportClient({ transport: new LocalTransport(() => forwarding, systemClock) })

@@ -1,0 +1,288 @@
+import { etcdserverpb } from '@etcd-ts/api'
+import { statusText } from '@etcd-ts/client'
+import { Code, type Metadata, type Status, type StreamCall, writeChunked } from '@etcd-ts/grpc'
+import { metadataOf, statusOfError } from '../forward.ts'
+import type { Batch } from './batch.ts'
+import { type FeedRegistry, NO_WATCHER } from './feed.ts'
+import { type Receiver, Subscriber } from './subscriber.ts'
+
+type ResponseHeader = etcdserverpb.ResponseHeader
+type WatchResponse = etcdserverpb.WatchResponse
+
+/** The totals of all streams of the proxy. */
+export interface Usage {
+  watchers: number
+  keyBytes: number
+}
+
+const { WatchRequest, WatchResponse, ResponseHeader } = etcdserverpb
+
+const WATCHERS_MAX = 1_000_000
+const KEY_BYTES_MAX = 256 * 1024 * 1024
+/** Further requests stay unread until these have been handled. */
+const REQUESTS_PENDING_MAX = 1024
+/** A subscriber leaves its feed rather than add to this much unread data, and resumes when the client has read it. */
+const UNREAD_BYTES_MAX = 4 * 1024 * 1024
+/** Larger events are buffered by reference, so that all streams share one copy. */
+const COPIED_BYTES_MAX = 1024
+
+/** A client's watch stream. It assigns the watch ids, and responds to requests in order, as a member does. */
+export class ClientStream implements Receiver {
+  readonly metadata: Metadata
+  readonly identity: string
+  readonly #call: StreamCall
+  readonly #feeds: FeedRegistry
+  readonly #usage: Usage
+  /** Unhandled requests. A subscriber stands for its create request, and holds back the rest until it has a response. */
+  readonly #requests: (Subscriber | (() => void))[] = []
+  /** Includes those that the member has cancelled: their ids stay taken until the client cancels them too. */
+  readonly #subscribers = new Map<bigint, Subscriber>()
+  readonly #canceled = new Set<Subscriber>()
+  /** Subscribers that have left their feed because they could not be sent anything. */
+  readonly #held = new Set<Subscriber>()
+  #nextId = 0n
+  /** The newest header from a member, for the responses that the proxy makes itself. */
+  #header = ResponseHeader.create()
+  /** The number of subscribers that the current progress request waits for. */
+  #progressPending = 0
+  #isProgressRequestedAgain = false
+  #isFull = false
+
+  constructor(call: StreamCall, feeds: FeedRegistry, usage: Usage) {
+    this.#call = call
+    this.#feeds = feeds
+    this.#usage = usage
+    this.metadata = metadataOf(call)
+    this.identity = JSON.stringify([...this.metadata.entries()])
+    call.onMessage = (bytes) => {
+      try {
+        this.#receive(WatchRequest.decode(bytes))
+      } catch (error) {
+        this.end(statusOfError(error))
+      }
+    }
+    call.onDrain = () => {
+      this.#isFull = false
+      for (const subscriber of this.#held) if (subscriber.id !== undefined) this.#resume(subscriber)
+      this.#handleRequests()
+    }
+    call.onCancel = () => this.#close()
+  }
+
+  end(status: Status): void {
+    this.#call.end(status)
+    this.#close()
+  }
+
+  #close(): void {
+    const all = [...this.#subscribers.values(), ...this.#requests.splice(0)]
+    this.#subscribers.clear()
+    for (const each of all) if (each instanceof Subscriber) this.#release(each)
+  }
+
+  // ---- requests
+
+  #receive({ requestUnion: request }: etcdserverpb.WatchRequest): void {
+    switch (request?.case) {
+      case 'createRequest':
+        this.#requests.push(this.#subscribe(request.value))
+        break
+      case 'cancelRequest':
+        this.#requests.push(() => this.#cancel(request.value.watchId))
+        break
+      case 'progressRequest':
+        this.#requests.push(() => this.#requestProgress())
+    }
+    this.#handleRequests()
+  }
+
+  #handleRequests(): void {
+    for (let next = this.#requests[0]; next !== undefined; next = this.#requests[0]) {
+      if (next instanceof Subscriber && next.creation === undefined) break
+      this.#requests.shift()
+      if (next instanceof Subscriber) this.#confirm(next, next.creation!)
+      else next()
+    }
+    if (this.#isFull || this.#requests.length >= REQUESTS_PENDING_MAX) this.#call.pause(true)
+    else if (this.#requests.length === 0) this.#call.pause(false)
+  }
+
+  #subscribe(request: etcdserverpb.WatchCreateRequest): Subscriber | (() => void) {
+    const usage = this.#usage
+    const subscriber = new Subscriber(this, request)
+    if (usage.watchers >= WATCHERS_MAX || usage.keyBytes + keyBytesOf(subscriber) > KEY_BYTES_MAX) {
+      const what = `this proxy allows ${WATCHERS_MAX} watchers with ${KEY_BYTES_MAX} bytes of keys`
+      return () => this.#reject(statusText(Code.ResourceExhausted, `etcdserver: too many watchers: ${what}`))
+    }
+    usage.watchers++
+    usage.keyBytes += keyBytesOf(subscriber)
+    this.#feeds.attach(subscriber)
+    return subscriber
+  }
+
+  #release(subscriber: Subscriber): void {
+    subscriber.detach()
+    this.#held.delete(subscriber)
+    this.#canceled.delete(subscriber)
+    this.#usage.watchers--
+    this.#usage.keyBytes -= keyBytesOf(subscriber)
+  }
+
+  #confirm(subscriber: Subscriber, creation: WatchResponse): void {
+    const { watchId } = subscriber.request
+    if (creation.canceled) {
+      this.#release(subscriber)
+      this.#write(creation)
+    } else if (watchId !== 0n && this.#subscribers.has(watchId)) {
+      this.#release(subscriber)
+      this.#reject('mvcc: duplicate watch ID provided on the WatchStream')
+    } else {
+      subscriber.id = watchId === 0n ? this.#freeId() : watchId
+      this.#subscribers.set(subscriber.id, subscriber)
+      if (this.#held.has(subscriber)) this.#resume(subscriber)
+      this.#write({ ...creation, watchId: subscriber.id })
+    }
+  }
+
+  #freeId(): bigint {
+    while (this.#subscribers.has(this.#nextId)) this.#nextId++
+    return this.#nextId++
+  }
+
+  #reject(cancelReason: string): void {
+    this.#write({ header: this.#header, watchId: NO_WATCHER, created: true, canceled: true, cancelReason })
+  }
+
+  #cancel(watchId: bigint): void {
+    const subscriber = this.#subscribers.get(watchId)
+    if (subscriber === undefined) return
+    this.#subscribers.delete(watchId)
+    this.#release(subscriber)
+    this.#write({ header: this.#header, watchId, canceled: true })
+    this.#stopWaitingFor(subscriber)
+  }
+
+  // ---- progress requests
+
+  #requestProgress(): void {
+    this.#isProgressRequestedAgain = this.#progressPending > 0
+    if (this.#isProgressRequestedAgain || this.#canceled.size > 0) return
+    this.#progressPending = this.#subscribers.size
+    for (const subscriber of this.#subscribers.values()) {
+      subscriber.wantsProgress = true
+      subscriber.source?.requestProgress(subscriber)
+    }
+  }
+
+  onProgress(subscriber: Subscriber, header: ResponseHeader): void {
+    this.#note(header)
+    this.#stopWaitingFor(subscriber)
+  }
+
+  #stopWaitingFor(subscriber: Subscriber): void {
+    if (!subscriber.wantsProgress) return
+    subscriber.wantsProgress = false
+    if (--this.#progressPending > 0) return
+    this.#respondToProgress()
+    if (this.#isProgressRequestedAgain) this.#requestProgress()
+  }
+
+  /**
+   * One response speaks for all watchers, and clients resume from its revision. It must be neither ahead of one feed
+   * nor behind what another has delivered. If there is no such revision, each watcher gets its own notification.
+   */
+  #respondToProgress(): void {
+    const all = [...this.#subscribers.values()]
+    // A member ignores the request in the same cases.
+    if (all.length === 0 || this.#canceled.size > 0) return
+    const isFuture = ({ request, reported, revision }: Subscriber): boolean =>
+      request.startRevision > this.#header.revision || reported > revision
+    if (all.some(isFuture)) return
+    const common = all.reduce((lowest, { revision }) => Math.min(lowest, revision), Infinity)
+    if (all.some(({ reported }) => reported > common)) {
+      for (const subscriber of all) this.#notify(subscriber, subscriber.revision)
+      return
+    }
+    for (const subscriber of all) subscriber.report(common)
+    this.#write({ header: { ...this.#header, revision: common }, watchId: NO_WATCHER })
+  }
+
+  #notify(subscriber: Subscriber, revision: number): void {
+    subscriber.report(revision)
+    this.#write({ header: { ...this.#header, revision }, watchId: subscriber.id! })
+  }
+
+  // ---- responses from feeds
+
+  onCreated(subscriber: Subscriber, response: WatchResponse): void {
+    if (response.canceled) subscriber.detach()
+    if (subscriber.creation === undefined) {
+      const { header = this.#header } = response
+      this.#note(header)
+      subscriber.creation = response
+      subscriber.begin(header.revision)
+      this.#handleRequests()
+    } else if (response.canceled) {
+      // Typically the token has expired. Clients reconnect after this status, and authenticate again.
+      this.end({ code: Code.Unavailable, message: `cannot resume a watcher: ${response.cancelReason}` })
+    }
+  }
+
+  onEvents(subscriber: Subscriber, batch: Batch): void {
+    const watchId = this.#idOrHold(subscriber)
+    if (watchId === undefined) return
+    const { header, lastRevision } = batch
+    const head = WatchResponse.encode({ header, watchId })
+    const bodies = batch.encoded(subscriber.next, subscriber.request.fragment)
+    for (const body of bodies) {
+      const acceptsMore =
+        bodies.length === 1 && body.length <= COPIED_BYTES_MAX
+          ? this.#call.write(Buffer.concat([head, body]))
+          : writeChunked(this.#call, [head, body])
+      if (!acceptsMore) this.#isFull = true
+    }
+    this.#note(header)
+    subscriber.report(lastRevision)
+  }
+
+  onIdle(subscriber: Subscriber, header: ResponseHeader): void {
+    this.#note(header)
+    // Notifications would pile up for as long as the client does not read.
+    if (subscriber.request.progressNotify && subscriber.id !== undefined && !this.#isFull)
+      this.#notify(subscriber, header.revision)
+  }
+
+  onCanceled(subscriber: Subscriber, response: WatchResponse): void {
+    const watchId = this.#idOrHold(subscriber)
+    if (watchId === undefined) return
+    subscriber.detach()
+    this.#canceled.add(subscriber)
+    this.#write({ ...response, watchId })
+    this.#stopWaitingFor(subscriber)
+  }
+
+  /** Returns the watch id if the subscriber can be sent a response now, and otherwise takes it off its feed. */
+  #idOrHold(subscriber: Subscriber): bigint | undefined {
+    if (subscriber.id !== undefined && this.#call.bufferedBytes < UNREAD_BYTES_MAX) return subscriber.id
+    subscriber.detach()
+    this.#held.add(subscriber)
+    return undefined
+  }
+
+  #resume(subscriber: Subscriber): void {
+    this.#held.delete(subscriber)
+    this.#feeds.attach(subscriber)
+  }
+
+  #note(header: ResponseHeader): void {
+    if (header.revision >= this.#header.revision) this.#header = header
+  }
+
+  #write(response: etcdserverpb.WatchResponseInit): void {
+    if (!this.#call.write(WatchResponse.encode(response))) this.#isFull = true
+  }
+}
+
+function keyBytesOf({ request }: Subscriber): number {
+  return request.key.length + request.rangeEnd.length
+}

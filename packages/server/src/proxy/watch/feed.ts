@@ -1,0 +1,326 @@
+import { errorReason, etcdserverpb, type mvccpb } from '@etcd-ts/api'
+import { Code, type Metadata, type Status, type Transport, type TransportStream } from '@etcd-ts/grpc'
+import type { Clock, Timer } from '@etcd-ts/platform'
+import type { Counters } from '../../metrics/index.ts'
+import { statusOfError } from '../forward.ts'
+import type { Rewriting } from '../namespace.ts'
+import { Batch } from './batch.ts'
+import { ProgressRequests } from './progress-requests.ts'
+import type { Source, Subscriber } from './subscriber.ts'
+
+type ResponseHeader = etcdserverpb.ResponseHeader
+type WatchResponse = etcdserverpb.WatchResponse
+
+export interface FeedParts {
+  readonly members: Transport
+  readonly rewriting: Rewriting
+  readonly clock: Clock
+  readonly metrics: Counters['proxy']
+}
+
+export interface FeedRegistry {
+  /** By topic, the feed into which the others merge. It has caught up with its member. */
+  readonly shared: Map<string, Feed>
+  /** Gives a detached subscriber a new feed. */
+  attach(subscriber: Subscriber): void
+}
+
+const { WatchRequest, WatchResponse, ResponseHeader, WatchService } = etcdserverpb
+
+/** The id in responses that belong to no watcher. */
+export const NO_WATCHER = -1n
+const PROGRESS_REQUEST = { case: 'progressRequest', value: {} } as const
+const RETRY_FIRST_MS = 50
+const RETRY_MAX_MS = 1000
+/** A member is replaced if it takes longer to create a watcher, or to reach a revision that another one has reported. */
+const STALL_MS = 10_000
+/** How long a resuming subscriber that requires a leader waits for an election. */
+const ELECTION_WAIT_MS = 5000
+
+/**
+ * One watcher at a member, and the subscribers that it serves.
+ *
+ * A feed begins with subscribers that have the same topic, start revision and credentials, so the member checks the
+ * permission of every subscriber, exactly as if it had connected directly. Once the feed has reached the topic's
+ * shared feed, it hands its subscribers over and closes. If its stream breaks, its subscribers begin again in new
+ * feeds, each with its own credentials.
+ *
+ * Each feed has its own stream, because a member ignores a progress request while any watcher of the stream is behind.
+ */
+export class Feed implements Source {
+  revision = -Infinity
+  readonly #parts: FeedParts
+  readonly #registry: FeedRegistry
+  readonly #topic: string
+  readonly #request: etcdserverpb.WatchCreateRequest
+  readonly #metadata: Metadata
+  /** The first revision that a subscriber needs; 0 for the next one. */
+  readonly #start: number
+  readonly #subscribers = new Set<Subscriber>()
+  readonly #progress: ProgressRequests
+  readonly #closed = new AbortController()
+  #stream: TransportStream | undefined
+  /** The start revision of the latest create request. */
+  #requested = 0
+  /** Undefined until the member has created the watcher that stays. */
+  #watchId: bigint | undefined
+  /** The store's revision at the creation. The feed has caught up when it reaches it. */
+  #createdAt: number | undefined
+  #fragments: mvccpb.Event[][] = []
+  /** Set for the releases of etcd that respond to a progress request ahead of pending events. */
+  #isProgressEarly = false
+  #stall: { readonly timer: Timer; readonly untilRevision: number } | undefined
+
+  constructor(parts: FeedParts, registry: FeedRegistry, { topic, request, receiver, next }: Subscriber) {
+    this.#parts = parts
+    this.#registry = registry
+    this.#topic = topic
+    this.#request = request
+    this.#metadata = receiver.metadata
+    this.#start = next
+    this.#progress = new ProgressRequests(parts.clock, () => this.#send(PROGRESS_REQUEST))
+  }
+
+  get isClosed(): boolean {
+    return this.#closed.signal.aborted
+  }
+
+  // ---- subscribers
+
+  add(subscriber: Subscriber): void {
+    if (this.#subscribers.size > 0) this.#parts.metrics.watchersCoalescing++
+    this.#subscribers.add(subscriber)
+    subscriber.source = this
+    if (subscriber.wantsProgress) this.requestProgress(subscriber)
+  }
+
+  remove(subscriber: Subscriber): void {
+    this.#subscribers.delete(subscriber)
+    this.#progress.delete(subscriber)
+    if (this.#subscribers.size > 0) {
+      this.#parts.metrics.watchersCoalescing--
+      return
+    }
+    this.#withdraw()
+    this.#closed.abort()
+  }
+
+  #moveAll(to: (subscriber: Subscriber) => void): void {
+    for (const subscriber of this.#subscribers) {
+      subscriber.detach()
+      to(subscriber)
+    }
+  }
+
+  /** Merges into the shared feed unless that is ahead, or becomes the shared feed if there is none. */
+  #share(): void {
+    const { revision } = this
+    const shared = this.#registry.shared.get(this.#topic)
+    if (shared === this || this.isClosed) return
+    if (shared !== undefined && shared.revision < Math.max(this.#start, revision + 1)) {
+      this.#moveAll((subscriber) => shared.add(subscriber))
+      shared.#expect(revision)
+    } else if (this.#watchId !== undefined && revision >= this.#createdAt!) {
+      if (shared === undefined) this.#registry.shared.set(this.#topic, this)
+      else this.#expect(shared.revision)
+    }
+  }
+
+  /** Leaves a partitioned or frozen member, which shows by not reaching a revision that another feed has. */
+  #expect(revision: number): void {
+    if (revision <= this.revision || this.#isProgressEarly || this.#stall !== undefined) return
+    this.#watchForStall(revision)
+    this.#progress.ask()
+  }
+
+  #watchForStall(untilRevision: number): void {
+    const timer = this.#parts.clock.setTimer(STALL_MS, () => this.#stream?.cancel())
+    this.#stall = { timer, untilRevision }
+  }
+
+  #endStall(): void {
+    this.#stall?.timer.cancel()
+    this.#stall = undefined
+  }
+
+  // ---- the stream
+
+  /** Serves the subscribers until none is left. Never rejects. */
+  async run(): Promise<void> {
+    const { clock } = this.#parts
+    let electionEndMs: number | undefined
+    for (let retryMs = RETRY_FIRST_MS; !this.isClosed; retryMs = Math.min(2 * retryMs, RETRY_MAX_MS)) {
+      const status = await this.#serve()
+      const wasCreated = this.#createdAt !== undefined
+      if (status !== undefined && !isConnectionLoss(status)) {
+        // A member rejects a new stream at once without a leader, but ends an open one only after waiting for one.
+        const mayWait =
+          !wasCreated &&
+          errorReason(status.message) === 'noLeader' &&
+          clock.monotonicMs() < (electionEndMs ??= clock.monotonicMs() + ELECTION_WAIT_MS)
+        for (const { creation, receiver } of this.#subscribers)
+          if (!mayWait || creation === undefined) receiver.end(status)
+      }
+      await clock.sleep(retryMs, this.#closed.signal)
+      if (wasCreated) this.#moveAll((subscriber) => this.#registry.attach(subscriber))
+    }
+  }
+
+  /** Opens a stream, and resolves with its error when it has ended. */
+  #serve(): Promise<Status | undefined> {
+    const { members, rewriting } = this.#parts
+    return new Promise((resolve) => {
+      let isOver = false
+      const onEnd = (status: Status | undefined): void => {
+        if (isOver) return
+        isOver = true
+        const stream = this.#stream
+        this.#withdraw()
+        stream?.cancel()
+        resolve(status)
+      }
+      const onMessage = (bytes: Uint8Array): void => {
+        try {
+          // Copied, because fragments outlive the callback.
+          this.#receive(WatchResponse.decode(rewriting.response(Buffer.from(bytes))))
+        } catch (error) {
+          onEnd(statusOfError(error))
+        }
+      }
+      const listener = { onMessage, onEnd, onDrain: () => undefined }
+      const options = { metadata: this.#metadata, signal: this.#closed.signal }
+      members.stream(WatchService.Watch.path, listener, options).then(
+        (stream) => {
+          if (!isOver && !this.isClosed) this.#begin(stream)
+        },
+        (error: unknown) => onEnd(statusOfError(error)),
+      )
+    })
+  }
+
+  #begin(stream: TransportStream): void {
+    this.#stream = stream
+    this.#isProgressEarly = false
+    this.#watchForStall(Infinity)
+    // Only a member that ignores the state of its watchers responds to this on a stream without any.
+    this.#send(PROGRESS_REQUEST)
+    this.#create(this.#start)
+  }
+
+  /** Stops using the stream. */
+  #withdraw(): void {
+    const { shared } = this.#registry
+    if (shared.get(this.#topic) === this) shared.delete(this.#topic)
+    this.#stream = undefined
+    this.#watchId = undefined
+    this.#progress.stop()
+    this.#endStall()
+  }
+
+  #send(requestUnion: NonNullable<etcdserverpb.WatchRequestInit['requestUnion']>): void {
+    this.#stream?.write(this.#parts.rewriting.request(WatchRequest.encode({ requestUnion })))
+  }
+
+  #create(start: number): void {
+    this.#requested = start
+    const options = { startRevision: BigInt(start), watchId: 0n, progressNotify: true, fragment: true }
+    this.#send({ case: 'createRequest', value: { ...this.#request, ...options } })
+  }
+
+  // ---- responses
+
+  #receive(response: WatchResponse): void {
+    const { created, canceled, watchId, events, fragment, header = ResponseHeader.create() } = response
+    if (this.#stream === undefined) return
+    if (created) this.#onCreated(response, header)
+    else if (watchId === NO_WATCHER && this.#watchId === undefined) this.#isProgressEarly = true
+    else if (watchId === NO_WATCHER) this.#onProgress(header)
+    else if (watchId !== this.#watchId) return
+    else if (canceled) this.#onCanceled(response)
+    else if (events.length === 0) this.#onIdle(header)
+    else {
+      this.#fragments.push(events)
+      if (!fragment) this.#onEvents(new Batch(header, this.#fragments.splice(0)))
+    }
+  }
+
+  #onCreated(response: WatchResponse, { revision }: ResponseHeader): void {
+    const start = this.#start
+    if (!response.canceled) {
+      this.#createdAt = revision
+      this.revision = start === 0 ? revision : Math.min(start - 1, revision)
+    }
+    for (const subscriber of this.#subscribers) subscriber.receiver.onCreated(subscriber, response)
+    this.#share()
+    if (this.#stream === undefined) return
+    // A watcher that starts in the future cannot be shared, and gets no response to progress requests. It is replaced
+    // by one that starts now, or by the original again if the store has reached the start in the meantime.
+    const wanted = start > revision ? 0 : start
+    if (wanted !== this.#requested) {
+      this.#send({ case: 'cancelRequest', value: { watchId: response.watchId } })
+      this.#create(wanted)
+      return
+    }
+    this.#endStall()
+    this.#watchId = response.watchId
+    this.#share()
+    this.#planProgress()
+  }
+
+  #onEvents(batch: Batch): void {
+    this.#parts.metrics.eventsCoalescing += this.#subscribers.size - 1
+    for (const subscriber of this.#subscribers)
+      if (subscriber.next <= batch.lastRevision) subscriber.receiver.onEvents(subscriber, batch)
+    // Not the header's revision: for a watcher that is behind, that is the store's.
+    this.#advance(batch.lastRevision)
+    this.#share()
+  }
+
+  #onIdle(header: ResponseHeader): void {
+    for (const subscriber of this.#subscribers)
+      if (subscriber.next - 1 <= header.revision) subscriber.receiver.onIdle(subscriber, header)
+    this.#advance(header.revision)
+    this.#share()
+  }
+
+  #onCanceled(response: WatchResponse): void {
+    const { compactRevision } = response
+    const lostUntil = compactRevision === 0 ? Infinity : Math.max(compactRevision, this.#start + 1)
+    for (const subscriber of this.#subscribers)
+      if (subscriber.next < lostUntil) subscriber.receiver.onCanceled(subscriber, response)
+    this.#moveAll((subscriber) => this.#registry.attach(subscriber))
+  }
+
+  #advance(revision: number): void {
+    this.revision = Math.max(this.revision, revision)
+    if (this.#stall !== undefined && this.revision >= this.#stall.untilRevision) this.#endStall()
+  }
+
+  // ---- progress requests
+
+  requestProgress(subscriber: Subscriber): void {
+    this.#progress.add(subscriber)
+    if (this.#watchId !== undefined) this.#progress.ask()
+  }
+
+  #onProgress(header: ResponseHeader): void {
+    if (!this.#isProgressEarly) this.#advance(header.revision)
+    this.#progress.onResponse((subscriber) => subscriber.receiver.onProgress(subscriber, header))
+    this.#share()
+    this.#planProgress()
+  }
+
+  /** On a quiet range, only progress requests show that a feed has caught up and can merge. */
+  #planProgress(): void {
+    if (this.#stream === undefined) return
+    const isSettled = this.#registry.shared.get(this.#topic) === this && this.#stall === undefined
+    this.#progress.plan(this.#isProgressEarly ? 'never' : isSettled ? 'idle' : 'soon')
+  }
+}
+
+/** Whether the member has gone away, as opposed to having refused the stream for a reason that the client must learn. */
+function isConnectionLoss({ code, message }: Status): boolean {
+  const reason = errorReason(message)
+  if (reason === 'noLeader' || reason === 'notSupportedForLearner') return false
+  return code === Code.Unavailable || code === Code.Cancelled || code === Code.Internal
+}

@@ -1,0 +1,14 @@
+import type { Method } from '@etcd-ts/grpc'
+import { ClientStream, type Usage } from './client-stream.ts'
+import type { FeedParts } from './feed.ts'
+import { Feeds } from './feeds.ts'
+
+/**
+ * The proxy's Watch method. Each watcher of a client is a `Subscriber` of a `Feed`, which is one watcher at a member.
+ * Feeds of the same topic merge, and subscribers outlive them, so a client does not notice the loss of a member.
+ */
+export function watchMethod(parts: FeedParts): Method {
+  const feeds = new Feeds(parts)
+  const usage: Usage = { watchers: 0, keyBytes: 0 }
+  return { kind: 'stream', handle: (call) => void new ClientStream(call, feeds, usage) }
+}

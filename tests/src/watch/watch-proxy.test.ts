@@ -1,0 +1,282 @@
+// Watchers behind the gRPC proxy share watchers at the members, and lose no guarantee by it.
+import assert from 'node:assert/strict'
+import { connect } from 'node:net'
+import { test } from 'node:test'
+import { etcdserverpb } from '@etcd-ts/api'
+import { GrpcClient as LightClient, MetadataList } from '@etcd-ts/grpc'
+import {
+  ClusterProcess,
+  GrpcClient,
+  type Scope,
+  SeededRandom,
+  ServerProcess,
+  type WatchAsk,
+  WatchRecorder,
+  WatchTruth,
+  Workload,
+  askForProgress,
+  count,
+  eventually,
+  findEtcd,
+  firstSeed,
+  freeAfter,
+  mixedSteps,
+  ourServer,
+  seenRevisions,
+  skipWithout,
+  underSeed,
+  watchCreate,
+} from '@etcd-ts/testkit'
+import { QUICK_PASSWORDS, addRole, addUser, enableAuth, signIn } from '../auth/users.ts'
+import { SOON_MS } from '../common/cluster-faults.ts'
+import { startGrpcProxy } from '../common/proxies.ts'
+import { Compactions, MIXED_KEYS, checkTold, randomAsk, watchEverything } from './watch-run.ts'
+
+const { AuthService, KVService, WatchService, WatchRequest, WatchResponse } = etcdserverpb
+
+function until(what: string, isSo: () => boolean | Promise<boolean>): Promise<true> {
+  return eventually(what, SOON_MS, async () => ((await isSo()) ? true : undefined))
+}
+
+async function gauge(url: string, name: string): Promise<number> {
+  const page = await (await fetch(url)).text()
+  return Number(new RegExp(`^${name} (\\S+)$`, 'm').exec(page)?.[1])
+}
+
+function watchersAt({ clientUrl }: ServerProcess): Promise<number> {
+  return gauge(`${clientUrl}/metrics`, 'etcd_debugging_mvcc_watcher_total')
+}
+
+async function put(grpc: GrpcClient, key: string, value = ''): Promise<number> {
+  const request = { key: Buffer.from(key), value: Buffer.from(value) }
+  return (await grpc.call(KVService.Put, request)).header!.revision
+}
+
+/** Our own gRPC client, because thousands of streams are too slow with grpc-js. */
+function clientOf(scope: Scope, address: string): LightClient {
+  const [host = '', port] = address.split(':')
+  const client = new LightClient({ authority: address, connect: () => connect(Number(port), host) })
+  freeAfter(scope, () => client.close())
+  return client
+}
+
+/** A stream that never reconnects, and keeps only the revisions of its watchers' events. */
+class Stream {
+  readonly revisions = new Map<bigint, number[]>()
+  readonly rejections: string[] = []
+  readonly progress: number[] = []
+  readonly call: ReturnType<LightClient['stream']>
+  end: string | undefined
+  /** The number of events that came after a progress notification for their revision. */
+  overtaken = 0
+  fragments = 0
+
+  constructor(client: LightClient, asks: readonly WatchAsk[], metadata: Record<string, string> = {}) {
+    this.call = client.stream(WatchService.Watch.path, { metadata: MetadataList.from(metadata) })
+    this.call.onEnd = ({ code, message }) => (this.end = `${code} ${message}`)
+    this.call.onMessage = (bytes) => {
+      const { header, watchId, created, canceled, cancelReason, fragment, events } =
+        WatchResponse.decode(bytes)
+      if (fragment) this.fragments++
+      if (canceled) this.rejections.push(cancelReason)
+      else if (created) this.revisions.set(watchId, [])
+      else if (events.length === 0) this.progress.push(header!.revision)
+      for (const { kv } of events) {
+        this.revisions.get(watchId)!.push(kv!.modRevision)
+        if (kv!.modRevision <= (this.progress.at(-1) ?? 0)) this.overtaken++
+      }
+    }
+    for (const ask of asks) this.send(watchCreate(ask))
+  }
+
+  send(request: etcdserverpb.WatchRequestInit): void {
+    this.call.write(WatchRequest.encode(request))
+  }
+}
+
+/** Waits until `watchers` watchers have the last of `revisions`, and asserts that they have exactly those. */
+async function assertEvents(
+  streams: readonly Stream[],
+  watchers: number,
+  revisions: readonly number[],
+): Promise<void> {
+  const all = (): number[][] => streams.flatMap((stream) => [...stream.revisions.values()])
+  await until(`${watchers} watchers with revision ${revisions.at(-1)}`, () => {
+    assert.equal(streams.find(({ end }) => end !== undefined)?.end, undefined)
+    return all().filter((each) => each.at(-1) === revisions.at(-1)).length === watchers
+  })
+  assert.deepEqual(new Set(all().map(String)), new Set([String(revisions)]))
+}
+
+for (const [title, program, watchers] of [
+  ['etcd-ts', ourServer(), count({ ci: 10_000, local: 1000 })],
+  ['etcd 3.7', findEtcd('3.7')?.server, count({ ci: 1000, local: 1000 })],
+  ['etcd 3.4', findEtcd('3.4')?.server, 100],
+] as const) {
+  const skip = skipWithout(program, title)
+
+  void test(`${watchers} watchers cost ${title} one, and outlast its crash`, { skip }, async (t) => {
+    const member = await ServerProcess.start(t, { program: program! })
+    const address = await startGrpcProxy(t, [member], ['--namespace=app/'])
+    const [client, direct] = [clientOf(t, address), new GrpcClient(member.endpoint)]
+    freeAfter(t, () => direct.close())
+    const revisions = [await put(direct, 'app/key')]
+    const ask = { key: 'key', startRevision: revisions[0]! }
+    // Half on one stream and half on their own, created in the past, and in options that the proxy applies itself.
+    const asks = Array.from({ length: watchers / 2 }, (_, i) => ({ ...ask, fragment: i % 2 === 0 }))
+    const streams = [new Stream(client, asks), ...asks.map((each) => new Stream(client, [each]))]
+    await assertEvents(streams, watchers, revisions)
+    await until('one watcher', async () => (await watchersAt(member)) === 1)
+    const saved = await gauge(`http://${address}/proxy/metrics`, 'etcd_grpc_proxy_watchers_coalescing_total')
+    assert.equal(saved, watchers - 1)
+
+    await put(direct, 'key')
+    revisions.push(await put(direct, 'app/key'))
+    await member.kill()
+    await member.start()
+    await direct.connected()
+    revisions.push(await eventually('a put', SOON_MS, () => put(direct, 'app/key')))
+    await assertEvents(streams, watchers, revisions)
+    await until('one watcher again', async () => (await watchersAt(member)) === 1)
+
+    // etcd 3.4.23 would respond at once, with the store's revision.
+    const history = Array.from({ length: 50 }, () => put(direct, 'app/other'))
+    const last = Math.max(...(await Promise.all(history)))
+    const late = new Stream(client, [{ key: 'other', startRevision: 1 }])
+    late.send(askForProgress)
+    await until('progress', () => late.progress.length > 0 && late.revisions.get(0n)?.at(-1) === last)
+    assert.equal(late.overtaken, 0)
+
+    // The previous values make this revision larger than a fragment.
+    for (const key of ['a', 'b', 'c']) await put(direct, `app/large/${key}`, 'x'.repeat(800 * 1024))
+    const large = { key: 'large/', rangeEnd: 'large0', prevKv: true }
+    const both = [false, true].map((fragment) => new Stream(client, [{ ...large, fragment }]))
+    await until('two watchers', () => both.every((stream) => stream.revisions.size === 1))
+    const range = { key: Buffer.from('app/large/'), rangeEnd: Buffer.from('app/large0') }
+    const { revision } = (await direct.call(KVService.DeleteRange, range)).header!
+    await until('the deletions', () => both.every((stream) => stream.revisions.get(0n)!.length === 3))
+    await assertEvents(both, 2, [revision, revision, revision])
+    assert.deepEqual(
+      both.map(({ fragments }) => fragments > 0),
+      [false, true],
+    )
+
+    client.close()
+    await until('no watcher', async () => (await watchersAt(member)) === 0)
+  })
+}
+
+void test('a member checks the credentials of every watcher, although users share watchers', async (t) => {
+  const member = await ServerProcess.start(t, { flags: [QUICK_PASSWORDS] })
+  const client = clientOf(t, await startGrpcProxy(t, [member]))
+  const root = new GrpcClient(member.endpoint)
+  freeAfter(t, () => root.close())
+  await addRole(root, 'reader', [['READ', 'key']])
+  for (const name of ['alice', 'bob']) await addUser(root, name, 'reader')
+  await addUser(root, 'eve')
+  await enableAuth(root)
+  const watch = async (token?: string): Promise<Stream> => {
+    const stream = new Stream(client, [{ key: 'key' }], token === undefined ? {} : { token })
+    await until('a response', () => stream.revisions.size + stream.rejections.length > 0)
+    return stream
+  }
+  const [aliceToken, bobToken] = [await signIn(root, 'alice'), await signIn(root, 'bob')]
+  const [alice, bob] = [await watch(aliceToken), await watch(bobToken)]
+  await until('one watcher', async () => (await watchersAt(member)) === 1)
+
+  // The shared watcher was created with the token of alice.
+  await root.call(AuthService.UserRevokeRole, { name: 'alice', role: 'reader' })
+  const rejected = [await watch(aliceToken), await watch(await signIn(root, 'eve')), await watch()]
+  await root.call(AuthService.UserChangePassword, { name: 'alice', password: 'new' })
+  rejected.push(await watch(aliceToken))
+  assert.deepEqual(
+    rejected.map(({ rejections }) => rejections.map((reason) => reason.split(': ').at(-1))),
+    [['permission denied'], ['permission denied'], ['user name is empty'], ['invalid auth token']],
+  )
+
+  // Neither reads, so both fall behind. They resume with their own tokens.
+  for (const { call } of [alice, bob]) call.pause(true)
+  const revisions = []
+  const carol = await watch(root.token)
+  while (revisions.length < 16) revisions.push(await put(root, 'key', 'x'.repeat(1024 * 1024)))
+  await assertEvents([carol], 1, revisions)
+  for (const { call } of [alice, bob]) call.pause(false)
+  await assertEvents([bob], 1, revisions)
+  await until('the end of the stream', () => alice.end !== undefined)
+  assert.match(alice.end!, /^14 cannot resume a watcher: .*invalid auth token/)
+  assert.ok(alice.revisions.get(0n)!.length < revisions.length)
+  assert.deepEqual(
+    rejected.flatMap((stream) => [...stream.revisions]),
+    [],
+  )
+  await until('one watcher again', async () => (await watchersAt(member)) === 1)
+})
+
+void test('random watchers keep their guarantees while members are killed and compact', async (t) => {
+  await underSeed(firstSeed, async () => {
+    const random = new SeededRandom(firstSeed)
+    const programs = [ourServer(), ourServer(), findEtcd('3.7')?.server ?? ourServer()]
+    const flags = ['--watch-progress-notify-interval=300ms']
+    const cluster = await ClusterProcess.start(t, { programs, flags })
+    const address = await startGrpcProxy(t, cluster.members)
+    const full = await watchEverything(t, cluster.members)
+    const workload = Workload.start(t, {
+      endpoints: () => cluster.members.filter(({ isUp }) => isUp).map(({ endpoint }) => endpoint),
+      step: mixedSteps({ valueBytes: 200 }),
+      clients: 4,
+      seed: firstSeed,
+    })
+    await workload.acknowledged(20, SOON_MS)
+    const compactions = new Compactions(t, full, { random: random.fork(), periodMs: 300, behindMax: 50 })
+
+    // Few topics, so that most watchers have one to share.
+    const topics = Array.from({ length: 4 }, () => randomAsk(random, 1, MIXED_KEYS))
+    const recorders = Array.from({ length: 8 }, () => new WatchRecorder(t, { endpoints: () => [address] }))
+    let begun = 0
+    const begin = (recorder: WatchRecorder): void => {
+      const now = full[0]!.watch.nextRevision
+      const startRevision = random.chance(0.4) ? 0 : Math.max(1, now + random.between(-40, 10))
+      const own = { startRevision, fragment: random.chance(0.5), progressNotify: random.chance(0.5) }
+      recorder.watch(`watch ${begun++}`, { ...random.pick(topics), ...own })
+    }
+    for (const recorder of recorders) for (let i = 0; i < 4; i++) begin(recorder)
+    const disturbing = setInterval(() => {
+      const recorder = random.pick(recorders)
+      if (random.chance(0.6)) return recorder.askForProgress()
+      recorder.cancel(random.pick(recorder.watches.filter(({ isOver }) => !isOver)))
+      begin(recorder)
+    }, 10)
+    t.after(() => clearInterval(disturbing))
+
+    for (let round = 0; round < count({ ci: 2, local: 1 }); round++) {
+      await workload.acknowledged(30, SOON_MS)
+      const victim = random.pick(cluster.members)
+      await victim.kill()
+      await workload.acknowledged(30, SOON_MS)
+      await victim.start()
+    }
+    await compactions.stop()
+    await workload.stop()
+    clearInterval(disturbing)
+
+    const { revision: last } = await cluster.assertEqualHashes()
+    const { recorder, watch } = full[0]!
+    await recorder.until(`revision ${last}`, () => watch.nextRevision > last)
+    const report = await checkTold(recorders, new WatchTruth(seenRevisions(watch.answers)), compactions.asked)
+    t.diagnostic(`${last} revisions; ${JSON.stringify(report)}`)
+    assert.ok(report.events > 0 && report.progress > 0)
+    assert.deepEqual(new Set(recorders.map(({ breaks }) => breaks)), new Set([0]))
+    const atMembers = async (): Promise<number> =>
+      (await Promise.all(cluster.members.map(({ server }) => watchersAt(server)))).reduce((a, b) => a + b)
+    await until('one watcher per topic', async () => (await atMembers()) <= full.length + topics.length)
+
+    // A stream that requires a leader ends without one, and the others stay open.
+    const client = clientOf(t, address)
+    const strict = new Stream(client, [{ ...topics[0]!, startRevision: 0 }], { hasleader: 'true' })
+    await until('the watcher', () => strict.revisions.size === 1)
+    await Promise.all(cluster.members.slice(1).map((member) => member.kill()))
+    await until('the end of the stream', () => strict.end !== undefined)
+    assert.equal(strict.end, '14 etcdserver: no leader')
+    assert.deepEqual(new Set(recorders.map(({ breaks }) => breaks)), new Set([0]))
+  })
+})
