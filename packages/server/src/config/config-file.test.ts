@@ -8,6 +8,35 @@ const read = (text: string): FlagValues => readConfigFile('c.yml', text).values
 
 // ---- values
 
+void test('discovery settings are read under the keys of etcd, and under their flag names', () => {
+  const nested = `
+discovery-config:
+  token: t
+  client:
+    endpoints: [a:1, b:2]
+    dial-timeout: 3000000000
+    secure: { cacert: ca.pem }
+    auth: { username: u }
+`
+  const flat = `
+discovery-config:
+  discovery-token: t
+  discovery-endpoints: [a:1, b:2]
+  discovery-dial-timeout: 3s
+  discovery-cacert: ca.pem
+  discovery-user: u
+`
+  for (const text of [nested, flat]) {
+    const { values, notes } = readConfigFile('c.yml', text)
+    assert.deepEqual(notes, [])
+    const names = ['token', 'endpoints', 'dial-timeout', 'cacert', 'user'] as const
+    assert.deepEqual(
+      names.map((name) => values.get(`discovery-${name}`)),
+      ['t', ['a:1', 'b:2'], 3000, 'ca.pem', 'u'],
+    )
+  }
+})
+
 void test('every spelling of a value arrives', () => {
   const values = read(`
 NAME: m1                         # a key in another case
@@ -90,7 +119,8 @@ const needValues = new Set(['bool', 'int', 'int64', 'uint', 'uint32', 'uint64', 
 for (const row of flagTable) {
   if (row.yaml === null) continue
   const { name, kind, yaml = [name], yamlList = false } = row
-  const fileWith = (value: string): string => `${yaml.join(':\n  ')}: ${value}\n`
+  const fileWith = (value: string): string =>
+    `${yaml.map((key, depth) => `${'  '.repeat(depth)}${key}:`).join('\n')} ${value}\n`
   const isRefused = needValues.has(kind) || yamlList
   const isText = kind === 'string' || kind === 'gates'
   void test(`an empty ${yaml.join('.')} is ${isRefused ? 'refused' : isText ? 'a value' : 'absent'}`, () => {

@@ -18,10 +18,17 @@ export interface ConfigFile {
 }
 
 /** Flag rows by file key. Nested keys are joined with a dot. */
-const rowsByKey = new Map(
-  flagTable.flatMap((row) => (row.yaml === null ? [] : [[(row.yaml ?? [row.name]).join('.'), row] as const])),
+const rowsByKey = new Map(flagTable.flatMap((row) => keysOf(row).map((key) => [key, row] as const)))
+const sections = new Set(
+  [...rowsByKey.keys()].flatMap((key) => Array.from(key.matchAll(/\./g), ({ index }) => key.slice(0, index))),
 )
-const sections = new Set([...rowsByKey.keys()].flatMap((key) => (key.includes('.') ? key.split('.', 1) : [])))
+
+/** The keys that set a flag. etcd's comes last. */
+function keysOf({ name, yaml = [name] }: FlagRow): string[] {
+  if (yaml === null) return []
+  // Earlier builds read the discovery settings under their flag names.
+  return yaml[0] === 'discovery-config' ? [`discovery-config.${name}`, yaml.join('.')] : [yaml.join('.')]
+}
 
 /** @param path used only in messages @throws ConfigError */
 export function readConfigFile(path: string, text: string): ConfigFile {

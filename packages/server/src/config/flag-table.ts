@@ -7,7 +7,9 @@ import { flag, type FlagKind, type FlagRow, type RowOptions } from './flag-types
 
 const clientTls = (key: string): { yaml: readonly string[] } => ({ yaml: ['client-transport-security', key] })
 const peerTls = (key: string): { yaml: readonly string[] } => ({ yaml: ['peer-transport-security', key] })
-const discovery = (key: string): { yaml: readonly string[] } => ({ yaml: ['discovery-config', key] })
+const discovery = (...path: string[]): { yaml: readonly string[] } => ({
+  yaml: ['discovery-config', ...path],
+})
 
 const member = [
   flag('string', 'name', 'default', 'Member', 'Name of this member, unique in its cluster.'),
@@ -251,7 +253,7 @@ const clustering = [
     'Serve the v2 API. While v3 authentication is enabled, an empty v2 store is served only if this flag is set explicitly.',
   ),
   flag('choice', 'v2-deprecation', 'not-yet', 'Clustering', 'Deprecation stage of the v2 store.', {
-    choices: ['not-yet', 'write-only', 'write-only-drop-data', 'gone'],
+    choices: ['not-yet', 'write-only', 'write-only-skip-check', 'write-only-drop-data', 'gone'],
     hasNoEffect: true,
   }),
   flag(
@@ -292,7 +294,7 @@ const discoveryV3 = [
     '',
     'Discovery over the v3 API',
     'Token of the new cluster.',
-    discovery('discovery-token'),
+    discovery('token'),
   ),
   flag(
     'set',
@@ -300,7 +302,7 @@ const discoveryV3 = [
     '',
     'Discovery over the v3 API',
     'Endpoints of the etcd cluster that serves discovery.',
-    { ...discovery('discovery-endpoints'), yamlList: true },
+    { ...discovery('client', 'endpoints'), yamlList: true },
   ),
   flag(
     'duration',
@@ -308,7 +310,7 @@ const discoveryV3 = [
     '2s',
     'Discovery over the v3 API',
     'Dial timeout; 0 means no limit.',
-    discovery('discovery-dial-timeout'),
+    discovery('client', 'dial-timeout'),
   ),
   flag(
     'duration',
@@ -316,7 +318,7 @@ const discoveryV3 = [
     '5s',
     'Discovery over the v3 API',
     'Request timeout.',
-    discovery('discovery-request-timeout'),
+    discovery('client', 'request-timeout'),
   ),
   flag(
     'duration',
@@ -324,7 +326,7 @@ const discoveryV3 = [
     '2s',
     'Discovery over the v3 API',
     'Interval between keepalive pings; 0 disables them.',
-    discovery('discovery-keepalive-time'),
+    discovery('client', 'keepalive-time'),
   ),
   flag(
     'duration',
@@ -332,7 +334,7 @@ const discoveryV3 = [
     '6s',
     'Discovery over the v3 API',
     'Time to wait for a ping response.',
-    discovery('discovery-keepalive-timeout'),
+    discovery('client', 'keepalive-timeout'),
   ),
   flag(
     'bool',
@@ -340,7 +342,7 @@ const discoveryV3 = [
     'true',
     'Discovery over the v3 API',
     'Connect without TLS.',
-    discovery('discovery-insecure-transport'),
+    discovery('client', 'secure', 'insecure-transport'),
   ),
   flag(
     'bool',
@@ -348,7 +350,7 @@ const discoveryV3 = [
     'false',
     'Discovery over the v3 API',
     "Do not verify the server's certificate.",
-    discovery('discovery-insecure-skip-tls-verify'),
+    discovery('client', 'secure', 'insecure-skip-tls-verify'),
   ),
   flag(
     'string',
@@ -356,7 +358,7 @@ const discoveryV3 = [
     '',
     'Discovery over the v3 API',
     'Client certificate file.',
-    discovery('discovery-cert'),
+    discovery('client', 'secure', 'cert'),
   ),
   flag(
     'string',
@@ -364,7 +366,7 @@ const discoveryV3 = [
     '',
     'Discovery over the v3 API',
     'Client key file.',
-    discovery('discovery-key'),
+    discovery('client', 'secure', 'key'),
   ),
   flag(
     'string',
@@ -372,14 +374,14 @@ const discoveryV3 = [
     '',
     'Discovery over the v3 API',
     "CA file that verifies the server's certificate.",
-    discovery('discovery-cacert'),
+    discovery('client', 'secure', 'cacert'),
   ),
   flag('string', 'discovery-user', '', 'Discovery over the v3 API', 'User name, or USER:PASSWORD.', {
-    ...discovery('discovery-user'),
+    ...discovery('client', 'auth', 'username'),
     secret: true,
   }),
   flag('string', 'discovery-password', '', 'Discovery over the v3 API', 'Password of discovery-user.', {
-    ...discovery('discovery-password'),
+    ...discovery('client', 'auth', 'password'),
     secret: true,
   }),
 ] as const
@@ -862,7 +864,6 @@ const olderNames = [
     'experimental-peer-skip-client-san-verification',
     'false',
     'peer-skip-client-san-verification',
-    { yaml: null },
   ),
   gated('experimental-initial-corrupt-check', 'false', 'InitialCorruptCheck'),
   renamed('duration', 'experimental-corrupt-check-time', '0s', 'corrupt-check-time'),
