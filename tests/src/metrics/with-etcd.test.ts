@@ -8,7 +8,6 @@ import { type Interval, type Observations, runWorkload } from './workload.ts'
 const ONLY_ETCD = anyOf(
   /^go_/,
   /^etcd_debugging_disk_backend_commit_(rebalance|spill|write)_/,
-  /^etcd_debugging_server_watch_send_loop_/,
   /^etcd_debugging_mvcc_pending_events_total/,
   /^etcd_grpc_proxy_/,
   /^etcd_network_server_stream_failures_total/,
@@ -34,6 +33,8 @@ const MAY_REST = anyOf(
   /^nodejs_/,
   // They need TLS, or authentication with the v2 API: see deployment/tls.test.ts and auth/v2-gate.test.ts.
   /^etcd_ts_(certificate_expiry_timestamp_seconds|v2_api_state)$/,
+  // It needs periodic progress notifications: see rpc/watch-stream.test.ts of the server.
+  /^etcd_debugging_server_watch_send_loop_progress_/,
   // A small snapshot is sent and installed between two readings.
   /^etcd_network_snapshot_(send|receive)_inflights_total$|^etcd_server_snapshot_apply_in_progress_total$/,
   // They need a broken transfer or message: see the tests in peer/ of the server.
@@ -48,6 +49,8 @@ const INEXACT = anyOf(
   /^etcd_(network_peer|disk_wal|disk_backend_commit|mvcc_db|snap|debugging_snap)_/,
   /^etcd_server_(slow_apply|heartbeat_send_failures|slow_read_indexes|proposals_(applied|committed))_total/,
   /^etcd_debugging_mvcc_db_compaction_(last|pause)/,
+  // Revisions that are applied together share a response, and etcd does not count the response to a cancellation.
+  /^etcd_debugging_server_watch_send_loop_/,
   // A member may still be starting when the first requests arrive.
   /="Cluster(VersionSet|MemberAttrSet)"/,
   // They have random ids in them, or describe the program.

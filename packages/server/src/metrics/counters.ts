@@ -4,6 +4,7 @@ import { GrpcMetrics } from './grpc-metrics.ts'
 import { exponentialBounds, Histogram } from './histogram.ts'
 import { LabelledValues } from './labelled-values.ts'
 import { RequestMetrics } from './request-metrics.ts'
+import { WatchSendMetrics } from './watch-sends.ts'
 
 const fastSeconds = (): Histogram => new Histogram(exponentialBounds(0.001, 2, 14))
 const hashSeconds = (): Histogram => new Histogram(exponentialBounds(0.01, 2, 15))
@@ -19,6 +20,7 @@ export class Counters {
   readonly server = new MemberMetrics()
   readonly requests = new RequestMetrics()
   readonly mvcc = new MvccMetrics()
+  readonly watchSends = new WatchSendMetrics()
   readonly disk = new DiskMetrics()
   readonly snap = new SnapMetrics()
   readonly lease = new LeaseMetrics()

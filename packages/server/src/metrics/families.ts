@@ -237,6 +237,26 @@ const mvcc: readonly Family[] = [
     'Watchers that lag behind the current revision.',
     (m) => m.mvcc.slowWatchers,
   ),
+  histogram(
+    'etcd_debugging_server_watch_send_loop_watch_stream_duration_seconds',
+    'Time that a watch response with events waited for its client.',
+    (m) => m.watchSends.eventsSeconds,
+  ),
+  histogram(
+    'etcd_debugging_server_watch_send_loop_watch_stream_duration_per_event_seconds',
+    'Time that a watch response waited for its client, divided by its events.',
+    (m) => m.watchSends.perEventSeconds,
+  ),
+  histogram(
+    'etcd_debugging_server_watch_send_loop_control_stream_duration_seconds',
+    'Time that a watch response without events waited for its client.',
+    (m) => m.watchSends.controlSeconds,
+  ),
+  histogram(
+    'etcd_debugging_server_watch_send_loop_progress_duration_seconds',
+    'Duration of a round of progress notifications on a watch stream.',
+    (m) => m.watchSends.progressSeconds,
+  ),
   counter(
     'etcd_debugging_mvcc_db_compaction_keys_total',
     'Revisions removed by compaction.',

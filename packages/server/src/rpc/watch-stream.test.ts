@@ -459,6 +459,34 @@ void test('progress notifications do not pile up for a client that does not read
   assert.equal(call.take().length, 1)
 })
 
+void test('the send metrics show how long a response waited for its client', async () => {
+  const fixture = await Fixture.open()
+  const call = fixture.stream()
+  call.create({ key: bytes('a'), progressNotify: true })
+  call.accepts = false
+  fixture.put('a')
+  fixture.put('a')
+  await fixture.turn()
+  await fixture.clock.advance(1500)
+  call.accepts = true
+  call.onDrain?.()
+  fixture.put('a')
+  await fixture.turn()
+  const { eventsSeconds, perEventSeconds, controlSeconds, progressSeconds } = fixture.metrics.watchSends
+  assert.deepEqual(
+    [eventsSeconds, perEventSeconds, controlSeconds, progressSeconds].map(({ counts, sum }) => ({
+      count: counts.reduce((all, count) => all + count),
+      sum,
+    })),
+    [
+      { count: 2, sum: 1.5 },
+      { count: 2, sum: 0.75 },
+      { count: 1, sum: 0 },
+      { count: 1, sum: 0 },
+    ],
+  )
+})
+
 void test('a stream ends with its client, or with a message that is none', async () => {
   const fixture = await Fixture.open()
   const { mvcc } = fixture.metrics

@@ -72,6 +72,8 @@ export class WatchStream extends WatchReceiver {
   /** Set while progress requests wait for watchers that are behind. One response serves them all. */
   #owesProgress = false
   #waitsForMemory = false
+  /** The response that filled the stream, until the stream drains. */
+  #blocked: { readonly eventCount: number; readonly sinceMs: number } | undefined
 
   constructor(call: StreamCall, parts: WatchStreamParts) {
     super()
@@ -85,8 +87,17 @@ export class WatchStream extends WatchReceiver {
         this.#end(statusOf(error))
       }
     }
-    call.onDrain = () => parts.watches.resume(this)
+    call.onDrain = () => this.#drained()
     call.onCancel = () => this.#close()
+  }
+
+  #drained(): void {
+    const { watches, clock, metrics } = this.#parts
+    const blocked = this.#blocked
+    this.#blocked = undefined
+    if (blocked !== undefined)
+      metrics.watchSends.observe(blocked.eventCount, (clock.monotonicMs() - blocked.sinceMs) / 1000)
+    watches.resume(this)
   }
 
   #end(status: Status): void {
@@ -204,11 +215,13 @@ export class WatchStream extends WatchReceiver {
 
   #startProgress(): void {
     if (this.#progressTimer !== undefined) return
-    const { clock, random, progressIntervalMs } = this.#parts
+    const { clock, random, progressIntervalMs, metrics } = this.#parts
     const intervalMs = progressIntervalMs + random.below(Math.floor(progressIntervalMs / 10) + 1)
     const wait = (): void => {
       this.#progressTimer = clock.setTimer(intervalMs, () => {
+        const startedMs = clock.monotonicMs()
         this.#notifyProgress()
+        metrics.watchSends.progressSeconds.observe((clock.monotonicMs() - startedMs) / 1000)
         wait()
       })
     }
@@ -236,6 +249,7 @@ export class WatchStream extends WatchReceiver {
       fragment && batch.count > 1
         ? writer.fragments(this.#call, id, batch, fragmentBytes)
         : writer.batch(this.#call, id, batch)
+    this.#count(batch.count, accepts)
     return accepts || this.#pause()
   }
 
@@ -283,9 +297,16 @@ export class WatchStream extends WatchReceiver {
   }
 
   #written(acceptsMore: boolean): void {
+    this.#count(0, acceptsMore)
     if (acceptsMore) return
     this.isFull = true
     this.#pause()
+  }
+
+  #count(eventCount: number, acceptsMore: boolean): void {
+    const { clock, metrics } = this.#parts
+    if (acceptsMore || this.#blocked !== undefined) metrics.watchSends.observe(eventCount, 0)
+    else this.#blocked = { eventCount, sinceMs: clock.monotonicMs() }
   }
 
   /** Stops reading requests from a client that is not reading its responses. */
