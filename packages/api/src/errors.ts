@@ -148,7 +148,7 @@ export const errorTable = {
   roleAlreadyExist: { code: code.failedPrecondition, text: 'etcdserver: role name already exists' },
   roleNotGranted: { code: code.failedPrecondition, text: 'etcdserver: role is not granted to the user' },
 
-  // The variants that Defragment, Snapshot, Hash and HashKV return, and one of Authenticate
+  // The variants that Defragment, Snapshot, Hash and HashKV return before etcd 3.6, and one of Authenticate
   adminUserEmpty: { code: code.unknown, text: 'auth: user name is empty' },
   adminUserNotFound: { code: code.unknown, text: 'auth: user not found' },
   adminInvalidToken: { code: code.unknown, text: 'auth: invalid auth token' },

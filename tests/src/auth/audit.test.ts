@@ -107,7 +107,7 @@ void test('the audit file tells of changes and refusals, and no secrets', async 
       { user: 'alice', method: 'Range', request: { key: 'b' }, result: denied },
       { user: 'alice', method: 'Put', request: { key: 'a' }, result: denied },
       { user: 'alice', method: 'Watch', request: { key: 'b' }, result: denied },
-      { user: 'alice', method: 'Snapshot', request: {}, result: 'auth: permission denied' },
+      { user: 'alice', method: 'Snapshot', request: {}, result: 'etcdserver: permission denied' },
       { user: 'alice', method: 'RangeStream', request: { key: 'b' }, result: denied },
       changed('UserChangePassword', { name: 'root' }, 3, { user: 'root' }),
       changed('AuthDisable', {}, 3, { user: 'root' }),

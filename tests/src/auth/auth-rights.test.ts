@@ -151,8 +151,8 @@ void describe('a user who may read and write the key `m`, and write `w`', () => 
     freeAfter(scope, () => stranger.close())
     for (const [client, expected] of [
       [root!, ''],
-      [user!, 'auth: permission denied'],
-      [stranger, 'auth: user name is empty'],
+      [user!, DENIED],
+      [stranger, 'etcdserver: user name is empty'],
     ] as const) {
       let bytes = 0
       const stream = client.open(MaintenanceService.Snapshot, ({ blob }) => (bytes += blob.length))

@@ -38,7 +38,7 @@ export async function signInCallers(grpc: GrpcClient): Promise<Tokens> {
 
 /** Sends a row's request, and asserts that it is rejected if and only if the caller lacks permission. */
 export async function checkRow(row: Row, wire: Wire, caller: Caller, tokens: Tokens): Promise<void> {
-  const { method, request, may, isPlain, count } = row
+  const { method, request, may, count } = row
   const { responses, error } = await wire.call(method, request, { token: tokens[caller], count })
   // On a watch stream, only the watcher is cancelled; the stream stays open.
   const status = error || ((responses[0] as { cancelReason?: string } | undefined)?.cancelReason ?? '')
@@ -49,8 +49,7 @@ export async function checkRow(row: Row, wire: Wire, caller: Caller, tokens: Tok
   }
   // A timeout during a leader election says nothing about permissions, so retry.
   if (status.includes(TIMED_OUT)) return checkRow(row, wire, caller, tokens)
-  const text = `${isPlain ? 'auth' : 'etcdserver'}: ${rejections[caller]}`
+  const text = `etcdserver: ${rejections[caller]}`
   assert.ok(status.endsWith(text), `${what}, expected ${text}`)
-  if (isPlain) assert.equal(status, `2 ${text}`)
   if (error !== '') assert.deepEqual(responses, [], what)
 }

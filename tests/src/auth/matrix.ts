@@ -10,8 +10,6 @@ export interface Row {
   readonly method: ServiceMethod
   readonly request: object
   readonly may: readonly Caller[]
-  /** The RPC's errors have code Unknown and different messages. */
-  readonly isPlain?: true
   /** Not called as root, because it would then disable authentication, or block on a lock or an election. */
   readonly notAsRoot?: true
   /** For an endless stream: the number of responses to wait for. */
@@ -75,10 +73,10 @@ export const rows: readonly Row[] = [
   { method: MaintenanceService.Alarm, request: { action: GET }, may: users },
   { method: MaintenanceService.Alarm, request: { action: DEACTIVATE, alarm: 1 }, may: root },
   { method: MaintenanceService.Status, request: {}, may: users },
-  { method: MaintenanceService.Defragment, request: {}, may: root, isPlain: true },
-  { method: MaintenanceService.Hash, request: {}, may: root, isPlain: true },
-  { method: MaintenanceService.HashKV, request: {}, may: root, isPlain: true },
-  { method: MaintenanceService.Snapshot, request: {}, may: root, isPlain: true },
+  { method: MaintenanceService.Defragment, request: {}, may: root },
+  { method: MaintenanceService.Hash, request: {}, may: root },
+  { method: MaintenanceService.HashKV, request: {}, may: root },
+  { method: MaintenanceService.Snapshot, request: {}, may: root },
   { method: MaintenanceService.MoveLeader, request: { targetID: 1n }, may: root },
   { method: MaintenanceService.Downgrade, request: { version: 'none' }, may: root },
 

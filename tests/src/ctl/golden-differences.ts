@@ -177,6 +177,11 @@ export const expectedDifferences: readonly {
       'newer releases protect leases, and refuse a permission for an empty range (docs/reference/differences.md)',
   },
   {
+    steps: ['role-08-root-role step 2', 'role-08-root-role step 4'],
+    pairs: ['our etcdctl, our etcd', 'real etcdctl, our etcd'],
+    reason: 'newer releases list the permission that the root role has on all keys',
+  },
+  {
     steps: ['lease-05-revoke-in-every-format step 3'],
     reason: 'its error text holds ids of cluster and member, which depend on the ports',
   },

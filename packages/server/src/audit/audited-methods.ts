@@ -30,10 +30,6 @@ const denials: ReadonlySet<ErrorReason | undefined> = new Set<ErrorReason>([
   'userNotFound',
   'invalidAuthToken',
   'authFailed',
-  'adminPermissionDenied',
-  'adminUserEmpty',
-  'adminUserNotFound',
-  'adminInvalidToken',
 ])
 
 interface NamedMethod extends ServiceMethod {

@@ -507,7 +507,7 @@ void describe('a stream of answers', () => {
     assert.equal(
       answer.body,
       '{"result":{"remaining_bytes":"5","blob":"Zm9v"}}\n' +
-        '{"error":{"grpc_code":14,"http_code":503,"message":"etcdserver: no leader","http_status":"Service Unavailable"}}',
+        '{"error":{"grpc_code":14,"http_code":503,"message":"etcdserver: no leader","http_status":"Service Unavailable","code":14}}',
     )
   })
 
@@ -517,7 +517,7 @@ void describe('a stream of answers', () => {
     assert.equal(answer.status, 403)
     assert.equal(
       answer.body,
-      '{"error":{"grpc_code":7,"http_code":403,"message":"etcdserver: permission denied","http_status":"Forbidden"}}',
+      '{"error":{"grpc_code":7,"http_code":403,"message":"etcdserver: permission denied","http_status":"Forbidden","code":7}}',
     )
   })
 

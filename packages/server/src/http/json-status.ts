@@ -35,7 +35,7 @@ export function errorEnding({ code, message }: Status): Ending {
   return { status: httpStatusOf(code), body }
 }
 
-/** The last line of a failed stream. */
+/** The last line of a failed stream. It has the fields of etcd 3.5, and the `code` of later releases. */
 export function streamErrorBody({ code, message }: Status): string {
   const httpCode = httpStatusOf(code)
   return formatJson({
@@ -44,6 +44,7 @@ export function streamErrorBody({ code, message }: Status): string {
       http_code: httpCode,
       ...(message !== '' && { message }),
       http_status: STATUS_CODES[httpCode] ?? '',
+      ...(code !== 0 && { code }),
     },
   })
 }

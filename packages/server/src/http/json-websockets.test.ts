@@ -229,7 +229,7 @@ void describe('a stream', () => {
     assert.equal(await client.closed, 1000)
     assert.deepEqual(client.told, [
       '{"result":{"remaining_bytes":"5"}}',
-      '{"error":{"grpc_code":14,"http_code":503,"message":"etcdserver: no leader","http_status":"Service Unavailable"}}',
+      '{"error":{"grpc_code":14,"http_code":503,"message":"etcdserver: no leader","http_status":"Service Unavailable","code":14}}',
     ])
   })
 

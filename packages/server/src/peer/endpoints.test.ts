@@ -113,7 +113,7 @@ void test("/members/hashkv responds in Go's JSON format, for current and past re
     },
   }
   const ask = await serve(context, { store })
-  const body = '{"header":{"revision":7},"hash":4286759638,"compact_revision":-1}'
+  const body = '{"header":{"revision":7},"hash":4286759638,"compact_revision":-1,"hash_revision":7}'
   const expected = { status: 200, type: JSON_TYPE, cluster: CLUSTER, body }
   const headers = { 'X-Etcd-Cluster-ID': CLUSTER, 'Content-Type': JSON_TYPE }
   assert.deepEqual(await ask('/members/hashkv', { body: '{"revision":5}', headers }), expected)
@@ -125,7 +125,10 @@ void test("/members/hashkv responds in Go's JSON format, for current and past re
 void test('/members/hashkv omits zero values', async (context) => {
   const store = { revision: 7, hashKv: () => Promise.resolve({ hash: 0, revision: 7, compactRevision: 0 }) }
   const ask = await serve(context, { store })
-  assert.equal((await ask('/members/hashkv', { body: '{}' })).body, '{"header":{"revision":7}}')
+  assert.equal(
+    (await ask('/members/hashkv', { body: '{}' })).body,
+    '{"header":{"revision":7},"hash_revision":7}',
+  )
 })
 
 void test("/members/hashkv fails with etcd's error texts", async (context) => {

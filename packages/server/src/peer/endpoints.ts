@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { ApiError, JsonNumber, hexId, parseJson } from '@etcd-ts/api'
 import { jsonFields, membersJson } from '@etcd-ts/data-dir'
-import type { MvccStore } from '@etcd-ts/mvcc'
+import type { HashKvResult, MvccStore } from '@etcd-ts/mvcc'
 import { HASH_KV_PATH } from '../corruption/peer-hashes.ts'
 import { STATE_PATH } from '../corruption/state-request.ts'
 import { sendOk, sendError, rejectsMethod, targetOf } from '../http/responses.ts'
@@ -142,9 +142,9 @@ async function serveHash(
     return
   }
   try {
-    const { hash, compactRevision } = await store.hashKv(revision)
+    const result = await store.hashKv(revision)
     setClusterId(parts, response)
-    sendOk(response, 'application/json', hashJson(store.revision, hash, compactRevision))
+    sendOk(response, 'application/json', hashJson(store.revision, result))
   } catch (error) {
     if (!(error instanceof ApiError)) throw error
     const text = error.message.replace(/^etcdserver: /, '')
@@ -189,10 +189,11 @@ async function serveStateRequest(
 }
 
 /** Formats the response like Go's JSON encoder, which omits zero values. */
-function hashJson(revision: number, hash: number, compactRevision: number): string {
-  const parts = [`"header":{"revision":${revision}}`]
+function hashJson(currentRevision: number, { hash, compactRevision, revision }: HashKvResult): string {
+  const parts = [`"header":{"revision":${currentRevision}}`]
   if (hash !== 0) parts.push(`"hash":${hash}`)
   if (compactRevision !== 0) parts.push(`"compact_revision":${compactRevision}`)
+  if (revision !== 0) parts.push(`"hash_revision":${revision}`)
   return `{${parts.join(',')}}`
 }
 

@@ -1,5 +1,5 @@
-import { ApiError, etcdserverpb } from '@etcd-ts/api'
-import { type AuthStore, PASSWORD_BYTES_MAX, type Passwords, checkPermission } from '@etcd-ts/auth'
+import { ApiError, authpb, etcdserverpb } from '@etcd-ts/api'
+import { type AuthStore, PASSWORD_BYTES_MAX, type Passwords, ROOT, checkPermission } from '@etcd-ts/auth'
 import type { CallContext, Method, UnaryCall } from '@etcd-ts/grpc'
 import { type Requesters, addressOf } from '../auth/requesters.ts'
 import type { Authentication, Tokens } from '../auth/tokens.ts'
@@ -22,6 +22,13 @@ export interface AuthParts extends HeaderSource {
 
 interface HeaderResponse {
   readonly header: etcdserverpb.ResponseHeader
+}
+
+/** What the root role may do without any grant. */
+const FULL_ACCESS: authpb.Permission = {
+  permType: authpb.PermissionType.READWRITE,
+  key: new Uint8Array(),
+  rangeEnd: Uint8Array.of(0),
 }
 
 export function authService(parts: AuthParts): [path: string, method: Method][] {
@@ -95,7 +102,8 @@ export function authService(parts: AuthParts): [path: string, method: Method][] 
     ),
     unaryAsync(service.RoleGet, async ({ role }, call) => {
       const response = await checked(call, (user) => authStore.findUser(user)?.roles.includes(role) === true)
-      return { ...response, perm: authStore.permissionsOf(role) }
+      const granted = authStore.permissionsOf(role)
+      return { ...response, perm: role === ROOT ? [FULL_ACCESS, ...granted] : granted }
     }),
     unaryAsync(service.RoleList, async (_, call) => {
       const response = await checked(call)

@@ -1,4 +1,4 @@
-import { ApiError, type ErrorReason, etcdserverpb } from '@etcd-ts/api'
+import { ApiError, etcdserverpb } from '@etcd-ts/api'
 import type { AuthStore } from '@etcd-ts/auth'
 import type { CallContext, Method, StreamCall, StreamMethod, UnaryCall, UnaryMethod } from '@etcd-ts/grpc'
 import type { Audit } from '../audit/audit.ts'
@@ -12,24 +12,10 @@ export interface AuthorizationParts {
   readonly audit?: Pick<Audit, 'identify'> | undefined
 }
 
-const { AuthService, MaintenanceService } = etcdserverpb
+const { AuthService } = etcdserverpb
 
 /** These requests are unauthenticated and stay in memory until their password check, so their size is limited. */
 const AUTHENTICATE_BYTES_MAX = 16 * 1024
-
-/** As in etcd up to 3.5, these methods report authorization errors with different codes and texts. */
-const withPlainErrors: ReadonlySet<string> = new Set([
-  MaintenanceService.Defragment.path,
-  MaintenanceService.Hash.path,
-  MaintenanceService.HashKV.path,
-  MaintenanceService.Snapshot.path,
-])
-const plainReasons: Partial<Record<ErrorReason, ErrorReason>> = {
-  userEmpty: 'adminUserEmpty',
-  userNotFound: 'adminUserNotFound',
-  invalidAuthToken: 'adminInvalidToken',
-  permissionDenied: 'adminPermissionDenied',
-}
 
 /**
  * Enforces `auth/access-table.ts` for each method while authentication is enabled. Permissions on keys are checked by
@@ -113,14 +99,5 @@ function checkOf(
   if (need === undefined) throw new Error(`${path} has no row in auth/access-table.ts`)
   if (need === 'nothing' || need === 'keys') return undefined
   if (need !== 'root') return (call) => void requesters.of(call)
-  const check = (call: CallContext): void => authStore.checkRoot(requesters.of(call))
-  if (!withPlainErrors.has(path)) return check
-  return (call) => {
-    try {
-      check(call)
-    } catch (error) {
-      const reason = error instanceof ApiError ? plainReasons[error.reason] : undefined
-      throw reason === undefined ? error : new ApiError(reason, { cause: error })
-    }
-  }
+  return (call) => authStore.checkRoot(requesters.of(call))
 }

@@ -66,7 +66,7 @@ function services(cluster: Cluster): Map<string, Method> {
     clock: new SteppingClock(),
     logger: silentLogger,
     metrics: createMetrics({ extensive: false }),
-    config: { strictReconfigCheck: true, downgradeCheckIntervalMs: 0 },
+    config: { strictReconfigCheck: true, downgradeCheckIntervalMs: 0, quotaBackendBytes: 1000 },
     requestTimeoutMs: 7000,
     heartbeatMs: 100,
     store: { revision: 7 } as MvccStore,

@@ -6,6 +6,7 @@ import type { MvccStore } from '@etcd-ts/mvcc'
 import type { Clock, Scheduler } from '@etcd-ts/platform'
 import { type Alarms, alarmName } from '../apply/alarms.ts'
 import type { Requesters } from '../auth/requesters.ts'
+import type { ServerConfig } from '../config/index.ts'
 import type { Logger } from '../log/index.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import type { Downgrades } from '../membership/downgrade.ts'
@@ -18,6 +19,7 @@ import { unaryAsync } from './respond.ts'
 import { serveSnapshot } from './snapshot-stream.ts'
 
 export interface MaintenanceParts extends HeaderSource {
+  readonly config: Pick<ServerConfig, 'quotaBackendBytes'>
   readonly cluster: Cluster
   readonly loop: RaftLoop
   readonly proposer: Proposer
@@ -40,7 +42,7 @@ function alarmText(alarm: etcdserverpb.AlarmMember): string {
 
 export function maintenanceService(parts: MaintenanceParts): [path: string, method: Method][] {
   const { memberId, cluster, loop, proposer, store, backend, alarms, authStore, requesters } = parts
-  const { downgrades, leaderTransfer, logger, clock, metrics } = parts
+  const { downgrades, leaderTransfer, logger, clock, metrics, config } = parts
   const service = etcdserverpb.MaintenanceService
   return [
     unaryAsync(service.Alarm, async (request, call) => {
@@ -65,6 +67,9 @@ export function maintenanceService(parts: MaintenanceParts): [path: string, meth
         raftAppliedIndex: loop.appliedIndex,
         errors,
         isLearner: cluster.isLearner(memberId),
+        // Clients that decode it as a number reject anything larger.
+        dbSizeQuota: Math.min(config.quotaBackendBytes, Number.MAX_SAFE_INTEGER),
+        downgradeInfo: cluster.downgrade,
       }
     }),
 
@@ -93,7 +98,7 @@ export function maintenanceService(parts: MaintenanceParts): [path: string, meth
       const { hash, revision, compactRevision } = await store.hashKv(request.revision)
       // Writes continue during the hash, so for revision 0 the header must report which revision was hashed.
       const header = fullHeader(parts, request.revision === 0n ? revision : store.revision)
-      return { header, hash, compactRevision }
+      return { header, hash, compactRevision, hashRevision: revision }
     }),
 
     [service.Snapshot.path, { kind: 'stream', handle: (call) => serveSnapshot(call, parts) }],
