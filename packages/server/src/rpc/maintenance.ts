@@ -11,6 +11,7 @@ import type { Logger } from '../log/index.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import type { Downgrades } from '../membership/downgrade.ts'
 import type { LeaderTransfer } from '../membership/leader-transfer.ts'
+import type { StorageVersion } from '../membership/storage-version.ts'
 import type { Counters } from '../metrics/index.ts'
 import type { Proposer } from '../raft/proposer.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
@@ -30,6 +31,7 @@ export interface MaintenanceParts extends HeaderSource {
   readonly alarms: Alarms
   readonly authStore: AuthStore
   readonly requesters: Requesters
+  readonly storageVersion: Pick<StorageVersion, 'current'>
   readonly downgrades: Downgrades
   readonly leaderTransfer: LeaderTransfer
   readonly logger: Logger
@@ -42,7 +44,7 @@ function alarmText(alarm: etcdserverpb.AlarmMember): string {
 
 export function maintenanceService(parts: MaintenanceParts): [path: string, method: Method][] {
   const { memberId, cluster, loop, proposer, store, backend, alarms, authStore, requesters } = parts
-  const { downgrades, leaderTransfer, logger, clock, metrics, config } = parts
+  const { downgrades, leaderTransfer, logger, clock, metrics, config, storageVersion } = parts
   const service = etcdserverpb.MaintenanceService
   return [
     unaryAsync(service.Alarm, async (request, call) => {
@@ -67,6 +69,7 @@ export function maintenanceService(parts: MaintenanceParts): [path: string, meth
         raftAppliedIndex: loop.appliedIndex,
         errors,
         isLearner: cluster.isLearner(memberId),
+        storageVersion: storageVersion.current,
         // Clients that decode it as a number reject anything larger.
         dbSizeQuota: Math.min(config.quotaBackendBytes, Number.MAX_SAFE_INTEGER),
         downgradeInfo: cluster.downgrade,

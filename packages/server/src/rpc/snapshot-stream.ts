@@ -2,6 +2,8 @@ import { createHash } from 'node:crypto'
 import { etcdserverpb } from '@etcd-ts/api'
 import { Code, type StreamCall } from '@etcd-ts/grpc'
 import type { Scheduler } from '@etcd-ts/platform'
+import type { StorageVersion } from '../membership/storage-version.ts'
+import { isAtLeast } from '../membership/version.ts'
 import { type ExportParts, measuredExport } from '../metrics/index.ts'
 import { statusOf } from './respond.ts'
 
@@ -13,6 +15,7 @@ const REST_PER_WORK = 16
 
 type Dependencies = ExportParts & {
   readonly scheduler: Scheduler
+  readonly storageVersion: Pick<StorageVersion, 'current'>
   readonly loop: { readonly appliedIndex: number }
 }
 
@@ -33,7 +36,9 @@ export function serveSnapshot(call: StreamCall, parts: Dependencies): void {
 }
 
 async function send(call: StreamCall, parts: Dependencies): Promise<void> {
-  const { clock, scheduler, loop } = parts
+  const { clock, scheduler, loop, storageVersion } = parts
+  // As in etcd, this is the version that the file records. Files of 3.5 record none.
+  const version = isAtLeast(storageVersion.current, 6) ? storageVersion.current : ''
   let wake = (): void => undefined
   call.onDrain = () => wake()
   call.onCancel = () => wake()
@@ -44,7 +49,7 @@ async function send(call: StreamCall, parts: Dependencies): Promise<void> {
     // Reused: a new buffer per chunk would produce as much garbage as the file is large.
     let message = new Uint8Array(0)
     const write = async (blob: Uint8Array): Promise<void> => {
-      const response = { remainingBytes, blob }
+      const response = { remainingBytes, blob, version }
       const size = etcdserverpb.SnapshotResponse.encodedSize(response)
       if (size > message.length) message = new Uint8Array(size)
       etcdserverpb.SnapshotResponse.write(response, message, 0)
