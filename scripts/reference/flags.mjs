@@ -15,7 +15,8 @@ const GATE_EFFECTS = {
   CompactHashCheck:
     'The leader compares the compaction hashes of all members every `--compact-hash-check-time`.',
   LeaseCheckpoint: 'Replicate the remaining TTL of long leases, so that a leader change does not reset it.',
-  LeaseCheckpointPersist: 'Also store those checkpoints in the database. Requires `LeaseCheckpoint`.',
+  LeaseCheckpointPersist:
+    'Also store those checkpoints in the database, which is always done from cluster version 3.6. Requires `LeaseCheckpoint`.',
 }
 
 /** Keeps Markdown from interpreting the characters of a help text. */

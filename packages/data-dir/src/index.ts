@@ -67,6 +67,7 @@ export { HashGroups } from './members/hash-groups.ts'
 export {
   type ClusterState,
   readClusterState,
+  readClusterVersion,
   writeClusterState,
   writeV2ClusterState,
 } from './members/cluster-state.ts'

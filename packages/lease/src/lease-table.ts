@@ -10,8 +10,8 @@ const NO_BYTES = new Uint8Array(0)
 export interface ReadingOptions {
   /** Shorter TTLs are raised to this. */
   readonly minTtlSeconds: number
-  /** Whether checkpoints survive a restart. Must be the same on all members, or their backends diverge. */
-  readonly persistsCheckpoints: boolean
+  /** Whether checkpoints survive a restart, in the state that `rows` hold. Must be the same on all members, or their backends diverge. */
+  readonly persistsCheckpoints: (rows: RowReader) => boolean
   /** Leases or keys processed between two yields. */
   readonly rowsPerStep?: number
 }
@@ -21,7 +21,8 @@ export class LeaseTable {
 
   /** Loads the leases from a backend. Keys are not stored with them; the MVCC store attaches those. */
   static *read(rows: RowReader, options: ReadingOptions): Task<LeaseTable> {
-    const { rowsPerStep = ROWS_PER_STEP } = options
+    const { minTtlSeconds, rowsPerStep = ROWS_PER_STEP } = options
+    const hasCheckpoints = options.persistsCheckpoints(rows)
     const table = new LeaseTable()
     for (let from: Uint8Array | undefined = NO_BYTES; from !== undefined;) {
       const start: Uint8Array = from
@@ -32,7 +33,7 @@ export class LeaseTable {
           from = new Uint8Array(key)
           return false
         }
-        table.#add(value, options)
+        table.#add(value, minTtlSeconds, hasCheckpoints)
         return true
       })
       if (from !== undefined) yield
@@ -40,10 +41,11 @@ export class LeaseTable {
     return table
   }
 
-  #add(row: Uint8Array, { minTtlSeconds, persistsCheckpoints }: ReadingOptions): void {
+  #add(row: Uint8Array, minTtlSeconds: number, hasCheckpoints: boolean): void {
     const { ID, TTL, RemainingTTL } = leasepb.Lease.decode(row)
     const lease = new Lease(ID, Math.max(Number(TTL), minTtlSeconds))
-    if (persistsCheckpoints) lease.remainingTtl = Number(RemainingTTL)
+    // A checkpoint from when they were persisted may have been cleared since.
+    if (hasCheckpoints) lease.remainingTtl = Number(RemainingTTL)
     this.leases.set(ID, lease)
   }
 

@@ -26,7 +26,7 @@ class World {
       backend,
       clock: this.clock,
       minTtlSeconds: MIN_TTL,
-      persistsCheckpoints: false,
+      persistsCheckpoints: () => false,
       ...options,
     })
   }
@@ -383,18 +383,18 @@ void test('a renewal clears a checkpoint that is still on its way', async () => 
 
 for (const persistsCheckpoints of [true, false]) {
   void test(`a checkpoint is ${persistsCheckpoints ? '' : 'not '}there after a restart`, () => {
-    const { lessor, rows, backend } = new World({ persistsCheckpoints })
+    const { lessor, rows, backend } = new World({ persistsCheckpoints: () => persistsCheckpoints })
     lessor.grant(1n, 3000n)
     const before = rows()
     lessor.checkpoint({ id: 1n, remainingSeconds: 100 })
     assert.deepEqual(rows(), persistsCheckpoints ? ['0000000000000001 080110b8171864'] : before)
-    const again = new World({ persistsCheckpoints }, backend).lessor
+    const again = new World({ persistsCheckpoints: () => persistsCheckpoints }, backend).lessor
     assert.equal(again.find(1n)?.restartTtl, persistsCheckpoints ? 100 : 3000)
   })
 }
 
 void test('a member that does not persist checkpoints passes over those that it finds', () => {
-  const { lessor, backend } = new World({ persistsCheckpoints: true })
+  const { lessor, backend } = new World({ persistsCheckpoints: () => true })
   lessor.grant(1n, 3000n)
   lessor.checkpoint({ id: 1n, remainingSeconds: 100 })
   assert.equal(new World({}, backend).lessor.find(1n)?.restartTtl, 3000)

@@ -159,7 +159,7 @@ export class Lessor {
     if (lease === undefined) return
     lease.remainingTtl = remainingSeconds
     lease.isCheckpointing = false
-    if (this.#options.persistsCheckpoints) this.#store(lease)
+    if (this.#options.persistsCheckpoints(this.#options.backend)) this.#store(lease)
   }
 
   /** Synchronous `promoteInSteps`. */

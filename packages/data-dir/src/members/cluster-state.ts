@@ -18,12 +18,16 @@ export type Rows = Pick<RowEditor, 'get' | 'range'>
 
 const VERSION_KEY = Buffer.from('clusterVersion')
 
-export function readClusterState(rows: Rows): ClusterState {
+export function readClusterVersion(rows: Pick<Rows, 'get'>): ClusterState['version'] {
   const version = rows.get('cluster', VERSION_KEY)
+  return version && textOf(version)
+}
+
+export function readClusterState(rows: Rows): ClusterState {
   return {
     members: rows.range('members').map(([, json]) => parseMember(textOf(json))),
     removed: rows.range('members_removed').map(([id]) => BigInt(`0x${textOf(id)}`)),
-    version: version && textOf(version),
+    version: readClusterVersion(rows),
   }
 }
 
@@ -31,8 +35,7 @@ export function readClusterState(rows: Rows): ClusterState {
 export function writeClusterState(rows: RowEditor, { members, removed, version }: ClusterState): void {
   replaceRows(rows, 'members', new Map(members.map((member) => [hexId(member.id), memberJson(member)])))
   replaceRows(rows, 'members_removed', new Map(removed.map((id) => [hexId(id), 'removed'])))
-  const stored = rows.get('cluster', VERSION_KEY)
-  if (version === (stored && textOf(stored))) return
+  if (version === readClusterVersion(rows)) return
   if (version === undefined) rows.delete('cluster', VERSION_KEY)
   else rows.put('cluster', VERSION_KEY, Buffer.from(version))
 }

@@ -22,7 +22,7 @@ for (const { name, keys, isAllowed } of [
   void test(`a user ${isAllowed ? 'may' : 'may not'} revoke a lease with ${name}`, () => {
     const clock = new SimClock()
     const backend = new SimBackendFile().open({ clock, onWriteFailed: (error) => assert.fail(String(error)) })
-    const lessor = new Lessor({ backend, clock, minTtlSeconds: 2, persistsCheckpoints: false })
+    const lessor = new Lessor({ backend, clock, minTtlSeconds: 2, persistsCheckpoints: () => false })
     lessor.grant(1n, 10n)
     const { authStore, access } = authParts({ backend, clock, lessor })
     for (const user of ['root', 'user']) authStore.addUser(user, bytes('hash'), { noPassword: false })

@@ -1,7 +1,9 @@
 import type { Backend } from '@etcd-ts/backend'
+import { readClusterVersion } from '@etcd-ts/data-dir'
 import { Lessor, minTtlSeconds } from '@etcd-ts/lease'
 import type { Clock, Scheduler } from '@etcd-ts/platform'
 import type { ServerConfig } from '../config/index.ts'
+import { isAtLeast } from '../membership/version.ts'
 import { timingOf } from '../raft/timeouts.ts'
 import { CHECKPOINT_INTERVAL_MS } from './lease-expiry.ts'
 
@@ -19,7 +21,8 @@ export function openLessor(config: ServerConfig, { backend, clock, scheduler }: 
     clock,
     minTtlSeconds: minTtlSeconds(electionTicks, heartbeatMs),
     checkpointIntervalMs: LeaseCheckpoint ? CHECKPOINT_INTERVAL_MS : 0,
-    persistsCheckpoints: LeaseCheckpointPersist,
+    // The leases of a snapshot are read before its membership, so the version comes from the same rows.
+    persistsCheckpoints: (rows) => LeaseCheckpointPersist || isAtLeast(readClusterVersion(rows), 6),
     rowsPerStep: scheduler.limits.rowsPerStep,
   })
 }

@@ -125,7 +125,12 @@ export class World {
   ): Promise<World> {
     const folder = makeTempDir(context, 'applier')
     const backend = openLmdbBackend({ path: join(folder, 'db'), clock: systemClock, onWriteFailed: rethrow })
-    const lessor = new Lessor({ backend, clock: systemClock, minTtlSeconds: 2, persistsCheckpoints: false })
+    const lessor = new Lessor({
+      backend,
+      clock: systemClock,
+      minTtlSeconds: 2,
+      persistsCheckpoints: () => false,
+    })
     const store = await MvccStore.open({
       backend,
       leases: lessor,

@@ -39,7 +39,7 @@ export class LeaseWorld {
       backend,
       clock: this.clock,
       minTtlSeconds: 2,
-      persistsCheckpoints: false,
+      persistsCheckpoints: () => false,
       ...options,
     })
     this.lessor.promote(0)
