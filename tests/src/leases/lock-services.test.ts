@@ -2,16 +2,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { etcdserverpb, v3electionpb, v3lockpb } from '@etcd-ts/api'
-import {
-  GrpcClient,
-  GrpcError,
-  ServerProcess,
-  eventually,
-  freeAfter,
-  ourServer,
-  realServer,
-  skipWithout,
-} from '@etcd-ts/testkit'
+import { GrpcClient, GrpcError, ServerProcess, eventually, freeAfter, ourServer } from '@etcd-ts/testkit'
+import { oracle, skipWithoutOracle } from '../common/oracle.ts'
 
 const { KVService, LeaseService } = etcdserverpb
 const { Lock, Unlock } = v3lockpb.LockService
@@ -102,6 +94,7 @@ async function run(session: Session): Promise<void> {
   const observed = (count: number): Promise<boolean> =>
     eventually(`${count} answers`, SOON_MS, () => Promise.resolve(seen.length === count || undefined))
   observer.send({ name: bytes('e') })
+  observer.halfClose()
   await session.step('campaign', session.campaign(77n, 'a'))
   await observed(1)
   await session.step('campaign again', session.campaign(77n, 'b'))
@@ -152,13 +145,12 @@ const EXPECTED = [
   'observed e/4f=c at 14',
 ]
 
-for (const program of [ourServer(), realServer()]) {
-  const skip = skipWithout(program, 'real etcd')
+for (const program of [ourServer(), oracle]) {
   void test(
-    `locks and elections as the services of ${program?.title ?? 'real etcd'} answer them`,
-    { ...(skip !== undefined && { skip }) },
+    `locks and elections as the services of ${program.title} answer them`,
+    { skip: program === oracle && skipWithoutOracle },
     async (t) => {
-      const server = await ServerProcess.start(t, { program: program! })
+      const server = await ServerProcess.start(t, { program })
       const client = new GrpcClient(server.endpoint)
       freeAfter(t, () => client.close())
       const session = new Session(client)

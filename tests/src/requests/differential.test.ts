@@ -1,4 +1,4 @@
-// Random requests of the KV service, compared with a model of the store and with real etcd, by gRPC and JSON.
+// Random requests of the KV service, compared with a model of the store and with etcd 3.7, by gRPC and JSON.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
@@ -20,14 +20,13 @@ import {
   encodeCall,
   freeAfter,
   ourServer,
-  realServer,
   seeds,
   show,
-  skipWithout,
   underSeed,
   withoutOpenChoices,
 } from '@etcd-ts/testkit'
 import { fitForRealEtcd } from '../common/differences.ts'
+import { oracle, skipWithoutOracle } from '../common/oracle.ts'
 
 const operations = count({ ci: 1_600, local: 1_500 })
 const tried = seeds({ ci: 4, local: 4 })
@@ -98,13 +97,13 @@ async function checkHashes(
  * servers' responses must be byte-identical.
  */
 async function compareSequence(
-  options: { seed: number; length: number; restarts: boolean; unknownSorts: boolean },
+  options: { seed: number; length: number; restarts: boolean },
   sides: readonly Side[],
 ): Promise<void> {
   const model = new KvModel()
   const generator = new KvGenerator(new SeededRandom(options.seed), {
     oversized: true,
-    unknownSorts: options.unknownSorts,
+    unknownSorts: true,
   })
   const compactions = new Set<number>()
   const compareOne = async (call: KvCall, where: string): Promise<void> => {
@@ -128,7 +127,7 @@ async function compareSequence(
   for (let i = 0; i < options.length; i++) {
     const call = generator.next(model)
     const where = `seed ${options.seed}, operation ${i}`
-    if (sides.length > 1 && !fitForRealEtcd(call)) continue
+    if (!fitForRealEtcd(call)) continue
     await compareOne(call, where)
     if (options.restarts && i === Math.floor(options.length / 2)) {
       for (const { server } of sides) {
@@ -141,8 +140,9 @@ async function compareSequence(
   // A physical compaction returns once all earlier ones have finished. Only then are the hashes equal.
   await compareOne({ kind: 'put', key: 'last', value: '' }, 'at the end')
   await compareOne({ kind: 'compact', revision: BigInt(model.revision - 1), physical: true }, 'at the end')
-  const askable = [model.revision, model.revision - 1].filter((revision) => !compactions.has(revision))
-  await checkHashes(sides, model, [0, ...askable], `seed ${options.seed}`)
+  // etcd responds at a compacted revision, even at 0, with the hash that it kept from that compaction.
+  const askable = [0, model.revision, model.revision - 1].filter((revision) => !compactions.has(revision))
+  await checkHashes(sides, model, askable, `seed ${options.seed}`)
   await compareOne({ kind: 'range', key: '\0', rangeEnd: '\0' }, 'at the end')
 }
 
@@ -152,28 +152,17 @@ function sameOnTheWire(one: KvExchange, other: KvExchange): boolean {
 }
 
 for (const protocol of protocols) {
-  const real = realServer()
   const length = Math.ceil(operations / tried.length / protocols.length)
   for (const seed of tried) {
     void test(
-      `${protocol}, seed ${seed}: ${length} random operations, ours, real etcd and the model agree`,
-      { skip: skipWithout(real, 'real etcd') ?? false },
+      `${protocol}, seed ${seed}: ${length} random operations, ours, etcd and the model agree`,
+      { skip: skipWithoutOracle },
       async (t) => {
-        assert.ok(real !== undefined)
         const sides = await Promise.all(
-          [oursFor(seed), real].map((program) => startSide(t, program, protocol)),
+          [oursFor(seed), oracle].map((program) => startSide(t, program, protocol)),
         )
-        const options = { seed, length, restarts: seed % 2 === 0, unknownSorts: false }
-        await underSeed(seed, () => compareSequence(options, sides))
+        await underSeed(seed, () => compareSequence({ seed, length, restarts: seed % 2 === 0 }, sides))
       },
     )
   }
-
-  void test(`${protocol}: ours and the model agree on calls that real etcd 3.4 does not survive`, async (t) => {
-    const sides = [await startSide(t, ourServer(), protocol)]
-    await compareSequence(
-      { seed: 100, length: Math.min(length, 1000), restarts: true, unknownSorts: true },
-      sides,
-    )
-  })
 }

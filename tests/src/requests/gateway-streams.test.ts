@@ -8,9 +8,8 @@ import {
   eventually,
   freeAfter,
   ourServer,
-  realServer,
-  skipWithout,
 } from '@etcd-ts/testkit'
+import { oracle, skipWithoutOracle } from '../common/oracle.ts'
 import { GatewayStream, comparable } from './gateway-client.ts'
 
 const SOON_MS = 120_000
@@ -90,12 +89,11 @@ function events(stream: GatewayStream): string[] {
 }
 
 const ours = ourServer()
-for (const program of [ours, realServer()]) {
-  const skip = skipWithout(program, 'real etcd')
-  const title = program?.title ?? 'real etcd'
-  void describe(`streams of the JSON gateway of ${title}`, { ...(skip !== undefined && { skip }) }, () => {
+for (const program of [ours, oracle]) {
+  const skip = program === oracle && skipWithoutOracle
+  void describe(`streams of the JSON gateway of ${program.title}`, { skip }, () => {
     void test('answer the same', async (t) => {
-      const world = await World.start(t, program!)
+      const world = await World.start(t, program)
       for (const how of ['HTTP', 'WebSocket'] as const) {
         const stream = world.stream(how, '/v3/watch', watchOf('a'), watchOf('b'), watchOf('a'))
         await stream.count(3)
@@ -110,9 +108,12 @@ for (const program of [ours, realServer()]) {
         await eventually('no watchers', SOON_MS, async () => (await world.watchers()) === 0 || undefined)
       }
 
-      const refused = world.stream('HTTP', '/v3/watch', json({ create_request: { key: 5 } }))
-      await refused.ended
-      assert.equal((refused.told[0] as { code: number }).code, 2)
+      // etcd leaves such a stream open, without a response.
+      if (program === ours) {
+        const refused = world.stream('HTTP', '/v3/watch', json({ create_request: { key: 5 } }))
+        await refused.ended
+        assert.equal((refused.told[0] as { code: number }).code, 2)
+      }
 
       // Requests that precede a malformed one are still served.
       for (const how of ['HTTP', 'WebSocket'] as const) {
@@ -162,15 +163,19 @@ for (const program of [ours, realServer()]) {
     })
 
     void test('observe leaders and hold locks', async (t) => {
-      const world = await World.start(t, program!)
+      const world = await World.start(t, program)
       await world.post('/v3/lease/grant', { ID: 9, TTL: 100 })
       await world.post('/v3/lease/grant', { ID: 10, TTL: 100 })
       const name = base64('n')
+      // Over a WebSocket, etcd serves only the methods whose requests are a stream.
+      const transports = program === ours ? (['HTTP', 'WebSocket'] as const) : (['HTTP'] as const)
 
-      const observers = (['HTTP', 'WebSocket'] as const).map((how) =>
-        world.stream(how, '/v3/election/observe', json({ name })),
+      const observers = transports.map((how) => world.stream(how, '/v3/election/observe', json({ name })))
+      await eventually(
+        'observers',
+        SOON_MS,
+        async () => (await world.watchers()) === observers.length || undefined,
       )
-      await eventually('observers', SOON_MS, async () => (await world.watchers()) === 2 || undefined)
       const answer = await world.post('/v3/election/campaign', { name, lease: 9, value: base64('v') })
       const { leader } = answer as { leader: Record<string, string> }
       assert.deepEqual(leader, { name, key: base64('n/9'), rev: '2', lease: '9' })
@@ -196,7 +201,7 @@ for (const program of [ours, realServer()]) {
         observer.leave()
       }
       assert.deepEqual(await world.post('/v3/election/leader', { name: base64('m') }), {
-        error: 'election: no leader',
+        ...(program === ours && { error: 'election: no leader' }),
         code: 2,
         message: 'election: no leader',
       })
@@ -205,8 +210,7 @@ for (const program of [ours, realServer()]) {
 
       const { key } = await world.post('/v3/lock/lock', { name, lease: 9 })
       assert.equal(key, base64('n/9'))
-      // etcd keeps waiting for a client that has closed its WebSocket.
-      for (const how of program === ours ? (['HTTP', 'WebSocket'] as const) : (['HTTP'] as const)) {
+      for (const how of transports) {
         const waiter = world.stream(how, '/v3/lock/lock', json({ name, lease: 10 }))
         await eventually('its key', SOON_MS, async () => (await world.keys()).includes('n/a') || undefined)
         waiter.leave()

@@ -4,7 +4,8 @@ import { type TestContext, test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
 import { Client } from '@etcd-ts/client'
 import { ServerProcess, type ServerProgram, freeAfter } from '@etcd-ts/testkit'
-import { ours, real, skipWithoutReal } from '../common/mixed-programs.ts'
+import { ours } from '../common/mixed-programs.ts'
+import { oracle, skipWithoutOracle } from '../common/oracle.ts'
 
 type Operation = etcdserverpb.RequestOpInit
 
@@ -47,7 +48,8 @@ const changes: Record<string, (client: Client) => Promise<object>> = {
   'ranges that are sorted, filtered and old': txn(
     put({ key: keyOf(2) }),
     range({ ...ALL, sortTarget: SortTarget.VALUE, sortOrder: SortOrder.DESCEND, limit: 3000n }),
-    range({ ...ALL, minModRevision: 10n, keysOnly: true }),
+    // Unless it sorts by value, etcd omits the leases of `keysOnly`.
+    range({ ...ALL, minModRevision: 10n, keysOnly: true, sortTarget: SortTarget.VALUE }),
     range({ ...ALL, revision: 40n }),
     range({ ...ALL, countOnly: true }),
   ),
@@ -119,8 +121,8 @@ async function outcomeOf(
 }
 
 for (const [name, change] of Object.entries(changes)) {
-  void test(`like etcd: ${name}`, { skip: skipWithoutReal }, async (t) => {
-    const [actual, expected] = await Promise.all([outcomeOf(t, ours, change), outcomeOf(t, real, change)])
+  void test(`like etcd: ${name}`, { skip: skipWithoutOracle }, async (t) => {
+    const [actual, expected] = await Promise.all([outcomeOf(t, ours, change), outcomeOf(t, oracle, change)])
     for (const [i, line] of expected.entries()) assert.equal(actual[i], line)
     assert.equal(actual.length, expected.length)
   })

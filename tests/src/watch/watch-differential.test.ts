@@ -32,7 +32,8 @@ import {
   watchCreate,
 } from '@etcd-ts/testkit'
 import { fitForRealEtcd } from '../common/differences.ts'
-import { ours, real, skipWithoutReal } from '../common/mixed-programs.ts'
+import { ours } from '../common/mixed-programs.ts'
+import { oracle, skipWithoutOracle } from '../common/oracle.ts'
 import { RawWatchStream } from './raw-watch-stream.ts'
 
 const rounds = count({ ci: 15, local: 10 })
@@ -106,7 +107,7 @@ class Comparison {
     for (let stream = 0; stream < STREAMS; stream++) await this.#askForProgress(stream)
     const options = { compactions: this.#compactions, untilRevision: this.#model.revision }
     for (const side of this.#sides) {
-      checkWatches(this.#historiesOf(side), this.#truth, { ...options, isEtcd34: side.program !== ours })
+      checkWatches(this.#historiesOf(side), this.#truth, options)
     }
     const raws = this.#sides.map(({ streams }) => streams.map((stream) => this.#transcripts(stream)))
     for (const raw of raws) assert.deepEqual(raw, raws[0])
@@ -161,9 +162,6 @@ class Comparison {
     const ask = this.#ask(stream)
     const { startRevision = 0 } = ask
     const start = startRevision === 0 ? revision + 1 : startRevision
-    // etcd 3.4.23 loses the deletes of the revision that was compacted last.
-    const atCompaction = this.#store[compactRevision - 2]?.events ?? []
-    if (start === compactRevision && atCompaction.some(({ kind }) => kind === 'delete')) return
     const watcher: Asked = { stream, ask, id: undefined, state: 'live', cancelAskedMs: undefined, start }
     for (const side of this.#sides) {
       const own = side.streams[stream]!
@@ -208,7 +206,7 @@ class Comparison {
     if (watcher !== undefined) watcher.state = 'canceled'
   }
 
-  /** Old and new etcd releases respond alike only if all watchers of the stream have started and none was compacted. */
+  /** A progress request gets a response only if all watchers of the stream have started and none was compacted. */
   async #askForProgress(stream: number): Promise<void> {
     const watchers = this.#asked.filter((each) => each.stream === stream && each.state !== 'canceled')
     const isAnswered = watchers.every(({ state, start }) => state === 'live' && start <= this.#model.revision)
@@ -302,7 +300,7 @@ class Comparison {
   }
 }
 
-/** Whether etcd 3.4 can take the call, and it changes no key twice. */
+/** Whether etcd survives the call, and it changes no key twice. */
 function isComparable(call: KvCall): boolean {
   if (!fitForRealEtcd(call)) return false
   const hasOpenDelete = (each: KvCall | { readonly kind: 'empty' }): boolean =>
@@ -315,9 +313,9 @@ function isComparable(call: KvCall): boolean {
 for (const seed of tried) {
   void test(
     `seed ${seed}: ${rounds} rounds of writes and of requests for watchers, ours and real etcd report the same`,
-    { skip: skipWithoutReal },
+    { skip: skipWithoutOracle },
     async (t) => {
-      const sides = await Promise.all([ours, real].map((program) => startSide(t, program)))
+      const sides = await Promise.all([ours, oracle].map((program) => startSide(t, program)))
       const comparison = new Comparison(sides, seed)
       await underSeed(seed, async () => {
         for (let round = 0; round < rounds; round++) await comparison.round()

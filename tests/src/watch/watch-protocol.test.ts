@@ -10,9 +10,8 @@ import {
   eventually,
   freeAfter,
   ourServer,
-  realServer,
-  skipWithout,
 } from '@etcd-ts/testkit'
+import { oracle, skipWithoutOracle } from '../common/oracle.ts'
 import { startGrpcProxy } from '../common/proxies.ts'
 
 const { KVService, WatchService } = etcdserverpb
@@ -147,8 +146,6 @@ const deleteOp = (key: string, to = ''): pb.RequestOpInit => ({
 
 interface Case {
   readonly name: string
-  /** Why etcd 3.4.23 is left out. */
-  readonly oursOnly?: string
   readonly run: (session: Session) => Promise<void>
 }
 
@@ -287,7 +284,6 @@ const cases: readonly Case[] = [
   },
   {
     name: 'the deletion at the compacted revision is reported',
-    oursOnly: 'compactions of 3.4.23 remove it',
     async run(s) {
       for (const value of ['1', '2']) await s.put('a', value)
       await s.deleteRange('a')
@@ -299,7 +295,6 @@ const cases: readonly Case[] = [
   },
   {
     name: 'a negative start is refused',
-    oursOnly: '3.4.23 takes it for any revision',
     async run(s) {
       s.create({ on: 'a', startRevision: -1n })
       await s.expect('#-1 +0 created canceled etcdserver: mvcc: required revision has been compacted')
@@ -334,11 +329,9 @@ const cases: readonly Case[] = [
       s.progress()
       await s.expect('#-1 +2')
     },
-    oursOnly: '3.4.23 tells it always',
   },
   {
     name: 'no progress beside a watcher of the future, or one that a compaction has ended',
-    oursOnly: '3.4.23 tells it always',
     async run(s) {
       s.create({ on: 'a' })
       s.create({ on: 'a', from: 2 })
@@ -371,13 +364,13 @@ const cases: readonly Case[] = [
 for (const [side, program] of [
   ['ours', ourServer()],
   ['ours behind the gRPC proxy', ourServer()],
-  ['etcd', realServer()],
+  ['etcd', oracle],
 ] as const) {
-  void describe(side, { skip: skipWithout(program, 'real etcd') ?? false }, () => {
+  void describe(side, { skip: program === oracle && skipWithoutOracle }, () => {
     const scope = new ManualScope()
     let client: GrpcClient
     before(async () => {
-      const server = await ServerProcess.start(scope, { program: program! })
+      const server = await ServerProcess.start(scope, { program })
       client = new GrpcClient(
         side.endsWith('proxy') ? await startGrpcProxy(scope, [server]) : server.endpoint,
       )
@@ -391,8 +384,7 @@ for (const [side, program] of [
       return new Session(client, header!.revision)
     }
 
-    for (const { name, oursOnly, run } of cases) {
-      if (side === 'etcd' && oursOnly !== undefined) continue
+    for (const { name, run } of cases) {
       void test(name, async () => {
         const session = await open()
         await run(session)

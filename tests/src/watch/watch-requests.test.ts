@@ -16,7 +16,8 @@ import {
   watchCancel,
   watchCreate,
 } from '@etcd-ts/testkit'
-import { ours, real } from '../common/mixed-programs.ts'
+import { ours } from '../common/mixed-programs.ts'
+import { oracle, skipWithoutOracle } from '../common/oracle.ts'
 import { RawWatchStream } from './raw-watch-stream.ts'
 
 const EVERYTHING = { key: '\0', rangeEnd: '\0' }
@@ -108,8 +109,6 @@ interface Row {
   readonly name: string
   readonly run: (c: Case) => Promise<void>
   readonly told: readonly string[]
-  /** The lines of etcd 3.4.23 where they differ; null: they vary. */
-  readonly told34?: readonly string[] | null
   /** Whether the lines of different watchers may come in any order. */
   readonly anyOrder?: boolean
 }
@@ -202,7 +201,6 @@ const rows: readonly Row[] = [
       await c.put('a')
     },
     told: [`-1 created canceled +1 "${compactedRevision}"`, `-1 created canceled +1 "${compactedRevision}"`],
-    told34: null,
   },
   {
     name: 'a revision far in the future',
@@ -352,7 +350,6 @@ const rows: readonly Row[] = [
       await c.mark()
     },
     told: [],
-    told34: ['-1 progress +0'],
   },
   {
     name: 'progress with a watcher of the future',
@@ -362,7 +359,6 @@ const rows: readonly Row[] = [
       await c.mark()
     },
     told: ['0 created +0', '1 created +0'],
-    told34: ['0 created +0', '1 created +0', '-1 progress +0'],
   },
   {
     name: 'a compacted watcher keeps its id until the client cancels it',
@@ -402,20 +398,12 @@ const rows: readonly Row[] = [
       await c.mark()
     },
     told: ['0 created +1', '0 canceled none compacted +1', '1 created +1', '0 canceled +1', '-1 progress +1'],
-    told34: [
-      '0 created +1',
-      '0 canceled none compacted +1',
-      '1 created +1',
-      '-1 progress +1',
-      '0 canceled +1',
-      '-1 progress +1',
-    ],
   },
 ]
 
-// `real` stands for ours where it is missing.
-for (const program of new Set([ours, real])) {
-  void describe(`unusual requests for watchers, ${program.title}`, () => {
+for (const program of [ours, oracle]) {
+  const skip = program === oracle && skipWithoutOracle
+  void describe(`unusual requests for watchers, ${program.title}`, { skip }, () => {
     const scope = new ManualScope()
     let server: ServerProcess
     let kv: GrpcKvClient
@@ -427,15 +415,13 @@ for (const program of new Set([ours, real])) {
     })
     after(() => scope.end())
 
-    for (const { name, run, told, told34 = told, anyOrder } of rows) {
-      const expected = program === ours ? told : told34
-      if (expected === null) continue
+    for (const { name, run, told, anyOrder } of rows) {
       void test(name, async (t) => {
         const { header } = await kv.grpc.call(etcdserverpb.MaintenanceService.Status, {})
         const c = new Case(kv, new RawWatchStream(t, server.endpoint), header?.revision ?? 0)
         await run(c)
-        if (anyOrder) assert.deepEqual(c.told.toSorted(), expected.toSorted())
-        else assert.deepEqual(c.told, expected)
+        if (anyOrder) assert.deepEqual(c.told.toSorted(), told.toSorted())
+        else assert.deepEqual(c.told, told)
       })
     }
 

@@ -60,7 +60,11 @@ export class JsonKvClient implements KvClient {
     const request = encodeJsonCall(call, this.#calls++ % 2 === 1)
     const { status, body } = await this.http.post(kvPaths[call.kind], request)
     if (status === 200) {
-      const raw = body.replaceAll(/"(cluster_id|member_id|raft_term)":"\d+"/g, '"$1":"…"')
+      // etcd 3.6 and later put arbitrary spaces between the fields.
+      const raw = JSON.stringify(JSON.parse(body)).replaceAll(
+        /"(cluster_id|member_id|raft_term)":"\d+"/g,
+        '"$1":"…"',
+      )
       return { answer: decodeJsonResult(call, body), raw }
     }
     const answer = decodeJsonError(body)
