@@ -52,7 +52,7 @@ function proxyTable(command) {
     code(`--${name}`),
     type,
     code(byDefault.replace(/^["[]|["\]]$/g, '')),
-    `${help[0].toUpperCase()}${plain(help.slice(1))}.${ineffectiveProxyFlags.includes(name) ? ` ${NO_EFFECT}` : ''}`,
+    `${help[0].toUpperCase()}${plain(help.slice(1))}.${ineffectiveProxyFlags[command].includes(name) ? ` ${NO_EFFECT}` : ''}`,
   ])
   return table(['Flag', 'Type', 'Default', 'Description'], rows)
 }

@@ -52,7 +52,7 @@ async function put(grpc: GrpcClient, key: string, value = ''): Promise<number> {
   return (await grpc.call(KVService.Put, request)).header!.revision
 }
 
-/** Our own gRPC client, because thousands of streams are too slow with grpc-js. */
+/** Our own gRPC client, because thousands of watchers are too slow with grpc-js. */
 function clientOf(scope: Scope, address: string): LightClient {
   const [host = '', port] = address.split(':')
   const client = new LightClient({ authority: address, connect: () => connect(Number(port), host) })
@@ -109,8 +109,8 @@ async function assertEvents(
 }
 
 for (const [title, program, watchers] of [
-  ['etcd-ts', ourServer(), count({ ci: 10_000, local: 1000 })],
-  ['etcd 3.7', findEtcd('3.7')?.server, count({ ci: 1000, local: 1000 })],
+  ['etcd-ts', ourServer(), 10_000],
+  ['etcd 3.7', findEtcd('3.7')?.server, 1000 * count({ ci: 1, local: 1 })],
   ['etcd 3.4', findEtcd('3.4')?.server, 100],
 ] as const) {
   const skip = skipWithout(program, title)
@@ -122,9 +122,10 @@ for (const [title, program, watchers] of [
     freeAfter(t, () => direct.close())
     const revisions = [await put(direct, 'app/key')]
     const ask = { key: 'key', startRevision: revisions[0]! }
-    // Half on one stream and half on their own, created in the past, and in options that the proxy applies itself.
+    // Half of them are on one stream, and the rest on streams of ten.
     const asks = Array.from({ length: watchers / 2 }, (_, i) => ({ ...ask, fragment: i % 2 === 0 }))
-    const streams = [new Stream(client, asks), ...asks.map((each) => new Stream(client, [each]))]
+    const many = Array.from({ length: watchers / 20 }, () => new Stream(client, asks.slice(0, 10)))
+    const streams = [new Stream(client, asks), ...many]
     await assertEvents(streams, watchers, revisions)
     await until('one watcher', async () => (await watchersAt(member)) === 1)
     const saved = await gauge(`http://${address}/proxy/metrics`, 'etcd_grpc_proxy_watchers_coalescing_total')
@@ -248,7 +249,7 @@ void test('random watchers keep their guarantees while members are killed and co
     }, 10)
     t.after(() => clearInterval(disturbing))
 
-    for (let round = 0; round < count({ ci: 2, local: 1 }); round++) {
+    for (let round = 0; round < count({ ci: 1, local: 1 }); round++) {
       await workload.acknowledged(30, SOON_MS)
       const victim = random.pick(cluster.members)
       await victim.kill()

@@ -18,7 +18,11 @@ const gatewayFlags: Readonly<Record<string, ProxyFlag>> = {
   'insecure-discovery': ['bool', '', 'accept SRV records for connections without TLS'],
   'listen-addr': ['string', '"127.0.0.1:23790"', 'address to listen on'],
   'retry-delay': ['duration', '1m0s', 'delay before a failed endpoint is retried'],
-  'trusted-ca-file': ['string', '', 'CA file that verifies the certificates of discovered members'],
+  'trusted-ca-file': [
+    'string',
+    '',
+    'CA file for discovered members; TLS passes through, so clients verify them',
+  ],
 }
 
 const grpcProxyFlags: Readonly<Record<string, ProxyFlag>> = {
@@ -87,8 +91,11 @@ const grpcProxyFlags: Readonly<Record<string, ProxyFlag>> = {
   'trusted-ca-file': ['string', '', 'CA file that verifies client certificates'],
 }
 
-/** Flags that the gRPC proxy accepts for compatibility, and ignores with a warning. */
-export const ineffectiveProxyFlags: readonly string[] = ['enable-pprof', 'experimental-leasing-prefix']
+/** Flags that are accepted for compatibility, and ignored with a warning. */
+export const ineffectiveProxyFlags: Readonly<Record<ProxyCommand, readonly string[]>> = {
+  gateway: ['trusted-ca-file'],
+  'grpc-proxy': ['enable-pprof', 'experimental-leasing-prefix'],
+}
 
 export const proxyCommands = {
   gateway: { about: 'start a TCP proxy', group: 'gateway related command', flags: gatewayFlags },

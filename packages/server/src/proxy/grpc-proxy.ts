@@ -3,7 +3,7 @@ import { errorReason, etcdserverpb } from '@etcd-ts/api'
 import { TransportClient } from '@etcd-ts/client'
 import { GrpcError, GrpcServer, type Method, type ServiceTable, type UnaryCall } from '@etcd-ts/grpc'
 import { messageOf, systemClock } from '@etcd-ts/platform'
-import { type ProxyValues, ineffectiveProxyFlags, parseUrl } from '../config/index.ts'
+import { type ProxyValues, parseUrl } from '../config/index.ts'
 import { createHttpServer, serveByNode, split } from '../frontend/protocols.ts'
 import { sendOk, sendError, sendNotFound, targetOf } from '../http/responses.ts'
 import { HttpDate } from '../http/http-date.ts'
@@ -40,9 +40,6 @@ export async function startGrpcProxy(
   endpoints: readonly ProxyEndpoint[],
   logger: Logger,
 ): Promise<void> {
-  for (const flag of ineffectiveProxyFlags.filter((name) => flags.isGiven(name))) {
-    logger.warn('flag has no effect in this proxy', { flag })
-  }
   const members = new Members(flags, endpoints, logger)
   const metrics = createProxyMetrics()
   const services = servicesOf(flags, members, metrics, logger)

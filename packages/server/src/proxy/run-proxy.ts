@@ -1,5 +1,5 @@
 import { messageOf, systemClock } from '@etcd-ts/platform'
-import { type ProxyArguments, defaultLogSettings, parseUrl } from '../config/index.ts'
+import { type ProxyArguments, defaultLogSettings, ineffectiveProxyFlags, parseUrl } from '../config/index.ts'
 import { type Logger, createLogger } from '../log/index.ts'
 import { endpointsOf } from './endpoints.ts'
 import { Gateway } from './gateway.ts'
@@ -15,6 +15,9 @@ export async function runProxy(
 ): Promise<void> {
   const level = command === 'grpc-proxy' && flags.isOn('debug') ? 'debug' : 'info'
   const logger = createLogger({ ...defaultLogSettings, level }, systemClock, `etcdmain/${command}`)
+  for (const flag of ineffectiveProxyFlags[command].filter((name) => flags.isGiven(name))) {
+    logger.warn('flag has no effect in this proxy', { flag })
+  }
   try {
     const endpoints = await endpointsOf(flags)
     if (command === 'grpc-proxy') await startGrpcProxy(flags, endpoints, logger)
