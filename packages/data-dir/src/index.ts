@@ -54,7 +54,6 @@ export {
   type ReplayedCluster,
   type SnapshottedLog,
   readAppliedState,
-  saveSnapshot,
   takeSnapshot,
 } from './log/applied-state.ts'
 export { checkMatch, isRestored } from './log/check-match.ts'

@@ -106,6 +106,20 @@ void test('members of etcd 3.7 are taken over without a usable .snap file', { sk
     await giveBack(member.server, '3.7')
     await assertAgree(cluster)
   })
+
+  await t.test('a survivor becomes a new cluster', async () => {
+    await cluster.kill()
+    member.server.flags = ['--force-new-cluster']
+    await startAs(member.server, ours)
+    await member.kill()
+    member.server.flags = []
+    await member.start()
+    const { members } = await cluster.call(ClusterService.MemberList, {})
+    assert.deepEqual(
+      members.map(({ ID }) => ID),
+      [member.id],
+    )
+  })
 })
 
 void test(

@@ -96,8 +96,8 @@ const starts: readonly Refusal[] = [
     error: /missing\.pem/,
   },
   {
-    name: 'a missing JWT key',
-    args: ['--auth-token=jwt,sign-method=RS256,priv-key=missing.pem'],
+    name: 'a missing JWT key and --force-new-cluster',
+    args: ['--auth-token=jwt,sign-method=RS256,priv-key=missing.pem', '--force-new-cluster'],
     error: /failed to set up authentication tokens/,
   },
   { name: 'a full disk', wrapper: FULL_DISK, error: /has room for a second copy/ },

@@ -1,13 +1,12 @@
 import { parseJson, raftpb } from '@etcd-ts/api'
 import { type RowEditor, writeConsistentIndex } from '@etcd-ts/backend'
 import { messageOf, systemDisk } from '@etcd-ts/platform'
-import { Wal } from '@etcd-ts/wal'
+import { SnapshotStore, Wal } from '@etcd-ts/wal'
 import { lockMember } from '../lock-member.ts'
 import {
   type AppliedState,
   type ReplayCluster,
   readAppliedState,
-  saveSnapshot,
   takeSnapshot,
 } from '../log/applied-state.ts'
 import { unsupportedBy } from '../log/entry-support.ts'
@@ -170,9 +169,12 @@ function changeRows(rows: RowEditor, { applied, cluster, endsDowngrade }: Plan, 
 }
 
 async function addSnapshot(paths: DataPaths, plan: Plan, logger: Reporter): Promise<void> {
+  const { snapshot, hardState } = takeSnapshot(plan)
+  await new SnapshotStore(systemDisk, paths.snap).save(snapshot)
   const { wal } = Wal.open(systemDisk, paths.wal, pointOf(plan.log.snapshot))
   try {
-    await saveSnapshot(systemDisk, paths, wal, takeSnapshot(plan))
+    wal.append(hardState, [], snapshot.metadata)
+    await wal.sync()
   } finally {
     await wal.close()
   }

@@ -6,7 +6,6 @@ import type { raftpb } from '@etcd-ts/api'
 import { readConsistentIndex } from '@etcd-ts/backend'
 import type { Disk } from '@etcd-ts/platform'
 import type { V2Store } from '@etcd-ts/v2store'
-import { SnapshotStore, type Wal } from '@etcd-ts/wal'
 import { MINOR_WITH_VERSION, minorOf } from '../storage-version.ts'
 import {
   type ClusterState,
@@ -84,7 +83,7 @@ function readLogWithOptionalSnap(disk: Disk, paths: DataPaths): StoredLog {
   }
 }
 
-/** The log as it will be after `saveSnapshot`. */
+/** The log as it will be once the snapshot is saved. */
 export interface SnapshottedLog extends StoredLog {
   readonly snapshot: raftpb.Snapshot
 }
@@ -101,20 +100,4 @@ export function takeSnapshot({ log, applied, cluster, v2 }: AppliedState): Snaps
     hardState: { term, vote, commit: Math.max(commit, applied.index) },
     entries: log.entries.slice(applied.index - log.snapshotIndex),
   }
-}
-
-/**
- * Makes a snapshot durable: first its file, then the WAL record that confirms it.
- *
- * @throws WalError on an I/O error
- */
-export async function saveSnapshot(
-  disk: Disk,
-  paths: DataPaths,
-  wal: Wal,
-  { snapshot, hardState }: Pick<SnapshottedLog, 'snapshot' | 'hardState'>,
-): Promise<void> {
-  await new SnapshotStore(disk, paths.snap).save(snapshot)
-  wal.append(hardState, [], snapshot.metadata)
-  await wal.sync()
 }

@@ -184,7 +184,7 @@ async function openLocked(
     }
     const consistent = readConsistentIndex(backend)
     raiseCommitIndex(log, consistent.index)
-    if (config.forceNewCluster && hasLog) await makeNewCluster(opened, log, logger)
+    if (config.forceNewCluster && hasLog) await makeNewCluster(opened, log, logger, takeover)
     await defragmentIfWorthwhile(config, backend, logger)
     logger.info(hasLog ? 'restarting local member' : 'starting local member', {
       'cluster-id': hexId(opened.cluster.id),
@@ -312,7 +312,12 @@ async function defragmentIfWorthwhile(
 }
 
 /** Implements `--force-new-cluster` by appending configuration changes that remove all other members. */
-async function makeNewCluster(opened: OpenedLog, log: MemoryStorage, logger: Logger): Promise<void> {
+async function makeNewCluster(
+  opened: OpenedLog,
+  log: MemoryStorage,
+  logger: Logger,
+  takeover: Takeover | undefined,
+): Promise<void> {
   const { hardState, confState } = log.initialState()
   const lastIndex = log.lastIndex()
   const entries = log.entries(log.firstIndex(), lastIndex + 1, Infinity)
@@ -322,8 +327,10 @@ async function makeNewCluster(opened: OpenedLog, log: MemoryStorage, logger: Log
     'local-member-id': hexId(opened.memberId),
     'commit-index': forced.hardState.commit,
   })
-  opened.wal.append(forced.hardState, forced.append)
-  await opened.wal.sync()
+  if (takeover === undefined) {
+    opened.wal.append(forced.hardState, forced.append)
+    await opened.wal.sync()
+  } else takeover.appendOnCompletion(forced.append)
   log.append(forced.append)
   log.setHardState(forced.hardState)
 }

@@ -19,12 +19,11 @@ import {
   pointOf,
   proposalOf,
   readAppliedState,
-  saveSnapshot,
   takeSnapshot,
   versionSetBy,
   withDatabase,
 } from '@etcd-ts/data-dir'
-import type { HardState } from '@etcd-ts/raft'
+import type { Entry, HardState } from '@etcd-ts/raft'
 import { SnapshotStore, Wal, type WalOptions } from '@etcd-ts/wal'
 import type { PeerHttp } from '../membership/peer-http.ts'
 import { isRemovedByPeers } from './removed-member.ts'
@@ -45,6 +44,7 @@ export class Takeover {
   readonly #source: string
   readonly #state: AppliedState
   readonly #snapshotted: SnapshottedLog | undefined
+  #entries: readonly Entry[] = []
   #completion: Promise<void> | undefined
 
   private constructor(
@@ -88,6 +88,11 @@ export class Takeover {
     return { ...(this.#snapshotted ?? log), wal }
   }
 
+  /** Holds back entries for the WAL, so that a refused start does not leave them there. */
+  appendOnCompletion(entries: readonly Entry[]): void {
+    this.#entries = entries
+  }
+
   /** Replaces etcd's database. From then on, etcd can start on the directory only after `etcdutl migrate`. */
   complete(backend: Backend, wal: Wal, hardState: HardState): Promise<void> {
     return (this.#completion ??= this.#complete(backend, wal, hardState))
@@ -97,13 +102,16 @@ export class Takeover {
     const { disk } = this.#ports
     const paths = this.#paths
     const { log, applied } = this.#state
-    if (this.#snapshotted !== undefined)
-      await saveSnapshot(disk, paths, wal, { ...this.#snapshotted, hardState })
+    const snapshots = new SnapshotStore(disk, paths.snap)
+    const snapshot = this.#snapshotted?.snapshot
+    if (snapshot !== undefined) await snapshots.save(snapshot)
+    wal.append(hardState, this.#entries, snapshot?.metadata)
+    await wal.sync()
     // A restored database is only a copy of a snapshot file.
     await adoptDatabase(paths, disk, backend, { keepsOriginal: !isRestored(log, applied.index) })
     if (this.#source !== paths.db) disk.unlink(this.#source)
     this.#lock.releaseDatabase()
-    new SnapshotStore(disk, paths.snap).removeTemporaries()
+    snapshots.removeTemporaries()
   }
 
   /** Removes the converted copy, unless the takeover is complete. */
