@@ -1,6 +1,11 @@
 export { clientRoutes, methodNeeds, peerRoutes } from './auth/access-table.ts'
 export { setVerifiedNames } from './auth/common-name.ts'
-export { parseServerArguments, type ServerArguments, type ServerConfig } from './config/index.ts'
+export {
+  parseProxyArguments,
+  parseServerArguments,
+  type ServerArguments,
+  type ServerConfig,
+} from './config/index.ts'
 export { LocalCall, type LocalCaller, type LocalCallOptions } from './rpc/local-call.ts'
 export { LocalTransport } from './rpc/local-transport.ts'
 export { type Logger, silentLogger } from './log/index.ts'
