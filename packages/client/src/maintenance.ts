@@ -38,7 +38,7 @@ export class MaintenanceClient {
   /**
    * Streams a snapshot of a member's database, followed by its SHA-256: the file that `etcdctl snapshot save` writes.
    *
-   * @param options `onVersion` receives the snapshot's storage version, such as `3.7.0`. Members before etcd 3.6 send none.
+   * @param options `onVersion` receives the snapshot's storage version, such as `3.7.0`. There is none below cluster version 3.6.
    * @throws ApiError or RpcError if the stream breaks
    */
   async *snapshot(

@@ -37,7 +37,8 @@ function cellsOf(text: string): string[][] {
     .map((cells) => cells.map((cell) => cell.trim()))
 }
 
-function describeServer(program: ServerProgram | undefined, title: string): void {
+/** @param version the cluster version to ask for and to wait for, so that the member reports the newer fields */
+function describeServer(program: ServerProgram | undefined, title: string, version?: string): void {
   const skip = skipWithout(realCtl, 'etcdctl 3.7') ?? skipWithout(program, title) ?? false
   void suite(`etcdctl prints what 3.7 prints about ${title}`, { skip }, () => {
     const scope = new ManualScope()
@@ -47,12 +48,19 @@ function describeServer(program: ServerProgram | undefined, title: string): void
 
     after(() => scope.end())
     before(async () => {
-      endpoint = (await ServerProcess.start(scope, { program: program!, flags: ['--bcrypt-cost=4'] }))
-        .endpoint
+      const flags = [
+        '--bcrypt-cost=4',
+        ...(version === undefined ? [] : [`--cluster-version-max=${version}`]),
+      ]
+      endpoint = (await ServerProcess.start(scope, { program: program!, flags })).endpoint
       theirs = [realCtl!, `--endpoints=${endpoint}`, ...PATIENT]
       ours = [...ourCtlCommand(), `--endpoints=${endpoint}`, ...PATIENT]
       await runWell(theirs, 'put', 'key', 'value')
       await runWell(theirs, 'role', 'add', 'root')
+      await eventually('the storage version', WAIT_MS, async () => {
+        const fields = await runWell(theirs, 'endpoint', 'status', '-w', 'fields')
+        return fields.includes(`"StorageVersion" : "${version ?? ''}`) || undefined
+      })
     })
 
     /** Runs both programs, until the member has not changed between two runs of the real one. Durations are masked. */
@@ -122,5 +130,5 @@ function describeServer(program: ServerProgram | undefined, title: string): void
   })
 }
 
-describeServer(ourServer(), 'etcd-ts')
+describeServer(ourServer(), 'etcd-ts', '3.7')
 describeServer(findEtcd('3.4')?.server, 'etcd 3.4')

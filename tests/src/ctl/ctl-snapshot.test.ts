@@ -60,7 +60,7 @@ void test(
       await load.progress(200)
       const path = join(folder, `${name}.db`)
       const printed = await runWell(ctl, `--endpoints=${endpoint}`, 'snapshot', 'save', path)
-      assert.equal(printed.replace(/Server version [\d.]+\n$/, ''), `Snapshot saved at ${path}\n`)
+      assert.equal(printed, `Snapshot saved at ${path}\n`)
     }
     await load.stop()
     const reader = clientOf(t, cluster.members[0]!)

@@ -202,7 +202,7 @@ export const expectedDifferences: readonly {
   },
   {
     steps: ['role-08-root-role step 2'],
-    pairs: ['our etcdctl, our etcd', 'our etcdctl, real etcd'],
+    pairs: ['our etcdctl, real etcd'],
     reason: 'later releases show that the role root may read and write every key',
   },
   {

@@ -21,7 +21,8 @@ export const save: Command = {
   use: 'save <filename>',
   short: 'Saves a snapshot of a member to a file, or runs a continuous backup',
   notes:
-    'Downloads to <filename>.part and renames the file once its checksum has been verified.\n\n' +
+    'Downloads to <filename>.part and renames the file once its checksum has been verified. From cluster version 3.6\n' +
+    'on, also prints the storage version of the snapshot.\n\n' +
     'With --every, runs a continuous backup into the directory <filename> until interrupted: periodic snapshots plus\n' +
     'every change in between. `snapshot restore` can then restore any revision or point in time.',
   flags: [
