@@ -79,7 +79,7 @@ for (const release of ['3.6', '3.7'] as const) {
       await started
       await cluster.promote(joiner)
 
-      const runsEtcd = new RegExp(`member ${joiner.idHex} \\(m2\\) runs etcd ${release}\\.\\d+`)
+      const runsEtcd = new RegExp(`member ${joiner.idHex} \\(.+\\) runs etcd ${release}\\.\\d+`)
       await assertRefuses(t, leader, runsEtcd)
       const body = ['{"user":"root","password":"pw"}', 'application/json'] as const
       const user = await v2(t, leader).ask({ method: 'PUT', path: '/v2/auth/users/root', body })
@@ -128,8 +128,10 @@ void test('a v2 write that etcd 3.5 forwards does not reach etcd 3.7', needs('3.
   await cluster.settled()
   const joiner = await cluster.join({ program: etcd('3.7'), flags: FLAGS })
   // etcd 3.5 has published its URLs as a v2 request, which 3.7 would have skipped.
-  await cluster.settled()
-  const { members } = await joiner.grpc.call(etcdserverpb.ClusterService.MemberList, {})
+  const members = await eventually('the new member has published its URLs', SOON_MS, async () => {
+    const list = await joiner.grpc.call(etcdserverpb.ClusterService.MemberList, {})
+    return list.members.some(({ name }) => name === joiner.name) ? list.members : undefined
+  })
   assert.deepEqual(
     members.flatMap(({ clientURLs }) => clientURLs).sort(),
     cluster.members.map(({ server }) => server.clientUrl).sort(),
@@ -165,6 +167,8 @@ void test(
     await assertAllApply(cluster)
     const created = await v2(t, first).event('PUT', '/v2/keys/lock', 'value=a')
     const index = created!.node.modifiedIndex
+    for (const member of cluster.members)
+      assert.equal((await v2(t, member).event('GET', '/v2/keys/lock?quorum=true'))?.node.modifiedIndex, index)
     assert.ok(await v2(t, second).event('DELETE', `/v2/keys/lock?prevIndex=${index}`))
     for (const member of cluster.members) {
       const event = await v2(t, member).event('GET', `/v2/keys/lock?wait=true&waitIndex=${index + 1}`)
