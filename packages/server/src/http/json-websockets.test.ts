@@ -53,7 +53,7 @@ before(async () => {
     stallTimeoutMs: STALL_TIMEOUT_MS,
   })
   const parts = {
-    member: { cluster: { version: '3.5.0' } } as never,
+    member: { cluster: { version: '3.5.0' }, storageVersion: { current: '3.5.0' } } as never,
     metrics: () => Promise.reject(new Error('not asked for')),
     gateway,
     v2: undefined,
