@@ -1,0 +1,14 @@
+<!-- The class path of Main.java, for tests/src/applications/jetcd.ts. -->
+<project xmlns="http://maven.apache.org/POM/4.0.0">
+  <modelVersion>4.0.0</modelVersion>
+  <groupId>etcd-ts</groupId>
+  <artifactId>jetcd-test</artifactId>
+  <version>0</version>
+  <dependencies>
+    <dependency>
+      <groupId>io.etcd</groupId>
+      <artifactId>jetcd-core</artifactId>
+      <version>0.8.6</version>
+    </dependency>
+  </dependencies>
+</project>
