@@ -37,6 +37,20 @@ void test('a put is checked with the user and the revision in its entry', async 
   assert.equal(world.store.revision, 2)
 })
 
+for (const { version, user, isRevoked } of [
+  { version: '3.5.0', user: 'root', isRevoked: true },
+  { version: '3.5.0', user: 'alice', isRevoked: false },
+  { version: '3.4.0', user: 'root', isRevoked: false },
+])
+  void test(`in a cluster of ${version}, ${user} ${isRevoked ? 'can' : 'cannot'} revoke a lease with an old auth revision`, async (context) => {
+    const world = await open(context, version)
+    await by(world, user)({ leaseGrant: { ID: 7n, TTL: 60n } })
+    await by(world, user)({ put: { key, lease: 7n } })
+    const outcome = await by(world, user, 1)({ leaseRevoke: { ID: 7n } })
+    assert.equal(outcome === 'authOldRevision', !isRevoked)
+    assert.equal(world.store.revision, isRevoked ? 3 : 2)
+  })
+
 void test('only administrators change users and roles', async (context) => {
   const world = await open(context)
   const change = { authRoleAdd: { name: 'mine' } }

@@ -8,7 +8,7 @@ import type { Counters } from '../metrics/index.ts'
 import type { Alarms } from './alarms.ts'
 
 export interface LeaseApplierParts {
-  readonly access: Pick<Access, 'writeLease'>
+  readonly access: Pick<Access, 'revokeLease'>
   readonly store: MvccStore
   readonly lessor: Lessor
   readonly alarms: Alarms
@@ -36,7 +36,7 @@ export class LeaseApplier {
   /** Revokes a lease and deletes its keys. @throws ApiError */
   *revoke(leaseId: bigint, requester: Requester | undefined): Task<void> {
     const { access, lessor, alarms, metrics } = this.#parts
-    access.writeLease(requester, leaseId)
+    access.revokeLease(requester, leaseId)
     alarms.checkWrite(0)
     const keyCount = lessor.find(leaseId)?.keyCount ?? 0
     yield* this.#deleteKeysOf(leaseId)

@@ -1,5 +1,5 @@
 import { ApiError, type etcdserverpb } from '@etcd-ts/api'
-import type { AuthStore, Requester } from '@etcd-ts/auth'
+import { type AuthStore, ROOT, type Requester } from '@etcd-ts/auth'
 import type { Lessor } from '@etcd-ts/lease'
 import type { Cluster } from '../membership/cluster.ts'
 import { isBefore35 } from '../membership/version.ts'
@@ -86,7 +86,19 @@ export class Access {
     this.txn(requester, { compare, success: success.flatMap(known), failure: failure.flatMap(known) })
   }
 
-  /** Revoking a lease deletes its keys, so it requires write permission on all. Passes if there is no such lease. */
+  /**
+   * Revoking a lease deletes its keys, so it requires write permission on all. From cluster version 3.5 on, the root
+   * role passes even with an old auth revision. An etcd leader revokes expired leases as root, and its members apply
+   * the entry although a change to users or roles may have overtaken it.
+   */
+  revokeLease(requester: Requester | undefined, leaseId: bigint): void {
+    const { authStore, cluster } = this.#parts
+    const isRoot =
+      requester !== undefined && authStore.findUser(requester.user)?.roles.includes(ROOT) === true
+    if (!isRoot || isBefore35(cluster.version)) this.writeLease(requester, leaseId)
+  }
+
+  /** Requires write permission on every key attached to a lease. Passes if there is no such lease. */
   writeLease(requester: Requester | undefined, leaseId: bigint): void {
     const { authStore } = this.#parts
     if (authStore.isEnabled) this.#checkKeys(leaseId, (key, end) => authStore.checkWrite(requester, key, end))

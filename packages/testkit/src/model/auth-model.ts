@@ -49,7 +49,7 @@ export class AuthModel {
   /** Applies a change, or returns the error that rejects it. */
   change(call: AuthCall, { user }: Requester): KvError | undefined {
     if (this.isEnabled && user === '') return userEmpty
-    if (this.isEnabled && !this.#isRoot(user)) return denied
+    if (this.isEnabled && !this.isRoot(user)) return denied
     switch (call.kind) {
       case 'authEnable':
         this.isEnabled = true
@@ -92,7 +92,7 @@ export class AuthModel {
     if (!this.isEnabled) return undefined
     if (user === '') return userEmpty
     if (authRevision < this.revision) return oldRevision
-    if (this.#isRoot(user)) return undefined
+    if (this.isRoot(user)) return undefined
     const granted = this.#permissions.filter(
       ({ role, type }) =>
         this.#rolesOf.get(user)?.includes(role) === true &&
@@ -106,7 +106,7 @@ export class AuthModel {
     return starts.every(isCovered) ? undefined : denied
   }
 
-  #isRoot(user: string): boolean {
+  isRoot(user: string): boolean {
     return this.#rolesOf.get(user)?.includes('root') === true
   }
 }

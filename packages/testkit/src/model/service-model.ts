@@ -119,7 +119,8 @@ export class ServiceModel {
 
   /** Using or revoking a lease requires write permission on all its keys. */
   #leaseDenial(id: bigint, requester: Requester): KvError | undefined {
-    if (!this.ttls.has(id)) return undefined
+    // Root may revoke even with an old auth revision.
+    if (!this.ttls.has(id) || this.auth.isRoot(requester.user)) return undefined
     return firstError(this.kv.keysOf(id), (key) => this.auth.check('write', { key }, requester))
   }
 
