@@ -103,7 +103,7 @@ const isCluster = (file) =>
   /^(cluster|mixed)-|members/.test(basename(file))
 // Files that take a minute start first, each in its own process, so that none of them is left running alone at the end.
 const isLong = (file) =>
-  !isQuick && /^(golden|mixed-(join|v2)|ctl-members|cluster-simulation|docker)\.test/.test(basename(file))
+  !isQuick && /^(golden|mixed-(releases|v2)|ctl-members|cluster-simulation|docker)\.test/.test(basename(file))
 const processors = inCi ? 2 : Math.max(2, availableParallelism())
 const target = mkdtempSync(join(tmpdir(), 'etcd-ts-tests-'))
 process.on('exit', () => rmSync(target, { recursive: true, force: true }))

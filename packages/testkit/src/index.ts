@@ -90,7 +90,7 @@ export {
 } from './sim/sim-member.ts'
 export { HistoryError } from './checkers/history-error.ts'
 export { type AppliedState, LogHistory, type LogHistoryOptions } from './checkers/log-history.ts'
-export { type CheckOptions, checkCluster } from './workloads/cluster-check.ts'
+export { type CheckOptions, checkCluster, checkRegisters } from './workloads/cluster-check.ts'
 export {
   ConcurrentHistory,
   type HistoryCall,

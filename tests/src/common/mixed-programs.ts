@@ -23,8 +23,6 @@ export const ours = ourServer()
 /** Falls back to our server if etcd is missing, in which case the tests are skipped. */
 export const real = realServer() ?? ours
 
-/** The number of log entries that etcd 3.4 retains after a snapshot. It is not configurable. */
-const REAL_CATCH_UP_ENTRIES = 5000
 const FILL_TIMEOUT_MS = 120_000
 
 /** Flags that let etcd 3.4 join, and allow membership changes before members have been connected for five seconds. */
@@ -42,11 +40,6 @@ export function quickFlags(program: ServerProgram): string[] {
 /** The number of writes after which members with `quickFlags` lack the first entry of the log, so that new members need a snapshot. */
 export const WRITES_BEFORE_SNAPSHOTS = 1400
 
-/** The number of writes that a member must miss to need a snapshot. */
-export function writesThatCutTheLog(program: ServerProgram): number {
-  return WRITES_BEFORE_SNAPSHOTS + (program.title === 'etcd-ts' ? 0 : REAL_CATCH_UP_ENTRIES)
-}
-
 /**
  * Puts `writes` small values through all running members, many at a time. Each is repeated until it is acknowledged, because
  * just after a start etcd drops writes that it cannot forward to the leader.
@@ -54,7 +47,7 @@ export function writesThatCutTheLog(program: ServerProgram): number {
 export async function fill(scope: Scope, cluster: ClusterProcess, writes: number): Promise<void> {
   const clients = cluster.members
     .filter((member) => member.isUp)
-    .map((member) => new GrpcClient(member.endpoint))
+    .map((member) => new GrpcClient(member.endpoint, member.server.tlsFiles))
   freeAfter(scope, () => {
     for (const client of clients) client.close()
   })

@@ -1,4 +1,4 @@
-import { GrpcClient, GrpcError, withoutHeader } from './grpc-client.ts'
+import { GrpcClient, GrpcError, type TlsFiles, withoutHeader } from './grpc-client.ts'
 import { HttpClient } from './http-client.ts'
 import { decodeJsonError, decodeJsonResult, encodeJsonCall, kvPaths } from './kv-json.ts'
 import type { KvAnswer, KvCall } from '../model/kv-types.ts'
@@ -21,8 +21,8 @@ export class GrpcKvClient implements KvClient {
   readonly grpc: GrpcClient
 
   /** @param endpoint `host:port` */
-  constructor(endpoint: string) {
-    this.grpc = new GrpcClient(endpoint)
+  constructor(endpoint: string, tls?: TlsFiles) {
+    this.grpc = new GrpcClient(endpoint, tls)
   }
 
   async call(call: KvCall, timeoutMs?: number): Promise<KvExchange> {

@@ -261,13 +261,13 @@ export class ClusterProcess {
     return this.#admit(id, server, peerUrl, !isLearner, { initialCluster, state: 'existing' })
   }
 
-  /** Promotes a learner once it has caught up. */
-  async promote(learner: ClusterMember): Promise<void> {
+  /** Promotes a learner once it has caught up, through `through` or else through any member. */
+  async promote(learner: ClusterMember, through?: ClusterMember): Promise<void> {
     await this.#change(
       `${learner.name} is promoted`,
       (members) => members.find((member) => member.ID === learner.id && !member.isLearner)?.ID,
       async (member) => {
-        await member.grpc.call(
+        await (through ?? member).grpc.call(
           etcdserverpb.ClusterService.MemberPromote,
           { ID: learner.id },
           { timeoutMs: CHANGE_TIMEOUT_MS },

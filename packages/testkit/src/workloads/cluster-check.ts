@@ -91,7 +91,12 @@ async function writeThrough(workload: Workload, { name, endpoint }: ClusterMembe
   })
 }
 
-function checkRegisters(calls: readonly HistoryCall[]): string {
+/**
+ * Checks that the calls of `registerSteps` are linearizable.
+ * @returns a summary
+ * @throws HistoryError
+ */
+export function checkRegisters(calls: readonly HistoryCall[]): string {
   let untested = 0
   const registers = registerOperations(calls)
   for (const [key, operations] of registers) {

@@ -1,4 +1,5 @@
 import type { ConcurrentHistory, HistoryCall } from '../checkers/concurrent-history.ts'
+import type { TlsFiles } from '../clients/grpc-client.ts'
 import { GrpcKvClient } from '../clients/kv-clients.ts'
 import type { KvCall } from '../model/kv-types.ts'
 import type { SeededRandom } from '../base/seeded-random.ts'
@@ -9,6 +10,8 @@ export interface HistoryClientOptions {
   readonly random: SeededRandom
   /** `host:port` of the members that are currently eligible. */
   readonly endpoints: () => readonly string[]
+  /** Default: plaintext. */
+  readonly tls?: TlsFiles | undefined
   /** Whether the client stays with its member even when that does not respond. Default: false. */
   readonly pinned?: boolean
   /** Default: 2,000. */
@@ -72,7 +75,7 @@ export class HistoryClient {
   #client(endpoint: string): GrpcKvClient {
     let client = this.#clients.get(endpoint)
     if (client === undefined) {
-      client = new GrpcKvClient(endpoint)
+      client = new GrpcKvClient(endpoint, this.#options.tls)
       this.#clients.set(endpoint, client)
     }
     return client

@@ -4,6 +4,7 @@ import {
   changesStore,
   compareAndSet,
 } from '../checkers/concurrent-history.ts'
+import type { TlsFiles } from '../clients/grpc-client.ts'
 import { HistoryClient } from './history-client.ts'
 import type { KvResult, TxnOperation } from '../model/kv-types.ts'
 import { CompareResult, CompareTarget, type KvCall } from '../model/kv-types.ts'
@@ -16,6 +17,8 @@ export type WorkloadStep = (client: HistoryClient) => Promise<boolean>
 export interface WorkloadOptions {
   /** `host:port` of the eligible members. Called before every request. */
   readonly endpoints: () => readonly string[]
+  /** Default: plaintext. */
+  readonly tls?: TlsFiles | undefined
   /** Called once per client. */
   readonly step: (client: HistoryClient) => WorkloadStep
   /** Default: 8. */
@@ -103,6 +106,7 @@ export class Workload {
       history: this.history,
       random: new SeededRandom(0),
       endpoints: () => [endpoint],
+      tls: this.#options.tls,
       ...(timeoutMs === undefined ? {} : { timeoutMs }),
     })
     try {
@@ -113,7 +117,7 @@ export class Workload {
   }
 
   #client(name: string, random: SeededRandom, pinnedTo: number | undefined): HistoryClient {
-    const { endpoints, timeoutMs } = this.#options
+    const { endpoints, tls, timeoutMs } = this.#options
     return new HistoryClient({
       name,
       history: this.history,
@@ -123,6 +127,7 @@ export class Workload {
         const one = pinnedTo === undefined ? undefined : all[pinnedTo % all.length]
         return one === undefined ? all : [one]
       },
+      tls,
       pinned: pinnedTo !== undefined,
       ended: (call) => {
         for (const tell of this.#waiters) tell(call)

@@ -1,3 +1,4 @@
+import type { TlsFiles } from '../clients/grpc-client.ts'
 import { GrpcKvClient } from '../clients/kv-clients.ts'
 import { LedgerWrites, ledgerCall } from './ledger-writes.ts'
 import { type Scope, freeAfter } from '../base/scope.ts'
@@ -8,6 +9,8 @@ import { type LedgerWrite, WriteLedger } from '../checkers/write-ledger.ts'
 export interface WriteLoadOptions {
   /** `host:port` of the members that are currently eligible. */
   readonly endpoints: () => readonly string[]
+  /** Default: plaintext. */
+  readonly tls?: TlsFiles | undefined
   /** The number of sequential writers. Default: 8. */
   readonly writers?: number
   readonly seed?: number
@@ -71,12 +74,15 @@ export class WriteLoad {
     if (this.#failed !== undefined) throw this.#failed
   }
 
-  /** Compares what a member holds with what was acknowledged; the clients must have been stopped. */
-  async check(endpoint: string): Promise<void> {
-    const client = new GrpcKvClient(endpoint)
+  /**
+   * Compares what a member holds with what was acknowledged; the clients must have been stopped.
+   * @param from the first key to compare, if others write to the store too. The keys of this load begin with `w`.
+   */
+  async check(endpoint: string, from = '\0'): Promise<void> {
+    const client = new GrpcKvClient(endpoint, this.#options.tls)
     try {
       await client.grpc.connected()
-      const { answer } = await client.call({ kind: 'range', key: '\0', rangeEnd: '\0' })
+      const { answer } = await client.call({ kind: 'range', key: from, rangeEnd: '\0' })
       if (answer.kind !== 'range') throw new Error(show(answer))
       this.ledger.check(answer.kvs, answer.revision)
     } finally {
@@ -86,7 +92,7 @@ export class WriteLoad {
 
   async #write(name: string, random: SeededRandom): Promise<void> {
     const writes = new LedgerWrites(name, random)
-    const clients = new Clients(this.#options.endpoints, random)
+    const clients = new Clients(this.#options, random)
     try {
       while (!this.#stopping) {
         const write = this.ledger.begin(writes.next())
@@ -123,13 +129,13 @@ export class WriteLoad {
 
 /** The connections of one writer, which stays with a member until that stops responding. */
 class Clients {
-  readonly #endpoints: () => readonly string[]
+  readonly #options: WriteLoadOptions
   readonly #random: SeededRandom
   readonly #clients = new Map<string, GrpcKvClient>()
   #current: string | undefined
 
-  constructor(endpoints: () => readonly string[], random: SeededRandom) {
-    this.#endpoints = endpoints
+  constructor(options: WriteLoadOptions, random: SeededRandom) {
+    this.#options = options
     this.#random = random
   }
 
@@ -158,7 +164,7 @@ class Clients {
   }
 
   #pick(): string {
-    const endpoints = this.#endpoints()
+    const endpoints = this.#options.endpoints()
     for (const [endpoint, client] of this.#clients) {
       if (endpoints.includes(endpoint)) continue
       client.close()
@@ -170,7 +176,7 @@ class Clients {
   #client(endpoint: string): GrpcKvClient {
     let client = this.#clients.get(endpoint)
     if (client === undefined) {
-      client = new GrpcKvClient(endpoint)
+      client = new GrpcKvClient(endpoint, this.#options.tls)
       this.#clients.set(endpoint, client)
     }
     return client
