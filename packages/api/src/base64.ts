@@ -4,15 +4,16 @@ import { EMPTY } from './wire.ts'
 
 const NOT_BASE64_DIGIT = /[^A-Za-z0-9+/]/
 
-/** Decodes standard, padded base64, ignoring line breaks. @throws JsonError with etcd's message */
+/** Decodes standard or URL-safe base64, with or without padding, ignoring line breaks. @throws JsonError with etcd's message */
 export function decodeBase64(text: string): Uint8Array {
   if (text === '') return EMPTY
   // Node's decoder silently skips invalid input, so validate the text first.
   const digits = text.search(NOT_BASE64_DIGIT)
   const tail = digits < 0 ? '' : text.slice(digits)
   const isPlain = text.length % 4 === 0 && (tail === '' || tail === '=' || tail === '==')
-  if (!isPlain) checkBase64(text)
-  const bytes = base64Bytes(text)
+  const standard = isPlain ? text : text.replaceAll('-', '+').replaceAll('_', '/')
+  if (!isPlain) checkBase64(standard)
+  const bytes = base64Bytes(standard)
   return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length)
 }
 
@@ -35,9 +36,9 @@ function checkBase64(text: string): void {
       digits++
     }
   }
-  if ((digits + padding) % 4 === 0) return
-  // Like Go, report incomplete padding at the end, and missing padding at the first digit of the incomplete group.
-  throw illegalBase64(padding > 0 ? offset : text.length - (digits % 4))
+  if (padding === 0 ? digits % 4 !== 1 : (digits + padding) % 4 === 0) return
+  // Like Go, report incomplete padding at the end, and a digit that is left over where it is.
+  throw illegalBase64(padding > 0 ? offset : text.length - 1)
 }
 
 function illegalBase64(offset: number): JsonError {

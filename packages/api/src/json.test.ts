@@ -163,6 +163,22 @@ void describe('input', () => {
     assert.deepEqual(put('{"key":[]}').key, Uint8Array.of())
   })
 
+  void test('integers with a fraction or an exponent, without rounding', () => {
+    assert.deepEqual(
+      ['60.0', '1e3', '"-1.5E+1"', '1200e-2', '9007199254740993.0'].map(
+        (text) => put(`{"lease":${text}}`).lease,
+      ),
+      [60n, 1000n, -15n, 12n, 2n ** 53n + 1n],
+    )
+  })
+
+  void test('base64 may be URL-safe, and lack its padding', () => {
+    assert.deepEqual(
+      ['YQ', 'YWI', '_-8=', '_-8'].map((text) => [...put(`{"key":"${text}"}`).key]),
+      [[97], [97, 98], [255, 239], [255, 239]],
+    )
+  })
+
   void test('base64 may hold line ends', () => {
     assert.deepEqual(put(String.raw`{"key":"Y\r\nWI\n="}`).key, ascii('ab'))
   })
@@ -186,12 +202,10 @@ void describe('input', () => {
     { text: '{"key":["1"]}', error: 'json: cannot unmarshal string into Go value of type uint8' },
     { text: '{"key":"a"}', error: 'illegal base64 data at input byte 0' },
     { text: '{"key":"YW=x"}', error: 'illegal base64 data at input byte 2' },
-    { text: '{"key":"_-=="}', error: 'illegal base64 data at input byte 0' },
-    { text: '{"key":"YQ"}', error: 'illegal base64 data at input byte 0' },
     { text: '{"key":"YQ="}', error: 'illegal base64 data at input byte 3' },
     { text: '{"key":"YQ==YQ=="}', error: 'illegal base64 data at input byte 4' },
     { text: '{"lease":1.5}', error: 'json: cannot unmarshal number 1.5 into Go value of type int64' },
-    { text: '{"lease":1e3}', error: 'json: cannot unmarshal number 1e3 into Go value of type int64' },
+    { text: '{"lease":1e19}', error: 'json: cannot unmarshal number 1e19 into Go value of type int64' },
     {
       text: '{"lease":9223372036854775808}',
       error: 'json: cannot unmarshal number 9223372036854775808 into Go value of type int64',

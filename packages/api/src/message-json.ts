@@ -160,14 +160,25 @@ function integer(value: JsonValue, type: string, bits: number, signed: boolean):
   if (literal === null) return 0n
   if (!(literal instanceof JsonNumber) && typeof literal !== 'number') throw mismatch(literal, type)
   const text = typeof literal === 'number' ? exactText(literal) : literal.text
-  // Fractions and exponents are rejected, even if the value is an integer.
-  if (/^-?\d+$/.test(text)) {
-    const number = BigInt(text)
-    if ((signed ? BigInt.asIntN(bits, number) : BigInt.asUintN(bits, number)) === number) {
-      if (signed || !text.startsWith('-')) return number
-    }
+  const number = /^-?\d+$/.test(text) ? BigInt(text) : scaledInteger(text)
+  if (
+    number !== undefined &&
+    (signed ? BigInt.asIntN(bits, number) : BigInt.asUintN(bits, number)) === number
+  ) {
+    if (signed || !text.startsWith('-')) return number
   }
   throw new JsonError(`json: cannot unmarshal number ${text} into Go value of type ${type}`)
+}
+
+/** The exact value of a literal such as `60.0` or `1e3`; undefined if it is no integer, or far beyond 64 bits. */
+function scaledInteger(text: string): bigint | undefined {
+  const match = /^(-?\d{1,40})(?:\.(\d{1,40}))?(?:e([+-]?\d{1,2}))?$/i.exec(text)
+  if (match === null) return undefined
+  const [, whole, fraction = '', exponent = '0'] = match
+  const digits = BigInt(`${whole}${fraction}`)
+  const shift = BigInt(exponent) - BigInt(fraction.length)
+  if (shift >= 0n) return digits * 10n ** shift
+  return digits % 10n ** -shift === 0n ? digits / 10n ** -shift : undefined
 }
 
 function exactText(value: number): string {

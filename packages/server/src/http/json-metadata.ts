@@ -124,9 +124,7 @@ function add(metadata: MetadataList, name: string, value: string): void {
 function addBinary(metadata: MetadataList, name: string, value: string): void {
   let bytes: Uint8Array
   try {
-    // gRPC allows base64 without padding. A remainder of one character is invalid, and is left for the decoder to
-    // reject.
-    bytes = decodeBase64(value.length % 4 < 2 ? value : value.padEnd(Math.ceil(value.length / 4) * 4, '='))
+    bytes = decodeBase64(value)
   } catch (error) {
     if (!(error instanceof JsonError)) throw error
     const header = canonicalHeader(METADATA_PREFIX + name)
