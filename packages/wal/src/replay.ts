@@ -29,6 +29,8 @@ export interface Replay {
   readonly entries: raftpb.Entry[]
   /** Index of the last entry, or of the snapshot if there are no entries. */
   readonly lastIndex: number
+  /** The highest index of any entry that was read, even an overwritten one. */
+  readonly highestIndex: number
   readonly tail: ReplayedTail
 }
 
@@ -246,6 +248,7 @@ class Collector implements RecordSink {
   #snapshotFound = false
   /** The term of the entry at the snapshot's index, if the WAL still has that entry. */
   #termAtSnapshot: number | undefined
+  #highestIndex = 0
   lastIndex = 0
 
   constructor(snapshot: SnapshotPoint) {
@@ -273,6 +276,7 @@ class Collector implements RecordSink {
   /** An entry overwrites the collected entries from its index on, because Raft truncated its log there. */
   #takeEntry(entry: raftpb.Entry): void {
     this.lastIndex = entry.index
+    this.#highestIndex = Math.max(this.#highestIndex, entry.index)
     const entries = this.#entries
     const place = entry.index - this.#snapshot.index - 1
     if (place < 0) {
@@ -353,6 +357,7 @@ class Collector implements RecordSink {
       hardState: this.#hardState,
       entries: this.#entries,
       lastIndex: last,
+      highestIndex: this.#highestIndex,
     }
   }
 }

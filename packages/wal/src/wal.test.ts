@@ -75,6 +75,24 @@ void test('an entry replaces what follows from its index on', async () => {
   assert.equal(indexesOf(Wal.open(disk, DIR, START).entries), '1/1 2/1 3/2 4/2 5/2')
 })
 
+void test('a snapshot at the last entry leaves overwritten entries in a segment that etcd does not read', async () => {
+  const disk = new SimDisk()
+  const first = Wal.create(disk, DIR, { metadata })
+  first.append({ term: 1, vote: 0n, commit: 0 }, entries(1, 9))
+  first.append({ term: 2, vote: 3n, commit: 4 }, entries(3, 4, 2))
+  await first.close()
+  const point = { index: 4, term: 2 }
+  for (const start of [START, point]) {
+    const { wal } = Wal.open(disk, DIR, start)
+    wal.append(undefined, [], { ...point, confState: voters })
+    await wal.close()
+    assert.deepEqual(disk.list(DIR).slice(1), ['0000000000000001-0000000000000004.wal'])
+  }
+  assert.deepEqual(Wal.snapshotsIn(disk, DIR).at(-1), point)
+  assert.deepEqual({ ...Wal.read(disk, DIR, point).hardState }, { term: 2, vote: 3n, commit: 4 })
+  assert.equal(Wal.read(disk, DIR, START).entries.length, 4)
+})
+
 void test('a commit index is written once its entries are durable, and before the sync resolves', async () => {
   const disk = new SimDisk()
   const wal = Wal.create(disk, DIR, { metadata })

@@ -81,6 +81,8 @@ export class Wal {
   #writtenState: HardState
   /** The index of the latest snapshot record. The record counts only once a commit index that covers it is durable. */
   #snapshotIndex = 0
+  /** The highest index that `open` found in a record, even an overwritten one. 0 once `#leaveOverwritten` has cut. */
+  #highestIndex = 0
   #releasedIndex = 0
   #bytesWritten = 0
 
@@ -184,7 +186,7 @@ export class Wal {
    */
   static open(disk: Disk, dir: string, snapshot: SnapshotPoint, options: WalOptions = {}): OpenedWal {
     options.lock?.addNewest()
-    const { metadata, hardState, entries, lastIndex, tail } = replay(disk, dir, snapshot)
+    const { metadata, hardState, entries, lastIndex, highestIndex, tail } = replay(disk, dir, snapshot)
     const { appliedIndex = 0 } = options
     if (tail.isTorn && lastIndex < appliedIndex) {
       const location = `${join(dir, tail.segment.name)}: offset ${tail.offset}`
@@ -208,6 +210,7 @@ export class Wal {
         tail: last,
         writer: new FrameWriter(tail.crc),
       })
+      wal.#highestIndex = highestIndex
       return { wal, metadata, hardState, entries }
     } catch (error) {
       throw diskFailure(`wal: cannot open ${join(dir, tail.segment.name)} for writing`, error)
@@ -289,6 +292,7 @@ export class Wal {
     if (this.#failure !== undefined) throw this.#failure
     if (this.#isClosed) throw new WalError('misuse', 'wal: the log is closed')
     checkAppend(this.#appendedIndex, entries, snapshot)
+    if (snapshot !== undefined) this.#leaveOverwritten(snapshot.index)
     this.#writer.clear()
     if (hardState !== undefined) this.#state = hardState
     if (snapshot !== undefined) this.#encodeSnapshot(snapshot)
@@ -369,6 +373,16 @@ export class Wal {
     return this.#failure
   }
 
+  /**
+   * etcd skips the entries up to its snapshot, and so misses that they have overwritten later ones. If no entry follows
+   * the snapshot, it would take those for its log. It reads no segment before one that has the snapshot's index.
+   */
+  #leaveOverwritten(snapshotIndex: number): void {
+    if (snapshotIndex !== this.#appendedIndex || this.#highestIndex <= snapshotIndex) return
+    this.#highestIndex = 0
+    this.#cut(snapshotIndex)
+  }
+
   #encodeSnapshot(snapshot: SnapshotRecord): void {
     this.#writer.snapshot(snapshot)
     this.#snapshotIndex = Math.max(this.#snapshotIndex, snapshot.index)
@@ -430,8 +444,8 @@ export class Wal {
   }
 
   /** Ends the current segment and starts the next under a temporary name. */
-  #cut(): void {
-    const next = segmentName(this.#tail.name.sequence + 1, this.#appendedIndex + 1)
+  #cut(index = this.#appendedIndex + 1): void {
+    const next = segmentName(this.#tail.name.sequence + 1, index)
     try {
       this.#tail.end()
       const tail = OpenSegment.next(this.#context, next)

@@ -124,7 +124,9 @@ function planMigration(
         'With --force, etcd discards them (3.6 only if started with --v2-deprecation=write-only-skip-check)',
     )
   }
-  let needsSnapshot = state.needsSnapshot || lowersVersion
+  // Recording a final snapshot again lets the WAL hide overwritten entries, which etcd would otherwise read after it.
+  const endsWithSnapshot = log.snapshotIndex > 0 && log.entries.length === 0
+  let needsSnapshot = state.needsSnapshot || lowersVersion || endsWithSnapshot
   for (const entry of log.entries) {
     const what = unsupportedBy(minor, entry)
     if (what === undefined) continue

@@ -84,7 +84,7 @@ function readLogWithOptionalSnap(disk: Disk, paths: DataPaths): StoredLog {
 }
 
 /** The log as it will be once the snapshot is saved. */
-export interface SnapshottedLog extends StoredLog {
+interface SnapshottedLog extends StoredLog {
   readonly snapshot: raftpb.Snapshot
 }
 

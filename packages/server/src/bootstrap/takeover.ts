@@ -4,9 +4,9 @@ import {
   type AdoptionPorts,
   type AppliedState,
   type DataPaths,
+  type LogPosition,
   MINOR_MAX,
   type MemberLock,
-  type SnapshottedLog,
   type StoredLog,
   adoptDatabase,
   checkStorageVersion,
@@ -42,8 +42,11 @@ export class Takeover {
   readonly #ports: AdoptionPorts
   readonly #lock: MemberLock
   readonly #source: string
-  readonly #state: AppliedState
-  readonly #snapshotted: SnapshottedLog | undefined
+  readonly #isRestored: boolean
+  /** Where the WAL is opened, which is before any new snapshot. */
+  readonly #start: LogPosition
+  #log: StoredLog | undefined
+  #snapshot: raftpb.Snapshot | undefined
   #entries: readonly Entry[] = []
   #completion: Promise<void> | undefined
 
@@ -59,8 +62,10 @@ export class Takeover {
     this.#ports = ports
     this.#lock = lock
     this.#source = source
-    this.#state = state
-    this.#snapshotted = state.needsSnapshot ? takeSnapshot(state) : undefined
+    this.#isRestored = isRestored(state.log, state.applied.index)
+    this.#start = pointOf(state.log.snapshot)
+    this.#log = state.needsSnapshot ? takeSnapshot(state) : state.log
+    this.#snapshot = state.needsSnapshot ? this.#log.snapshot : undefined
   }
 
   /** Checks the directory, and converts a copy of its database. @throws if etcd-ts cannot run on it */
@@ -81,11 +86,12 @@ export class Takeover {
     return takeover
   }
 
-  /** Opens the WAL, and returns its content as it will be after `complete`. */
+  /** Opens the WAL, and returns its content as it will be after `complete`. Call only once. */
   openLog(options: WalOptions): StoredLog & { readonly wal: Wal } {
-    const { log } = this.#state
-    const { wal } = Wal.open(this.#ports.disk, this.#paths.wal, pointOf(log.snapshot), options)
-    return { ...(this.#snapshotted ?? log), wal }
+    const log = this.#log!
+    // This object lives as long as the member, and the entries can take gigabytes.
+    this.#log = undefined
+    return { ...log, wal: Wal.open(this.#ports.disk, this.#paths.wal, this.#start, options).wal }
   }
 
   /** Holds back entries for the WAL, so that a refused start does not leave them there. */
@@ -101,14 +107,14 @@ export class Takeover {
   async #complete(backend: Backend, wal: Wal, hardState: HardState): Promise<void> {
     const { disk } = this.#ports
     const paths = this.#paths
-    const { log, applied } = this.#state
     const snapshots = new SnapshotStore(disk, paths.snap)
-    const snapshot = this.#snapshotted?.snapshot
+    const snapshot = this.#snapshot
+    this.#snapshot = undefined
     if (snapshot !== undefined) await snapshots.save(snapshot)
     wal.append(hardState, this.#entries, snapshot?.metadata)
     await wal.sync()
     // A restored database is only a copy of a snapshot file.
-    await adoptDatabase(paths, disk, backend, { keepsOriginal: !isRestored(log, applied.index) })
+    await adoptDatabase(paths, disk, backend, { keepsOriginal: !this.#isRestored })
     if (this.#source !== paths.db) disk.unlink(this.#source)
     this.#lock.releaseDatabase()
     snapshots.removeTemporaries()
