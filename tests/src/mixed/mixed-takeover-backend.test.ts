@@ -4,7 +4,8 @@ import { copyFileSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
-import { dataPaths, readLog, receivedDatabaseName } from '@etcd-ts/data-dir'
+import { writeConsistentIndex } from '@etcd-ts/backend'
+import { dataPaths, lastEntryOf, openLog, readLog, receivedDatabaseName } from '@etcd-ts/data-dir'
 import { systemDisk } from '@etcd-ts/platform'
 import {
   type ClusterMember,
@@ -21,12 +22,13 @@ import {
 import { SnapshotStore } from '@etcd-ts/wal'
 import { assertEqualPairs, ours } from '../common/mixed-programs.ts'
 import { runTool, runWell } from '../ctl/run-tool.ts'
-import { filesIn } from './stopped-directory.ts'
+import { editRows, filesIn } from './stopped-directory.ts'
 
 const { ClusterService, KVService } = etcdserverpb
 const utl = ourUtlCommand()
 const skip =
-  skipWithout(findEtcd('3.4') && findEtcd('3.6') && findEtcd('3.7'), 'etcd 3.4, 3.6 or 3.7') ?? false
+  skipWithout(findEtcd('3.4') && findEtcd('3.5') && findEtcd('3.6') && findEtcd('3.7'), 'etcd 3.4 to 3.7') ??
+  false
 const WAIT_MS = 60_000
 
 function serverOf(release: EtcdRelease): ServerProgram {
@@ -166,6 +168,47 @@ void test(
     await restore(utl)
     await startAs(server, serverOf('3.6'))
     await assertRuns('3.6.0')
+  },
+)
+
+void test(
+  'etcd finds neither a newer version nor overwritten entries in a migrated log',
+  { skip },
+  async (t) => {
+    const server = await ServerProcess.start(t, { flags: ['--cluster-version-max=3.7'] })
+    await eventually(
+      'version 3.7',
+      WAIT_MS,
+      async () => (await clusterVersionOf(server)) === '3.7.0' || undefined,
+    )
+    await server.stop()
+    await runWell(utl, 'migrate', `--data-dir=${server.dataDir}`, '--target-version=3.7')
+
+    // A new leader has replaced three writes with one entry, which lowers the version of the last snapshot.
+    const log = openLog(systemDisk, dataPaths(server.dataDir))
+    const { index, term } = lastEntryOf(log)
+    const { InternalRaftRequest } = etcdserverpb
+    const put = InternalRaftRequest.encode({ header: { ID: 1n }, put: { key: Buffer.from('lost') } })
+    const lower = InternalRaftRequest.encode({ clusterVersionSet: { ver: '3.5.0' } })
+    const last = { index: index + 1, term: term + 1 }
+    log.wal.append(
+      undefined,
+      [1, 2, 3].map((i) => ({ type: 0, index: index + i, term, data: put })),
+    )
+    log.wal.append({ term: last.term, vote: 0n, commit: last.index }, [{ type: 0, ...last, data: lower }])
+    await log.wal.close()
+    await editRows(server.dataDir, (rows) => {
+      writeConsistentIndex(rows, last)
+      rows.put('cluster', Buffer.from('clusterVersion'), Buffer.from('3.5.0'))
+    })
+
+    await runWell(utl, 'migrate', `--data-dir=${server.dataDir}`, '--target-version=3.5')
+    server.flags = []
+    await startAs(server, serverOf('3.5'))
+    assert.equal(
+      await runWell([findEtcd('3.5')!.etcdctl, `--endpoints=${server.endpoint}`], 'get', 'lost'),
+      '',
+    )
   },
 )
 

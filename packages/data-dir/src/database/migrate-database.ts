@@ -126,7 +126,9 @@ function planMigration(
   }
   // Recording a final snapshot again lets the WAL hide overwritten entries, which etcd would otherwise read after it.
   const endsWithSnapshot = log.snapshotIndex > 0 && log.entries.length === 0
-  let needsSnapshot = state.needsSnapshot || lowersVersion || endsWithSnapshot
+  // etcd exits on the cluster version of its snapshot, even if a later entry lowers it.
+  const startsAbove = minorOf(replay({ ...log, entries: [] }, cluster).cluster.version) > minor
+  let needsSnapshot = state.needsSnapshot || lowersVersion || startsAbove || endsWithSnapshot
   for (const entry of log.entries) {
     const what = unsupportedBy(minor, entry)
     if (what === undefined) continue
