@@ -213,6 +213,38 @@ void test('a member checks the credentials of every watcher, although users shar
   await until('one watcher again', async () => (await watchersAt(member)) === 1)
 })
 
+void test('a limit on streams, a compaction and a member without a leader', async (t) => {
+  const cluster = await ClusterProcess.start(t, { links: true, flags: ['--max-concurrent-streams=10'] })
+  const client = clientOf(t, await startGrpcProxy(t, cluster.members))
+  const [isolated, healthy] = await cluster.followers()
+  const direct = new GrpcClient(healthy!.endpoint)
+  freeAfter(t, () => direct.close())
+  // More ranges than one connection to each member can carry.
+  const watch = async (prefix: string): Promise<Stream> => {
+    const asks = Array.from({ length: 40 }, (_, i) => ({ key: 'key', rangeEnd: `key${prefix}${i}` }))
+    const stream = new Stream(client, asks, { hasleader: 'true' })
+    await until('the watchers', () => stream.revisions.size === asks.length || stream.end !== undefined)
+    return stream
+  }
+  const streams = [await watch('a'), await watch('b')]
+
+  // The shared watcher of this range has seen nothing since before the compaction.
+  const startRevision = await put(direct, 'other')
+  await direct.call(KVService.Compact, { revision: BigInt(await put(direct, 'other')), physical: true })
+  await cluster.settled()
+  const late = new Stream(client, [{ key: 'key', rangeEnd: 'keya0', startRevision }], { hasleader: 'true' })
+  await until('the cancellation', () => late.rejections.length > 0)
+  const revisions = [await put(direct, 'key')]
+  await assertEvents(streams, 80, revisions)
+
+  cluster.isolate(isolated!)
+  await until('the loss of the leader', async () => (await isolated!.status()).leader === 0n)
+  const added = await watch('c')
+  revisions.push(await put(direct, 'key'))
+  await assertEvents([added], 40, revisions.slice(1))
+  await assertEvents(streams, 80, revisions)
+})
+
 void test('random watchers keep their guarantees while members are killed and compact', async (t) => {
   await underSeed(firstSeed, async () => {
     const random = new SeededRandom(firstSeed)

@@ -27,6 +27,10 @@ interface Link {
   readonly endpoint: Endpoint
   readonly client: GrpcClient
   dialing: boolean
+  /** The latest connection attempt has failed. */
+  isUnreachable: boolean
+  /** Set while the endpoint is avoided. */
+  avoidedUntilMs?: number
 }
 
 /**
@@ -40,7 +44,7 @@ export class Balancer {
   readonly #clock: Clock
   readonly #failsFast: boolean
   readonly #timers = new Set<Timer>()
-  #waiters: Waiter[] = []
+  readonly #waiters = new Set<Waiter>()
   #next = 0
   #closed = false
   /** Included in the error of a call that times out waiting for a connection. */
@@ -54,7 +58,7 @@ export class Balancer {
       const endpoint = parseEndpoint(text)
       const connect = () => dial(endpoint, options)
       const client = new GrpcClient({ ...grpc, connect, authority: authorityOf(endpoint) })
-      return { endpoint, client, dialing: false }
+      return { endpoint, client, dialing: false, isUnreachable: false }
     }
     this.setEndpoints(endpoints)
   }
@@ -66,7 +70,18 @@ export class Balancer {
       (text) => before.find(({ endpoint }) => endpoint.text === text) ?? this.#newLink(text),
     )
     for (const link of before) if (!this.#links.includes(link)) link.client.drain()
-    if (this.#waiters.length > 0) this.#dialMissing()
+    if (this.#waiters.size > 0) this.#dialMissing()
+  }
+
+  /**
+   * For `durationMs`, uses the endpoint of `client` only if no other one is connected.
+   *
+   * @returns whether an endpoint is left that is neither avoided nor known to be unreachable
+   */
+  avoid(client: GrpcClient, durationMs: number): boolean {
+    const link = this.#links.find((each) => each.client === client)
+    if (link !== undefined) link.avoidedUntilMs = this.#clock.monotonicMs() + durationMs
+    return this.#links.some((each) => !each.isUnreachable && !this.#isAvoided(each))
   }
 
   /**
@@ -88,7 +103,7 @@ export class Balancer {
     if (ready && timeoutMs > 0) return Promise.resolve(ready)
     return new Promise((resolve, reject) => {
       const fail = (code: Code, text: string): void => {
-        this.#waiters = this.#waiters.filter((other) => other !== waiter)
+        this.#waiters.delete(waiter)
         waiter.stop()
         reject(new GrpcError(code, text, { unprocessed: true }))
       }
@@ -103,7 +118,7 @@ export class Balancer {
       const waiter: Waiter = { resolve, reject, stop }
       if (this.#closed) fail(Code.Cancelled, 'grpc: the client connection is closing')
       else if (signal?.aborted === true) onAbort()
-      else this.#waiters.push(waiter)
+      else this.#waiters.add(waiter)
     })
   }
 
@@ -115,21 +130,35 @@ export class Balancer {
     this.#rejectWaiters(Code.Cancelled, 'grpc: the client connection is closing')
   }
 
+  #takeWaiters(): Waiter[] {
+    const waiters = [...this.#waiters]
+    this.#waiters.clear()
+    return waiters
+  }
+
   #rejectWaiters(code: Code, message: string): void {
-    for (const { reject, stop } of this.#waiters.splice(0)) {
+    for (const { reject, stop } of this.#takeWaiters()) {
       stop()
       reject(new GrpcError(code, message, { unprocessed: true }))
     }
   }
 
+  #isAvoided({ avoidedUntilMs }: Link): boolean {
+    return avoidedUntilMs !== undefined && this.#clock.monotonicMs() < avoidedUntilMs
+  }
+
   #nextConnected(): GrpcClient | undefined {
+    let chosen: number | undefined
     for (let i = 0; i < this.#links.length; i++) {
       const at = (this.#next + i) % this.#links.length
       if (!this.#links[at]!.client.connected) continue
-      this.#next = at + 1
-      return this.#links[at]!.client
+      const isAvoided = this.#isAvoided(this.#links[at]!)
+      if (!isAvoided || chosen === undefined) chosen = at
+      if (!isAvoided) break
     }
-    return undefined
+    if (chosen === undefined) return undefined
+    this.#next = chosen + 1
+    return this.#links[chosen]!.client
   }
 
   #dialMissing(): void {
@@ -143,17 +172,17 @@ export class Balancer {
     link.client.connect().then(
       () => {
         link.dialing = false
+        link.isUnreachable = false
         if (!this.#links.includes(link)) return
         this.#log(`connected to ${link.endpoint.text}`)
-        const waiters = this.#waiters
-        this.#waiters = []
-        for (const { resolve, stop } of waiters) {
+        for (const { resolve, stop } of this.#takeWaiters()) {
           stop()
           resolve(this.#nextConnected() ?? link.client)
         }
       },
       (error: unknown) => {
         if (!this.#links.includes(link)) return
+        link.isUnreachable = true
         this.#lastError = `last connection error: ${(error as Error).message}`
         this.#log(`cannot connect to ${link.endpoint.text}: ${(error as Error).message}`)
         if (this.#closed) return

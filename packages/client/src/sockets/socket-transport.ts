@@ -2,6 +2,7 @@ import { setMaxListeners } from 'node:events'
 import {
   type CallOptions,
   Code,
+  type GrpcClient,
   GrpcError,
   type StreamListener,
   type Transport,
@@ -18,6 +19,7 @@ import { callChannel, reported } from './call-channel.ts'
 export class SocketTransport implements Transport {
   readonly #balancer: Balancer
   readonly #clock: Clock
+  readonly #clientOf = new WeakMap<TransportStream, GrpcClient>()
 
   constructor(endpoints: readonly string[], options: BalancerOptions) {
     this.#balancer = new Balancer(endpoints, options)
@@ -47,14 +49,28 @@ export class SocketTransport implements Transport {
 
   async stream(path: string, listener: StreamListener, options: CallOptions = {}): Promise<TransportStream> {
     if (options.signal !== undefined) allowListeners(options.signal)
-    const client = await this.#balancer.pick(Infinity, options.signal)
+    let client: GrpcClient
+    // The streams that were waiting ahead of this one may have filled the connection.
+    do client = await this.#balancer.pick(Infinity, options.signal)
+    while (!client.connected)
     const stream = client.stream(path, options)
+    this.#clientOf.set(stream, client)
     stream.onMessage = (message) => listener.onMessage(message)
     stream.onDrain = () => listener.onDrain()
     stream.onEnd = ({ code, message }, metadata, unprocessed) => {
       listener.onEnd(code === Code.Ok ? undefined : new GrpcError(code, message, { metadata, unprocessed }))
     }
     return stream
+  }
+
+  /**
+   * For `durationMs`, sends new calls to the endpoint of `stream` only if no other one is connected.
+   *
+   * @param stream one that this transport has opened
+   * @returns whether an endpoint is left that is neither avoided nor known to be unreachable
+   */
+  avoid(stream: TransportStream, durationMs: number): boolean {
+    return this.#balancer.avoid(this.#clientOf.get(stream)!, durationMs)
   }
 
   /** Sends new calls to these endpoints. Calls in progress stay where they are. */

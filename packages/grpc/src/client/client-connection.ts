@@ -96,12 +96,17 @@ export class ClientConnection extends FramedConnection<CallStream> {
     return this.#usable && !this.closed
   }
 
+  /** Whether a new call would have to wait for another one to end. */
+  get isFull(): boolean {
+    return this.streams.size >= this.peerStreamsMax
+  }
+
   // ---- opening calls
 
   open(call: CallStream): void {
     if (call.deadlineAtMs !== Infinity) this.settings.deadlines.add(call)
-    if (this.streams.size < this.peerStreamsMax) this.#start(call)
-    else this.#waiting.push(call)
+    if (this.isFull) this.#waiting.push(call)
+    else this.#start(call)
   }
 
   #start(call: CallStream): void {
@@ -189,7 +194,7 @@ export class ClientConnection extends FramedConnection<CallStream> {
   }
 
   protected onStreamRemoved(): void {
-    while (this.#waiting.size > 0 && this.streams.size < this.peerStreamsMax && !this.closed) {
+    while (this.#waiting.size > 0 && !this.isFull && !this.closed) {
       const call = this.#waiting.shift()!
       if (!call.ended) this.#start(call)
     }

@@ -36,6 +36,11 @@ export interface GrpcClientOptions {
   readonly maxSendMessageBytes?: number
   readonly userAgent?: string
   readonly keepalive?: ClientKeepalive
+  /**
+   * Drains a connection that has reached the server's limit of streams, so that further calls use a new one instead of
+   * waiting. `close` does not end the calls of a drained connection. Default: false.
+   */
+  readonly replaceFullConnection?: boolean
   /** Overrides for `clientLimits`. */
   readonly limits?: Partial<Limits>
 }
@@ -75,6 +80,7 @@ export class GrpcClient {
   readonly #settings: ClientSettings
   readonly #connect: () => Socket
   readonly #sweeper: Sweeper
+  readonly #replacesFull: boolean
   #connection: ClientConnection | undefined
   #closed = false
   #readyWaiters: { resolve: () => void; reject: (error: GrpcError) => void }[] = []
@@ -83,6 +89,7 @@ export class GrpcClient {
     const { keepalive } = options
     const limits = { ...clientLimits, ...options.limits }
     this.#connect = options.connect
+    this.#replacesFull = options.replaceFullConnection ?? false
     this.#sweeper = new Sweeper(limits.sweepIntervalMs)
     this.#settings = {
       authority: options.authority,
@@ -163,6 +170,7 @@ export class GrpcClient {
     }
     const call = new ClientCall(connection, path, options, listener)
     connection.open(call)
+    if (this.#replacesFull && connection.isFull) connection.drain()
     return call
   }
 

@@ -45,7 +45,8 @@ export class Members {
       },
     }
     this.calls = new SocketTransport(urls, options)
-    this.watches = new SocketTransport(urls, options)
+    const grpc = { ...options.grpc, replaceFullConnection: true }
+    this.watches = new SocketTransport(urls, { ...options, grpc })
   }
 
   get endpoints(): readonly ProxyEndpoint[] {

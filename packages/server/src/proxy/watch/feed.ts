@@ -1,5 +1,6 @@
 import { errorReason, etcdserverpb, type mvccpb } from '@etcd-ts/api'
-import { Code, type Metadata, type Status, type Transport, type TransportStream } from '@etcd-ts/grpc'
+import type { SocketTransport } from '@etcd-ts/client/sockets'
+import { Code, type Metadata, type Status, type TransportStream } from '@etcd-ts/grpc'
 import type { Clock, Timer } from '@etcd-ts/platform'
 import type { Counters } from '../../metrics/index.ts'
 import { statusOfError } from '../forward.ts'
@@ -12,7 +13,7 @@ type ResponseHeader = etcdserverpb.ResponseHeader
 type WatchResponse = etcdserverpb.WatchResponse
 
 export interface FeedParts {
-  readonly members: Transport
+  readonly members: SocketTransport
   readonly rewriting: Rewriting
   readonly clock: Clock
   readonly metrics: Counters['proxy']
@@ -36,6 +37,12 @@ const RETRY_MAX_MS = 1000
 const STALL_MS = 10_000
 /** How long a resuming subscriber that requires a leader waits for an election. */
 const ELECTION_WAIT_MS = 5000
+/**
+ * How long new feeds avoid a member. The watchers of one stream are spread over all members, so otherwise one bad member
+ * would end or delay every stream. It is cheap to try one again that refuses at once.
+ */
+const AVOID_REFUSING_MS = 5000
+const AVOID_STALLED_MS = 60_000
 
 /**
  * One watcher at a member, and the subscribers that it serves.
@@ -117,6 +124,8 @@ export class Feed implements Source {
     const { revision } = this
     const shared = this.#registry.shared.get(this.#topic)
     if (shared === this || this.isClosed) return
+    // Until it has made progress, the member may yet report that the start revision has been compacted.
+    if (revision < Math.min(this.#start, this.#createdAt!) && !this.#isProgressEarly) return
     if (shared !== undefined && shared.revision < Math.max(this.#start, revision + 1)) {
       this.#moveAll((subscriber) => shared.add(subscriber))
       shared.#expect(revision)
@@ -134,7 +143,12 @@ export class Feed implements Source {
   }
 
   #watchForStall(untilRevision: number): void {
-    const timer = this.#parts.clock.setTimer(STALL_MS, () => this.#stream?.cancel())
+    const { clock, members } = this.#parts
+    const stream = this.#stream!
+    const timer = clock.setTimer(STALL_MS, () => {
+      members.avoid(stream, AVOID_STALLED_MS)
+      stream.cancel()
+    })
     this.#stall = { timer, untilRevision }
   }
 
@@ -166,7 +180,7 @@ export class Feed implements Source {
     }
   }
 
-  /** Opens a stream, and resolves with its error when it has ended. */
+  /** Opens a stream, and resolves when it has ended: with its error, unless another member may do better. */
   #serve(): Promise<Status | undefined> {
     const { members, rewriting } = this.#parts
     return new Promise((resolve) => {
@@ -177,7 +191,8 @@ export class Feed implements Source {
         const stream = this.#stream
         this.#withdraw()
         stream?.cancel()
-        resolve(status)
+        const isRefused = stream !== undefined && status !== undefined && isRefusal(status)
+        resolve(isRefused && members.avoid(stream, AVOID_REFUSING_MS) ? undefined : status)
       }
       const onMessage = (bytes: Uint8Array): void => {
         try {
@@ -319,8 +334,15 @@ export class Feed implements Source {
 }
 
 /** Whether the member has gone away, as opposed to having refused the stream for a reason that the client must learn. */
-function isConnectionLoss({ code, message }: Status): boolean {
+function isConnectionLoss(status: Status): boolean {
+  const { code } = status
+  return (
+    !isRefusal(status) && (code === Code.Unavailable || code === Code.Cancelled || code === Code.Internal)
+  )
+}
+
+/** Whether the state of this member, rather than the request, has ended the stream. */
+function isRefusal({ message }: Status): boolean {
   const reason = errorReason(message)
-  if (reason === 'noLeader' || reason === 'notSupportedForLearner') return false
-  return code === Code.Unavailable || code === Code.Cancelled || code === Code.Internal
+  return reason === 'noLeader' || reason === 'notSupportedForLearner'
 }
