@@ -95,6 +95,17 @@ void test('the version rises above 3.5 only on request, and falls again only by 
   await downgradeEnds(member)
 })
 
+void test('a migration to 3.4 ends the downgrade, so that the version can rise again', async (t) => {
+  const cluster = await ClusterProcess.start(t, { size: 1, program: ours })
+  const member = cluster.member('m1')
+  await downgrade(member, 'ENABLE', '3.4')
+  await member.server.log.waitFor(/The server is ready to downgrade/)
+  await member.stop()
+  await runWell(ourUtlCommand(), 'migrate', `--data-dir=${member.server.dataDir}`, '--target-version=3.4')
+  await member.start()
+  await reaches(cluster, '3.5')
+})
+
 void test('etcd 3.7 learns the client URLs of members that started before it', { skip }, async (t) => {
   const cluster = await ClusterProcess.create(t, { programs: [ours, ours, etcd('3.7')] })
   await Promise.all([cluster.member('m1').start(), cluster.member('m2').start()])

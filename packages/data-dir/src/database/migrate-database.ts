@@ -105,8 +105,10 @@ function planMigration(
     !log.entries.some(({ index, type }) => index > applied.index && type === raftpb.EntryType.EntryConfChange)
   const lowersVersion = minorOf(cluster.version) > minor
   if (lowersVersion && !isAlone) {
+    const next = minorOf(cluster.version) - 1
+    const means = next < 5 ? `--cluster-version-max=3.${next}` : `"etcdctl downgrade enable 3.${next}"`
     refuse(
-      `${release} cannot run at cluster version ${cluster.version}: lower it first with "etcdctl downgrade enable 3.${minorOf(cluster.version) - 1}", ` +
+      `${release} cannot run at cluster version ${cluster.version}: lower it first with ${means}, ` +
         'or stop all members and migrate each with --force',
     )
   }
@@ -145,7 +147,8 @@ function planMigration(
     ...state,
     cluster: lowersVersion ? { ...cluster, version: `3.${minor}.0` } : cluster,
     needsSnapshot,
-    endsDowngrade: lowersVersion || isOtherDowngrade,
+    // 3.4 can never end a downgrade, and 3.5 would refuse to start on it after the next upgrade.
+    endsDowngrade: lowersVersion || isOtherDowngrade || minor < 5,
   }
 }
 

@@ -173,20 +173,6 @@ void test('a cluster version above this release stops the member', async (contex
   assert.throws(() => world.put('/0/version', 'new'), /new is not a version/)
 })
 
-void test('a single member takes over the data of a newer release', async (context) => {
-  const world = await World.open(context)
-  world.confChange(ConfChangeAddNode, 0xabn, added(0xabn))
-  world.put('/0/version', '3.8.0')
-  assert.equal(world.cluster.version, '3.8.0')
-})
-
-void test('so does a member that forces a new cluster, before it has applied the removals', async (context) => {
-  const world = await World.open(context, { isForcedNew: true })
-  three(world)
-  world.put('/0/version', '3.8.0')
-  assert.equal(world.cluster.version, '3.8.0')
-})
-
 void test('a downgrade is kept in the backend, and a snapshot follows every entry that the older release cannot replay', async (context) => {
   const world = await World.open(context)
   world.propose({ clusterVersionSet: { ver: '3.5.0' } })

@@ -25,8 +25,6 @@ export interface MembershipApplierParts {
   readonly backend: Backend
   /** This server's version, `X.Y.Z`. */
   readonly serverVersion: string
-  /** Set if `--force-new-cluster` has appended the removal of all other members to the log on this start. */
-  readonly isForcedNew: boolean
   readonly versionGate: Pick<VersionGate, 'set'>
   readonly versionMonitor: Pick<ClusterVersionMonitor, 'checkNow'>
   readonly storageVersion: Pick<StorageVersion, 'update' | 'updateAfterSnapshot'>
@@ -168,13 +166,10 @@ export class MembershipApplier {
    * Throws if this release is incompatible with the cluster version, so that the member stops before it can diverge.
    */
   #checkVersions(clusterVersion: string | undefined): void {
-    const { cluster, serverVersion, isForcedNew } = this.#parts
+    const { serverVersion } = this.#parts
     const own = knownVersion(serverVersion)
     const determined = clusterVersion === undefined ? undefined : parseVersion(clusterVersion)
     if (determined === undefined || compareMinors(own, determined) >= 0) return
-    // A sole member that took over a newer release's data has no peer that needs that version. As leader, it will
-    // lower it.
-    if (cluster.members().length === 1 || isForcedNew) return
     throw new Error(
       `invalid downgrade; server version is lower than determined cluster version (current-server-version ${serverVersion}, determined-cluster-version ${shortVersion(clusterVersion ?? '')})`,
     )

@@ -128,8 +128,7 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
   const spaceAlarm = new SpaceAlarm({ ...member, quota })
   const duties = { leaseExpiry, versionMonitor, versionGate, storageVersion, spaceAlarm }
   const slowApplies = new SlowApplies({ ...member, sizeOf: responseSize })
-  const isForcedNew = config.forceNewCluster && storage.isRestart
-  const applier = new Applier({ ...member, ...duties, alarms, quota, slowApplies, isForcedNew })
+  const applier = new Applier({ ...member, ...duties, alarms, quota, slowApplies })
   const watches = new WatchHub({ ...member, onFailed: (error) => tasks.fail(error) })
   const state = { ...member, versionGate, alarms, applier, watches }
   const v2Barrier = new V2Barrier(state)

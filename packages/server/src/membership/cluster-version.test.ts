@@ -94,7 +94,6 @@ const cases: [name: string, options: Options, proposed: string[]][] = [
   ['it goes no higher than the flag', { max: '3.4.0', others: ['3.5.1', OURS] }, ['v2 3.4.0']],
   ['3.5 falls to the flag', { max: '3.4.0', others: ['3.5.1'], current: '3.5.0' }, ['v2 3.4.0']],
   ['3.6 does not', { max: '3.5.0', others: [], current: '3.6.0' }, []],
-  ['the version of a newer release falls to this one', { others: [], current: '3.8.0' }, ['3.7.0']],
   ['nothing is decided before the log has been replayed', { others: [], appliedTerm: TERM - 1 }, []],
   [
     'a failed update is retried',
@@ -104,7 +103,7 @@ const cases: [name: string, options: Options, proposed: string[]][] = [
   ['a downgrade lowers it at once', { others: ['3.7.4'], current: '3.7.0', target: '3.6.0' }, ['3.6.0']],
   ['also to 3.4', { others: [OURS], current: '3.5.0', target: '3.4.0' }, ['v2 3.4.0']],
   ['but not if etcd 3.5 would exit', { others: ['3.5.1'], current: '3.5.0', target: '3.4.0' }, []],
-  ['until 3.4 has arrived', { others: ['3.5.1', '3.4.40'], current: '3.5.0', target: '3.4.0' }, ['v2 3.4.0']],
+  ['even beside 3.4', { others: ['3.5.1', 'ts 3.4.0'], current: '3.5.0', target: '3.4.0' }, []],
   [
     'it returns after a cancelled downgrade',
     {

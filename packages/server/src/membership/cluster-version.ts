@@ -7,7 +7,7 @@ import type { RaftLoop } from '../raft/raft-loop.ts'
 import {
   type PeerVersion,
   type PeerVersionsParts,
-  isEtcdBefore,
+  isEtcd35,
   needsV2Form,
   peerVersions,
 } from './peer-versions.ts'
@@ -103,7 +103,7 @@ export class ClusterVersionMonitor {
 
   /** @returns the version that the cluster should have, or undefined to leave it as it is */
   #decide(peers: Peers): Version | undefined {
-    const { cluster, serverVersion } = this.#parts
+    const { cluster } = this.#parts
     const lowest = this.#lowest(peers)
     if (cluster.version === undefined)
       return lowest === undefined ? knownVersion(MIN_CLUSTER_VERSION) : this.#capped(lowest, DEFAULT_MAX)
@@ -115,8 +115,6 @@ export class ClusterVersionMonitor {
       if (compareMinors(current, next) < 0) return next
     }
     this.#beforeDowngrade = undefined
-    // A sole member has taken over the data of a newer release.
-    if (compareMinors(current, knownVersion(serverVersion)) > 0) return lowest
     // Up to 3.5, the version also falls without a downgrade, by one minor release.
     const mayFall = !isAtLeast(cluster.version, 6) && compareMinors(downgradeTarget(current), lowest) === 0
     return mayFall ? lowest : undefined
@@ -126,9 +124,8 @@ export class ClusterVersionMonitor {
     const target = knownVersion(this.#parts.cluster.downgrade.targetVersion)
     this.#beforeDowngrade = { ...target, minor: target.minor + 1 }
     if (lowest === undefined) return undefined
-    // etcd 3.5 exits when the version changes during a downgrade to 3.4, so that waits for the first member of 3.4.
-    const isTooEarly = compareMinors(lowest, target) > 0 && peers.some((peer) => isEtcdBefore(peer, 6))
-    return isTooEarly ? undefined : target
+    // etcd 3.5 exits when the version changes during a downgrade to 3.4.
+    return target.minor < 5 && peers.some(isEtcd35) ? undefined : target
   }
 
   /** `--cluster-version-max` needs no cap here: this member announces it, so `lowest` cannot exceed it. */

@@ -98,7 +98,7 @@ const validations: {
 
 for (const { name, cluster, target, refused } of validations) {
   void test(`downgrade: ${name}`, async () => {
-    const [downgrades] = downgradesOf(cluster)
+    const [downgrades] = downgradesOf(cluster, ['ts 3.7.4'])
     const validating = downgrades.validate(target)
     if (refused === undefined) assert.equal(await validating, cluster.version)
     else await assert.rejects(validating, new ApiError(refused))
@@ -116,6 +116,14 @@ void test('a downgrade can be enabled once, and cancelling succeeds with or with
   assert.equal(cluster.downgrade.enabled, false)
 })
 
+void test('a downgrade to 3.4 is not enabled while a member may run etcd 3.5', async () => {
+  const cluster = clusterOf('3.5.0')
+  const [downgrades] = downgradesOf(cluster, ['3.5.33', undefined, 'ts 3.5.0'])
+  await assert.rejects(downgrades.enable('3.4'), new ApiError('notCapable'))
+  await assert.rejects(downgrades.enable('3.4'), new ApiError('notCapable'))
+  assert.equal(await downgrades.enable('3.4'), '3.5.0')
+})
+
 void test('a downgrade is not cancelled while a member may run etcd 3.4', async () => {
   const cluster = clusterOf('3.4.0', '3.4.0')
   const [downgrades] = downgradesOf(cluster, ['3.4.23', undefined, 'ts 3.4.0'])
@@ -125,9 +133,9 @@ void test('a downgrade is not cancelled while a member may run etcd 3.4', async 
   assert.equal(cluster.downgrade.enabled, false)
 })
 
-void test('a downgrade completes when all members announce the target release', async () => {
+void test('a downgrade completes when all members announce the target release or an older one', async () => {
   const cluster = clusterOf('3.6.0', '3.6.0')
-  const [downgrades, clock] = downgradesOf(cluster, ['3.7.4', undefined, '3.6.18'], '3.6.0')
+  const [downgrades, clock] = downgradesOf(cluster, ['3.7.4', undefined, '3.6.18'], '3.5.0')
   const controller = new AbortController()
   const enabled: boolean[] = []
   clock.onSleep = () => {

@@ -3,7 +3,13 @@ import { type Clock, messageOf } from '@etcd-ts/platform'
 import type { ServerConfig } from '../config/index.ts'
 import type { ProposedRequest } from '../raft/proposer.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
-import { type PeerVersion, type PeerVersionsParts, isEtcdBefore, peerVersions } from './peer-versions.ts'
+import {
+  type PeerVersion,
+  type PeerVersionsParts,
+  isEtcd35,
+  isEtcdBefore,
+  peerVersions,
+} from './peer-versions.ts'
 import {
   type Version,
   clusterVersionText,
@@ -24,8 +30,8 @@ export interface DowngradeParts extends PeerVersionsParts {
 }
 
 /**
- * Downgrades the cluster by one minor version. A downgrade lasts until every member announces the target release or an
- * operator cancels it. Meanwhile `ClusterVersionMonitor` lowers the cluster version.
+ * Downgrades the cluster by one minor version. A downgrade lasts until every member announces at most the target release,
+ * or an operator cancels it. Meanwhile `ClusterVersionMonitor` lowers the cluster version.
  */
 export class Downgrades {
   readonly #parts: DowngradeParts
@@ -39,17 +45,25 @@ export class Downgrades {
    *
    * @returns the current cluster version
    * @throws ApiError `wrongDowngradeVersionFormat`, `clusterVersionUnavailable`, `invalidDowngradeTargetVersion`,
-   *   `downgradeInProcess`, and the errors of a linearizable read
+   *   `downgradeInProcess`, `notCapable` for 3.4 while a member may run etcd 3.5, and the errors of a linearizable read
    */
   async validate(target: string): Promise<string> {
     const requested = parseTarget(target)
-    await this.#parts.loop.catchUp()
-    const { version, downgrade } = this.#parts.cluster
+    const { cluster, loop, logger } = this.#parts
+    await loop.catchUp()
+    const { version, downgrade } = cluster
     if (version === undefined) throw new ApiError('clusterVersionUnavailable')
     // etcd 3.4 panics on the downgrade entry, so it is not proposed while such a member may be present.
     if (isBefore35(version) || compareMinors(requested, downgradeTarget(knownVersion(version))) !== 0)
       throw new ApiError('invalidDowngradeTargetVersion')
     if (downgrade.enabled) throw new ApiError('downgradeInProcess')
+    // During a downgrade to 3.4, etcd 3.5 exits when the version falls, and at every start.
+    if (requested.minor < 5 && (await peerVersions(this.#parts)).some(mayBeEtcd35)) {
+      logger.warn('cannot downgrade to 3.4 while a member runs etcd 3.5 or is unreachable', {
+        advice: 'restart the etcd-ts members with --cluster-version-max=3.4 instead',
+      })
+      throw new ApiError('notCapable')
+    }
     return responseVersion(version)
   }
 
@@ -86,7 +100,7 @@ export class Downgrades {
     return responseVersion(version)
   }
 
-  /** On the leader, completes a downgrade once every member announces the target release. */
+  /** On the leader, completes a downgrade once no member announces more than the target release. */
   async run(signal: AbortSignal): Promise<void> {
     const { clock, cluster, loop, config, logger } = this.#parts
     const { downgradeCheckIntervalMs: intervalMs } = config
@@ -95,7 +109,7 @@ export class Downgrades {
       const { enabled, targetVersion: target } = cluster.downgrade
       if (!loop.isLeader || !enabled || cluster.version !== target) continue
       const peers = await peerVersions(this.#parts)
-      if (peers.some(mayBeEtcd34) || !peers.every((peer) => announces(peer, target))) continue
+      if (peers.some(mayBeEtcd34) || !peers.every((peer) => announcesAtMost(peer, target))) continue
       logger.info('the cluster has been downgraded', { 'cluster-version': target })
       try {
         await this.cancel()
@@ -110,9 +124,13 @@ function mayBeEtcd34(peer: PeerVersion | undefined): boolean {
   return peer === undefined || isEtcdBefore(peer, 5)
 }
 
-function announces(peer: PeerVersion | undefined, clusterVersion: string): boolean {
+function mayBeEtcd35(peer: PeerVersion | undefined): boolean {
+  return peer === undefined || isEtcd35(peer)
+}
+
+function announcesAtMost(peer: PeerVersion | undefined, clusterVersion: string): boolean {
   const release = peer && parseVersion(peer.server)
-  return release !== undefined && clusterVersionText(release) === clusterVersion
+  return release !== undefined && compareMinors(release, knownVersion(clusterVersion)) <= 0
 }
 
 /** A cluster version as the release of that version reports it: `3.5.0`, but `3.6`. */

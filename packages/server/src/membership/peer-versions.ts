@@ -41,6 +41,11 @@ export function isEtcdBefore(peer: PeerVersion | undefined, minor: number): bool
   return peer !== undefined && !peer.isEtcdTs && !isAtLeast(peer.server, minor)
 }
 
+/** Whether the member is known to run etcd 3.5, or a build of etcd-ts that behaves like it. */
+export function isEtcd35(peer: PeerVersion | undefined): boolean {
+  return isEtcdFrom(peer, 5) && isEtcdBefore(peer, 6)
+}
+
 /**
  * Whether member attributes and the cluster version must be written as v2 requests. etcd 3.4 panics on the v3 form, and
  * 3.7 cannot apply the v2 form. A member that has not responded may run 3.4, unless another one runs 3.7.

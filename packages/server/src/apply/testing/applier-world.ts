@@ -57,13 +57,7 @@ export class World {
   #index = 0
   #confState: ConfState = emptyConfState()
 
-  private constructor(
-    backend: Backend,
-    lessor: Lessor,
-    store: MvccStore,
-    cluster: Cluster,
-    isForcedNew: boolean,
-  ) {
+  private constructor(backend: Backend, lessor: Lessor, store: MvccStore, cluster: Cluster) {
     this.backend = backend
     this.lessor = lessor
     this.store = store
@@ -78,7 +72,6 @@ export class World {
       memberId: 1n,
       cluster,
       serverVersion: '3.7.4',
-      isForcedNew,
       store,
       lessor,
       backend,
@@ -118,7 +111,6 @@ export class World {
   static async open(
     context: TestContext,
     options: {
-      isForcedNew?: boolean
       cluster?: Cluster
       prepare?: (backend: Backend) => void
     } = {},
@@ -143,7 +135,7 @@ export class World {
       await backend.close()
     })
     options.prepare?.(backend)
-    return new World(backend, lessor, store, options.cluster ?? new Cluster(7n), options.isForcedNew ?? false)
+    return new World(backend, lessor, store, options.cluster ?? new Cluster(7n))
   }
 
   #applyToRaft(change: ConfChange): ConfState {
