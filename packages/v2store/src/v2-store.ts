@@ -79,6 +79,11 @@ export class V2Store {
     this.#index = Math.max(this.#index, index)
   }
 
+  /** Forgets all past events. From the next change on, a watch that asks for one gets `eventIndexCleared`. */
+  clearHistory(): void {
+    this.#history = new EventHistory()
+  }
+
   get stats(): Readonly<V2Stats> {
     return { ...this.#stats, watchers: this.#hub.size }
   }

@@ -1,7 +1,7 @@
 // etcd 3.6 and later crash on v2 requests. None may reach them, and v2 must keep working wherever they are absent.
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import { readFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
@@ -98,7 +98,7 @@ for (const release of ['3.6', '3.7'] as const) {
   )
 }
 
-void test('a member that has not connected prevents only the first write, unless --enable-v2 is set', async (t) => {
+void test('a member that has never connected prevents only the first write, unless --enable-v2 is set', async (t) => {
   const cluster = await ClusterProcess.create(t, { flags: FLAGS })
   const [first, second, third] = cluster.members as [ClusterMember, ClusterMember, ClusterMember]
   await Promise.all([first.start(), second.start()])
@@ -108,11 +108,19 @@ void test('a member that has not connected prevents only the first write, unless
     const { body } = await v2(t, first).ask({ method: 'GET', path: '/version' })
     return body.includes('"etcdcluster":"3.5.0"') || undefined
   })
+  assert.ok(await v2(t, first).event('DELETE', '/v2/keys/before-all-have-started'))
+  await cluster.announce({ learner: true })
   await third.kill()
   await first.server.restart()
   await cluster.moveLeader(first)
-  await assertWrites(t, first, '/before-all-have-started')
-  assert.ok(await v2(t, first).event('DELETE', '/v2/keys/before-all-have-started'))
+  await assertWrites(t, first, '/remembered')
+
+  await first.stop()
+  writeFileSync(join(first.server.dataDir, 'member', 'peer-releases.json'), '{"torn')
+  await first.start()
+  await cluster.moveLeader(first)
+  await assertWrites(t, first, '/remembered')
+  assert.ok(await v2(t, first).event('DELETE', '/v2/keys/remembered'))
   await assertRefuses(t, first, new RegExp(`member ${third.idHex} \\(m3\\) has not connected yet`))
   first.server.flags = [...FLAGS, '--enable-v2']
   await first.server.restart()
@@ -192,6 +200,35 @@ void test(
     await third.start()
     assert.ok(await v2(t, third).event('GET', '/v2/keys/while-down?quorum=true'))
     await assertWrites(t, first, '/again')
+  },
+)
+
+void test(
+  'a downgrade to 3.5 leaves equal v2 indexes, and a history without gaps',
+  needs('3.6'),
+  async (t) => {
+    const cluster = await ClusterProcess.create(t, { size: 2, program: etcd('3.6'), flags: FLAGS })
+    const [first, second] = cluster.members as [ClusterMember, ClusterMember]
+    second.server.flags = [...FLAGS, '--snapshot-count=1']
+    await cluster.start()
+    // The restart publishes the member again, which a rebuilt v2 store does not count.
+    await first.server.restart()
+    for (let i = 0; i < 3; i++) await assertAllApply(cluster)
+    for (const member of cluster.members) {
+      await member.stop()
+      member.server.program = ours
+    }
+    await cluster.start()
+    const downgrade = { action: etcdserverpb.DowngradeAction.ENABLE, version: '3.5' }
+    await first.grpc.call(etcdserverpb.MaintenanceService.Downgrade, downgrade)
+    await eventually('cluster version 3.5', SOON_MS, async () => {
+      const { body } = await v2(t, first).ask({ method: 'GET', path: '/version' })
+      return body.includes('"etcdcluster":"3.5.0"') || undefined
+    })
+    const index = (await v2(t, first).event('PUT', '/v2/keys/lock', 'value=a'))!.node.modifiedIndex
+    assert.equal((await v2(t, second).event('GET', '/v2/keys/lock?quorum=true'))?.node.modifiedIndex, index)
+    const { body } = await v2(t, first).ask({ method: 'GET', path: '/v2/keys/lock?wait=true&waitIndex=1' })
+    assert.match(body, new RegExp(`history has been cleared \\[${index - 1}/1]`))
   },
 )
 

@@ -166,9 +166,9 @@ export class Applier implements EntryApplier {
       return undefined
     }
     const proposal = decodeProposal(data)
+    alignV2Index(this.#parts.cluster, proposal, entry.index)
     if (proposal.kind === 'v2') {
       this.#operation = { version: 'v2', name: proposal.request.Method }
-      alignV2Index(this.#parts.cluster, proposal, entry.index)
       this.#outcome = this.#v2.apply(this.#pendingIdOf(proposal.request.ID, data), proposal.request, isNew)
       return undefined
     }

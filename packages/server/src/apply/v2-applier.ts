@@ -1,5 +1,5 @@
 import { ApiError, type Proposal, type etcdserverpb } from '@etcd-ts/api'
-import { holdsV2Data, isV2Call, parseAttributes } from '@etcd-ts/data-dir'
+import { holdsV2Data, isV2Call, parseAttributes, versionSetBy } from '@etcd-ts/data-dir'
 import { V2Error, type V2Event, type V2Store } from '@etcd-ts/v2store'
 import type { Cluster } from '../membership/cluster.ts'
 import { isAtLeast } from '../membership/version.ts'
@@ -91,7 +91,8 @@ export class V2Applier {
 }
 
 /**
- * Gives all members the same v2 index before a call that may store the first v2 data.
+ * From cluster version 3.6 on, gives all members the same v2 index before a call that may store the first v2 data, and
+ * before a downgrade to 3.5 ends this rule.
  *
  * etcd 3.6 and later rebuild the v2 store for each snapshot, so members that took over their directories or received
  * their snapshots count differently, and would disagree on every `prevIndex`. No entry accounts for more than two
@@ -102,8 +103,12 @@ export function alignV2Index(
   proposal: Proposal,
   entryIndex: number,
 ): void {
-  if (!holdsV2Data(cluster.v2) && isAtLeast(cluster.version, 6) && isV2Call(proposal))
-    cluster.v2.skipTo(2 * entryIndex)
+  const version = versionSetBy(proposal)
+  const isDowngrade = version !== undefined && !isAtLeast(version, 6)
+  if (!(isDowngrade || isV2Call(proposal)) || !isAtLeast(cluster.version, 6)) return
+  if (!holdsV2Data(cluster.v2)) cluster.v2.skipTo(2 * entryIndex)
+  // Older releases find an event by its distance from the oldest one, so they must not inherit a history with gaps.
+  if (isDowngrade) cluster.v2.clearHistory()
 }
 
 function hasComparison({ PrevValue: prevValue, PrevIndex: prevIndex }: etcdserverpb.Request): boolean {

@@ -42,11 +42,12 @@ export function replayCluster(
       continue
     }
     const proposal = changesOnlyBackend(entry.data) ? undefined : proposalOf(entry)
-    if (proposal?.kind === 'v2') {
-      alignV2Index(cluster, proposal, entry.index)
+    if (proposal === undefined) continue
+    alignV2Index(cluster, proposal, entry.index)
+    if (proposal.kind === 'v2') {
       v2.apply(-1, proposal.request, false)
+      continue
     }
-    if (proposal?.kind !== 'v3') continue
     const { clusterVersionSet, clusterMemberAttrSet } = proposal.request
     if (clusterVersionSet !== undefined) membership.version(clusterVersionSet.ver)
     if (clusterMemberAttrSet === undefined) continue

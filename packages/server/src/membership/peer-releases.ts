@@ -1,5 +1,7 @@
-import { hexId } from '@etcd-ts/api'
-import { holdsV2Data } from '@etcd-ts/data-dir'
+import { join } from 'node:path'
+import { hexId, parseHexId, parseJson } from '@etcd-ts/api'
+import { holdsV2Data, jsonFields } from '@etcd-ts/data-dir'
+import { type Disk, messageOf } from '@etcd-ts/platform'
 import type { Logger } from '../log/index.ts'
 import type { Cluster } from './cluster.ts'
 import { isAtLeast } from './version.ts'
@@ -13,52 +15,82 @@ export interface PeerRelease {
 
 export interface PeerReleasesParts {
   readonly cluster: Pick<Cluster, 'isRemoved' | 'v2'>
+  readonly memberDirectory: string
+  readonly disk: Disk
   readonly logger: Logger
 }
 
-/** Which peers can apply v2 requests, going by their latest connection since this member started. */
+/**
+ * What each peer runs, going by its latest connection.
+ *
+ * A file carries this across restarts, for the peers that are down by then. It is only a hint, so it is not synced, and
+ * a missing or damaged file means that no peer has been seen.
+ */
 export class PeerReleases {
   readonly #parts: PeerReleasesParts
-  readonly #seen = new Set<bigint>()
-  readonly #withoutV2 = new Map<bigint, string>()
+  readonly #path: string
+  readonly #releases = new Map<bigint, PeerRelease & { readonly hasV2: boolean }>()
 
   constructor(parts: PeerReleasesParts) {
     this.#parts = parts
+    this.#path = join(parts.memberDirectory, 'peer-releases.json')
+    this.#load()
   }
 
   /** Called for every connection with a member, before any of its messages is delivered. */
-  connected(id: bigint, { version, isEtcdTs }: PeerRelease): void {
+  connected(id: bigint, release: PeerRelease): void {
     const { cluster, logger } = this.#parts
-    if (!this.#seen.has(id)) this.#forgetRemoved()
-    this.#seen.add(id)
-    if (isEtcdTs || !isAtLeast(version, 6)) {
-      this.#withoutV2.delete(id)
-      return
-    }
-    if (!this.#withoutV2.has(id) && holdsV2Data(cluster.v2)) {
-      logger.warn('the cluster has v2 data, but a member runs a release of etcd without the v2 API', {
-        'remote-peer-id': hexId(id),
-        'remote-peer-server-version': version,
-        advice: 'run etcd-ts on that member, or remove it',
-      })
-    }
-    this.#withoutV2.set(id, version)
+    const known = this.#releases.get(id)
+    if (known?.version === release.version && known.isEtcdTs === release.isEtcdTs) return
+    for (const other of this.#releases.keys()) if (cluster.isRemoved(other)) this.#releases.delete(other)
+    this.#set(id, release)
+    this.#save()
+    if (this.withoutV2(id) === undefined || !holdsV2Data(cluster.v2)) return
+    logger.warn('the cluster has v2 data, but a member runs a release of etcd without the v2 API', {
+      'remote-peer-id': hexId(id),
+      'remote-peer-server-version': release.version,
+      advice: 'run etcd-ts on that member, or remove it',
+    })
   }
 
-  hasSeen(id: bigint): boolean {
-    return this.#seen.has(id)
+  /** Undefined if the peer has never been seen. */
+  releaseOf(id: bigint): PeerRelease | undefined {
+    return this.#releases.get(id)
   }
 
   /** The peer's version if it was last seen running etcd 3.6 or later, otherwise undefined. */
   withoutV2(id: bigint): string | undefined {
-    return this.#withoutV2.get(id)
+    const release = this.#releases.get(id)
+    return release?.hasV2 === false ? release.version : undefined
   }
 
-  #forgetRemoved(): void {
-    for (const id of this.#seen) {
-      if (!this.#parts.cluster.isRemoved(id)) continue
-      this.#seen.delete(id)
-      this.#withoutV2.delete(id)
+  #set(id: bigint, { version, isEtcdTs }: PeerRelease): void {
+    this.#releases.set(id, { version, isEtcdTs, hasV2: isEtcdTs || !isAtLeast(version, 6) })
+  }
+
+  #load(): void {
+    const { disk, logger } = this.#parts
+    try {
+      if (!disk.exists(this.#path)) return
+      const rows = jsonFields(parseJson(Buffer.from(disk.readFile(this.#path)).toString('utf8')))
+      for (const [hex, row] of Object.entries(rows)) {
+        const id = parseHexId(hex)
+        const { version, isEtcdTs } = jsonFields(row)
+        if (id !== undefined && typeof version === 'string')
+          this.#set(id, { version, isEtcdTs: isEtcdTs === true })
+      }
+    } catch (error) {
+      logger.warn('failed to read the releases of the peers', { path: this.#path, error: messageOf(error) })
+    }
+  }
+
+  #save(): void {
+    const { disk, logger } = this.#parts
+    const rows = [...this.#releases].map(([id, { version, isEtcdTs }]) => [hexId(id), { version, isEtcdTs }])
+    try {
+      disk.writeFile(this.#path, Buffer.from(JSON.stringify(Object.fromEntries(rows))))
+    } catch (error) {
+      logger.warn('failed to save the releases of the peers', { path: this.#path, error: messageOf(error) })
     }
   }
 }

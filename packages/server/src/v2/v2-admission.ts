@@ -17,7 +17,7 @@ const WARNING_INTERVAL_MS = 10_000
 export interface V2AdmissionParts {
   readonly memberId: bigint
   readonly cluster: Pick<Cluster, 'v2' | 'version' | 'member' | 'othersThan'>
-  readonly peerReleases: Pick<PeerReleases, 'hasSeen' | 'withoutV2'>
+  readonly peerReleases: Pick<PeerReleases, 'releaseOf' | 'withoutV2'>
   readonly proposer: Pick<Proposer, 'v2'>
   readonly config: Pick<ServerConfig, 'isV2Requested'>
   readonly clock: Clock
@@ -79,7 +79,8 @@ export class V2Admission implements Pick<Proposer, 'v2'>, ProposalReviewer {
         'use the v3 API, or replace that member with etcd-ts'
       )
     }
-    const unseen = others.find(({ id }) => !peerReleases.hasSeen(id))
+    // A member without a name has yet to join, and would wait as it does if the write came before it was added.
+    const unseen = others.find(({ id, name }) => name !== '' && peerReleases.releaseOf(id) === undefined)
     if (unseen === undefined || (Method !== 'PUT' && Method !== 'POST') || this.#expectsV2()) return undefined
     return (
       `member ${titleOf(unseen)} has not connected yet and may run etcd 3.6 or later, which cannot hold v2 data; ` +
