@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
 import { ClusterProcess, type GrpcClient, findEtcd, realServer, skipWithout, toBytes } from '@etcd-ts/testkit'
+import { QUICK_PASSWORDS, addRole, addUser, enableAuth, signIn, signInAtAll } from '../auth/users.ts'
 import { openFlags, ours, real, skipWithoutReal } from '../common/mixed-programs.ts'
 
 const { Compact, Put, Range, Txn } = etcdserverpb.KVService
@@ -79,3 +80,27 @@ for (const [release, program, flags] of [
     },
   )
 }
+
+// Up to 3.6, etcd checks the permission for a top-level range only on the member that was asked.
+const etcd36 = findEtcd('3.6')?.server
+void test(
+  'a txn with a range that its user may not read writes on no member',
+  { skip: skipWithout(etcd36, 'etcd 3.6') },
+  async (t) => {
+    const flags = ['--strict-reconfig-check=false', QUICK_PASSWORDS]
+    const cluster = await ClusterProcess.start(t, { programs: [ours, etcd36!, etcd36!], flags })
+    const mine = cluster.members[0]!
+    await cluster.moveLeader(mine)
+    await addRole(mine.grpc, 'writer', [['WRITE', 'denied']])
+    await addUser(mine.grpc, 'writer', 'writer')
+    await enableAuth(mine.grpc)
+    await signInAtAll(cluster.members)
+    for (const { grpc } of cluster.members) {
+      const metadata = { token: await signIn(grpc, 'writer') }
+      await assert.rejects(grpc.call(Txn, putAndRead('denied', 0n), { metadata }), /permission denied/)
+      for (const other of cluster.members)
+        assert.equal((await other.grpc.call(Range, { key: toBytes('denied') })).count, 0)
+    }
+    await cluster.assertEqualHashes()
+  },
+)

@@ -1,17 +1,21 @@
 import { DecodeError, etcdserverpb } from '@etcd-ts/api'
 import type { MvccStore } from '@etcd-ts/mvcc'
 import type { Entry, Message } from '@etcd-ts/raft'
+import type { Access } from '../auth/access.ts'
 import type { Cluster } from '../membership/cluster.ts'
+import type { PeerReleases } from '../membership/peer-releases.ts'
 import { isAtLeast } from '../membership/version.ts'
 import type { ProposalReviewer } from '../raft/driven-parts.ts'
-import { ProposalField } from '../raft/entry-codec.ts'
+import { ProposalField, requesterOf } from '../raft/entry-codec.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import { guardRanges, readsAtRevision } from './txn-revisions.ts'
 
 const { InternalRaftRequest } = etcdserverpb
 
 export interface ForwardedTxnsParts {
-  readonly cluster: Pick<Cluster, 'version'>
+  readonly cluster: Pick<Cluster, 'version' | 'downgrade'>
+  readonly peerReleases: Pick<PeerReleases, 'releaseOf'>
+  readonly access: Pick<Access, 'guardReads'>
   readonly store: Pick<MvccStore, 'revision' | 'compactedRevision'>
   readonly loop: Pick<RaftLoop, 'isLeader' | 'catchUp' | 'appliedIndex' | 'lastIndex' | 'logEntries'>
 }
@@ -19,8 +23,9 @@ export interface ForwardedTxnsParts {
 /**
  * Reviews the txns that members of etcd forward to this leader.
  *
- * Below cluster version 3.7 the members can disagree on a txn that reads at a bad revision (see `txn-revisions.ts`).
- * The leader is the last to see it before it enters the log, and rewrites it so that all of them reject it.
+ * Below cluster version 3.7 the members can disagree on a txn that reads at a bad revision (see `txn-revisions.ts`) or
+ * without permission (see `Access.guardReads`). The leader is the last to see it before it enters the log, and rewrites
+ * it so that all of them reject it.
  */
 export class ForwardedTxns implements ProposalReviewer {
   readonly #parts: ForwardedTxnsParts
@@ -30,15 +35,25 @@ export class ForwardedTxns implements ProposalReviewer {
   }
 
   intercept(message: Message, propose: (message: Message) => void): boolean {
-    const { cluster, loop } = this.#parts
-    if (!loop.isLeader || isAtLeast(cluster.version, 7) || !message.entries.some(needsReview)) return false
-    // The client may know a revision that this member has not applied yet. If the wait fails, the proposal is lost, as
-    // it could be in the network.
+    const { cluster, peerReleases, loop } = this.#parts
+    // etcd-ts has rewritten its txns before proposing them.
+    if (peerReleases.releaseOf(message.from)?.isEtcdTs === true) return false
+    if (isAtLeast(cluster.version, 7) && !cluster.downgrade.enabled) return false
+    if (!message.entries.some(this.#needsReview)) return false
+    // The client may know a revision that this member has not applied yet, and during an election this member may still
+    // become the leader. If the wait fails, the proposal is lost, as it could be in the network.
     loop.catchUp().then(
       () => propose(loop.isLeader ? this.#guard(message) : message),
       () => {},
     )
     return true
+  }
+
+  readonly #needsReview = (entry: Entry): boolean => {
+    const request = requestIn(entry, ProposalField.txn)
+    if (request?.txn === undefined) return false
+    const { txn, header } = request
+    return readsAtRevision(txn) || this.#parts.access.guardReads(requesterOf(header), txn) !== txn
   }
 
   #guard(message: Message): Message {
@@ -47,8 +62,9 @@ export class ForwardedTxns implements ProposalReviewer {
     const entries = message.entries.map((entry) => {
       const request = requestIn(entry, ProposalField.txn)
       if (request?.txn === undefined) return entry
-      const txn = guardRanges(request.txn, (revision) => revision >= lowest && revision <= highest)
-      return txn === undefined ? entry : { ...entry, data: InternalRaftRequest.encode({ ...request, txn }) }
+      const guarded = this.#parts.access.guardReads(requesterOf(request.header), request.txn)
+      const txn = guardRanges(guarded, (revision) => revision >= lowest && revision <= highest) ?? guarded
+      return txn === request.txn ? entry : { ...entry, data: InternalRaftRequest.encode({ ...request, txn }) }
     })
     return { ...message, entries }
   }
@@ -63,11 +79,6 @@ export class ForwardedTxns implements ProposalReviewer {
     }
     return revision
   }
-}
-
-function needsReview(entry: Entry): boolean {
-  const txn = requestIn(entry, ProposalField.txn)?.txn
-  return txn !== undefined && readsAtRevision(txn)
 }
 
 /** Decodes an entry only if it begins with `field`. Every release writes the request before the header. */

@@ -1,4 +1,4 @@
-import { ApiError, type etcdserverpb } from '@etcd-ts/api'
+import { ApiError, etcdserverpb } from '@etcd-ts/api'
 import { type AuthStore, ROOT, type Requester } from '@etcd-ts/auth'
 import type { Lessor } from '@etcd-ts/lease'
 import type { Cluster } from '../membership/cluster.ts'
@@ -66,6 +66,27 @@ export class Access {
   }
 
   /**
+   * Makes every release deny a txn with a top-level range that the requester may not read. Up to etcd 3.6, members
+   * without a waiting client skip such ranges before they check permissions, and apply the writes. They do check
+   * compares, so each such range gets a compare that always holds.
+   *
+   * @returns `request` itself if all of its ranges are permitted
+   */
+  guardReads(requester: Requester | undefined, request: etcdserverpb.TxnRequest): etcdserverpb.TxnRequest {
+    const { authStore } = this.#parts
+    if (!authStore.isEnabled || requester === undefined) return request
+    // The permissions that will count have not been applied here yet.
+    const isAhead = requester.authRevision > authStore.revision
+    const check: KeyCheck = (key, end) => authStore.checkRead(requester, key, end)
+    const guards = [...request.success, ...request.failure].flatMap(({ request: operation }) => {
+      if (operation?.case !== 'requestRange') return []
+      const { key, rangeEnd } = operation.value
+      return isAhead || !allows(check, key, rangeEnd) ? [alwaysTrue(key, rangeEnd)] : []
+    })
+    return guards.length === 0 ? request : { ...request, compare: [...request.compare, ...guards] }
+  }
+
+  /**
    * Checks a txn during apply. etcd 3.4 ignores nested txns and the lease and `prev_kv` of a put, and a member that
    * rejected more would diverge from it. While the cluster version is below 3.5, those checks therefore run only in
    * `proposedTxn`.
@@ -127,11 +148,27 @@ type KeyCheck = (key: Uint8Array, end?: Uint8Array) => void
 
 /** Whether `check` permits the closed range from `first` to `last`. */
 function allowsSpan(check: KeyCheck, first: string, last: string): boolean {
+  const end = first === last ? undefined : Buffer.from(`${last}\0`, 'latin1')
+  return allows(check, Buffer.from(first, 'latin1'), end)
+}
+
+function allows(check: KeyCheck, key: Uint8Array, end: Uint8Array | undefined): boolean {
   try {
-    check(Buffer.from(first, 'latin1'), first === last ? undefined : Buffer.from(`${last}\0`, 'latin1'))
+    check(key, end)
     return true
   } catch (error) {
-    if (error instanceof ApiError && error.reason === 'permissionDenied') return false
+    if (error instanceof ApiError) return false
     throw error
   }
+}
+
+/** No version is negative, not even that of a missing key. */
+function alwaysTrue(key: Uint8Array, rangeEnd: Uint8Array): etcdserverpb.Compare {
+  return etcdserverpb.Compare.create({
+    key,
+    rangeEnd,
+    target: etcdserverpb.CompareTarget.VERSION,
+    result: etcdserverpb.CompareResult.GREATER,
+    targetUnion: { case: 'version', value: -1n },
+  })
 }

@@ -83,11 +83,12 @@ export function kvService(parts: KvParts): [path: string, method: Method][] {
     const requester = requesters.of(call)
     access.proposedTxn(requester, request)
     spaceAlarm.checkRoom(txnCost(request))
-    if (!readsAtRevision(request)) {
+    const guarded = access.guardReads(requester, request)
+    if (guarded === request && !readsAtRevision(request)) {
       proposer.propose(sent, new TxnCall(call, callParts, sent.kept), requester)
       return
     }
-    const nested = proposer.decode(sent.field, sent.codec, sent.codec.encode(nestRanges(request)))
+    const nested = proposer.decode(sent.field, sent.codec, sent.codec.encode(nestRanges(guarded)))
     proposer.propose(nested, new NestedTxnCall(call, callParts, nested.kept, request), requester)
   }
 

@@ -159,7 +159,10 @@ function textOf(kind: ServiceCall['kind'], request: unknown): string {
   return `${kind} ${fromBytes(codecOf(kind).encode(plain))}`
 }
 
-/** A member wraps each range at a revision in a nested txn before proposing it. This undoes that. */
+/**
+ * Before a member proposes a txn, it wraps each range at a revision in a nested txn, and adds a compare that always holds
+ * for each range that may be denied. This undoes both.
+ */
 function unnested({ compare, success, failure }: etcdserverpb.TxnRequest): etcdserverpb.TxnRequest {
   const unnest = (operation: etcdserverpb.RequestOp): etcdserverpb.RequestOp => {
     if (operation.request?.case !== 'requestTxn') return operation
@@ -170,7 +173,18 @@ function unnested({ compare, success, failure }: etcdserverpb.TxnRequest): etcds
       ? only
       : operation
   }
-  return { compare, success: success.map(unnest), failure: failure.map(unnest) }
+  const branches = { success: success.map(unnest), failure: failure.map(unnest) }
+  const isGuard = ({ key, rangeEnd, result, targetUnion }: etcdserverpb.Compare): boolean =>
+    result === etcdserverpb.CompareResult.GREATER &&
+    targetUnion?.case === 'version' &&
+    targetUnion.value === -1n &&
+    [...branches.success, ...branches.failure].some(
+      ({ request }) =>
+        request?.case === 'requestRange' &&
+        Buffer.compare(request.value.key, key) === 0 &&
+        Buffer.compare(request.value.rangeEnd, rangeEnd) === 0,
+    )
+  return { compare: compare.filter((each) => !isGuard(each)), ...branches }
 }
 
 /** The request in a log entry. */
