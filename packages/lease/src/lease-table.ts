@@ -44,7 +44,8 @@ export class LeaseTable {
   #add(row: Uint8Array, minTtlSeconds: number, hasCheckpoints: boolean): void {
     const { ID, TTL, RemainingTTL } = leasepb.Lease.decode(row)
     const lease = new Lease(ID, Math.max(Number(TTL), minTtlSeconds))
-    // A checkpoint from when they were persisted may have been cleared since.
+    lease.hasStoredCheckpoint = RemainingTTL > 0
+    // etcd and earlier builds leave a cleared checkpoint in its row unless they persist checkpoints.
     if (hasCheckpoints) lease.remainingTtl = Number(RemainingTTL)
     this.leases.set(ID, lease)
   }

@@ -12,6 +12,11 @@ export class Lease {
   remainingTtl = 0
   /** A checkpoint has been proposed but not applied, so `remainingTtl` does not reflect it yet. */
   isCheckpointing = false
+  /**
+   * The lease's row holds a checkpoint. A renewal must clear it even while checkpoints are not persisted, as after a
+   * downgrade, or it would shorten the lease once they are again.
+   */
+  hasStoredCheckpoint = false
   /** The lessor epoch in which the timer was started. The fields below are valid only during that epoch. */
   epoch = 0
   /** Monotonic time of expiry. */

@@ -400,6 +400,20 @@ void test('a member that does not persist checkpoints passes over those that it 
   assert.equal(new World({}, backend).lessor.find(1n)?.restartTtl, 3000)
 })
 
+void test('a renewal clears a stored checkpoint even while checkpoints are not persisted', () => {
+  const persisting = { persistsCheckpoints: () => true }
+  const { lessor: before, backend } = new World(persisting)
+  before.grant(1n, 3000n)
+  before.checkpoint({ id: 1n, remainingSeconds: 100 })
+
+  const { lessor } = new World({}, backend)
+  lessor.promote(0)
+  assert.equal(lessor.renew(1n), 'checkpointed')
+  lessor.checkpoint({ id: 1n, remainingSeconds: 0 })
+  assert.equal(lessor.renew(1n), lessor.find(1n))
+  assert.equal(new World(persisting, backend).lessor.find(1n)?.restartTtl, 3000)
+})
+
 void test('reloading yields the new leases, without keys or timers', () => {
   const world = World.leading({ 1: 10, 2: 10 })
   const { lessor, backend } = world

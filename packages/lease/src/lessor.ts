@@ -159,7 +159,8 @@ export class Lessor {
     if (lease === undefined) return
     lease.remainingTtl = remainingSeconds
     lease.isCheckpointing = false
-    if (this.#options.persistsCheckpoints(this.#options.backend)) this.#store(lease)
+    const clearsRow = remainingSeconds === 0 && lease.hasStoredCheckpoint
+    if (clearsRow || this.#options.persistsCheckpoints(this.#options.backend)) this.#store(lease)
   }
 
   /** Synchronous `promoteInSteps`. */
@@ -223,7 +224,7 @@ export class Lessor {
     this.#ensureStarted(lease)
     const nowMs = this.#options.clock.monotonicMs()
     if (lease.expiryMs <= nowMs) return 'ending'
-    if (lease.remainingTtl > 0 || lease.isCheckpointing) return 'checkpointed'
+    if (lease.remainingTtl > 0 || lease.isCheckpointing || lease.hasStoredCheckpoint) return 'checkpointed'
     lease.expiryMs = nowMs + lease.ttl * 1000
     // A later expiry is handled lazily, when the lease reaches the top of the heap. An earlier one is possible
     // because promotion extends leases, and must be rescheduled now.
@@ -311,7 +312,9 @@ export class Lessor {
     this.#due.update(lease)
   }
 
-  #store({ id, ttl, remainingTtl }: Lease): void {
+  #store(lease: Lease): void {
+    const { id, ttl, remainingTtl } = lease
+    lease.hasStoredCheckpoint = remainingTtl > 0
     const row = { ID: id, TTL: BigInt(ttl), RemainingTTL: BigInt(remainingTtl) }
     this.#options.backend.put(LEASE_BUCKET, rowKey(id), leasepb.Lease.encode(row))
   }
