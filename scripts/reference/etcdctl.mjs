@@ -53,7 +53,7 @@ invalid value is ignored, and an unknown \`ETCDCTL_\` variable causes a warning.
 | variable | meaning |
 | --- | --- |
 | \`ETCDCTL_API\` | \`3\` (the default) or \`2\` |
-| \`ETCDCTL_CLUSTER\` | \`--cluster\` for the \`endpoint\` commands |
+| \`ETCDCTL_CLUSTER\` | \`--cluster\` for the \`endpoint\` commands; the flag overrides it |
 | \`ETCDCTL_WATCH_KEY\`, \`ETCDCTL_WATCH_RANGE_END\` | the key and range end for [\`watch\`](#watch) |
 
 ## Exit codes

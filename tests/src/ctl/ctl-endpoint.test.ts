@@ -97,8 +97,10 @@ function describeServer(program: ServerProgram | undefined, title: string, versi
       assert.deepEqual(cellsOf(own.stdout), cellsOf(real.stdout))
     })
 
-    void test('ETCDCTL_CLUSTER stands for --cluster', async () => {
+    void test('ETCDCTL_CLUSTER stands for --cluster, which overrides it', async () => {
       const printed = await runWell(['env', 'ETCDCTL_CLUSTER=true', ...ours], 'endpoint', 'hashkv')
+      const withFlag = ['env', 'ETCDCTL_CLUSTER=false', ...ours]
+      assert.equal(await runWell(withFlag, 'endpoint', 'hashkv', '--cluster'), printed)
       assert.equal(printed, await runWell(theirs, 'endpoint', 'hashkv', '--cluster'))
     })
 

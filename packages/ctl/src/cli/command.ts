@@ -36,7 +36,7 @@ export interface CommandEntry {
 export interface Invocation {
   readonly args: readonly string[]
   readonly flags: FlagSet
-  /** The global flags and those of the command's group, which environment variables can also set. */
+  /** The flags that environment variables can set: the global ones, and the unset ones of the command's group. */
   readonly globals: readonly FlagSpec[]
   readonly command: Command
   readonly root: Command

@@ -42,7 +42,10 @@ export async function execute(root: Command, args: readonly string[], io: Io): P
     const names = missing.map(({ name }) => quote(name)).toSorted()
     return usageError(found.path, `required flag(s) ${names.join(', ')} not set`, io)
   }
-  const globals = found.path.flatMap(({ sharedFlags = [] }) => sharedFlags)
+  // A group's flag overrides its variable instead of conflicting with it, because earlier builds accepted both.
+  const globals = found.path.flatMap((owner) =>
+    (owner.sharedFlags ?? []).filter(({ name }) => owner === root || !flags.changed(name)),
+  )
   await command.run({ args: rest, flags, globals, command, root, io })
 }
 
