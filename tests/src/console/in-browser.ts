@@ -97,7 +97,8 @@ function launch(): Promise<Browser> {
  * which the Content Security Policy rejects.
  */
 export async function rewrite(editor: Locator, text: string): Promise<void> {
-  await editor.press('ControlOrMeta+a')
+  // Until the editor has replaced it, the locator matches the read-only view of the value.
+  await editor.and(editor.page().locator('[contenteditable=true]')).press('ControlOrMeta+a')
   await editor.press('Delete')
   await editor.page().keyboard.insertText(text)
 }

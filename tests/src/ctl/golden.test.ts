@@ -160,10 +160,18 @@ function selectFamily(
   return { cases, recorded, count: answers.length }
 }
 
-/** Rewrites a recording of ours without what our etcdctl has added to the output of 3.4. */
+/** Rewrites a recording of ours without what our programs have added to the output of 3.4. */
 function removeAdditions(path: string): void {
   const steps = linesOf(path).map((text) => {
-    const step = JSON.parse(text) as { cmd?: string[]; stdout: string; stderr: string }
+    const step = JSON.parse(text) as {
+      cmd?: string[]
+      stdout: string
+      stderr: string
+      url?: string
+      body?: string
+    }
+    if (step.url === '/version')
+      return JSON.stringify({ ...step, body: step.body?.replaceAll(/,"(?:storage|etcdts)":"[^"]*"/g, '') })
     const [program, ...args] = step.cmd ?? []
     return program === ourCtlCommand().at(-1)
       ? JSON.stringify({ ...step, ...withoutAdditions(args, step) })

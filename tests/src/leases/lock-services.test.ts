@@ -155,7 +155,10 @@ for (const program of [ourServer(), oracle]) {
       freeAfter(t, () => client.close())
       const session = new Session(client)
       await run(session)
-      assert.deepEqual(session.told, EXPECTED)
+      // At a deadline etcd 3.7 resets the stream, which may reach the client before its own timer fires.
+      const timedOut = (line: string): string =>
+        line.replace(/^(impatient.*: )1 call cancelled$/, '$1out of time')
+      assert.deepEqual(program === oracle ? session.told.map(timedOut) : session.told, EXPECTED)
     },
   )
 }

@@ -75,6 +75,8 @@ for (const program of [ourServer(), realServer()])
       const lines = server
         .linesOfThisRun()
         .filter((line) => line.includes('apply request took too long') && line.includes('header:'))
+        // etcd 3.4 publishes these at startup with v2 requests, which have no header.
+        .filter((line) => !/cluster_(?:version|member_attr)_set/.test(line))
         .map((line) => JSON.parse(line) as Record<string, string>)
       for (const line of lines) {
         assert.equal(line['level'], 'warn')

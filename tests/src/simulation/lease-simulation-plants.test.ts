@@ -29,7 +29,7 @@ for (const { name, plant, firstSeed = 1, options = {} } of [
     name: 'leaders that renew leases without asking whether they lead',
     plant: unasked(),
     // It shows with one seed in forty, and each takes a second.
-    firstSeed: 111,
+    firstSeed: 7,
     options: { skip: skipLong },
   },
   {

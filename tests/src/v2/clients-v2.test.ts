@@ -193,7 +193,8 @@ async function askNodeEtcd(server: ServerProcess): Promise<unknown[]> {
     const body = await new Promise<object>((resolve) =>
       client[name]((_, answer) => resolve(answer as object)),
     )
-    told.push({ name, fields: Object.keys(body).filter((field) => !field.endsWith('Rate')) })
+    // Rates depend on timing, and etcd 3.4 lacks the newer fields of /version.
+    told.push({ name, fields: Object.keys(body).filter((field) => !/Rate$|^storage$|^etcdts$/.test(field)) })
   }
   return told
 }
