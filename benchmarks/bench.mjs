@@ -186,7 +186,6 @@ const report = {
   seconds,
   loads: [],
 }
-process.once('exit', endGenerators)
 
 const includes = (part) => options[part] || options[`${part}-only`]
 const alone = ['cluster-only', 'watch-only', 'v2-only', 'clients-only', 'auth-only', 'tls-only', 'fair']
@@ -198,6 +197,7 @@ if (includes('watch')) {
   started.push(...watched)
   for (const server of watched) await server.start()
   report.streams = await measure(watched, streamLoadsOf(options.only), { rounds, seconds: seconds / 2 })
+  endGenerators()
   for (const server of watched) await server.stop()
 }
 if (includes('v2')) {
