@@ -51,6 +51,7 @@ const layers = {
     'v2',
     'http',
     'concurrency',
+    'diagnostics',
     'rpc',
     'apply',
     'audit',

@@ -195,7 +195,8 @@ void describe('messages.json', { skip: absent }, () => {
       })),
     )
     const byPath = (a: { path: string }, b: { path: string }) => (a.path < b.path ? -1 : 1)
-    assert.deepEqual(ours.sort(byPath), theirs.sort(byPath))
+    const shared = ours.filter(({ service }) => service !== 'etcdts.Diagnostics')
+    assert.deepEqual(shared.sort(byPath), theirs.sort(byPath))
   })
 })
 
@@ -263,7 +264,8 @@ void describe('gateway.json', { skip: absent }, () => {
       paths.map((where) => [where, rpc] as const),
     )
     const ours = Array.from(gatewayMethods, ([where, method]) => [where, method.path] as const).filter(
-      ([where]) => where !== '/v3/kv/rangestream', // etcd answers it by gRPC alone
+      // etcd serves RangeStream over gRPC only, and has no Diagnostics service.
+      ([where]) => where !== '/v3/kv/rangestream' && !where.startsWith('/v3/diagnostics/'),
     )
     assert.deepEqual(ours.sort(byKey), theirs.sort(byKey))
   })

@@ -7,6 +7,7 @@ import {
   MaintenanceService,
   WatchService,
 } from './generated/etcdserverpb.ts'
+import { DiagnosticsService } from './generated/etcdts.ts'
 import { HealthService } from './generated/grpc-health-v1.ts'
 import { ElectionService } from './generated/v3electionpb.ts'
 import { LockService } from './generated/v3lockpb.ts'
@@ -21,6 +22,7 @@ export const services: Readonly<Record<string, Service>> = {
   'v3lockpb.Lock': LockService,
   'v3electionpb.Election': ElectionService,
   'grpc.health.v1.Health': HealthService,
+  'etcdts.Diagnostics': DiagnosticsService,
 }
 
 /** The HTTP paths of the JSON gateway. All are POST; the method's streaming flags determine the body formats. */
@@ -77,4 +79,8 @@ export const gatewayMethods: ReadonlyMap<string, ServiceMethod> = new Map<string
   ['/v3/election/leader', ElectionService.Leader],
   ['/v3/election/observe', ElectionService.Observe],
   ['/v3/election/resign', ElectionService.Resign],
+  ['/v3/diagnostics/usage', DiagnosticsService.Usage],
+  ['/v3/diagnostics/activity', DiagnosticsService.Activity],
+  ['/v3/diagnostics/history', DiagnosticsService.History],
+  ['/v3/diagnostics/report', DiagnosticsService.Report],
 ])

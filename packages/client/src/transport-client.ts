@@ -6,6 +6,7 @@ import { type Random, type Clock, defaultRandom, defaultClock } from './clock.ts
 import { ClusterClient } from './cluster.ts'
 import { KvClient } from './kv.ts'
 import { LeaseClient } from './lease/lease-client.ts'
+import { DiagnosticsClient } from './diagnostics/diagnostics.ts'
 import { MaintenanceClient } from './maintenance.ts'
 import { Tokens, type Credentials } from './tokens.ts'
 import { WatchClient } from './watch/watch-client.ts'
@@ -54,6 +55,8 @@ export class TransportClient {
   readonly cluster: ClusterClient
   /** The Maintenance service: status, alarms, hashes and snapshots. */
   readonly maintenance: MaintenanceClient
+  /** The Diagnostics service of etcd-ts: space by prefix, recent load and the facts behind `etcdctl doctor`. */
+  readonly diagnostics: DiagnosticsClient
   /** The Auth service: users and roles. */
   readonly auth: AuthClient
   /** The clock for timeouts and backoff. `Granted.askedMs` is measured with it. */
@@ -93,6 +96,7 @@ export class TransportClient {
     this.lease = new LeaseClient(caller)
     this.cluster = new ClusterClient(caller)
     this.maintenance = new MaintenanceClient(caller, callerAt)
+    this.diagnostics = new DiagnosticsClient(caller, callerAt)
     this.auth = new AuthClient(caller)
     this.#watches = new WatchClient(caller, options.watchBufferBytes)
   }

@@ -1,6 +1,6 @@
 // Which caller may use which RPC while authentication is enabled, as in the newest etcd releases. auth-matrix.test.ts
 // and the feature matrix share this table.
-import { type ServiceMethod, etcdserverpb, healthpb, v3electionpb, v3lockpb } from '@etcd-ts/api'
+import { type ServiceMethod, etcdserverpb, etcdts, healthpb, v3electionpb, v3lockpb } from '@etcd-ts/api'
 
 /** The callers. `reader` may read the keys in `[k, l)`, `writer` may write them, and `plain` has no permissions. */
 export const callers = ['nobody', 'forger', 'plain', 'reader', 'writer', 'root'] as const
@@ -36,6 +36,7 @@ const NO_MEMBER = { ID: 1n, peerURLs: ['http://localhost:1'] }
 
 const { AuthService, ClusterService, KVService, LeaseService, MaintenanceService, WatchService } =
   etcdserverpb
+const { DiagnosticsService } = etcdts
 const { HealthService } = healthpb
 const { LockService } = v3lockpb
 const { ElectionService } = v3electionpb
@@ -106,6 +107,11 @@ export const rows: readonly Row[] = [
   { method: ElectionService.Observe, request: { name: Buffer.from('m') }, may: root, notAsRoot: true },
   { method: ElectionService.Proclaim, request: { leader }, may: root },
   { method: ElectionService.Resign, request: { leader }, may: root },
+
+  { method: DiagnosticsService.Usage, request: {}, may: users },
+  { method: DiagnosticsService.Activity, request: {}, may: root },
+  { method: DiagnosticsService.History, request: {}, may: users },
+  { method: DiagnosticsService.Report, request: {}, may: users },
 
   { method: HealthService.Check, request: {}, may: anybody },
   { method: HealthService.Watch, request: {}, may: anybody, count: 1 },

@@ -6,6 +6,7 @@ import {
   type ServiceMethod,
   authpb,
   etcdserverpb,
+  etcdts,
   healthpb,
   v3electionpb,
   v3lockpb,
@@ -55,6 +56,7 @@ function row<Request, RequestInit extends object, Response, ResponseInit>(
 
 const { AuthService: Auth, ClusterService: Cluster, KVService: KV, LeaseService: Lease } = etcdserverpb
 const { MaintenanceService: Maintenance, WatchService: Watch } = etcdserverpb
+const { DiagnosticsService: Diagnostics } = etcdts
 const { LockService: Lock } = v3lockpb
 const { ElectionService: Election } = v3electionpb
 const { HealthService: Health, ServingStatus } = healthpb
@@ -486,6 +488,11 @@ export const callRows: readonly CallRow[] = [
       check: async () => assert.equal(await valueAt(world, leader.key), undefined),
     }
   }),
+
+  row(Diagnostics.Usage, { isServedByLearners: true }, () => ({ request: {} })),
+  row(Diagnostics.Activity, { isServedByLearners: true }, () => ({ request: {} })),
+  row(Diagnostics.History, { isServedByLearners: true }, () => ({ request: {} })),
+  row(Diagnostics.Report, { isServedByLearners: true }, () => ({ request: {} })),
 
   row(Health.Check, { header: 'none' }, () => ({
     request: {},

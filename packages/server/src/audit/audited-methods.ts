@@ -1,4 +1,11 @@
-import { type ErrorReason, type ServiceMethod, errorReason, etcdserverpb, services } from '@etcd-ts/api'
+import {
+  type ErrorReason,
+  type ServiceMethod,
+  errorReason,
+  etcdserverpb,
+  etcdts,
+  services,
+} from '@etcd-ts/api'
 import type { Method, StreamMethod, UnaryMethod } from '@etcd-ts/grpc'
 import { isReadOnlyTxn } from '@etcd-ts/mvcc'
 import { type Audit, originOfCall } from './audit.ts'
@@ -22,6 +29,7 @@ const readers: ReadonlySet<string> = new Set([
   AuthService.UserList.path,
   AuthService.RoleGet.path,
   AuthService.RoleList.path,
+  ...Object.values(etcdts.DiagnosticsService).map(({ path }) => path),
 ])
 
 const denials: ReadonlySet<ErrorReason | undefined> = new Set<ErrorReason>([
@@ -39,7 +47,7 @@ interface NamedMethod extends ServiceMethod {
 /** By path. Lock and election methods are left out: they are audited through the calls that they make to these. */
 const methodsByPath: ReadonlyMap<string, NamedMethod> = new Map(
   Object.entries(services)
-    .filter(([service]) => service.startsWith('etcdserverpb.'))
+    .filter(([service]) => /^(?:etcdserverpb|etcdts)\./.test(service))
     .flatMap(([, methods]) => Object.entries(methods))
     .map(([name, method]) => [method.path, { name, ...method }]),
 )

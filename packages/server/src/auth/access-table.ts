@@ -4,7 +4,7 @@
  * Access is denied by default: a method without a row prevents the member from starting, and a path without one
  * returns 404.
  */
-import { etcdserverpb, healthpb, v3electionpb, v3lockpb } from '@etcd-ts/api'
+import { etcdserverpb, etcdts, healthpb, v3electionpb, v3lockpb } from '@etcd-ts/api'
 
 /**
  * The requirement of a gRPC method.
@@ -23,6 +23,7 @@ const { MaintenanceService: Maintenance, WatchService: Watch } = etcdserverpb
 const { LockService: Lock } = v3lockpb
 const { ElectionService: Election } = v3electionpb
 const { HealthService: Health } = healthpb
+const { DiagnosticsService: Diagnostics } = etcdts
 
 export const methodNeeds: ReadonlyMap<string, MethodNeed> = new Map<string, MethodNeed>([
   [KV.Range.path, 'keys'],
@@ -80,6 +81,11 @@ export const methodNeeds: ReadonlyMap<string, MethodNeed> = new Map<string, Meth
   [Election.Leader.path, 'keys'],
   [Election.Observe.path, 'keys'],
   [Election.Resign.path, 'keys'],
+
+  [Diagnostics.Usage.path, 'user'],
+  [Diagnostics.Activity.path, 'root'],
+  [Diagnostics.History.path, 'user'],
+  [Diagnostics.Report.path, 'user'],
 
   [Health.Check.path, 'nothing'],
   [Health.Watch.path, 'nothing'],

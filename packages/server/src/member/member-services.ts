@@ -3,6 +3,10 @@ import { audited } from '../audit/audited-methods.ts'
 import { clientsOf } from '../concurrency/caller.ts'
 import { electionService } from '../concurrency/election.ts'
 import { lockService } from '../concurrency/lock.ts'
+import { activityMethod } from '../diagnostics/activity.ts'
+import { historyMethod } from '../diagnostics/history.ts'
+import { reportMethod } from '../diagnostics/report.ts'
+import { usageMethod } from '../diagnostics/usage.ts'
 import { countingClients } from '../metrics/index.ts'
 import { authService } from '../rpc/auth.ts'
 import { authorized } from '../rpc/authorization.ts'
@@ -29,6 +33,10 @@ export function memberServices(parts: MemberParts): ServiceTable {
     ...electionService(clientFor),
     ...authService(parts),
     ...healthService(),
+    usageMethod(parts),
+    activityMethod(parts),
+    historyMethod(parts),
+    reportMethod(parts),
   ]
   const services: ServiceTable = new Map(audited(guarded(authorized(methods, parts), parts), parts.audit))
   return countingClients(services, parts.metrics.server.clientRequests)

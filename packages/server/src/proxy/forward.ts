@@ -1,5 +1,5 @@
 /** Forwards the gRPC proxy's calls to a member, one for one. */
-import { type ServiceMethod, services } from '@etcd-ts/api'
+import { type ServiceMethod, etcdts, services } from '@etcd-ts/api'
 import {
   type CallContext,
   GrpcError,
@@ -18,13 +18,16 @@ import { type Rewriting, unchanged } from './namespace.ts'
 /** The metadata that members act on. All other metadata is hop-by-hop. */
 const FORWARDED = ['token', 'authorization', 'hasleader', 'client-api-version']
 
-/** @param rewritings keyed by method path */
+/** @param rewritings keyed by method path; empty unless clients are confined to a namespace */
 export function forwardingServices(
   transport: Transport,
   rewritings: ReadonlyMap<string, Rewriting>,
 ): ServiceTable {
+  // Diagnostics name keys outside the namespace. Without them, clients fall back to what they do with etcd.
+  const hidden = rewritings.size > 0 ? etcdts.DiagnosticsService : undefined
   return new Map(
     Object.values(services)
+      .filter((service) => service !== hidden)
       .flatMap((service) => Object.values(service))
       .map((method) => [
         method.path,

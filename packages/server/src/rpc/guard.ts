@@ -1,4 +1,4 @@
-import { ApiError, etcdserverpb } from '@etcd-ts/api'
+import { ApiError, etcdserverpb, etcdts } from '@etcd-ts/api'
 import type { CallContext, Method, StreamCall, StreamMethod, UnaryCall, UnaryMethod } from '@etcd-ts/grpc'
 import type { Cluster } from '../membership/cluster.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
@@ -18,6 +18,7 @@ const RANGE = etcdserverpb.KVService.Range.path
 const servedByLearners = new Set<string>([
   etcdserverpb.MaintenanceService.Status.path,
   etcdserverpb.MaintenanceService.Snapshot.path,
+  ...Object.values(etcdts.DiagnosticsService).map(({ path }) => path),
 ])
 
 function isServedByLearner(path: string, request: Uint8Array): boolean {
