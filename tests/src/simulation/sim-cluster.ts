@@ -232,7 +232,8 @@ export class SimCluster {
       debug: (message) => this.#options.trace?.(`${node.name} ${message}`),
       info: (message, fields) => {
         if (message === 'became leader') this.#elected(node, Number(fields?.['term']))
-        if (message === 'applying snapshot') node.snapshotsReceived++
+        // Both count, because a watcher may be created between the two.
+        if (message === 'applying snapshot' || message === 'applied snapshot') node.snapshotSteps++
         if (/snapshot|lead/.test(message)) this.note(`${node.name} ${message} ${JSON.stringify(fields)}`)
       },
       warn: (message, fields) => this.note(`${node.name} ${message} ${JSON.stringify(fields)}`),

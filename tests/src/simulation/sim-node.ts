@@ -17,7 +17,7 @@ export class Node {
   /** Set once the member has learned of its removal. */
   isRemoved = false
   /** The number of snapshots that it has started to install. */
-  snapshotsReceived = 0
+  snapshotSteps = 0
   /** The error with which it stopped on its own. */
   failure: unknown
 

@@ -43,7 +43,7 @@ class Watcher implements WatchLife {
   constructor(cluster: SimCluster, node: Node, ask: WatchAsk) {
     this.node = node
     this.ask = ask
-    const snapshots = node.snapshotsReceived
+    const snapshots = node.snapshotSteps
     const receive = (message: Uint8Array): void => {
       const answer = {
         ...watchAnswer(Watch.response.decode(message)),
@@ -51,7 +51,7 @@ class Watcher implements WatchLife {
       }
       this.answers.push(answer)
       if (answer.canceled) this.isOpen = false
-      if (answer.compactRevision > 0 && ask.startRevision === 0 && node.snapshotsReceived === snapshots) {
+      if (answer.compactRevision > 0 && ask.startRevision === 0 && node.snapshotSteps === snapshots) {
         const fault = `a synced watcher on ${node.name}, whose client reads, is cancelled by the compaction at`
         cluster.fail(new HistoryError(`${fault} ${answer.compactRevision}: ${show(ask)}`))
       }
