@@ -3,24 +3,1602 @@ import type { Codec, Field, Service } from '../codec.ts'
 import { fromJson, toJson } from '../message-json.ts'
 import {
   DEPTH_MAX,
+  EMPTY,
   allocate,
   next,
+  readBool,
+  readBytes,
+  readInt64,
   readLength,
   readLongTag,
+  readString,
+  readUint,
+  readUint32,
   sizeOfPayload,
+  sizeOfVarint,
+  sizeOfVarint64,
   skipField,
   tooDeep,
   truncated,
+  utf8Length,
+  writeBytes,
+  writeString,
   writeVarint,
+  writeVarint64,
 } from '../wire.ts'
 import * as etcdserverpb from './etcdserverpb.ts'
 
-export interface ActivityRequest {}
+/** How many operations ended in an interval, and how long they took. The percentiles are estimated from a histogram. */
+export interface Latency {
+  count: number
+  p50Us: number
+  p99Us: number
+}
+/** `Latency` with every field optional. */
+export interface LatencyInit {
+  count?: number | undefined
+  p50Us?: number | undefined
+  p99Us?: number | undefined
+}
+
+function newLatency(): Latency {
+  return { count: 0, p50Us: 0, p99Us: 0 }
+}
+
+function mergeLatency(message: Latency, bytes: Uint8Array, at: number, end: number, depth: number): void {
+  while (at < end) {
+    let tag = bytes[at++]!
+    if (tag >= 0x80) {
+      tag = readLongTag(bytes, at - 1, end)
+      at = next
+    }
+    switch (tag) {
+      case 8:
+        message.count = readUint(bytes, at, end)
+        at = next
+        break
+      case 16:
+        message.p50Us = readUint(bytes, at, end)
+        at = next
+        break
+      case 24:
+        message.p99Us = readUint(bytes, at, end)
+        at = next
+        break
+      default:
+        at = skipField('etcdts.Latency', [1, 2, 3], tag, bytes, at, end)
+    }
+  }
+  if (at !== end) throw truncated('etcdts.Latency')
+}
+
+function sizeOfLatency(message: LatencyInit): number {
+  let size = 0
+  const count = message.count
+  if (count !== undefined && count !== 0) {
+    size += 1 + sizeOfVarint(count)
+  }
+  const p50Us = message.p50Us
+  if (p50Us !== undefined && p50Us !== 0) {
+    size += 1 + sizeOfVarint(p50Us)
+  }
+  const p99Us = message.p99Us
+  if (p99Us !== undefined && p99Us !== 0) {
+    size += 1 + sizeOfVarint(p99Us)
+  }
+  return size
+}
+function writeLatency(message: LatencyInit, out: Uint8Array, at: number): number {
+  const count = message.count
+  if (count !== undefined && count !== 0) {
+    out[at++] = 8
+    at = writeVarint(out, at, count)
+  }
+  const p50Us = message.p50Us
+  if (p50Us !== undefined && p50Us !== 0) {
+    out[at++] = 16
+    at = writeVarint(out, at, p50Us)
+  }
+  const p99Us = message.p99Us
+  if (p99Us !== undefined && p99Us !== 0) {
+    out[at++] = 24
+    at = writeVarint(out, at, p99Us)
+  }
+  return at
+}
+
+let fieldsOfLatency: readonly Field[] | undefined
+/** How many operations ended in an interval, and how long they took. The percentiles are estimated from a histogram. */
+export const Latency: Codec<Latency, LatencyInit> = {
+  name: 'etcdts.Latency',
+  get fields() {
+    return (fieldsOfLatency ??= [
+      {
+        number: 1,
+        name: 'count',
+        property: 'count',
+        type: 'uint64',
+        kind: 'uint64',
+        label: 'singular',
+        counter: true,
+      },
+      {
+        number: 2,
+        name: 'p50_us',
+        property: 'p50Us',
+        type: 'uint64',
+        kind: 'uint64',
+        label: 'singular',
+        counter: true,
+      },
+      {
+        number: 3,
+        name: 'p99_us',
+        property: 'p99Us',
+        type: 'uint64',
+        kind: 'uint64',
+        label: 'singular',
+        counter: true,
+      },
+    ])
+  },
+  create(init) {
+    if (init === undefined) return newLatency()
+    return { count: init.count ?? 0, p50Us: init.p50Us ?? 0, p99Us: init.p99Us ?? 0 }
+  },
+  decode(bytes, start = 0, end = bytes.length) {
+    const message = newLatency()
+    mergeLatency(message, bytes, start, end, 1)
+    return message
+  },
+  merge: mergeLatency,
+  encode(message) {
+    const bytes = allocate(sizeOfLatency(message))
+    writeLatency(message, bytes, 0)
+    return bytes
+  },
+  encodedSize: sizeOfLatency,
+  write: writeLatency,
+  toJson(message) {
+    return toJson(Latency, message)
+  },
+  fromJson(value) {
+    return fromJson(Latency, value)
+  },
+}
+
+/** What a member did during an interval, and its state at the end. */
+export interface Load {
+  /** Unix time of the interval's end, by the member's clock. */
+  timeMs: number
+  durationMs: number
+  /** All client requests except those of monitoring, such as Status. */
+  requests: number
+  /** Ranges and read-only transactions. */
+  reads: Latency | undefined
+  /** Puts, deletes and the other transactions. */
+  writes: Latency | undefined
+  /** Syncs of the write-ahead log. */
+  syncs: Latency | undefined
+  watchEvents: number
+  leaderChanges: number
+  watchers: number
+  laggingWatchers: number
+  /** The size that counts against the quota. */
+  sizeBytes: number
+  /** 0 if there is no quota. */
+  quotaBytes: number
+}
+/** `Load` with every field optional. */
+export interface LoadInit {
+  timeMs?: number | undefined
+  durationMs?: number | undefined
+  requests?: number | undefined
+  reads?: LatencyInit | undefined
+  writes?: LatencyInit | undefined
+  syncs?: LatencyInit | undefined
+  watchEvents?: number | undefined
+  leaderChanges?: number | undefined
+  watchers?: number | undefined
+  laggingWatchers?: number | undefined
+  sizeBytes?: number | undefined
+  quotaBytes?: number | undefined
+}
+
+function newLoad(): Load {
+  return {
+    timeMs: 0,
+    durationMs: 0,
+    requests: 0,
+    reads: undefined,
+    writes: undefined,
+    syncs: undefined,
+    watchEvents: 0,
+    leaderChanges: 0,
+    watchers: 0,
+    laggingWatchers: 0,
+    sizeBytes: 0,
+    quotaBytes: 0,
+  }
+}
+
+function mergeLoad(message: Load, bytes: Uint8Array, at: number, end: number, depth: number): void {
+  if (depth > DEPTH_MAX) throw tooDeep('etcdts.Load')
+  while (at < end) {
+    let tag = bytes[at++]!
+    if (tag >= 0x80) {
+      tag = readLongTag(bytes, at - 1, end)
+      at = next
+    }
+    switch (tag) {
+      case 8:
+        message.timeMs = readUint(bytes, at, end)
+        at = next
+        break
+      case 16:
+        message.durationMs = readUint(bytes, at, end)
+        at = next
+        break
+      case 24:
+        message.requests = readUint(bytes, at, end)
+        at = next
+        break
+      case 34: {
+        const stop = readLength(bytes, at, end)
+        mergeLatency((message.reads ??= newLatency()), bytes, next, stop, depth + 1)
+        at = stop
+        break
+      }
+      case 42: {
+        const stop = readLength(bytes, at, end)
+        mergeLatency((message.writes ??= newLatency()), bytes, next, stop, depth + 1)
+        at = stop
+        break
+      }
+      case 50: {
+        const stop = readLength(bytes, at, end)
+        mergeLatency((message.syncs ??= newLatency()), bytes, next, stop, depth + 1)
+        at = stop
+        break
+      }
+      case 56:
+        message.watchEvents = readUint(bytes, at, end)
+        at = next
+        break
+      case 64:
+        message.leaderChanges = readUint32(bytes, at, end)
+        at = next
+        break
+      case 72:
+        message.watchers = readUint32(bytes, at, end)
+        at = next
+        break
+      case 80:
+        message.laggingWatchers = readUint32(bytes, at, end)
+        at = next
+        break
+      case 88:
+        message.sizeBytes = readUint(bytes, at, end)
+        at = next
+        break
+      case 96:
+        message.quotaBytes = readUint(bytes, at, end)
+        at = next
+        break
+      default:
+        at = skipField('etcdts.Load', [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12], tag, bytes, at, end)
+    }
+  }
+  if (at !== end) throw truncated('etcdts.Load')
+}
+
+function sizeOfLoad(message: LoadInit): number {
+  let size = 0
+  const timeMs = message.timeMs
+  if (timeMs !== undefined && timeMs !== 0) {
+    size += 1 + sizeOfVarint(timeMs)
+  }
+  const durationMs = message.durationMs
+  if (durationMs !== undefined && durationMs !== 0) {
+    size += 1 + sizeOfVarint(durationMs)
+  }
+  const requests = message.requests
+  if (requests !== undefined && requests !== 0) {
+    size += 1 + sizeOfVarint(requests)
+  }
+  const reads = message.reads
+  if (reads !== undefined) {
+    size += 1 + sizeOfPayload(sizeOfLatency(reads))
+  }
+  const writes = message.writes
+  if (writes !== undefined) {
+    size += 1 + sizeOfPayload(sizeOfLatency(writes))
+  }
+  const syncs = message.syncs
+  if (syncs !== undefined) {
+    size += 1 + sizeOfPayload(sizeOfLatency(syncs))
+  }
+  const watchEvents = message.watchEvents
+  if (watchEvents !== undefined && watchEvents !== 0) {
+    size += 1 + sizeOfVarint(watchEvents)
+  }
+  const leaderChanges = message.leaderChanges
+  if (leaderChanges !== undefined && leaderChanges !== 0) {
+    size += 1 + sizeOfVarint(leaderChanges)
+  }
+  const watchers = message.watchers
+  if (watchers !== undefined && watchers !== 0) {
+    size += 1 + sizeOfVarint(watchers)
+  }
+  const laggingWatchers = message.laggingWatchers
+  if (laggingWatchers !== undefined && laggingWatchers !== 0) {
+    size += 1 + sizeOfVarint(laggingWatchers)
+  }
+  const sizeBytes = message.sizeBytes
+  if (sizeBytes !== undefined && sizeBytes !== 0) {
+    size += 1 + sizeOfVarint(sizeBytes)
+  }
+  const quotaBytes = message.quotaBytes
+  if (quotaBytes !== undefined && quotaBytes !== 0) {
+    size += 1 + sizeOfVarint(quotaBytes)
+  }
+  return size
+}
+function writeLoad(message: LoadInit, out: Uint8Array, at: number): number {
+  const timeMs = message.timeMs
+  if (timeMs !== undefined && timeMs !== 0) {
+    out[at++] = 8
+    at = writeVarint(out, at, timeMs)
+  }
+  const durationMs = message.durationMs
+  if (durationMs !== undefined && durationMs !== 0) {
+    out[at++] = 16
+    at = writeVarint(out, at, durationMs)
+  }
+  const requests = message.requests
+  if (requests !== undefined && requests !== 0) {
+    out[at++] = 24
+    at = writeVarint(out, at, requests)
+  }
+  const reads = message.reads
+  if (reads !== undefined) {
+    out[at++] = 34
+    at = writeVarint(out, at, sizeOfLatency(reads))
+    at = writeLatency(reads, out, at)
+  }
+  const writes = message.writes
+  if (writes !== undefined) {
+    out[at++] = 42
+    at = writeVarint(out, at, sizeOfLatency(writes))
+    at = writeLatency(writes, out, at)
+  }
+  const syncs = message.syncs
+  if (syncs !== undefined) {
+    out[at++] = 50
+    at = writeVarint(out, at, sizeOfLatency(syncs))
+    at = writeLatency(syncs, out, at)
+  }
+  const watchEvents = message.watchEvents
+  if (watchEvents !== undefined && watchEvents !== 0) {
+    out[at++] = 56
+    at = writeVarint(out, at, watchEvents)
+  }
+  const leaderChanges = message.leaderChanges
+  if (leaderChanges !== undefined && leaderChanges !== 0) {
+    out[at++] = 64
+    at = writeVarint(out, at, leaderChanges)
+  }
+  const watchers = message.watchers
+  if (watchers !== undefined && watchers !== 0) {
+    out[at++] = 72
+    at = writeVarint(out, at, watchers)
+  }
+  const laggingWatchers = message.laggingWatchers
+  if (laggingWatchers !== undefined && laggingWatchers !== 0) {
+    out[at++] = 80
+    at = writeVarint(out, at, laggingWatchers)
+  }
+  const sizeBytes = message.sizeBytes
+  if (sizeBytes !== undefined && sizeBytes !== 0) {
+    out[at++] = 88
+    at = writeVarint(out, at, sizeBytes)
+  }
+  const quotaBytes = message.quotaBytes
+  if (quotaBytes !== undefined && quotaBytes !== 0) {
+    out[at++] = 96
+    at = writeVarint(out, at, quotaBytes)
+  }
+  return at
+}
+
+let fieldsOfLoad: readonly Field[] | undefined
+/** What a member did during an interval, and its state at the end. */
+export const Load: Codec<Load, LoadInit> = {
+  name: 'etcdts.Load',
+  get fields() {
+    return (fieldsOfLoad ??= [
+      {
+        number: 1,
+        name: 'time_ms',
+        property: 'timeMs',
+        type: 'uint64',
+        kind: 'uint64',
+        label: 'singular',
+        counter: true,
+      },
+      {
+        number: 2,
+        name: 'duration_ms',
+        property: 'durationMs',
+        type: 'uint64',
+        kind: 'uint64',
+        label: 'singular',
+        counter: true,
+      },
+      {
+        number: 3,
+        name: 'requests',
+        property: 'requests',
+        type: 'uint64',
+        kind: 'uint64',
+        label: 'singular',
+        counter: true,
+      },
+      {
+        number: 4,
+        name: 'reads',
+        property: 'reads',
+        type: 'etcdts.Latency',
+        kind: 'message',
+        label: 'singular',
+        codec: () => Latency,
+      },
+      {
+        number: 5,
+        name: 'writes',
+        property: 'writes',
+        type: 'etcdts.Latency',
+        kind: 'message',
+        label: 'singular',
+        codec: () => Latency,
+      },
+      {
+        number: 6,
+        name: 'syncs',
+        property: 'syncs',
+        type: 'etcdts.Latency',
+        kind: 'message',
+        label: 'singular',
+        codec: () => Latency,
+      },
+      {
+        number: 7,
+        name: 'watch_events',
+        property: 'watchEvents',
+        type: 'uint64',
+        kind: 'uint64',
+        label: 'singular',
+        counter: true,
+      },
+      {
+        number: 8,
+        name: 'leader_changes',
+        property: 'leaderChanges',
+        type: 'uint32',
+        kind: 'uint32',
+        label: 'singular',
+      },
+      {
+        number: 9,
+        name: 'watchers',
+        property: 'watchers',
+        type: 'uint32',
+        kind: 'uint32',
+        label: 'singular',
+      },
+      {
+        number: 10,
+        name: 'lagging_watchers',
+        property: 'laggingWatchers',
+        type: 'uint32',
+        kind: 'uint32',
+        label: 'singular',
+      },
+      {
+        number: 11,
+        name: 'size_bytes',
+        property: 'sizeBytes',
+        type: 'uint64',
+        kind: 'uint64',
+        label: 'singular',
+        counter: true,
+      },
+      {
+        number: 12,
+        name: 'quota_bytes',
+        property: 'quotaBytes',
+        type: 'uint64',
+        kind: 'uint64',
+        label: 'singular',
+        counter: true,
+      },
+    ])
+  },
+  create(init) {
+    if (init === undefined) return newLoad()
+    return {
+      timeMs: init.timeMs ?? 0,
+      durationMs: init.durationMs ?? 0,
+      requests: init.requests ?? 0,
+      reads: init.reads && Latency.create(init.reads),
+      writes: init.writes && Latency.create(init.writes),
+      syncs: init.syncs && Latency.create(init.syncs),
+      watchEvents: init.watchEvents ?? 0,
+      leaderChanges: init.leaderChanges ?? 0,
+      watchers: init.watchers ?? 0,
+      laggingWatchers: init.laggingWatchers ?? 0,
+      sizeBytes: init.sizeBytes ?? 0,
+      quotaBytes: init.quotaBytes ?? 0,
+    }
+  },
+  decode(bytes, start = 0, end = bytes.length) {
+    const message = newLoad()
+    mergeLoad(message, bytes, start, end, 1)
+    return message
+  },
+  merge: mergeLoad,
+  encode(message) {
+    const bytes = allocate(sizeOfLoad(message))
+    writeLoad(message, bytes, 0)
+    return bytes
+  },
+  encodedSize: sizeOfLoad,
+  write: writeLoad,
+  toJson(message) {
+    return toJson(Load, message)
+  },
+  fromJson(value) {
+    return fromJson(Load, value)
+  },
+}
+
+export interface ClientIdentity {
+  /** The IP address; empty for a Unix socket or a client in the member's process. */
+  address: string
+  /** 0 if it is unknown, or if the message covers all connections from the address. */
+  port: number
+  /** Empty without authentication. */
+  user: string
+}
+/** `ClientIdentity` with every field optional. */
+export interface ClientIdentityInit {
+  address?: string | undefined
+  port?: number | undefined
+  user?: string | undefined
+}
+
+function newClientIdentity(): ClientIdentity {
+  return { address: '', port: 0, user: '' }
+}
+
+function mergeClientIdentity(
+  message: ClientIdentity,
+  bytes: Uint8Array,
+  at: number,
+  end: number,
+  depth: number,
+): void {
+  while (at < end) {
+    let tag = bytes[at++]!
+    if (tag >= 0x80) {
+      tag = readLongTag(bytes, at - 1, end)
+      at = next
+    }
+    switch (tag) {
+      case 10:
+        message.address = readString(bytes, at, end)
+        at = next
+        break
+      case 16:
+        message.port = readUint32(bytes, at, end)
+        at = next
+        break
+      case 26:
+        message.user = readString(bytes, at, end)
+        at = next
+        break
+      default:
+        at = skipField('etcdts.ClientIdentity', [1, 2, 3], tag, bytes, at, end)
+    }
+  }
+  if (at !== end) throw truncated('etcdts.ClientIdentity')
+}
+
+function sizeOfClientIdentity(message: ClientIdentityInit): number {
+  let size = 0
+  const address = message.address
+  if (address !== undefined && address !== '') {
+    size += 1 + sizeOfPayload(utf8Length(address))
+  }
+  const port = message.port
+  if (port !== undefined && port !== 0) {
+    size += 1 + sizeOfVarint(port)
+  }
+  const user = message.user
+  if (user !== undefined && user !== '') {
+    size += 1 + sizeOfPayload(utf8Length(user))
+  }
+  return size
+}
+function writeClientIdentity(message: ClientIdentityInit, out: Uint8Array, at: number): number {
+  const address = message.address
+  if (address !== undefined && address !== '') {
+    out[at++] = 10
+    at = writeString(out, at, address)
+  }
+  const port = message.port
+  if (port !== undefined && port !== 0) {
+    out[at++] = 16
+    at = writeVarint(out, at, port)
+  }
+  const user = message.user
+  if (user !== undefined && user !== '') {
+    out[at++] = 26
+    at = writeString(out, at, user)
+  }
+  return at
+}
+
+let fieldsOfClientIdentity: readonly Field[] | undefined
+export const ClientIdentity: Codec<ClientIdentity, ClientIdentityInit> = {
+  name: 'etcdts.ClientIdentity',
+  get fields() {
+    return (fieldsOfClientIdentity ??= [
+      { number: 1, name: 'address', property: 'address', type: 'string', kind: 'string', label: 'singular' },
+      { number: 2, name: 'port', property: 'port', type: 'uint32', kind: 'uint32', label: 'singular' },
+      { number: 3, name: 'user', property: 'user', type: 'string', kind: 'string', label: 'singular' },
+    ])
+  },
+  create(init) {
+    if (init === undefined) return newClientIdentity()
+    return { address: init.address ?? '', port: init.port ?? 0, user: init.user ?? '' }
+  },
+  decode(bytes, start = 0, end = bytes.length) {
+    const message = newClientIdentity()
+    mergeClientIdentity(message, bytes, start, end, 1)
+    return message
+  },
+  merge: mergeClientIdentity,
+  encode(message) {
+    const bytes = allocate(sizeOfClientIdentity(message))
+    writeClientIdentity(message, bytes, 0)
+    return bytes
+  },
+  encodedSize: sizeOfClientIdentity,
+  write: writeClientIdentity,
+  toJson(message) {
+    return toJson(ClientIdentity, message)
+  },
+  fromJson(value) {
+    return fromJson(ClientIdentity, value)
+  },
+}
+
+/** Counts are estimated from a sample when there are many requests. */
+export interface ClientActivity {
+  client: ClientIdentity | undefined
+  /** Such as `Put`, or `v2 GET`. */
+  method: string
+  /** During the interval of `ActivityResponse.load`. */
+  requests: number
+  requestsLastMinute: number
+}
+/** `ClientActivity` with every field optional. */
+export interface ClientActivityInit {
+  client?: ClientIdentityInit | undefined
+  method?: string | undefined
+  requests?: number | undefined
+  requestsLastMinute?: number | undefined
+}
+
+function newClientActivity(): ClientActivity {
+  return { client: undefined, method: '', requests: 0, requestsLastMinute: 0 }
+}
+
+function mergeClientActivity(
+  message: ClientActivity,
+  bytes: Uint8Array,
+  at: number,
+  end: number,
+  depth: number,
+): void {
+  if (depth > DEPTH_MAX) throw tooDeep('etcdts.ClientActivity')
+  while (at < end) {
+    let tag = bytes[at++]!
+    if (tag >= 0x80) {
+      tag = readLongTag(bytes, at - 1, end)
+      at = next
+    }
+    switch (tag) {
+      case 10: {
+        const stop = readLength(bytes, at, end)
+        mergeClientIdentity((message.client ??= newClientIdentity()), bytes, next, stop, depth + 1)
+        at = stop
+        break
+      }
+      case 18:
+        message.method = readString(bytes, at, end)
+        at = next
+        break
+      case 24:
+        message.requests = readUint(bytes, at, end)
+        at = next
+        break
+      case 32:
+        message.requestsLastMinute = readUint(bytes, at, end)
+        at = next
+        break
+      default:
+        at = skipField('etcdts.ClientActivity', [1, 2, 3, 4], tag, bytes, at, end)
+    }
+  }
+  if (at !== end) throw truncated('etcdts.ClientActivity')
+}
+
+function sizeOfClientActivity(message: ClientActivityInit): number {
+  let size = 0
+  const client = message.client
+  if (client !== undefined) {
+    size += 1 + sizeOfPayload(sizeOfClientIdentity(client))
+  }
+  const method = message.method
+  if (method !== undefined && method !== '') {
+    size += 1 + sizeOfPayload(utf8Length(method))
+  }
+  const requests = message.requests
+  if (requests !== undefined && requests !== 0) {
+    size += 1 + sizeOfVarint(requests)
+  }
+  const requestsLastMinute = message.requestsLastMinute
+  if (requestsLastMinute !== undefined && requestsLastMinute !== 0) {
+    size += 1 + sizeOfVarint(requestsLastMinute)
+  }
+  return size
+}
+function writeClientActivity(message: ClientActivityInit, out: Uint8Array, at: number): number {
+  const client = message.client
+  if (client !== undefined) {
+    out[at++] = 10
+    at = writeVarint(out, at, sizeOfClientIdentity(client))
+    at = writeClientIdentity(client, out, at)
+  }
+  const method = message.method
+  if (method !== undefined && method !== '') {
+    out[at++] = 18
+    at = writeString(out, at, method)
+  }
+  const requests = message.requests
+  if (requests !== undefined && requests !== 0) {
+    out[at++] = 24
+    at = writeVarint(out, at, requests)
+  }
+  const requestsLastMinute = message.requestsLastMinute
+  if (requestsLastMinute !== undefined && requestsLastMinute !== 0) {
+    out[at++] = 32
+    at = writeVarint(out, at, requestsLastMinute)
+  }
+  return at
+}
+
+let fieldsOfClientActivity: readonly Field[] | undefined
+/** Counts are estimated from a sample when there are many requests. */
+export const ClientActivity: Codec<ClientActivity, ClientActivityInit> = {
+  name: 'etcdts.ClientActivity',
+  get fields() {
+    return (fieldsOfClientActivity ??= [
+      {
+        number: 1,
+        name: 'client',
+        property: 'client',
+        type: 'etcdts.ClientIdentity',
+        kind: 'message',
+        label: 'singular',
+        codec: () => ClientIdentity,
+      },
+      { number: 2, name: 'method', property: 'method', type: 'string', kind: 'string', label: 'singular' },
+      {
+        number: 3,
+        name: 'requests',
+        property: 'requests',
+        type: 'uint64',
+        kind: 'uint64',
+        label: 'singular',
+        counter: true,
+      },
+      {
+        number: 4,
+        name: 'requests_last_minute',
+        property: 'requestsLastMinute',
+        type: 'uint64',
+        kind: 'uint64',
+        label: 'singular',
+        counter: true,
+      },
+    ])
+  },
+  create(init) {
+    if (init === undefined) return newClientActivity()
+    return {
+      client: init.client && ClientIdentity.create(init.client),
+      method: init.method ?? '',
+      requests: init.requests ?? 0,
+      requestsLastMinute: init.requestsLastMinute ?? 0,
+    }
+  },
+  decode(bytes, start = 0, end = bytes.length) {
+    const message = newClientActivity()
+    mergeClientActivity(message, bytes, start, end, 1)
+    return message
+  },
+  merge: mergeClientActivity,
+  encode(message) {
+    const bytes = allocate(sizeOfClientActivity(message))
+    writeClientActivity(message, bytes, 0)
+    return bytes
+  },
+  encodedSize: sizeOfClientActivity,
+  write: writeClientActivity,
+  toJson(message) {
+    return toJson(ClientActivity, message)
+  },
+  fromJson(value) {
+    return fromJson(ClientActivity, value)
+  },
+}
+
+/** The requests for keys with a prefix, except those that are listed under a longer one. */
+export interface PrefixActivity {
+  prefix: Uint8Array
+  /** During the interval of `ActivityResponse.load`. */
+  reads: number
+  writes: number
+  requestsLastMinute: number
+}
+/** `PrefixActivity` with every field optional. */
+export interface PrefixActivityInit {
+  prefix?: Uint8Array | undefined
+  reads?: number | undefined
+  writes?: number | undefined
+  requestsLastMinute?: number | undefined
+}
+
+function newPrefixActivity(): PrefixActivity {
+  return { prefix: EMPTY, reads: 0, writes: 0, requestsLastMinute: 0 }
+}
+
+function mergePrefixActivity(
+  message: PrefixActivity,
+  bytes: Uint8Array,
+  at: number,
+  end: number,
+  depth: number,
+): void {
+  while (at < end) {
+    let tag = bytes[at++]!
+    if (tag >= 0x80) {
+      tag = readLongTag(bytes, at - 1, end)
+      at = next
+    }
+    switch (tag) {
+      case 10:
+        message.prefix = readBytes(bytes, at, end)
+        at = next
+        break
+      case 16:
+        message.reads = readUint(bytes, at, end)
+        at = next
+        break
+      case 24:
+        message.writes = readUint(bytes, at, end)
+        at = next
+        break
+      case 32:
+        message.requestsLastMinute = readUint(bytes, at, end)
+        at = next
+        break
+      default:
+        at = skipField('etcdts.PrefixActivity', [1, 2, 3, 4], tag, bytes, at, end)
+    }
+  }
+  if (at !== end) throw truncated('etcdts.PrefixActivity')
+}
+
+function sizeOfPrefixActivity(message: PrefixActivityInit): number {
+  let size = 0
+  const prefix = message.prefix
+  if (prefix !== undefined && prefix.length !== 0) {
+    size += 1 + sizeOfPayload(prefix.length)
+  }
+  const reads = message.reads
+  if (reads !== undefined && reads !== 0) {
+    size += 1 + sizeOfVarint(reads)
+  }
+  const writes = message.writes
+  if (writes !== undefined && writes !== 0) {
+    size += 1 + sizeOfVarint(writes)
+  }
+  const requestsLastMinute = message.requestsLastMinute
+  if (requestsLastMinute !== undefined && requestsLastMinute !== 0) {
+    size += 1 + sizeOfVarint(requestsLastMinute)
+  }
+  return size
+}
+function writePrefixActivity(message: PrefixActivityInit, out: Uint8Array, at: number): number {
+  const prefix = message.prefix
+  if (prefix !== undefined && prefix.length !== 0) {
+    out[at++] = 10
+    at = writeBytes(out, at, prefix)
+  }
+  const reads = message.reads
+  if (reads !== undefined && reads !== 0) {
+    out[at++] = 16
+    at = writeVarint(out, at, reads)
+  }
+  const writes = message.writes
+  if (writes !== undefined && writes !== 0) {
+    out[at++] = 24
+    at = writeVarint(out, at, writes)
+  }
+  const requestsLastMinute = message.requestsLastMinute
+  if (requestsLastMinute !== undefined && requestsLastMinute !== 0) {
+    out[at++] = 32
+    at = writeVarint(out, at, requestsLastMinute)
+  }
+  return at
+}
+
+let fieldsOfPrefixActivity: readonly Field[] | undefined
+/** The requests for keys with a prefix, except those that are listed under a longer one. */
+export const PrefixActivity: Codec<PrefixActivity, PrefixActivityInit> = {
+  name: 'etcdts.PrefixActivity',
+  get fields() {
+    return (fieldsOfPrefixActivity ??= [
+      { number: 1, name: 'prefix', property: 'prefix', type: 'bytes', kind: 'bytes', label: 'singular' },
+      {
+        number: 2,
+        name: 'reads',
+        property: 'reads',
+        type: 'uint64',
+        kind: 'uint64',
+        label: 'singular',
+        counter: true,
+      },
+      {
+        number: 3,
+        name: 'writes',
+        property: 'writes',
+        type: 'uint64',
+        kind: 'uint64',
+        label: 'singular',
+        counter: true,
+      },
+      {
+        number: 4,
+        name: 'requests_last_minute',
+        property: 'requestsLastMinute',
+        type: 'uint64',
+        kind: 'uint64',
+        label: 'singular',
+        counter: true,
+      },
+    ])
+  },
+  create(init) {
+    if (init === undefined) return newPrefixActivity()
+    return {
+      prefix: init.prefix ?? EMPTY,
+      reads: init.reads ?? 0,
+      writes: init.writes ?? 0,
+      requestsLastMinute: init.requestsLastMinute ?? 0,
+    }
+  },
+  decode(bytes, start = 0, end = bytes.length) {
+    const message = newPrefixActivity()
+    mergePrefixActivity(message, bytes, start, end, 1)
+    return message
+  },
+  merge: mergePrefixActivity,
+  encode(message) {
+    const bytes = allocate(sizeOfPrefixActivity(message))
+    writePrefixActivity(message, bytes, 0)
+    return bytes
+  },
+  encodedSize: sizeOfPrefixActivity,
+  write: writePrefixActivity,
+  toJson(message) {
+    return toJson(PrefixActivity, message)
+  },
+  fromJson(value) {
+    return fromJson(PrefixActivity, value)
+  },
+}
+
+export interface WatchStreamActivity {
+  client: ClientIdentity | undefined
+  watchers: number
+  laggingWatchers: number
+  /** The key and the lag of the watcher that is furthest behind, or else of the oldest. Long keys are truncated. */
+  key: Uint8Array
+  isRange: boolean
+  revisionsBehind: number
+}
+/** `WatchStreamActivity` with every field optional. */
+export interface WatchStreamActivityInit {
+  client?: ClientIdentityInit | undefined
+  watchers?: number | undefined
+  laggingWatchers?: number | undefined
+  key?: Uint8Array | undefined
+  isRange?: boolean | undefined
+  revisionsBehind?: number | undefined
+}
+
+function newWatchStreamActivity(): WatchStreamActivity {
+  return {
+    client: undefined,
+    watchers: 0,
+    laggingWatchers: 0,
+    key: EMPTY,
+    isRange: false,
+    revisionsBehind: 0,
+  }
+}
+
+function mergeWatchStreamActivity(
+  message: WatchStreamActivity,
+  bytes: Uint8Array,
+  at: number,
+  end: number,
+  depth: number,
+): void {
+  if (depth > DEPTH_MAX) throw tooDeep('etcdts.WatchStreamActivity')
+  while (at < end) {
+    let tag = bytes[at++]!
+    if (tag >= 0x80) {
+      tag = readLongTag(bytes, at - 1, end)
+      at = next
+    }
+    switch (tag) {
+      case 10: {
+        const stop = readLength(bytes, at, end)
+        mergeClientIdentity((message.client ??= newClientIdentity()), bytes, next, stop, depth + 1)
+        at = stop
+        break
+      }
+      case 16:
+        message.watchers = readUint32(bytes, at, end)
+        at = next
+        break
+      case 24:
+        message.laggingWatchers = readUint32(bytes, at, end)
+        at = next
+        break
+      case 34:
+        message.key = readBytes(bytes, at, end)
+        at = next
+        break
+      case 40:
+        message.isRange = readBool(bytes, at, end)
+        at = next
+        break
+      case 48:
+        message.revisionsBehind = readUint(bytes, at, end)
+        at = next
+        break
+      default:
+        at = skipField('etcdts.WatchStreamActivity', [1, 2, 3, 4, 5, 6], tag, bytes, at, end)
+    }
+  }
+  if (at !== end) throw truncated('etcdts.WatchStreamActivity')
+}
+
+function sizeOfWatchStreamActivity(message: WatchStreamActivityInit): number {
+  let size = 0
+  const client = message.client
+  if (client !== undefined) {
+    size += 1 + sizeOfPayload(sizeOfClientIdentity(client))
+  }
+  const watchers = message.watchers
+  if (watchers !== undefined && watchers !== 0) {
+    size += 1 + sizeOfVarint(watchers)
+  }
+  const laggingWatchers = message.laggingWatchers
+  if (laggingWatchers !== undefined && laggingWatchers !== 0) {
+    size += 1 + sizeOfVarint(laggingWatchers)
+  }
+  const key = message.key
+  if (key !== undefined && key.length !== 0) {
+    size += 1 + sizeOfPayload(key.length)
+  }
+  const isRange = message.isRange
+  if (isRange !== undefined && isRange) {
+    size += 1 + 1
+  }
+  const revisionsBehind = message.revisionsBehind
+  if (revisionsBehind !== undefined && revisionsBehind !== 0) {
+    size += 1 + sizeOfVarint(revisionsBehind)
+  }
+  return size
+}
+function writeWatchStreamActivity(message: WatchStreamActivityInit, out: Uint8Array, at: number): number {
+  const client = message.client
+  if (client !== undefined) {
+    out[at++] = 10
+    at = writeVarint(out, at, sizeOfClientIdentity(client))
+    at = writeClientIdentity(client, out, at)
+  }
+  const watchers = message.watchers
+  if (watchers !== undefined && watchers !== 0) {
+    out[at++] = 16
+    at = writeVarint(out, at, watchers)
+  }
+  const laggingWatchers = message.laggingWatchers
+  if (laggingWatchers !== undefined && laggingWatchers !== 0) {
+    out[at++] = 24
+    at = writeVarint(out, at, laggingWatchers)
+  }
+  const key = message.key
+  if (key !== undefined && key.length !== 0) {
+    out[at++] = 34
+    at = writeBytes(out, at, key)
+  }
+  const isRange = message.isRange
+  if (isRange !== undefined && isRange) {
+    out[at++] = 40
+    out[at++] = 1
+  }
+  const revisionsBehind = message.revisionsBehind
+  if (revisionsBehind !== undefined && revisionsBehind !== 0) {
+    out[at++] = 48
+    at = writeVarint(out, at, revisionsBehind)
+  }
+  return at
+}
+
+let fieldsOfWatchStreamActivity: readonly Field[] | undefined
+export const WatchStreamActivity: Codec<WatchStreamActivity, WatchStreamActivityInit> = {
+  name: 'etcdts.WatchStreamActivity',
+  get fields() {
+    return (fieldsOfWatchStreamActivity ??= [
+      {
+        number: 1,
+        name: 'client',
+        property: 'client',
+        type: 'etcdts.ClientIdentity',
+        kind: 'message',
+        label: 'singular',
+        codec: () => ClientIdentity,
+      },
+      {
+        number: 2,
+        name: 'watchers',
+        property: 'watchers',
+        type: 'uint32',
+        kind: 'uint32',
+        label: 'singular',
+      },
+      {
+        number: 3,
+        name: 'lagging_watchers',
+        property: 'laggingWatchers',
+        type: 'uint32',
+        kind: 'uint32',
+        label: 'singular',
+      },
+      { number: 4, name: 'key', property: 'key', type: 'bytes', kind: 'bytes', label: 'singular' },
+      { number: 5, name: 'is_range', property: 'isRange', type: 'bool', kind: 'bool', label: 'singular' },
+      {
+        number: 6,
+        name: 'revisions_behind',
+        property: 'revisionsBehind',
+        type: 'uint64',
+        kind: 'uint64',
+        label: 'singular',
+        counter: true,
+      },
+    ])
+  },
+  create(init) {
+    if (init === undefined) return newWatchStreamActivity()
+    return {
+      client: init.client && ClientIdentity.create(init.client),
+      watchers: init.watchers ?? 0,
+      laggingWatchers: init.laggingWatchers ?? 0,
+      key: init.key ?? EMPTY,
+      isRange: init.isRange ?? false,
+      revisionsBehind: init.revisionsBehind ?? 0,
+    }
+  },
+  decode(bytes, start = 0, end = bytes.length) {
+    const message = newWatchStreamActivity()
+    mergeWatchStreamActivity(message, bytes, start, end, 1)
+    return message
+  },
+  merge: mergeWatchStreamActivity,
+  encode(message) {
+    const bytes = allocate(sizeOfWatchStreamActivity(message))
+    writeWatchStreamActivity(message, bytes, 0)
+    return bytes
+  },
+  encodedSize: sizeOfWatchStreamActivity,
+  write: writeWatchStreamActivity,
+  toJson(message) {
+    return toJson(WatchStreamActivity, message)
+  },
+  fromJson(value) {
+    return fromJson(WatchStreamActivity, value)
+  },
+}
+
+export interface SlowRequest {
+  client: ClientIdentity | undefined
+  method: string
+  /** The request's first key. Long keys are truncated. */
+  key: Uint8Array
+  isRange: boolean
+  tookMs: number
+  /** The time since it ended. */
+  ageMs: number
+}
+/** `SlowRequest` with every field optional. */
+export interface SlowRequestInit {
+  client?: ClientIdentityInit | undefined
+  method?: string | undefined
+  key?: Uint8Array | undefined
+  isRange?: boolean | undefined
+  tookMs?: number | undefined
+  ageMs?: number | undefined
+}
+
+function newSlowRequest(): SlowRequest {
+  return { client: undefined, method: '', key: EMPTY, isRange: false, tookMs: 0, ageMs: 0 }
+}
+
+function mergeSlowRequest(
+  message: SlowRequest,
+  bytes: Uint8Array,
+  at: number,
+  end: number,
+  depth: number,
+): void {
+  if (depth > DEPTH_MAX) throw tooDeep('etcdts.SlowRequest')
+  while (at < end) {
+    let tag = bytes[at++]!
+    if (tag >= 0x80) {
+      tag = readLongTag(bytes, at - 1, end)
+      at = next
+    }
+    switch (tag) {
+      case 10: {
+        const stop = readLength(bytes, at, end)
+        mergeClientIdentity((message.client ??= newClientIdentity()), bytes, next, stop, depth + 1)
+        at = stop
+        break
+      }
+      case 18:
+        message.method = readString(bytes, at, end)
+        at = next
+        break
+      case 26:
+        message.key = readBytes(bytes, at, end)
+        at = next
+        break
+      case 32:
+        message.isRange = readBool(bytes, at, end)
+        at = next
+        break
+      case 40:
+        message.tookMs = readUint(bytes, at, end)
+        at = next
+        break
+      case 48:
+        message.ageMs = readUint(bytes, at, end)
+        at = next
+        break
+      default:
+        at = skipField('etcdts.SlowRequest', [1, 2, 3, 4, 5, 6], tag, bytes, at, end)
+    }
+  }
+  if (at !== end) throw truncated('etcdts.SlowRequest')
+}
+
+function sizeOfSlowRequest(message: SlowRequestInit): number {
+  let size = 0
+  const client = message.client
+  if (client !== undefined) {
+    size += 1 + sizeOfPayload(sizeOfClientIdentity(client))
+  }
+  const method = message.method
+  if (method !== undefined && method !== '') {
+    size += 1 + sizeOfPayload(utf8Length(method))
+  }
+  const key = message.key
+  if (key !== undefined && key.length !== 0) {
+    size += 1 + sizeOfPayload(key.length)
+  }
+  const isRange = message.isRange
+  if (isRange !== undefined && isRange) {
+    size += 1 + 1
+  }
+  const tookMs = message.tookMs
+  if (tookMs !== undefined && tookMs !== 0) {
+    size += 1 + sizeOfVarint(tookMs)
+  }
+  const ageMs = message.ageMs
+  if (ageMs !== undefined && ageMs !== 0) {
+    size += 1 + sizeOfVarint(ageMs)
+  }
+  return size
+}
+function writeSlowRequest(message: SlowRequestInit, out: Uint8Array, at: number): number {
+  const client = message.client
+  if (client !== undefined) {
+    out[at++] = 10
+    at = writeVarint(out, at, sizeOfClientIdentity(client))
+    at = writeClientIdentity(client, out, at)
+  }
+  const method = message.method
+  if (method !== undefined && method !== '') {
+    out[at++] = 18
+    at = writeString(out, at, method)
+  }
+  const key = message.key
+  if (key !== undefined && key.length !== 0) {
+    out[at++] = 26
+    at = writeBytes(out, at, key)
+  }
+  const isRange = message.isRange
+  if (isRange !== undefined && isRange) {
+    out[at++] = 32
+    out[at++] = 1
+  }
+  const tookMs = message.tookMs
+  if (tookMs !== undefined && tookMs !== 0) {
+    out[at++] = 40
+    at = writeVarint(out, at, tookMs)
+  }
+  const ageMs = message.ageMs
+  if (ageMs !== undefined && ageMs !== 0) {
+    out[at++] = 48
+    at = writeVarint(out, at, ageMs)
+  }
+  return at
+}
+
+let fieldsOfSlowRequest: readonly Field[] | undefined
+export const SlowRequest: Codec<SlowRequest, SlowRequestInit> = {
+  name: 'etcdts.SlowRequest',
+  get fields() {
+    return (fieldsOfSlowRequest ??= [
+      {
+        number: 1,
+        name: 'client',
+        property: 'client',
+        type: 'etcdts.ClientIdentity',
+        kind: 'message',
+        label: 'singular',
+        codec: () => ClientIdentity,
+      },
+      { number: 2, name: 'method', property: 'method', type: 'string', kind: 'string', label: 'singular' },
+      { number: 3, name: 'key', property: 'key', type: 'bytes', kind: 'bytes', label: 'singular' },
+      { number: 4, name: 'is_range', property: 'isRange', type: 'bool', kind: 'bool', label: 'singular' },
+      {
+        number: 5,
+        name: 'took_ms',
+        property: 'tookMs',
+        type: 'uint64',
+        kind: 'uint64',
+        label: 'singular',
+        counter: true,
+      },
+      {
+        number: 6,
+        name: 'age_ms',
+        property: 'ageMs',
+        type: 'uint64',
+        kind: 'uint64',
+        label: 'singular',
+        counter: true,
+      },
+    ])
+  },
+  create(init) {
+    if (init === undefined) return newSlowRequest()
+    return {
+      client: init.client && ClientIdentity.create(init.client),
+      method: init.method ?? '',
+      key: init.key ?? EMPTY,
+      isRange: init.isRange ?? false,
+      tookMs: init.tookMs ?? 0,
+      ageMs: init.ageMs ?? 0,
+    }
+  },
+  decode(bytes, start = 0, end = bytes.length) {
+    const message = newSlowRequest()
+    mergeSlowRequest(message, bytes, start, end, 1)
+    return message
+  },
+  merge: mergeSlowRequest,
+  encode(message) {
+    const bytes = allocate(sizeOfSlowRequest(message))
+    writeSlowRequest(message, bytes, 0)
+    return bytes
+  },
+  encodedSize: sizeOfSlowRequest,
+  write: writeSlowRequest,
+  toJson(message) {
+    return toJson(SlowRequest, message)
+  },
+  fromJson(value) {
+    return fromJson(SlowRequest, value)
+  },
+}
+
+/** The client that last granted or renewed a lease through this member. */
+export interface LeaseHolder {
+  ID: bigint
+  client: ClientIdentity | undefined
+  ageMs: number
+}
+/** `LeaseHolder` with every field optional. */
+export interface LeaseHolderInit {
+  ID?: bigint | undefined
+  client?: ClientIdentityInit | undefined
+  ageMs?: number | undefined
+}
+
+function newLeaseHolder(): LeaseHolder {
+  return { ID: 0n, client: undefined, ageMs: 0 }
+}
+
+function mergeLeaseHolder(
+  message: LeaseHolder,
+  bytes: Uint8Array,
+  at: number,
+  end: number,
+  depth: number,
+): void {
+  if (depth > DEPTH_MAX) throw tooDeep('etcdts.LeaseHolder')
+  while (at < end) {
+    let tag = bytes[at++]!
+    if (tag >= 0x80) {
+      tag = readLongTag(bytes, at - 1, end)
+      at = next
+    }
+    switch (tag) {
+      case 8:
+        message.ID = readInt64(bytes, at, end)
+        at = next
+        break
+      case 18: {
+        const stop = readLength(bytes, at, end)
+        mergeClientIdentity((message.client ??= newClientIdentity()), bytes, next, stop, depth + 1)
+        at = stop
+        break
+      }
+      case 24:
+        message.ageMs = readUint(bytes, at, end)
+        at = next
+        break
+      default:
+        at = skipField('etcdts.LeaseHolder', [1, 2, 3], tag, bytes, at, end)
+    }
+  }
+  if (at !== end) throw truncated('etcdts.LeaseHolder')
+}
+
+function sizeOfLeaseHolder(message: LeaseHolderInit): number {
+  let size = 0
+  const ID = message.ID
+  if (ID !== undefined && ID !== 0n) {
+    size += 1 + sizeOfVarint64(ID)
+  }
+  const client = message.client
+  if (client !== undefined) {
+    size += 1 + sizeOfPayload(sizeOfClientIdentity(client))
+  }
+  const ageMs = message.ageMs
+  if (ageMs !== undefined && ageMs !== 0) {
+    size += 1 + sizeOfVarint(ageMs)
+  }
+  return size
+}
+function writeLeaseHolder(message: LeaseHolderInit, out: Uint8Array, at: number): number {
+  const ID = message.ID
+  if (ID !== undefined && ID !== 0n) {
+    out[at++] = 8
+    at = writeVarint64(out, at, ID)
+  }
+  const client = message.client
+  if (client !== undefined) {
+    out[at++] = 18
+    at = writeVarint(out, at, sizeOfClientIdentity(client))
+    at = writeClientIdentity(client, out, at)
+  }
+  const ageMs = message.ageMs
+  if (ageMs !== undefined && ageMs !== 0) {
+    out[at++] = 24
+    at = writeVarint(out, at, ageMs)
+  }
+  return at
+}
+
+let fieldsOfLeaseHolder: readonly Field[] | undefined
+/** The client that last granted or renewed a lease through this member. */
+export const LeaseHolder: Codec<LeaseHolder, LeaseHolderInit> = {
+  name: 'etcdts.LeaseHolder',
+  get fields() {
+    return (fieldsOfLeaseHolder ??= [
+      { number: 1, name: 'ID', property: 'ID', type: 'int64', kind: 'int64', label: 'singular' },
+      {
+        number: 2,
+        name: 'client',
+        property: 'client',
+        type: 'etcdts.ClientIdentity',
+        kind: 'message',
+        label: 'singular',
+        codec: () => ClientIdentity,
+      },
+      {
+        number: 3,
+        name: 'age_ms',
+        property: 'ageMs',
+        type: 'uint64',
+        kind: 'uint64',
+        label: 'singular',
+        counter: true,
+      },
+    ])
+  },
+  create(init) {
+    if (init === undefined) return newLeaseHolder()
+    return {
+      ID: init.ID ?? 0n,
+      client: init.client && ClientIdentity.create(init.client),
+      ageMs: init.ageMs ?? 0,
+    }
+  },
+  decode(bytes, start = 0, end = bytes.length) {
+    const message = newLeaseHolder()
+    mergeLeaseHolder(message, bytes, start, end, 1)
+    return message
+  },
+  merge: mergeLeaseHolder,
+  encode(message) {
+    const bytes = allocate(sizeOfLeaseHolder(message))
+    writeLeaseHolder(message, bytes, 0)
+    return bytes
+  },
+  encodedSize: sizeOfLeaseHolder,
+  write: writeLeaseHolder,
+  toJson(message) {
+    return toJson(LeaseHolder, message)
+  },
+  fromJson(value) {
+    return fromJson(LeaseHolder, value)
+  },
+}
+
+export interface ActivityRequest {
+  /** The leases whose holders to report; the first 1,000 count. */
+  leases: bigint[]
+}
 /** `ActivityRequest` with every field optional. */
-export interface ActivityRequestInit {}
+export interface ActivityRequestInit {
+  leases?: readonly bigint[] | undefined
+}
 
 function newActivityRequest(): ActivityRequest {
-  return {}
+  return { leases: [] }
 }
 
 function mergeActivityRequest(
@@ -37,17 +1615,45 @@ function mergeActivityRequest(
       at = next
     }
     switch (tag) {
+      case 8:
+        message.leases.push(readInt64(bytes, at, end))
+        at = next
+        break
+      case 10: {
+        const stop = readLength(bytes, at, end)
+        at = next
+        while (at < stop) {
+          message.leases.push(readInt64(bytes, at, stop))
+          at = next
+        }
+        if (at !== stop) throw truncated('etcdts.ActivityRequest')
+        break
+      }
       default:
-        at = skipField('etcdts.ActivityRequest', [], tag, bytes, at, end)
+        at = skipField('etcdts.ActivityRequest', [1], tag, bytes, at, end)
     }
   }
   if (at !== end) throw truncated('etcdts.ActivityRequest')
 }
 
-function sizeOfActivityRequest(_message: ActivityRequestInit): number {
-  return 0
+function sizeOfActivityRequest(message: ActivityRequestInit): number {
+  let size = 0
+  const leases = message.leases
+  if (leases !== undefined) {
+    for (let i = 0; i < leases.length; i++) {
+      size += 1 + sizeOfVarint64(leases[i]!)
+    }
+  }
+  return size
 }
-function writeActivityRequest(_message: ActivityRequestInit, _out: Uint8Array, at: number): number {
+function writeActivityRequest(message: ActivityRequestInit, out: Uint8Array, at: number): number {
+  const leases = message.leases
+  if (leases !== undefined) {
+    for (let i = 0; i < leases.length; i++) {
+      out[at++] = 8
+      at = writeVarint64(out, at, leases[i]!)
+    }
+  }
   return at
 }
 
@@ -55,10 +1661,13 @@ let fieldsOfActivityRequest: readonly Field[] | undefined
 export const ActivityRequest: Codec<ActivityRequest, ActivityRequestInit> = {
   name: 'etcdts.ActivityRequest',
   get fields() {
-    return (fieldsOfActivityRequest ??= [])
+    return (fieldsOfActivityRequest ??= [
+      { number: 1, name: 'leases', property: 'leases', type: 'int64', kind: 'int64', label: 'repeated' },
+    ])
   },
-  create(_init) {
-    return newActivityRequest()
+  create(init) {
+    if (init === undefined) return newActivityRequest()
+    return { leases: init.leases?.slice() ?? [] }
   },
   decode(bytes, start = 0, end = bytes.length) {
     const message = newActivityRequest()
@@ -83,14 +1692,49 @@ export const ActivityRequest: Codec<ActivityRequest, ActivityRequestInit> = {
 
 export interface ActivityResponse {
   header: etcdserverpb.ResponseHeader | undefined
+  /** The member's name. */
+  name: string
+  isLeader: boolean
+  /** Of the last ten seconds. */
+  load: Load | undefined
+  /** One entry for each client and method. */
+  clients: ClientActivity[]
+  prefixes: PrefixActivity[]
+  /** The streams that lag most, then those with the most watchers. */
+  watchStreams: WatchStreamActivity[]
+  /** Oldest first. */
+  slowRequests: SlowRequest[]
+  /** A request that takes this long is slow. */
+  slowMs: number
+  leaseHolders: LeaseHolder[]
 }
 /** `ActivityResponse` with every field optional. */
 export interface ActivityResponseInit {
   header?: etcdserverpb.ResponseHeaderInit | undefined
+  name?: string | undefined
+  isLeader?: boolean | undefined
+  load?: LoadInit | undefined
+  clients?: readonly ClientActivityInit[] | undefined
+  prefixes?: readonly PrefixActivityInit[] | undefined
+  watchStreams?: readonly WatchStreamActivityInit[] | undefined
+  slowRequests?: readonly SlowRequestInit[] | undefined
+  slowMs?: number | undefined
+  leaseHolders?: readonly LeaseHolderInit[] | undefined
 }
 
 function newActivityResponse(): ActivityResponse {
-  return { header: undefined }
+  return {
+    header: undefined,
+    name: '',
+    isLeader: false,
+    load: undefined,
+    clients: [],
+    prefixes: [],
+    watchStreams: [],
+    slowRequests: [],
+    slowMs: 0,
+    leaseHolders: [],
+  }
 }
 
 function mergeActivityResponse(
@@ -120,8 +1764,66 @@ function mergeActivityResponse(
         at = stop
         break
       }
+      case 18:
+        message.name = readString(bytes, at, end)
+        at = next
+        break
+      case 24:
+        message.isLeader = readBool(bytes, at, end)
+        at = next
+        break
+      case 34: {
+        const stop = readLength(bytes, at, end)
+        mergeLoad((message.load ??= newLoad()), bytes, next, stop, depth + 1)
+        at = stop
+        break
+      }
+      case 42: {
+        const stop = readLength(bytes, at, end)
+        const value = newClientActivity()
+        mergeClientActivity(value, bytes, next, stop, depth + 1)
+        message.clients.push(value)
+        at = stop
+        break
+      }
+      case 50: {
+        const stop = readLength(bytes, at, end)
+        const value = newPrefixActivity()
+        mergePrefixActivity(value, bytes, next, stop, depth + 1)
+        message.prefixes.push(value)
+        at = stop
+        break
+      }
+      case 58: {
+        const stop = readLength(bytes, at, end)
+        const value = newWatchStreamActivity()
+        mergeWatchStreamActivity(value, bytes, next, stop, depth + 1)
+        message.watchStreams.push(value)
+        at = stop
+        break
+      }
+      case 66: {
+        const stop = readLength(bytes, at, end)
+        const value = newSlowRequest()
+        mergeSlowRequest(value, bytes, next, stop, depth + 1)
+        message.slowRequests.push(value)
+        at = stop
+        break
+      }
+      case 72:
+        message.slowMs = readUint(bytes, at, end)
+        at = next
+        break
+      case 82: {
+        const stop = readLength(bytes, at, end)
+        const value = newLeaseHolder()
+        mergeLeaseHolder(value, bytes, next, stop, depth + 1)
+        message.leaseHolders.push(value)
+        at = stop
+        break
+      }
       default:
-        at = skipField('etcdts.ActivityResponse', [1], tag, bytes, at, end)
+        at = skipField('etcdts.ActivityResponse', [1, 2, 3, 4, 5, 6, 7, 8, 9, 10], tag, bytes, at, end)
     }
   }
   if (at !== end) throw truncated('etcdts.ActivityResponse')
@@ -133,6 +1835,52 @@ function sizeOfActivityResponse(message: ActivityResponseInit): number {
   if (header !== undefined) {
     size += 1 + sizeOfPayload(etcdserverpb.ResponseHeader.encodedSize(header))
   }
+  const name = message.name
+  if (name !== undefined && name !== '') {
+    size += 1 + sizeOfPayload(utf8Length(name))
+  }
+  const isLeader = message.isLeader
+  if (isLeader !== undefined && isLeader) {
+    size += 1 + 1
+  }
+  const load = message.load
+  if (load !== undefined) {
+    size += 1 + sizeOfPayload(sizeOfLoad(load))
+  }
+  const clients = message.clients
+  if (clients !== undefined) {
+    for (let i = 0; i < clients.length; i++) {
+      size += 1 + sizeOfPayload(sizeOfClientActivity(clients[i]!))
+    }
+  }
+  const prefixes = message.prefixes
+  if (prefixes !== undefined) {
+    for (let i = 0; i < prefixes.length; i++) {
+      size += 1 + sizeOfPayload(sizeOfPrefixActivity(prefixes[i]!))
+    }
+  }
+  const watchStreams = message.watchStreams
+  if (watchStreams !== undefined) {
+    for (let i = 0; i < watchStreams.length; i++) {
+      size += 1 + sizeOfPayload(sizeOfWatchStreamActivity(watchStreams[i]!))
+    }
+  }
+  const slowRequests = message.slowRequests
+  if (slowRequests !== undefined) {
+    for (let i = 0; i < slowRequests.length; i++) {
+      size += 1 + sizeOfPayload(sizeOfSlowRequest(slowRequests[i]!))
+    }
+  }
+  const slowMs = message.slowMs
+  if (slowMs !== undefined && slowMs !== 0) {
+    size += 1 + sizeOfVarint(slowMs)
+  }
+  const leaseHolders = message.leaseHolders
+  if (leaseHolders !== undefined) {
+    for (let i = 0; i < leaseHolders.length; i++) {
+      size += 1 + sizeOfPayload(sizeOfLeaseHolder(leaseHolders[i]!))
+    }
+  }
   return size
 }
 function writeActivityResponse(message: ActivityResponseInit, out: Uint8Array, at: number): number {
@@ -141,6 +1889,72 @@ function writeActivityResponse(message: ActivityResponseInit, out: Uint8Array, a
     out[at++] = 10
     at = writeVarint(out, at, etcdserverpb.ResponseHeader.encodedSize(header))
     at = etcdserverpb.ResponseHeader.write(header, out, at)
+  }
+  const name = message.name
+  if (name !== undefined && name !== '') {
+    out[at++] = 18
+    at = writeString(out, at, name)
+  }
+  const isLeader = message.isLeader
+  if (isLeader !== undefined && isLeader) {
+    out[at++] = 24
+    out[at++] = 1
+  }
+  const load = message.load
+  if (load !== undefined) {
+    out[at++] = 34
+    at = writeVarint(out, at, sizeOfLoad(load))
+    at = writeLoad(load, out, at)
+  }
+  const clients = message.clients
+  if (clients !== undefined) {
+    for (let i = 0; i < clients.length; i++) {
+      const item = clients[i]!
+      out[at++] = 42
+      at = writeVarint(out, at, sizeOfClientActivity(item))
+      at = writeClientActivity(item, out, at)
+    }
+  }
+  const prefixes = message.prefixes
+  if (prefixes !== undefined) {
+    for (let i = 0; i < prefixes.length; i++) {
+      const item = prefixes[i]!
+      out[at++] = 50
+      at = writeVarint(out, at, sizeOfPrefixActivity(item))
+      at = writePrefixActivity(item, out, at)
+    }
+  }
+  const watchStreams = message.watchStreams
+  if (watchStreams !== undefined) {
+    for (let i = 0; i < watchStreams.length; i++) {
+      const item = watchStreams[i]!
+      out[at++] = 58
+      at = writeVarint(out, at, sizeOfWatchStreamActivity(item))
+      at = writeWatchStreamActivity(item, out, at)
+    }
+  }
+  const slowRequests = message.slowRequests
+  if (slowRequests !== undefined) {
+    for (let i = 0; i < slowRequests.length; i++) {
+      const item = slowRequests[i]!
+      out[at++] = 66
+      at = writeVarint(out, at, sizeOfSlowRequest(item))
+      at = writeSlowRequest(item, out, at)
+    }
+  }
+  const slowMs = message.slowMs
+  if (slowMs !== undefined && slowMs !== 0) {
+    out[at++] = 72
+    at = writeVarint(out, at, slowMs)
+  }
+  const leaseHolders = message.leaseHolders
+  if (leaseHolders !== undefined) {
+    for (let i = 0; i < leaseHolders.length; i++) {
+      const item = leaseHolders[i]!
+      out[at++] = 82
+      at = writeVarint(out, at, sizeOfLeaseHolder(item))
+      at = writeLeaseHolder(item, out, at)
+    }
   }
   return at
 }
@@ -159,11 +1973,87 @@ export const ActivityResponse: Codec<ActivityResponse, ActivityResponseInit> = {
         label: 'singular',
         codec: () => etcdserverpb.ResponseHeader,
       },
+      { number: 2, name: 'name', property: 'name', type: 'string', kind: 'string', label: 'singular' },
+      { number: 3, name: 'is_leader', property: 'isLeader', type: 'bool', kind: 'bool', label: 'singular' },
+      {
+        number: 4,
+        name: 'load',
+        property: 'load',
+        type: 'etcdts.Load',
+        kind: 'message',
+        label: 'singular',
+        codec: () => Load,
+      },
+      {
+        number: 5,
+        name: 'clients',
+        property: 'clients',
+        type: 'etcdts.ClientActivity',
+        kind: 'message',
+        label: 'repeated',
+        codec: () => ClientActivity,
+      },
+      {
+        number: 6,
+        name: 'prefixes',
+        property: 'prefixes',
+        type: 'etcdts.PrefixActivity',
+        kind: 'message',
+        label: 'repeated',
+        codec: () => PrefixActivity,
+      },
+      {
+        number: 7,
+        name: 'watch_streams',
+        property: 'watchStreams',
+        type: 'etcdts.WatchStreamActivity',
+        kind: 'message',
+        label: 'repeated',
+        codec: () => WatchStreamActivity,
+      },
+      {
+        number: 8,
+        name: 'slow_requests',
+        property: 'slowRequests',
+        type: 'etcdts.SlowRequest',
+        kind: 'message',
+        label: 'repeated',
+        codec: () => SlowRequest,
+      },
+      {
+        number: 9,
+        name: 'slow_ms',
+        property: 'slowMs',
+        type: 'uint64',
+        kind: 'uint64',
+        label: 'singular',
+        counter: true,
+      },
+      {
+        number: 10,
+        name: 'lease_holders',
+        property: 'leaseHolders',
+        type: 'etcdts.LeaseHolder',
+        kind: 'message',
+        label: 'repeated',
+        codec: () => LeaseHolder,
+      },
     ])
   },
   create(init) {
     if (init === undefined) return newActivityResponse()
-    return { header: init.header && etcdserverpb.ResponseHeader.create(init.header) }
+    return {
+      header: init.header && etcdserverpb.ResponseHeader.create(init.header),
+      name: init.name ?? '',
+      isLeader: init.isLeader ?? false,
+      load: init.load && Load.create(init.load),
+      clients: init.clients?.map((value) => ClientActivity.create(value)) ?? [],
+      prefixes: init.prefixes?.map((value) => PrefixActivity.create(value)) ?? [],
+      watchStreams: init.watchStreams?.map((value) => WatchStreamActivity.create(value)) ?? [],
+      slowRequests: init.slowRequests?.map((value) => SlowRequest.create(value)) ?? [],
+      slowMs: init.slowMs ?? 0,
+      leaseHolders: init.leaseHolders?.map((value) => LeaseHolder.create(value)) ?? [],
+    }
   },
   decode(bytes, start = 0, end = bytes.length) {
     const message = newActivityResponse()
@@ -254,14 +2144,17 @@ export const HistoryRequest: Codec<HistoryRequest, HistoryRequestInit> = {
 
 export interface HistoryResponse {
   header: etcdserverpb.ResponseHeader | undefined
+  /** Consecutive intervals, oldest first. The last one may be in progress. */
+  points: Load[]
 }
 /** `HistoryResponse` with every field optional. */
 export interface HistoryResponseInit {
   header?: etcdserverpb.ResponseHeaderInit | undefined
+  points?: readonly LoadInit[] | undefined
 }
 
 function newHistoryResponse(): HistoryResponse {
-  return { header: undefined }
+  return { header: undefined, points: [] }
 }
 
 function mergeHistoryResponse(
@@ -291,8 +2184,16 @@ function mergeHistoryResponse(
         at = stop
         break
       }
+      case 18: {
+        const stop = readLength(bytes, at, end)
+        const value = newLoad()
+        mergeLoad(value, bytes, next, stop, depth + 1)
+        message.points.push(value)
+        at = stop
+        break
+      }
       default:
-        at = skipField('etcdts.HistoryResponse', [1], tag, bytes, at, end)
+        at = skipField('etcdts.HistoryResponse', [1, 2], tag, bytes, at, end)
     }
   }
   if (at !== end) throw truncated('etcdts.HistoryResponse')
@@ -304,6 +2205,12 @@ function sizeOfHistoryResponse(message: HistoryResponseInit): number {
   if (header !== undefined) {
     size += 1 + sizeOfPayload(etcdserverpb.ResponseHeader.encodedSize(header))
   }
+  const points = message.points
+  if (points !== undefined) {
+    for (let i = 0; i < points.length; i++) {
+      size += 1 + sizeOfPayload(sizeOfLoad(points[i]!))
+    }
+  }
   return size
 }
 function writeHistoryResponse(message: HistoryResponseInit, out: Uint8Array, at: number): number {
@@ -312,6 +2219,15 @@ function writeHistoryResponse(message: HistoryResponseInit, out: Uint8Array, at:
     out[at++] = 10
     at = writeVarint(out, at, etcdserverpb.ResponseHeader.encodedSize(header))
     at = etcdserverpb.ResponseHeader.write(header, out, at)
+  }
+  const points = message.points
+  if (points !== undefined) {
+    for (let i = 0; i < points.length; i++) {
+      const item = points[i]!
+      out[at++] = 18
+      at = writeVarint(out, at, sizeOfLoad(item))
+      at = writeLoad(item, out, at)
+    }
   }
   return at
 }
@@ -330,11 +2246,23 @@ export const HistoryResponse: Codec<HistoryResponse, HistoryResponseInit> = {
         label: 'singular',
         codec: () => etcdserverpb.ResponseHeader,
       },
+      {
+        number: 2,
+        name: 'points',
+        property: 'points',
+        type: 'etcdts.Load',
+        kind: 'message',
+        label: 'repeated',
+        codec: () => Load,
+      },
     ])
   },
   create(init) {
     if (init === undefined) return newHistoryResponse()
-    return { header: init.header && etcdserverpb.ResponseHeader.create(init.header) }
+    return {
+      header: init.header && etcdserverpb.ResponseHeader.create(init.header),
+      points: init.points?.map((value) => Load.create(value)) ?? [],
+    }
   },
   decode(bytes, start = 0, end = bytes.length) {
     const message = newHistoryResponse()

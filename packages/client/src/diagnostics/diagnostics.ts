@@ -22,9 +22,16 @@ export class DiagnosticsClient {
     return this.#caller.call(DiagnosticsService.Usage, request, 'repeatable', options)
   }
 
-  /** Returns a member's recent load, and the clients and keys that cause it. Requires the root role. */
-  activity(endpoint: string, options?: CallOptions): Promise<etcdts.ActivityResponse> {
-    return this.#at(endpoint).call(DiagnosticsService.Activity, {}, 'repeatable', options)
+  /**
+   * Returns a member's recent load, and the clients and keys that cause it. Requires the root role.
+   *
+   * @param options `leases` are the IDs of the leases whose holders to report
+   */
+  activity(
+    endpoint: string,
+    { leases = [], ...options }: CallOptions & { readonly leases?: readonly bigint[] } = {},
+  ): Promise<etcdts.ActivityResponse> {
+    return this.#at(endpoint).call(DiagnosticsService.Activity, { leases }, 'repeatable', options)
   }
 
   /** Returns a member's time series of the last hour. */
