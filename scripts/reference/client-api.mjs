@@ -31,7 +31,7 @@ const sections = {
   'Low-level client':
     'client. transport-client caller kv watch/ lease/ cluster maintenance auth errors grpc/',
   'Low-level locks and elections': 'concurrency/',
-  Diagnostics: 'diagnostics/',
+  Diagnostics: 'diagnostics',
   'History and permissions': 'history/ allowing-roles',
   Browsers: 'web/etcd web/',
   'Embedded members':

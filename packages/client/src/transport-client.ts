@@ -6,7 +6,7 @@ import { type Random, type Clock, defaultRandom, defaultClock } from './clock.ts
 import { ClusterClient } from './cluster.ts'
 import { KvClient } from './kv.ts'
 import { LeaseClient } from './lease/lease-client.ts'
-import { DiagnosticsClient } from './diagnostics/diagnostics.ts'
+import { DiagnosticsClient } from './diagnostics.ts'
 import { MaintenanceClient } from './maintenance.ts'
 import { Tokens, type Credentials } from './tokens.ts'
 import { WatchClient } from './watch/watch-client.ts'

@@ -1,6 +1,6 @@
 import { etcdts } from '@etcd-ts/api'
-import type { CallOptions, Caller } from '../caller.ts'
-import type { CallerAt } from '../maintenance.ts'
+import type { CallOptions, Caller } from './caller.ts'
+import type { CallerAt } from './maintenance.ts'
 
 const { DiagnosticsService } = etcdts
 
