@@ -148,17 +148,19 @@ export interface Backend extends RowReader {
 
   /** Returns the size of the data file in bytes, up to its high-water mark. */
   size(): number
-  sizeInUse(): number
+  /** Estimates by how much `defragment` would reduce `size`. The first call after a commit reads a few hundred pages. */
+  reclaimableBytes(): number
   /**
-   * Estimates what `size` will be once all buffered writes are committed, erring on the high side.
-   *
-   * @param limit below this size, a cheaper and rougher estimate is returned
+   * Returns the `rowBytes` of the committed rows in all buckets but `key`. That one is counted by its owner, which
+   * reads it at startup anyway and knows the size of each row that it deletes.
    */
-  sizeProjected(limit?: number): number
+  metadataBytes(): number
   /**
-   * Returns the `size` beyond which the backend should not be given new data, because of the process's address space.
-   * Commits fail somewhat above it. It may change with a defragmentation or an `install`.
+   * Returns how many more bytes of rows the process's address space is certain to hold, allowing for buffered writes.
+   * Commits fail somewhat below zero. Deleting rows does not raise it, but a defragmentation does.
    */
+  roomBytes(): number
+  /** Returns the bytes of rows that the address space would hold after a defragmentation, whatever their sizes. */
   capacity(): number
   /** Returns the number of written bytes that are not yet durable. */
   pendingBytes(): number

@@ -1,4 +1,4 @@
-import { type Clock, Scheduler, type Timer, messageOf } from '@etcd-ts/platform'
+import { type Clock, Scheduler, type Timer, messageOf, runToCompletion } from '@etcd-ts/platform'
 import {
   type Backend,
   type BackendReplacement,
@@ -19,7 +19,8 @@ import { BackendError } from './error.ts'
 import { scanMerged } from './merged-scan.ts'
 import { type PendingRow, REMOVED, RowArena, RowBatch } from './row-batch.ts'
 import { ScannedRows, getFrom, rangeOf, readerOf } from './reading.ts'
-import type { RowStore, StoreReplacement } from './row-store.ts'
+import { countMetadata, metadataChange } from './row-bytes.ts'
+import { PACKED_RATIO_MAX, type RowStore, type StoreReplacement } from './row-store.ts'
 import { removeBeginning, removeUnfinished, withoutUnfinished, writeBeginning } from './unfinished-change.ts'
 
 export interface BufferedBackendOptions {
@@ -40,10 +41,6 @@ export interface BufferedBackendOptions {
 export const BATCH_INTERVAL_MS = 100
 export const BATCH_LIMIT = 10_000
 const PENDING_BYTES_MAX = 64 * 1024 * 1024
-/** Ratio of page bytes to row bytes, allowing for node headers, offsets and unused space. */
-const PAGE_OVERHEAD = 1.4
-/** Approximate copy-on-write cost of any commit: the pages between the root and the modified leaves. */
-const COMMIT_BYTES = 16 * 1024
 
 /** A caller waiting for its earlier writes to become durable. */
 interface Waiter {
@@ -92,6 +89,7 @@ export class BufferedBackend implements Backend {
   readonly #tasks: (() => Promise<void>)[] = []
   #order = 0
   #waitingBytes = 0
+  #metadataBytes: number
   #timer: Timer | undefined
   #limitReached = false
   #hook: () => void = () => undefined
@@ -109,6 +107,7 @@ export class BufferedBackend implements Backend {
     this.#batchLimit = options.batchLimit ?? BATCH_LIMIT
     this.#batchIntervalMs = options.batchIntervalMs ?? BATCH_INTERVAL_MS
     this.#pendingBytesMax = options.pendingBytesMax ?? PENDING_BYTES_MAX
+    this.#metadataBytes = runToCompletion(countMetadata(store))
     removeUnfinished(this)
   }
 
@@ -251,13 +250,16 @@ export class BufferedBackend implements Backend {
     if (opened === undefined) throw new Error('install accepts only a result of openReplacement')
     let superseded: Waiter[] = []
     try {
-      await this.#exclusively(() =>
-        this.#store.install(opened, () => {
+      await this.#exclusively(async () => {
+        const counting = countMetadata(opened)
+        const metadataBytes = await this.#scheduler.run(counting, { priority: 'raft', inline: true })
+        await this.#store.install(opened, () => {
           superseded = this.#discard()
+          this.#metadataBytes = metadataBytes
           this.#installed++
           swapped()
-        }),
-      )
+        })
+      })
     } catch (error) {
       if (error instanceof BackendError && error.reason === 'writeFailed') this.#fail(error, superseded)
       throw error
@@ -285,22 +287,20 @@ export class BufferedBackend implements Backend {
     return this.#store.size()
   }
 
-  sizeInUse(): number {
-    return this.#store.sizeInUse() - (this.#store.slackBytes?.() ?? 0)
+  reclaimableBytes(): number {
+    return this.#store.reclaimableBytes()
   }
 
-  sizeProjected(limit = 0): number {
-    const size = this.#store.size()
-    const pending = this.pendingBytes()
-    if (pending === 0) return size
-    const needed = Math.ceil(pending * PAGE_OVERHEAD) + COMMIT_BYTES
-    if (size + needed < limit) return size + needed
-    const free = size - this.#store.sizeInUse()
-    return size + Math.max(0, needed - free)
+  metadataBytes(): number {
+    return this.#metadataBytes
+  }
+
+  roomBytes(): number {
+    return this.capacity() - Math.ceil(this.size() / PACKED_RATIO_MAX) - this.pendingBytes()
   }
 
   capacity(): number {
-    return this.#store.capacity?.() ?? Infinity
+    return Math.floor((this.#store.sizeMax?.() ?? Infinity) / PACKED_RATIO_MAX)
   }
 
   pendingBytes(): number {
@@ -403,7 +403,7 @@ export class BufferedBackend implements Backend {
     const batch = this.#oldest()
     this.#busy = true
     this.#committing = batch
-    this.#store.commit(batch).then(
+    this.#commitToStore(batch).then(
       () => {
         const tookMs = this.#options.clock.monotonicMs() - startedMs
         this.#options.onCommitted?.(tookMs)
@@ -412,6 +412,12 @@ export class BufferedBackend implements Backend {
       },
       (error: unknown) => this.#failed(error),
     )
+  }
+
+  async #commitToStore(batch: RowBatch): Promise<void> {
+    const change = metadataChange(this.#store, batch)
+    await this.#store.commit(batch)
+    this.#metadataBytes += change
   }
 
   /** Suspends commits to leave disk and CPU time to requests. Deferred rows are numerous and rarely awaited. */

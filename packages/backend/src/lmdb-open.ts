@@ -149,16 +149,17 @@ export class LmdbFile implements StoreReader {
     return (lastPageNumber + 1) * pageSize
   }
 
-  /** Ten times as expensive as `size`, because it reads the statistics of every table. */
-  sizeInUse(): number {
-    const { root, free, pageSize } = this.root.getStats() as FileStats
-    let pages = META_PAGES + pagesOf(root) + pagesOf(free)
-    for (const table of this.tables) pages += pagesOf(table.getStats() as FileStats)
-    return pages * pageSize
+  /** @see Backend.reclaimableBytes */
+  reclaimableBytes(): number {
+    const { root, free, lastPageNumber, pageSize } = this.root.getStats() as FileStats
+    let usedPages = META_PAGES + pagesOf(root) + pagesOf(free)
+    for (const table of this.tables) usedPages += pagesOf(table.getStats() as FileStats)
+    // A commit that ends between two of these reads can add pages in use.
+    return Math.max(0, lastPageNumber + 1 - usedPages) * pageSize + this.#slackBytes()
   }
 
-  /** Estimates the bytes of `sizeInUse` that a defragmentation would save by filling pages. Reads a few hundred pages. */
-  slackBytes(): number {
+  /** Estimates the bytes that a defragmentation would save by filling the pages in use. Reads a few hundred pages. */
+  #slackBytes(): number {
     const pinned = this.root.useReadTransaction()
     let bytes = 0
     try {

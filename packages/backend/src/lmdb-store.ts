@@ -23,7 +23,13 @@ import {
 } from './lmdb-file.ts'
 import { rewriteRows } from './rewrite-thread.ts'
 import type { RowBatch } from './row-batch.ts'
-import type { PinnedExport, RowStore, StoreReplacement, StoreSnapshot } from './row-store.ts'
+import {
+  PACKED_RATIO_MAX,
+  type PinnedExport,
+  type RowStore,
+  type StoreReplacement,
+  type StoreSnapshot,
+} from './row-store.ts'
 
 /** Approximate upper bound on the page bytes that one row dirties, excluding the row itself. */
 const PAGE_BYTES_PER_ROW = 8 * 1024
@@ -33,7 +39,7 @@ const COMMIT_BYTES = 4 * 1024 * 1024
 export interface LmdbStoreOptions {
   /** False skips the sync after each commit, so data may be lost on power failure. Default: true */
   readonly isSynced?: boolean
-  /** The size to which the file should be able to grow if address space is short. Default: as large as possible */
+  /** The bytes of rows that the file should be able to hold if address space is short. Default: as many as possible */
   readonly quotaBytes?: number
 }
 
@@ -62,15 +68,14 @@ export class LmdbStore implements RowStore {
   #path: string
   readonly #isSynced: boolean
   /**
-   * The size to which any file of this store should be able to grow: the quota, capped by the capacity of the first
-   * file.
+   * The size to which any file of this store should be able to grow: what the quota may need, capped by what the
+   * first file got.
    */
   readonly #wantedBytes: number
   #file: LmdbFile
   /** Computed on demand and cached until the next commit. */
   #size: number | undefined
-  #sizeInUse: number | undefined
-  #slackBytes: number | undefined
+  #reclaimableBytes: number | undefined
 
   readonly #exports = new Set<ExportThread>()
 
@@ -78,12 +83,12 @@ export class LmdbStore implements RowStore {
   constructor(path: string, { isSynced = true, quotaBytes = Infinity }: LmdbStoreOptions = {}) {
     this.#path = path
     this.#isSynced = isSynced
-    this.#wantedBytes = quotaBytes
+    this.#wantedBytes = PACKED_RATIO_MAX * quotaBytes
     this.#file = this.#open(path, () => {
       removeTemporaryFiles(path)
       removeStrayLocks(path)
     })
-    this.#wantedBytes = Math.min(quotaBytes, this.capacity())
+    this.#wantedBytes = Math.min(this.#wantedBytes, this.sizeMax())
   }
 
   #open(path: string, prepare: () => void = () => undefined): LmdbFile {
@@ -150,22 +155,17 @@ export class LmdbStore implements RowStore {
     return (this.#size ??= this.#file.size())
   }
 
-  capacity(): number {
+  sizeMax(): number {
     return capacityOf(this.#file.mapBytes)
   }
 
-  sizeInUse(): number {
-    return (this.#sizeInUse ??= this.#file.sizeInUse())
-  }
-
-  slackBytes(): number {
-    return (this.#slackBytes ??= this.#file.slackBytes())
+  reclaimableBytes(): number {
+    return (this.#reclaimableBytes ??= this.#file.reclaimableBytes())
   }
 
   #forgetSizes(): void {
-    this.#slackBytes = undefined
     this.#size = undefined
-    this.#sizeInUse = undefined
+    this.#reclaimableBytes = undefined
   }
 
   /**

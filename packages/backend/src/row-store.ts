@@ -26,6 +26,9 @@ export interface PinnedExport {
   readonly measured: Promise<BboltExport>
 }
 
+/** The ratio of a packed file to its rows is at most this. It is reached by rows that just exceed half a page, or one page. */
+export const PACKED_RATIO_MAX = 2
+
 /**
  * The durable storage under a `BufferedBackend`: LMDB, or a simulated disk in tests.
  *
@@ -40,12 +43,10 @@ export interface RowStore extends StoreReader {
   snapshot(): StoreSnapshot
   /** @see Backend.size */
   size(): number
-  /** Unlimited if not implemented. @see Backend.capacity */
-  capacity?(): number
-  /** Returns `size` without the free pages. */
-  sizeInUse(): number
-  /** Estimates the unused bytes inside pages in use, which `defragment` would reclaim. Zero if not implemented. */
-  slackBytes?(): number
+  /** Returns the `size` beyond which the store should not be given new data. Unlimited if not implemented. */
+  sizeMax?(): number
+  /** @see Backend.reclaimableBytes */
+  reclaimableBytes(): number
   defragment(onStep: (step: DefragmentStep) => void): Promise<void>
   /**
    * Starts an export on another thread, and resolves when the rows are pinned. If not implemented, the backend

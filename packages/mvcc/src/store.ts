@@ -159,7 +159,10 @@ export class MvccStore {
   }
 
   #adopt(index: KeyIndex, restored: Restored): void {
-    this.#rows = new Rows(this.#backend, index, this.#options.cacheBytes ?? CACHE_BYTES)
+    this.#rows = new Rows(this.#backend, index, {
+      bytes: restored.bytes,
+      cacheBytes: this.#options.cacheBytes ?? CACHE_BYTES,
+    })
     this.#txn = new WriteTxn(this.#rows, this.#leases, this.#scheduler, this.#counts, {
       ended: this.#end,
       written: () => this.#manyChanges?.readable(),
@@ -195,6 +198,14 @@ export class MvccStore {
 
   get keyCount(): number {
     return this.#rows.index.liveKeys
+  }
+
+  /**
+   * The stored size of all revisions and tombstones, as the backend's `rowBytes` counts it. It falls while a compaction
+   * removes rows, and includes the tombstones of a large deletion as they are written.
+   */
+  get rowBytes(): number {
+    return this.#rows.bytes
   }
 
   get indexBytes(): number {

@@ -32,7 +32,7 @@ const limitedServer = (gib: number) => ({ ...ourServer(), command: limited(gib, 
 
 void describe('with little address space', { skip: process.platform !== 'linux' }, () => {
   void test('a member defragments and saves a snapshot, which etcdutl restores and defragments', async (t) => {
-    const server = await ServerProcess.start(t, { program: limitedServer(8) })
+    const server = await ServerProcess.start(t, { program: limitedServer(14) })
     const etcdctl = (...args: string[]): Promise<string> =>
       run([...ourCtlCommand(), '--endpoints', server.endpoint, '--command-timeout=60s', ...args])
     const folder = makeTempDir(t)

@@ -182,7 +182,7 @@ void test('out of space', { skip }, async (t) => {
   const client = clientOf(t, server)
   const large = { key: pair.key, value: Buffer.alloc(300_000) }
   await assert.rejects(async () => {
-    for (let i = 0; i < 30; i++) await client.call(KVService.Put, large)
+    for (let i = 0; i < 1000; i++) await client.call(KVService.Put, large)
   }, /database space exceeded/)
   await type(commandsOf('Out of space'), makeTempDir(t), [server])
   await client.call(KVService.Put, large)

@@ -507,7 +507,7 @@ export function backendSuite(name: string, createPlace: () => BackendPlace): voi
         const before = rowsOf(backend, 'key')
         const old = await backend.snapshot()
         const sizeBefore = backend.size()
-        assert.ok(backend.sizeInUse() < sizeBefore / 2)
+        assert.ok(backend.reclaimableBytes() > sizeBefore / 2)
         const steps: string[] = []
         const done = backend.defragment((step) => steps.push(step))
         backend.put('meta', bytes('meanwhile'), bytes('1'))
@@ -515,7 +515,7 @@ export function backendSuite(name: string, createPlace: () => BackendPlace): voi
         await done
         assert.deepEqual(steps, ['copied', 'synced', 'opened', 'renamed', 'finished'])
         assert.ok(backend.size() < sizeBefore / 2, `${backend.size()} of ${sizeBefore}`)
-        assert.ok(backend.sizeInUse() <= backend.size())
+        assert.ok(backend.reclaimableBytes() < backend.size())
         assert.deepEqual(rowsOf(backend, 'key'), before)
         assert.deepEqual(rowsOf(old, 'key'), before)
         old.close()
@@ -530,7 +530,7 @@ export function backendSuite(name: string, createPlace: () => BackendPlace): voi
       }))
 
     for (let seed = 1; seed <= 3; seed++) {
-      void test(`defragment gives the size of a new file with the same rows, as sizeInUse predicts (seed ${seed})`, () =>
+      void test(`defragment gives the size of a new file with the same rows, as reclaimableBytes predicts (seed ${seed})`, () =>
         withBackend(async (backend) => {
           const below = seeded(seed)
           const rows = new Map<string, Uint8Array>()
@@ -551,7 +551,7 @@ export function backendSuite(name: string, createPlace: () => BackendPlace): voi
             }
           }
           await backend.commit()
-          const predicted = backend.sizeInUse()
+          const predicted = backend.size() - backend.reclaimableBytes()
           await backend.defragment()
           const assertNear = (size: number, what: string): void => {
             const message = `${backend.size()} bytes, but ${size} ${what}`
@@ -564,7 +564,7 @@ export function backendSuite(name: string, createPlace: () => BackendPlace): voi
             assert.deepEqual(rowsOf(backend, 'key'), rowsOf(fresh, 'key'))
           })
           assertNear(predicted, 'were in use')
-          assertNear(backend.sizeInUse(), 'are in use')
+          assertNear(backend.size() - backend.reclaimableBytes(), 'are in use')
         }))
     }
 
@@ -732,21 +732,18 @@ export function backendSuite(name: string, createPlace: () => BackendPlace): voi
       place.remove()
     })
 
-    void test('sizes: pages in use within the file, and what pending rows will need', () =>
+    void test('the file grows with a commit, but the room shrinks with the write', () =>
       withBackend(async (backend) => {
         const empty = backend.size()
-        assert.ok(empty > 0 && backend.sizeInUse() <= empty)
-        assert.equal(backend.sizeProjected(), empty)
+        const room = backend.roomBytes()
+        assert.ok(backend.reclaimableBytes() < empty && room <= backend.capacity())
         for (let i = 0; i < 1000; i++) backend.put('key', bytes(`k${1000 + i}`), Buffer.alloc(500))
         assert.equal(backend.size(), empty)
-        const projected = backend.sizeProjected()
-        assert.ok(projected > empty + 500_000)
+        const roomLeft = backend.roomBytes()
+        assert.ok(roomLeft <= room - 500_000)
         await backend.commit()
-        assert.ok(
-          backend.size() > empty + 500_000 && backend.size() <= projected,
-          `${backend.size()} ${projected}`,
-        )
-        assert.equal(backend.sizeProjected(), backend.size())
+        assert.ok(backend.size() > empty + 500_000)
+        assert.ok(backend.roomBytes() >= roomLeft)
       }))
 
     void test('large values', () =>

@@ -14,9 +14,9 @@ export interface Status {
   readonly leaderId: bigint
   /** Whether it is a learner, which replicates the log but does not vote. */
   readonly isLearner: boolean
-  /** The size of the database file. */
+  /** The size of the database, to compare with the quota. In etcd-ts the file can be larger. */
   readonly sizeBytes: number
-  /** The part of the file that is in use. `defragment` frees the rest. */
+  /** The part of `sizeBytes` that is in use. `defragment` frees the rest. */
   readonly usedBytes: number
   /** The member's current store revision. */
   readonly revision: number

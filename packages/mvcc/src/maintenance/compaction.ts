@@ -206,13 +206,14 @@ class RowRemoval {
   *next(rowsMax: number): Task<boolean> {
     const { backend } = this.#rows
     const range = { bucket: 'key', from: this.#from, to: revisionKey(this.#revision + 1), rowsMax } as const
-    const unreadable: Uint8Array[] = []
+    const unreadable: { key: Uint8Array; valueLength: number }[] = []
     const next = yield* scanRows(backend, range, this.#limits, (key, value) => {
       this.#hash.add(key, value)
-      if (this.#isUnreadable(key, value)) unreadable.push(new Uint8Array(key))
+      if (this.#isUnreadable(key, value))
+        unreadable.push({ key: new Uint8Array(key), valueLength: value.length })
     })
-    for (const key of unreadable) {
-      backend.delete('key', key)
+    for (const { key, valueLength } of unreadable) {
+      this.#rows.remove(key, valueLength)
       if (++this.removedRows % this.#limits.rowsPerStep === 0) yield
     }
     if (next !== undefined) this.#from = next

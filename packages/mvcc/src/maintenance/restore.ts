@@ -1,4 +1,4 @@
-import type { RowCursor, RowReader } from '@etcd-ts/backend'
+import { type RowCursor, type RowReader, rowBytes } from '@etcd-ts/backend'
 import { BYTES_PER_ROW, type Limits, type Task } from '@etcd-ts/platform'
 import type { KeyIndex } from '../index/key-index.ts'
 import { ROW_LENGTH } from '../index/key-table.ts'
@@ -16,6 +16,8 @@ export interface Restored {
   readonly scheduled: number
   /** The latest finished compaction, or -1. */
   readonly finished: number
+  /** The `rowBytes` of the bucket `key`. */
+  readonly bytes: number
 }
 
 /** The rows of a backend are inconsistent or unreadable, so the store cannot be opened. */
@@ -33,31 +35,37 @@ export function compactionRevision(reader: RowReader, name: Uint8Array): number 
 /** Fills the empty `index` from the rows of a backend. @throws DamagedRowsError */
 export function* restoreRows(reader: RowReader, index: KeyIndex, limits: Limits): Task<Restored> {
   try {
-    const newest = yield* restoreIndex(reader, index, limits)
+    const { newest, bytes } = yield* restoreIndex(reader, index, limits)
     const scheduled = compactionRevision(reader, SCHEDULED)
     const finished = compactionRevision(reader, FINISHED)
     // A compaction may have removed the newest row if it was a tombstone, so the compaction revisions count too.
-    return { revision: Math.max(1, newest, scheduled, finished), scheduled, finished }
+    return { revision: Math.max(1, newest, scheduled, finished), scheduled, finished, bytes }
   } catch (cause) {
     const reason = cause instanceof Error ? cause.message : String(cause)
     throw new DamagedRowsError(`cannot read the stored keys: ${reason}`, { cause })
   }
 }
 
-function* restoreIndex(rows: RowReader, index: KeyIndex, { rowsPerStep }: Limits): Task<number> {
+function* restoreIndex(
+  rows: RowReader,
+  index: KeyIndex,
+  { rowsPerStep }: Limits,
+): Task<{ newest: number; bytes: number }> {
   const reader = new KeyValueReader()
   const row = rows.allRows('key')
-  let main = 0
+  let newest = 0
+  let bytes = 0
   try {
     // A large row counts as several rows: it takes longer to read.
     for (let work = 0; row.next();) {
-      main = restoreRow(row, reader, index)
+      newest = restoreRow(row, reader, index)
+      bytes += rowBytes(row.valueAt - row.keyAt, row.end - row.valueAt)
       work += Math.max(1, (row.end - row.valueAt) / BYTES_PER_ROW)
       if (work < rowsPerStep) continue
       work = 0
       yield
     }
-    return main
+    return { newest, bytes }
   } finally {
     row.close()
   }

@@ -1,4 +1,4 @@
-import type { Backend, DeferredTombstones, RowSlot } from '@etcd-ts/backend'
+import { type Backend, type DeferredTombstones, type RowSlot, rowBytes } from '@etcd-ts/backend'
 import type { Scheduler, Task } from '@etcd-ts/platform'
 import type { KeyIndex } from '../index/key-index.ts'
 import { ROW, ROW_LENGTH } from '../index/key-table.ts'
@@ -19,8 +19,15 @@ export class Rows {
   readonly index: KeyIndex
   readonly #cache: RowCache
   readonly #key = new Uint8Array(REVISION_BYTES)
+  /** The `rowBytes` of all rows, committed or not. */
+  bytes: number
 
-  constructor(backend: Backend, index: KeyIndex, cacheBytes: number) {
+  constructor(
+    backend: Backend,
+    index: KeyIndex,
+    { bytes, cacheBytes }: { bytes: number; cacheBytes: number },
+  ) {
+    this.bytes = bytes
     this.backend = backend
     this.index = index
     this.#cache = new RowCache(cacheBytes)
@@ -115,6 +122,7 @@ export class Rows {
   ): RowSlot {
     const length = keyValueSize(key.length, created, main, version, value.length, lease)
     const slot = this.backend.reserve(BUCKET, REVISION_BYTES, length)
+    this.bytes += rowBytes(REVISION_BYTES, length)
     writeRevisionKey(slot.bytes, slot.keyAt, main, sub)
     writeKeyValue(slot.bytes, slot.valueAt, key, created, main, version, value, lease)
     const { index } = this
@@ -127,7 +135,7 @@ export class Rows {
 
   tombstone(id: number, key: Uint8Array, main: number, sub: number): void {
     const slot = this.backend.reserve(BUCKET, TOMBSTONE_BYTES, tombstoneSize(key.length))
-    writeDeletion(slot, key, main, sub)
+    this.#writeDeletion(slot, key, main, sub)
     this.#cache.forget(this.index.table.float(id, ROW))
     this.index.tombstone(id, main, sub)
   }
@@ -156,7 +164,7 @@ export class Rows {
       const ids = index.deletedBy(deletion)
       for (let i = 0; i < ids.length; i++) {
         const key = index.keyOf(ids[i]!)
-        writeDeletion(
+        this.#writeDeletion(
           reserve(BUCKET, TOMBSTONE_BYTES, tombstoneSize(key.length)),
           key,
           main,
@@ -168,9 +176,16 @@ export class Rows {
       yield
     }
   }
-}
 
-function writeDeletion(slot: RowSlot, key: Uint8Array, main: number, sub: number): void {
-  writeTombstoneKey(slot.bytes, slot.keyAt, main, sub)
-  writeTombstone(slot.bytes, slot.valueAt, key)
+  #writeDeletion(slot: RowSlot, key: Uint8Array, main: number, sub: number): void {
+    this.bytes += rowBytes(slot.keyLength, slot.valueLength)
+    writeTombstoneKey(slot.bytes, slot.keyAt, main, sub)
+    writeTombstone(slot.bytes, slot.valueAt, key)
+  }
+
+  /** Removes a row that a compaction has made unreadable. */
+  remove(rowKey: Uint8Array, valueLength: number): void {
+    this.backend.delete(BUCKET, rowKey)
+    this.bytes -= rowBytes(rowKey.length, valueLength)
+  }
 }

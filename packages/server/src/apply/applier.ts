@@ -45,7 +45,7 @@ export interface ApplierParts extends MembershipApplierParts, AuthApplierParts, 
   /** The Raft configuration in the latest snapshot. */
   readonly confState: ConfState
   readonly node: Pick<RawNode, 'applyConfChange'>
-  readonly quota: Quota
+  readonly quota: Pick<Quota, 'allows'>
   readonly spaceAlarm: Pick<SpaceAlarm, 'raise'>
   readonly leaseExpiry: Pick<LeaseExpiry, 'termStarted'>
   readonly versionMonitor: Pick<ClusterVersionMonitor, 'termStarted' | 'checkNow'>

@@ -298,8 +298,9 @@ async function defragmentIfWorthwhile(
   if (bootstrapDefragThresholdMegabytes === 0) return
   const thresholdBytes = bootstrapDefragThresholdMegabytes * 1024 * 1024
   const size = backend.size()
-  const sizes = { 'current-db-size-bytes': size, 'current-db-size-in-use-bytes': backend.sizeInUse() }
-  if (size - backend.sizeInUse() < thresholdBytes) {
+  const reclaimableBytes = backend.reclaimableBytes()
+  const sizes = { 'current-db-size-bytes': size, 'current-db-size-in-use-bytes': size - reclaimableBytes }
+  if (reclaimableBytes < thresholdBytes) {
     logger.info('Skipping defragmentation', {
       ...sizes,
       'bootstrap-defrag-threshold-bytes': thresholdBytes,

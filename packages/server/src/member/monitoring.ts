@@ -7,20 +7,7 @@ import type { MemberParts } from './parts.ts'
 
 /** Copies the member's state into its metrics once per scrape, so that the hot path need not update them. */
 export function fillFromMember(parts: MemberParts): void {
-  const {
-    memberId,
-    cluster,
-    store,
-    watches,
-    backend,
-    wal,
-    loop,
-    proposals,
-    quota,
-    alarms,
-    authStore,
-    config,
-  } = parts
+  const { memberId, cluster, store, watches, wal, loop, proposals, quota, alarms, authStore, config } = parts
   const { server, mvcc, disk, auth, v2store } = parts.metrics
   server.id = hexId(memberId)
   server.clusterVersion = cluster.version?.replace(/\.0$/, '') ?? ''
@@ -44,8 +31,9 @@ export function fillFromMember(parts: MemberParts): void {
   mvcc.events = watches.sent
   mvcc.watchers = watches.watchers
   mvcc.slowWatchers = watches.behind
-  mvcc.dbBytes = backend.size()
-  mvcc.dbBytesInUse = backend.sizeInUse()
+  mvcc.dbBytes = quota.sizeBytes
+  mvcc.dbBytesInUse = quota.inUseBytes
+  mvcc.dbFileBytes = quota.fileBytes
   disk.walBytes = wal.bytesWritten
 }
 

@@ -124,7 +124,7 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
 
   // The state machine, which changes only by applying entries, and its watchers.
   const alarms = new Alarms(storage.backend)
-  const quota = new Quota(config.quotaBackendBytes, storage.backend)
+  const quota = new Quota(member)
   const spaceAlarm = new SpaceAlarm({ ...member, quota })
   const duties = { leaseExpiry, versionMonitor, versionGate, storageVersion, spaceAlarm }
   const slowApplies = new SlowApplies({ ...member, sizeOf: responseSize })

@@ -95,6 +95,7 @@ class MvccMetrics {
   watchStreams = 0
   dbBytes = 0
   dbBytesInUse = 0
+  dbFileBytes = 0
   dbOpenReadTransactions = 0
   readonly hashSeconds = hashSeconds()
   readonly hashRevSeconds = hashSeconds()

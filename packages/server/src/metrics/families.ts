@@ -187,11 +187,20 @@ const mvcc: readonly Family[] = [
     'Store transactions with more than one operation on this member.',
     (m) => m.mvcc.txns,
   ),
-  gauge('etcd_mvcc_db_total_size_in_bytes', 'Size of the database on disk.', (m) => m.mvcc.dbBytes),
+  gauge(
+    'etcd_mvcc_db_total_size_in_bytes',
+    'Size of the database to compare with the quota: the data, plus reclaimable space up to 75% of the quota.',
+    (m) => m.mvcc.dbBytes,
+  ),
   gauge(
     'etcd_mvcc_db_total_size_in_use_in_bytes',
-    'Part of the database size that is in use; defragmentation frees the rest.',
+    'Size of the data, which the quota limits. It falls with a compaction.',
     (m) => m.mvcc.dbBytesInUse,
+  ),
+  gauge(
+    'etcd_ts_db_file_size_bytes',
+    'Size of the database file, which can exceed the quota.',
+    (m) => m.mvcc.dbFileBytes,
   ),
   gauge(
     'etcd_mvcc_db_open_read_transactions',

@@ -17,21 +17,63 @@ void test('a txn costs its dearer branch, nested ones included', () => {
   assert.equal(txnCost(txn), 3 * 261)
 })
 
+/** A quota over figures that the test sets. */
+function quotaOf(quotaBackendBytes: number) {
+  const state = { nowMs: 0, rowBytes: 900, reclaimableBytes: 0, addressRoomBytes: Infinity }
+  const quota = new Quota({
+    config: { quotaBackendBytes, backendBatchIntervalMs: 100 },
+    clock: { monotonicMs: () => state.nowMs },
+    store: state,
+    backend: {
+      metadataBytes: () => 100,
+      reclaimableBytes: () => state.reclaimableBytes,
+      roomBytes: () => state.addressRoomBytes,
+      size: () => 0,
+      capacity: () => Infinity,
+    },
+  })
+  return { quota, state }
+}
+
 void test('a write that would reach the quota is rejected, and one without cost never is', () => {
-  let size = 1000
-  const quota = new Quota(2000, { sizeProjected: () => size, capacity: () => Infinity })
+  const { quota, state } = quotaOf(2000)
+  assert.deepEqual([quota.allows(1000), quota.allows(999)], [false, true])
+  state.rowBytes = 5000
+  state.nowMs += 1000
+  assert.deepEqual([quota.allows(1), quota.allows(0)], [false, true])
+})
+
+void test('a burst passes the quota for two batch intervals, but no single write exceeds it', () => {
+  const { quota, state } = quotaOf(2000)
   assert.equal(quota.allows(999), true)
-  assert.equal(quota.allows(1000), false)
-  size = 5000
+  state.rowBytes = 5000
+  state.nowMs = 200
+  assert.deepEqual([quota.allows(2000), quota.allows(1999)], [false, true])
+  state.nowMs++
   assert.equal(quota.allows(1), false)
-  assert.equal(quota.allows(0), true)
 })
 
 void test('a negative number means no limit', () => {
-  assert.equal(new Quota(-1, { sizeProjected: () => 2 ** 50, capacity: () => Infinity }).allows(1), true)
+  const { quota, state } = quotaOf(-1)
+  state.rowBytes = 2 ** 50
+  assert.equal(quota.allows(1), true)
 })
 
-void test("the backend's capacity limits a larger quota", () => {
-  const quota = new Quota(-1, { sizeProjected: () => 1000, capacity: () => 2000 })
-  assert.deepEqual([quota.allows(999), quota.allows(1000)], [true, false])
+void test('the address space limits a larger quota, even in a burst', () => {
+  const { quota, state } = quotaOf(-1)
+  state.addressRoomBytes = 1000
+  assert.deepEqual([quota.allows(999), quota.allows(1000), quota.roomBytes], [true, false, 1000])
 })
+
+for (const { name, limit, rowBytes, size } of [
+  { name: 'includes reclaimable space', limit: 10_000, rowBytes: 900, size: 6000 },
+  { name: 'includes it only up to 75% of the quota', limit: 10_000, rowBytes: 4900, size: 7500 },
+  { name: 'is the size in use beyond that', limit: 10_000, rowBytes: 7900, size: 8000 },
+  { name: 'includes all of it without a quota', limit: -1, rowBytes: 7900, size: 13_000 },
+]) {
+  void test(`the reported size ${name}`, () => {
+    const { quota, state } = quotaOf(limit)
+    Object.assign(state, { rowBytes, reclaimableBytes: 5000 })
+    assert.deepEqual([quota.sizeBytes, quota.inUseBytes], [size, rowBytes + 100])
+  })
+}

@@ -1,9 +1,19 @@
 import type { etcdserverpb } from '@etcd-ts/api'
 import type { Backend } from '@etcd-ts/backend'
+import type { MvccStore } from '@etcd-ts/mvcc'
+import type { Clock } from '@etcd-ts/platform'
+import type { ServerConfig } from '../config/index.ts'
 import type { Logger } from '../log/index.ts'
 
-/** No warning is logged if the backend can grow to this size, even when the quota is larger. */
+/** No warning is logged if the backend can hold this much data, even when the quota is larger. */
 const AMPLE_BYTES = 512 * 1024 ** 3
+/** Reclaimable space raises the reported size to at most this share of the quota, which is below the usual alerts. */
+const RECLAIMABLE_SHARE_MAX = 0.75
+/**
+ * etcd checks a write against its size at the last commit, so a burst passes its quota for up to one batch interval.
+ * Here it may for this many, so that as much fits even if this member writes more slowly.
+ */
+const BURST_INTERVALS = 2
 /** etcd's estimate of the storage overhead per key-value pair. */
 const KEY_VALUE_OVERHEAD_BYTES = 256
 /** etcd's estimate of the size of a lease, in bytes. */
@@ -36,27 +46,68 @@ export function hasOnlyNestedPuts(txn: etcdserverpb.TxnRequest): boolean {
   return txnCost(txn, false) === 0 && txnCost(txn) > 0
 }
 
+export interface QuotaParts {
+  readonly config: Pick<ServerConfig, 'quotaBackendBytes' | 'backendBatchIntervalMs'>
+  readonly clock: Pick<Clock, 'monotonicMs'>
+  readonly store: Pick<MvccStore, 'rowBytes'>
+  readonly backend: Pick<Backend, 'size' | 'reclaimableBytes' | 'metadataBytes' | 'roomBytes' | 'capacity'>
+}
+
 /**
- * The size limit of this member's backend (`--quota-backend-bytes`).
+ * The limit on this member's data (`--quota-backend-bytes`), and the sizes that the member reports.
  *
- * Backend size differs between members, so it must never determine the result of an apply. A member that exceeds its
- * quota raises the NOSPACE alarm instead. The alarm is replicated, and stops writes on every member at the same
- * index.
+ * Members compact at their own pace and may have different quotas, so the quota must never determine the result of an
+ * apply. A member that exceeds it raises the NOSPACE alarm instead. The alarm is replicated, and stops writes on every
+ * member at the same index.
  */
 export class Quota {
   /** Infinity if the quota is disabled. */
   readonly limitBytes: number
-  readonly #backend: Pick<Backend, 'sizeProjected' | 'capacity'>
+  readonly #parts: QuotaParts
+  readonly #burstMs: number
+  /** When a write last fitted below the limit. */
+  #fittedMs = -Infinity
 
-  /** @param quotaBytes a negative value disables the quota */
-  constructor(quotaBytes: number, backend: Pick<Backend, 'sizeProjected' | 'capacity'>) {
-    this.limitBytes = quotaBytes < 0 ? Infinity : quotaBytes
-    this.#backend = backend
+  constructor(parts: QuotaParts) {
+    const { quotaBackendBytes, backendBatchIntervalMs } = parts.config
+    this.limitBytes = quotaBackendBytes < 0 ? Infinity : quotaBackendBytes
+    this.#parts = parts
+    this.#burstMs = BURST_INTERVALS * backendBatchIntervalMs
   }
 
-  /** Logs a warning if the backend cannot grow to the configured limit. */
+  /** What the quota counts, and `dbSizeInUse`: the rows of all buckets, without the unused space in the file. */
+  get inUseBytes(): number {
+    return this.#parts.store.rowBytes + this.#parts.backend.metadataBytes()
+  }
+
+  /**
+   * `dbSize`, which tools compare with both the quota and `dbSizeInUse`. It includes the reclaimable space only while
+   * that cannot be mistaken for a full store.
+   */
+  get sizeBytes(): number {
+    const { inUseBytes } = this
+    const ceilingBytes = Math.floor(RECLAIMABLE_SHARE_MAX * this.limitBytes)
+    return Math.max(inUseBytes, Math.min(inUseBytes + this.reclaimableBytes, ceilingBytes))
+  }
+
+  /** The size of the database file. It can exceed the quota. */
+  get fileBytes(): number {
+    return this.#parts.backend.size()
+  }
+
+  /** An estimate of what a defragmentation would take off `fileBytes`. */
+  get reclaimableBytes(): number {
+    return this.#parts.backend.reclaimableBytes()
+  }
+
+  /** How much more data fits in both the quota and the address space. Zero or less if the member is full. */
+  get roomBytes(): number {
+    return Math.min(this.limitBytes - this.inUseBytes, this.#parts.backend.roomBytes())
+  }
+
+  /** Logs a warning if the address space may not hold the configured quota. */
   warnIfUnreachable(logger: Logger): void {
-    const capacityBytes = this.#backend.capacity()
+    const capacityBytes = this.#parts.backend.capacity()
     if (capacityBytes >= Math.min(this.limitBytes, AMPLE_BYTES)) return
     logger.warn('not enough address space for the backend quota; NOSPACE is raised at a smaller size', {
       'quota-size-bytes': Number.isFinite(this.limitBytes) ? this.limitBytes : -1,
@@ -65,9 +116,13 @@ export class Quota {
     })
   }
 
-  /** Whether a write of `cost` bytes fits. A write with no cost always fits. */
+  /** Decides on a write of `cost` bytes. It passes if it has no cost, fits, or closely follows one that fitted. */
   allows(cost: number): boolean {
-    const roomBytes = Math.min(this.limitBytes, this.#backend.capacity()) - cost
-    return cost <= 0 || this.#backend.sizeProjected(roomBytes) < roomBytes
+    if (cost <= 0) return true
+    const { backend, clock } = this.#parts
+    if (cost >= this.limitBytes || cost >= backend.roomBytes()) return false
+    const nowMs = clock.monotonicMs()
+    if (this.inUseBytes + cost < this.limitBytes) this.#fittedMs = nowMs
+    return nowMs - this.#fittedMs <= this.#burstMs
   }
 }

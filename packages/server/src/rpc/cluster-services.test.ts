@@ -71,6 +71,7 @@ function services(cluster: Cluster): Map<string, Method> {
     heartbeatMs: 100,
     store: { revision: 7 } as MvccStore,
     backend: notAsked as Backend,
+    quota: { sizeBytes: 0, inUseBytes: 0 },
     storageVersion: { current: '3.5.0' },
     alarms: notAsked as Alarms,
     scheduler: notAsked as Scheduler,

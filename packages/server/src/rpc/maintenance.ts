@@ -13,6 +13,7 @@ import type { Downgrades } from '../membership/downgrade.ts'
 import type { LeaderTransfer } from '../membership/leader-transfer.ts'
 import type { StorageVersion } from '../membership/storage-version.ts'
 import type { Counters } from '../metrics/index.ts'
+import type { Quota } from '../quota/quota.ts'
 import type { Proposer } from '../raft/proposer.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import { type HeaderSource, fullHeader } from './header.ts'
@@ -26,6 +27,7 @@ export interface MaintenanceParts extends HeaderSource {
   readonly proposer: Proposer
   readonly store: MvccStore
   readonly backend: Backend
+  readonly quota: Pick<Quota, 'sizeBytes' | 'inUseBytes'>
   readonly clock: Clock
   readonly scheduler: Scheduler
   readonly alarms: Alarms
@@ -61,8 +63,8 @@ export function maintenanceService(parts: MaintenanceParts): [path: string, meth
       return {
         header: fullHeader(parts),
         version: COMPAT_VERSION,
-        dbSize: backend.size(),
-        dbSizeInUse: backend.sizeInUse(),
+        dbSize: parts.quota.sizeBytes,
+        dbSizeInUse: parts.quota.inUseBytes,
         leader: loop.leader,
         raftIndex: loop.committedIndex,
         raftTerm: loop.term,

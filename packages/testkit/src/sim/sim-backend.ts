@@ -160,7 +160,7 @@ export class SimBackendFile {
         return { ...reader(() => pinned), close: () => undefined }
       },
       size: () => file.sizeBytes,
-      sizeInUse: () => sizeOf(tables),
+      reclaimableBytes: () => Math.max(0, file.sizeBytes - sizeOf(tables)),
       defragment: async (onStep) => {
         for (const step of DEFRAGMENT_STEPS) {
           await this.#pause(this.#call('defragment'))

@@ -16,7 +16,6 @@ import { RequestIds } from '../../raft/request-id.ts'
 import { Alarms } from '../alarms.ts'
 import { Applier } from '../applier.ts'
 import { SlowApplies } from '../slow-applies.ts'
-import { Quota } from '../../quota/quota.ts'
 import { responseSize } from '../../rpc/response-writer.ts'
 
 const rethrow = (error: unknown): never => {
@@ -76,7 +75,7 @@ export class World {
       lessor,
       backend,
       alarms: this.alarms,
-      quota: new Quota(1_000_000, { sizeProjected: () => this.sizeBytes, capacity: () => Infinity }),
+      quota: { allows: (cost) => this.sizeBytes + cost < 1_000_000 },
       requestIds: this.requestIds,
       proposals: this.proposals,
       logger,
