@@ -1,4 +1,4 @@
-import { ApiError, authpb, type etcdserverpb } from '@etcd-ts/api'
+import { ApiError, authpb, type etcdserverpb, isOpenEnd } from '@etcd-ts/api'
 import { type Backend, KEY_BYTES_MAX } from '@etcd-ts/backend'
 import { KeyRanges } from './key-ranges.ts'
 
@@ -83,6 +83,25 @@ export class AuthStore {
     if (!this.#isEnabled) return
     const { isRoot, read } = this.#permissionsOfUser(requester)
     if (!isRoot && !read.covers(key, rangeEnd)) throw new ApiError('permissionDenied')
+  }
+
+  /**
+   * Returns the parts of `[key, rangeEnd)` that the requester may read, in ascending order.
+   *
+   * @param rangeEnd not empty; a single zero byte means no upper bound, here and in the result
+   * @throws the errors of `checkRead`, but `permissionDenied` only for an unknown user
+   */
+  readableParts(
+    requester: Requester | undefined,
+    key: Uint8Array,
+    rangeEnd: Uint8Array,
+  ): { readonly key: Uint8Array; readonly rangeEnd: Uint8Array }[] {
+    if (!this.#isEnabled) return [{ key, rangeEnd }]
+    const { isRoot, read } = this.#permissionsOfUser(requester)
+    if (isRoot) return [{ key, rangeEnd }]
+    return read
+      .within(key, isOpenEnd(rangeEnd) ? undefined : rangeEnd)
+      .map(({ from, to }) => ({ key: from, rangeEnd: to ?? rangeEnd }))
   }
 
   /** Requires write permission on all of `[key, rangeEnd)`. Throws the same errors as `checkRead`. */

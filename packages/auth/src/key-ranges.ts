@@ -1,4 +1,4 @@
-import { ApiError, type authpb, isOpenEnd } from '@etcd-ts/api'
+import { ApiError, type authpb, compareEnds, isOpenEnd } from '@etcd-ts/api'
 
 /** Equivalent to `Buffer.compare`, whose call overhead dominates for keys of typical length. */
 function compareKeys(a: Uint8Array, b: Uint8Array): number {
@@ -56,6 +56,16 @@ export class KeyRanges {
     if (range.to === undefined) return true
     if (compareKeys(key, range.to) >= 0) return false
     return rangeEnd.length === 0 || (!isOpenEnd(rangeEnd) && compareKeys(rangeEnd, range.to) <= 0)
+  }
+
+  /** The covered parts of `[from, to)`, in ascending order. @param to undefined means unbounded */
+  within(from: Uint8Array, to: Uint8Array | undefined): KeyRange[] {
+    return this.#ranges
+      .map((range) => ({
+        from: compareKeys(range.from, from) > 0 ? range.from : from,
+        to: compareEnds(range.to, to) < 0 ? range.to : to,
+      }))
+      .filter((range) => compareEnds(range.from, range.to) < 0)
   }
 
   /** The last range that starts at or before `key`. */

@@ -15,6 +15,7 @@ export type { Activity, BusyClient, ClientIdentity, HotPrefix, LeaseHolder } fro
 export type { MemberLoad, SlowRequest, WatchingClient } from './diagnostics/activity.ts'
 export { type Load, loadHistory, type Timing } from './diagnostics/history.ts'
 export type { DiagnosticsClient } from './diagnostics.ts'
+export { usageOf, type UsageOptions } from './diagnostics/usage.ts'
 export type { MaintenanceClient } from './maintenance.ts'
 export type { Credentials } from './tokens.ts'
 export { CompactedError, type Watcher, type WatchOptions, type WatchRequest } from './watch/watch-types.ts'

@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { describe, test } from 'node:test'
 import { type Backend, importBbolt } from '@etcd-ts/backend'
-import { type RunOptions, type Task, Scheduler, systemClock } from '@etcd-ts/platform'
+import { type RunOptions, type Task, Scheduler, runToCompletion, systemClock } from '@etcd-ts/platform'
 import type { LeaseIndex } from './lease-index.ts'
 import { DamagedRowsError } from './maintenance/restore.ts'
 import type { MvccStore } from './store.ts'
@@ -92,6 +92,22 @@ void describe('rows that replace all others', () => {
     await old.reopen()
     assert.deepEqual(await old.store.hashKv(0n), await next.store.hashKv(0n))
     assert.equal(old.store.keyCount, next.store.keyCount)
+  })
+
+  void test('a scan of sizes starts again on the new rows', async (context) => {
+    const { old, next } = await twoStores(context, 500)
+    const createSink = () => ({
+      bytes: 0,
+      add(_key: Uint8Array, _start: number, _length: number, live: number, history: number): void {
+        this.bytes += live + history
+      },
+    })
+    const scan = old.store.sizesInSteps([allKeys], createSink)
+    scan.next()
+    await old.store.install(await carry(next.backend, old))
+    const { revision, sink } = runToCompletion(scan)
+    assert.deepEqual([revision, sink.bytes], [next.store.revision, next.store.rowBytes])
+    assert.equal(old.store.liveBytes, next.store.liveBytes)
   })
 
   void test('a compaction of the old rows ends, one of the new rows goes on, and who waited is told', async (context) => {

@@ -1,7 +1,7 @@
 import { ApiError, type etcdserverpb } from '@etcd-ts/api'
 import type { Backend, RowReader } from '@etcd-ts/backend'
 import { type Clock, type Limits, Scheduler, type Task, runToCompletion } from '@etcd-ts/platform'
-import { KeyIndex } from './index/key-index.ts'
+import { KeyIndex, type SizeSink } from './index/key-index.ts'
 import { type KeyRange, estimateBytes, hasChanged, hasMore, isLarge } from './index/leaf-ranges.ts'
 import { type LeaseIndex, noLeases } from './lease-index.ts'
 import { Compactions } from './maintenance/compaction.ts'
@@ -25,6 +25,7 @@ import {
   readRange,
   readSmallRange,
 } from './read/range.ts'
+import { readSizes } from './read/sizes.ts'
 import type {
   Change,
   DeferredRead,
@@ -208,6 +209,16 @@ export class MvccStore {
     return this.#rows.bytes
   }
 
+  /** What the quota counts for the current values of all keys. After a large deletion it falls with a short delay. */
+  get liveBytes(): number {
+    return this.#rows.index.liveBytes
+  }
+
+  /** What the quota counts for older values and deletions: the most that a compaction can free. */
+  get historyBytes(): number {
+    return this.rowBytes - this.liveBytes
+  }
+
   get indexBytes(): number {
     return this.#rows.index.byteLength
   }
@@ -270,6 +281,21 @@ export class MvccStore {
       const steps = readPacked(request, this.#rows, revision, main, options)
       return this.#pins.read(steps, main, this.#lifetime.signal)
     })
+  }
+
+  /**
+   * Passes the size of each key in `ranges` to a sink, as of the task's first step. Deleted keys are included while
+   * they have history. It reads no rows, and later compactions wait for it.
+   *
+   * @param ranges ascending and disjoint; each has a `rangeEnd`
+   * @param createSink called again if a snapshot replaces the rows, which restarts the task
+   * @throws ApiError `stopped`
+   */
+  sizesInSteps<Sink extends SizeSink>(
+    ranges: readonly KeyRange[],
+    createSink: () => Sink,
+  ): Task<{ readonly revision: number; readonly sink: Sink }> {
+    return this.#read((view) => readSizes(ranges, view, createSink()))
   }
 
   /** @throws ApiError `leaseNotFound`, `keyNotFound`, in which case nothing was written */

@@ -489,7 +489,11 @@ export const callRows: readonly CallRow[] = [
     }
   }),
 
-  row(Diagnostics.Usage, { isServedByLearners: true }, () => ({ request: {} })),
+  row(Diagnostics.Usage, { isServedByLearners: true }, (_, prefix) => ({
+    request: { prefix },
+    check: ({ total, restricted }) =>
+      assert.deepEqual([text(total?.name), total?.keys, restricted], [text(prefix), 0, false]),
+  })),
   row(Diagnostics.Activity, { isServedByLearners: true }, () => ({ request: {} })),
   row(Diagnostics.History, { isServedByLearners: true }, () => ({ request: {} })),
   row(Diagnostics.Report, { isServedByLearners: true }, () => ({ request: {} })),

@@ -8,6 +8,7 @@ import {
   next,
   readBool,
   readBytes,
+  readInt,
   readInt64,
   readLength,
   readLongTag,
@@ -2456,12 +2457,28 @@ export const ReportResponse: Codec<ReportResponse, ReportResponseInit> = {
   },
 }
 
-export interface UsageRequest {}
+export interface UsageRequest {
+  /** Only keys that start with it. Empty means all keys. */
+  prefix: Uint8Array
+  /** How many levels of prefixes to list below it. A level ends with a slash. */
+  depth: number
+  /** How many of the largest prefixes, and of the largest keys, to list. More than 5,000 count as 5,000. */
+  prefixesMax: number
+  keysMax: number
+  /** Lists only keys that are not inside one of those levels. With depth 1, the response is like a directory listing. */
+  directKeys: boolean
+}
 /** `UsageRequest` with every field optional. */
-export interface UsageRequestInit {}
+export interface UsageRequestInit {
+  prefix?: Uint8Array | undefined
+  depth?: number | undefined
+  prefixesMax?: number | undefined
+  keysMax?: number | undefined
+  directKeys?: boolean | undefined
+}
 
 function newUsageRequest(): UsageRequest {
-  return {}
+  return { prefix: EMPTY, depth: 0, prefixesMax: 0, keysMax: 0, directKeys: false }
 }
 
 function mergeUsageRequest(
@@ -2478,17 +2495,83 @@ function mergeUsageRequest(
       at = next
     }
     switch (tag) {
+      case 10:
+        message.prefix = readBytes(bytes, at, end)
+        at = next
+        break
+      case 16:
+        message.depth = readUint32(bytes, at, end)
+        at = next
+        break
+      case 24:
+        message.prefixesMax = readUint32(bytes, at, end)
+        at = next
+        break
+      case 32:
+        message.keysMax = readUint32(bytes, at, end)
+        at = next
+        break
+      case 40:
+        message.directKeys = readBool(bytes, at, end)
+        at = next
+        break
       default:
-        at = skipField('etcdts.UsageRequest', [], tag, bytes, at, end)
+        at = skipField('etcdts.UsageRequest', [1, 2, 3, 4, 5], tag, bytes, at, end)
     }
   }
   if (at !== end) throw truncated('etcdts.UsageRequest')
 }
 
-function sizeOfUsageRequest(_message: UsageRequestInit): number {
-  return 0
+function sizeOfUsageRequest(message: UsageRequestInit): number {
+  let size = 0
+  const prefix = message.prefix
+  if (prefix !== undefined && prefix.length !== 0) {
+    size += 1 + sizeOfPayload(prefix.length)
+  }
+  const depth = message.depth
+  if (depth !== undefined && depth !== 0) {
+    size += 1 + sizeOfVarint(depth)
+  }
+  const prefixesMax = message.prefixesMax
+  if (prefixesMax !== undefined && prefixesMax !== 0) {
+    size += 1 + sizeOfVarint(prefixesMax)
+  }
+  const keysMax = message.keysMax
+  if (keysMax !== undefined && keysMax !== 0) {
+    size += 1 + sizeOfVarint(keysMax)
+  }
+  const directKeys = message.directKeys
+  if (directKeys !== undefined && directKeys) {
+    size += 1 + 1
+  }
+  return size
 }
-function writeUsageRequest(_message: UsageRequestInit, _out: Uint8Array, at: number): number {
+function writeUsageRequest(message: UsageRequestInit, out: Uint8Array, at: number): number {
+  const prefix = message.prefix
+  if (prefix !== undefined && prefix.length !== 0) {
+    out[at++] = 10
+    at = writeBytes(out, at, prefix)
+  }
+  const depth = message.depth
+  if (depth !== undefined && depth !== 0) {
+    out[at++] = 16
+    at = writeVarint(out, at, depth)
+  }
+  const prefixesMax = message.prefixesMax
+  if (prefixesMax !== undefined && prefixesMax !== 0) {
+    out[at++] = 24
+    at = writeVarint(out, at, prefixesMax)
+  }
+  const keysMax = message.keysMax
+  if (keysMax !== undefined && keysMax !== 0) {
+    out[at++] = 32
+    at = writeVarint(out, at, keysMax)
+  }
+  const directKeys = message.directKeys
+  if (directKeys !== undefined && directKeys) {
+    out[at++] = 40
+    out[at++] = 1
+  }
   return at
 }
 
@@ -2496,10 +2579,37 @@ let fieldsOfUsageRequest: readonly Field[] | undefined
 export const UsageRequest: Codec<UsageRequest, UsageRequestInit> = {
   name: 'etcdts.UsageRequest',
   get fields() {
-    return (fieldsOfUsageRequest ??= [])
+    return (fieldsOfUsageRequest ??= [
+      { number: 1, name: 'prefix', property: 'prefix', type: 'bytes', kind: 'bytes', label: 'singular' },
+      { number: 2, name: 'depth', property: 'depth', type: 'uint32', kind: 'uint32', label: 'singular' },
+      {
+        number: 3,
+        name: 'prefixes_max',
+        property: 'prefixesMax',
+        type: 'uint32',
+        kind: 'uint32',
+        label: 'singular',
+      },
+      { number: 4, name: 'keys_max', property: 'keysMax', type: 'uint32', kind: 'uint32', label: 'singular' },
+      {
+        number: 5,
+        name: 'direct_keys',
+        property: 'directKeys',
+        type: 'bool',
+        kind: 'bool',
+        label: 'singular',
+      },
+    ])
   },
-  create(_init) {
-    return newUsageRequest()
+  create(init) {
+    if (init === undefined) return newUsageRequest()
+    return {
+      prefix: init.prefix ?? EMPTY,
+      depth: init.depth ?? 0,
+      prefixesMax: init.prefixesMax ?? 0,
+      keysMax: init.keysMax ?? 0,
+      directKeys: init.directKeys ?? false,
+    }
   },
   decode(bytes, start = 0, end = bytes.length) {
     const message = newUsageRequest()
@@ -2522,16 +2632,234 @@ export const UsageRequest: Codec<UsageRequest, UsageRequestInit> = {
   },
 }
 
+/** The space that a prefix or a key uses, as the quota counts it: keys, values and about 40 bytes for each revision. */
+export interface UsageRow {
+  /** The whole prefix or key. */
+  name: Uint8Array
+  /** The number of keys that exist. Deleted keys have only history. */
+  keys: number
+  /** The current values. */
+  liveBytes: number
+  /** Older values and deletions, which a compaction removes. */
+  historyBytes: number
+  /** The name has only the first 1,024 bytes of the key. */
+  nameTruncated: boolean
+}
+/** `UsageRow` with every field optional. */
+export interface UsageRowInit {
+  name?: Uint8Array | undefined
+  keys?: number | undefined
+  liveBytes?: number | undefined
+  historyBytes?: number | undefined
+  nameTruncated?: boolean | undefined
+}
+
+function newUsageRow(): UsageRow {
+  return { name: EMPTY, keys: 0, liveBytes: 0, historyBytes: 0, nameTruncated: false }
+}
+
+function mergeUsageRow(message: UsageRow, bytes: Uint8Array, at: number, end: number, depth: number): void {
+  while (at < end) {
+    let tag = bytes[at++]!
+    if (tag >= 0x80) {
+      tag = readLongTag(bytes, at - 1, end)
+      at = next
+    }
+    switch (tag) {
+      case 10:
+        message.name = readBytes(bytes, at, end)
+        at = next
+        break
+      case 16:
+        message.keys = readInt(bytes, at, end)
+        at = next
+        break
+      case 24:
+        message.liveBytes = readInt(bytes, at, end)
+        at = next
+        break
+      case 32:
+        message.historyBytes = readInt(bytes, at, end)
+        at = next
+        break
+      case 40:
+        message.nameTruncated = readBool(bytes, at, end)
+        at = next
+        break
+      default:
+        at = skipField('etcdts.UsageRow', [1, 2, 3, 4, 5], tag, bytes, at, end)
+    }
+  }
+  if (at !== end) throw truncated('etcdts.UsageRow')
+}
+
+function sizeOfUsageRow(message: UsageRowInit): number {
+  let size = 0
+  const name = message.name
+  if (name !== undefined && name.length !== 0) {
+    size += 1 + sizeOfPayload(name.length)
+  }
+  const keys = message.keys
+  if (keys !== undefined && keys !== 0) {
+    size += 1 + sizeOfVarint(keys)
+  }
+  const liveBytes = message.liveBytes
+  if (liveBytes !== undefined && liveBytes !== 0) {
+    size += 1 + sizeOfVarint(liveBytes)
+  }
+  const historyBytes = message.historyBytes
+  if (historyBytes !== undefined && historyBytes !== 0) {
+    size += 1 + sizeOfVarint(historyBytes)
+  }
+  const nameTruncated = message.nameTruncated
+  if (nameTruncated !== undefined && nameTruncated) {
+    size += 1 + 1
+  }
+  return size
+}
+function writeUsageRow(message: UsageRowInit, out: Uint8Array, at: number): number {
+  const name = message.name
+  if (name !== undefined && name.length !== 0) {
+    out[at++] = 10
+    at = writeBytes(out, at, name)
+  }
+  const keys = message.keys
+  if (keys !== undefined && keys !== 0) {
+    out[at++] = 16
+    at = writeVarint(out, at, keys)
+  }
+  const liveBytes = message.liveBytes
+  if (liveBytes !== undefined && liveBytes !== 0) {
+    out[at++] = 24
+    at = writeVarint(out, at, liveBytes)
+  }
+  const historyBytes = message.historyBytes
+  if (historyBytes !== undefined && historyBytes !== 0) {
+    out[at++] = 32
+    at = writeVarint(out, at, historyBytes)
+  }
+  const nameTruncated = message.nameTruncated
+  if (nameTruncated !== undefined && nameTruncated) {
+    out[at++] = 40
+    out[at++] = 1
+  }
+  return at
+}
+
+let fieldsOfUsageRow: readonly Field[] | undefined
+/** The space that a prefix or a key uses, as the quota counts it: keys, values and about 40 bytes for each revision. */
+export const UsageRow: Codec<UsageRow, UsageRowInit> = {
+  name: 'etcdts.UsageRow',
+  get fields() {
+    return (fieldsOfUsageRow ??= [
+      { number: 1, name: 'name', property: 'name', type: 'bytes', kind: 'bytes', label: 'singular' },
+      {
+        number: 2,
+        name: 'keys',
+        property: 'keys',
+        type: 'int64',
+        kind: 'int64',
+        label: 'singular',
+        counter: true,
+      },
+      {
+        number: 3,
+        name: 'live_bytes',
+        property: 'liveBytes',
+        type: 'int64',
+        kind: 'int64',
+        label: 'singular',
+        counter: true,
+      },
+      {
+        number: 4,
+        name: 'history_bytes',
+        property: 'historyBytes',
+        type: 'int64',
+        kind: 'int64',
+        label: 'singular',
+        counter: true,
+      },
+      {
+        number: 5,
+        name: 'name_truncated',
+        property: 'nameTruncated',
+        type: 'bool',
+        kind: 'bool',
+        label: 'singular',
+      },
+    ])
+  },
+  create(init) {
+    if (init === undefined) return newUsageRow()
+    return {
+      name: init.name ?? EMPTY,
+      keys: init.keys ?? 0,
+      liveBytes: init.liveBytes ?? 0,
+      historyBytes: init.historyBytes ?? 0,
+      nameTruncated: init.nameTruncated ?? false,
+    }
+  },
+  decode(bytes, start = 0, end = bytes.length) {
+    const message = newUsageRow()
+    mergeUsageRow(message, bytes, start, end, 1)
+    return message
+  },
+  merge: mergeUsageRow,
+  encode(message) {
+    const bytes = allocate(sizeOfUsageRow(message))
+    writeUsageRow(message, bytes, 0)
+    return bytes
+  },
+  encodedSize: sizeOfUsageRow,
+  write: writeUsageRow,
+  toJson(message) {
+    return toJson(UsageRow, message)
+  },
+  fromJson(value) {
+    return fromJson(UsageRow, value)
+  },
+}
+
 export interface UsageResponse {
+  /** All figures are as of its revision. */
   header: etcdserverpb.ResponseHeader | undefined
+  /** The requested prefix, including what the lists omit. */
+  total: UsageRow | undefined
+  /** Both lists are sorted by live plus history bytes, largest first. A prefix includes those below it. */
+  prefixes: UsageRow[]
+  keys: UsageRow[]
+  /** How many smaller rows each list omits. */
+  prefixesOmitted: number
+  keysOmitted: number
+  /** The user's permissions cover only a part of the prefix, and only that part is counted. */
+  restricted: boolean
+  /** Set by a client that has computed the response from ordinary reads. No row then has history bytes. */
+  historyUnknown: boolean
 }
 /** `UsageResponse` with every field optional. */
 export interface UsageResponseInit {
   header?: etcdserverpb.ResponseHeaderInit | undefined
+  total?: UsageRowInit | undefined
+  prefixes?: readonly UsageRowInit[] | undefined
+  keys?: readonly UsageRowInit[] | undefined
+  prefixesOmitted?: number | undefined
+  keysOmitted?: number | undefined
+  restricted?: boolean | undefined
+  historyUnknown?: boolean | undefined
 }
 
 function newUsageResponse(): UsageResponse {
-  return { header: undefined }
+  return {
+    header: undefined,
+    total: undefined,
+    prefixes: [],
+    keys: [],
+    prefixesOmitted: 0,
+    keysOmitted: 0,
+    restricted: false,
+    historyUnknown: false,
+  }
 }
 
 function mergeUsageResponse(
@@ -2561,8 +2889,46 @@ function mergeUsageResponse(
         at = stop
         break
       }
+      case 18: {
+        const stop = readLength(bytes, at, end)
+        mergeUsageRow((message.total ??= newUsageRow()), bytes, next, stop, depth + 1)
+        at = stop
+        break
+      }
+      case 26: {
+        const stop = readLength(bytes, at, end)
+        const value = newUsageRow()
+        mergeUsageRow(value, bytes, next, stop, depth + 1)
+        message.prefixes.push(value)
+        at = stop
+        break
+      }
+      case 34: {
+        const stop = readLength(bytes, at, end)
+        const value = newUsageRow()
+        mergeUsageRow(value, bytes, next, stop, depth + 1)
+        message.keys.push(value)
+        at = stop
+        break
+      }
+      case 40:
+        message.prefixesOmitted = readInt(bytes, at, end)
+        at = next
+        break
+      case 48:
+        message.keysOmitted = readInt(bytes, at, end)
+        at = next
+        break
+      case 56:
+        message.restricted = readBool(bytes, at, end)
+        at = next
+        break
+      case 64:
+        message.historyUnknown = readBool(bytes, at, end)
+        at = next
+        break
       default:
-        at = skipField('etcdts.UsageResponse', [1], tag, bytes, at, end)
+        at = skipField('etcdts.UsageResponse', [1, 2, 3, 4, 5, 6, 7, 8], tag, bytes, at, end)
     }
   }
   if (at !== end) throw truncated('etcdts.UsageResponse')
@@ -2574,6 +2940,38 @@ function sizeOfUsageResponse(message: UsageResponseInit): number {
   if (header !== undefined) {
     size += 1 + sizeOfPayload(etcdserverpb.ResponseHeader.encodedSize(header))
   }
+  const total = message.total
+  if (total !== undefined) {
+    size += 1 + sizeOfPayload(sizeOfUsageRow(total))
+  }
+  const prefixes = message.prefixes
+  if (prefixes !== undefined) {
+    for (let i = 0; i < prefixes.length; i++) {
+      size += 1 + sizeOfPayload(sizeOfUsageRow(prefixes[i]!))
+    }
+  }
+  const keys = message.keys
+  if (keys !== undefined) {
+    for (let i = 0; i < keys.length; i++) {
+      size += 1 + sizeOfPayload(sizeOfUsageRow(keys[i]!))
+    }
+  }
+  const prefixesOmitted = message.prefixesOmitted
+  if (prefixesOmitted !== undefined && prefixesOmitted !== 0) {
+    size += 1 + sizeOfVarint(prefixesOmitted)
+  }
+  const keysOmitted = message.keysOmitted
+  if (keysOmitted !== undefined && keysOmitted !== 0) {
+    size += 1 + sizeOfVarint(keysOmitted)
+  }
+  const restricted = message.restricted
+  if (restricted !== undefined && restricted) {
+    size += 1 + 1
+  }
+  const historyUnknown = message.historyUnknown
+  if (historyUnknown !== undefined && historyUnknown) {
+    size += 1 + 1
+  }
   return size
 }
 function writeUsageResponse(message: UsageResponseInit, out: Uint8Array, at: number): number {
@@ -2582,6 +2980,50 @@ function writeUsageResponse(message: UsageResponseInit, out: Uint8Array, at: num
     out[at++] = 10
     at = writeVarint(out, at, etcdserverpb.ResponseHeader.encodedSize(header))
     at = etcdserverpb.ResponseHeader.write(header, out, at)
+  }
+  const total = message.total
+  if (total !== undefined) {
+    out[at++] = 18
+    at = writeVarint(out, at, sizeOfUsageRow(total))
+    at = writeUsageRow(total, out, at)
+  }
+  const prefixes = message.prefixes
+  if (prefixes !== undefined) {
+    for (let i = 0; i < prefixes.length; i++) {
+      const item = prefixes[i]!
+      out[at++] = 26
+      at = writeVarint(out, at, sizeOfUsageRow(item))
+      at = writeUsageRow(item, out, at)
+    }
+  }
+  const keys = message.keys
+  if (keys !== undefined) {
+    for (let i = 0; i < keys.length; i++) {
+      const item = keys[i]!
+      out[at++] = 34
+      at = writeVarint(out, at, sizeOfUsageRow(item))
+      at = writeUsageRow(item, out, at)
+    }
+  }
+  const prefixesOmitted = message.prefixesOmitted
+  if (prefixesOmitted !== undefined && prefixesOmitted !== 0) {
+    out[at++] = 40
+    at = writeVarint(out, at, prefixesOmitted)
+  }
+  const keysOmitted = message.keysOmitted
+  if (keysOmitted !== undefined && keysOmitted !== 0) {
+    out[at++] = 48
+    at = writeVarint(out, at, keysOmitted)
+  }
+  const restricted = message.restricted
+  if (restricted !== undefined && restricted) {
+    out[at++] = 56
+    out[at++] = 1
+  }
+  const historyUnknown = message.historyUnknown
+  if (historyUnknown !== undefined && historyUnknown) {
+    out[at++] = 64
+    out[at++] = 1
   }
   return at
 }
@@ -2600,11 +3042,81 @@ export const UsageResponse: Codec<UsageResponse, UsageResponseInit> = {
         label: 'singular',
         codec: () => etcdserverpb.ResponseHeader,
       },
+      {
+        number: 2,
+        name: 'total',
+        property: 'total',
+        type: 'etcdts.UsageRow',
+        kind: 'message',
+        label: 'singular',
+        codec: () => UsageRow,
+      },
+      {
+        number: 3,
+        name: 'prefixes',
+        property: 'prefixes',
+        type: 'etcdts.UsageRow',
+        kind: 'message',
+        label: 'repeated',
+        codec: () => UsageRow,
+      },
+      {
+        number: 4,
+        name: 'keys',
+        property: 'keys',
+        type: 'etcdts.UsageRow',
+        kind: 'message',
+        label: 'repeated',
+        codec: () => UsageRow,
+      },
+      {
+        number: 5,
+        name: 'prefixes_omitted',
+        property: 'prefixesOmitted',
+        type: 'int64',
+        kind: 'int64',
+        label: 'singular',
+        counter: true,
+      },
+      {
+        number: 6,
+        name: 'keys_omitted',
+        property: 'keysOmitted',
+        type: 'int64',
+        kind: 'int64',
+        label: 'singular',
+        counter: true,
+      },
+      {
+        number: 7,
+        name: 'restricted',
+        property: 'restricted',
+        type: 'bool',
+        kind: 'bool',
+        label: 'singular',
+      },
+      {
+        number: 8,
+        name: 'history_unknown',
+        property: 'historyUnknown',
+        type: 'bool',
+        kind: 'bool',
+        label: 'singular',
+      },
     ])
   },
   create(init) {
     if (init === undefined) return newUsageResponse()
-    return { header: init.header && etcdserverpb.ResponseHeader.create(init.header) }
+    return {
+      header: init.header && etcdserverpb.ResponseHeader.create(init.header),
+      total: init.total && UsageRow.create(init.total),
+      prefixes: init.prefixes?.map((value) => UsageRow.create(value)) ?? [],
+      keys: init.keys?.map((value) => UsageRow.create(value)) ?? [],
+      prefixesOmitted: init.prefixesOmitted ?? 0,
+      keysOmitted: init.keysOmitted ?? 0,
+      restricted: init.restricted ?? false,
+      historyUnknown: init.historyUnknown ?? false,
+    }
   },
   decode(bytes, start = 0, end = bytes.length) {
     const message = newUsageResponse()

@@ -25,7 +25,7 @@ export function textLine(bytes: Uint8Array, hex: boolean): [line: Uint8Array, ne
   return [hex ? hexBytes(bytes) : bytes, NEWLINE]
 }
 
-function hexBytes(bytes: Uint8Array): Uint8Array {
+export function hexBytes(bytes: Uint8Array): Uint8Array {
   const digits = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('hex')
   return Buffer.from(digits.replace(/../g, '\\x$&'), 'latin1')
 }

@@ -72,7 +72,7 @@ class Pair {
     const id = this.index.find(bytes(key)) || this.index.add(bytes(key))
     const isLive = this.index.table.isLive(id)
     const created = isLive ? this.index.createdOf(id) : this.main
-    this.index.put(id, this.main, 0, created, isLive ? this.index.versionOf(id) + 1 : 1)
+    this.index.put(id, this.main, 0, created, isLive ? this.index.versionOf(id) + 1 : 1, 20)
     this.naive.add(key, { main: this.main, sub: 0, deleted: false })
   }
 
@@ -205,7 +205,7 @@ void test('enough keys for several pages of leaves, added up, down and at random
       }
     }
     const key = (i: number): Uint8Array => bytes(`key ${String(i).padStart(6, '0')}`)
-    numbers.forEach((i, at) => index.put(index.add(key(i)), at + 2, 0, at + 2, 1))
+    numbers.forEach((i, at) => index.put(index.add(key(i)), at + 2, 0, at + 2, 1, 20))
     assert.equal(index.collect(bytes(''), bytes('\0'), Infinity, 0), 60_000)
     for (let i = 0; i < 300; i++) {
       const from = random.below(60_000)
@@ -234,7 +234,7 @@ void test('enough keys for several pages of leaves, added up, down and at random
       index.ids.map((id) => Buffer.from(index.keyOf(id)).toString()),
       Array.from({ length: 600 }, (_, i) => Buffer.from(key(i * 100)).toString()),
     )
-    for (let i = 0; i < 60_000; i++) if (i % 100 > 0) index.put(index.add(key(i)), ++main, 0, main, 1)
+    for (let i = 0; i < 60_000; i++) if (i % 100 > 0) index.put(index.add(key(i)), ++main, 0, main, 1, 20)
     assert.deepEqual([countAt(Infinity), countAt(main - 1)], [60_000, 59_999])
     assert.equal(countAt(Infinity, key(10_000), key(50_000)), 40_000)
   }
@@ -243,7 +243,7 @@ void test('enough keys for several pages of leaves, added up, down and at random
 void test('tidying joins small leaves up to the last page', () => {
   const index = new KeyIndex(new SeededRandom(1).bytes(8))
   const keys = Array.from({ length: 70_000 }, (_, i) => bytes(String(100_000 + i)))
-  for (const key of keys) index.put(index.add(key), 1, 0, 1, 1)
+  for (const key of keys) index.put(index.add(key), 1, 0, 1, 1, 20)
   for (const [i, key] of keys.entries()) if (i % 1000 > 0) index.tombstone(index.find(key), 2, i)
   for (let id = 1; id !== 0;) id = index.compact(id, 1000, 3)
   tidy(index)
@@ -255,7 +255,7 @@ void test('tidying also joins a leaf that is deleted as a whole, whose deletion 
   const index = new KeyIndex(new SeededRandom(1).bytes(8))
   const { order } = index
   const keys = Array.from({ length: 1280 }, (_, i) => bytes(String(100_000 + i)))
-  for (const [i, key] of keys.entries()) index.put(index.add(key), 1, i, 1, 1)
+  for (const [i, key] of keys.entries()) index.put(index.add(key), 1, i, 1, 1, 20)
   for (const [i, key] of keys.entries()) if (i % 64 > 0) index.tombstone(index.find(key), 2, i)
   for (let id = 1; id !== 0;) id = index.compact(id, 1000, 3)
   index.deleteLeaf(order.leafFor(keys[256]!, 0, keys[256]!.length), 4, 0)
@@ -276,7 +276,7 @@ for (const { rule, damage } of [
   { rule: 'a leaf counts its keys with a lease', damage: (index, id) => index.table.setLease(id, 5n) },
   { rule: "a key's numbers are within bounds", damage: (index, id) => index.table.setFloat(id, VERSION, 9) },
   { rule: 'every key is in the order', damage: (index) => index.table.add(bytes('b'), 0, 1) },
-  { rule: 'the revisions of a key ascend', damage: (index, id) => index.put(id, 3, 0, 2, 3) },
+  { rule: 'the revisions of a key ascend', damage: (index, id) => index.put(id, 3, 0, 2, 3, 20) },
   {
     rule: 'blocks neither overlap nor leave gaps',
     damage: (index, id) => index.table.setWord(id, HISTORY, 0),
@@ -286,8 +286,8 @@ for (const { rule, damage } of [
   void test(`checkInvariants notices unless ${rule}`, () => {
     const index = new KeyIndex(new SeededRandom(1).bytes(8))
     const id = index.add(bytes('a'))
-    index.put(id, 2, 0, 2, 1)
-    index.put(id, 3, 0, 2, 2)
+    index.put(id, 2, 0, 2, 1, 20)
+    index.put(id, 3, 0, 2, 2, 20)
     index.checkInvariants(9)
     damage(index, id)
     assert.throws(() => index.checkInvariants(9), { message: new RegExp(rule) })
@@ -296,8 +296,8 @@ for (const { rule, damage } of [
 
 void test('descending keys after a full leaf do not get a leaf each', () => {
   const index = new KeyIndex(new SeededRandom(1).bytes(8))
-  for (let i = 0; i < 128; i++) index.put(index.add(bytes(`a/${1000 + i}`)), 1, i, 1, 1)
-  for (let i = 0; i < 1000; i++) index.put(index.add(bytes(`b/${9999 - i}`)), 2, i, 2, 1)
+  for (let i = 0; i < 128; i++) index.put(index.add(bytes(`a/${1000 + i}`)), 1, i, 1, 1, 20)
+  for (let i = 0; i < 1000; i++) index.put(index.add(bytes(`b/${9999 - i}`)), 2, i, 2, 1, 20)
   index.checkInvariants()
   index.order.checkFill()
 })
@@ -310,7 +310,7 @@ void test('memory of removed keys is given back or used again', () => {
     const keys = Array.from({ length: 5000 }, (_, i) =>
       bytes(`${round}/${i}/${'k'.repeat(100 + round * 10)}`),
     )
-    for (const key of keys) index.put(index.add(key), ++main, 0, main, 1)
+    for (const key of keys) index.put(index.add(key), ++main, 0, main, 1, 20)
     for (const key of keys) index.tombstone(index.find(key), ++main, 0)
     for (let id = 1; id !== 0;) id = index.compact(id, 1000, main + 1)
     if (round === 3) most = index.byteLength
@@ -321,7 +321,7 @@ void test('memory of removed keys is given back or used again', () => {
 void test('a key with very many revisions is searched in few steps', () => {
   const index = new KeyIndex(new SeededRandom(1).bytes(8))
   const id = index.add(bytes('hot'))
-  for (let main = 2; main <= 100_000; main++) index.put(id, main, main % 3, 2, main - 1)
+  for (let main = 2; main <= 100_000; main++) index.put(id, main, main % 3, 2, main - 1, 20)
   for (const at of [2, 3, 1024, 1025, 5000, 99_999, 100_000, 1e9]) {
     assert.ok(index.findAt(id, at))
     assert.equal(index.main, Math.min(at, 100_000))
@@ -334,16 +334,16 @@ void test('a key with very many revisions is searched in few steps', () => {
   for (let at = 99_990; at <= 100_000; at++) assert.ok(index.findAt(id, at) && index.main === at)
   // The freed blocks serve other keys.
   const other = index.add(bytes('other'))
-  for (let main = 100_001; main <= 180_000; main++) index.put(other, main, 0, 100_001, main - 100_000)
+  for (let main = 100_001; main <= 180_000; main++) index.put(other, main, 0, 100_001, main - 100_000, 20)
   assert.ok(index.byteLength <= before, `${index.byteLength} after ${before}`)
 })
 
 void test('a key that one revision deletes and writes again', () => {
   const index = new KeyIndex(new SeededRandom(1).bytes(8))
   const id = index.add(bytes('a'))
-  index.put(id, 2, 0, 2, 1)
+  index.put(id, 2, 0, 2, 1, 20)
   index.tombstone(id, 3, 0)
-  index.put(id, 3, 1, 3, 1)
+  index.put(id, 3, 1, 3, 1, 20)
   const liveAt = (main: number): string | undefined =>
     index.findLiveAt(id, main) ? `${index.main}/${index.sub}` : undefined
   assert.deepEqual([1, 2, 3].map(liveAt), [undefined, '2/0', '3/1'])

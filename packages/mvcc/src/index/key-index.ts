@@ -6,9 +6,20 @@ import { KeyOrder } from './key-order.ts'
 import { CREATED, HISTORY, KEY, KeyTable, LEAF, MAIN, ROW, ROW_LENGTH, SUB, VERSION } from './key-table.ts'
 import { type LeafDeletion, LeafDeletions } from './leaf-deletions.ts'
 import { RevisionHistory, TOMBSTONE_BIT } from './revision-history.ts'
+import { pairBytes, tombstoneBytes } from './row-sizes.ts'
 
 /** For scans of the whole index. */
 const KEYS_PER_STEP = 10_000
+
+export interface SizeSink {
+  /**
+   * Receives the key `bytes[start, start + length)`, which is valid only during the call.
+   *
+   * @param liveBytes the size of its current row; 0 if it is deleted
+   * @param historyBytes the size of its other rows
+   */
+  add(bytes: Uint8Array, start: number, length: number, liveBytes: number, historyBytes: number): void
+}
 
 /**
  * The in-memory index of every key's revisions. Values stay in the backend.
@@ -23,9 +34,13 @@ export class KeyIndex {
   readonly #history = new RevisionHistory()
   readonly deletions = new LeafDeletions()
   liveKeys = 0
+  /** The `rowBytes` of the latest rows of live keys. A pending leaf deletion has not been subtracted yet. */
+  liveBytes = 0
   /** The result of `findAt`. `sub` includes TOMBSTONE_BIT. */
   main = 0
   sub = 0
+  /** The size of the row that `#bytesAfter` has found, or 0. */
+  #foundBytes = 0
   /** The result of `collect`: key ids, and the revision of each. */
   ids: number[] = []
   mains: number[] = []
@@ -112,8 +127,10 @@ export class KeyIndex {
   }
 
   /** Records a put. The revision must be greater than all earlier ones. */
-  put(id: number, main: number, sub: number, created: number, version: number): void {
+  put(id: number, main: number, sub: number, created: number, version: number, rowLength: number): void {
     this.#push(id, main, sub, 1)
+    this.table.setWord(id, ROW_LENGTH, rowLength)
+    this.liveBytes += pairBytes(rowLength)
     this.table.setFloat(id, CREATED, created)
     this.table.setFloat(id, VERSION, version)
     const leaf = this.table.word(id, LEAF)
@@ -124,6 +141,13 @@ export class KeyIndex {
 
   tombstone(id: number, main: number, sub: number): void {
     this.#push(id, main, (sub | TOMBSTONE_BIT) >>> 0, 0)
+  }
+
+  #latestBytes(id: number): number {
+    const { table } = this
+    return table.word(id, SUB) < TOMBSTONE_BIT
+      ? pairBytes(table.word(id, ROW_LENGTH))
+      : tombstoneBytes(table.bytes.lengthOf(table.word(id, KEY)))
   }
 
   /** Returns the leaf whose live keys are exactly `ids`, which must be in key order, or -1. */
@@ -184,7 +208,10 @@ export class KeyIndex {
     const wasLive = table.isLive(id) ? 1 : 0
     const before = table.float(id, MAIN)
     if (before > 0) {
-      table.setWord(id, HISTORY, this.#history.push(table.word(id, HISTORY), before, table.word(id, SUB)))
+      const bytes = this.#latestBytes(id)
+      if (wasLive === 1) this.liveBytes -= bytes
+      const history = this.#history.push(table.word(id, HISTORY), before, table.word(id, SUB), bytes)
+      table.setWord(id, HISTORY, history)
     }
     table.setFloat(id, MAIN, main)
     table.setWord(id, SUB, sub)
@@ -308,6 +335,49 @@ export class KeyIndex {
     return isFound ? 1 : 0
   }
 
+  /**
+   * Passes the sizes of the keys in `[from, to)` to `sink`, in key order. It counts the rows up to `atMain` that a
+   * compaction at `compacted` keeps, whether or not that has finished.
+   */
+  measure(from: Uint8Array, to: Uint8Array, atMain: number, compacted: number, sink: SizeSink): void {
+    const { order, table } = this
+    const { bytes } = table
+    for (order.seekRange(from, to); order.leaf >= 0; order.next()) {
+      const { leaf } = order
+      const isEnd = leaf === order.endLeaf
+      const end = isEnd ? order.endSlot : order.count(leaf)
+      if (this.deletions.hasPending) this.#completeDeletion(leaf)
+      for (let { slot } = order; slot < end; slot++) {
+        const id = order.id(leaf, slot)
+        let kept = this.#bytesAfter(id, compacted)
+        if (this.sub < TOMBSTONE_BIT || this.main === compacted) kept += this.#foundBytes
+        kept -= this.#bytesAfter(id, atMain)
+        if (kept === 0) continue
+        const live = this.sub < TOMBSTONE_BIT ? this.#foundBytes : 0
+        const key = table.word(id, KEY)
+        sink.add(bytes.bufferOf(key), bytes.offsetOf(key), bytes.lengthOf(key), live, kept - live)
+      }
+      if (isEnd) break
+    }
+  }
+
+  /** Like `findAt`, and sets `#foundBytes`. @returns the size of the key's later rows */
+  #bytesAfter(id: number, atMain: number): number {
+    const { table } = this
+    if (table.float(id, MAIN) <= atMain) {
+      this.main = table.float(id, MAIN)
+      this.sub = table.word(id, SUB)
+      this.#foundBytes = this.#latestBytes(id)
+      return 0
+    }
+    const history = this.#history
+    const later = history.bytesAfter(table.word(id, HISTORY), atMain)
+    this.main = history.main
+    this.sub = history.sub
+    this.#foundBytes = history.foundBytes
+    return later + this.#latestBytes(id)
+  }
+
   /** Whether any key is live at `atMain` or, with `orDeleted`, was deleted by exactly that revision. */
   *hasAnyAt(atMain: number, orDeleted: boolean): Task<boolean> {
     for (let id = 1; id < this.table.idEnd; id++) {
@@ -389,7 +459,9 @@ export class KeyIndex {
     const { keys, liveKeys } = order.checkInvariants(deletions)
     invariant(keys === ids.length, 'every key is in the order')
     invariant(liveKeys === this.liveKeys, 'the index counts its live keys')
+    let liveBytes = 0
     for (const id of ids) {
+      if (table.isLive(id)) liveBytes += this.#latestBytes(id)
       invariant(this.mainOf(id) > 0, 'a key has a revision', id)
       invariant(order.newest(table.word(id, LEAF)) <= mainMax, 'no key is newer than the store', id)
       if (table.isLive(id))
@@ -409,5 +481,6 @@ export class KeyIndex {
       })),
     )
     deletions.checkInvariants((leaf) => this.#liveRecordsOf(leaf).length)
+    invariant(liveBytes === this.liveBytes, 'the index counts the bytes of its live keys')
   }
 }

@@ -1,13 +1,16 @@
 /**
  * Stores each key's older revisions (all but the latest) outside the JavaScript heap.
  *
- *     slab of slots:   slot = main (float64), sub with TOMBSTONE_BIT (uint32)
+ *     slab of slots:   slot = main (float64), sub with TOMBSTONE_BIT (uint32), total (float64)
  *     block:           2, 4, 8 ... 1024 slots in ascending revision order, after a header slot:
  *                      main = the next older block or 0; sub = log2(slots) << 24 | number of revisions
  *     history:         the slot number of its newest block, or 0 if it is empty
  *
  * A full block is replaced by one of twice the size, up to 1,024 slots; after that, a new block is linked in front. A
  * search therefore visits one block per thousand revisions.
+ *
+ * `total` is a running total of the sizes of the key's rows, and a header has the total before its block. The size of
+ * any run of revisions is thus one subtraction.
  */
 import { invariant } from './invariant.ts'
 
@@ -26,6 +29,7 @@ const FIRST_SLOT = 1 << CLASS_MIN
 export class RevisionHistory {
   readonly #mains: Float64Array[] = []
   readonly #subs: Uint32Array[] = []
+  readonly #totals: Float64Array[] = []
   readonly #free: number[][] = Array.from({ length: CLASS_MAX + 1 }, () => [])
   /** The first slot that has never been allocated. */
   #next = FIRST_SLOT
@@ -33,18 +37,21 @@ export class RevisionHistory {
   main = 0
   /** Includes TOMBSTONE_BIT. */
   sub = 0
+  /** The size of the row that `bytesAfter` has found, or 0. */
+  foundBytes = 0
 
   constructor() {
     this.#addSlab()
   }
 
   get byteLength(): number {
-    return this.#mains.length * SLAB_SLOTS * 12
+    return this.#mains.length * SLAB_SLOTS * 20
   }
 
   #addSlab(): void {
     this.#mains.push(new Float64Array(SLAB_SLOTS))
     this.#subs.push(new Uint32Array(SLAB_SLOTS))
+    this.#totals.push(new Float64Array(SLAB_SLOTS))
   }
 
   #allocate(sizeClass: number): number {
@@ -82,6 +89,11 @@ export class RevisionHistory {
     return this.#subs[block >>> SLAB_BITS]![block & SLOT_MASK]! >>> 24
   }
 
+  /** The running total after the first `count` revisions of a block. */
+  #total(block: number, count = this.#count(block)): number {
+    return this.#totals[block >>> SLAB_BITS]![(block & SLOT_MASK) + count]!
+  }
+
   #release(block: number): void {
     this.#free[this.#class(block)]!.push(block)
   }
@@ -95,13 +107,16 @@ export class RevisionHistory {
     const subs = this.#subs[block >>> SLAB_BITS]!
     this.#mains[target >>> SLAB_BITS]!.set(mains.subarray(from, from + count), to)
     this.#subs[target >>> SLAB_BITS]!.set(subs.subarray(from, from + count), to)
+    const totals = this.#totals[block >>> SLAB_BITS]!
+    this.#totals[target >>> SLAB_BITS]!.set(totals.subarray(from - 1, from + count), to - 1)
     this.#setHead(target, sizeClass, count, older)
     this.#release(block)
     return target
   }
 
-  /** Appends a revision that is newer than all others. @returns the history's new handle */
-  push(history: number, main: number, sub: number): number {
+  /** Appends a revision that is newer than all others, and whose row has `bytes`. @returns the history's new handle */
+  push(history: number, main: number, sub: number, bytes: number): number {
+    const total = history === 0 ? 0 : this.#total(history)
     let block = history
     let count = 0
     if (block === 0) block = this.#newBlock(CLASS_MIN, 0)
@@ -120,6 +135,9 @@ export class RevisionHistory {
     this.#mains[block >>> SLAB_BITS]![slot] = main
     this.#subs[block >>> SLAB_BITS]![slot] = sub
     this.#subs[block >>> SLAB_BITS]![block & SLOT_MASK]!++
+    const totals = this.#totals[block >>> SLAB_BITS]!
+    totals[slot - 1] = total // for the header of a new block
+    totals[slot] = total + bytes
     return block
   }
 
@@ -135,6 +153,27 @@ export class RevisionHistory {
       return true
     }
     return false
+  }
+
+  /** Like `find`, and sets `foundBytes`. @returns the size of the rows of all later revisions */
+  bytesAfter(history: number, atMain: number): number {
+    this.foundBytes = 0
+    let later = 0
+    for (let block = history; block !== 0; block = this.#older(block)) {
+      const mains = this.#mains[block >>> SLAB_BITS]!
+      const first = (block & SLOT_MASK) + 1
+      if (mains[first]! > atMain) {
+        later += this.#total(block) - this.#total(block, 0)
+        continue
+      }
+      const slot = lastNotAbove(mains, first, this.#count(block), atMain)
+      const totals = this.#totals[block >>> SLAB_BITS]!
+      this.main = mains[slot]!
+      this.sub = this.#subs[block >>> SLAB_BITS]![slot]!
+      this.foundBytes = totals[slot]! - totals[slot - 1]!
+      return later + this.#total(block) - totals[slot]!
+    }
+    return later
   }
 
   last(history: number): boolean {
@@ -195,6 +234,7 @@ export class RevisionHistory {
     const end = first + this.#count(block)
     this.#mains[block >>> SLAB_BITS]!.copyWithin(first, end - count, end)
     this.#subs[block >>> SLAB_BITS]!.copyWithin(first, end - count, end)
+    this.#totals[block >>> SLAB_BITS]!.copyWithin(first - 1, end - count - 1, end)
     this.#setHead(block, sizeClass, count, 0)
     return block
   }

@@ -1,7 +1,6 @@
 import { type RowCursor, type RowReader, rowBytes } from '@etcd-ts/backend'
 import { BYTES_PER_ROW, type Limits, type Task } from '@etcd-ts/platform'
 import type { KeyIndex } from '../index/key-index.ts'
-import { ROW_LENGTH } from '../index/key-table.ts'
 import type { LeaseIndex } from '../lease-index.ts'
 import { KeyValueReader } from '../rows/key-value.ts'
 import { TOMBSTONE_BYTES, checkRevisionKey, readMain, readSub } from '../rows/revision-key.ts'
@@ -86,8 +85,7 @@ function restoreRow(
     index.tombstone(id, main, sub)
     if (index.table.hasLease(id)) index.setLease(id, 0n)
   } else {
-    index.put(id, main, sub, reader.createRevision, reader.version)
-    index.table.setWord(id, ROW_LENGTH, end - valueAt)
+    index.put(id, main, sub, reader.createRevision, reader.version, end - valueAt)
     if (reader.lease !== 0n || index.table.hasLease(id)) index.setLease(id, reader.lease)
   }
   return main

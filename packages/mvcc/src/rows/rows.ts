@@ -127,9 +127,8 @@ export class Rows {
     writeKeyValue(slot.bytes, slot.valueAt, key, created, main, version, value, lease)
     const { index } = this
     this.#cache.forget(index.table.float(id, ROW))
-    index.put(id, main, sub, created, version)
+    index.put(id, main, sub, created, version, length)
     index.table.setFloat(id, ROW, this.#cache.note(slot.bytes, slot.valueAt))
-    index.table.setWord(id, ROW_LENGTH, length)
     return slot
   }
 

@@ -8,11 +8,14 @@ export class Progress {
   readonly #io: Io
   readonly #total: number
   readonly #started = performance.now()
-  readonly #hasBar = process.stdout.isTTY
+  readonly #stream: 'out' | 'err'
+  readonly #hasBar: boolean
 
-  constructor(io: Io, total: number) {
+  constructor(io: Io, total: number, stream: 'out' | 'err' = 'out') {
     this.#io = io
     this.#total = total
+    this.#stream = stream
+    this.#hasBar = stream === 'out' ? process.stdout.isTTY : process.stderr.isTTY
   }
 
   show(done: number): void {
@@ -22,13 +25,18 @@ export class Progress {
   finish(): void {
     const seconds = Math.round((performance.now() - this.#started) / 1000)
     this.#draw(this.#total, formatDuration(BigInt(seconds) * 1_000_000_000n))
-    this.#io.out('\n')
+    this.#io[this.#stream]('\n')
+  }
+
+  /** Removes the line from a terminal. */
+  erase(): void {
+    this.#io[this.#stream]('\r\x1b[K')
   }
 
   #draw(done: number, time: string): void {
     const share = done / this.#total
     const percent = `${(share * 100).toFixed(2)}%`.padStart(7)
-    this.#io.out(`\r ${done} / ${this.#total} ${this.#bar(share)} ${percent}${time && ` ${time}`}`)
+    this.#io[this.#stream](`\r ${done} / ${this.#total} ${this.#bar(share)} ${percent}${time && ` ${time}`}`)
   }
 
   #bar(share: number): string {

@@ -1,0 +1,75 @@
+import { etcdts, quote, textOf } from '@etcd-ts/api'
+import { type Views, messageViews } from './display.ts'
+import { fieldLine, headerFields } from './fields.ts'
+import { hexBytes } from './pairs.ts'
+import { humanSize } from './size.ts'
+import { table } from './table.ts'
+
+/** Lays out rows whose last cell is a name. */
+type Layout = (headings: readonly string[], rows: readonly (readonly string[])[]) => string
+
+export function usageViews(usage: etcdts.UsageResponse, { hex }: { readonly hex: boolean }): Views {
+  return {
+    ...messageViews(etcdts.UsageResponse, usage),
+    simple: () => usageText(usage, columns, hex),
+    table: () => usageText(usage, table, hex),
+    fields: () => usageFields(usage),
+  }
+}
+
+function usageText(usage: etcdts.UsageResponse, layout: Layout, hex: boolean): string {
+  const { total = etcdts.UsageRow.create(), prefixes, keys, prefixesOmitted, keysOmitted } = usage
+  const cellsOf = (row: etcdts.UsageRow): string[] => [
+    humanSize(row.liveBytes),
+    usage.historyUnknown ? 'unknown' : humanSize(row.historyBytes),
+    row === total ? '(total)' : nameOf(row, hex),
+  ]
+  const prefixRows = [total, ...prefixes].map((row) => [String(row.keys), ...cellsOf(row)])
+  let text = layout(['keys', 'live', 'history', 'prefix'], prefixRows)
+  if (prefixesOmitted > 0) text += `Smaller prefixes not shown: ${prefixesOmitted} (see --limit)\n`
+  if (keys.length > 0) {
+    text += `\n${layout(['live', 'history', 'largest keys'], keys.map(cellsOf))}`
+    if (keysOmitted > 0) text += `Smaller keys not shown: ${keysOmitted} (see --largest)\n`
+  }
+  if (usage.restricted) text += '\nOnly the keys that this user may read are counted.\n'
+  if (usage.historyUnknown) text += '\nThis server does not report the size of its history.\n'
+  return text
+}
+
+/** Quotes a name unless it is one printable word, and so keeps control characters away from the terminal. */
+function nameOf({ name, nameTruncated, keys }: etcdts.UsageRow, hex: boolean): string {
+  const quoted = quote(name)
+  // The table format would wrap a name at its spaces.
+  const text = /[\\ ]/.test(quoted) ? quoted.replaceAll(' ', '\\x20') : quoted.slice(1, -1)
+  return (
+    (hex ? textOf(hexBytes(name)) : text) + (nameTruncated ? '...' : '') + (keys === 0 ? ' (deleted)' : '')
+  )
+}
+
+const columns: Layout = (headings, rows) => {
+  const lines = [headings.map((heading) => heading.toUpperCase()), ...rows]
+  const widths = headings.slice(0, -1).map((_, i) => Math.max(...lines.map((cells) => cells[i]!.length)))
+  return lines
+    .map((cells) => `${cells.map((cell, i) => cell.padStart(widths[i] ?? 0)).join('  ')}\n`)
+    .join('')
+}
+
+function usageFields(usage: etcdts.UsageResponse): string {
+  const { total = etcdts.UsageRow.create(), historyUnknown } = usage
+  const rowFields = (label: string, row: etcdts.UsageRow): string =>
+    `\n${fieldLine(label, row.name)}` +
+    (row.nameTruncated ? fieldLine('NameTruncated', true) : '') +
+    fieldLine('Keys', row.keys) +
+    fieldLine('LiveBytes', row.liveBytes) +
+    (historyUnknown ? '' : fieldLine('HistoryBytes', row.historyBytes))
+  return (
+    headerFields(usage.header) +
+    fieldLine('PrefixesOmitted', usage.prefixesOmitted) +
+    fieldLine('KeysOmitted', usage.keysOmitted) +
+    fieldLine('Restricted', usage.restricted) +
+    fieldLine('HistoryUnknown', historyUnknown) +
+    rowFields('Total', total) +
+    usage.prefixes.map((row) => rowFields('Prefix', row)).join('') +
+    usage.keys.map((row) => rowFields('Key', row)).join('')
+  )
+}
