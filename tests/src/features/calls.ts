@@ -496,7 +496,12 @@ export const callRows: readonly CallRow[] = [
   })),
   row(Diagnostics.Activity, { isServedByLearners: true }, () => ({ request: {} })),
   row(Diagnostics.History, { isServedByLearners: true }, () => ({ request: {} })),
-  row(Diagnostics.Report, { isServedByLearners: true }, () => ({ request: {} })),
+  row(Diagnostics.Report, { isServedByLearners: true }, () => ({
+    request: {},
+    check: ({ header, members, leader }) => {
+      for (const id of [header?.memberId, leader]) assert.ok(members.some(({ ID }) => ID === id))
+    },
+  })),
 
   row(Health.Check, { header: 'none' }, () => ({
     request: {},

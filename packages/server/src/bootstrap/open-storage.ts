@@ -158,13 +158,17 @@ async function openLocked(
   const backend = openDatabase(config, ports, takeover?.database ?? paths.db)
   const log = new MemoryStorage()
   try {
-    const { walFsyncSeconds } = ports.metrics.disk
+    const { walFsyncSeconds, recentWalFsyncMs } = ports.metrics.disk
+    const observe = (durationMs: number): void => {
+      walFsyncSeconds.observe(durationMs / 1000)
+      recentWalFsyncMs.add(clock.monotonicMs(), durationMs)
+    }
     const walOptions: WalOptions = {
       lock: lock.log,
       appliedIndex: readConsistentIndex(backend).index,
       onRepaired: (path, offset) =>
         logger.warn('repaired WAL; removed a write that was cut off', { path, offset }),
-      syncs: { clock, observe: (durationMs) => walFsyncSeconds.observe(durationMs / 1000) },
+      syncs: { clock, observe },
       ...(ports.walSegmentBytes === undefined ? {} : { segmentBytes: ports.walSegmentBytes }),
     }
     if (start !== undefined) {

@@ -1,8 +1,81 @@
 import { etcdts } from '@etcd-ts/api'
 import type { Method } from '@etcd-ts/grpc'
+import type { MvccStore } from '@etcd-ts/mvcc'
+import type { Clock } from '@etcd-ts/platform'
+import type { Alarms } from '../apply/alarms.ts'
+import type { ServerConfig } from '../config/index.ts'
+import type { Cluster } from '../membership/cluster.ts'
+import type { Counters } from '../metrics/index.ts'
+import type { Quota } from '../quota/quota.ts'
+import type { RaftLoop } from '../raft/raft-loop.ts'
+import { memberMessage } from '../rpc/cluster.ts'
 import { type HeaderSource, fullHeader } from '../rpc/header.ts'
 import { unaryAsync } from '../rpc/respond.ts'
 
-export function reportMethod(parts: HeaderSource): [path: string, method: Method] {
-  return unaryAsync(etcdts.DiagnosticsService.Report, () => ({ header: fullHeader(parts) }))
+export interface ReportParts extends HeaderSource {
+  readonly config: Pick<ServerConfig, 'autoCompaction'>
+  readonly cluster: Cluster
+  readonly loop: Pick<RaftLoop, 'term' | 'leader' | 'committedIndex' | 'appliedIndex' | 'syncStalledMs'>
+  readonly store: MvccStore
+  readonly quota: Quota
+  readonly alarms: Pick<Alarms, 'list'>
+  readonly metrics: Counters
+  readonly clock: Clock
+}
+
+const LEADER_CHANGES_MS = 600_000
+const SYNCS_MS = 300_000
+/** A sync that has been in progress for this long says more about the disk than those before it. */
+const STALLED_MS = 1000
+
+export function reportMethod(parts: ReportParts): [path: string, method: Method] {
+  return unaryAsync(etcdts.DiagnosticsService.Report, () => report(parts))
+}
+
+function report(parts: ReportParts): etcdts.ReportResponse {
+  const { config, cluster, loop, store, quota, alarms, metrics, clock } = parts
+  // Only the frontend knows the certificates and the state of the v2 API.
+  metrics.beforeRender()
+  const { certificates, v2State, recentLeaderTerms } = metrics.server
+  return {
+    header: fullHeader(parts),
+    members: cluster.members().map(memberMessage),
+    peers: metrics.network
+      .peers()
+      .filter(({ known }) => known)
+      .map(({ id, active, receivedBytes }) => ({
+        id: BigInt(`0x${id}`),
+        isConnected: active > 0,
+        receivedBytes,
+      })),
+    leader: loop.leader,
+    committedIndex: loop.committedIndex,
+    appliedIndex: loop.appliedIndex,
+    leaderChanges: recentLeaderTerms.since(clock.monotonicMs() - LEADER_CHANGES_MS).length,
+    syncMs: Math.round(syncMs(parts)),
+    timeMs: Math.round(clock.wallMs()),
+    quotaBytes: quota.limitBytes > Number.MAX_SAFE_INTEGER ? 0 : quota.limitBytes,
+    inUseBytes: quota.inUseBytes,
+    historyBytes: 0,
+    fileBytes: quota.fileBytes,
+    keys: store.keyCount,
+    compactRevision: Math.max(0, store.compactedRevision),
+    hasAutoCompaction: config.autoCompaction.mode !== 'off',
+    alarms: alarms
+      .list()
+      .map(({ memberID, alarm }) => ({ memberId: memberID, type: alarm, clearsItself: false })),
+    certificates: certificates.map(({ flag, file, expirySeconds }) => ({
+      flag,
+      file,
+      expiryMs: expirySeconds * 1000,
+    })),
+    v2State,
+  }
+}
+
+function syncMs({ loop, metrics, clock }: ReportParts): number {
+  const durations = metrics.disk.recentWalFsyncMs.since(clock.monotonicMs() - SYNCS_MS).sort((a, b) => a - b)
+  // One or two syncs may have been unlucky.
+  const medianMs = durations.length < 3 ? 0 : (durations[(durations.length - 1) >> 1] ?? 0)
+  return Math.max(medianMs, loop.syncStalledMs >= STALLED_MS ? loop.syncStalledMs : 0)
 }

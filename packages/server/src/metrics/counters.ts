@@ -3,6 +3,7 @@ import { AppendLatency, RequestRate } from './append-traffic.ts'
 import { GrpcMetrics } from './grpc-metrics.ts'
 import { exponentialBounds, Histogram } from './histogram.ts'
 import { LabelledValues } from './labelled-values.ts'
+import { Recent } from './recent.ts'
 import { RequestMetrics } from './request-metrics.ts'
 import { WatchSendMetrics } from './watch-sends.ts'
 
@@ -47,6 +48,8 @@ class MemberMetrics {
   isLeader = false
   isLearner = false
   leaderChangesSeen = 0
+  /** The terms of the leaders after the first. Exposed only in `Diagnostics.Report`. */
+  readonly recentLeaderTerms = new Recent(100)
   proposalsCommitted = 0
   proposalsApplied = 0
   proposalsPending = 0
@@ -107,6 +110,8 @@ class MvccMetrics {
 class DiskMetrics {
   readonly walFsyncSeconds = fastSeconds()
   readonly walWriteSeconds = fastSeconds()
+  /** Exposed only in `Diagnostics.Report`. */
+  readonly recentWalFsyncMs = new Recent(5)
   walBytes = 0
   readonly backendCommitSeconds = fastSeconds()
   readonly backendDefragSeconds = new Histogram(exponentialBounds(0.1, 2, 13))

@@ -74,6 +74,7 @@ export class RaftLoop {
   #isLeader = false
   #isFollower = true
   #leaderSinceMs = 0
+  #leaderTerm = 0
   /** Until then reads wait without a round, so that an ordinary start does not count as a failed one. */
   #hasSeenLeader = false
   #appliedIndex: number
@@ -104,6 +105,11 @@ export class RaftLoop {
   /** Monotonic time at which this member last learned of a new leader. */
   get leaderSinceMs(): number {
     return this.#leaderSinceMs
+  }
+
+  /** Time for which the WAL syncs in flight have made no progress; 0 if there are none. */
+  get syncStalledMs(): number {
+    return this.#writer.stalledMs()
   }
 
   get isLeader(): boolean {
@@ -405,6 +411,10 @@ export class RaftLoop {
     this.#isLeader = isLeader
     if (!isLeader) this.#driven.leaseExpiry.leadershipLost()
     if (leader !== 0n) {
+      // Finding the same leader again after a partition is no change.
+      if (this.#hasSeenLeader && this.term !== this.#leaderTerm)
+        metrics.server.recentLeaderTerms.add(clock.monotonicMs(), this.term)
+      this.#leaderTerm = this.term
       this.#hasSeenLeader = true
       metrics.server.leaderChangesSeen++
       this.#leaderSinceMs = clock.monotonicMs()

@@ -14,7 +14,7 @@ export interface ClusterParts extends HeaderSource {
   readonly reconfiguration: Reconfiguration
 }
 
-function memberMessage(member: Member): etcdserverpb.Member {
+export function memberMessage(member: Member): etcdserverpb.Member {
   return {
     ID: member.id,
     name: member.name,

@@ -1,0 +1,78 @@
+import type { ClusterFacts, ExaminedMember, Remedy } from './finding-types.ts'
+import type { MemberFacts } from './member-facts.ts'
+
+export interface RespondingMember extends ExaminedMember {
+  readonly endpoint: string
+  readonly facts: MemberFacts
+}
+
+/** What several checks need to know: who leads, and who is out of touch. */
+export class ClusterView {
+  readonly facts: ClusterFacts
+  readonly responding: readonly RespondingMember[]
+  readonly voters: readonly ExaminedMember[]
+  /** Undefined if there is none, or if the client cannot reach it. */
+  readonly leader: RespondingMember | undefined
+  /** The members that neither the client nor their peers hear from. */
+  readonly down: readonly ExaminedMember[]
+  /** The members that respond and are in touch with the leader, which comes first. Empty without a quorum. */
+  readonly working: readonly RespondingMember[]
+
+  constructor(facts: ClusterFacts) {
+    this.facts = facts
+    this.responding = facts.members.filter((member): member is RespondingMember => member.facts !== undefined)
+    this.voters = facts.members.filter(({ isLearner }) => !isLearner)
+    // A deposed leader may not know it yet, but its successor has committed more.
+    this.leader = highest(
+      this.responding.filter(({ facts }) => facts.isLeader),
+      ({ facts }) => facts.committedIndex,
+    )
+    this.down = facts.members.filter((member) => member.facts === undefined && !this.#isHeard(member))
+    const hasQuorum = !facts.isListed || this.spareVoters(this.down) >= 0
+    const followers = this.responding.filter((member) => this.#follows(member))
+    this.working = hasQuorum ? [...(this.leader ? [this.leader] : []), ...followers] : []
+  }
+
+  get quorum(): number {
+    return Math.floor(this.voters.length / 2) + 1
+  }
+
+  /** How many more voters may fail, apart from `failed`. */
+  spareVoters(failed: readonly ExaminedMember[]): number {
+    return this.voters.filter((voter) => !failed.includes(voter)).length - this.quorum
+  }
+
+  /** A command for `member`, by default any working voter. None without a quorum, as it would not work. */
+  remedy(
+    purpose: Remedy['purpose'],
+    args: readonly string[],
+    member = this.working.find(({ isLearner }) => !isLearner),
+  ): Remedy[] {
+    return member === undefined || this.working.length === 0
+      ? []
+      : [{ purpose, args, endpoint: member.endpoint }]
+  }
+
+  #follows({ id, facts }: RespondingMember): boolean {
+    const isCutOff = this.leader?.facts.peers?.some((peer) => peer.id === id && !peer.isConnected) ?? false
+    return facts.hasLeader && !facts.isLeader && !isCutOff
+  }
+
+  /**
+   * Whether the cluster hears from a member that the client cannot reach. The connections of a frozen member stay open
+   * for a while, so traffic is the better evidence. Followers have none with each other.
+   */
+  #isHeard({ id }: ExaminedMember): boolean {
+    return this.responding.some(({ facts, earlier }) => {
+      const [now, before] = [facts, earlier].map((state) => state?.peers?.find((peer) => peer.id === id))
+      if (now === undefined) return false
+      if (this.leader === undefined && facts.hasLeader) return now.isConnected
+      return before !== undefined && now.receivedBytes > before.receivedBytes
+    })
+  }
+}
+
+/** The first item with the highest measure. */
+export function highest<Item>(items: readonly Item[], measure: (item: Item) => number): Item | undefined {
+  return items.toSorted((a, b) => measure(b) - measure(a))[0]
+}

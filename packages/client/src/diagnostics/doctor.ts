@@ -1,0 +1,213 @@
+/** Gathers the facts of all members, and looks again while a finding may be a passing state. */
+import type { etcdserverpb } from '@etcd-ts/api'
+import { sleep } from '../clock.ts'
+import type { TransportClient } from '../transport-client.ts'
+import { highest } from './cluster-view.ts'
+import { isTimeout, isV2Open, listMembers, visit, wallMs } from './doctor-visit.ts'
+import type { FetchPage, Visit, Visitor } from './doctor-visit.ts'
+import type { ClusterFacts, ExaminedMember, Finding, SkippedCheck } from './finding-types.ts'
+import { findingsOf, skippedChecksOf } from './findings.ts'
+import type { CertificateFacts, MemberFacts } from './member-facts.ts'
+
+/** The options of `diagnose`. */
+export interface DiagnoseOptions {
+  /** The timeout of each request, in milliseconds. Default: 2,000. */
+  readonly timeoutMs?: number
+  /** Where to ask a member, apart from the client's own endpoints. Default: at its client URLs. */
+  readonly endpointsOf?: (member: etcdserverpb.Member) => readonly string[]
+  /** Reads `/metrics` and the like from members that give no report. Default: only their status is used. */
+  readonly fetchPage?: FetchPage
+  /** The client's own certificates, to be checked too. Default: none. */
+  readonly clientCertificates?: readonly CertificateFacts[]
+}
+
+/** The result of `diagnose`. */
+export interface Diagnosis extends ClusterFacts {
+  /**
+   * The highest severity. `unknown`: no member responded; or nothing was found, but the member list could not be read
+   * or one of the client's own endpoints led to no member.
+   */
+  readonly verdict: 'healthy' | 'warning' | 'critical' | 'unknown'
+  /** What is wrong, critical findings first. */
+  readonly findings: readonly Finding[]
+  /** The checks that lacked facts. */
+  readonly skipped: readonly SkippedCheck[]
+  /** The endpoints at which gRPC calls failed. `hasResponded`: the metrics could be read there. */
+  readonly failures: readonly {
+    readonly endpoint: string
+    readonly error: Error
+    readonly hasResponded: boolean
+  }[]
+}
+
+const TIMEOUT_MS = 2000
+/** How long a state must last to be a finding. An election takes less with the default timeouts. */
+const CONFIRMATION_MS = 2000
+const LOOK_INTERVAL_MS = 250
+const PASSING: ReadonlySet<Finding['kind']> = new Set([
+  'noLeader',
+  'unreachable',
+  'partitioned',
+  'lagging',
+  'slowDisk',
+])
+
+/**
+ * Checks all members of a cluster, starting from the client's endpoints. Needs no quorum, changes no data and never
+ * rejects. A healthy cluster takes two round trips; confirming a fault takes about two seconds.
+ */
+export async function diagnose(client: TransportClient, options: DiagnoseOptions = {}): Promise<Diagnosis> {
+  const { clock } = client
+  const examination = new Examination(client, options)
+  let diagnosis = await examination.look()
+  const untilMs = examination.begunMs + CONFIRMATION_MS
+  for (let isLast = false; !isLast;) {
+    const needsSyncs = examination.needsSyncs(diagnosis)
+    if (!needsSyncs && !diagnosis.findings.some(({ kind }) => PASSING.has(kind))) break
+    // Listing the alarms goes through the log, and so makes the members of an idle cluster sync.
+    if (needsSyncs) client.maintenance.alarms({ timeoutMs: LOOK_INTERVAL_MS }).catch(() => undefined)
+    await sleep(clock, LOOK_INTERVAL_MS)
+    isLast = clock.monotonicMs() >= untilMs
+    diagnosis = await examination.look()
+  }
+  return diagnosis
+}
+
+interface Visits {
+  readonly first: Visit
+  readonly last: Visit
+  readonly isV2Open: boolean | undefined
+}
+
+class Examination {
+  readonly #visitor: Visitor
+  readonly #options: DiagnoseOptions
+  /** By endpoint. */
+  readonly #visits = new Map<string, Visits>()
+  /** The member list, if no report has one. */
+  #list: Promise<etcdserverpb.Member[] | Error> | undefined
+  #listed: etcdserverpb.Member[] | Error | undefined
+
+  constructor(client: TransportClient, options: DiagnoseOptions) {
+    this.#visitor = { client, timeoutMs: options.timeoutMs ?? TIMEOUT_MS, fetchPage: options.fetchPage }
+    this.#options = options
+  }
+
+  /** Monotonic time by which every member that responds had done so once. */
+  get begunMs(): number {
+    return Math.max(...[...this.#visits.values()].flatMap(({ first }) => (first.facts ? [first.atMs] : [])))
+  }
+
+  /** Whether a member that only has counters has yet to sync. */
+  needsSyncs({ members, isListed }: Diagnosis): boolean {
+    return (
+      isListed && members.some(({ facts }) => facts?.hasLeader && facts.syncs && facts.syncMs === undefined)
+    )
+  }
+
+  /** Asks all endpoints at once, and each further member as soon as one names it. */
+  async look(): Promise<Diagnosis> {
+    const { endpointsOf = ({ clientURLs }) => clientURLs } = this.#options
+    const asked = new Set<string>()
+    const ask = async (endpoint: string): Promise<void> => {
+      if (asked.has(addressOf(endpoint))) return
+      asked.add(addressOf(endpoint))
+      const members = await this.#visit(endpoint)
+      await Promise.all(members.flatMap((member) => endpointsOf(member)).map(ask))
+    }
+    await Promise.all([...this.#visitor.client.endpoints, ...this.#visits.keys()].map(ask))
+    return this.#diagnosis()
+  }
+
+  /** @returns the members that the endpoint knows */
+  async #visit(endpoint: string): Promise<readonly etcdserverpb.Member[]> {
+    const before = this.#visits.get(endpoint)
+    if (before !== undefined && before.last.facts === undefined) return []
+    // A login that has timed out may succeed at another endpoint, provided that there is a leader.
+    const error = before?.last.error
+    const isRetried = isTimeout(error) && this.#reportless().some(({ isLeader }) => isLeader)
+    const last = await visit(this.#visitor, endpoint, isRetried ? undefined : error)
+    const { facts } = last
+    const isOpen =
+      before === undefined && facts !== undefined
+        ? (facts.isV2Open ?? (await isV2Open(this.#visitor, endpoint)))
+        : before?.isV2Open
+    this.#visits.set(endpoint, { first: before?.first ?? last, last, isV2Open: isOpen })
+    if (facts?.report !== undefined) return facts.report.members
+    if (facts === undefined || isTimeout(last.error)) return []
+    this.#listed = await (this.#list ??= listMembers(this.#visitor))
+    return this.#listed instanceof Error ? [] : this.#listed
+  }
+
+  #reportless(): MemberFacts[] {
+    return [...this.#visits.values()].flatMap(({ last: { facts } }) =>
+      facts && !facts.report ? [facts] : [],
+    )
+  }
+
+  #diagnosis(): Diagnosis {
+    const visits = [...this.#visits]
+    const all = visits.flatMap(([, { last }]) => last.facts ?? [])
+    const newest = highest(all, ({ report }) => report?.appliedIndex ?? -1)
+    const list = newest?.report?.members ?? (this.#listed instanceof Error ? undefined : this.#listed)
+    const cluster: ClusterFacts = {
+      members: (list ?? membersSeenBy(all)).map((member) => this.#examined(member)),
+      isListed: list !== undefined,
+      clientCertificates: this.#options.clientCertificates ?? [],
+      nowMs: wallMs(),
+    }
+    const findings = findingsOf(cluster)
+    const isMember = ({ facts }: Visit): boolean => cluster.members.some(({ id }) => id === facts?.id)
+    const failures = visits.flatMap(([endpoint, { last }]) => {
+      const foreign = isMember(last) ? undefined : new Error('it is not a member of this cluster')
+      const error = last.error ?? (list === undefined ? this.#listed : foreign)
+      return error instanceof Error ? [{ endpoint, error, hasResponded: last.facts !== undefined }] : []
+    })
+    const { endpoints } = this.#visitor.client
+    const isComplete =
+      list !== undefined &&
+      visits.every(([endpoint, { last }]) => isMember(last) || !endpoints.includes(endpoint))
+    const verdict =
+      all.length === 0 ? 'unknown' : (findings[0]?.severity ?? (isComplete ? 'healthy' : 'unknown'))
+    return { ...cluster, verdict, findings, skipped: skippedChecksOf(cluster), failures }
+  }
+
+  #examined({ ID: id, name, peerURLs, clientURLs, isLearner }: etcdserverpb.Member): ExaminedMember {
+    const member = { id, name, peerUrls: peerURLs, isLearner }
+    // Any other endpoint may be a proxy, which leads to a different member each time.
+    const found = highest(
+      [...this.#visits].filter(([, { last }]) => last.facts?.id === id),
+      ([endpoint]) => Number(clientURLs.some((url) => addressOf(url) === addressOf(endpoint))),
+    )
+    if (found === undefined)
+      return { ...member, endpoint: clientURLs[0], facts: undefined, earlier: undefined }
+    const [endpoint, { first, last, isV2Open }] = found
+    const earlier = first !== last && first.facts?.id === id ? first.facts : undefined
+    const facts = last.facts && {
+      ...last.facts,
+      isV2Open: last.facts.isV2Open ?? isV2Open,
+      syncMs: last.facts.syncMs ?? meanSyncMs(earlier, last.facts),
+    }
+    return { ...member, endpoint, facts, earlier }
+  }
+}
+
+function meanSyncMs(earlier: MemberFacts | undefined, { syncs }: MemberFacts): number | undefined {
+  const before = earlier?.syncs
+  if (before === undefined || syncs === undefined || syncs.count <= before.count) return undefined
+  return Math.round((syncs.totalMs - before.totalMs) / (syncs.count - before.count))
+}
+
+/** Stands in for the member list. */
+function membersSeenBy(all: readonly MemberFacts[]): etcdserverpb.Member[] {
+  const ids = new Set(all.flatMap(({ id, peers = [] }) => [id, ...peers.map((peer) => peer.id)]))
+  return [...ids].map((ID) => {
+    const isLearner = all.some(({ id, isLearner }) => id === ID && isLearner)
+    return { ID, name: '', peerURLs: [], clientURLs: [], isLearner }
+  })
+}
+
+/** `127.0.0.1:2379` and `http://127.0.0.1:2379` are the same endpoint. */
+function addressOf(endpoint: string): string {
+  return endpoint.replace(/^https?:\/\/|\/$/g, '')
+}

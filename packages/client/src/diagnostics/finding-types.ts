@@ -1,0 +1,118 @@
+import type { CertificateFacts, MemberFacts } from './member-facts.ts'
+
+/** A member of the cluster, and what it has said about itself. */
+export interface ExaminedMember {
+  /** The member's ID. */
+  readonly id: bigint
+  /** Empty if it has never started, or if the member list could not be read. */
+  readonly name: string
+  /** Its advertised peer URLs. */
+  readonly peerUrls: readonly string[]
+  /** Whether it is a learner. */
+  readonly isLearner: boolean
+  /** The endpoint at which it responded, or else its first client URL, if that is known. */
+  readonly endpoint: string | undefined
+  /** Its latest state. Undefined if it did not respond. */
+  readonly facts: MemberFacts | undefined
+  /** Its state when it was first asked. Undefined if it was asked only once. */
+  readonly earlier: MemberFacts | undefined
+}
+
+/** What findings are derived from. */
+export interface ClusterFacts {
+  /** All members that are known. */
+  readonly members: readonly ExaminedMember[]
+  /** Whether the member list could be read. If not, `members` is derived from the connections between members. */
+  readonly isListed: boolean
+  /** The certificates that the client itself uses. */
+  readonly clientCertificates: readonly CertificateFacts[]
+  /** The current time, in milliseconds since the epoch. */
+  readonly nowMs: number
+}
+
+/** An `etcdctl` command that helps with a finding. */
+export interface Remedy {
+  /** What the command is for. */
+  readonly purpose:
+    | 'compact'
+    | 'defragment'
+    | 'disarm'
+    | 'findLargeKeys'
+    | 'moveLeader'
+    | 'promote'
+    | 'removeLost'
+    | 'removeVoter'
+    | 'showLoad'
+    | 'showStatus'
+  /** The arguments, without those for the connection and the credentials. None needs quoting. */
+  readonly args: readonly string[]
+  /** The value for `--endpoints`: the member that the command is about, or else one that works. */
+  readonly endpoint: string
+}
+
+/** How full the fullest member is. */
+export interface SpaceFigures {
+  /** What counts against the quota. */
+  readonly countedBytes: number
+  /** The quota; Infinity if it is disabled or unknown. */
+  readonly quotaBytes: number
+  /** What a compaction would free. Undefined for etcd. */
+  readonly historyBytes: number | undefined
+  /** What takes most of the space. `none`: there is room again. `freePages`: etcd needs a defragmentation. */
+  readonly cause: 'liveKeys' | 'history' | 'freePages' | 'unknown' | 'none'
+}
+
+/** A certificate that has expired or is about to. */
+export interface ExpiringCertificate extends CertificateFacts {
+  /** The member that uses it; undefined if the client does. */
+  readonly member: ExaminedMember | undefined
+}
+
+/** The kinds of findings, each with its figures. The comments say what the finding's `members` are. */
+export type Problem =
+  /** Those that do not respond. `quorum` is undefined if the member list could not be read. */
+  | { readonly kind: 'noLeader'; readonly quorum: number | undefined }
+  /** Those that neither the client nor their peers hear from. `spare` more voters may fail. */
+  | { readonly kind: 'unreachable'; readonly spare: number | undefined }
+  /** Those that respond to the client, but are cut off from the leader. */
+  | { readonly kind: 'partitioned' }
+  /** None. */
+  | { readonly kind: 'frequentElections'; readonly leaderChanges: number }
+  /** Those with a slow disk; the figure is the worst one's. */
+  | { readonly kind: 'slowDisk'; readonly syncMs: number }
+  /** Those whose clocks differ from the others'. The figure is the worst one's, and negative if it is behind. */
+  | { readonly kind: 'clockSkew'; readonly aheadMs: number }
+  /** Those that lag; the figure is the worst one's. */
+  | { readonly kind: 'lagging'; readonly entries: number }
+  /** The fullest. */
+  | ({ readonly kind: 'fillingUp' } & SpaceFigures)
+  /** The fullest. */
+  | ({ readonly kind: 'noSpace'; readonly clearsItself: boolean } & SpaceFigures)
+  /** None. */
+  | { readonly kind: 'neverCompacted'; readonly revision: number; readonly historyBytes: number | undefined }
+  /** Those that the CORRUPT alarm names. */
+  | { readonly kind: 'corrupt' }
+  /** Those that use the certificates, which are sorted by expiry. */
+  | { readonly kind: 'certificateExpiry'; readonly certificates: readonly ExpiringCertificate[] }
+  /** None. */
+  | { readonly kind: 'evenVoters'; readonly voters: number }
+  /** Those that serve the v2 API to anonymous clients. */
+  | { readonly kind: 'openV2' }
+
+/** Something that is wrong with a cluster. There is at most one finding of each kind. */
+export type Finding = Problem & {
+  /** `critical`: requests fail, or soon will. */
+  readonly severity: 'warning' | 'critical'
+  /** The members that it concerns. */
+  readonly members: readonly ExaminedMember[]
+  /** Commands to run, in this order. Empty if no `etcdctl` command helps. */
+  readonly remedies: readonly Remedy[]
+}
+
+/** A check for which the facts are missing. */
+export interface SkippedCheck {
+  /** The finding that may have been missed. */
+  readonly kind: Problem['kind']
+  /** The members whose facts are missing. */
+  readonly members: readonly ExaminedMember[]
+}

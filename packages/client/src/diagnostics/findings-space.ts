@@ -1,0 +1,110 @@
+import { etcdserverpb, type etcdts } from '@etcd-ts/api'
+import { type ClusterView, highest } from './cluster-view.ts'
+import type { Finding, Remedy, SpaceFigures } from './finding-types.ts'
+import type { MemberFacts } from './member-facts.ts'
+
+const { NOSPACE, CORRUPT } = etcdserverpb.AlarmType
+
+const FILLING_UP_SHARE = 0.8
+/** The share of the quota from which it is worth freeing history, or the free pages of etcd. */
+const WORTH_FREEING_SHARE = 0.1
+const DEFAULT_QUOTA_BYTES = 2 * 1024 ** 3
+/** A large store needs more than the default of five seconds. */
+const LONG_TIMEOUT = '--command-timeout=5m'
+
+/** The CORRUPT alarm, and at most one finding about space. */
+export function storeFindings(view: ClusterView): Finding[] {
+  // A member that is cut off may still report an alarm that has been cleared.
+  const members = view.working.length > 0 ? view.working : view.responding
+  const alarms = members.flatMap(({ facts }) => facts.alarms)
+  const corrupt = alarms.filter(({ type }) => type === CORRUPT)
+  const space = spaceFinding(
+    view,
+    alarms.filter(({ type }) => type === NOSPACE),
+  )
+  if (corrupt.length === 0) return space
+  const alarm: Finding = {
+    kind: 'corrupt',
+    severity: 'critical',
+    members: view.facts.members.filter(({ id }) => corrupt.some(({ memberId }) => memberId === id)),
+    remedies: view.remedy('disarm', ['alarm', 'disarm']),
+  }
+  // This alarm rejects compactions too.
+  return [alarm, ...space.map((finding) => ({ ...finding, remedies: [] }))]
+}
+
+function spaceFinding(view: ClusterView, alarms: readonly etcdts.ReportedAlarm[]): Finding[] {
+  const fullest = highest(view.responding, ({ facts }) => shareOf(facts.countedBytes, facts))
+  if (fullest === undefined) return []
+  const { facts } = fullest
+  const figures: SpaceFigures = {
+    countedBytes: facts.countedBytes,
+    quotaBytes: facts.quotaBytes ?? Infinity,
+    historyBytes: historyBytesOf(view),
+    cause: causeOf(facts, historyBytesOf(view)),
+  }
+  const remedies = spaceRemedies(view, figures)
+  if (alarms.length > 0) {
+    const clearsItself = alarms.every(({ memberId }) =>
+      alarms.some((alarm) => alarm.memberId === memberId && alarm.clearsItself),
+    )
+    if (!clearsItself && figures.cause !== 'liveKeys')
+      remedies.push(...view.remedy('disarm', ['alarm', 'disarm']))
+    return [{ kind: 'noSpace', severity: 'critical', members: [fullest], remedies, clearsItself, ...figures }]
+  }
+  if (figures.cause === 'none') return neverCompacted(view, facts)
+  return [{ kind: 'fillingUp', severity: 'warning', members: [fullest], remedies, ...figures }]
+}
+
+function shareOf(bytes: number, { quotaBytes = Infinity }: MemberFacts): number {
+  return bytes / quotaBytes
+}
+
+/** All members hold the same history, so in a mixed cluster a member of etcd-ts speaks for those of etcd. */
+function historyBytesOf({ working, responding }: ClusterView): number | undefined {
+  return [...working, ...responding].find(({ facts }) => facts.report)?.facts.report?.historyBytes
+}
+
+function causeOf(facts: MemberFacts, historyBytes: number | undefined): SpaceFigures['cause'] {
+  const { countedBytes, inUseBytes } = facts
+  if (shareOf(countedBytes, facts) < FILLING_UP_SHARE) return 'none'
+  if (inUseBytes < countedBytes / 2) return 'freePages'
+  if (historyBytes === undefined) return 'unknown'
+  return historyBytes > inUseBytes / 2 ? 'history' : 'liveKeys'
+}
+
+function spaceRemedies(view: ClusterView, { cause, historyBytes, quotaBytes }: SpaceFigures): Remedy[] {
+  if (cause === 'none') return []
+  const findsKeys = cause === 'liveKeys' || cause === 'unknown'
+  const compacts = cause !== 'freePages' && (historyBytes ?? Infinity) / quotaBytes >= WORTH_FREEING_SHARE
+  const compaction = compacts ? compact(view) : []
+  // etcd counts freed space only after a defragmentation, which blocks the member. The leader comes last.
+  const fragmented = view.working.toReversed().filter(({ facts }) => {
+    const freeShare = shareOf(facts.countedBytes - facts.inUseBytes, facts)
+    return facts.report === undefined && (compaction.length > 0 || freeShare >= WORTH_FREEING_SHARE)
+  })
+  return [
+    ...(findsKeys ? view.remedy('findLargeKeys', ['du', '--depth=2']) : []),
+    ...compaction,
+    ...fragmented.flatMap((member) => view.remedy('defragment', ['defrag', LONG_TIMEOUT], member)),
+  ]
+}
+
+function compact(view: ClusterView): Remedy[] {
+  const { revision = 0, compactRevision = 0 } = view.working[0]?.facts ?? {}
+  if (revision <= compactRevision) return []
+  return view.remedy('compact', ['compaction', String(revision), '--physical', LONG_TIMEOUT])
+}
+
+/** A store needs no compaction until its history matters, and auto-compaction waits for its retention period. */
+function neverCompacted(view: ClusterView, facts: MemberFacts): Finding[] {
+  const { compactRevision, revision, keys = revision, inUseBytes, quotaBytes = Infinity } = facts
+  if (compactRevision !== 0 || view.responding.some(({ facts }) => facts.report?.hasAutoCompaction)) return []
+  const historyBytes = historyBytesOf(view)
+  // For etcd, assume that all revisions are of the same size.
+  const bytes = historyBytes ?? inUseBytes * (1 - keys / revision)
+  const limitBytes = Number.isFinite(quotaBytes) ? quotaBytes : DEFAULT_QUOTA_BYTES
+  if (bytes <= inUseBytes / 2 || bytes < limitBytes * WORTH_FREEING_SHARE) return []
+  const remedies = compact(view)
+  return [{ kind: 'neverCompacted', severity: 'warning', members: [], remedies, revision, historyBytes }]
+}

@@ -1,0 +1,170 @@
+/** Derives findings from facts. docs/operations/troubleshooting.md lists the thresholds. */
+import { ClusterView, highest, type RespondingMember } from './cluster-view.ts'
+import type { ClusterFacts, ExaminedMember, ExpiringCertificate, Finding } from './finding-types.ts'
+import type { Remedy, SkippedCheck } from './finding-types.ts'
+import { storeFindings } from './findings-space.ts'
+
+const SLOW_SYNC_MS = 100
+const CLOCK_SKEW_MS = 1000
+const LEADER_CHANGES_MIN = 3
+const DAY_MS = 86_400_000
+const CERTIFICATE_WARNING_MS = 30 * DAY_MS
+const CERTIFICATE_CRITICAL_MS = 7 * DAY_MS
+
+/** Returns what is wrong with a cluster, critical findings first. What another finding explains is left out. */
+export function findingsOf(facts: ClusterFacts): Finding[] {
+  const view = new ClusterView(facts)
+  const absences = absentMembers(view)
+  const slow = view.responding.filter(({ facts }) => (facts.syncMs ?? 0) >= SLOW_SYNC_MS)
+  const findings = [
+    ...absences,
+    ...storeFindings(view),
+    ...slowDisk(view, slow),
+    ...(slow.length === 0 && view.working.length > 0 ? frequentElections(view) : []),
+    ...lagging(view, slow),
+    ...clockSkew(view),
+    ...certificateExpiry(view),
+    ...(absences.length === 0 ? evenVoters(view) : []),
+    ...openV2(view),
+  ]
+  return findings.sort((a, b) => Number(b.severity === 'critical') - Number(a.severity === 'critical'))
+}
+
+function absentMembers(view: ClusterView): Finding[] {
+  const { responding, working, down, facts } = view
+  if (responding.length === 0) return []
+  if (working.length === 0) {
+    const quorum = facts.isListed ? view.quorum : undefined
+    return [{ kind: 'noLeader', severity: 'critical', members: down, remedies: [], quorum }]
+  }
+  const findings: Finding[] = []
+  const cutOff = responding.filter((member) => !working.includes(member))
+  if (down.length > 0) {
+    const spare = facts.isListed ? Math.max(0, view.spareVoters([...down, ...cutOff])) : undefined
+    const remove = ({ id }: ExaminedMember): Remedy[] =>
+      view.remedy('removeLost', ['member', 'remove', id.toString(16)])
+    const remedies = facts.isListed ? down.flatMap(remove) : []
+    findings.push({ kind: 'unreachable', severity: 'warning', members: down, remedies, spare })
+  }
+  if (cutOff.length > 0)
+    findings.push({ kind: 'partitioned', severity: 'warning', members: cutOff, remedies: [] })
+  return findings
+}
+
+function slowDisk(view: ClusterView, slow: readonly RespondingMember[]): Finding[] {
+  if (slow.length === 0) return []
+  const { leader, working } = view
+  const successor = working.find((member) => !member.isLearner && !slow.includes(member))
+  const remedies =
+    leader !== undefined && slow.includes(leader) && successor !== undefined
+      ? view.remedy('moveLeader', ['move-leader', successor.id.toString(16)], leader)
+      : showLoad(view)
+  const syncMs = Math.max(...slow.map(({ facts }) => facts.syncMs ?? 0))
+  return [{ kind: 'slowDisk', severity: 'warning', members: slow, remedies, syncMs }]
+}
+
+function showLoad(view: ClusterView): Remedy[] {
+  return view.working.every(({ facts }) => facts.report)
+    ? view.remedy('showLoad', ['top', '--once'])
+    : view.remedy('showStatus', ['endpoint', 'status', '--cluster', '--write-out=table'])
+}
+
+/** A member counts from its own start, so in a rolling restart it sees at most one change for each other voter. */
+function frequentElections(view: ClusterView): Finding[] {
+  const leaderChanges = Math.max(...view.responding.map(({ facts }) => facts.leaderChanges ?? 0))
+  if (leaderChanges < Math.max(LEADER_CHANGES_MIN, view.voters.length)) return []
+  const remedies = showLoad(view)
+  return [{ kind: 'frequentElections', severity: 'warning', members: [], remedies, leaderChanges }]
+}
+
+/** A member lags if it has not applied what was committed when the check began. That holds at any write rate. */
+function lagging(view: ClusterView, slow: readonly RespondingMember[]): Finding[] {
+  const { working } = view
+  const begunIndex = Math.max(...working.map(({ facts, earlier = facts }) => earlier.committedIndex))
+  const members = working.filter((member) => member.facts.appliedIndex < begunIndex && !slow.includes(member))
+  if (members.length === 0) return []
+  const entries =
+    Math.max(...working.map(({ facts }) => facts.committedIndex)) -
+    Math.min(...members.map(({ facts }) => facts.appliedIndex))
+  return [{ kind: 'lagging', severity: 'warning', members, remedies: showLoad(view), entries }]
+}
+
+function clockSkew({ responding }: ClusterView): Finding[] {
+  const clocks = responding.flatMap((member) => {
+    const { clockOffset: offset } = member.facts
+    return offset ? [{ member, ...offset, middleMs: (offset.minMs + offset.maxMs) / 2 }] : []
+  })
+  type Reading = (typeof clocks)[number]
+  const differ = (a: Reading, b: Reading): boolean =>
+    Math.max(a.minMs - b.maxMs, b.minMs - a.maxMs) > CLOCK_SKEW_MS
+  // The right time is the one that most members agree with. This machine's clock only breaks a tie.
+  const right = highest(
+    clocks.toSorted((a, b) => Math.abs(a.middleMs) - Math.abs(b.middleMs)),
+    (clock) => clocks.filter((other) => !differ(clock, other)).length,
+  )
+  if (right === undefined) return []
+  const wrong = clocks.filter((clock) => differ(clock, right))
+  const worst = highest(wrong, ({ middleMs }) => Math.abs(middleMs - right.middleMs))
+  if (worst === undefined) return []
+  const [members, aheadMs] = [wrong.map(({ member }) => member), Math.round(worst.middleMs - right.middleMs)]
+  return [{ kind: 'clockSkew', severity: 'warning', members, remedies: [], aheadMs }]
+}
+
+function certificateExpiry({ responding, facts: { clientCertificates, nowMs } }: ClusterView): Finding[] {
+  const all: ExpiringCertificate[] = [
+    ...responding.flatMap((member) => (member.facts.certificates ?? []).map((each) => ({ ...each, member }))),
+    ...clientCertificates.map((each) => ({ ...each, member: undefined })),
+  ]
+  const certificates = all
+    .filter(({ expiryMs }) => expiryMs - nowMs < CERTIFICATE_WARNING_MS)
+    .sort((a, b) => a.expiryMs - b.expiryMs)
+  const [first] = certificates
+  if (first === undefined) return []
+  const severity = first.expiryMs - nowMs < CERTIFICATE_CRITICAL_MS ? 'critical' : 'warning'
+  const members = responding.filter((member) => certificates.some((each) => each.member === member))
+  return [{ kind: 'certificateExpiry', severity, members, remedies: [], certificates }]
+}
+
+function evenVoters(view: ClusterView): Finding[] {
+  const voters = view.voters.length
+  if (!view.facts.isListed || voters % 2 === 1) return []
+  const learner = view.working.find(({ isLearner }) => isLearner)
+  const follower = view.working.slice(1).findLast(({ isLearner }) => !isLearner)
+  const remedies: Remedy[] = []
+  if (learner !== undefined)
+    remedies.push(...view.remedy('promote', ['member', 'promote', learner.id.toString(16)]))
+  // Two members at least keep two copies of the data.
+  else if (follower !== undefined && voters > 2)
+    remedies.push(...view.remedy('removeVoter', ['member', 'remove', follower.id.toString(16)]))
+  return [{ kind: 'evenVoters', severity: 'warning', members: [], remedies, voters }]
+}
+
+function openV2({ responding }: ClusterView): Finding[] {
+  const members = responding.filter(({ facts }) => facts.isV2Open)
+  return members.length === 0 ? [] : [{ kind: 'openV2', severity: 'warning', members, remedies: [] }]
+}
+
+/** The checks that lacked facts about members that responded. */
+export function skippedChecksOf(cluster: ClusterFacts): SkippedCheck[] {
+  const { responding } = new ClusterView(cluster)
+  const isMissing: [SkippedCheck['kind'], (member: RespondingMember) => boolean][] = [
+    ['frequentElections', ({ facts }) => facts.leaderChanges === undefined],
+    ['slowDisk', ({ facts }) => facts.syncMs === undefined],
+    ['clockSkew', ({ facts }) => facts.clockOffset === undefined],
+    ['fillingUp', ({ facts }) => facts.quotaBytes === undefined],
+    ['neverCompacted', ({ facts }) => facts.compactRevision === undefined],
+    ['certificateExpiry', hasUnknownCertificates],
+    ['evenVoters', () => !cluster.isListed],
+    ['openV2', ({ facts }) => facts.isV2Open === undefined],
+  ]
+  return isMissing
+    .map(([kind, test]) => ({ kind, members: responding.filter(test) }))
+    .filter(({ members }) => members.length > 0)
+}
+
+/** etcd shows only the certificate of its client port: neither its CAs nor its peer certificate. */
+function hasUnknownCertificates({ facts, peerUrls, endpoint }: RespondingMember): boolean {
+  const { report, certificates = [] } = facts
+  if (report !== undefined || certificates.some(({ file }) => file !== '')) return false
+  return certificates.length > 0 || [endpoint, ...peerUrls].some((url) => url.startsWith('https:'))
+}
