@@ -8,6 +8,7 @@ import {
   next,
   readBool,
   readBytes,
+  readEnum,
   readInt,
   readInt64,
   readLength,
@@ -15,6 +16,7 @@ import {
   readString,
   readUint,
   readUint32,
+  readUint64,
   sizeOfPayload,
   sizeOfVarint,
   sizeOfVarint64,
@@ -2354,14 +2356,84 @@ export const ReportRequest: Codec<ReportRequest, ReportRequestInit> = {
 
 export interface ReportResponse {
   header: etcdserverpb.ResponseHeader | undefined
+  /** The membership that this member has applied. */
+  members: etcdserverpb.Member[]
+  peers: ReportedPeer[]
+  /** 0 if this member knows no leader. */
+  leader: bigint
+  committedIndex: number
+  appliedIndex: number
+  /** The leader changes of the last ten minutes. The first leader after a start does not count. */
+  leaderChanges: number
+  /**
+   * The median duration of the last five WAL syncs within five minutes or, if that is longer, the duration of a
+   * stalled one.
+   */
+  syncMs: number
+  /** The wall clock, in milliseconds since the epoch. */
+  timeMs: number
+  /** 0 if the quota is disabled. */
+  quotaBytes: number
+  /** What the quota counts. */
+  inUseBytes: number
+  /** The part of it that a compaction at the current revision would free. */
+  historyBytes: number
+  /** The size of the database file. */
+  fileBytes: number
+  keys: number
+  /** 0 if the store was never compacted. */
+  compactRevision: number
+  hasAutoCompaction: boolean
+  alarms: ReportedAlarm[]
+  certificates: ReportedCertificate[]
+  /** `closed`, `unprotected` or `protected`. Empty if v3 authentication or the v2 API is disabled. */
+  v2State: string
 }
 /** `ReportResponse` with every field optional. */
 export interface ReportResponseInit {
   header?: etcdserverpb.ResponseHeaderInit | undefined
+  members?: readonly etcdserverpb.MemberInit[] | undefined
+  peers?: readonly ReportedPeerInit[] | undefined
+  leader?: bigint | undefined
+  committedIndex?: number | undefined
+  appliedIndex?: number | undefined
+  leaderChanges?: number | undefined
+  syncMs?: number | undefined
+  timeMs?: number | undefined
+  quotaBytes?: number | undefined
+  inUseBytes?: number | undefined
+  historyBytes?: number | undefined
+  fileBytes?: number | undefined
+  keys?: number | undefined
+  compactRevision?: number | undefined
+  hasAutoCompaction?: boolean | undefined
+  alarms?: readonly ReportedAlarmInit[] | undefined
+  certificates?: readonly ReportedCertificateInit[] | undefined
+  v2State?: string | undefined
 }
 
 function newReportResponse(): ReportResponse {
-  return { header: undefined }
+  return {
+    header: undefined,
+    members: [],
+    peers: [],
+    leader: 0n,
+    committedIndex: 0,
+    appliedIndex: 0,
+    leaderChanges: 0,
+    syncMs: 0,
+    timeMs: 0,
+    quotaBytes: 0,
+    inUseBytes: 0,
+    historyBytes: 0,
+    fileBytes: 0,
+    keys: 0,
+    compactRevision: 0,
+    hasAutoCompaction: false,
+    alarms: [],
+    certificates: [],
+    v2State: '',
+  }
 }
 
 function mergeReportResponse(
@@ -2391,8 +2463,103 @@ function mergeReportResponse(
         at = stop
         break
       }
+      case 18: {
+        const stop = readLength(bytes, at, end)
+        const value = etcdserverpb.Member.create()
+        etcdserverpb.Member.merge(value, bytes, next, stop, depth + 1)
+        message.members.push(value)
+        at = stop
+        break
+      }
+      case 26: {
+        const stop = readLength(bytes, at, end)
+        const value = newReportedPeer()
+        mergeReportedPeer(value, bytes, next, stop, depth + 1)
+        message.peers.push(value)
+        at = stop
+        break
+      }
+      case 32:
+        message.leader = readUint64(bytes, at, end)
+        at = next
+        break
+      case 40:
+        message.committedIndex = readUint(bytes, at, end)
+        at = next
+        break
+      case 48:
+        message.appliedIndex = readUint(bytes, at, end)
+        at = next
+        break
+      case 56:
+        message.leaderChanges = readUint32(bytes, at, end)
+        at = next
+        break
+      case 64:
+        message.syncMs = readUint32(bytes, at, end)
+        at = next
+        break
+      case 72:
+        message.timeMs = readInt(bytes, at, end)
+        at = next
+        break
+      case 80:
+        message.quotaBytes = readUint(bytes, at, end)
+        at = next
+        break
+      case 88:
+        message.inUseBytes = readUint(bytes, at, end)
+        at = next
+        break
+      case 96:
+        message.historyBytes = readUint(bytes, at, end)
+        at = next
+        break
+      case 104:
+        message.fileBytes = readUint(bytes, at, end)
+        at = next
+        break
+      case 112:
+        message.keys = readUint(bytes, at, end)
+        at = next
+        break
+      case 120:
+        message.compactRevision = readInt(bytes, at, end)
+        at = next
+        break
+      case 128:
+        message.hasAutoCompaction = readBool(bytes, at, end)
+        at = next
+        break
+      case 138: {
+        const stop = readLength(bytes, at, end)
+        const value = newReportedAlarm()
+        mergeReportedAlarm(value, bytes, next, stop, depth + 1)
+        message.alarms.push(value)
+        at = stop
+        break
+      }
+      case 146: {
+        const stop = readLength(bytes, at, end)
+        const value = newReportedCertificate()
+        mergeReportedCertificate(value, bytes, next, stop, depth + 1)
+        message.certificates.push(value)
+        at = stop
+        break
+      }
+      case 154:
+        message.v2State = readString(bytes, at, end)
+        at = next
+        break
       default:
-        at = skipField('etcdts.ReportResponse', [1], tag, bytes, at, end)
+        at = skipField(
+          'etcdts.ReportResponse',
+          [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19],
+          tag,
+          bytes,
+          at,
+          end,
+        )
     }
   }
   if (at !== end) throw truncated('etcdts.ReportResponse')
@@ -2404,6 +2571,86 @@ function sizeOfReportResponse(message: ReportResponseInit): number {
   if (header !== undefined) {
     size += 1 + sizeOfPayload(etcdserverpb.ResponseHeader.encodedSize(header))
   }
+  const members = message.members
+  if (members !== undefined) {
+    for (let i = 0; i < members.length; i++) {
+      size += 1 + sizeOfPayload(etcdserverpb.Member.encodedSize(members[i]!))
+    }
+  }
+  const peers = message.peers
+  if (peers !== undefined) {
+    for (let i = 0; i < peers.length; i++) {
+      size += 1 + sizeOfPayload(sizeOfReportedPeer(peers[i]!))
+    }
+  }
+  const leader = message.leader
+  if (leader !== undefined && leader !== 0n) {
+    size += 1 + sizeOfVarint64(leader)
+  }
+  const committedIndex = message.committedIndex
+  if (committedIndex !== undefined && committedIndex !== 0) {
+    size += 1 + sizeOfVarint(committedIndex)
+  }
+  const appliedIndex = message.appliedIndex
+  if (appliedIndex !== undefined && appliedIndex !== 0) {
+    size += 1 + sizeOfVarint(appliedIndex)
+  }
+  const leaderChanges = message.leaderChanges
+  if (leaderChanges !== undefined && leaderChanges !== 0) {
+    size += 1 + sizeOfVarint(leaderChanges)
+  }
+  const syncMs = message.syncMs
+  if (syncMs !== undefined && syncMs !== 0) {
+    size += 1 + sizeOfVarint(syncMs)
+  }
+  const timeMs = message.timeMs
+  if (timeMs !== undefined && timeMs !== 0) {
+    size += 1 + sizeOfVarint(timeMs)
+  }
+  const quotaBytes = message.quotaBytes
+  if (quotaBytes !== undefined && quotaBytes !== 0) {
+    size += 1 + sizeOfVarint(quotaBytes)
+  }
+  const inUseBytes = message.inUseBytes
+  if (inUseBytes !== undefined && inUseBytes !== 0) {
+    size += 1 + sizeOfVarint(inUseBytes)
+  }
+  const historyBytes = message.historyBytes
+  if (historyBytes !== undefined && historyBytes !== 0) {
+    size += 1 + sizeOfVarint(historyBytes)
+  }
+  const fileBytes = message.fileBytes
+  if (fileBytes !== undefined && fileBytes !== 0) {
+    size += 1 + sizeOfVarint(fileBytes)
+  }
+  const keys = message.keys
+  if (keys !== undefined && keys !== 0) {
+    size += 1 + sizeOfVarint(keys)
+  }
+  const compactRevision = message.compactRevision
+  if (compactRevision !== undefined && compactRevision !== 0) {
+    size += 1 + sizeOfVarint(compactRevision)
+  }
+  const hasAutoCompaction = message.hasAutoCompaction
+  if (hasAutoCompaction !== undefined && hasAutoCompaction) {
+    size += 2 + 1
+  }
+  const alarms = message.alarms
+  if (alarms !== undefined) {
+    for (let i = 0; i < alarms.length; i++) {
+      size += 2 + sizeOfPayload(sizeOfReportedAlarm(alarms[i]!))
+    }
+  }
+  const certificates = message.certificates
+  if (certificates !== undefined) {
+    for (let i = 0; i < certificates.length; i++) {
+      size += 2 + sizeOfPayload(sizeOfReportedCertificate(certificates[i]!))
+    }
+  }
+  const v2State = message.v2State
+  if (v2State !== undefined && v2State !== '') {
+    size += 2 + sizeOfPayload(utf8Length(v2State))
+  }
   return size
 }
 function writeReportResponse(message: ReportResponseInit, out: Uint8Array, at: number): number {
@@ -2412,6 +2659,116 @@ function writeReportResponse(message: ReportResponseInit, out: Uint8Array, at: n
     out[at++] = 10
     at = writeVarint(out, at, etcdserverpb.ResponseHeader.encodedSize(header))
     at = etcdserverpb.ResponseHeader.write(header, out, at)
+  }
+  const members = message.members
+  if (members !== undefined) {
+    for (let i = 0; i < members.length; i++) {
+      const item = members[i]!
+      out[at++] = 18
+      at = writeVarint(out, at, etcdserverpb.Member.encodedSize(item))
+      at = etcdserverpb.Member.write(item, out, at)
+    }
+  }
+  const peers = message.peers
+  if (peers !== undefined) {
+    for (let i = 0; i < peers.length; i++) {
+      const item = peers[i]!
+      out[at++] = 26
+      at = writeVarint(out, at, sizeOfReportedPeer(item))
+      at = writeReportedPeer(item, out, at)
+    }
+  }
+  const leader = message.leader
+  if (leader !== undefined && leader !== 0n) {
+    out[at++] = 32
+    at = writeVarint64(out, at, leader)
+  }
+  const committedIndex = message.committedIndex
+  if (committedIndex !== undefined && committedIndex !== 0) {
+    out[at++] = 40
+    at = writeVarint(out, at, committedIndex)
+  }
+  const appliedIndex = message.appliedIndex
+  if (appliedIndex !== undefined && appliedIndex !== 0) {
+    out[at++] = 48
+    at = writeVarint(out, at, appliedIndex)
+  }
+  const leaderChanges = message.leaderChanges
+  if (leaderChanges !== undefined && leaderChanges !== 0) {
+    out[at++] = 56
+    at = writeVarint(out, at, leaderChanges)
+  }
+  const syncMs = message.syncMs
+  if (syncMs !== undefined && syncMs !== 0) {
+    out[at++] = 64
+    at = writeVarint(out, at, syncMs)
+  }
+  const timeMs = message.timeMs
+  if (timeMs !== undefined && timeMs !== 0) {
+    out[at++] = 72
+    at = writeVarint(out, at, timeMs)
+  }
+  const quotaBytes = message.quotaBytes
+  if (quotaBytes !== undefined && quotaBytes !== 0) {
+    out[at++] = 80
+    at = writeVarint(out, at, quotaBytes)
+  }
+  const inUseBytes = message.inUseBytes
+  if (inUseBytes !== undefined && inUseBytes !== 0) {
+    out[at++] = 88
+    at = writeVarint(out, at, inUseBytes)
+  }
+  const historyBytes = message.historyBytes
+  if (historyBytes !== undefined && historyBytes !== 0) {
+    out[at++] = 96
+    at = writeVarint(out, at, historyBytes)
+  }
+  const fileBytes = message.fileBytes
+  if (fileBytes !== undefined && fileBytes !== 0) {
+    out[at++] = 104
+    at = writeVarint(out, at, fileBytes)
+  }
+  const keys = message.keys
+  if (keys !== undefined && keys !== 0) {
+    out[at++] = 112
+    at = writeVarint(out, at, keys)
+  }
+  const compactRevision = message.compactRevision
+  if (compactRevision !== undefined && compactRevision !== 0) {
+    out[at++] = 120
+    at = writeVarint(out, at, compactRevision)
+  }
+  const hasAutoCompaction = message.hasAutoCompaction
+  if (hasAutoCompaction !== undefined && hasAutoCompaction) {
+    out[at++] = 128
+    out[at++] = 1
+    out[at++] = 1
+  }
+  const alarms = message.alarms
+  if (alarms !== undefined) {
+    for (let i = 0; i < alarms.length; i++) {
+      const item = alarms[i]!
+      out[at++] = 138
+      out[at++] = 1
+      at = writeVarint(out, at, sizeOfReportedAlarm(item))
+      at = writeReportedAlarm(item, out, at)
+    }
+  }
+  const certificates = message.certificates
+  if (certificates !== undefined) {
+    for (let i = 0; i < certificates.length; i++) {
+      const item = certificates[i]!
+      out[at++] = 146
+      out[at++] = 1
+      at = writeVarint(out, at, sizeOfReportedCertificate(item))
+      at = writeReportedCertificate(item, out, at)
+    }
+  }
+  const v2State = message.v2State
+  if (v2State !== undefined && v2State !== '') {
+    out[at++] = 154
+    out[at++] = 1
+    at = writeString(out, at, v2State)
   }
   return at
 }
@@ -2430,11 +2787,174 @@ export const ReportResponse: Codec<ReportResponse, ReportResponseInit> = {
         label: 'singular',
         codec: () => etcdserverpb.ResponseHeader,
       },
+      {
+        number: 2,
+        name: 'members',
+        property: 'members',
+        type: 'etcdserverpb.Member',
+        kind: 'message',
+        label: 'repeated',
+        codec: () => etcdserverpb.Member,
+      },
+      {
+        number: 3,
+        name: 'peers',
+        property: 'peers',
+        type: 'etcdts.ReportedPeer',
+        kind: 'message',
+        label: 'repeated',
+        codec: () => ReportedPeer,
+      },
+      { number: 4, name: 'leader', property: 'leader', type: 'uint64', kind: 'uint64', label: 'singular' },
+      {
+        number: 5,
+        name: 'committed_index',
+        property: 'committedIndex',
+        type: 'uint64',
+        kind: 'uint64',
+        label: 'singular',
+        counter: true,
+      },
+      {
+        number: 6,
+        name: 'applied_index',
+        property: 'appliedIndex',
+        type: 'uint64',
+        kind: 'uint64',
+        label: 'singular',
+        counter: true,
+      },
+      {
+        number: 7,
+        name: 'leader_changes',
+        property: 'leaderChanges',
+        type: 'uint32',
+        kind: 'uint32',
+        label: 'singular',
+      },
+      { number: 8, name: 'sync_ms', property: 'syncMs', type: 'uint32', kind: 'uint32', label: 'singular' },
+      {
+        number: 9,
+        name: 'time_ms',
+        property: 'timeMs',
+        type: 'int64',
+        kind: 'int64',
+        label: 'singular',
+        counter: true,
+      },
+      {
+        number: 10,
+        name: 'quota_bytes',
+        property: 'quotaBytes',
+        type: 'uint64',
+        kind: 'uint64',
+        label: 'singular',
+        counter: true,
+      },
+      {
+        number: 11,
+        name: 'in_use_bytes',
+        property: 'inUseBytes',
+        type: 'uint64',
+        kind: 'uint64',
+        label: 'singular',
+        counter: true,
+      },
+      {
+        number: 12,
+        name: 'history_bytes',
+        property: 'historyBytes',
+        type: 'uint64',
+        kind: 'uint64',
+        label: 'singular',
+        counter: true,
+      },
+      {
+        number: 13,
+        name: 'file_bytes',
+        property: 'fileBytes',
+        type: 'uint64',
+        kind: 'uint64',
+        label: 'singular',
+        counter: true,
+      },
+      {
+        number: 14,
+        name: 'keys',
+        property: 'keys',
+        type: 'uint64',
+        kind: 'uint64',
+        label: 'singular',
+        counter: true,
+      },
+      {
+        number: 15,
+        name: 'compact_revision',
+        property: 'compactRevision',
+        type: 'int64',
+        kind: 'int64',
+        label: 'singular',
+        counter: true,
+      },
+      {
+        number: 16,
+        name: 'has_auto_compaction',
+        property: 'hasAutoCompaction',
+        type: 'bool',
+        kind: 'bool',
+        label: 'singular',
+      },
+      {
+        number: 17,
+        name: 'alarms',
+        property: 'alarms',
+        type: 'etcdts.ReportedAlarm',
+        kind: 'message',
+        label: 'repeated',
+        codec: () => ReportedAlarm,
+      },
+      {
+        number: 18,
+        name: 'certificates',
+        property: 'certificates',
+        type: 'etcdts.ReportedCertificate',
+        kind: 'message',
+        label: 'repeated',
+        codec: () => ReportedCertificate,
+      },
+      {
+        number: 19,
+        name: 'v2_state',
+        property: 'v2State',
+        type: 'string',
+        kind: 'string',
+        label: 'singular',
+      },
     ])
   },
   create(init) {
     if (init === undefined) return newReportResponse()
-    return { header: init.header && etcdserverpb.ResponseHeader.create(init.header) }
+    return {
+      header: init.header && etcdserverpb.ResponseHeader.create(init.header),
+      members: init.members?.map((value) => etcdserverpb.Member.create(value)) ?? [],
+      peers: init.peers?.map((value) => ReportedPeer.create(value)) ?? [],
+      leader: init.leader ?? 0n,
+      committedIndex: init.committedIndex ?? 0,
+      appliedIndex: init.appliedIndex ?? 0,
+      leaderChanges: init.leaderChanges ?? 0,
+      syncMs: init.syncMs ?? 0,
+      timeMs: init.timeMs ?? 0,
+      quotaBytes: init.quotaBytes ?? 0,
+      inUseBytes: init.inUseBytes ?? 0,
+      historyBytes: init.historyBytes ?? 0,
+      fileBytes: init.fileBytes ?? 0,
+      keys: init.keys ?? 0,
+      compactRevision: init.compactRevision ?? 0,
+      hasAutoCompaction: init.hasAutoCompaction ?? false,
+      alarms: init.alarms?.map((value) => ReportedAlarm.create(value)) ?? [],
+      certificates: init.certificates?.map((value) => ReportedCertificate.create(value)) ?? [],
+      v2State: init.v2State ?? '',
+    }
   },
   decode(bytes, start = 0, end = bytes.length) {
     const message = newReportResponse()
@@ -2454,6 +2974,418 @@ export const ReportResponse: Codec<ReportResponse, ReportResponseInit> = {
   },
   fromJson(value) {
     return fromJson(ReportResponse, value)
+  },
+}
+
+export interface ReportedPeer {
+  id: bigint
+  isConnected: boolean
+  /** Counts since this member started. */
+  receivedBytes: number
+}
+/** `ReportedPeer` with every field optional. */
+export interface ReportedPeerInit {
+  id?: bigint | undefined
+  isConnected?: boolean | undefined
+  receivedBytes?: number | undefined
+}
+
+function newReportedPeer(): ReportedPeer {
+  return { id: 0n, isConnected: false, receivedBytes: 0 }
+}
+
+function mergeReportedPeer(
+  message: ReportedPeer,
+  bytes: Uint8Array,
+  at: number,
+  end: number,
+  depth: number,
+): void {
+  while (at < end) {
+    let tag = bytes[at++]!
+    if (tag >= 0x80) {
+      tag = readLongTag(bytes, at - 1, end)
+      at = next
+    }
+    switch (tag) {
+      case 8:
+        message.id = readUint64(bytes, at, end)
+        at = next
+        break
+      case 16:
+        message.isConnected = readBool(bytes, at, end)
+        at = next
+        break
+      case 24:
+        message.receivedBytes = readUint(bytes, at, end)
+        at = next
+        break
+      default:
+        at = skipField('etcdts.ReportedPeer', [1, 2, 3], tag, bytes, at, end)
+    }
+  }
+  if (at !== end) throw truncated('etcdts.ReportedPeer')
+}
+
+function sizeOfReportedPeer(message: ReportedPeerInit): number {
+  let size = 0
+  const id = message.id
+  if (id !== undefined && id !== 0n) {
+    size += 1 + sizeOfVarint64(id)
+  }
+  const isConnected = message.isConnected
+  if (isConnected !== undefined && isConnected) {
+    size += 1 + 1
+  }
+  const receivedBytes = message.receivedBytes
+  if (receivedBytes !== undefined && receivedBytes !== 0) {
+    size += 1 + sizeOfVarint(receivedBytes)
+  }
+  return size
+}
+function writeReportedPeer(message: ReportedPeerInit, out: Uint8Array, at: number): number {
+  const id = message.id
+  if (id !== undefined && id !== 0n) {
+    out[at++] = 8
+    at = writeVarint64(out, at, id)
+  }
+  const isConnected = message.isConnected
+  if (isConnected !== undefined && isConnected) {
+    out[at++] = 16
+    out[at++] = 1
+  }
+  const receivedBytes = message.receivedBytes
+  if (receivedBytes !== undefined && receivedBytes !== 0) {
+    out[at++] = 24
+    at = writeVarint(out, at, receivedBytes)
+  }
+  return at
+}
+
+let fieldsOfReportedPeer: readonly Field[] | undefined
+export const ReportedPeer: Codec<ReportedPeer, ReportedPeerInit> = {
+  name: 'etcdts.ReportedPeer',
+  get fields() {
+    return (fieldsOfReportedPeer ??= [
+      { number: 1, name: 'id', property: 'id', type: 'uint64', kind: 'uint64', label: 'singular' },
+      {
+        number: 2,
+        name: 'is_connected',
+        property: 'isConnected',
+        type: 'bool',
+        kind: 'bool',
+        label: 'singular',
+      },
+      {
+        number: 3,
+        name: 'received_bytes',
+        property: 'receivedBytes',
+        type: 'uint64',
+        kind: 'uint64',
+        label: 'singular',
+        counter: true,
+      },
+    ])
+  },
+  create(init) {
+    if (init === undefined) return newReportedPeer()
+    return {
+      id: init.id ?? 0n,
+      isConnected: init.isConnected ?? false,
+      receivedBytes: init.receivedBytes ?? 0,
+    }
+  },
+  decode(bytes, start = 0, end = bytes.length) {
+    const message = newReportedPeer()
+    mergeReportedPeer(message, bytes, start, end, 1)
+    return message
+  },
+  merge: mergeReportedPeer,
+  encode(message) {
+    const bytes = allocate(sizeOfReportedPeer(message))
+    writeReportedPeer(message, bytes, 0)
+    return bytes
+  },
+  encodedSize: sizeOfReportedPeer,
+  write: writeReportedPeer,
+  toJson(message) {
+    return toJson(ReportedPeer, message)
+  },
+  fromJson(value) {
+    return fromJson(ReportedPeer, value)
+  },
+}
+
+export interface ReportedAlarm {
+  memberId: bigint
+  type: etcdserverpb.AlarmType
+  /** Whether the reporting member will clear the alarm once all members have room. */
+  clearsItself: boolean
+}
+/** `ReportedAlarm` with every field optional. */
+export interface ReportedAlarmInit {
+  memberId?: bigint | undefined
+  type?: etcdserverpb.AlarmType | undefined
+  clearsItself?: boolean | undefined
+}
+
+function newReportedAlarm(): ReportedAlarm {
+  return { memberId: 0n, type: 0, clearsItself: false }
+}
+
+function mergeReportedAlarm(
+  message: ReportedAlarm,
+  bytes: Uint8Array,
+  at: number,
+  end: number,
+  depth: number,
+): void {
+  while (at < end) {
+    let tag = bytes[at++]!
+    if (tag >= 0x80) {
+      tag = readLongTag(bytes, at - 1, end)
+      at = next
+    }
+    switch (tag) {
+      case 8:
+        message.memberId = readUint64(bytes, at, end)
+        at = next
+        break
+      case 16:
+        message.type = readEnum(bytes, at, end) as etcdserverpb.AlarmType
+        at = next
+        break
+      case 24:
+        message.clearsItself = readBool(bytes, at, end)
+        at = next
+        break
+      default:
+        at = skipField('etcdts.ReportedAlarm', [1, 2, 3], tag, bytes, at, end)
+    }
+  }
+  if (at !== end) throw truncated('etcdts.ReportedAlarm')
+}
+
+function sizeOfReportedAlarm(message: ReportedAlarmInit): number {
+  let size = 0
+  const memberId = message.memberId
+  if (memberId !== undefined && memberId !== 0n) {
+    size += 1 + sizeOfVarint64(memberId)
+  }
+  const type = message.type
+  if (type !== undefined && type !== 0) {
+    size += 1 + sizeOfVarint(type)
+  }
+  const clearsItself = message.clearsItself
+  if (clearsItself !== undefined && clearsItself) {
+    size += 1 + 1
+  }
+  return size
+}
+function writeReportedAlarm(message: ReportedAlarmInit, out: Uint8Array, at: number): number {
+  const memberId = message.memberId
+  if (memberId !== undefined && memberId !== 0n) {
+    out[at++] = 8
+    at = writeVarint64(out, at, memberId)
+  }
+  const type = message.type
+  if (type !== undefined && type !== 0) {
+    out[at++] = 16
+    at = writeVarint(out, at, type)
+  }
+  const clearsItself = message.clearsItself
+  if (clearsItself !== undefined && clearsItself) {
+    out[at++] = 24
+    out[at++] = 1
+  }
+  return at
+}
+
+let fieldsOfReportedAlarm: readonly Field[] | undefined
+export const ReportedAlarm: Codec<ReportedAlarm, ReportedAlarmInit> = {
+  name: 'etcdts.ReportedAlarm',
+  get fields() {
+    return (fieldsOfReportedAlarm ??= [
+      {
+        number: 1,
+        name: 'member_id',
+        property: 'memberId',
+        type: 'uint64',
+        kind: 'uint64',
+        label: 'singular',
+      },
+      {
+        number: 2,
+        name: 'type',
+        property: 'type',
+        type: 'etcdserverpb.AlarmType',
+        kind: 'enum',
+        label: 'singular',
+        values: etcdserverpb.AlarmType,
+      },
+      {
+        number: 3,
+        name: 'clears_itself',
+        property: 'clearsItself',
+        type: 'bool',
+        kind: 'bool',
+        label: 'singular',
+      },
+    ])
+  },
+  create(init) {
+    if (init === undefined) return newReportedAlarm()
+    return { memberId: init.memberId ?? 0n, type: init.type ?? 0, clearsItself: init.clearsItself ?? false }
+  },
+  decode(bytes, start = 0, end = bytes.length) {
+    const message = newReportedAlarm()
+    mergeReportedAlarm(message, bytes, start, end, 1)
+    return message
+  },
+  merge: mergeReportedAlarm,
+  encode(message) {
+    const bytes = allocate(sizeOfReportedAlarm(message))
+    writeReportedAlarm(message, bytes, 0)
+    return bytes
+  },
+  encodedSize: sizeOfReportedAlarm,
+  write: writeReportedAlarm,
+  toJson(message) {
+    return toJson(ReportedAlarm, message)
+  },
+  fromJson(value) {
+    return fromJson(ReportedAlarm, value)
+  },
+}
+
+/** A certificate file in use. */
+export interface ReportedCertificate {
+  /** The flag that names the file. */
+  flag: string
+  file: string
+  /** The earliest expiry in the file, in milliseconds since the epoch. */
+  expiryMs: number
+}
+/** `ReportedCertificate` with every field optional. */
+export interface ReportedCertificateInit {
+  flag?: string | undefined
+  file?: string | undefined
+  expiryMs?: number | undefined
+}
+
+function newReportedCertificate(): ReportedCertificate {
+  return { flag: '', file: '', expiryMs: 0 }
+}
+
+function mergeReportedCertificate(
+  message: ReportedCertificate,
+  bytes: Uint8Array,
+  at: number,
+  end: number,
+  depth: number,
+): void {
+  while (at < end) {
+    let tag = bytes[at++]!
+    if (tag >= 0x80) {
+      tag = readLongTag(bytes, at - 1, end)
+      at = next
+    }
+    switch (tag) {
+      case 10:
+        message.flag = readString(bytes, at, end)
+        at = next
+        break
+      case 18:
+        message.file = readString(bytes, at, end)
+        at = next
+        break
+      case 24:
+        message.expiryMs = readInt(bytes, at, end)
+        at = next
+        break
+      default:
+        at = skipField('etcdts.ReportedCertificate', [1, 2, 3], tag, bytes, at, end)
+    }
+  }
+  if (at !== end) throw truncated('etcdts.ReportedCertificate')
+}
+
+function sizeOfReportedCertificate(message: ReportedCertificateInit): number {
+  let size = 0
+  const flag = message.flag
+  if (flag !== undefined && flag !== '') {
+    size += 1 + sizeOfPayload(utf8Length(flag))
+  }
+  const file = message.file
+  if (file !== undefined && file !== '') {
+    size += 1 + sizeOfPayload(utf8Length(file))
+  }
+  const expiryMs = message.expiryMs
+  if (expiryMs !== undefined && expiryMs !== 0) {
+    size += 1 + sizeOfVarint(expiryMs)
+  }
+  return size
+}
+function writeReportedCertificate(message: ReportedCertificateInit, out: Uint8Array, at: number): number {
+  const flag = message.flag
+  if (flag !== undefined && flag !== '') {
+    out[at++] = 10
+    at = writeString(out, at, flag)
+  }
+  const file = message.file
+  if (file !== undefined && file !== '') {
+    out[at++] = 18
+    at = writeString(out, at, file)
+  }
+  const expiryMs = message.expiryMs
+  if (expiryMs !== undefined && expiryMs !== 0) {
+    out[at++] = 24
+    at = writeVarint(out, at, expiryMs)
+  }
+  return at
+}
+
+let fieldsOfReportedCertificate: readonly Field[] | undefined
+/** A certificate file in use. */
+export const ReportedCertificate: Codec<ReportedCertificate, ReportedCertificateInit> = {
+  name: 'etcdts.ReportedCertificate',
+  get fields() {
+    return (fieldsOfReportedCertificate ??= [
+      { number: 1, name: 'flag', property: 'flag', type: 'string', kind: 'string', label: 'singular' },
+      { number: 2, name: 'file', property: 'file', type: 'string', kind: 'string', label: 'singular' },
+      {
+        number: 3,
+        name: 'expiry_ms',
+        property: 'expiryMs',
+        type: 'int64',
+        kind: 'int64',
+        label: 'singular',
+        counter: true,
+      },
+    ])
+  },
+  create(init) {
+    if (init === undefined) return newReportedCertificate()
+    return { flag: init.flag ?? '', file: init.file ?? '', expiryMs: init.expiryMs ?? 0 }
+  },
+  decode(bytes, start = 0, end = bytes.length) {
+    const message = newReportedCertificate()
+    mergeReportedCertificate(message, bytes, start, end, 1)
+    return message
+  },
+  merge: mergeReportedCertificate,
+  encode(message) {
+    const bytes = allocate(sizeOfReportedCertificate(message))
+    writeReportedCertificate(message, bytes, 0)
+    return bytes
+  },
+  encodedSize: sizeOfReportedCertificate,
+  write: writeReportedCertificate,
+  toJson(message) {
+    return toJson(ReportedCertificate, message)
+  },
+  fromJson(value) {
+    return fromJson(ReportedCertificate, value)
   },
 }
 
