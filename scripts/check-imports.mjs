@@ -53,6 +53,7 @@ const layers = {
     'concurrency',
     'diagnostics',
     'rpc',
+    'activity',
     'apply',
     'audit',
     'auth',

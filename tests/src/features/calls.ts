@@ -494,8 +494,14 @@ export const callRows: readonly CallRow[] = [
     check: ({ total, restricted }) =>
       assert.deepEqual([text(total?.name), total?.keys, restricted], [text(prefix), 0, false]),
   })),
-  row(Diagnostics.Activity, { isServedByLearners: true }, () => ({ request: {} })),
-  row(Diagnostics.History, { isServedByLearners: true }, () => ({ request: {} })),
+  row(Diagnostics.Activity, { isServedByLearners: true }, () => ({
+    request: {},
+    check: ({ name, load }) => assert.ok(name !== '' && load!.durationMs > 0 && load!.quotaBytes > 0),
+  })),
+  row(Diagnostics.History, { isServedByLearners: true }, () => ({
+    request: {},
+    check: ({ points }) => assert.ok(points.every(({ timeMs, sizeBytes }) => timeMs > 0 && sizeBytes > 0)),
+  })),
   row(Diagnostics.Report, { isServedByLearners: true }, () => ({
     request: {},
     check: ({ header, members, leader }) => {

@@ -133,6 +133,8 @@ export class Listener {
   }
 
   #accept(socket: Socket): void {
+    // Node caches the address when it is first read, and cannot read it after the client has disconnected.
+    void socket.remoteAddress
     this.onAccepted(socket)
     if (this.#serve !== undefined) {
       this.#serve(socket)

@@ -114,6 +114,7 @@ export class Member {
     for (const { id, peerUrls } of cluster.othersThan(this.id)) transport.addPeer(id, peerUrls)
     loop.start(parts)
     startPurge(parts)
+    parts.history.start()
     parts.leaseExpiry.start()
     parts.v2Expiry.start()
     tasks.every(SAVE_TOKENS_MS, () => parts.tokens.save())

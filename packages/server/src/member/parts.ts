@@ -3,6 +3,7 @@ import { AuthStore, Passwords } from '@etcd-ts/auth'
 import { ResponseBudget } from '@etcd-ts/grpc'
 import type { Lessor } from '@etcd-ts/lease'
 import { type MvccStore, WatchHub } from '@etcd-ts/mvcc'
+import { Activity } from '../activity/activity.ts'
 import { Alarms } from '../apply/alarms.ts'
 import { Applier } from '../apply/applier.ts'
 import { ForwardedTxns } from '../apply/forwarded-txns.ts'
@@ -15,6 +16,7 @@ import type { OpenStorage } from '../bootstrap/open-storage.ts'
 import { during } from '../bootstrap/start-failure.ts'
 import type { ServerConfig } from '../config/index.ts'
 import { CorruptionChecks } from '../corruption/corruption-checks.ts'
+import { History } from '../diagnostics/history.ts'
 import { LeaderLeases } from '../lease/leader-leases.ts'
 import { LeaseExpiry } from '../lease/lease-expiry.ts'
 import { LeaseRouter } from '../lease/lease-router.ts'
@@ -136,6 +138,8 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
   const resync = new Resync({ ...state, corruptionChecks, leaderTransfer })
 
   const responseBudget = new ResponseBudget(config.maxUnreadResponseBytes)
+  const activity = new Activity(member)
+  const history = new History({ ...state, activity, quota })
   const streams = new OpenStreams(clock, config.electionTimeoutMs, loop)
   return {
     ...member,
@@ -159,5 +163,7 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
     resync,
     responseBudget,
     streams,
+    activity,
+    history,
   }
 }

@@ -1,13 +1,14 @@
 import { V2Activity } from '@etcd-ts/v2store'
 import { AppendLatency, RequestRate } from './append-traffic.ts'
 import { GrpcMetrics } from './grpc-metrics.ts'
-import { exponentialBounds, Histogram } from './histogram.ts'
+import { exponentialBounds, FINER_BUCKETS, Histogram } from './histogram.ts'
 import { LabelledValues } from './labelled-values.ts'
 import { Recent } from './recent.ts'
 import { RequestMetrics } from './request-metrics.ts'
 import { WatchSendMetrics } from './watch-sends.ts'
 
-const fastSeconds = (): Histogram => new Histogram(exponentialBounds(0.001, 2, 14))
+const fastSeconds = (unpublished = 0): Histogram =>
+  new Histogram(exponentialBounds(0.001, 2, 14), unpublished)
 const hashSeconds = (): Histogram => new Histogram(exponentialBounds(0.01, 2, 15))
 
 /**
@@ -108,7 +109,7 @@ class MvccMetrics {
 }
 
 class DiskMetrics {
-  readonly walFsyncSeconds = fastSeconds()
+  readonly walFsyncSeconds = fastSeconds(FINER_BUCKETS)
   readonly walWriteSeconds = fastSeconds()
   /** Exposed only in `Diagnostics.Report`. */
   readonly recentWalFsyncMs = new Recent(5)

@@ -66,11 +66,12 @@ function boundText(bound: number): string {
   return bound < 1e6 ? String(bound) : bound.toExponential().replace(/\+(\d)$/, '+0$1')
 }
 
-function parts(name: string, labels: Labels, { bounds, counts, sum }: Histogram): Sample[] {
+function parts(name: string, labels: Labels, { bounds, counts, unpublished, sum }: Histogram): Sample[] {
   const samples: Sample[] = []
   let count = 0
   for (const [index, own] of counts.entries()) {
     count += own
+    if (index < unpublished) continue
     const le = index < bounds.length ? boundText(bounds[index]!) : '+Inf'
     samples.push({ metricName: `${name}_bucket`, labels: { le, ...labels }, value: count })
   }

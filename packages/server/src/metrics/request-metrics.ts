@@ -1,5 +1,5 @@
 import type { etcdserverpb } from '@etcd-ts/api'
-import { exponentialBounds, Histogram } from './histogram.ts'
+import { exponentialBounds, FINER_BUCKETS, Histogram } from './histogram.ts'
 import type { Labels } from './labelled-values.ts'
 
 /** The operation of a request as etcd's metrics label it: `LeaseGrant` for the field `leaseGrant`. */
@@ -15,10 +15,14 @@ export class OutcomeSeconds {
   readonly #succeeded: Histogram
   readonly #failed: Histogram
 
-  constructor(labels: Labels, bounds: readonly number[]) {
+  constructor(labels: Labels, bounds: readonly number[], unpublished = 0) {
     this.#labels = labels
-    this.#succeeded = new Histogram(bounds)
-    this.#failed = new Histogram(bounds)
+    this.#succeeded = new Histogram(bounds, unpublished)
+    this.#failed = new Histogram(bounds, unpublished)
+  }
+
+  get histograms(): Histogram[] {
+    return [this.#succeeded, this.#failed]
   }
 
   observe(success: boolean, tookMs: number): void {
@@ -58,7 +62,7 @@ export class RequestMetrics {
   ofType(type: string): OutcomeSeconds {
     let seconds = this.#requests.get(type)
     if (seconds === undefined)
-      this.#requests.set(type, (seconds = new OutcomeSeconds({ type }, REQUEST_BOUNDS)))
+      this.#requests.set(type, (seconds = new OutcomeSeconds({ type }, REQUEST_BOUNDS, FINER_BUCKETS)))
     return seconds
   }
 

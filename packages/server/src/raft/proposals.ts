@@ -16,6 +16,8 @@ export interface Waiter<Result = unknown> {
   readonly ended: boolean
   applied(result: Result): void
   failed(error: unknown): void
+  /** Called before `applied` or `failed`, with the time since the request arrived. */
+  timed?(tookMs: number): void
 }
 
 /** Called when a proposal completes or fails, before its waiter is notified. */
@@ -133,12 +135,15 @@ export function proposalObserver(parts: {
   readonly metrics: Counters
 }): ProposalObserver {
   const { clock, requestTimeoutMs, metrics } = parts
-  return ({ entry, deadlineMs, ended }, isApplied) => {
+  return (waiter, isApplied) => {
+    const { entry, deadlineMs, ended } = waiter
     const success = isApplied && !ended
     if (!success) metrics.server.proposalsFailed++
     const type = typeOf(entry!)
     if (type === undefined) return
-    metrics.requests.ofType(type).observe(success, clock.monotonicMs() - (deadlineMs - requestTimeoutMs))
+    const tookMs = clock.monotonicMs() - (deadlineMs - requestTimeoutMs)
+    metrics.requests.ofType(type).observe(success, tookMs)
+    waiter.timed?.(tookMs)
   }
 }
 

@@ -1,6 +1,8 @@
 import { ApiError, etcdserverpb } from '@etcd-ts/api'
 import type { AuthStore } from '@etcd-ts/auth'
 import type { CallContext, Method, StreamCall, StreamMethod, UnaryCall, UnaryMethod } from '@etcd-ts/grpc'
+import type { Activity } from '../activity/activity.ts'
+import { isCounted } from '../activity/counted-methods.ts'
 import type { Audit } from '../audit/audit.ts'
 import { methodNeeds } from '../auth/access-table.ts'
 import type { Requesters } from '../auth/requesters.ts'
@@ -9,6 +11,7 @@ import { statusOf } from './respond.ts'
 export interface AuthorizationParts {
   readonly authStore: Pick<AuthStore, 'isEnabled' | 'checkRoot'>
   readonly requesters: Requesters
+  readonly activity: Pick<Activity, 'countRequest'>
   readonly audit?: Pick<Audit, 'identify'> | undefined
 }
 
@@ -19,7 +22,8 @@ const AUTHENTICATE_BYTES_MAX = 16 * 1024
 
 /**
  * Enforces `auth/access-table.ts` for each method while authentication is enabled. Permissions on keys are checked by
- * the services, and changes to users and roles at apply time (`apply/auth-applier.ts`).
+ * the services, and changes to users and roles at apply time (`apply/auth-applier.ts`). Calls are counted here
+ * for `etcdctl top`, because their user is known only now.
  *
  * @throws Error if a method has no row in the table
  */
@@ -36,9 +40,11 @@ export function authorized(
 function authorize(path: string, method: UnaryMethod, parts: AuthorizationParts): UnaryMethod {
   const { authStore, requesters, audit } = parts
   const check = checkOf(path, parts)
+  const activity = isCounted(path) ? parts.activity : undefined
   const isAuthenticate = path === AuthService.Authenticate.path
   const run = (call: UnaryCall, request: Uint8Array): void => {
     audit?.identify(call)
+    activity?.countRequest(call)
     check?.(call)
     if (isAuthenticate && authStore.isEnabled && request.length > AUTHENTICATE_BYTES_MAX)
       throw new ApiError('requestTooLarge')
@@ -63,8 +69,10 @@ function authorize(path: string, method: UnaryMethod, parts: AuthorizationParts)
 function authorizeStream(path: string, method: StreamMethod, parts: AuthorizationParts): StreamMethod {
   const { requesters } = parts
   const check = checkOf(path, parts)
+  const activity = isCounted(path) ? parts.activity : undefined
   const handle = (call: StreamCall): void => {
     const run = (): void => {
+      activity?.countRequest(call)
       check?.(call)
       method.handle(call)
     }

@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import { ApiError, etcdserverpb } from '@etcd-ts/api'
 import { Code, type Status, type StreamMethod } from '@etcd-ts/grpc'
 import { SimClock } from '@etcd-ts/testkit'
+import { Activity } from '../activity/activity.ts'
 import { authParts } from '../auth/testing/auth-parts.ts'
 import { LocalCall } from './local-call.ts'
 import type { RenewalWaiter } from '../lease/leader-leases.ts'
@@ -37,11 +38,13 @@ class World {
       },
       { path: '', metadata, timeoutMs: undefined, clock: new SimClock() },
     )
+    const auth = authParts()
     const method: StreamMethod = {
       kind: 'stream',
       handle: (call) =>
         void new KeepAliveStream(call, {
-          ...authParts(),
+          ...auth,
+          activity: new Activity({ ...auth, clock: new SimClock(), config: { warningApplyDurationMs: 100 } }),
           memberId: 2n,
           cluster: { id: 1n },
           loop: { term: 3, deadlineMs: () => 7000 },

@@ -1,5 +1,6 @@
-import { etcdserverpb } from '@etcd-ts/api'
+import { etcdserverpb, type etcdts } from '@etcd-ts/api'
 import type { StreamCall } from '@etcd-ts/grpc'
+import type { Activity } from '../activity/activity.ts'
 import type { Access } from '../auth/access.ts'
 import type { Requesters } from '../auth/requesters.ts'
 import type { LeaseRouter } from '../lease/lease-router.ts'
@@ -9,6 +10,7 @@ import { type HeaderSource, fullHeader } from './header.ts'
 import { statusOf } from './respond.ts'
 
 export interface KeepAliveParts extends HeaderSource {
+  readonly activity: Activity
   readonly access: Pick<Access, 'writeLease'>
   readonly requesters: Pick<Requesters, 'of'>
   readonly leaseRouter: Pick<LeaseRouter, 'renew'>
@@ -22,6 +24,7 @@ const RENEWALS_MAX = 256
 export class KeepAliveStream {
   readonly call: StreamCall
   readonly #parts: KeepAliveParts
+  readonly #client: etcdts.ClientIdentity
   /** The renewals that await a response, oldest first. */
   #renewals: KeepAlive[] = []
   #isBlocked = false
@@ -31,6 +34,7 @@ export class KeepAliveStream {
   constructor(call: StreamCall, parts: KeepAliveParts) {
     this.call = call
     this.#parts = parts
+    this.#client = parts.activity.identityOf(call)
     call.onMessage = (message) => this.#renew(message)
     call.onHalfClose = () => {
       this.#isHalfClosed = true
@@ -45,8 +49,10 @@ export class KeepAliveStream {
   #renew(message: Uint8Array): void {
     try {
       const { ID } = etcdserverpb.LeaseKeepAliveRequest.decode(message)
-      const { access, requesters } = this.#parts
+      const { access, requesters, activity } = this.#parts
+      activity.countRequest(this.call)
       access.writeLease(requesters.of(this.call), ID)
+      activity.leaseHolders.set(ID, this.#client)
       // Take the header before renewing, so that a later revocation never has a lower revision than this response.
       const renewal = new KeepAlive(this, ID, fullHeader(this.#parts), this.#parts.loop.deadlineMs())
       this.#renewals.push(renewal)

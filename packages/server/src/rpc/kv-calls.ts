@@ -1,8 +1,10 @@
 /** KV calls that respond asynchronously: after their entry is applied, or their read index is confirmed. */
-import { ApiError, type etcdserverpb } from '@etcd-ts/api'
+import { ApiError, decodeProposal, type etcdserverpb } from '@etcd-ts/api'
 import type { UnaryCall } from '@etcd-ts/grpc'
 import type { DeferredRead, DeleteRangeResult, MvccStore, PutResult, TxnResult } from '@etcd-ts/mvcc'
 import type { Clock, Scheduler, Task } from '@etcd-ts/platform'
+import type { Activity } from '../activity/activity.ts'
+import { NO_KEY, firstKeyOf } from '../activity/first-key.ts'
 import type { CompactionResult } from '../apply/applier.ts'
 import { unnestRanges } from '../apply/txn-revisions.ts'
 import type { Access } from '../auth/access.ts'
@@ -25,6 +27,7 @@ export interface CallParts {
   readonly ranges: RangeResponder
   readonly clock: Clock
   readonly metrics: Counters
+  readonly activity: Activity
   readonly requestTimeoutMs: number
 }
 
@@ -54,6 +57,15 @@ abstract class WriteCall<Result, Request = unknown> extends PendingCall<Request>
   entry: Uint8Array | undefined
 
   abstract applied(result: Result): void
+
+  timed(tookMs: number): void {
+    const { slow } = this.parts.activity
+    if (tookMs <= slow.thresholdMs) return
+    const proposal = decodeProposal(this.entry!)
+    if (proposal.kind === 'v2') return
+    const { put, deleteRange, txn } = proposal.request
+    slow.add(this.call, put ?? deleteRange ?? (txn === undefined ? NO_KEY : firstKeyOf(txn)), tookMs)
+  }
 
   /** Responds after the deferred read of the write. `applied` must call this synchronously, before a compaction can start. */
   protected respondAfter<Read>(
@@ -141,6 +153,10 @@ export class CompactionCall extends WriteCall<CompactionResult, etcdserverpb.Com
 abstract class ReadCall<Request> extends PendingCall<Request> implements PendingRead {
   protected abstract respond(): void
 
+  protected get arrivedMs(): number {
+    return this.deadlineMs - this.parts.requestTimeoutMs
+  }
+
   ready(): void {
     try {
       if (this.ended) this.failed(CALLER_GONE)
@@ -159,11 +175,7 @@ export class RangeCall extends ReadCall<etcdserverpb.RangeRequest> {
   }
 
   override failed(error: unknown): void {
-    this.parts.ranges.failRange(this.call, error, this.arrivedMs)
-  }
-
-  private get arrivedMs(): number {
-    return this.deadlineMs - this.parts.requestTimeoutMs
+    this.parts.ranges.failRange(this.call, this.request, error, this.arrivedMs)
   }
 }
 
@@ -207,8 +219,11 @@ export class ReadTxnCall extends ReadCall<etcdserverpb.TxnRequest> {
 
   /** As in etcd, the duration excludes the wait for the read index. */
   #count(success: boolean, startedMs: number): void {
-    const { clock, metrics } = this.parts
-    metrics.requests.ofType('ReadonlyTxn').observe(success, clock.monotonicMs() - startedMs)
+    const { clock, metrics, activity } = this.parts
+    const nowMs = clock.monotonicMs()
+    metrics.requests.ofType('ReadonlyTxn').observe(success, nowMs - startedMs)
+    const tookMs = nowMs - this.arrivedMs
+    if (tookMs > activity.slow.thresholdMs) activity.slow.add(this.call, firstKeyOf(this.request), tookMs)
   }
 
   #checkPermissions(): void {

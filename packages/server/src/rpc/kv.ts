@@ -1,6 +1,7 @@
 import { etcdserverpb } from '@etcd-ts/api'
 import type { Method, UnaryCall } from '@etcd-ts/grpc'
 import { checkDeleteRange, checkPut, checkRange, checkTxn, isReadOnlyTxn } from '@etcd-ts/mvcc'
+import { firstKeyOf } from '../activity/first-key.ts'
 import type { Alarms } from '../apply/alarms.ts'
 import { nestRanges, readsAtRevision } from '../apply/txn-revisions.ts'
 import type { Access } from '../auth/access.ts'
@@ -49,6 +50,7 @@ function isSerializable(txn: etcdserverpb.TxnRequest): boolean {
 /** The KV service: Range, RangeStream, Put, DeleteRange, Txn, Compact. */
 export function kvService(parts: KvParts): [path: string, method: Method][] {
   const { memberId, cluster, access, requesters, loop, proposer, alarms, spaceAlarm, config } = parts
+  const { activity } = parts
   const writer = new ResponseWriter(cluster.id, memberId)
   const ranges = new RangeResponder(parts, writer)
   const callParts: CallParts = { ...parts, writer, ranges }
@@ -56,6 +58,7 @@ export function kvService(parts: KvParts): [path: string, method: Method][] {
   const range = unary((call, bytes) => {
     const request = etcdserverpb.RangeRequest.decode(bytes)
     checkRange(request)
+    activity.countKey(request.key, false)
     if (request.serializable && ranges.tryRange(call, request)) return
     // `bytes` is valid only during this call, so decode a copy for the asynchronous path.
     const kept = etcdserverpb.RangeRequest.decode(Buffer.from(bytes))
@@ -67,6 +70,7 @@ export function kvService(parts: KvParts): [path: string, method: Method][] {
     const sent = proposer.decode(ProposalField.put, etcdserverpb.PutRequest, bytes)
     const { request } = sent
     checkPut(request)
+    activity.countKey(request.key, true)
     const requester = requesters.of(call)
     spaceAlarm.checkRoom(putCost(request))
     proposer.propose(sent, new PutCall(call, callParts, sent.kept), requester)
@@ -75,6 +79,7 @@ export function kvService(parts: KvParts): [path: string, method: Method][] {
   const deleteRange = unary((call, bytes) => {
     const sent = proposer.decode(ProposalField.deleteRange, etcdserverpb.DeleteRangeRequest, bytes)
     checkDeleteRange(sent.request)
+    activity.countKey(sent.request.key, true)
     proposer.propose(sent, new DeleteRangeCall(call, callParts, sent.kept), requesters.of(call))
   })
 
@@ -96,7 +101,9 @@ export function kvService(parts: KvParts): [path: string, method: Method][] {
     const sent = proposer.decode(ProposalField.txn, etcdserverpb.TxnRequest, bytes)
     const { request } = sent
     checkTxn(request, config.maxTxnOps)
-    if (isReadOnlyTxn(request)) {
+    const isRead = isReadOnlyTxn(request)
+    activity.countKey(firstKeyOf(request).key, !isRead)
+    if (isRead) {
       const read = new ReadTxnCall(call, callParts, request)
       if (isSerializable(request)) read.ready()
       else loop.read(read)

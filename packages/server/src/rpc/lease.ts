@@ -95,7 +95,7 @@ function* timeToLive(call: UnaryCall, ttl: TimeToLive, parts: LeaseParts): Task<
 }
 
 export function leaseService(parts: LeaseParts): [path: string, method: Method][] {
-  const { proposer, requestIds, spaceAlarm, requesters, scheduler } = parts
+  const { proposer, requestIds, spaceAlarm, requesters, scheduler, activity } = parts
   const service = etcdserverpb.LeaseService
   const freeId = (): bigint => {
     for (;;) {
@@ -114,6 +114,7 @@ export function leaseService(parts: LeaseParts): [path: string, method: Method][
       checkLeaseLimit(parts.lessor.size)
       const leaseGrant = { ID: ID === 0n ? freeId() : ID, TTL }
       const { result, revision } = await proposer.proposeAndWait<Lease>({ leaseGrant }, requesters.of(call))
+      activity.leaseHolders.set(result.id, activity.identityOf(call))
       return { header: fullHeader(parts, revision), ID: result.id, TTL: BigInt(result.ttl) }
     }),
     unaryAsync(service.LeaseRevoke, async (leaseRevoke, call) => {

@@ -3,6 +3,7 @@ import type { AuthStore } from '@etcd-ts/auth'
 import { type ResponseBudget, type CallContext, Code, type Status, type UnaryCall } from '@etcd-ts/grpc'
 import type { MvccStore } from '@etcd-ts/mvcc'
 import type { Clock, Scheduler, Task } from '@etcd-ts/platform'
+import type { Activity } from '../activity/activity.ts'
 import type { SlowApplies } from '../apply/slow-applies.ts'
 import type { Requesters } from '../auth/requesters.ts'
 import type { Counters } from '../metrics/index.ts'
@@ -32,6 +33,7 @@ export interface RangeParts {
   readonly slowApplies: Pick<SlowApplies, 'read'>
   readonly clock: Clock
   readonly metrics: Counters
+  readonly activity: Activity
 }
 
 /** @throws ApiError when the caller may not read the range */
@@ -92,9 +94,9 @@ export class RangeResponder {
       const writer = this.#writer
       writer.range(result, loop.term)
       call.respond(writer.bytes, 0, writer.length)
-      this.#count(true, arrivedMs ?? startMs, startMs)
+      this.#count(call, request, true, arrivedMs ?? startMs, startMs)
     } catch (error) {
-      this.failRange(call, error, arrivedMs ?? startMs, startMs)
+      this.failRange(call, request, error, arrivedMs ?? startMs, startMs)
     }
     return true
   }
@@ -118,16 +120,22 @@ export class RangeResponder {
         this.#writer.range(result, loop.term)
       },
     }).then(
-      (hasResponded) => this.#count(hasResponded, arrivedMs ?? startMs, startMs),
-      (error: unknown) => this.failRange(call, error, arrivedMs ?? startMs, startMs),
+      (hasResponded) => this.#count(call, request, hasResponded, arrivedMs ?? startMs, startMs),
+      (error: unknown) => this.failRange(call, request, error, arrivedMs ?? startMs, startMs),
     )
   }
 
   /** Ends a Range call with an error. @param startMs when its wait for the read index ended, if it has */
-  failRange(call: UnaryCall, error: unknown, arrivedMs: number, startMs?: number): void {
+  failRange(
+    call: UnaryCall,
+    request: etcdserverpb.RangeRequest,
+    error: unknown,
+    arrivedMs: number,
+    startMs?: number,
+  ): void {
     const isFromStore =
       error instanceof ApiError && (error.reason === 'compacted' || error.reason === 'futureRevision')
-    this.#count(false, arrivedMs, isFromStore ? startMs : undefined)
+    this.#count(call, request, false, arrivedMs, isFromStore ? startMs : undefined)
     call.fail(statusOf(error))
   }
 
@@ -184,10 +192,18 @@ export class RangeResponder {
   }
 
   /** @param readMs when the store started to read; undefined if the request never reached it */
-  #count(success: boolean, arrivedMs: number, readMs: number | undefined): void {
-    const { clock, metrics } = this.#parts
+  #count(
+    call: UnaryCall,
+    request: etcdserverpb.RangeRequest,
+    success: boolean,
+    arrivedMs: number,
+    readMs: number | undefined,
+  ): void {
+    const { clock, metrics, activity } = this.#parts
     const nowMs = clock.monotonicMs()
-    metrics.requests.ranges.observe(success, nowMs - arrivedMs)
+    const tookMs = nowMs - arrivedMs
+    metrics.requests.ranges.observe(success, tookMs)
+    if (tookMs > activity.slow.thresholdMs) activity.slow.add(call, request, tookMs)
     if (readMs === undefined) return
     metrics.mvcc.ranges++
     metrics.requests.rangeReads.observe(success, nowMs - readMs)

@@ -48,6 +48,7 @@ async function respond(
 ): Promise<void> {
   const { store, loop, scheduler, config, clock, metrics } = parts
   checkRange(request)
+  parts.activity.countKey(request.key, false)
   const rejection = rejectionOf(request)
   if (rejection !== undefined) {
     call.end(rejection)

@@ -5,6 +5,7 @@ import { ResponseBudget, Code, MetadataList, type Status, type StreamCall } from
 import { MvccStore, WatchHub } from '@etcd-ts/mvcc'
 import { systemClock } from '@etcd-ts/platform'
 import { SeededRandom, SimBackendFile, SimClock, eventually } from '@etcd-ts/testkit'
+import { Activity } from '../activity/activity.ts'
 import { authParts } from '../auth/testing/auth-parts.ts'
 import { createMetrics } from '../metrics/index.ts'
 import { type WatchStreamParts, WatchStream } from './watch-stream.ts'
@@ -92,8 +93,10 @@ class Fixture {
     this.store = store
     this.hub = new WatchHub({ store, clock, onFailed: rethrow })
     const source = { memberId: 4n, cluster: { id: 3n }, loop: { term: 5 }, store }
+    const auth = authParts({ clock })
     this.parts = {
-      ...authParts({ clock }),
+      ...auth,
+      activity: new Activity({ ...auth, clock, config: { warningApplyDurationMs: 100 } }),
       watches: this.hub,
       responseBudget: new ResponseBudget(BUDGET_BYTES),
       writer: new WatchWriter(source),

@@ -1,9 +1,11 @@
-import { ApiError, etcdserverpb, isOpenEnd } from '@etcd-ts/api'
+import { ApiError, etcdserverpb, type etcdts, isOpenEnd } from '@etcd-ts/api'
 import type { AuthStore } from '@etcd-ts/auth'
 import { statusText } from '@etcd-ts/client'
 import { type ResponseBudget, Code, type Status, type StreamCall } from '@etcd-ts/grpc'
 import { type WatchBatch, type WatchHub, WatchReceiver, Watcher, Wants } from '@etcd-ts/mvcc'
 import type { Clock, Random, Timer } from '@etcd-ts/platform'
+import type { ActiveWatchStream, Activity } from '../activity/activity.ts'
+import { KEY_BYTES_MAX as SHOWN_KEY_BYTES_MAX } from '../activity/prefix-counts.ts'
 import type { Audit } from '../audit/audit.ts'
 import { auditedRequest } from '../audit/audited-request.ts'
 import type { Requesters } from '../auth/requesters.ts'
@@ -24,6 +26,7 @@ export interface WatchStreamParts {
   /** Larger responses are split for watchers that ask for fragments. */
   readonly fragmentBytes: number
   readonly metrics: Counters
+  readonly activity: Activity
 }
 
 const WATCHERS_PER_STREAM_MAX = 10_000
@@ -61,9 +64,10 @@ function wantsOf({ prevKv, filters }: etcdserverpb.WatchCreateRequest): number {
   )
 }
 
-export class WatchStream extends WatchReceiver {
+export class WatchStream extends WatchReceiver implements ActiveWatchStream {
   readonly #call: StreamCall
   readonly #parts: WatchStreamParts
+  readonly #client: etcdts.ClientIdentity
   readonly #watchers = new Map<WatchId, StreamWatcher>()
   #nextId = 0
   /** Watchers that a compaction has cancelled. Their ids stay taken until the client cancels them too. */
@@ -79,6 +83,8 @@ export class WatchStream extends WatchReceiver {
     super()
     this.#call = call
     this.#parts = parts
+    this.#client = parts.activity.identityOf(call)
+    parts.activity.watchStreams.add(this)
     parts.metrics.mvcc.watchStreams++
     call.onMessage = (bytes) => {
       try {
@@ -89,6 +95,28 @@ export class WatchStream extends WatchReceiver {
     }
     call.onDrain = () => this.#drained()
     call.onCancel = () => this.#close()
+  }
+
+  get watcherCount(): number {
+    return this.#watchers.size
+  }
+
+  describe(): etcdts.WatchStreamActivity {
+    const { revision } = this.#parts.watches
+    const lagOf = ({ state, next }: Watcher): number =>
+      state === 'synced' ? 0 : Math.max(0, revision + 1 - next)
+    let worst = this.#watchers.values().next().value!
+    if (this.behind > 0)
+      for (const watcher of this.#watchers.values()) if (lagOf(watcher) > lagOf(worst)) worst = watcher
+    const { key, end } = worst.group!
+    return {
+      client: this.#client,
+      watchers: this.#watchers.size,
+      laggingWatchers: this.behind,
+      key: Buffer.from(key.slice(0, SHOWN_KEY_BYTES_MAX), 'latin1'),
+      isRange: end !== '',
+      revisionsBehind: lagOf(worst),
+    }
   }
 
   #drained(): void {
@@ -106,6 +134,7 @@ export class WatchStream extends WatchReceiver {
   }
 
   #close(): void {
+    this.#parts.activity.watchStreams.delete(this)
     this.#parts.metrics.mvcc.watchStreams--
     this.#progressTimer?.cancel()
     for (const watcher of this.#watchers.values()) this.#parts.watches.remove(watcher)
@@ -128,6 +157,7 @@ export class WatchStream extends WatchReceiver {
   // ---- requests
 
   #create(request: etcdserverpb.WatchCreateRequest): void {
+    this.#parts.activity.countRequest(this.#call)
     const rejection = this.#rejection(request)
     if (rejection !== undefined) {
       this.#write({ watchId: NO_WATCHER, created: true, canceled: true, cancelReason: rejection })

@@ -37,6 +37,7 @@ export class Keys {
   /** @param key the path after `/v2/keys`: empty, or starting with a slash */
   handle(request: HttpRequest, response: HttpResponse, key: string, query: string): void {
     if (rejectsMethod(request, response, METHODS)) return
+    this.#parts.activity.countV2(request, key, isWrite(request))
     response.setHeader('X-Etcd-Cluster-Id', this.#clusterId)
     const fail = (error: unknown): void => sendKeyError(response, error)
     const onForm = (form: Form): void => {

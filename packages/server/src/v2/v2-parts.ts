@@ -1,4 +1,5 @@
 import type { Clock, Scheduler } from '@etcd-ts/platform'
+import type { Activity } from '../activity/activity.ts'
 import type { HttpRequest } from '../http/messages.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import type { Proposer } from '../raft/proposer.ts'
@@ -9,6 +10,7 @@ export interface V2Parts {
   readonly cluster: Pick<Cluster, 'id' | 'v2'>
   readonly loop: Pick<RaftLoop, 'committedIndex' | 'term' | 'catchUp'>
   readonly proposer: Pick<Proposer, 'v2'>
+  readonly activity: Pick<Activity, 'countV2'>
   readonly clock: Clock
   readonly scheduler: Scheduler
 }

@@ -77,6 +77,7 @@ export class V2World {
       loop: this.#loop(),
       proposer: { v2: (request) => this.#propose(request) },
       reconfiguration,
+      activity: { countV2: () => undefined },
       clock,
       scheduler: this.scheduler,
       metrics,
