@@ -11,6 +11,8 @@ await runServer(process.argv.slice(2), process.env, {
     process.stdout.write(
       `etcd-ts listens on ${addresses.join(', ')}; in another shell, type: bin/etcdctl put greeting hello\n`,
     )
-    if (consoleUrl !== undefined) process.stdout.write(`In a browser: ${consoleUrl}\n`)
+    // On a terminal, the member has just shown the address itself.
+    const isShown = process.stdout.isTTY && process.stderr.isTTY
+    if (consoleUrl !== undefined && !isShown) process.stdout.write(`In a browser: ${consoleUrl}\n`)
   },
 })

@@ -3,7 +3,7 @@ import { dialerOf } from '@etcd-ts/platform/tls'
 import type { FailedAttempt } from './caller.ts'
 import { type Clock, defaultRandom, defaultClock, TIMER_MS_MAX } from './clock.ts'
 import { rejectMisspelt } from './misspelt-option.ts'
-import type { BalancerOptions } from './sockets/balancer.ts'
+import type { BalancerOptions, ConnectionEvent } from './sockets/balancer.ts'
 import type { TlsOptions } from './sockets/dial.ts'
 import { SocketTransport } from './sockets/socket-transport.ts'
 import type { Credentials } from './tokens.ts'
@@ -36,6 +36,8 @@ export interface ClientOptions {
   readonly onRetry?: ((attempt: FailedAttempt) => void) | undefined
   /** Called with a log line when a connection attempt succeeds or fails. */
   readonly onLog?: ((text: string) => void) | undefined
+  /** Called when a connection attempt begins, succeeds or fails. `probeEndpoint` tells why it failed. */
+  readonly onConnection?: ((event: ConnectionEvent) => void) | undefined
   /** The clock for timeouts, backoff and lease renewals. Default: the system clock. */
   readonly clock?: Clock | undefined
 }
@@ -109,12 +111,13 @@ function clientName(): string {
 }
 
 function socketOptions(options: ClientOptions, clock: Clock, dialTimeoutMs: number): BalancerOptions {
-  const { keepalive, tls, onLog } = options
+  const { keepalive, tls, onLog, onConnection } = options
   return {
     clock,
     timeoutMs: Math.min(dialTimeoutMs, TIMER_MS_MAX),
     ...(tls && { tls }),
     ...(onLog && { onLog }),
+    ...(onConnection && { onConnection }),
     grpc: {
       userAgent: USER_AGENT,
       maxSendMessageBytes: options.maxSendBytes ?? SEND_BYTES_MAX,

@@ -12,11 +12,14 @@ export async function run(args: readonly string[], io: Io): Promise<number> {
     io.err(`unsupported API version ${api}\n`)
     return ExitCode.Error
   }
+  const hints = io.errIsTerminal ? new (await import('./hints/hints.ts')).Hints(io) : undefined
   try {
-    await execute(root, args, io)
+    await execute(root, args, io, hints)
     return ExitCode.Success
   } catch (error) {
-    return fail(error, io)
+    const code = await fail(error, io)
+    await hints?.explain(error)
+    return code
   }
 }
 

@@ -1,5 +1,6 @@
 import { execFile } from 'node:child_process'
 import { type SchedulerOptions, decodeText, messageOf, systemClock, systemDisk } from '@etcd-ts/platform'
+import { allowsColor } from '@etcd-ts/platform/terminal'
 import { describeStartFailure } from './bootstrap/start-failure.ts'
 import {
   type ServerConfig,
@@ -7,8 +8,16 @@ import {
   parseProxyArguments,
   parseServerArguments,
 } from './config/index.ts'
+import { consoleNotice } from './frontend/console-notice.ts'
 import { type ServedMember, serveMember } from './frontend/serve-member.ts'
-import { type LogFields, type RootLogger, createLogger, writeNotes, type Logger } from './log/index.ts'
+import {
+  type LogFields,
+  type RootLogger,
+  createLogger,
+  writeNotes,
+  writeToTerminal,
+  type Logger,
+} from './log/index.ts'
 import { runProxy } from './proxy/run-proxy.ts'
 
 export interface RunServerOptions {
@@ -49,6 +58,11 @@ export async function runServer(
   writeNotes(logger, parsed.notes)
   const onReady = (addresses: readonly string[], consoleUrl: string | undefined): void => {
     notifySystemd(env, logger)
+    writeToTerminal(
+      parsed.config.log,
+      systemClock,
+      consoleNotice(consoleUrl, parsed.config, allowsColor(env)),
+    )
     options.onReady?.(addresses, consoleUrl)
   }
   await runMember(parsed.config, logger, { ...options, onReady })

@@ -46,8 +46,7 @@ void test('a password that is typed at a terminal is not shown', { skip }, async
   const command = [...ourCtlCommand(), `--endpoints=${endpoint}`, '--user=root', 'put', 'key', 'value']
   const typed = ['1', 'Password: ', 'secrex\x7ft\r']
   const { stdout } = spawnSync(python!, ['-c', TYPIST, ...typed, ...command], { encoding: 'utf8' })
-  // The log says that authentication is off.
-  assert.equal(stdout.replace(/^\{"level":.*\r\n/m, ''), 'Password: \r\nOK\r\n')
+  assert.equal(stdout, 'Password: \r\nOK\r\n')
 })
 
 void test('a user of the command line may also ask for all members', async (t) => {

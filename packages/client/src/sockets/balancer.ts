@@ -3,11 +3,20 @@ import { type Clock, defaultRandom, type Timer, factorBetween } from '../clock.t
 import { dial, type DialOptions } from './dial.ts'
 import { authorityOf, parseEndpoint, type Endpoint } from './endpoint.ts'
 
+/** A step of a connection attempt. */
+export interface ConnectionEvent {
+  /** As it was given to the client. */
+  readonly endpoint: string
+  /** Each `connecting` is followed by one of the others, unless the server stays silent. */
+  readonly state: 'connecting' | 'connected' | 'failed'
+}
+
 export interface BalancerOptions extends DialOptions {
   /** Applied to every connection. */
   readonly grpc: Omit<GrpcClientOptions, 'connect' | 'authority'>
   /** Called with a log line when a connection attempt succeeds or fails. */
   readonly onLog?: (text: string) => void
+  readonly onConnection?: (event: ConnectionEvent) => void
   /** A failed connection attempt fails the waiting calls with Unavailable, and the next call dials again. Default: false. */
   readonly failFast?: boolean
 }
@@ -41,6 +50,7 @@ export class Balancer {
   #links: readonly Link[] = []
   readonly #newLink: (text: string) => Link
   readonly #log: (text: string) => void
+  readonly #onConnection: BalancerOptions['onConnection']
   readonly #clock: Clock
   readonly #failsFast: boolean
   readonly #timers = new Set<Timer>()
@@ -50,9 +60,13 @@ export class Balancer {
   /** Included in the error of a call that times out waiting for a connection. */
   #lastError = ''
 
-  constructor(endpoints: readonly string[], { grpc, onLog, failFast = false, ...options }: BalancerOptions) {
+  constructor(
+    endpoints: readonly string[],
+    { grpc, onLog, onConnection, failFast = false, ...options }: BalancerOptions,
+  ) {
     this.#failsFast = failFast
     this.#log = onLog ?? (() => undefined)
+    this.#onConnection = onConnection
     this.#clock = options.clock
     this.#newLink = (text) => {
       const endpoint = parseEndpoint(text)
@@ -168,13 +182,16 @@ export class Balancer {
   }
 
   #dial(link: Link, backoffMs: number): void {
+    const endpoint = link.endpoint.text
     link.dialing = true
+    this.#onConnection?.({ endpoint, state: 'connecting' })
     link.client.connect().then(
       () => {
         link.dialing = false
         link.isUnreachable = false
         if (!this.#links.includes(link)) return
-        this.#log(`connected to ${link.endpoint.text}`)
+        this.#log(`connected to ${endpoint}`)
+        this.#onConnection?.({ endpoint, state: 'connected' })
         for (const { resolve, stop } of this.#takeWaiters()) {
           stop()
           resolve(this.#nextConnected() ?? link.client)
@@ -184,8 +201,9 @@ export class Balancer {
         if (!this.#links.includes(link)) return
         link.isUnreachable = true
         this.#lastError = `last connection error: ${(error as Error).message}`
-        this.#log(`cannot connect to ${link.endpoint.text}: ${(error as Error).message}`)
+        this.#log(`cannot connect to ${endpoint}: ${(error as Error).message}`)
         if (this.#closed) return
+        this.#onConnection?.({ endpoint, state: 'failed' })
         if (this.#failsFast) {
           link.dialing = false
           this.#rejectWaiters(Code.Unavailable, (error as Error).message)

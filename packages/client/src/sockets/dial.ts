@@ -40,6 +40,6 @@ export function dial(endpoint: Endpoint, { tls, timeoutMs, clock }: DialOptions)
   return socket
 }
 
-function addressOf({ host, port, path }: Endpoint): { path: string } | { host: string; port: number } {
+export function addressOf({ host, port, path }: Endpoint): { path: string } | { host: string; port: number } {
   return path === undefined ? { host, port } : { path }
 }

@@ -1,4 +1,5 @@
 /** The command tree of etcdctl and etcdutl. Commands are loaded lazily, when they run or their help is printed. */
+import type { Hints } from '../hints/hints.ts'
 import type { Io } from '../process/io.ts'
 import type { FlagSet, FlagSpec } from './flags.ts'
 
@@ -41,6 +42,8 @@ export interface Invocation {
   readonly command: Command
   readonly root: Command
   readonly io: Io
+  /** Set if standard error is a terminal. */
+  readonly hints?: Hints | undefined
 }
 
 /** The full name of the last command of `path`, such as `etcdctl member add`. */

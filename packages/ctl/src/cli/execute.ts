@@ -1,6 +1,7 @@
 /** Resolves a command line to a command and runs it, with the usage errors of etcdctl. */
 import { editDistance, quote } from '@etcd-ts/api'
 import { messageOf } from '@etcd-ts/platform/error-texts'
+import type { Hints } from '../hints/hints.ts'
 import { ExitCode, ExitError } from '../process/exit.ts'
 import type { Io } from '../process/io.ts'
 import { FlagSet, type FlagSpec } from './flags.ts'
@@ -15,7 +16,7 @@ export interface Found {
 const HELP: FlagSpec = { name: 'help', short: 'h', type: 'bool', usage: '' }
 
 /** @throws ExitError for everything but success */
-export async function execute(root: Command, args: readonly string[], io: Io): Promise<void> {
+export async function execute(root: Command, args: readonly string[], io: Io, hints?: Hints): Promise<void> {
   const found = await find(root, args).catch((error: unknown) => {
     io.err(`Error: ${messageOf(error)}\nRun '${root.name} --help' for usage.\n`)
     throw new ExitError(ExitCode.Error, messageOf(error), { cause: error })
@@ -46,7 +47,7 @@ export async function execute(root: Command, args: readonly string[], io: Io): P
   const globals = found.path.flatMap((owner) =>
     (owner.sharedFlags ?? []).filter(({ name }) => owner === root || !flags.changed(name)),
   )
-  await command.run({ args: rest, flags, globals, command, root, io })
+  await command.run({ args: rest, flags, globals, command, root, io, hints })
 }
 
 export async function helpOf(path: readonly Command[]): Promise<string> {

@@ -23,7 +23,7 @@ async function run(invocation: Invocation): Promise<void> {
   const session = await openSession(invocation)
   const endpoints = await memberEndpoints(session, flags)
   const client = await session.connect()
-  let failures = 0
+  const failures: unknown[] = []
   for (const endpoint of endpoints) {
     const started = process.hrtime.bigint()
     try {
@@ -32,8 +32,8 @@ async function run(invocation: Invocation): Promise<void> {
       io.out(`Finished defragmenting etcd member[${endpoint}]. took ${took}\n`)
     } catch (error) {
       io.err(`Failed to defragment etcd member[${endpoint}] (${callErrorText(error)})\n`)
-      failures++
+      failures.push(error)
     }
   }
-  if (failures > 0) throw new ExitError(ExitCode.Error, '')
+  if (failures.length > 0) throw new ExitError(ExitCode.Error, '', { cause: new AggregateError(failures) })
 }

@@ -72,8 +72,8 @@ async function run(invocation: Invocation): Promise<void> {
     await watchLines(client, session, io, inherited)
   } else {
     const watcher = client.watch(watchRequest(flags, words.range), WATCH_OPTIONS)
-    await follow(watcher, words, session, io)
-    throw new ExitError(ExitCode.Interrupted, 'watch is canceled by the server')
+    const cause = await follow(watcher, words, session, io)
+    throw new ExitError(ExitCode.Interrupted, 'watch is canceled by the server', { cause })
   }
 }
 
@@ -146,8 +146,8 @@ function parseLine(flags: FlagSet, words: readonly string[]): string[] {
   }
 }
 
-/** Prints each event and runs the command for it, until the watch is canceled. @throws ExitError */
-async function follow(watcher: Watcher, { program }: WatchWords, session: Session, io: Io): Promise<void> {
+/** Prints each event and runs the command for it. @returns the error that canceled the watch @throws ExitError */
+async function follow(watcher: Watcher, { program }: WatchWords, session: Session, io: Io): Promise<unknown> {
   try {
     for await (const response of watcher) {
       if (response.events.length === 0) io.out(`progress notify: ${response.header?.revision ?? 0}\n`)
@@ -156,10 +156,12 @@ async function follow(watcher: Watcher, { program }: WatchWords, session: Sessio
       // Apply backpressure if stdout is read slowly.
       await io.flush()
     }
+    return undefined
   } catch (error) {
     if (error instanceof ExitError) throw error
     io.err(`watch was canceled (${endText(error)})\n`)
     showEnd(error, session, io)
+    return error
   }
 }
 

@@ -1,4 +1,5 @@
 import { quote } from '@etcd-ts/api'
+import { allowsColor, readableLogLine } from '@etcd-ts/platform/terminal'
 import type { FlagSet, FlagSpec } from '../cli/flags.ts'
 import { ExitCode, ExitError } from '../process/exit.ts'
 import type { Io } from '../process/io.ts'
@@ -51,14 +52,19 @@ export function applyEnvironment(
   }
 }
 
-/** Writes a log line to stderr in zap's JSON format. */
+/** Writes a log line to stderr in zap's JSON format, or as text if stderr is a terminal. */
 export function logLine(
   io: Io,
   level: 'info' | 'warn' | 'error' | 'fatal',
   text: string,
   fields: object = {},
 ): void {
-  io.err(
-    `${JSON.stringify({ level, ts: new Date().toISOString(), caller: io.program, msg: text, ...fields })}\n`,
-  )
+  const json = JSON.stringify({
+    level,
+    ts: new Date().toISOString(),
+    caller: io.program,
+    msg: text,
+    ...fields,
+  })
+  io.err(io.errIsTerminal ? readableLogLine(json, allowsColor(io.env)) : `${json}\n`)
 }

@@ -1,5 +1,5 @@
 /** Turns the global flags into the output format and a connection to the endpoints. */
-import type { Client, ClientOptions, Credentials, TlsOptions } from '@etcd-ts/client'
+import type { Client, ClientOptions, Credentials, FailedAttempt, TlsOptions } from '@etcd-ts/client'
 import { milliseconds } from '@etcd-ts/api'
 import { messageOf } from '@etcd-ts/platform/error-texts'
 import type { Invocation } from '../cli/command.ts'
@@ -23,18 +23,20 @@ export interface Session {
 export interface ConnectOptions {
   /** Defaults to the TLS settings and credentials of the global flags. */
   readonly access?: Access
-  /** Whether to log a warning for each failed request. Default: true */
+  /** Whether to log each failed request or, on a terminal, to say why requests are waiting. Default: true */
   readonly warns?: boolean
 }
 
 export interface Access {
   readonly tls: TlsOptions | undefined
   readonly credentials: Credentials | undefined
+  /** Of the flags that these come from. Default: none. */
+  readonly prefix?: string
 }
 
 /** Reads the global flags and their environment variables. @throws ExitError if they are invalid */
 export async function openSession(invocation: Invocation, options?: EnvironmentOptions): Promise<Session> {
-  const { flags, globals, io } = invocation
+  const { flags, globals, io, hints } = invocation
   applyEnvironment(flags, globals, io, options)
   const debug = flags.bool('debug')
   if (debug) {
@@ -48,11 +50,11 @@ export async function openSession(invocation: Invocation, options?: EnvironmentO
   const format = formatOf(flags)
   const tls = await readTls(flags)
   const timeoutMs = milliseconds(flags.integer('command-timeout'))
+  const logAttempt = ({ target, attempt, text }: FailedAttempt): void => {
+    logLine(io, 'warn', 'retrying of unary invoker failed', { target, attempt, error: text })
+  }
   const base: Omit<ClientOptions, 'endpoints' | 'tls' | 'credentials'> = {
     ...limitsOf(flags),
-    onRetry: ({ target, attempt, text }) => {
-      logLine(io, 'warn', 'retrying of unary invoker failed', { target, attempt, error: text })
-    },
     ...(debug && { onLog: (text: string) => io.err(`INFO: ${text}\n`) }),
   }
   return {
@@ -66,7 +68,8 @@ export async function openSession(invocation: Invocation, options?: EnvironmentO
       try {
         return await Client.connect({
           ...base,
-          ...(!warns && { onRetry: undefined }),
+          ...hints?.follow(access.tls, access.prefix ?? '', warns),
+          ...(warns && (debug || hints === undefined) && { onRetry: logAttempt }),
           ...(access.tls && { tls: access.tls }),
           ...(access.credentials && { credentials: access.credentials }),
           endpoints: chosen,
@@ -98,6 +101,7 @@ export async function accessOf(invocation: Invocation, prefix: string, prompt: s
   return {
     tls: await readTls(invocation.flags, prefix),
     credentials: await credentialsOf(invocation, prompt, prefix),
+    prefix,
   }
 }
 

@@ -3,6 +3,8 @@ export interface Io {
   /** The program name, used in log lines. */
   readonly program: string
   readonly env: Readonly<Record<string, string | undefined>>
+  /** Whether standard error is a terminal. */
+  readonly errIsTerminal: boolean
   out(chunk: string | Uint8Array): void
   err(text: string): void
   /** Resolves when all output has been written. */

@@ -1,4 +1,4 @@
-import { writeSync } from 'node:fs'
+import { fstatSync, writeSync } from 'node:fs'
 import { textOf } from '@etcd-ts/api'
 import type { Input } from './input.ts'
 import type { Io } from './io.ts'
@@ -12,6 +12,11 @@ export class ProcessIo implements Io {
 
   constructor(program: string) {
     this.program = program
+  }
+
+  get errIsTerminal(): boolean {
+    // `process.stderr` is slow to load, so it is asked only about devices.
+    return fstatSync(2).isCharacterDevice() && process.stderr.isTTY
   }
 
   out(chunk: string | Uint8Array): void {

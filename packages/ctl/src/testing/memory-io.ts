@@ -4,6 +4,7 @@ import type { Io } from '../process/io.ts'
 export class MemoryIo implements Io {
   readonly program = 'etcdctl'
   readonly env: Record<string, string>
+  errIsTerminal = false
   stdout = ''
   stderr = ''
   readonly #input: Input

@@ -683,7 +683,13 @@ const logging = [
     'Logging',
     'Minimum log level: debug, info, warn, error, panic or fatal.',
   ),
-  flag('string', 'log-format', 'json', 'Logging', "Log format: 'json' or 'console'."),
+  flag(
+    'string',
+    'log-format',
+    'json',
+    'Logging',
+    "Log format: 'json' or 'console'. If it is not set, a terminal gets readable text.",
+  ),
   flag(
     'string',
     'audit-file',

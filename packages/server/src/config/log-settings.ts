@@ -20,7 +20,8 @@ export interface LogRotation {
 
 export interface LogSettings {
   readonly level: LogLevel
-  readonly format: 'json' | 'console'
+  /** `auto`, unless `--log-format` is given: readable text on a terminal, and JSON elsewhere. */
+  readonly format: 'auto' | 'json' | 'console'
   /** Each is `default` (stderr), `stderr`, `stdout`, `systemd/journal` or a file path. */
   readonly outputs: readonly string[]
   readonly rotation: LogRotation | null
@@ -28,7 +29,7 @@ export interface LogSettings {
 
 export const defaultLogSettings: LogSettings = {
   level: 'info',
-  format: 'json',
+  format: 'auto',
   outputs: ['default'],
   rotation: null,
 }
@@ -55,7 +56,8 @@ export function readLogSettings(values: FlagValues): LogSettings {
     throw new ConfigError(`unknown log format: ${format}, supported values json, console`)
   }
   const level = readLevel(values.get('debug') ? 'debug' : values.get('log-level'))
-  return { level, format, outputs, rotation }
+  const isChosen = values.isGiven('log-format') && values.get('log-format') !== ''
+  return { level, format: isChosen ? format : 'auto', outputs, rotation }
 }
 
 const streams = new Set(['default', 'stderr', 'stdout', 'systemd/journal'])

@@ -689,7 +689,7 @@ void test('without arguments everything has its default', () => {
     [['*'], ['*'], [], null],
   )
   assert.deepEqual(config.autoCompaction, { mode: 'off' })
-  assert.deepEqual(config.log, { level: 'info', format: 'json', outputs: ['default'], rotation: null })
+  assert.deepEqual(config.log, { level: 'info', format: 'auto', outputs: ['default'], rotation: null })
   assert.deepEqual(config.authToken, { kind: 'simple' })
   assert.equal(config.features.TxnModeWriteWithSharedBuffer, true)
   assert.equal(config.features.CompactHashCheck, false)
@@ -809,7 +809,7 @@ void test('log settings', () => {
   })
   assert.deepEqual(config.log, {
     level: 'warn',
-    format: 'json',
+    format: 'auto',
     outputs: ['a.log'],
     rotation: { sizeMegabytesMax: 100, ageDaysMax: 3, backupsMax: 0, localTime: false, compress: true },
   })

@@ -6,4 +6,5 @@ export {
   type Logger,
   type RootLogger,
 } from './logger.ts'
+export { writeToTerminal } from './terminal.ts'
 export { loggerInto, type ProgramLogger } from './program-logger.ts'

@@ -4,6 +4,7 @@ import { openFileSink } from './file-sink.ts'
 import { RotatingFileSink } from './rotating-file-sink.ts'
 import { fanOut, type Sink } from './sink.ts'
 import { StreamSink } from './stream-sink.ts'
+import { readableLines, terminalOf } from './terminal.ts'
 
 export type { Sink } from './sink.ts'
 
@@ -13,18 +14,21 @@ const STDERR = 2
 /** `onDropped` gets the number of lines lost to a slow reader. @throws ConfigError if a file cannot be opened */
 export function openSink(settings: LogSettings, clock: Clock, onDropped: (lines: number) => void): Sink {
   const names = new Set(settings.outputs.map((output) => (output === 'default' ? 'stderr' : output)))
+  const open = (name: string): Sink => {
+    if (isLogFile(name)) {
+      return settings.rotation === null
+        ? openFileSink(name)
+        : new RotatingFileSink(name, settings.rotation, clock)
+    }
+    const stream = new StreamSink(name === 'stdout' ? STDOUT : STDERR, clock, onDropped)
+    return name === 'systemd/journal' && process.env['JOURNAL_STREAM'] !== undefined
+      ? converting(stream, withPriority)
+      : stream
+  }
   return fanOut(
-    [...names].map((name): Sink => {
-      if (isLogFile(name)) {
-        return settings.rotation === null
-          ? openFileSink(name)
-          : new RotatingFileSink(name, settings.rotation, clock)
-      }
-      const stream = new StreamSink(name === 'stdout' ? STDOUT : STDERR, clock, onDropped)
-      return name === 'systemd/journal' && process.env['JOURNAL_STREAM'] !== undefined
-        ? withPriority(stream)
-        : stream
-    }),
+    [...names].map((name) =>
+      terminalOf(name, settings) !== undefined ? converting(open(name), readableLines()) : open(name),
+    ),
   )
 }
 
@@ -38,13 +42,11 @@ const priorities: Readonly<Record<string, number>> = {
 }
 
 /** Prefixes each line with its syslog priority, as in `<6>`, which journald parses. */
-function withPriority(sink: Sink): Sink {
-  return {
-    write: (line) => {
-      const [, json, console] = /^{"level":"(\w+)"|^\S+\t(\w+)\t/.exec(line) ?? []
-      sink.write(`<${priorities[json ?? console ?? ''] ?? 6}>${line}`)
-    },
-    flush: () => sink.flush(),
-    close: () => sink.close(),
-  }
+function withPriority(line: string): string {
+  const [, json, console] = /^{"level":"(\w+)"|^\S+\t(\w+)\t/.exec(line) ?? []
+  return `<${priorities[json ?? console ?? ''] ?? 6}>${line}`
+}
+
+function converting(sink: Sink, convert: (line: string) => string): Sink {
+  return { write: (line) => sink.write(convert(line)), flush: () => sink.flush(), close: () => sink.close() }
 }

@@ -30,14 +30,14 @@ async function run(invocation: Invocation): Promise<void> {
   const endpoints = await memberEndpoints(session, flags)
   const client = await session.connect()
   const results: Hash[] = []
-  let failure: string | undefined
+  const failures: unknown[] = []
   for (const endpoint of endpoints) {
     try {
       const response = await client.maintenance.hashKv(endpoint, flags.integer('rev'), session)
       results.push({ endpoint, response })
     } catch (error) {
-      failure = callErrorText(error)
-      io.err(`Failed to get the hash of endpoint ${endpoint} (${failure})\n`)
+      failures.push(error)
+      io.err(`Failed to get the hash of endpoint ${endpoint} (${callErrorText(error)})\n`)
     }
   }
   display(io, session.format, {
@@ -46,7 +46,10 @@ async function run(invocation: Invocation): Promise<void> {
     json: () => `[${results.map(hashJson).join(',')}]\n`,
     fields: () => results.map(hashFields).join(''),
   })
-  if (failure !== undefined) throw new ExitError(ExitCode.Error, failure)
+  if (failures.length > 0)
+    throw new ExitError(ExitCode.Error, callErrorText(failures.at(-1)), {
+      cause: new AggregateError(failures),
+    })
 }
 
 function row({ endpoint, response }: Hash): string[] {

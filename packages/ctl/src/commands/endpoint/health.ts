@@ -31,6 +31,7 @@ interface Health {
   readonly healthy: boolean
   readonly took: string
   readonly error: string
+  readonly cause: unknown
 }
 
 async function run(invocation: Invocation): Promise<void> {
@@ -54,7 +55,9 @@ async function run(invocation: Invocation): Promise<void> {
         results.map(({ endpoint, healthy, took, error }) => [endpoint, String(healthy), took, error]),
       ),
   })
-  if (!results.every(({ healthy }) => healthy)) throw new ExitError(ExitCode.Error, 'unhealthy cluster')
+  if (results.every(({ healthy }) => healthy)) return
+  const cause = new AggregateError(results.map((result) => result.cause))
+  throw new ExitError(ExitCode.Error, 'unhealthy cluster', { cause })
 }
 
 /** Healthy means no active alarm and a served linearizable read. "Permission denied" counts as served. */
@@ -68,9 +71,16 @@ async function probe(session: Session, endpoint: string): Promise<Health> {
     const readTook = took()
     const { alarms = [] } = (await client.maintenance.alarms(session).catch(unlessDenied)) ?? {}
     const names = alarms.map(({ alarm }) => `${ALARM_NAMES[alarm] ?? 'UNKNOWN'} `).join('')
-    return { endpoint, healthy: names === '', took: readTook, error: names && `Active Alarm(s): ${names}` }
+    const cause = alarms.some(({ alarm }) => alarm === NOSPACE) ? new ApiError('noSpace') : undefined
+    return {
+      endpoint,
+      healthy: names === '',
+      took: readTook,
+      error: names && `Active Alarm(s): ${names}`,
+      cause,
+    }
   } catch (error) {
-    return { endpoint, healthy: false, took: took(), error: callErrorText(error) }
+    return { endpoint, healthy: false, took: took(), error: callErrorText(error), cause: error }
   }
 }
 

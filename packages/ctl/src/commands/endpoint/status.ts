@@ -53,10 +53,12 @@ async function run(invocation: Invocation): Promise<void> {
   const endpoints = await memberEndpoints(session, flags)
   const client = await session.connect()
   const results: Status[] = []
+  const failures: unknown[] = []
   for (const endpoint of endpoints) {
     try {
       results.push({ endpoint, response: await client.maintenance.status(endpoint, session) })
     } catch (error) {
+      failures.push(error)
       io.err(`Failed to get the status of endpoint ${endpoint} (${callErrorText(error)})\n`)
     }
   }
@@ -66,7 +68,7 @@ async function run(invocation: Invocation): Promise<void> {
     json: () => `[${results.map(statusJson).join(',')}]\n`,
     fields: () => results.map(statusFields).join(''),
   })
-  if (results.length < endpoints.length) throw new ExitError(ExitCode.Error, '')
+  if (failures.length > 0) throw new ExitError(ExitCode.Error, '', { cause: new AggregateError(failures) })
 }
 
 function row({ endpoint, response }: Status): string[] {
