@@ -17,6 +17,7 @@ export { diagnose, type DiagnoseOptions, type Diagnosis } from './diagnostics/do
 export type { FetchPage } from './diagnostics/doctor-visit.ts'
 export type { ClusterFacts, ExaminedMember, ExpiringCertificate } from './diagnostics/finding-types.ts'
 export type { Finding, Problem, Remedy, SkippedCheck, SpaceFigures } from './diagnostics/finding-types.ts'
+export { FILLING_UP_SHARE } from './diagnostics/findings-space.ts'
 export type { CertificateFacts, HttpPage, MemberFacts } from './diagnostics/member-facts.ts'
 export { type Load, loadHistory, type Timing } from './diagnostics/history.ts'
 export type { DiagnosticsClient } from './diagnostics.ts'

@@ -17,6 +17,11 @@ export interface DiagnoseOptions {
   readonly endpointsOf?: (member: etcdserverpb.Member) => readonly string[]
   /** Reads `/metrics` and the like from members that give no report. Default: only their status is used. */
   readonly fetchPage?: FetchPage
+  /**
+   * Times the disks of members that give no report. That adds a few entries to the log, and needs `fetchPage`.
+   * Default: false.
+   */
+  readonly probesDisks?: boolean
   /** The client's own certificates, to be checked too. Default: none. */
   readonly clientCertificates?: readonly CertificateFacts[]
 }
@@ -62,7 +67,7 @@ export async function diagnose(client: TransportClient, options: DiagnoseOptions
   let diagnosis = await examination.look()
   const untilMs = examination.begunMs + CONFIRMATION_MS
   for (let isLast = false; !isLast;) {
-    const needsSyncs = examination.needsSyncs(diagnosis)
+    const needsSyncs = options.probesDisks === true && lacksSyncs(diagnosis)
     if (!needsSyncs && !diagnosis.findings.some(({ kind }) => PASSING.has(kind))) break
     // Listing the alarms goes through the log, and so makes the members of an idle cluster sync.
     if (needsSyncs) client.maintenance.alarms({ timeoutMs: LOOK_INTERVAL_MS }).catch(() => undefined)
@@ -96,13 +101,6 @@ class Examination {
   /** Monotonic time by which every member that responds had done so once. */
   get begunMs(): number {
     return Math.max(...[...this.#visits.values()].flatMap(({ first }) => (first.facts ? [first.atMs] : [])))
-  }
-
-  /** Whether a member that only has counters has yet to sync. */
-  needsSyncs({ members, isListed }: Diagnosis): boolean {
-    return (
-      isListed && members.some(({ facts }) => facts?.hasLeader && facts.syncs && facts.syncMs === undefined)
-    )
   }
 
   /** Asks all endpoints at once, and each further member as soon as one names it. */
@@ -173,7 +171,7 @@ class Examination {
   }
 
   #examined({ ID: id, name, peerURLs, clientURLs, isLearner }: etcdserverpb.Member): ExaminedMember {
-    const member = { id, name, peerUrls: peerURLs, isLearner }
+    const member = { id, name, peerUrls: peerURLs, clientUrls: clientURLs, isLearner }
     // Any other endpoint may be a proxy, which leads to a different member each time.
     const found = highest(
       [...this.#visits].filter(([, { last }]) => last.facts?.id === id),
@@ -190,6 +188,13 @@ class Examination {
     }
     return { ...member, endpoint, facts, earlier }
   }
+}
+
+/** Whether a member that only has counters has yet to sync. */
+function lacksSyncs({ members, isListed }: Diagnosis): boolean {
+  return (
+    isListed && members.some(({ facts }) => facts?.hasLeader && facts.syncs && facts.syncMs === undefined)
+  )
 }
 
 function meanSyncMs(earlier: MemberFacts | undefined, { syncs }: MemberFacts): number | undefined {

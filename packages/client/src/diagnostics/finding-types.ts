@@ -8,6 +8,8 @@ export interface ExaminedMember {
   readonly name: string
   /** Its advertised peer URLs. */
   readonly peerUrls: readonly string[]
+  /** Its advertised client URLs. */
+  readonly clientUrls: readonly string[]
   /** Whether it is a learner. */
   readonly isLearner: boolean
   /** The endpoint at which it responded, or else its first client URL, if that is known. */

@@ -5,7 +5,8 @@ import type { MemberFacts } from './member-facts.ts'
 
 const { NOSPACE, CORRUPT } = etcdserverpb.AlarmType
 
-const FILLING_UP_SHARE = 0.8
+/** The share of its quota from which a member is reported as filling up. */
+export const FILLING_UP_SHARE = 0.8
 /** The share of the quota from which it is worth freeing history, or the free pages of etcd. */
 const WORTH_FREEING_SHARE = 0.1
 const DEFAULT_QUOTA_BYTES = 2 * 1024 ** 3
@@ -48,8 +49,7 @@ function spaceFinding(view: ClusterView, alarms: readonly etcdts.ReportedAlarm[]
     const clearsItself = alarms.every(({ memberId }) =>
       alarms.some((alarm) => alarm.memberId === memberId && alarm.clearsItself),
     )
-    if (!clearsItself && figures.cause !== 'liveKeys')
-      remedies.push(...view.remedy('disarm', ['alarm', 'disarm']))
+    if (!clearsItself) remedies.push(...view.remedy('disarm', ['alarm', 'disarm']))
     return [{ kind: 'noSpace', severity: 'critical', members: [fullest], remedies, clearsItself, ...figures }]
   }
   if (figures.cause === 'none') return neverCompacted(view, facts)

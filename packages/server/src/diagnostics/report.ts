@@ -56,7 +56,7 @@ function report(parts: ReportParts): etcdts.ReportResponse {
     timeMs: Math.round(clock.wallMs()),
     quotaBytes: quota.limitBytes > Number.MAX_SAFE_INTEGER ? 0 : quota.limitBytes,
     inUseBytes: quota.inUseBytes,
-    historyBytes: 0,
+    historyBytes: store.historyBytes,
     fileBytes: quota.fileBytes,
     keys: store.keyCount,
     compactRevision: Math.max(0, store.compactedRevision),
