@@ -26,12 +26,11 @@ import {
   readSync,
   readdirSync,
   rmSync,
-  statfsSync,
   writeFileSync,
 } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { promisify } from 'node:util'
-import { errorCode } from '@etcd-ts/platform'
+import { errorCode, systemDisk } from '@etcd-ts/platform'
 import { BackendError } from './error.ts'
 
 const BBOLT_MAGIC = 0xed0cdaed
@@ -80,10 +79,7 @@ export function reserveLockFile(path: string): void {
  * @throws an error with the code `ENOSPC`
  */
 export function checkRoom(path: string, bytes: number): void {
-  const { blocks, bfree, bavail, bsize } = statfsSync(dirname(path))
-  const freeBytes = (process.getuid?.() === 0 ? bfree : bavail) * bsize
-  // Some file systems report no size.
-  if (blocks === 0 || freeBytes >= bytes) return
+  if (systemDisk.freeBytes(dirname(path)) >= bytes) return
   const message = `ENOSPC: no space left on device for ${path}; a copy of the database needs room beside the original`
   throw Object.assign(new Error(message), { code: 'ENOSPC' })
 }

@@ -16,6 +16,7 @@ import {
   renameSync,
   rmdirSync,
   statSync,
+  statfsSync,
   unlinkSync,
   writeFileSync,
   writeSync,
@@ -96,6 +97,13 @@ export class SystemDisk implements Disk {
 
   exists(path: string): boolean {
     return existsSync(path)
+  }
+
+  freeBytes(path: string): number {
+    const { blocks, bfree, bavail, bsize } = statfsSync(path)
+    // Some file systems report no size.
+    if (blocks === 0) return Infinity
+    return (process.getuid?.() === 0 ? bfree : bavail) * bsize
   }
 
   list(path: string): string[] {

@@ -28,6 +28,8 @@ export interface Disk {
   /** Returns undefined if `path` does not exist. */
   stat(path: string): FileStat | undefined
   exists(path: string): boolean
+  /** Returns how much this process can still write to the file system that holds `path`; Infinity if unknown. */
+  freeBytes(path: string): number
   /** Returns the names in a directory, sorted. */
   list(path: string): string[]
   /** Creates a directory and any missing parents, all with `permissions` (default: 0o700). */

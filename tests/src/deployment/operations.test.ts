@@ -178,13 +178,15 @@ void test('different data', { skip }, async (t) => {
 })
 
 void test('out of space', { skip }, async (t) => {
-  const server = await ServerProcess.start(t, { flags: [`--quota-backend-bytes=${2 * 1024 * 1024}`] })
+  const server = await ServerProcess.start(t, {
+    flags: [`--quota-backend-bytes=${2 * 1024 * 1024}`, '--auto-disarm-nospace=false'],
+  })
   const client = clientOf(t, server)
   const large = { key: pair.key, value: Buffer.alloc(300_000) }
   await assert.rejects(async () => {
     for (let i = 0; i < 1000; i++) await client.call(KVService.Put, large)
   }, /database space exceeded/)
-  await type(commandsOf('Out of space'), makeTempDir(t), [server])
+  await type(commandsOf('Out of space') + commandsOf('When the alarm stays'), makeTempDir(t), [server])
   await client.call(KVService.Put, large)
 })
 

@@ -18,7 +18,9 @@ const WRITERS = 8
 const noSpace: KvAnswer = { kind: 'error', code: 8, message: 'etcdserver: mvcc: database space exceeded' }
 
 void test('a full store refuses puts but allows deletes, and works again after the alarm is disarmed', async (t) => {
-  const server = await ServerProcess.start(t, { flags: [`--quota-backend-bytes=${QUOTA}`] })
+  const server = await ServerProcess.start(t, {
+    flags: [`--quota-backend-bytes=${QUOTA}`, '--auto-disarm-nospace=false'],
+  })
   const kv = new GrpcKvClient(server.endpoint)
   const http = new HttpClient(server.clientUrl)
   freeAfter(t, () => {

@@ -12,7 +12,7 @@ export const allFeatures = [
   'client',
   /** The log is compacted so often that a lagging follower needs a snapshot. */
   'snapshots',
-  /** A few dozen writes fill the quota. */
+  /** A few dozen writes fill the quota, and members are quick to disarm the alarm and to defragment. */
   'quota',
   /** Every request counts as large, and others interleave with its steps. */
   'finestSlices',
@@ -90,6 +90,7 @@ export function optionsFor(features: ReadonlySet<Feature>, random: SeededRandom)
     flags,
     ports: ({ starts }, { clock }) => ({
       scheduler: new Scheduler(clock, slices),
+      spaceCheckMs: features.has('quota') ? 20 : undefined,
       firstRequestCounter: features.has('collidingIds') ? starts * 1_000_000 : undefined,
     }),
   }

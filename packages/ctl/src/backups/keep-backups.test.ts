@@ -157,7 +157,7 @@ void test('an alarm of the snapshot does not come back with later writes', async
   await bench.withMember({ dataDir, quotaBackendBytes: 1 }, ({ client }) =>
     assert.rejects(client.kv.put(put), /space exceeded/),
   )
-  const { client } = await bench.start({ dataDir })
+  const { client } = await bench.start({ dataDir, autoDisarmNospace: false })
   const folder = bench.path('backups')
   const { saved } = keep(t, client, folder)
   await saved(1)

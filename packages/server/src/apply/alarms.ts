@@ -36,6 +36,10 @@ export class Alarms {
     )
   }
 
+  isOutOfSpace(memberID: bigint): boolean {
+    return this.#active.has(keyOf({ memberID, alarm: etcdserverpb.AlarmType.NOSPACE }))
+  }
+
   /** Checks a client's request before it is proposed. @throws Error if it would exceed `ALARMS_MAX` */
   checkRoom(request: etcdserverpb.AlarmRequest): void {
     if (request.action !== etcdserverpb.AlarmAction.ACTIVATE) return

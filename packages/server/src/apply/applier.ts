@@ -27,6 +27,7 @@ import { alarmName } from './alarms.ts'
 import { AuthApplier, type AuthApplierParts, isAuthRead } from './auth-applier.ts'
 import { LeaseApplier, type LeaseApplierParts } from './lease-applier.ts'
 import { MembershipApplier, type MembershipApplierParts } from './membership-applier.ts'
+import type { AlarmOrigins } from '../quota/alarm-origins.ts'
 import { LEASE_GRANT_COST, type Quota, putCost, txnCost } from '../quota/quota.ts'
 import type { SpaceAlarm } from '../quota/space-alarm.ts'
 import type { SlowApplies } from './slow-applies.ts'
@@ -47,6 +48,7 @@ export interface ApplierParts extends MembershipApplierParts, AuthApplierParts, 
   readonly node: Pick<RawNode, 'applyConfChange'>
   readonly quota: Pick<Quota, 'allows'>
   readonly spaceAlarm: Pick<SpaceAlarm, 'raise'>
+  readonly alarmOrigins: Pick<AlarmOrigins, 'applying'>
   readonly leaseExpiry: Pick<LeaseExpiry, 'termStarted'>
   readonly versionMonitor: Pick<ClusterVersionMonitor, 'termStarted' | 'checkNow'>
   readonly slowApplies: Pick<SlowApplies, 'begin' | 'applied'>
@@ -239,7 +241,7 @@ export class Applier implements EntryApplier {
     if (request.leaseRevoke !== undefined)
       return yield* this.#leases.revoke(request.leaseRevoke.ID, requester)
     if (request.leaseCheckpoint !== undefined) return this.#leases.checkpoint(request.leaseCheckpoint)
-    if (request.alarm !== undefined) return this.#alarm(request.alarm)
+    if (request.alarm !== undefined) return this.#alarm(request.alarm, requester, index)
     if (request.authenticate !== undefined) return this.#auth.authenticate(request.authenticate, index)
     if (this.#auth.change(request, requester)) return undefined
     // etcd may propose reads. They have no effect.
@@ -267,7 +269,7 @@ export class Applier implements EntryApplier {
   #checkSpace(cost: number): void {
     const { alarms, quota, spaceAlarm } = this.#parts
     alarms.checkWrite(cost)
-    if (!quota.allows(cost)) spaceAlarm.raise()
+    if (!quota.allows(cost)) spaceAlarm.raise(cost)
   }
 
   #put(put: etcdserverpb.PutRequest, requester: Requester | undefined): PutResult {
@@ -309,9 +311,14 @@ export class Applier implements EntryApplier {
     return { revision: store.revision, done }
   }
 
-  #alarm(request: etcdserverpb.AlarmRequest): etcdserverpb.AlarmMember[] {
-    const { memberId, backend, alarms, logger } = this.#parts
+  #alarm(
+    request: etcdserverpb.AlarmRequest,
+    requester: Requester | undefined,
+    index: number,
+  ): etcdserverpb.AlarmMember[] {
+    const { memberId, backend, alarms, alarmOrigins, logger } = this.#parts
     const { NONE, CORRUPT } = etcdserverpb.AlarmType
+    alarmOrigins.applying(request, requester, index)
     switch (request.action) {
       case etcdserverpb.AlarmAction.GET:
         return alarms.list(request.alarm)

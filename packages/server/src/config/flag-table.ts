@@ -75,6 +75,27 @@ const member = [
     'Database size at which the NOSPACE alarm is raised and writes are rejected, in bytes; 0 means 2 GiB, negative means no limit.',
   ),
   flag(
+    'bool',
+    'quota-warnings',
+    'true',
+    'Member',
+    'Log a warning when the database reaches 80% and 90% of its quota.',
+  ),
+  flag(
+    'bool',
+    'auto-disarm-nospace',
+    'true',
+    'Member',
+    'Disarm a NOSPACE alarm that the quota raised once all members have room again; false on any member keeps it.',
+  ),
+  flag(
+    'bool',
+    'auto-defrag',
+    'true',
+    'Member',
+    'Defragment online, one member at a time, when that shrinks the database file by a third or more.',
+  ),
+  flag(
     'string',
     'backend-bbolt-freelist-type',
     'map',
@@ -979,11 +1000,14 @@ export type FlagName = KnownFlag['name']
 /** Flags that etcd does not have. */
 export const ownFlags: readonly FlagName[] = [
   'audit-file',
+  'auto-defrag',
+  'auto-disarm-nospace',
   'become-voter',
   'cluster-version-max',
   'enable-console',
   'max-unread-answer-bytes',
   'max-unread-response-bytes',
+  'quota-warnings',
   'tls-processes',
 ]
 

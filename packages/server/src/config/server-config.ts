@@ -109,6 +109,9 @@ export interface ServerConfig {
 
   /** Negative means no quota. */
   readonly quotaBackendBytes: number
+  readonly quotaWarnings: boolean
+  readonly autoDisarmNospace: boolean
+  readonly autoDefrag: boolean
   readonly backendBatchIntervalMs: number
   readonly backendBatchLimit: number
   readonly backendFreelistType: string

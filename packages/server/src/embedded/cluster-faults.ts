@@ -21,7 +21,7 @@ export async function compact({ store, proposer }: MemberParts): Promise<void> {
   await proposer.compaction(store.revision)
 }
 
-/** Raises the alarm of a database that has reached its quota. */
+/** Raises the alarm of a full database as an operator would, so that it stays although the members have room. */
 export async function raiseNoSpaceAlarm({ memberId, proposer }: MemberParts): Promise<void> {
   await proposer.alarm({ action: AlarmAction.ACTIVATE, memberID: memberId, alarm: AlarmType.NOSPACE })
 }

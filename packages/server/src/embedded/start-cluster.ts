@@ -54,7 +54,7 @@ export interface TestCluster {
   compact(): Promise<void>
   /**
    * Raises a NOSPACE alarm, as if a database had reached its quota. Writes other than deletions then fail with
-   * `noSpace`.
+   * `noSpace`, until `clearNoSpaceAlarm`.
    */
   raiseNoSpaceAlarm(): Promise<void>
   /** Clears the NOSPACE alarms of all members. */

@@ -19,6 +19,8 @@ export interface MemberPorts {
   /** Undefined disables the audit log. */
   readonly auditFile?: AuditFile | undefined
   readonly walSegmentBytes?: number
+  /** Overrides `SPACE_CHECK_MS`, so that alarms and defragmentations fit into a short simulation. */
+  readonly spaceCheckMs?: number | undefined
   /** Initial value of the request id counter, below 2^47. Random by default. */
   readonly firstRequestCounter?: number | undefined
   readonly openBackend: (options: LmdbBackendOptions) => Backend

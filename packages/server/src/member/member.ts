@@ -11,6 +11,7 @@ import { openLessor } from '../lease/open-lessor.ts'
 import { becomeVoter } from '../membership/become-voter.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import { peerEndpoints } from '../peer/endpoints.ts'
+import { ownSpace } from '../quota/own-space.ts'
 import { advanceFirstElection } from '../raft/first-election.ts'
 import { Tasks } from '../raft/tasks.ts'
 import { startPurge } from '../snapshots/purge.ts'
@@ -40,11 +41,12 @@ export class Member {
   private constructor(parts: MemberParts) {
     this.parts = parts
     this.services = memberServices(parts)
-    this.#peerEndpoints = peerEndpoints(parts)
+    this.#peerEndpoints = peerEndpoints({ ...parts, ownSpace: () => ownSpace(parts) })
     parts.tasks.onFailure = () => this.#abandon()
     parts.backend.setCommitHook(() => {
       const { consistentIndex: index, consistentTerm: term } = parts.applier
       writeConsistentIndex(parts.backend, { index, term })
+      parts.alarmOrigins.save(index)
     })
   }
 
@@ -131,6 +133,9 @@ export class Member {
     // Persist the cluster id before serving clients, so that a restart can detect a WAL from another cluster.
     await parts.backend.commit()
     tasks.track(runAutoCompaction(config.autoCompaction, parts, signal))
+    tasks.track(parts.autoDisarm.run(signal))
+    tasks.track(parts.autoDefrag.run(signal))
+    if (config.quotaWarnings) tasks.every(parts.spaceCheckMs, () => parts.spaceWarnings.check())
   }
 
   /** Serves a request to a peer URL: Raft traffic or another peer endpoint. @returns false for an unknown path */

@@ -28,8 +28,14 @@ import { Reconfiguration } from '../membership/reconfiguration.ts'
 import { Removal } from '../membership/removal.ts'
 import { StorageVersion } from '../membership/storage-version.ts'
 import { announcedVersionOf } from '../membership/version.ts'
+import { AlarmOrigins } from '../quota/alarm-origins.ts'
+import { AutoDefrag } from '../quota/auto-defrag.ts'
+import { AutoDisarm } from '../quota/auto-disarm.ts'
+import { Defragmenter } from '../quota/defragmenter.ts'
+import { SPACE_CHECK_MS } from '../quota/peer-space.ts'
 import { Quota } from '../quota/quota.ts'
 import { SpaceAlarm } from '../quota/space-alarm.ts'
+import { SpaceWarnings } from '../quota/space-warnings.ts'
 import { newRawNode } from '../raft/new-raw-node.ts'
 import { Proposals, proposalObserver } from '../raft/proposals.ts'
 import { Proposer } from '../raft/proposer.ts'
@@ -69,7 +75,8 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
     serverVersion: COMPAT_VERSION,
     announcedVersion: announcedVersionOf(COMPAT_VERSION, config.clusterVersionMax),
   }
-  const base = { ...ports, ...restored, ...storage, ...timingOf(config), ...versions }
+  const spaceCheckMs = ports.spaceCheckMs ?? SPACE_CHECK_MS
+  const base = { ...ports, ...restored, ...storage, ...timingOf(config), ...versions, spaceCheckMs }
 
   // Raft: proposals in, committed entries out.
   const node = newRawNode(base)
@@ -127,15 +134,22 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
   // The state machine, which changes only by applying entries, and its watchers.
   const alarms = new Alarms(storage.backend)
   const quota = new Quota(member)
-  const spaceAlarm = new SpaceAlarm({ ...member, quota })
-  const duties = { leaseExpiry, versionMonitor, versionGate, storageVersion, spaceAlarm }
+  const spaceAlarm = new SpaceAlarm({ ...member, alarms, quota })
+  const alarmOrigins = new AlarmOrigins({ ...member, alarms })
+  const duties = { leaseExpiry, versionMonitor, versionGate, storageVersion, spaceAlarm, alarmOrigins }
   const slowApplies = new SlowApplies({ ...member, sizeOf: responseSize })
   const applier = new Applier({ ...member, ...duties, alarms, quota, slowApplies })
   const watches = new WatchHub({ ...member, onFailed: (error) => tasks.fail(error) })
-  const state = { ...member, versionGate, alarms, applier, watches }
+  const state = { ...member, versionGate, alarms, alarmOrigins, applier, watches }
   const v2Barrier = new V2Barrier(state)
   const snapshots = new Snapshots({ ...state, v2Barrier })
   const resync = new Resync({ ...state, corruptionChecks, leaderTransfer })
+
+  // Space management.
+  const defragmenter = new Defragmenter(member)
+  const autoDefrag = new AutoDefrag({ ...member, quota, defragmenter })
+  const autoDisarm = new AutoDisarm({ ...state, spaceAlarm, defragmenter })
+  const spaceWarnings = new SpaceWarnings({ ...member, quota })
 
   const responseBudget = new ResponseBudget(config.maxUnreadResponseBytes)
   const activity = new Activity(member)
@@ -161,6 +175,10 @@ export function assembleParts(ports: MemberPorts, restored: RestoredState) {
     watches,
     snapshots,
     resync,
+    defragmenter,
+    autoDefrag,
+    autoDisarm,
+    spaceWarnings,
     responseBudget,
     streams,
     activity,

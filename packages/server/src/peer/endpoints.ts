@@ -10,6 +10,7 @@ import { readBody } from '../http/whole-body.ts'
 import type { Logger } from '../log/index.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import { type Reconfiguration, internalText } from '../membership/reconfiguration.ts'
+import { type MemberSpace, SPACE_PATH, spaceJson } from '../quota/peer-space.ts'
 import type { SnapshotKeeper } from '../raft/driven-parts.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import { type LeaseEndpointsParts, serveLease, isLeasePath } from './lease-endpoints.ts'
@@ -22,6 +23,7 @@ export interface PeerEndpointsParts extends LeaseEndpointsParts, VersionParts {
   readonly loop: Pick<RaftLoop, 'catchUp'>
   readonly snapshots: Pick<SnapshotKeeper, 'deliver'>
   readonly reconfiguration: Reconfiguration
+  readonly ownSpace: () => MemberSpace
   readonly logger: Logger
 }
 
@@ -44,6 +46,7 @@ export function peerEndpoints(
   return (request, response) => {
     const { pathname } = targetOf(request)
     if (pathname === '/members') return serveMembers(parts, request, response)
+    if (pathname === SPACE_PATH) return serveSpace(parts, request, response)
     if (pathname === HASH_KV_PATH) return run(serveHash(parts, request, response), response)
     if (pathname.startsWith(STATE_PATH)) {
       const id = pathname.slice(STATE_PATH.length)
@@ -67,6 +70,12 @@ function serveMembers(parts: PeerEndpointsParts, request: IncomingMessage, respo
   if (rejectsMethod(request, response, ['GET'])) return true
   setClusterId(parts, response)
   sendOk(response, 'application/json', `${membersJson(parts.cluster.members())}\n`)
+  return true
+}
+
+function serveSpace(parts: PeerEndpointsParts, request: IncomingMessage, response: ServerResponse): true {
+  if (rejectsMethod(request, response, ['GET']) || rejectsOtherCluster(parts, request, response)) return true
+  sendOk(response, 'application/json', spaceJson(parts.memberId, parts.ownSpace()))
   return true
 }
 

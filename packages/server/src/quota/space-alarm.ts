@@ -1,18 +1,28 @@
 import { ApiError, etcdserverpb } from '@etcd-ts/api'
 import type { Backend } from '@etcd-ts/backend'
+import type { Clock } from '@etcd-ts/platform'
 import type { Logger } from '../log/index.ts'
 import type { Proposer } from '../raft/proposer.ts'
 import type { Tasks } from '../raft/tasks.ts'
+import { QUOTA_REQUESTER } from './alarm-origins.ts'
 import type { Quota } from './quota.ts'
 
 /** Backpressure: writes are rejected while more than this many bytes are waiting to be committed to the backend. */
 export const BACKEND_PENDING_BYTES_MAX = 256 * 1024 * 1024
 
+/** A member has room again once this share of its quota is free. */
+export const ROOM_SHARE = 0.05
+/** It also needs room for the write that it rejected, up to this share: one huge write must not block all others. */
+const ROOM_SHARE_MAX = 0.1
+
 export interface SpaceAlarmParts {
   readonly memberId: bigint
   readonly quota: Quota
-  readonly backend: Pick<Backend, 'pendingBytes'>
+  readonly backend: Pick<Backend, 'pendingBytes' | 'capacity'>
   readonly proposer: Pick<Proposer, 'alarm'>
+  readonly alarms: { isOutOfSpace(memberId: bigint): boolean }
+  readonly spaceCheckMs: number
+  readonly clock: Pick<Clock, 'monotonicMs'>
   readonly tasks: Tasks
   readonly logger: Logger
 }
@@ -21,6 +31,9 @@ export interface SpaceAlarmParts {
 export class SpaceAlarm {
   readonly #parts: SpaceAlarmParts
   #isBeingRaised = false
+  /** The latest write that did not fit. */
+  #exceededCost = 0
+  #exceededMs = -Infinity
 
   constructor(parts: SpaceAlarmParts) {
     this.#parts = parts
@@ -31,17 +44,28 @@ export class SpaceAlarm {
   checkRoom(cost: number): void {
     const { quota, backend } = this.#parts
     if (!quota.allows(cost)) {
-      this.raise()
+      this.raise(cost)
       throw new ApiError('noSpace')
     }
     if (backend.pendingBytes() > BACKEND_PENDING_BYTES_MAX) throw new ApiError('tooManyRequests')
   }
 
-  /** Proposes the NOSPACE alarm, unless such a proposal is already in flight. */
-  raise(): void {
-    if (this.#isBeingRaised) return
+  /** Whether the alarm could end without coming right back. Not while a client retries a write that does not fit. */
+  hasRoom(): boolean {
+    const { quota, backend, clock, spaceCheckMs } = this.#parts
+    if (clock.monotonicMs() - this.#exceededMs < spaceCheckMs) return false
+    const limitBytes = Math.min(quota.limitBytes, backend.capacity())
+    const neededBytes = Math.max(ROOM_SHARE * limitBytes, this.#exceededCost)
+    return quota.roomBytes >= Math.min(neededBytes, ROOM_SHARE_MAX * limitBytes)
+  }
+
+  /** Proposes the NOSPACE alarm for a write of `cost` bytes that does not fit, unless it is active or in flight. */
+  raise(cost: number): void {
+    const { memberId, proposer, alarms, quota, clock, tasks, logger } = this.#parts
+    this.#exceededCost = cost
+    this.#exceededMs = clock.monotonicMs()
+    if (this.#isBeingRaised || alarms.isOutOfSpace(memberId)) return
     this.#isBeingRaised = true
-    const { memberId, proposer, quota, tasks, logger } = this.#parts
     quota.warnIfUnreachable(logger)
     const request = etcdserverpb.AlarmRequest.create({
       action: etcdserverpb.AlarmAction.ACTIVATE,
@@ -50,7 +74,7 @@ export class SpaceAlarm {
     })
     tasks.track(
       proposer
-        .alarm(request)
+        .alarm(request, QUOTA_REQUESTER)
         .catch((error: unknown) =>
           logger.warn('failed to raise alarm', { alarm: 'NOSPACE', error: String(error) }),
         )

@@ -74,6 +74,7 @@ function services(cluster: Cluster): Map<string, Method> {
     quota: { sizeBytes: 0, inUseBytes: 0 },
     storageVersion: { current: '3.5.0' },
     alarms: notAsked as Alarms,
+    defragmenter: { defragment: () => assert.fail('nothing is to be defragmented') },
     scheduler: notAsked as Scheduler,
   }
   return new Map([

@@ -1,4 +1,4 @@
-import { ApiError, COMPAT_VERSION, etcdserverpb, hexId } from '@etcd-ts/api'
+import { ApiError, COMPAT_VERSION, etcdserverpb } from '@etcd-ts/api'
 import type { AuthStore } from '@etcd-ts/auth'
 import type { Backend } from '@etcd-ts/backend'
 import type { Method } from '@etcd-ts/grpc'
@@ -14,6 +14,7 @@ import type { LeaderTransfer } from '../membership/leader-transfer.ts'
 import type { StorageVersion } from '../membership/storage-version.ts'
 import type { Counters } from '../metrics/index.ts'
 import type { Quota } from '../quota/quota.ts'
+import type { Defragmenter } from '../quota/defragmenter.ts'
 import type { Proposer } from '../raft/proposer.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import { type HeaderSource, fullHeader } from './header.ts'
@@ -31,6 +32,7 @@ export interface MaintenanceParts extends HeaderSource {
   readonly clock: Clock
   readonly scheduler: Scheduler
   readonly alarms: Alarms
+  readonly defragmenter: Pick<Defragmenter, 'defragment'>
   readonly authStore: AuthStore
   readonly requesters: Requesters
   readonly storageVersion: Pick<StorageVersion, 'current'>
@@ -45,8 +47,8 @@ function alarmText(alarm: etcdserverpb.AlarmMember): string {
 }
 
 export function maintenanceService(parts: MaintenanceParts): [path: string, method: Method][] {
-  const { memberId, cluster, loop, proposer, store, backend, alarms, authStore, requesters } = parts
-  const { downgrades, leaderTransfer, logger, clock, metrics, config, storageVersion } = parts
+  const { memberId, cluster, loop, proposer, store, alarms, authStore, requesters } = parts
+  const { downgrades, leaderTransfer, config, storageVersion } = parts
   const service = etcdserverpb.MaintenanceService
   return [
     unaryAsync(service.Alarm, async (request, call) => {
@@ -79,17 +81,7 @@ export function maintenanceService(parts: MaintenanceParts): [path: string, meth
     }),
 
     unaryAsync(service.Defragment, async () => {
-      logger.info('starting defragment', { 'local-member-id': hexId(memberId) })
-      const before = backend.size()
-      const startedMs = clock.monotonicMs()
-      metrics.disk.defragmentations++
-      await backend.defragment().finally(() => metrics.disk.defragmentations--)
-      metrics.disk.backendDefragSeconds.observe((clock.monotonicMs() - startedMs) / 1000)
-      logger.info('finished defragment', {
-        'local-member-id': hexId(memberId),
-        'current-db-size-bytes': backend.size(),
-        'current-db-size-bytes-diff': backend.size() - before,
-      })
+      await parts.defragmenter.defragment()
       return {}
     }),
 

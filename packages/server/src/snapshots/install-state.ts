@@ -9,6 +9,7 @@ import type { Applier } from '../apply/applier.ts'
 import type { Tokens } from '../auth/tokens.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import type { VersionGate } from '../membership/cluster-version.ts'
+import type { AlarmOrigins } from '../quota/alarm-origins.ts'
 import type { PeerTransport } from '../raft/transport.ts'
 
 /** The components whose state a snapshot replaces, and those that must be notified. */
@@ -20,6 +21,7 @@ export interface StateParts {
   readonly authStore: AuthStore
   readonly tokens: Tokens
   readonly alarms: Alarms
+  readonly alarmOrigins: AlarmOrigins
   readonly applier: Applier
   readonly watches: WatchHub
   readonly versionGate: VersionGate
@@ -61,7 +63,7 @@ export function installDatabase(
 
 /** @param swapped called synchronously with the swap */
 async function replaceRows(
-  { store, lessor, authStore, tokens, alarms, watches }: StateParts,
+  { store, lessor, authStore, tokens, alarms, alarmOrigins, applier, watches }: StateParts,
   path: string,
   swapped: () => void,
 ): Promise<void> {
@@ -72,6 +74,7 @@ async function replaceRows(
     authStore.reload()
     tokens.usersReplaced()
     swapped()
+    alarmOrigins.skippedTo(applier.consistentIndex)
     watches.storeReplaced()
   }
   await store.install(path, reload, function* (rows) {

@@ -23,7 +23,7 @@ export interface LogHistoryOptions {
   readonly clock: Pick<Clock, 'monotonicMs'>
   /** The rate of the fastest member's clock, relative to real time. Default: 1. */
   readonly clockSpeedMax?: number
-  /** Whether members can exceed their quota. The model has no sizes: a member may then raise an alarm or reject a write at any time. */
+  /** Whether members can exceed their quota. The model has no sizes: a member may then reject a write, and raise or disarm its own alarm, at any time. */
   readonly hasQuota?: boolean
   /** Whether the cluster has the version 3.4. The model does not know its more lenient checks of permissions. */
   readonly isVersion34?: boolean
@@ -167,10 +167,12 @@ export class LogHistory {
     }
   }
 
-  #isByMember({ call, index, appliedMs }: Step): boolean {
+  #isByMember({ call, index, appliedMs, requester }: Step): boolean {
     const { hasQuota = false, clockSpeedMax = 1 } = this.#options
-    if (call.kind === 'alarm')
-      return hasQuota && call.action === AlarmAction.activate && call.type === AlarmType.noSpace
+    if (call.kind === 'alarm') {
+      if (!hasQuota || call.type !== AlarmType.noSpace || requester.user !== QUOTA_USER) return false
+      return call.action === AlarmAction.activate || !this.#wasRaisedByClient(call.memberId, index)
+    }
     if (call.kind !== 'leaseRevoke') return false
     const grants = this.log.steps.filter(({ answer }) => answer.kind === 'lease' && answer.id === call.id)
     const grant = grants.findLast((step) => step.index < index)
@@ -184,6 +186,17 @@ export class LogHistory {
     const sinceMs = Math.max(grant.appliedMs, ...renewals.map(({ beganMs }) => beganMs))
     const ttlMs = 1000 * (this.log.stateAt(index - 1).ttls.get(call.id) ?? 0)
     return (appliedMs - sinceMs) * clockSpeedMax >= ttlMs
+  }
+
+  /** Whether a client has raised the member's NOSPACE alarm, and it has not been disarmed before entry `index`. */
+  #wasRaisedByClient(memberId: bigint, index: number): boolean {
+    let isRaised = false
+    for (const { call, requester } of this.log.steps.filter((step) => step.index < index)) {
+      if (call.kind !== 'alarm' || call.type !== AlarmType.noSpace || call.memberId !== memberId) continue
+      if (call.action === AlarmAction.deactivate) isRaised = false
+      else if (call.action === AlarmAction.activate && requester.user !== QUOTA_USER) isRaised = true
+    }
+    return isRaised
   }
 
   #answered(begun: Begun, answer: ServiceAnswer): void {
@@ -277,6 +290,9 @@ function mayBeOf({ index, text, call, requester, answer }: Step, begun: Begun): 
   const isTaken = answer.kind === 'error' && errorReason(answer.message) === 'leaseExist'
   return call.ttlSeconds === begun.call.ttlSeconds && call.id > CHOSEN_LEASE_ID_MIN && !isTaken
 }
+
+/** The user in the entries with which members raise and disarm NOSPACE. */
+const QUOTA_USER = 'etcd-ts quota'
 
 /** Generated lease ids contain a timestamp. Ids that clients choose must be below this value. */
 const CHOSEN_LEASE_ID_MIN = 0xffffn

@@ -248,6 +248,11 @@ export class SimDisk implements Disk {
     return this.#find(path) !== undefined
   }
 
+  freeBytes(): number {
+    this.#checkAlive()
+    return (this.#options.capacityBytes ?? Infinity) - this.#machine.usedBytes
+  }
+
   list(path: string): string[] {
     return this.#call('read', path, () => [...this.#folder(path).names.keys()].sort())
   }

@@ -91,6 +91,7 @@ export class World {
       confState: emptyConfState(),
       node: { applyConfChange: (change) => this.#applyToRaft(change as ConfChange) },
       spaceAlarm: { raise: () => this.notifications.push('out of space') },
+      alarmOrigins: { applying: () => undefined },
       leaseExpiry: { termStarted: () => this.notifications.push('term started') },
       versionMonitor: { termStarted: () => undefined, checkNow: () => undefined },
       storageVersion: {

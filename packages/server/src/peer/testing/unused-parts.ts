@@ -5,7 +5,14 @@ import type { PeerEndpointsParts } from '../endpoints.ts'
 /** Stubs for tests that use neither the lease endpoints nor the snapshot request endpoint. */
 export const unusedParts: Pick<
   PeerEndpointsParts,
-  'leaderLeases' | 'clock' | 'scheduler' | 'memberId' | 'snapshots' | 'announcedVersion' | 'storageVersion'
+  | 'leaderLeases'
+  | 'clock'
+  | 'scheduler'
+  | 'memberId'
+  | 'snapshots'
+  | 'announcedVersion'
+  | 'storageVersion'
+  | 'ownSpace'
 > = {
   leaderLeases: {
     renew: () => assert.fail('no lease is to be renewed'),
@@ -17,5 +24,6 @@ export const unusedParts: Pick<
   memberId: 1n,
   announcedVersion: '3.6.0',
   storageVersion: { current: '3.5.0' },
+  ownSpace: () => assert.fail('nobody asks about space'),
   snapshots: { deliver: () => assert.fail('nobody needs the state') },
 }

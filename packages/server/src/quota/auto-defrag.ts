@@ -1,0 +1,85 @@
+import { type Clock, type Disk, type Random, messageOf } from '@etcd-ts/platform'
+import type { ServerConfig } from '../config/index.ts'
+import type { Logger } from '../log/index.ts'
+import { DefragPolicy, type Sizes } from './defrag-policy.ts'
+import type { Defragmenter } from './defragmenter.ts'
+
+/** The disk must have this much room besides the copy: a new WAL segment, and the writes that wait for the copy. */
+const SPARE_DISK_BYTES = 128 * 1024 * 1024
+/** The pause after a run, in checks. It doubles with each run in a row that fails or gains little. */
+const PAUSE_CHECKS = 60
+const PAUSE_CHECKS_MAX = 6 * 3600
+/** Members that have claimed the same turn try again after a random number of checks up to this. */
+const RETRY_CHECKS_MAX = 3
+
+export interface AutoDefragParts {
+  readonly config: Pick<ServerConfig, 'autoDefrag'>
+  readonly quota: Sizes
+  readonly defragmenter: Defragmenter
+  readonly memberDirectory: string
+  readonly disk: Pick<Disk, 'freeBytes'>
+  readonly spaceCheckMs: number
+  readonly clock: Clock
+  readonly random: Random
+  readonly logger: Logger
+}
+
+/** Defragments this member whenever `DefragPolicy` says so, the disk has room, and no other member is at it. */
+export class AutoDefrag {
+  readonly #parts: AutoDefragParts
+  #policy = new DefragPolicy()
+  #pauseChecks = PAUSE_CHECKS
+  /** Why the run that is due has not started. Each reason is logged once. */
+  #postponedFor: string | undefined
+
+  constructor(parts: AutoDefragParts) {
+    this.#parts = parts
+  }
+
+  /** Runs until `signal` aborts. */
+  async run(signal: AbortSignal): Promise<void> {
+    const { config, quota, clock, spaceCheckMs } = this.#parts
+    if (!config.autoDefrag) return
+    let checks = 1
+    while (await clock.sleep(checks * spaceCheckMs, signal))
+      checks = this.#policy.isDue(quota) ? await this.#attempt(signal) : 1
+  }
+
+  /** @returns the number of checks to wait */
+  async #attempt(signal: AbortSignal): Promise<number> {
+    const { quota, defragmenter, disk, memberDirectory, random, logger } = this.#parts
+    const { fileBytes, reclaimableBytes } = quota
+    const sizes = { 'file-size-bytes': fileBytes, 'reclaimable-bytes': reclaimableBytes }
+    const postpone = (reason: string, fields: object = {}): number => {
+      if (reason !== this.#postponedFor)
+        logger.warn('postponed automatic defragmentation', { reason, ...sizes, ...fields })
+      this.#postponedFor = reason
+      return 1 + random.below(RETRY_CHECKS_MAX)
+    }
+    try {
+      const neededBytes = fileBytes - reclaimableBytes + SPARE_DISK_BYTES
+      if (disk.freeBytes(memberDirectory) < neededBytes)
+        return postpone('the disk has no room for a copy', { 'needed-disk-bytes': neededBytes })
+      const turn = await defragmenter.inTurn(async () => {
+        if (signal.aborted) return
+        logger.info('starting automatic defragmentation', sizes)
+        await defragmenter.defragment()
+      })
+      if (signal.aborted) return 1
+      if (turn === 'unreachable') return postpone('a member is unreachable')
+      if (turn === 'busy') return 1 + random.below(RETRY_CHECKS_MAX)
+      return this.#pause(fileBytes - quota.fileBytes >= reclaimableBytes / 2)
+    } catch (error) {
+      const checks = this.#pause(false)
+      logger.warn('failed automatic defragmentation', { error: messageOf(error), pause: `${checks}s` })
+      return checks
+    }
+  }
+
+  #pause(hasGained: boolean): number {
+    this.#policy = new DefragPolicy()
+    this.#postponedFor = undefined
+    this.#pauseChecks = hasGained ? PAUSE_CHECKS : Math.min(2 * this.#pauseChecks, PAUSE_CHECKS_MAX)
+    return this.#pauseChecks
+  }
+}

@@ -1,0 +1,54 @@
+import { BACKEND_PENDING_BYTES_MAX } from './space-alarm.ts'
+
+const MIB = 1024 * 1024
+/** The gain must be this share of the file, and also `GAIN_BYTES_MIN` or `GAIN_QUOTA_SHARE`, whichever is less. */
+const GAIN_FILE_SHARE = 1 / 3
+const GAIN_BYTES_MIN = 32 * MIB
+const GAIN_QUOTA_SHARE = 1 / 4
+/** The gain must last this long, which leaves it to a script that compacts and then defragments. */
+const SETTLE_SECONDS = 30
+/** Space that writes will reuse within this time is no gain. Periodic compaction runs at least this often. */
+const REUSE_SECONDS = 3600
+/** A pessimistic speed of the copy. */
+const COPIED_BYTES_PER_SECOND = 10 * MIB
+
+/** A backend's sizes in bytes; see `Quota`. */
+export interface Sizes {
+  readonly limitBytes: number
+  readonly inUseBytes: number
+  readonly fileBytes: number
+  readonly reclaimableBytes: number
+}
+
+/** Decides when a defragmentation is worthwhile, from one sample of the sizes per second. */
+export class DefragPolicy {
+  /** For how long the gain has been large, and by how much writes have grown the store in that time. */
+  #seconds = 0
+  #writtenBytes = 0
+  #lastInUseBytes = 0
+
+  /** Takes the next sample. @returns whether to defragment now */
+  isDue(sizes: Sizes): boolean {
+    const { limitBytes, inUseBytes, fileBytes } = sizes
+    const grownBytes = Math.max(0, inUseBytes - this.#lastInUseBytes)
+    this.#lastInUseBytes = inUseBytes
+    const gainBytesMin = Math.max(
+      GAIN_FILE_SHARE * fileBytes,
+      Math.min(GAIN_BYTES_MIN, GAIN_QUOTA_SHARE * limitBytes),
+    )
+    // The first test avoids the cost of estimating the gain.
+    if (fileBytes - inUseBytes < gainBytesMin || sizes.reclaimableBytes < gainBytesMin) {
+      this.#seconds = 0
+      this.#writtenBytes = 0
+      return false
+    }
+    if (this.#seconds++ > 0) this.#writtenBytes += grownBytes
+    if (this.#seconds <= SETTLE_SECONDS) return false
+    const bytesPerSecond = this.#writtenBytes / this.#seconds
+    const reusedBytes = bytesPerSecond * Math.max(0, REUSE_SECONDS - this.#seconds)
+    if (reusedBytes > sizes.reclaimableBytes / 2) return false
+    // Writes wait in memory during the copy, and are rejected if too many do.
+    const copySeconds = (fileBytes - sizes.reclaimableBytes) / COPIED_BYTES_PER_SECOND
+    return Math.max(bytesPerSecond, grownBytes) * copySeconds < BACKEND_PENDING_BYTES_MAX / 2
+  }
+}

@@ -1,0 +1,69 @@
+/** The peer endpoint through which members coordinate the disarming of NOSPACE and their defragmentations. */
+import { hexId, parseJson } from '@etcd-ts/api'
+import { type Member, jsonFields } from '@etcd-ts/data-dir'
+import type { Cluster } from '../membership/cluster.ts'
+import type { PeerHttp } from '../membership/peer-http.ts'
+import { type KnownOrigins, originsFromJson, originsToJson } from './alarm-origins.ts'
+
+export const SPACE_PATH = '/members/space'
+
+/** The interval of the checks on space, and the unit of their other durations. */
+export const SPACE_CHECK_MS = 1000
+
+const TIMEOUT_MS = 2000
+
+/** What a member says about itself. */
+export interface MemberSpace {
+  /** Its `--auto-disarm-nospace`. */
+  readonly allowsDisarm: boolean
+  readonly hasRoom: boolean
+  readonly origins: KnownOrigins
+  /** Whether it is defragmenting, is about to, or has just finished. */
+  readonly isDefragmenting: boolean
+}
+
+export interface PeerSpace {
+  readonly id: bigint
+  /** `unsupported`: it runs etcd, or an earlier release of etcd-ts. */
+  readonly space: MemberSpace | 'unsupported' | 'unreachable'
+}
+
+export interface PeerSpaceParts {
+  readonly memberId: bigint
+  readonly cluster: Pick<Cluster, 'id' | 'othersThan'>
+  readonly peerHttp: PeerHttp
+}
+
+export function spaceJson(memberId: bigint, space: MemberSpace): string {
+  return JSON.stringify({ ...space, member: hexId(memberId), origins: originsToJson(space.origins) })
+}
+
+/** Asks all other members, including learners, concurrently. */
+export function peersSpace(parts: PeerSpaceParts): Promise<PeerSpace[]> {
+  const peers = parts.cluster.othersThan(parts.memberId)
+  return Promise.all(peers.map(async (peer) => ({ id: peer.id, space: await spaceOf(peer, parts) })))
+}
+
+async function spaceOf(peer: Member, { cluster, peerHttp }: PeerSpaceParts): Promise<PeerSpace['space']> {
+  for (const peerUrl of peer.peerUrls) {
+    try {
+      const { status, body } = await peerHttp.request({
+        url: `${peerUrl}${SPACE_PATH}`,
+        headers: { 'x-etcd-cluster-id': hexId(cluster.id) },
+        timeoutMs: TIMEOUT_MS,
+      })
+      if (status === 404) return 'unsupported'
+      const fields = jsonFields(parseJson(body.toString('utf8')))
+      if (status !== 200 || fields['member'] !== hexId(peer.id)) continue
+      return {
+        allowsDisarm: fields['allowsDisarm'] === true,
+        hasRoom: fields['hasRoom'] === true,
+        origins: originsFromJson(fields['origins']),
+        isDefragmenting: fields['isDefragmenting'] !== false,
+      }
+    } catch {
+      // The caller logs what it does without this peer, and the transport logs why a peer is unreachable.
+    }
+  }
+  return 'unreachable'
+}
