@@ -1,5 +1,7 @@
 // Real members get by without an operator's defragmentation and disarming. simulation/space.test.ts has the rarer cases.
 import assert from 'node:assert/strict'
+import { readdirSync, statSync } from 'node:fs'
+import { join } from 'node:path'
 import { describe, test } from 'node:test'
 import { etcdserverpb } from '@etcd-ts/api'
 import { Etcd, prefix } from '@etcd-ts/client'
@@ -14,13 +16,11 @@ import {
   skipWithout,
   toBytes,
 } from '@etcd-ts/testkit'
-import { readdirSync, statSync } from 'node:fs'
-import { join } from 'node:path'
 
 const { Compact, DeleteRange, Put } = etcdserverpb.KVService
 const { Alarm } = etcdserverpb.MaintenanceService
 
-const QUOTA = 2 * 1024 * 1024
+const QUOTA = 1024 * 1024
 const FLAG = `--quota-backend-bytes=${QUOTA}`
 const value = Buffer.alloc(20_000)
 const etcd37 = findEtcd('3.7')
@@ -30,7 +30,14 @@ void describe('space', { concurrency: true }, () => {
     const lines: string[] = []
     const log = (line: unknown): void => void lines.push(String(line))
     const logger = { debug: log, info: log, warn: log, error: log }
-    const cluster = await startCluster({ time: 'simulated', quotaBackendBytes: QUOTA, bcryptCost: 4, logger })
+    const cluster = await startCluster({
+      time: 'simulated',
+      quotaBackendBytes: QUOTA,
+      bcryptCost: 4,
+      heartbeatInterval: 200,
+      electionTimeout: 2000,
+      logger,
+    })
     freeAfter(t, () => cluster.close())
     const anybody = cluster.client()
     await anybody.users.add('root', 'secret')
@@ -78,7 +85,7 @@ void describe('space', { concurrency: true }, () => {
     let previous = 1
     for (let round = 0; written < 50 * QUOTA; round++) {
       // Objects are updated and replaced, and each compaction keeps the history since the one before.
-      const objects = Array.from({ length: 60 }, (_, i) => ({
+      const objects = Array.from({ length: 30 }, (_, i) => ({
         key: `/registry/pods/${i % 2 === 0 ? 'kept' : round}/${i}`,
         bytes: 500 + ((i * 7919 + round * 31) % 12_000),
       }))
@@ -89,7 +96,7 @@ void describe('space', { concurrency: true }, () => {
       previous = (await etcd.maintenance.status()).revision
     }
     const sizes = readdirSync(directory).map((name) => statSync(join(directory, name)).size)
-    assert.ok(Math.max(...sizes) < 10 * QUOTA, sizes.join())
+    assert.ok(Math.max(...sizes) < 5 * QUOTA, sizes.join())
     assert.equal(server.log.find(/alarm raised|automatic defragmentation/), undefined)
   })
 

@@ -27,7 +27,7 @@ export interface AutoDefragParts {
 /** Defragments this member whenever `DefragPolicy` says so, the disk has room, and no other member is at it. */
 export class AutoDefrag {
   readonly #parts: AutoDefragParts
-  #policy = new DefragPolicy()
+  readonly #policy = new DefragPolicy()
   #pauseChecks = PAUSE_CHECKS
   /** Why the run that is due has not started. Each reason is logged once. */
   #postponedFor: string | undefined
@@ -77,7 +77,7 @@ export class AutoDefrag {
   }
 
   #pause(hasGained: boolean): number {
-    this.#policy = new DefragPolicy()
+    this.#policy.ran()
     this.#postponedFor = undefined
     this.#pauseChecks = hasGained ? PAUSE_CHECKS : Math.min(2 * this.#pauseChecks, PAUSE_CHECKS_MAX)
     return this.#pauseChecks

@@ -83,9 +83,7 @@ export class AutoDisarm {
     const { config, alarms, clock, spaceCheckMs } = this.#parts
     if (!config.autoDisarmNospace) return
     while (await clock.sleep(spaceCheckMs, signal)) {
-      const peers = alarms.noSpace ? await peersSpace(this.#parts) : undefined
-      if (signal.aborted) return
-      if (peers !== undefined && alarms.noSpace) await this.#check(peers)
+      if (alarms.noSpace) await this.#check(signal)
       else {
         this.#checksWithRoom = 0
         this.#obstacle = undefined
@@ -93,8 +91,15 @@ export class AutoDisarm {
     }
   }
 
-  async #check(peers: readonly PeerSpace[]): Promise<void> {
+  async #check(signal: AbortSignal): Promise<void> {
     const { memberId, alarmOrigins } = this.#parts
+    const { changedIndex } = alarmOrigins
+    const peers = await peersSpace(this.#parts)
+    if (signal.aborted || alarmOrigins.changedIndex !== changedIndex) {
+      // The responses may describe other alarms.
+      this.#checksWithRoom = 0
+      return
+    }
     for (const { space } of peers) if (typeof space !== 'string') alarmOrigins.learn(space.origins)
     const obstacle = this.#findObstacle([{ id: memberId, space: ownSpace(this.#parts) }, ...peers])
     if (obstacle !== undefined && obstacle.kind !== this.#obstacle?.kind) this.#explain(obstacle)

@@ -4,48 +4,48 @@ import { DefragPolicy } from './defrag-policy.ts'
 
 const MIB = 1024 * 1024
 
-/** The first second of a day at which a run is due, for a file that never shrinks. Sizes are in MiB. */
-function dueSecond(fileMib: number, inUseMib: (second: number) => number): number | undefined {
+/** The seconds of a day at which a defragmentation runs. Sizes are in MiB. */
+function runs(fileMib: number, inUseMib: (second: number) => number): number[] {
   const policy = new DefragPolicy()
+  const seconds = []
   let fileBytes = fileMib * MIB
   for (let second = 0; second < 24 * 3600; second++) {
     const inUseBytes = inUseMib(second) * MIB
     fileBytes = Math.max(fileBytes, inUseBytes)
     const sizes = { limitBytes: 8192 * MIB, inUseBytes, fileBytes, reclaimableBytes: fileBytes - inUseBytes }
-    if (policy.isDue(sizes)) return second
+    if (!policy.isDue(sizes)) continue
+    policy.ran()
+    seconds.push(second)
+    fileBytes = inUseBytes
   }
-  return undefined
+  return seconds
 }
 
-void test('a large gain in an idle store is taken after 30 seconds', () =>
-  assert.equal(
-    dueSecond(1000, () => 500),
-    30,
-  ))
-
-void test('a small gain is not taken, be it relative or absolute', () => {
-  assert.equal(
-    dueSecond(1000, () => 700),
-    undefined,
+for (const { name, fileMib, inUseMib, expected } of [
+  { name: 'a large gain is taken after 30 seconds', fileMib: 1000, inUseMib: 500, expected: [30] },
+  { name: 'a small share of the file is no gain', fileMib: 1000, inUseMib: 700, expected: [] },
+  { name: 'a few megabytes are no gain', fileMib: 30, inUseMib: 1, expected: [] },
+])
+  void test(name, () =>
+    assert.deepEqual(
+      runs(fileMib, () => inUseMib),
+      expected,
+    ),
   )
-  assert.equal(
-    dueSecond(30, () => 1),
-    undefined,
-  )
-})
 
-for (const period of [10, 300, 3600])
-  void test(`a steady load that is compacted every ${period} s reuses its space`, () =>
-    assert.equal(
-      dueSecond(0, (second) => 5 + (1000 * (second % period)) / period),
-      undefined,
-    ))
+for (const { period, count } of [
+  { period: 10, count: 0 },
+  { period: 300, count: 0 },
+  { period: 3600, count: 1 },
+])
+  void test(`a steady load that is compacted every ${period} s causes ${count} runs`, () =>
+    assert.equal(runs(0, (second) => 5 + (1000 * (second % period)) / period).length, count))
 
-void test('space that a steady load never reuses is given back within the hour', () =>
-  assert.ok(dueSecond(2000, (second) => 5 + (second % 300))! <= 3600))
+void test('space that a steady load never reuses is given back', () =>
+  assert.equal(runs(2000, (second) => 5 + (second % 300)).length, 1))
 
 void test('no run starts whose copy would make too many writes wait', () =>
-  assert.equal(
-    dueSecond(8000, (second) => 2000 + 20 * (second % 10)),
-    undefined,
+  assert.deepEqual(
+    runs(8000, (second) => 2000 + 20 * (second % 10)),
+    [],
   ))

@@ -7,8 +7,10 @@ const GAIN_BYTES_MIN = 32 * MIB
 const GAIN_QUOTA_SHARE = 1 / 4
 /** The gain must last this long, which leaves it to a script that compacts and then defragments. */
 const SETTLE_SECONDS = 30
-/** Space that writes will reuse within this time is no gain. Periodic compaction runs at least this often. */
-const REUSE_SECONDS = 3600
+/** Space that writes will reuse within this time is no gain. Kubernetes compacts twice as often. */
+const REUSE_SECONDS = 600
+/** The same after a first run, so that runs do not recur with a slower cycle. Periodic compaction has none slower. */
+const REUSE_SECONDS_LATER = 3600
 /** A pessimistic speed of the copy. */
 const COPIED_BYTES_PER_SECOND = 10 * MIB
 
@@ -26,6 +28,13 @@ export class DefragPolicy {
   #seconds = 0
   #writtenBytes = 0
   #lastInUseBytes = 0
+  #reuseSeconds = REUSE_SECONDS
+
+  /** Reports a run, successful or not. */
+  ran(): void {
+    this.#startOver()
+    this.#reuseSeconds = REUSE_SECONDS_LATER
+  }
 
   /** Takes the next sample. @returns whether to defragment now */
   isDue(sizes: Sizes): boolean {
@@ -38,17 +47,21 @@ export class DefragPolicy {
     )
     // The first test avoids the cost of estimating the gain.
     if (fileBytes - inUseBytes < gainBytesMin || sizes.reclaimableBytes < gainBytesMin) {
-      this.#seconds = 0
-      this.#writtenBytes = 0
+      this.#startOver()
       return false
     }
     if (this.#seconds++ > 0) this.#writtenBytes += grownBytes
     if (this.#seconds <= SETTLE_SECONDS) return false
     const bytesPerSecond = this.#writtenBytes / this.#seconds
-    const reusedBytes = bytesPerSecond * Math.max(0, REUSE_SECONDS - this.#seconds)
+    const reusedBytes = bytesPerSecond * Math.max(0, this.#reuseSeconds - this.#seconds)
     if (reusedBytes > sizes.reclaimableBytes / 2) return false
     // Writes wait in memory during the copy, and are rejected if too many do.
     const copySeconds = (fileBytes - sizes.reclaimableBytes) / COPIED_BYTES_PER_SECOND
     return Math.max(bytesPerSecond, grownBytes) * copySeconds < BACKEND_PENDING_BYTES_MAX / 2
+  }
+
+  #startOver(): void {
+    this.#seconds = 0
+    this.#writtenBytes = 0
   }
 }
