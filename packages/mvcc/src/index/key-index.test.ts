@@ -338,6 +338,17 @@ void test('a key with very many revisions is searched in few steps', () => {
   assert.ok(index.byteLength <= before, `${index.byteLength} after ${before}`)
 })
 
+void test('the sizes of a history may add up to more than 32 bits', () => {
+  const index = new KeyIndex(new SeededRandom(1).bytes(8))
+  const id = index.add(bytes('large'))
+  for (let main = 1; main <= 100; main++) index.put(id, main, 0, 1, main, 1e9)
+  index.compact(1, 10, 31)
+  index.checkInvariants()
+  const sizes: number[] = []
+  index.measure(bytes('l'), bytes('m'), 90, 31, { add: (_, __, ___, ...both) => sizes.push(...both) })
+  assert.deepEqual(sizes, [index.liveBytes, 59 * index.liveBytes])
+})
+
 void test('a key that one revision deletes and writes again', () => {
   const index = new KeyIndex(new SeededRandom(1).bytes(8))
   const id = index.add(bytes('a'))

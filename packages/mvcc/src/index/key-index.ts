@@ -347,6 +347,7 @@ export class KeyIndex {
       const isEnd = leaf === order.endLeaf
       const end = isEnd ? order.endSlot : order.count(leaf)
       if (this.deletions.hasPending) this.#completeDeletion(leaf)
+      this.#prefetch(leaf, order.slot, end)
       for (let { slot } = order; slot < end; slot++) {
         const id = order.id(leaf, slot)
         let kept = this.#bytesAfter(id, compacted)
@@ -359,6 +360,26 @@ export class KeyIndex {
       }
       if (isEnd) break
     }
+  }
+
+  /**
+   * Loads the records, bytes and histories of adjacent keys into the CPU cache. They are scattered unless the keys were
+   * created in order, and the cache misses of a short loop overlap, whereas `measure` would wait for each in turn.
+   *
+   * @returns a meaningless sum, without which the compiler could drop the loads
+   */
+  #prefetch(leaf: number, start: number, end: number): number {
+    const { order, table } = this
+    const { bytes } = table
+    const history = this.#history
+    const ids: number[] = []
+    for (let slot = start; slot < end; slot++) ids.push(order.id(leaf, slot))
+    const keys = ids.map((id) => table.word(id, KEY))
+    const histories = ids.map((id) => table.word(id, HISTORY))
+    let sum = 0
+    for (const key of keys) sum += bytes.lengthOf(key)
+    for (const block of histories) sum += history.prefetch(block)
+    return sum
   }
 
   /** Like `findAt`, and sets `#foundBytes`. @returns the size of the key's later rows */

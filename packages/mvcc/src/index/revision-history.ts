@@ -1,7 +1,7 @@
 /**
  * Stores each key's older revisions (all but the latest) outside the JavaScript heap.
  *
- *     slab of slots:   slot = main (float64), sub with TOMBSTONE_BIT (uint32), total (float64)
+ *     slab of slots:   slot = main (float64), sub with TOMBSTONE_BIT (uint32), total (uint32)
  *     block:           2, 4, 8 ... 1024 slots in ascending revision order, after a header slot:
  *                      main = the next older block or 0; sub = log2(slots) << 24 | number of revisions
  *     history:         the slot number of its newest block, or 0 if it is empty
@@ -9,8 +9,8 @@
  * A full block is replaced by one of twice the size, up to 1,024 slots; after that, a new block is linked in front. A
  * search therefore visits one block per thousand revisions.
  *
- * `total` is a running total of the sizes of the key's rows, and a header has the total before its block. The size of
- * any run of revisions is thus one subtraction.
+ * `total` is a running total of the sizes of a block's rows, and the header has its starting value. The size of any run
+ * of revisions in a block is thus one subtraction.
  */
 import { invariant } from './invariant.ts'
 
@@ -23,21 +23,23 @@ const SLOT_MASK = SLAB_SLOTS - 1
 const CLASS_MIN = 1
 const CLASS_MAX = 10
 const COUNT_MASK = 0xff_ffff
+const SLOT_BYTES = 16
+const TOTAL_MAX = 0xffff_ffff
 /** Slot 0 is reserved to mean "no block". */
 const FIRST_SLOT = 1 << CLASS_MIN
 
 export class RevisionHistory {
-  readonly #mains: Float64Array[] = []
-  readonly #subs: Uint32Array[] = []
-  readonly #totals: Float64Array[] = []
+  /** Two views of each slab. */
+  readonly #floats: Float64Array[] = []
+  readonly #words: Uint32Array[] = []
   readonly #free: number[][] = Array.from({ length: CLASS_MAX + 1 }, () => [])
   /** The first slot that has never been allocated. */
   #next = FIRST_SLOT
-  /** The result of `find` and `last`. */
+  /** The result of `find`. */
   main = 0
   /** Includes TOMBSTONE_BIT. */
   sub = 0
-  /** The size of the row that `bytesAfter` has found, or 0. */
+  /** The size of its row. */
   foundBytes = 0
 
   constructor() {
@@ -45,13 +47,33 @@ export class RevisionHistory {
   }
 
   get byteLength(): number {
-    return this.#mains.length * SLAB_SLOTS * 20
+    return this.#words.length * SLAB_SLOTS * SLOT_BYTES
   }
 
   #addSlab(): void {
-    this.#mains.push(new Float64Array(SLAB_SLOTS))
-    this.#subs.push(new Uint32Array(SLAB_SLOTS))
-    this.#totals.push(new Float64Array(SLAB_SLOTS))
+    const buffer = new ArrayBuffer(SLAB_SLOTS * SLOT_BYTES)
+    this.#floats.push(new Float64Array(buffer))
+    this.#words.push(new Uint32Array(buffer))
+  }
+
+  #main(slot: number): number {
+    return this.#floats[slot >>> SLAB_BITS]![(slot & SLOT_MASK) << 1]!
+  }
+
+  #sub(slot: number): number {
+    return this.#words[slot >>> SLAB_BITS]![((slot & SLOT_MASK) << 2) + 2]!
+  }
+
+  #total(slot: number): number {
+    return this.#words[slot >>> SLAB_BITS]![((slot & SLOT_MASK) << 2) + 3]!
+  }
+
+  #set(slot: number, main: number, sub: number, total: number): void {
+    const words = this.#words[slot >>> SLAB_BITS]!
+    const at = slot & SLOT_MASK
+    this.#floats[slot >>> SLAB_BITS]![at << 1] = main
+    words[(at << 2) + 2] = sub
+    words[(at << 2) + 3] = total
   }
 
   #allocate(sizeClass: number): number {
@@ -61,132 +83,117 @@ export class RevisionHistory {
     // Blocks are aligned to their size, so none crosses a slab boundary. The alignment gap goes on the free list.
     const block = (this.#next + slots - 1) & -slots
     for (let hole = this.#next; hole < block; hole += 2) this.#free[CLASS_MIN]!.push(hole)
-    if (block + slots > this.#mains.length * SLAB_SLOTS) this.#addSlab()
+    if (block + slots > this.#words.length * SLAB_SLOTS) this.#addSlab()
     this.#next = block + slots
     return block
   }
 
   #newBlock(sizeClass: number, older: number): number {
     const block = this.#allocate(sizeClass)
-    this.#setHead(block, sizeClass, 0, older)
+    this.#set(block, older, sizeClass << 24, 0)
     return block
   }
 
-  #setHead(block: number, sizeClass: number, count: number, older: number): void {
-    this.#mains[block >>> SLAB_BITS]![block & SLOT_MASK] = older
-    this.#subs[block >>> SLAB_BITS]![block & SLOT_MASK] = (sizeClass << 24) | count
-  }
-
   #older(block: number): number {
-    return this.#mains[block >>> SLAB_BITS]![block & SLOT_MASK]!
+    return this.#main(block)
   }
 
   #count(block: number): number {
-    return this.#subs[block >>> SLAB_BITS]![block & SLOT_MASK]! & COUNT_MASK
+    return this.#sub(block) & COUNT_MASK
   }
 
   #class(block: number): number {
-    return this.#subs[block >>> SLAB_BITS]![block & SLOT_MASK]! >>> 24
-  }
-
-  /** The running total after the first `count` revisions of a block. */
-  #total(block: number, count = this.#count(block)): number {
-    return this.#totals[block >>> SLAB_BITS]![(block & SLOT_MASK) + count]!
+    return this.#sub(block) >>> 24
   }
 
   #release(block: number): void {
     this.#free[this.#class(block)]!.push(block)
   }
 
-  /** Moves the newest `count` revisions of `block` into a new block of the given class and frees `block`. */
-  #move(block: number, sizeClass: number, count: number, older: number): number {
-    const target = this.#newBlock(sizeClass, older)
-    const from = (block & SLOT_MASK) + 1 + this.#count(block) - count
-    const to = (target & SLOT_MASK) + 1
-    const mains = this.#mains[block >>> SLAB_BITS]!
-    const subs = this.#subs[block >>> SLAB_BITS]!
-    this.#mains[target >>> SLAB_BITS]!.set(mains.subarray(from, from + count), to)
-    this.#subs[target >>> SLAB_BITS]!.set(subs.subarray(from, from + count), to)
-    const totals = this.#totals[block >>> SLAB_BITS]!
-    this.#totals[target >>> SLAB_BITS]!.set(totals.subarray(from - 1, from + count), to - 1)
-    this.#setHead(target, sizeClass, count, older)
-    this.#release(block)
+  /** Keeps the newest `count` revisions of `block`, in a block of the given class. @returns that block */
+  #resize(block: number, sizeClass: number, count: number, older: number): number {
+    const target = sizeClass === this.#class(block) ? block : this.#allocate(sizeClass)
+    // The slot before the kept ones becomes the header, because it has their starting total.
+    const from = ((block & SLOT_MASK) + this.#count(block) - count) << 2
+    const slots = this.#words[block >>> SLAB_BITS]!.subarray(from, from + ((1 + count) << 2))
+    this.#words[target >>> SLAB_BITS]!.set(slots, (target & SLOT_MASK) << 2)
+    this.#set(target, older, (sizeClass << 24) | count, this.#total(target))
+    if (target !== block) this.#release(block)
     return target
   }
 
   /** Appends a revision that is newer than all others, and whose row has `bytes`. @returns the history's new handle */
   push(history: number, main: number, sub: number, bytes: number): number {
-    const total = history === 0 ? 0 : this.#total(history)
-    let block = history
-    let count = 0
-    if (block === 0) block = this.#newBlock(CLASS_MIN, 0)
-    else {
-      count = this.#count(block)
-      const sizeClass = this.#class(block)
-      if (count + 1 === 1 << sizeClass) {
-        if (sizeClass < CLASS_MAX) block = this.#move(block, sizeClass + 1, count, this.#older(block))
-        else {
-          block = this.#newBlock(CLASS_MAX, block)
-          count = 0
-        }
-      }
-    }
-    const slot = (block & SLOT_MASK) + 1 + count
-    this.#mains[block >>> SLAB_BITS]![slot] = main
-    this.#subs[block >>> SLAB_BITS]![slot] = sub
-    this.#subs[block >>> SLAB_BITS]![block & SLOT_MASK]!++
-    const totals = this.#totals[block >>> SLAB_BITS]!
-    totals[slot - 1] = total // for the header of a new block
-    totals[slot] = total + bytes
+    const block = history === 0 ? this.#newBlock(CLASS_MIN, 0) : this.#withRoom(history, bytes)
+    const last = block + this.#count(block)
+    this.#set(last + 1, main, sub, this.#total(last) + bytes)
+    this.#set(block, this.#older(block), this.#sub(block) + 1, this.#total(block))
     return block
+  }
+
+  /** Returns the newest block of a history, after making room in it for one more revision. */
+  #withRoom(block: number, bytes: number): number {
+    const count = this.#count(block)
+    const sizeClass = this.#class(block)
+    if (this.#total(block + count) + bytes > TOTAL_MAX) return this.#newBlock(sizeClass, block)
+    if (count + 1 < 1 << sizeClass) return block
+    if (sizeClass === CLASS_MAX) return this.#newBlock(CLASS_MAX, block)
+    return this.#resize(block, sizeClass + 1, count, this.#older(block))
+  }
+
+  /** Returns the slot of a block's latest revision at or before `atMain`, or the header if there is none. */
+  #search(block: number, atMain: number): number {
+    if (this.#main(block + 1) > atMain) return block
+    let low = block + 1
+    for (let high = low + this.#count(block); high - low > 1;) {
+      const middle = (low + high) >>> 1
+      if (this.#main(middle) <= atMain) low = middle
+      else high = middle
+    }
+    return low
+  }
+
+  #found(slot: number): void {
+    this.main = this.#main(slot)
+    this.sub = this.#sub(slot)
+    this.foundBytes = this.#total(slot) - this.#total(slot - 1)
   }
 
   /** Finds the latest revision at or before `atMain`. @returns false if there is none */
   find(history: number, atMain: number): boolean {
     for (let block = history; block !== 0; block = this.#older(block)) {
-      const mains = this.#mains[block >>> SLAB_BITS]!
-      const first = (block & SLOT_MASK) + 1
-      if (mains[first]! > atMain) continue
-      const slot = lastNotAbove(mains, first, this.#count(block), atMain)
-      this.main = mains[slot]!
-      this.sub = this.#subs[block >>> SLAB_BITS]![slot]!
+      const slot = this.#search(block, atMain)
+      if (slot === block) continue
+      this.#found(slot)
       return true
     }
     return false
   }
 
-  /** Like `find`, and sets `foundBytes`. @returns the size of the rows of all later revisions */
+  /** Like `find`, but `foundBytes` is 0 if there is no such revision. @returns the size of the rows of all later ones */
   bytesAfter(history: number, atMain: number): number {
     this.foundBytes = 0
     let later = 0
     for (let block = history; block !== 0; block = this.#older(block)) {
-      const mains = this.#mains[block >>> SLAB_BITS]!
-      const first = (block & SLOT_MASK) + 1
-      if (mains[first]! > atMain) {
-        later += this.#total(block) - this.#total(block, 0)
-        continue
-      }
-      const slot = lastNotAbove(mains, first, this.#count(block), atMain)
-      const totals = this.#totals[block >>> SLAB_BITS]!
-      this.main = mains[slot]!
-      this.sub = this.#subs[block >>> SLAB_BITS]![slot]!
-      this.foundBytes = totals[slot]! - totals[slot - 1]!
-      return later + this.#total(block) - totals[slot]!
+      const slot = this.#search(block, atMain)
+      later += this.#total(block + this.#count(block)) - this.#total(slot)
+      if (slot === block) continue
+      this.#found(slot)
+      break
     }
     return later
   }
 
-  last(history: number): boolean {
-    return this.find(history, Infinity)
+  /** Loads the start of a history into the CPU cache. @returns a meaningless number */
+  prefetch(history: number): number {
+    return this.#count(history)
   }
 
   hasTombstoneAt(history: number, main: number): boolean {
     for (let block = history; block !== 0; block = this.#older(block)) {
-      const mains = this.#mains[block >>> SLAB_BITS]!
-      const first = (block & SLOT_MASK) + 1
-      for (let slot = first + this.#count(block) - 1; slot >= first; slot--) {
-        if (mains[slot]! < main) return false
-        if (mains[slot] === main && this.#subs[block >>> SLAB_BITS]![slot]! >= TOMBSTONE_BIT) return true
+      for (let slot = block + this.#count(block); slot > block; slot--) {
+        if (this.#main(slot) < main) return false
+        if (this.#main(slot) === main && this.#sub(slot) >= TOMBSTONE_BIT) return true
       }
     }
     return false
@@ -199,24 +206,15 @@ export class RevisionHistory {
    * @returns the history's new handle
    */
   compact(history: number, atMain: number): number {
-    let newer = 0
-    for (let block = history; block !== 0;) {
-      const older = this.#older(block)
-      const mains = this.#mains[block >>> SLAB_BITS]!
-      const first = (block & SLOT_MASK) + 1
-      if (mains[first]! > atMain) {
-        newer = block
-        block = older
-        continue
-      }
-      const count = this.#count(block)
-      let kept = lastNotAbove(mains, first, count, atMain)
-      if (mains[kept]! < atMain && this.#subs[block >>> SLAB_BITS]![kept]! >= TOMBSTONE_BIT) kept++
-      this.free(older)
-      const replaced = this.#shrink(block, first + count - kept)
+    for (let newer = 0, block = history; block !== 0; newer = block, block = this.#older(block)) {
+      let kept = this.#search(block, atMain)
+      if (kept === block) continue
+      if (this.#main(kept) < atMain && this.#sub(kept) >= TOMBSTONE_BIT) kept++
+      this.free(this.#older(block))
+      const replaced = this.#shrink(block, block + 1 + this.#count(block) - kept)
       if (newer === 0) return replaced
-      this.#mains[newer >>> SLAB_BITS]![newer & SLOT_MASK] = replaced
-      return history
+      this.#set(newer, replaced, this.#sub(newer), this.#total(newer))
+      break
     }
     return history
   }
@@ -229,14 +227,7 @@ export class RevisionHistory {
     }
     let sizeClass = CLASS_MIN
     while (count + 1 > 1 << sizeClass) sizeClass++
-    if (sizeClass < this.#class(block)) return this.#move(block, sizeClass, count, 0)
-    const first = (block & SLOT_MASK) + 1
-    const end = first + this.#count(block)
-    this.#mains[block >>> SLAB_BITS]!.copyWithin(first, end - count, end)
-    this.#subs[block >>> SLAB_BITS]!.copyWithin(first, end - count, end)
-    this.#totals[block >>> SLAB_BITS]!.copyWithin(first - 1, end - count - 1, end)
-    this.#setHead(block, sizeClass, count, 0)
-    return block
+    return this.#resize(block, sizeClass, count, 0)
   }
 
   free(history: number): void {
@@ -270,9 +261,9 @@ export class RevisionHistory {
           'a block is neither empty nor overfull',
           block,
         )
-        for (let slot = (block & SLOT_MASK) + count; slot > (block & SLOT_MASK); slot--) {
-          const olderMain = this.#mains[block >>> SLAB_BITS]![slot]!
-          const olderSub = this.#subs[block >>> SLAB_BITS]![slot]!
+        for (let slot = block + count; slot > block; slot--) {
+          const olderMain = this.#main(slot)
+          const olderSub = this.#sub(slot)
           const isOlder =
             olderMain < main || (olderMain === main && olderSub % TOMBSTONE_BIT < sub % TOMBSTONE_BIT)
           invariant(isOlder, 'the revisions of a key ascend', block)
@@ -287,16 +278,4 @@ export class RevisionHistory {
     for (; blocks.has(slot); passed++) slot += blocks.get(slot)!
     invariant(slot === this.#next && passed === blocks.size, 'blocks neither overlap nor leave gaps', slot)
   }
-}
-
-/** The index of the last of `mains[first, first + count)` that is at most `atMain`. The first one must be. */
-function lastNotAbove(mains: Float64Array, first: number, count: number, atMain: number): number {
-  let low = first
-  let high = first + count
-  while (high - low > 1) {
-    const middle = (low + high) >>> 1
-    if (mains[middle]! <= atMain) low = middle
-    else high = middle
-  }
-  return low
 }

@@ -18,7 +18,7 @@ export interface UsageParts extends HeaderSource {
 }
 
 /** Each scan holds its rows in memory and delays compactions. Those that finish inline do not count. */
-export const SCANS_MAX = 16
+const SCANS_MAX = 16
 const FIRST_KEY = Uint8Array.of(0)
 
 /** Sums the sizes in the key index, over the parts of the prefix that the caller may read. */
@@ -33,7 +33,7 @@ export function usageMethod(parts: UsageParts): [path: string, method: Method] {
     if (scans >= SCANS_MAX) task.throw(new ApiError('tooManyRequests'))
     scans++
     try {
-      return await scheduler.run(task, { ...onBehalfOf(call), priority: 'background' })
+      return await scheduler.run(task, onBehalfOf(call))
     } finally {
       scans--
     }
