@@ -43,7 +43,7 @@ async function run(invocation: Invocation): Promise<void> {
   const client = await session.connect(undefined, { warns: false })
   let progress: Progress | undefined
   const onProgress = (keysRead: number, keysTotal: number): void => {
-    if (keysRead < keysTotal && process.stderr.isTTY) progress ??= new Progress(io, keysTotal, 'err')
+    if (keysRead < keysTotal && io.errIsTerminal) progress ??= new Progress(io, keysTotal, 'err')
     progress?.show(keysRead)
   }
   const usage = await usageOf(client, request, { timeoutMs: session.timeoutMs, onProgress })

@@ -15,7 +15,7 @@ export class Progress {
     this.#io = io
     this.#total = total
     this.#stream = stream
-    this.#hasBar = stream === 'out' ? process.stdout.isTTY : process.stderr.isTTY
+    this.#hasBar = stream === 'out' ? process.stdout.isTTY : io.errIsTerminal
   }
 
   show(done: number): void {
