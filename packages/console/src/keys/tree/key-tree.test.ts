@@ -128,3 +128,13 @@ test('an open folder takes a bounded number of new keys and loads the rest on de
     keyspace.keys,
   )
 })
+
+test('a folder that comes and goes while its parent loads does not stay', async () => {
+  const tree = new KeyTree(new Keyspace(['/a/kept']), '/a/')
+  const opened = tree.start()
+  tree.apply([false, true].map((isGone) => ({ key: '/a/gone/1', isGone })))
+  await opened
+  await new Promise<void>((resolve) => {
+    tree.rows.subscribe((rows) => void (rows.every(({ path }) => path !== '/a/gone/') && resolve()))
+  })
+})

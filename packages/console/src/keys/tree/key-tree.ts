@@ -107,6 +107,7 @@ export class KeyTree {
     for (const change of this.#duringReads) this.#change(change)
     if (this.#reads.size === 1) this.#duringReads = []
     this.#show()
+    void this.#countAgain()
     await this.#count(page.children.filter(({ isFolder }) => isFolder).map(({ path }) => path))
   }
 
@@ -115,7 +116,7 @@ export class KeyTree {
     for (const change of changes) if (this.#change(change)) didChange = true
     if (this.#reads.size > 0) this.#duringReads.push(...changes)
     if (didChange) this.#show()
-    if (this.#uncounted.size > 0 && !this.#isCounting) void this.#countAgain()
+    void this.#countAgain()
   }
 
   /** @returns whether the children of any folder changed */
@@ -137,6 +138,7 @@ export class KeyTree {
 
   /** Recounts the changed folders in batches instead of once per event. */
   async #countAgain(): Promise<void> {
+    if (this.#isCounting) return
     this.#isCounting = true
     try {
       while (this.#uncounted.size > 0) {
