@@ -39,6 +39,12 @@ export function listCommands(target: Target, start: string, end: Uint8Array | un
   }
 }
 
+/** Lists the largest prefixes and keys under the prefix `start`. */
+export function usageCommands(target: Target, start: string): Commands {
+  const request = { prefix: base64(start), depth: 1, prefixes_max: 30, keys_max: 10 }
+  return { etcdctl: etcdctl(target, 'du --depth=1', start), curl: curl(target, 'diagnostics/usage', request) }
+}
+
 export function putCommands(target: Target, key: string, value: Uint8Array | string): Commands {
   const request = (value: string): object => ({ key: base64(key), value })
   if (value.length > VALUE_MAX)

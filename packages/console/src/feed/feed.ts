@@ -1,15 +1,8 @@
 import { signal } from '@preact/signals'
 import type { Change, Etcd, Keys } from '@etcd-ts/client/web'
 import type { RangeSet } from '../access/access.ts'
-
-/** A watch event, without the value. */
-export interface KeyEvent {
-  readonly key: string
-  readonly revision: number
-  readonly type: 'created' | 'changed' | 'deleted'
-  /** When the page received the event, in Unix milliseconds. Undefined for older ones: etcd stores no times. */
-  readonly atMs: number | undefined
-}
+import { ChangeLog } from './change-log.ts'
+import type { KeyEvent } from './key-event.ts'
 
 type Listener = (changes: readonly KeyEvent[]) => void
 
@@ -23,6 +16,8 @@ const PERIOD_MS = 100
 export class Feed {
   /** The most recent events, newest first. */
   readonly newest = signal<readonly KeyEvent[]>([])
+  /** The latest events of each key, which reach further back. */
+  readonly log = new ChangeLog()
   /** Incremented when events were lost to compaction, in which case cached data may be stale. */
   readonly gaps = signal(0)
   readonly #etcd: Etcd
@@ -81,6 +76,7 @@ export class Feed {
     this.#pending = []
     if (this.#abort.signal.aborted) return
     this.newest.value = [...changes.slice(-KEPT_MAX).reverse(), ...this.newest.peek()].slice(0, KEPT_MAX)
+    this.log.add(changes, Date.now())
     for (const listener of this.#listeners) listener(changes)
   }
 }
@@ -90,6 +86,7 @@ function keyEventOf(event: Change<string>, revision: number, before: number): Ke
   return {
     key,
     revision,
+    version,
     type: type === 'delete' ? 'deleted' : version === 1 ? 'created' : 'changed',
     atMs: revision > before ? Date.now() : undefined,
   }

@@ -1,27 +1,30 @@
 import { useEffect, useState } from 'preact/hooks'
 import type { VNode } from 'preact'
 import { Icon } from '../parts/icon.tsx'
+import { useNow } from '../parts/now.ts'
 import { PlainText } from '../parts/plain-text.tsx'
 import { addressOf } from '../route/route.ts'
-import { ago } from '../words/amounts.ts'
+import { ago, count } from '../words/amounts.ts'
 import { failureText } from '../words/failure.ts'
 import { words } from '../words/words.ts'
-import type { KeyEvent } from './feed.ts'
+import type { Change, Digest, Heartbeats } from './change-log.ts'
+import type { KeyEvent } from './key-event.ts'
 import { live, liveFailure } from './live.ts'
 
 const SHOWN = 15
-const PERIOD_MS = 5_000
+const FOLDERS_SHOWN = 5
+const NOTHING: Digest = { changes: [], heartbeats: [] }
 
 /** A live list of the latest events under the prefix `start`, which the user can filter and pause. */
 export function RecentChanges({ start = '' }: { readonly start?: string }): VNode {
   const [part, setPart] = useState('')
   const newest = useChanges(start, part)
-  const [stopped, setStopped] = useState<readonly KeyEvent[] | undefined>(undefined)
-  const changes = stopped ?? newest
+  const [stopped, setStopped] = useState<Digest | undefined>(undefined)
+  const { changes, heartbeats } = stopped ?? newest
   const label = stopped ? words.resumeUpdates : words.pauseUpdates
   const nowMs = useNow()
   if (liveFailure.value !== undefined) return <p class="failure">{failureText(liveFailure.value)}</p>
-  if (changes.length === 0 && part === '') return <p class="aside">{words.nothingNew}</p>
+  if (changes.length + heartbeats.length === 0 && part === '') return <p class="aside">{words.nothingNew}</p>
   const filter = (text: string): void => {
     setPart(text)
     setStopped(undefined)
@@ -52,34 +55,73 @@ export function RecentChanges({ start = '' }: { readonly start?: string }): VNod
       </div>
       {changes.length === 0 && <p class="aside">{words.nothingNew}</p>}
       <ol class="changes">
-        {changes.map((change) => (
-          <li key={`${change.revision} ${change.key}`}>
+        {changes.slice(0, SHOWN - Math.min(heartbeats.length, FOLDERS_SHOWN)).map((change) => (
+          <li key={`${change.type} ${change.key}`}>
             <ChangeLine change={change} nowMs={nowMs} />
           </li>
         ))}
       </ol>
+      {heartbeats.length > 0 && <HeartbeatList heartbeats={heartbeats} nowMs={nowMs} />}
     </>
   )
 }
 
-/** Keeps its own list of events whose key contains `part`, so that writes to other keys cannot evict them. */
-function useChanges(start: string, part: string): readonly KeyEvent[] {
+/**
+ * Keeps its own log of the keys that contain `part`, so that writes to other keys cannot evict them. A filter lists
+ * heartbeats key by key, since the user may be looking for one.
+ */
+function useChanges(start: string, part: string): Digest {
   const feed = live.value?.feed
-  const [changes, setChanges] = useState<readonly KeyEvent[]>([])
+  const [digest, setDigest] = useState(NOTHING)
   useEffect(() => {
     if (feed === undefined) return undefined
     const isMeant = ({ key }: KeyEvent): boolean => key.startsWith(start) && key.includes(part)
-    setChanges(feed.newest.peek().filter(isMeant).slice(0, SHOWN))
+    const log = feed.log.filter(isMeant)
+    const show = (): void => setDigest(part ? { ...NOTHING, changes: log.newest() } : log.digest(Date.now()))
+    show()
     return feed.listen((all) => {
-      const next = all.filter(isMeant).slice(-SHOWN).toReversed()
-      if (next.length > 0) setChanges((before) => [...next, ...before].slice(0, SHOWN))
+      const events = all.filter(isMeant)
+      log.add(events, Date.now())
+      if (events.length > 0) show()
     })
   }, [feed, start, part])
-  return changes
+  return digest
 }
 
-function ChangeLine({ change, nowMs }: { readonly change: KeyEvent; readonly nowMs: number }): VNode {
-  const { key, revision, type, atMs } = change
+function HeartbeatList({
+  heartbeats,
+  nowMs,
+}: {
+  readonly heartbeats: readonly Heartbeats[]
+  readonly nowMs: number
+}): VNode {
+  return (
+    <div class="heartbeats">
+      <p class="aside" id="heartbeats">
+        {words.heartbeats}
+      </p>
+      <ul aria-labelledby="heartbeats">
+        {heartbeats.slice(0, FOLDERS_SHOWN).map(({ folder, keys, latest }) => (
+          <li key={folder}>
+            {keys === 1 ? (
+              <ChangeLine change={latest} nowMs={nowMs} />
+            ) : (
+              <a class="change" href={addressOf({ page: 'keys', folder })}>
+                <span class="change-type">{words.keysInFolder(keys, count(keys))}</span>
+                <PlainText text={`${folder}…`} />
+                <span class="aside">{whenOf(latest, nowMs)}</span>
+              </a>
+            )}
+          </li>
+        ))}
+      </ul>
+      {heartbeats.length > FOLDERS_SHOWN && <p class="aside">{words.moreHeartbeats}</p>}
+    </div>
+  )
+}
+
+function ChangeLine({ change, nowMs }: { readonly change: Change; readonly nowMs: number }): VNode {
+  const { key, revision, type, times } = change
   // For a deletion, link to the last value before it.
   const at = type === 'deleted' ? revision - 1 : revision
   return (
@@ -87,18 +129,13 @@ function ChangeLine({ change, nowMs }: { readonly change: KeyEvent; readonly now
       <span class={`change-type ${type}`}>{words.changeTypes[type]}</span>
       <PlainText text={key} />
       <span class="aside">
-        {atMs === undefined ? words.atRevision(revision) : ago(Math.max(0, nowMs - atMs) / 1000)}
+        {times > 1 && `${words.times(count(times))} · `}
+        {whenOf(change, nowMs)}
       </span>
     </a>
   )
 }
 
-/** The current time, updated often enough for relative timestamps. */
-function useNow(): number {
-  const [nowMs, setNow] = useState(Date.now())
-  useEffect(() => {
-    const timer = setInterval(() => setNow(Date.now()), PERIOD_MS)
-    return () => clearInterval(timer)
-  }, [])
-  return nowMs
+function whenOf({ atMs, revision }: Change, nowMs: number): string {
+  return atMs === undefined ? words.atRevision(revision) : ago(Math.max(0, nowMs - atMs) / 1000)
 }

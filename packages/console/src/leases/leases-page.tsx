@@ -1,10 +1,12 @@
 import type { VNode } from 'preact'
+import type { LeaseHolder } from '@etcd-ts/client/web'
 import { revokeCommands } from '../commands/cluster-commands.ts'
 import { etcdctl } from '../commands/command-line.ts'
 import { live, mayWrite } from '../feed/live.ts'
 import { DialogButton } from '../parts/dialog-button.tsx'
 import { EmptyState } from '../parts/empty-state.tsx'
 import { PlainText } from '../parts/plain-text.tsx'
+import { ShortText } from '../parts/short-text.tsx'
 import { ConfirmDialog } from '../parts/confirm-dialog.tsx'
 import { keysRouteTo } from '../route/location.ts'
 import { addressOf } from '../route/route.ts'
@@ -12,17 +14,33 @@ import { commandTarget, request } from '../session/session.ts'
 import { count } from '../words/amounts.ts'
 import { failureText } from '../words/failure.ts'
 import { words } from '../words/words.ts'
-import { type Contest, type HeldLease, leases } from './leases.ts'
+import { LeaseClient, Registration } from './holders.tsx'
+import { KubernetesLeases } from './kubernetes-leases.tsx'
+import { clients, type Contest, type HeldLease, type Leases, leases } from './leases.ts'
 
 export function LeasesPage(): VNode {
   const { value, error } = leases.use()
   return (
     <main class="cluster">
       <h1 class="unseen">{words.leases}</h1>
-      {error !== undefined && <p>{isDenied(error) ? words.leasesAreHidden : failureText(error)}</p>}
+      {error !== undefined && (
+        <p class="note">{isDenied(error) ? words.leasesAreHidden : failureText(error)}</p>
+      )}
       {value === undefined && error === undefined && <p class="aside">{words.reading}</p>}
-      {value && (
-        <div class="columns">
+      {live.value && (value || error !== undefined) && <Panels value={value} />}
+    </main>
+  )
+}
+
+type Clients = ReadonlyMap<bigint, LeaseHolder> | undefined
+
+/** @param value undefined if the leases could not be listed, which does not affect those of Kubernetes */
+function Panels({ value }: { readonly value: Leases | undefined }): VNode {
+  const { value: known } = clients.use()
+  return (
+    <div class="columns lease-columns">
+      <div>
+        {value && (
           <section class="panel" aria-labelledby="contests">
             <h2 id="contests">{words.contests}</h2>
             {value.contests.length === 0 && (
@@ -34,41 +52,46 @@ export function LeasesPage(): VNode {
               />
             )}
             {value.contests.map((contest) => (
-              <ContestView key={contest.name} contest={contest} />
+              <ContestView key={contest.name} contest={contest} known={known} />
             ))}
           </section>
-          <section class="panel" aria-labelledby="leases">
-            <h2 id="leases">{words.leasesAlive(count(value.count))}</h2>
-            {value.leases.length === 0 && (
-              <EmptyState text={words.noLeases} commands={[etcdctl(commandTarget(), 'lease grant 60')]} />
-            )}
-            <ul class="leases">
-              {value.leases.map((lease) => (
-                <LeaseView key={lease.id} lease={lease} />
-              ))}
-            </ul>
-            {value.leases.length < value.count && <p class="aside">{words.andMore}</p>}
-          </section>
-        </div>
+        )}
+        <KubernetesLeases />
+      </div>
+      {value && (
+        <section class="panel" aria-labelledby="leases">
+          <h2 id="leases">{words.leasesAlive(count(value.count))}</h2>
+          {value.leases.length === 0 && (
+            <EmptyState text={words.noLeases} commands={[etcdctl(commandTarget(), 'lease grant 60')]} />
+          )}
+          <ul class="leases">
+            {value.leases.map((lease) => (
+              <LeaseView key={lease.id} lease={lease} known={known} />
+            ))}
+          </ul>
+          {value.leases.length < value.count && <p class="aside">{words.andMore}</p>}
+        </section>
       )}
-    </main>
+    </div>
   )
 }
 
-function ContestView({ contest: { name, contenders } }: { readonly contest: Contest }): VNode {
+function ContestView({ contest, known }: { readonly contest: Contest; readonly known: Clients }): VNode {
+  const { name, contenders } = contest
   return (
     <section class="contest" aria-label={name}>
       <h3>
         <PlainText text={name} />
       </h3>
       <ol>
-        {contenders.map(({ key, value, lease }, i) => (
+        {contenders.map(({ key, value, lease, place }) => (
           <li key={key}>
-            <span class={`dot ${i === 0 ? 'good' : ''}`} />
+            <span class={`dot ${place === 0 ? 'good' : ''}`} />
             <a href={addressOf(keysRouteTo({ key }))}>
-              <PlainText text={value || lease.toString(16)} />
+              <ShortText text={value || words.leaseWithId(lease.toString(16))} />
             </a>
-            <span class="aside">{i === 0 ? words.holder : words.waits(i)}</span>
+            <span class="aside">{place === 0 ? words.holder : words.waits(place)}</span>
+            <LeaseClient client={known?.get(lease)} />
           </li>
         ))}
       </ol>
@@ -76,7 +99,7 @@ function ContestView({ contest: { name, contenders } }: { readonly contest: Cont
   )
 }
 
-function LeaseView({ lease }: { readonly lease: HeldLease }): VNode {
+function LeaseView({ lease, known }: { readonly lease: HeldLease; readonly known: Clients }): VNode {
   const { id, left, granted, keys } = lease
   const isOurs = live.value?.access.isRoot === true || keys.every(mayWrite)
   return (
@@ -91,6 +114,8 @@ function LeaseView({ lease }: { readonly lease: HeldLease }): VNode {
         )}
       </div>
       <LeaseKeys keys={keys} />
+      {keys.length === 1 && <Registration name={keys[0]!} />}
+      <LeaseClient client={known?.get(id)} />
     </li>
   )
 }

@@ -1,8 +1,9 @@
 /** Polls the leases, and derives the locks and elections from the keys attached to them. */
-import { type Entry, prefix } from '@etcd-ts/client/web'
+import { type LeaseHolder, leaseHolders, prefix } from '@etcd-ts/client/web'
+import { live } from '../feed/live.ts'
 import { Polled } from '../parts/polled.ts'
 import { request } from '../session/session.ts'
-import { contestNames } from './contests.ts'
+import { type Contender, contendersOf, contestNames } from './contests.ts'
 
 export interface HeldLease {
   readonly id: bigint
@@ -16,8 +17,8 @@ export interface HeldLease {
 /** A lock or an election. */
 export interface Contest {
   readonly name: string
-  /** Sorted by create revision. The first one is the holder or leader. */
-  readonly contenders: readonly Entry[]
+  /** In the order of their places. */
+  readonly contenders: readonly Contender[]
 }
 
 export interface Leases {
@@ -35,6 +36,14 @@ const LIMITS = { timeoutMs: 10_000 }
 const PERIOD_MS = 2_000
 
 export const leases = new Polled(readLeases, PERIOD_MS)
+
+const CLIENTS_PERIOD_MS = 3_000
+
+/** The clients that last granted or renewed the leases on the page. Members tell only root. */
+export const clients = new Polled(readClients, CLIENTS_PERIOD_MS)
+
+/** The leases on the page, those of contenders first. */
+let shownIds: readonly bigint[] = []
 
 interface KnownLease extends HeldLease {
   /** When the lease expires unless it is renewed, on the clock of `performance.now()`. */
@@ -61,7 +70,7 @@ async function readLeases(): Promise<Leases> {
   known = new Map(all.map((lease) => [lease.id, lease]))
   const contests = await Promise.all(contestNames(all).map(readContest))
   const nowMs = performance.now()
-  return {
+  const result = {
     count: ids.length,
     leases: all
       .toSorted((a, b) => a.endsMs - b.endsMs)
@@ -69,6 +78,16 @@ async function readLeases(): Promise<Leases> {
       .map((lease) => ({ ...lease, left: Math.max(0, Math.round((lease.endsMs - nowMs) / 1000)) })),
     contests: contests.filter(({ contenders }) => contenders.length > 0),
   }
+  const contending = contests.flatMap(({ contenders }) => contenders.map(({ lease }) => lease))
+  shownIds = [...new Set([...contending, ...result.leases.map(({ id }) => id)])]
+  return result
+}
+
+async function readClients(): Promise<ReadonlyMap<bigint, LeaseHolder>> {
+  if (shownIds.length === 0 || live.peek()?.access.isRoot !== true) return new Map()
+  return request((_, { core }) =>
+    leaseHolders(core, core.endpoints, shownIds, { timeoutMs: CLIENTS_PERIOD_MS }),
+  )
 }
 
 async function readLease(id: bigint): Promise<KnownLease | undefined> {
@@ -78,6 +97,5 @@ async function readLease(id: bigint): Promise<KnownLease | undefined> {
 
 async function readContest(name: string): Promise<Contest> {
   const entries = await request((etcd) => etcd.list(prefix(`${name}/`)).all())
-  const contenders = entries.filter(({ key, lease }) => key === `${name}/${lease.toString(16)}`)
-  return { name, contenders: contenders.toSorted((a, b) => a.created - b.created) }
+  return { name, contenders: contendersOf(name, entries) }
 }

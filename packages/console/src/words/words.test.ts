@@ -16,6 +16,7 @@ const shared = new Set([
   'saveKeys',
   'formats.json',
   'formats.yaml',
+  'formats.protobuf',
   'memberStates.leader',
   'memberStates.follower',
   'peerUrl',

@@ -1,4 +1,3 @@
-import { useState } from 'preact/hooks'
 import type { VNode } from 'preact'
 import { prefix } from '@etcd-ts/client/web'
 import { deleteAllCommands } from '../../commands/key-commands.ts'
@@ -12,15 +11,13 @@ import { deleteFolder, type FolderState, revertFolder } from './folder-state.ts'
 
 export function DeleteFolder({
   path,
-  state,
+  state: { keys, revision },
   onEnd,
 }: {
   readonly path: string
   readonly state: FolderState
   readonly onEnd: () => void
 }): VNode {
-  // Freeze the state, so that the deletion covers exactly what the dialog showed.
-  const [{ keys, revision }] = useState(state)
   const run = async (): Promise<void> => {
     const deleted = await deleteFolder(path, revision)
     if (deleted === undefined) throw new Error(words.folderConflict)

@@ -56,7 +56,6 @@ export function FolderChanges({ path, newest }: { readonly path: string; readonl
           class="number"
           type="number"
           min={1}
-          max={newest}
           required
           value={from}
           aria-label={words.revision}

@@ -10,7 +10,10 @@ import { addressOf } from '../../route/route.ts'
 import { commandTarget, request } from '../../session/session.ts'
 import { failureText } from '../../words/failure.ts'
 import { words } from '../../words/words.ts'
+import { ObjectSummary } from '../kubernetes/object-summary.tsx'
+import type { EditorOptions } from '../value/code/code-mirror.ts'
 import { CodeEditor } from '../value/code-editor.tsx'
+import { decoded } from '../value/decoded.ts'
 import { type Found, readEntry, type Reading, useEntry } from '../value/entry.ts'
 import { type Format, formatOf, shownAs } from '../value/format.ts'
 import { indentJson } from '../value/indent-json.ts'
@@ -63,10 +66,10 @@ function PastEntry({
     if (version > 1) readEntry(key, revision - 1).then(setBefore, () => undefined)
   }, [key, revision, version])
   const shown = useUnpacked(value)?.content ?? value
-  const format = useMemo(() => formatOf(key, shown), [key, shown])
   const others = { nothing: undefined, before: before?.value, now: isNow ? undefined : now?.value }
   const other = others[diffBase]
   const shownOther = useUnpacked(other)?.content ?? other
+  const { format, text, original } = useMemo(() => textsOf(key, shown, shownOther), [key, shown, shownOther])
   const restore = async (): Promise<void> => {
     if (now === undefined) return
     try {
@@ -80,6 +83,7 @@ function PastEntry({
   }
   return (
     <>
+      <ObjectSummary value={value} />
       <div class="toolbar">
         <select
           aria-label={words.compare}
@@ -96,16 +100,23 @@ function PastEntry({
           </button>
         )}
       </div>
-      <CodeEditor
-        text={linesOf(format, shown)}
-        format={format}
-        isReadOnly
-        label={words.value}
-        original={shownOther && linesOf(format, shownOther)}
-      />
+      <CodeEditor text={text} format={format} isReadOnly label={words.value} original={original} />
       <EquivalentCommands commands={getCommands(commandTarget(), key, revision)} />
     </>
   )
+}
+
+/** Writes two versions in the same format. Protobuf is compared field by field, unless that would leave some out. */
+function textsOf(
+  key: string,
+  value: Uint8Array,
+  other: Uint8Array | undefined,
+): Pick<EditorOptions, 'format' | 'text' | 'original'> {
+  const [tree, otherTree] = [decoded(value), other && decoded(other)]
+  if (tree?.isLikely && !tree.isCut && (other === undefined || otherTree?.isCut === false))
+    return { format: 'yaml', text: tree.text, original: otherTree?.text }
+  const format = formatOf(key, value)
+  return { format, text: linesOf(format, value), original: other && linesOf(format, other) }
 }
 
 /** Indents single-line JSON, because a line diff would otherwise mark the whole value as changed. */

@@ -6,7 +6,7 @@ import { failureText } from '../../words/failure.ts'
 import { words } from '../../words/words.ts'
 import { CodeEditor } from './code-editor.tsx'
 import { type Draft, type Drafts, isChanged, originalOf, reformat, type Version } from './drafts.ts'
-import { type Format, HexError, writtenAs } from './format.ts'
+import { type Format, formats, HexError, writtenAs } from './format.ts'
 import { FormatChoice } from './format-choice.tsx'
 import { indentJson } from './indent-json.ts'
 
@@ -69,7 +69,7 @@ export function DraftEditor<Base extends Version>({
       {isMerge && <p class="note">{words.merging(base.revision)}</p>}
       {packed && <p class="note">{words.isPackedAgain}</p>}
       <div class="toolbar">
-        <FormatChoice format={format} onChoose={(format) => void choose(format)} />
+        <FormatChoice formats={formats} format={format} onChoose={(format) => void choose(format)} />
         {format === 'json' && wrongLine === undefined && (
           <button type="button" onClick={indent}>
             {words.indent}

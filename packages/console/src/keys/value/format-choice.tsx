@@ -1,11 +1,12 @@
 import type { VNode } from 'preact'
 import { words } from '../../words/words.ts'
-import { type Format, formats } from './format.ts'
 
-export function FormatChoice({
+export function FormatChoice<Format extends keyof typeof words.formats>({
+  formats,
   format,
   onChoose,
 }: {
+  readonly formats: readonly Format[]
   readonly format: Format
   readonly onChoose: (format: Format) => void
 }): VNode {

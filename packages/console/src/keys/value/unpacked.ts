@@ -6,7 +6,7 @@ import { useEffect, useState } from 'preact/hooks'
 import { bytesOf, decodeBase64, joinBytes, textOf } from '@etcd-ts/api'
 import { base64 } from '../../commands/base64.ts'
 import { formatOf } from './format.ts'
-import { withField } from './kubernetes-object.ts'
+import { withField } from '../kubernetes/envelope.ts'
 
 /** Limits the decompressed size in bytes, to guard against decompression bombs. */
 const UNPACKED_MAX = 20_000_000

@@ -43,6 +43,25 @@ export const keys: typeof english = {
   noChanges: '该修订版本之后没有变更。',
   andMore: '还有更多条目未显示。',
   restoreAll: (revision) => `全部恢复到修订版本 ${revision}`,
+  sizes: {
+    title: '键与子文件夹',
+    columns: { name: '名称', keys: '键数', live: '当前', history: '历史', total: '合计' },
+    hints: {
+      name: '按名称排序',
+      keys: '现存键的数量',
+      live: '当前的键和值',
+      history: '旧值和已删除的键，压缩后即被清除',
+      total: '计入配额的空间',
+    },
+    live: (size) => `当前数据 ${size}`,
+    history: (size) => `历史数据 ${size}`,
+    historyUnknown: '该成员不报告历史数据的大小',
+    page: (first, last, rows) => `第 ${first}–${last} 项，共 ${rows} 项`,
+    previous: '上一页',
+    next: '下一页',
+    omitted: (shown, all) => `共 ${all} 项，表格仅包含最大的 ${shown} 项。键树按名称列出所有键。`,
+    restricted: '仅统计您有权读取的键。',
+  },
 
   // ---- import and export
   files: '导入与导出',
@@ -68,7 +87,8 @@ export const keys: typeof english = {
   // ---- a key
   value: '值',
   format: '格式',
-  formats: { text: '文本', json: 'JSON', yaml: 'YAML', hex: '十六进制' },
+  formats: { text: '文本', json: 'JSON', yaml: 'YAML', hex: '十六进制', protobuf: 'Protobuf' },
+  treeIsCut: '仅显示前面的字段。十六进制格式可显示完整的值。',
   atRevision: (revision) => `修订版本 ${revision}`,
   keyVersion: (text) => `版本 ${text}`,
   hasLease: '已绑定租约',
@@ -118,6 +138,25 @@ export const keys: typeof english = {
     'folded code': '已折叠',
     unfold: '展开',
   },
+
+  // ---- a Kubernetes object
+  kubernetes: {
+    object: 'Kubernetes 对象',
+    kind: '类型',
+    namespace: '命名空间',
+    labels: '标签',
+    created: '创建时间',
+    deleted: '删除时间',
+    holder: '持有者',
+    renewed: '续约时间',
+    isEncrypted: (provider, name) =>
+      `Kubernetes 已对该值进行静态加密（${provider}，“${name}”）。请使用 kubectl 读取。`,
+  },
+
+  // ---- recent changes
+  times: (text) => `${text} 次`,
+  heartbeats: '反复更新的键',
+  moreHeartbeats: '按键名过滤可查看其余的键。',
 
   // ---- history
   history: '历史',

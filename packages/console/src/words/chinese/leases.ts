@@ -14,4 +14,12 @@ export const leases: typeof english = {
     '当前没有锁或选举。分布式锁保证同一时刻只有一个客户端持有资源；选举从多个客户端中选出 Leader。持有者和等待者会显示在这里。',
   holder: '持有者',
   waits: (place) => `等待中（第 ${place} 位）`,
+  leaseWithId: (id) => `租约 ${id}`,
+  leaseClient: '客户端',
+  clientHint: '最近一次创建或续约该租约的客户端',
+  apiServer: 'Kubernetes API 服务器',
+  kubernetesLeases: 'Kubernetes Lease 对象',
+  allKubernetesLeases: '所有 Lease 对象',
+  noHolder: '无持有者',
+  renewed: (when) => `上次续约：${when}`,
 }

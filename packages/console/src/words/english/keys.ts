@@ -43,6 +43,26 @@ export const keys = {
   noChanges: 'No changes since that revision.',
   andMore: 'More entries are not shown.',
   restoreAll: (revision: number) => `Restore all to revision ${revision}`,
+  sizes: {
+    title: 'Keys and subfolders',
+    columns: { name: 'Name', keys: 'Keys', live: 'Live', history: 'History', total: 'Total' },
+    hints: {
+      name: 'Sort by name',
+      keys: 'The number of keys that exist',
+      live: 'The current keys and values',
+      history: 'Older values and deleted keys, which a compaction removes',
+      total: 'The space that counts against the quota',
+    },
+    live: (size: string) => `${size} live`,
+    history: (size: string) => `${size} of history`,
+    historyUnknown: 'This member does not report the size of the history',
+    page: (first: string, last: string, rows: string) => `${first}–${last} of ${rows}`,
+    previous: 'Previous',
+    next: 'Next',
+    omitted: (shown: string, all: string) =>
+      `The table has the ${shown} largest of ${all} entries. The tree lists all keys by name.`,
+    restricted: 'Only the keys that you may read are counted.',
+  },
 
   // ---- import and export
   files: 'Import and export',
@@ -71,7 +91,8 @@ export const keys = {
   // ---- a key
   value: 'Value',
   format: 'Format',
-  formats: { text: 'Text', json: 'JSON', yaml: 'YAML', hex: 'Hex' },
+  formats: { text: 'Text', json: 'JSON', yaml: 'YAML', hex: 'Hex', protobuf: 'Protobuf' },
+  treeIsCut: 'Only the first fields are shown. The Hex format shows the whole value.',
   atRevision: (revision: number) => `revision ${revision}`,
   keyVersion: (text: string) => `version ${text}`,
   hasLease: 'attached to a lease',
@@ -107,6 +128,25 @@ export const keys = {
   deleted: 'Deleted.',
   /** Translations of CodeMirror's phrases, keyed by their English text. */
   editor: {} as Readonly<Record<string, string>>,
+
+  // ---- a Kubernetes object
+  kubernetes: {
+    object: 'Kubernetes object',
+    kind: 'Kind',
+    namespace: 'Namespace',
+    labels: 'Labels',
+    created: 'Created',
+    deleted: 'Deletion time',
+    holder: 'Holder',
+    renewed: 'Renewed',
+    isEncrypted: (provider: string, name: string) =>
+      `Kubernetes has encrypted this value at rest (${provider}, “${name}”). Use kubectl to read it.`,
+  },
+
+  // ---- recent changes
+  times: (text: string) => `${text} times`,
+  heartbeats: 'Updated repeatedly',
+  moreHeartbeats: 'Filter by key to see the others.',
 
   // ---- history
   history: 'History',

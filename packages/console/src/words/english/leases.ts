@@ -14,4 +14,12 @@ export const leases = {
     'There are no locks or elections. A lock gives one client at a time exclusive access, and an election picks a leader among several clients. Holders and waiters appear here.',
   holder: 'holder',
   waits: (place: number) => `waiting (#${place})`,
+  leaseWithId: (id: string) => `lease ${id}`,
+  leaseClient: 'Client',
+  clientHint: 'The client that last granted or renewed the lease',
+  apiServer: 'Kubernetes API server',
+  kubernetesLeases: 'Kubernetes Lease objects',
+  allKubernetesLeases: 'All Lease objects',
+  noHolder: 'No holder',
+  renewed: (when: string) => `Renewed ${when}`,
 }
