@@ -98,8 +98,8 @@ export class Activity {
       closed.clients = new Map([...closed.clients].sort((a, b) => b[1] - a[1]).slice(0, CLIENTS_MAX))
     this.#current = new Second()
     if (this.#seconds.unshift(this.#current) > SECONDS_KEPT + 1) this.#seconds.pop()
-    this.#callSampler.restart()
-    this.#keySampler.restart()
+    this.#callSampler.nextSecond()
+    this.#keySampler.nextSecond()
     this.slow.nextSecond()
     this.leaseHolders.nextSecond()
   }

@@ -1,12 +1,15 @@
-/** After this many samples, the mean distance between samples doubles. */
+/** After this many samples in a second, the mean distance between samples doubles. */
 const SAMPLES_PER_STRIDE = 64
 
 /**
- * Picks the requests to look at. It takes the first ones after each `restart`, and then ever fewer: about 700 of
- * 100,000, and 900 of a million. That bounds both the cost of the samples and the memory for them.
+ * Picks the requests to look at, which bounds both the cost of the samples and the memory for them. It takes all of up
+ * to 64 requests per second, about 100 per second of a steady load, and 700 of a sudden 100,000.
  */
 export class Sampler {
   #taken = 0
+  /** The sum of the weights of this second's samples. */
+  #seen = 0
+  #firstStride = 1
   /** The distance from the last sample to the next. */
   #gap = 1
   #left = 1
@@ -15,16 +18,21 @@ export class Sampler {
 
   /** Counts a request. @returns how many requests it stands for; 0 if it is not in the sample */
   next(): number {
-    if (--this.#left > 0) return 0
+    return --this.#left > 0 ? 0 : this.#take()
+  }
+
+  nextSecond(): void {
+    this.#firstStride = Math.max(1, Math.floor(this.#seen / (2 * SAMPLES_PER_STRIDE)))
+    this.#taken = this.#seen = 0
+    this.#left = this.#gap = 1
+  }
+
+  #take(): number {
     const weight = this.#gap
-    const stride = 2 ** Math.floor(++this.#taken / SAMPLES_PER_STRIDE)
+    this.#seen += weight
+    const stride = this.#firstStride << Math.floor(++this.#taken / SAMPLES_PER_STRIDE)
     this.#seed = (Math.imul(this.#seed, 1_664_525) + 1_013_904_223) | 0
     this.#left = this.#gap = 1 + ((this.#seed >>> 8) % (2 * stride - 1))
     return weight
-  }
-
-  restart(): void {
-    this.#taken = 0
-    this.#left = this.#gap = 1
   }
 }

@@ -1,3 +1,4 @@
+import { Style, allowsColor, styled } from '@etcd-ts/platform/terminal'
 import type { Io } from '../../process/io.ts'
 import type { Line, Size } from './frame.ts'
 
@@ -7,8 +8,6 @@ const LEAVE = '\x1b[?7h\x1b[?25h\x1b[?1049l'
 const HOME = '\x1b[H'
 const CLEAR_LINE = '\x1b[2K'
 const CLEAR_BELOW = '\x1b[J'
-const BOLD = '\x1b[1m'
-const NORMAL = '\x1b[m'
 /** Raw mode delivers Ctrl-C, Ctrl-D and Ctrl-\ as input. */
 const QUIT_KEYS = ['q', 'Q', '\x03', '\x04', '\x1c']
 
@@ -61,7 +60,7 @@ export class Screen {
   readonly #draw = (): void => {
     const size = outputSize()
     const lines = this.#render!(size).map(
-      ({ text, isHeading }) => CLEAR_LINE + (isHeading ? BOLD + text + NORMAL : text),
+      ({ text, isHeading }) => CLEAR_LINE + styled(text, Style.bold, isHeading && allowsColor(this.#io.env)),
     )
     this.#io.out(HOME + lines.join('\r\n') + (lines.length < size.height ? `\r\n${CLEAR_BELOW}` : ''))
   }

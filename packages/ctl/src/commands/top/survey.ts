@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { ApiError, type etcdserverpb, type etcdts, hexId, quote } from '@etcd-ts/api'
+import { ApiError, type etcdserverpb, type etcdts, hexId } from '@etcd-ts/api'
 import { type Activity, type Client, RpcError, mergeActivity } from '@etcd-ts/client'
+import { printable } from '@etcd-ts/platform/terminal'
 import { callErrorText } from '../../connection/call-error.ts'
 
 /** A member without figures. */
@@ -9,7 +10,7 @@ export interface MissingMember {
   readonly name: string
   /** Printable. */
   readonly problem: string
-  /** Undefined if the member runs etcd. */
+  /** Set if a request failed. */
   readonly error: unknown
 }
 
@@ -74,6 +75,7 @@ export class Survey {
           return outcome
         }),
       ).catch(() => undefined)
+    // The extra delay lets a given endpoint that has just responded win the race.
     const early = await Promise.race([firstOwn(given), headStart.then(() => sleep(0, undefined))])
     const own = early === undefined ? clientURLs.map((url) => this.#ask(url)) : []
     const outcome = early ?? (await firstOwn([...given, ...own]))
@@ -104,8 +106,4 @@ export class Survey {
       return { memberId: undefined, name, problem, error }
     }
   }
-}
-
-function printable(text: string): string {
-  return quote(text).slice(1, -1)
 }
