@@ -11,10 +11,12 @@ const EXIT_CODES = {
   Success: 'Success.',
   Error: 'A request failed or timed out, a check did not pass, or a command or flag is unknown.',
   BadConnection:
-    'The client could not connect or authenticate, or `lease list`, `timetolive` or `keep-alive` failed.',
+    'The client could not connect or authenticate, `doctor` could not check, or `lease list`, `timetolive` or `keep-alive` failed.',
   InvalidInput: 'The input of `txn` or `watch -i` is invalid, or the prefix of `check` is not empty.',
   BadFeature: 'An output format, sort order, consistency level or workload is not supported.',
   Interrupted: 'The server canceled a watch, or `snapshot save` failed.',
+  Warnings: '`doctor` has found problems, but no critical one.',
+  Critical: '`doctor` has found a critical problem.',
   BadArguments: 'The arguments are invalid.',
 }
 

@@ -20,6 +20,7 @@ export const root: Command = {
     { name: 'audit', load: async () => (await import('./audit/audit.ts')).audit, isNewer: true },
     { name: 'du', load: async () => (await import('./du.ts')).du, isNewer: true },
     { name: 'top', load: async () => (await import('./top/top.ts')).top, isNewer: true },
+    { name: 'doctor', load: async () => (await import('./doctor.ts')).doctor, isNewer: true },
     { name: 'alarm', load: async () => (await import('./alarm.ts')).alarm },
     { name: 'defrag', load: async () => (await import('./defrag.ts')).defrag },
     { name: 'endpoint', load: async () => (await import('./endpoint/endpoint.ts')).endpoint },

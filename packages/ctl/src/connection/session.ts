@@ -25,6 +25,8 @@ export interface ConnectOptions {
   readonly access?: Access
   /** Whether to log each failed request or, on a terminal, to say why requests are waiting. Default: true */
   readonly warns?: boolean
+  /** Leaves logging in to the first request, for a command that goes on if that fails. Default: false */
+  readonly defersLogin?: boolean
 }
 
 export interface Access {
@@ -63,10 +65,13 @@ export async function openSession(invocation: Invocation, options?: EnvironmentO
     timeoutMs,
     endpoints,
     tls,
-    async connect(chosen = endpoints, { access = { tls, credentials }, warns = true } = {}) {
+    async connect(
+      chosen = endpoints,
+      { access = { tls, credentials }, warns = true, defersLogin = false } = {},
+    ) {
       const { Client } = await import('@etcd-ts/client')
       try {
-        return await Client.connect({
+        return await Client[defersLogin ? 'create' : 'connect']({
           ...base,
           ...hints?.follow(access.tls, access.prefix ?? '', warns),
           ...(warns && (debug || hints === undefined) && { onRetry: logAttempt }),

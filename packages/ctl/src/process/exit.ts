@@ -5,6 +5,8 @@ export const ExitCode = {
   InvalidInput: 3,
   BadFeature: 4,
   Interrupted: 5,
+  Warnings: 6,
+  Critical: 7,
   BadArguments: 128,
 } as const
 export type ExitCode = (typeof ExitCode)[keyof typeof ExitCode]

@@ -1,4 +1,4 @@
-import { etcdts } from '@etcd-ts/api'
+import { etcdserverpb, etcdts } from '@etcd-ts/api'
 import type { Method } from '@etcd-ts/grpc'
 import type { MvccStore } from '@etcd-ts/mvcc'
 import type { Clock } from '@etcd-ts/platform'
@@ -6,6 +6,7 @@ import type { Alarms } from '../apply/alarms.ts'
 import type { ServerConfig } from '../config/index.ts'
 import type { Cluster } from '../membership/cluster.ts'
 import type { Counters } from '../metrics/index.ts'
+import type { AutoDisarm } from '../quota/auto-disarm.ts'
 import type { Quota } from '../quota/quota.ts'
 import type { RaftLoop } from '../raft/raft-loop.ts'
 import { memberMessage } from '../rpc/cluster.ts'
@@ -19,6 +20,7 @@ export interface ReportParts extends HeaderSource {
   readonly store: MvccStore
   readonly quota: Quota
   readonly alarms: Pick<Alarms, 'list'>
+  readonly autoDisarm: Pick<AutoDisarm, 'willDisarm'>
   readonly metrics: Counters
   readonly clock: Clock
 }
@@ -33,7 +35,7 @@ export function reportMethod(parts: ReportParts): [path: string, method: Method]
 }
 
 function report(parts: ReportParts): etcdts.ReportResponse {
-  const { config, cluster, loop, store, quota, alarms, metrics, clock } = parts
+  const { config, cluster, loop, store, quota, alarms, autoDisarm, metrics, clock } = parts
   // Only the frontend knows the certificates and the state of the v2 API.
   metrics.beforeRender()
   const { certificates, v2State, recentLeaderTerms } = metrics.server
@@ -61,9 +63,11 @@ function report(parts: ReportParts): etcdts.ReportResponse {
     keys: store.keyCount,
     compactRevision: Math.max(0, store.compactedRevision),
     hasAutoCompaction: config.autoCompaction.mode !== 'off',
-    alarms: alarms
-      .list()
-      .map(({ memberID, alarm }) => ({ memberId: memberID, type: alarm, clearsItself: false })),
+    alarms: alarms.list().map(({ memberID, alarm }) => ({
+      memberId: memberID,
+      type: alarm,
+      clearsItself: alarm === etcdserverpb.AlarmType.NOSPACE && autoDisarm.willDisarm(memberID),
+    })),
     certificates: certificates.map(({ flag, file, expirySeconds }) => ({
       flag,
       file,

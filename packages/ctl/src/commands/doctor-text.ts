@@ -1,0 +1,177 @@
+/** The English wording of findings. */
+import { hexId } from '@etcd-ts/api'
+import type { ExaminedMember, ExpiringCertificate, Finding, Remedy, SpaceFigures } from '@etcd-ts/client'
+import { humanSize } from '../output/size.ts'
+
+export interface FindingText {
+  /** What is wrong, in one sentence. */
+  readonly message: string
+  /** What that means, and what to do apart from the finding's commands. */
+  readonly advice: readonly string[]
+}
+
+export const PURPOSES: Readonly<Record<Remedy['purpose'], string>> = {
+  compact: 'Discard the history; current values stay:',
+  defragment: 'Give back the free pages; the member serves no requests meanwhile:',
+  disarm: 'Clear the alarm:',
+  findLargeKeys: 'See which keys take the space:',
+  moveLeader: 'Move the leadership to a member with a faster disk:',
+  promote: 'Promote the learner:',
+  removeLost: 'Only if it is lost for good, remove it and add a new member:',
+  removeVoter: 'To remove one:',
+  showLoad: 'See the load and the latencies:',
+  showStatus: 'Compare the members:',
+}
+
+/** What a skipped check would have covered. */
+export const CHECKS: Readonly<Partial<Record<Finding['kind'], string>>> = {
+  frequentElections: 'recent elections',
+  slowDisk: 'disk latency',
+  clockSkew: 'clock skew',
+  fillingUp: 'the quota',
+  neverCompacted: 'compaction',
+  certificateExpiry: 'peer and CA certificates',
+  evenVoters: 'the number of voters',
+  openV2: 'the v2 API',
+}
+
+export function namesOf(members: readonly ExaminedMember[]): string {
+  return new Intl.ListFormat('en-GB').format(members.map(({ id, name }) => name || hexId(id)))
+}
+
+export function counted(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? '' : 's'}`
+}
+
+export function findingText(finding: Finding, nowMs: number): FindingText {
+  const { members } = finding
+  const names = namesOf(members)
+  const [is, has, it] = members.length === 1 ? ['is', 'has', 'it'] : ['are', 'have', 'them']
+  const text = (message: string, ...advice: string[]): FindingText => ({ message, advice })
+  switch (finding.kind) {
+    case 'noLeader':
+      return text(
+        `The cluster has no leader${members.length === 0 ? '' : `: ${names} ${is} unreachable`}.`,
+        `Writes and linearizable reads fail until ${finding.quorum === undefined ? 'most voters are' : `${counted(finding.quorum, 'voter')} are`} running and connected.`,
+        ...(members.length === 0
+          ? ["Check the members' peer URLs, firewalls and peer certificates; their logs name the failure."]
+          : [
+              `Start ${it}. If that is impossible, stop the other members and run 'etcdutl recover DATA-DIR...'.`,
+            ]),
+      )
+    case 'unreachable':
+      return text(
+        members.every(({ peerUrls, name }) => name === '' && peerUrls.length > 0)
+          ? `${names} ${has} been added, but never started.`
+          : `${names} ${is} unreachable, also for the other members.`,
+        ...(finding.spare === 0 ? ['The cluster works, but the loss of another voter would stop it.'] : []),
+        `Start ${it}, or check the machine and its network.`,
+      )
+    case 'partitioned':
+      return text(
+        `${names} ${is} running, but cut off from the leader.`,
+        [
+          'Check firewalls, peer certificates and the peer URLs',
+          ...members.flatMap(({ peerUrls }) => peerUrls),
+        ].join(' ') + '.',
+      )
+    case 'frequentElections':
+      return text(
+        `The leader has changed ${finding.leaderChanges} times in the last ten minutes.`,
+        'Each change delays requests. Check the members for restarts, a lack of CPU and network delays.',
+        'If the delays are normal for your network, raise --election-timeout and --heartbeat-interval on all members.',
+      )
+    case 'slowDisk':
+      return text(
+        `${names} ${has} a slow disk: a WAL sync takes ${finding.syncMs} ms.`,
+        'It should take less than 10 ms. Stop other work on that disk, or move the WAL to a faster one (--wal-dir).',
+      )
+    case 'lagging':
+      return text(
+        `${names} ${is} lagging by more than two seconds and up to ${finding.entries} log ${finding.entries === 1 ? 'entry' : 'entries'}.`,
+        'That is normal for a while after a start. If it lasts, check CPU and the network to the leader.',
+      )
+    case 'clockSkew':
+      return text(
+        `The clock of ${names} is ${durationText(Math.abs(finding.aheadMs))} ${finding.aheadMs > 0 ? 'ahead of' : 'behind'} the others.`,
+        "Tokens, certificates and v2 TTLs depend on it. Synchronize it, for example with 'timedatectl set-ntp true'.",
+      )
+    case 'fillingUp':
+      return text(`The store is filling up: ${usageText(finding, names)}.`, ...spaceAdvice(finding))
+    case 'noSpace':
+      return text(
+        `The NOSPACE alarm is active, and writes are rejected: ${usageText(finding, names)}.`,
+        ...spaceAdvice(finding),
+        finding.clearsItself
+          ? 'The alarm clears itself a few seconds after all members are reachable and have room.'
+          : 'The alarm will not clear itself.',
+      )
+    case 'neverCompacted':
+      return text(
+        `The store has never been compacted, and keeps ${finding.revision} revisions${finding.historyBytes === undefined ? '' : ` with ${humanSize(finding.historyBytes)} of history`}.`,
+        'It will grow to its quota. To compact regularly, start the members with --auto-compaction-retention=1h.',
+      )
+    case 'corrupt':
+      return text(
+        `The CORRUPT alarm is active, and writes are rejected${names && `: the data of ${names} differs from the others'`}.`,
+        'Once the alarm is cleared, a member of etcd-ts fetches a good copy from another. Replace a member of etcd first.',
+      )
+    case 'certificateExpiry':
+      return text(
+        `A certificate ${expiryText(finding.certificates[0]!, nowMs)}.`,
+        ...finding.certificates.map((each) => {
+          const owner = each.member === undefined ? 'etcdctl' : namesOf([each.member])
+          return `${owner}: --${each.flag}${each.file && ` ${each.file}`} ${expiryText(each, nowMs)}.`
+        }),
+        'Replace the files. Members load them without a restart, except that etcd needs one for a new CA.',
+      )
+    case 'evenVoters':
+      return text(
+        `The cluster has ${finding.voters} voters, which tolerate no more failures than ${finding.voters - 1}.`,
+        "Use an odd number. To add one, run 'etcdctl member add NAME --peer-urls=URL' and start it.",
+      )
+    case 'openV2':
+      return text(
+        `The v2 API of ${names} is open to anonymous clients, although authentication is enabled.`,
+        `Restart ${it} with --enable-v2=false. If you need v2, enable its own authentication and remove the role guest.`,
+      )
+  }
+}
+
+function usageText({ countedBytes, quotaBytes }: SpaceFigures, name: string): string {
+  const used = `${name} uses ${humanSize(countedBytes)}`
+  if (quotaBytes === Infinity) return used
+  return `${used} of ${humanSize(quotaBytes)} (${Math.round((100 * countedBytes) / quotaBytes)} %)`
+}
+
+function spaceAdvice({ cause, historyBytes = 0 }: SpaceFigures): string[] {
+  const shrink =
+    'Delete keys and run doctor again, or restart the members with a larger --quota-backend-bytes.'
+  const advice: Record<SpaceFigures['cause'], string[]> = {
+    liveKeys: [`Most of that is live keys; ${humanSize(historyBytes)} is history.`, shrink],
+    history: [
+      `Most of that is history (${humanSize(historyBytes)}).`,
+      'To keep it small, compact more often, for example with --auto-compaction-retention=1h.',
+    ],
+    freePages: ['Most of that is free pages, which etcd counts until it is defragmented.'],
+    unknown: ['That may be live keys or history. If a compaction frees too little, it is live keys.', shrink],
+    none: [],
+  }
+  return advice[cause]
+}
+
+function expiryText({ expiryMs }: ExpiringCertificate, nowMs: number): string {
+  const duration = durationText(Math.abs(expiryMs - nowMs))
+  return expiryMs > nowMs ? `expires in ${duration}` : `expired ${duration} ago`
+}
+
+const UNITS = [
+  ['day', 86_400_000],
+  ['hour', 3_600_000],
+  ['minute', 60_000],
+] as const
+
+function durationText(ms: number): string {
+  const [unit, unitMs] = UNITS.find(([, unitMs]) => ms >= 2 * unitMs) ?? ['second', 1000]
+  return counted(Math.round(ms / unitMs), unit)
+}

@@ -1,0 +1,178 @@
+import { ApiError, hexId, shellWord } from '@etcd-ts/api'
+import { diagnose, probeEndpoint } from '@etcd-ts/client'
+import type { CertificateFacts, Diagnosis, ExaminedMember, Finding, Remedy } from '@etcd-ts/client'
+import { printable } from '@etcd-ts/platform/terminal'
+import { certificatesIn } from '@etcd-ts/platform/tls'
+import type { Command, Invocation } from '../cli/command.ts'
+import { callErrorText } from '../connection/call-error.ts'
+import { variableOf } from '../connection/environment.ts'
+import { fetchPage } from '../connection/http-page.ts'
+import { openSession, type Session } from '../connection/session.ts'
+import { problemText } from '../hints/problem-text.ts'
+import { checkFormat, display } from '../output/display.ts'
+import { badArguments, ExitCode, ExitError } from '../process/exit.ts'
+import { CHECKS, counted, findingText, namesOf, PURPOSES } from './doctor-text.ts'
+
+export const doctor: Command = {
+  name: 'doctor',
+  use: 'doctor',
+  short: 'Checks all members, and says what is wrong and what to run',
+  notes: [
+    'Works without a quorum, and changes no data. Each request may take 2s, unless --command-timeout is set.',
+    'Exits with 0 if the cluster is healthy, 6 for warnings, 7 for a critical finding, and 2 if it could not check.',
+    'The output formats are simple and json.',
+  ].join('\n'),
+  run,
+}
+
+const TIMEOUT_MS = 2000
+/** For finding out why an endpoint has failed, which takes this long only if it is silent. */
+const PROBE_TIMEOUT_MS = 1000
+
+const EXIT_CODES: Readonly<Record<Diagnosis['verdict'], number>> = {
+  healthy: ExitCode.Success,
+  warning: ExitCode.Warnings,
+  critical: ExitCode.Critical,
+  unknown: ExitCode.BadConnection,
+}
+
+async function run(invocation: Invocation): Promise<void> {
+  const { args, flags, io } = invocation
+  if (args.length > 0) throw badArguments('doctor command accepts no arguments')
+  const session = await openSession(invocation)
+  checkFormat(session.format, { simple: String, json: String })
+  const timeoutMs = flags.changed('command-timeout') ? session.timeoutMs : TIMEOUT_MS
+  const client = await session.connect(undefined, { warns: false, defersLogin: true })
+  const diagnosis = await diagnose(client, {
+    timeoutMs,
+    fetchPage: async (endpoint, request) =>
+      fetchPage(endpoint, session.tls, {
+        ...request,
+        signal: AbortSignal.timeout(Math.ceil(request.timeoutMs)),
+      }),
+    probesDisks: true,
+    clientCertificates: ownCertificates(invocation, session),
+  })
+  const gaps = await gapsOf(diagnosis, session)
+  const commandOf = (remedy: Remedy): string => commandLine(remedy, invocation)
+  display(io, session.format, {
+    simple: () => plainText(diagnosis, gaps, commandOf),
+    json: () => jsonText(diagnosis, gaps, commandOf),
+  })
+  if (diagnosis.verdict !== 'healthy') throw new ExitError(EXIT_CODES[diagnosis.verdict], '')
+}
+
+function ownCertificates({ flags }: Invocation, { tls }: Session): CertificateFacts[] {
+  return Object.entries({ cert: tls?.certificate, cacert: tls?.authorities }).flatMap(([flag, pem]) => {
+    if (pem === undefined) return []
+    const expiries = certificatesIn(Buffer.from(pem)).map(({ validTo }) => Date.parse(validTo))
+    return [{ flag, file: flags.text(flag), expiryMs: Math.min(...expiries) }]
+  })
+}
+
+/** What could not be checked, and why. Endpoints that failed alike share a line. */
+async function gapsOf({ failures, skipped }: Diagnosis, { tls }: Session): Promise<string[]> {
+  const causes = await Promise.all(
+    failures.map(async ({ endpoint, error, hasResponded }) => {
+      const signal = AbortSignal.timeout(PROBE_TIMEOUT_MS)
+      const problem = hasResponded ? undefined : await probeEndpoint(endpoint, { tls, signal })
+      if (problem === undefined) return { endpoint, text: errorText(error) }
+      const { cause, advice } = problemText(problem, [endpoint], tls)
+      return { endpoint, text: `${cause}. ${advice}` }
+    }),
+  )
+  const checks = skipped.map(({ kind, members }) => ({
+    check: CHECKS[kind] ?? kind,
+    names: namesOf(members),
+  }))
+  return [
+    ...grouped(causes.map(({ endpoint, text }) => [text, endpoint])).map(([text, endpoints]) =>
+      text.includes(endpoints) ? text : `${endpoints}: ${text}`,
+    ),
+    ...grouped(checks.map(({ check, names }) => [names, check])).map(([names, list]) => `${names}: ${list}`),
+  ]
+}
+
+function errorText(error: Error): string {
+  const reason = error instanceof ApiError ? error.reason : undefined
+  if (reason === 'userEmpty' || reason === 'adminUserEmpty') return 'authentication is enabled. Pass --user.'
+  if (reason === 'contextDeadlineExceeded')
+    return 'the request timed out. Logging in needs a quorum; without one, pass all members in --endpoints.'
+  return callErrorText(error)
+}
+
+/** Joins the values of each key with commas. */
+function grouped(pairs: readonly (readonly [key: string, value: string])[]): [string, string][] {
+  const groups = new Map<string, string>()
+  for (const [key, value] of pairs) groups.set(key, groups.has(key) ? `${groups.get(key)}, ${value}` : value)
+  return [...groups]
+}
+
+/** The flags that a pasted command needs in order to connect as this one did. Secrets are left out. */
+const CONNECTION_FLAGS = ['cacert', 'cert', 'key', 'insecure-transport', 'insecure-skip-tls-verify', 'user']
+
+function commandLine({ args, endpoint }: Remedy, { flags, globals, io }: Invocation): string {
+  const isInEnvironment = (variable: string): boolean => io.env[variable] !== undefined
+  const repeated = globals.flatMap((flag) => {
+    const { name } = flag
+    if (!CONNECTION_FLAGS.includes(name) || !flags.changed(name) || isInEnvironment(variableOf(flag)))
+      return []
+    const value = flags.shown(flag)
+    return [`--${name}=${name === 'user' && !flags.changed('password') ? value.split(':')[0] : value}`]
+  })
+  // etcdctl rejects a flag whose variable is set, so override the variable instead.
+  const variables: string[] = []
+  const words: string[] = []
+  for (const arg of [`--endpoints=${endpoint}`, ...repeated, ...args]) {
+    const flag = globals.find(({ name }) => arg.startsWith(`--${name}=`))
+    if (flag === undefined || !isInEnvironment(variableOf(flag))) words.push(shellWord(arg))
+    else variables.push(`${variableOf(flag)}=${shellWord(arg.slice(arg.indexOf('=') + 1))}`)
+  }
+  return [...variables, 'etcdctl', ...words].join(' ')
+}
+
+type CommandOf = (remedy: Remedy) => string
+
+function plainText(diagnosis: Diagnosis, gaps: readonly string[], commandOf: CommandOf): string {
+  const paragraphs = diagnosis.findings.map((finding) => {
+    const { message, advice } = findingText(finding, diagnosis.nowMs)
+    const commands = finding.remedies.flatMap((remedy, at, all) => [
+      ...(remedy.purpose === all[at - 1]?.purpose ? [] : [PURPOSES[remedy.purpose]]),
+      `  ${commandOf(remedy)}`,
+    ])
+    return [`${finding.severity.toUpperCase()}: ${message}`, ...advice, ...commands]
+  })
+  if (gaps.length > 0) paragraphs.push(['Not checked:', ...gaps])
+  paragraphs.push([summary(diagnosis)])
+  return paragraphs.map((lines) => `${lines.map(printable).join('\n  ')}\n`).join('\n')
+}
+
+function summary({ verdict, findings, members }: Diagnosis): string {
+  const checked = members.filter(({ facts }) => facts).length
+  if (checked === 0) return 'Could not check the cluster: no member responded.'
+  const scope = `Checked ${checked < members.length ? `${checked} of ` : ''}${counted(members.length, 'member')}`
+  if (verdict === 'healthy') return `${scope}: no problems found.`
+  if (verdict === 'unknown') return `${scope}: no problems found, but the check is incomplete.`
+  return `${scope}: ${counted(findings.length, 'problem')} found.`
+}
+
+function jsonText(diagnosis: Diagnosis, gaps: readonly string[], commandOf: CommandOf): string {
+  const { verdict, members, nowMs } = diagnosis
+  const findings = diagnosis.findings.map((finding: Finding) => ({
+    ...finding,
+    ...findingText(finding, nowMs),
+    members: finding.members.map(memberJson),
+    remedies: finding.remedies.map((remedy) => ({ ...remedy, command: commandOf(remedy) })),
+    ...(finding.kind === 'certificateExpiry' && {
+      certificates: finding.certificates.map((each) => ({
+        ...each,
+        member: each.member && memberJson(each.member),
+      })),
+    }),
+  }))
+  return `${JSON.stringify({ verdict, findings, members: members.map(memberJson), notChecked: gaps })}\n`
+}
+
+function memberJson({ id, name, endpoint, facts }: ExaminedMember): object {
+  return { id: hexId(id), name, endpoint, responded: facts !== undefined }
+}

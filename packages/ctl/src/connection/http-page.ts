@@ -1,0 +1,44 @@
+import { type IncomingMessage, request as requestPlain } from 'node:http'
+import { request as requestTls } from 'node:https'
+import { TLSSocket } from 'node:tls'
+import { type HttpPage, isSecure, parseEndpoint, type TlsOptions } from '@etcd-ts/client'
+import { dialerOf } from '@etcd-ts/platform/tls'
+
+/** The metrics of a member take a few hundred kilobytes. */
+const PAGE_CHARS_MAX = 16 * 1024 * 1024
+
+/** Sends a GET, or a POST if there is a `body`, to a client URL, without a token or password. @throws Error */
+export async function fetchPage(
+  endpoint: string,
+  tls: TlsOptions | undefined,
+  { path, body, signal }: { readonly path: string; readonly body?: string; readonly signal?: AbortSignal },
+): Promise<HttpPage> {
+  const parsed = parseEndpoint(endpoint)
+  const { host, port, path: socketPath } = parsed
+  const options = {
+    ...(socketPath === undefined ? { host, port } : { socketPath }),
+    method: body === undefined ? 'GET' : 'POST',
+    path,
+    headers: { connection: 'close' },
+    signal,
+  }
+  const target = socketPath === undefined ? { host, port } : { path: socketPath }
+  const response = await new Promise<IncomingMessage>((resolve, reject) => {
+    const request = isSecure(parsed, tls)
+      ? requestTls({ ...options, ...dialerOf(tls).requestOptions(target) }, resolve)
+      : requestPlain(options, resolve)
+    request.on('error', reject).end(body)
+  })
+  const { socket, headers, statusCode: status = 0 } = response
+  const validTo = socket instanceof TLSSocket ? socket.getPeerCertificate().valid_to : undefined
+  let text = ''
+  for await (const chunk of response.setEncoding('utf8')) {
+    text += String(chunk)
+    if (text.length > PAGE_CHARS_MAX) throw new Error(`the response to ${path} is too large`)
+  }
+  return { status, text, dateMs: timeOf(headers.date), certificateExpiryMs: timeOf(validTo) }
+}
+
+function timeOf(text = ''): number | undefined {
+  return Date.parse(text) || undefined
+}

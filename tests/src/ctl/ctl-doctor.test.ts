@@ -1,0 +1,391 @@
+// `etcdctl doctor` on real clusters: each fault is named, its commands work when pasted, and it goes away.
+import assert from 'node:assert/strict'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { suite, test } from 'node:test'
+import { isDeepStrictEqual } from 'node:util'
+import { etcdserverpb, shellWord } from '@etcd-ts/api'
+import { Client, diagnose } from '@etcd-ts/client'
+import { startCluster } from '@etcd-ts/server'
+import {
+  ClusterProcess,
+  GrpcClient,
+  type Scope,
+  ServerProcess,
+  type ServerProgram,
+  type TlsFiles,
+  clockStepsEnvironment,
+  etcdReleases,
+  eventually,
+  findEtcd,
+  freeAfter,
+  makeTempDir,
+  ourCtlCommand,
+  ourServer,
+  skipWithout,
+} from '@etcd-ts/testkit'
+import { TRUE, commonNames, der, issue, keyOf, sequence } from '../certificates/issue.ts'
+import { oracle, skipWithoutOracle } from '../common/oracle.ts'
+import { runTool, runWell } from './run-tool.ts'
+
+const WAIT_MS = 120_000
+const PATIENT = ['--dial-timeout=60s', '--command-timeout=60s']
+/** A busy machine must cause neither slow syncs nor elections. */
+const CALM = [
+  '--unsafe-no-fsync',
+  '--election-timeout=50000',
+  '--strict-reconfig-check=false',
+  '--bcrypt-cost=4',
+]
+const QUOTA_BYTES = 2_000_000
+const EXIT_CODES = { healthy: 0, warning: 6, critical: 7, unknown: 2 }
+
+interface Finding {
+  readonly kind: string
+  readonly members: readonly { readonly id: string; readonly name: string }[]
+  readonly remedies: readonly { readonly purpose: string; readonly command: string }[]
+  readonly [figure: string]: unknown
+}
+
+interface Output {
+  readonly verdict: keyof typeof EXIT_CODES
+  readonly findings: readonly Finding[]
+  readonly notChecked: readonly string[]
+}
+
+/** Runs etcdctl with one set of flags and variables. */
+class Operator {
+  readonly #command: readonly string[]
+  readonly #variables: readonly string[]
+
+  constructor(flags: readonly string[], variables: readonly string[] = []) {
+    this.#variables = ['env', ...variables]
+    this.#command = [...this.#variables, ...ourCtlCommand(), ...flags]
+  }
+
+  run(...args: string[]): ReturnType<typeof runTool> {
+    return runTool(this.#command, ...args)
+  }
+
+  async doctor(...flags: string[]): Promise<Output> {
+    const { code, stdout, stderr } = await this.run('doctor', '-w', 'json', ...flags)
+    assert.equal(stderr, '')
+    const output = JSON.parse(stdout) as Output
+    assert.equal(code, EXIT_CODES[output.verdict])
+    return output
+  }
+
+  async isHealthy(): Promise<Output> {
+    const output = await this.doctor(...PATIENT)
+    assert.deepEqual([output.findings, output.verdict], [[], 'healthy'])
+    return output
+  }
+
+  /** Waits until the findings are exactly these, each written as its kind followed by its members. */
+  async finds(expected: readonly string[], before?: () => Promise<unknown>): Promise<Output> {
+    let output: Output | undefined
+    return eventually(`the findings [${expected.join(', ')}]`, WAIT_MS, async () => {
+      await before?.()
+      output = await this.doctor()
+      const found = output.findings.map(({ kind, members }) =>
+        [kind, ...members.map(({ id, name }) => name || id).sort()].join(' '),
+      )
+      return output.verdict !== 'unknown' && isDeepStrictEqual(found, expected) ? output : undefined
+    }).catch((cause: unknown) => {
+      throw new Error(`doctor printed ${JSON.stringify(output)}`, { cause })
+    })
+  }
+
+  /** Runs the commands of the first finding in a shell. */
+  async pastes({ findings: [finding] }: Output, purposes: readonly string[]): Promise<void> {
+    assert.deepEqual(
+      finding?.remedies.map(({ purpose }) => purpose),
+      purposes,
+    )
+    const etcdctl = `${ourCtlCommand().map(shellWord).join(' ')} --dial-timeout=60s `
+    for (const { command } of finding.remedies)
+      await runWell([...this.#variables, 'sh', '-c', command.replace('etcdctl ', etcdctl)])
+  }
+}
+
+function connect(scope: Scope, endpoints: readonly string[]): Client {
+  const client = Client.create({ endpoints })
+  freeAfter(scope, () => client.close())
+  return client
+}
+
+/** Writes about `share` of the quota, to one key or to many. Stops when the store is full. */
+async function write({ kv }: Client, share: number, to: 'one' | 'many'): Promise<void> {
+  const value = Buffer.alloc(QUOTA_BYTES / 100)
+  try {
+    for (let count = 0; count < share * 100; count++)
+      await kv.put({ key: Buffer.from(to === 'one' ? '/one' : `/many/${count}`), value })
+  } catch (error) {
+    assert.match(String(error), /database space exceeded/)
+  }
+}
+
+async function enableAuth({ auth }: Client): Promise<void> {
+  await auth.userAdd({ name: 'root', password: 'secret' })
+  await auth.userGrantRole({ user: 'root', role: 'root' })
+  await auth.authEnable()
+}
+
+/** A certificate for 127.0.0.1 and its CA, with the days that they remain valid. */
+function certificates(scope: Scope, days: { readonly leaf: number; readonly ca: number }): TlsFiles {
+  const directory = makeTempDir(scope, 'doctor')
+  const draft = (name: keyof typeof days, id: string, value: Buffer): Parameters<typeof issue>[0] => ({
+    subject: commonNames([name]),
+    key: keyOf('P-256', name),
+    version: 3,
+    serial: 1,
+    days: [-1, days[name]],
+    extensions: { [id]: { value } },
+    hash: 'sha256',
+  })
+  const ca = draft('ca', '2.5.29.19', sequence(TRUE))
+  const leaf = draft(
+    'leaf',
+    '2.5.29.17',
+    sequence(der(0x82, 'localhost'), der(0x87, Buffer.of(127, 0, 0, 1))),
+  )
+  const file = (name: string, text: string | Buffer): string => {
+    writeFileSync(join(directory, name), text)
+    return join(directory, name)
+  }
+  return {
+    caFile: file('the ca.pem', issue(ca, ca)),
+    certFile: file('cert.pem', issue(leaf, ca)),
+    keyFile: file('key.pem', leaf.key.export({ type: 'pkcs8', format: 'pem' })),
+  }
+}
+
+function operatorWithTls(endpoint: string, { caFile, certFile, keyFile }: TlsFiles): Operator {
+  return new Operator([
+    `--endpoints=${endpoint}`,
+    `--cacert=${caFile}`,
+    `--cert=${certFile}`,
+    `--key=${keyFile}`,
+  ])
+}
+
+function withClockAnHourBehind(program: ServerProgram): ServerProgram {
+  const variables = Object.entries(clockStepsEnvironment(Number.MAX_SAFE_INTEGER)).map((pair) =>
+    pair.join('='),
+  )
+  return { ...program, command: ['env', ...variables, ...program.command] }
+}
+
+void suite('etcdctl doctor', { concurrency: 6 }, () => {
+  void test('membership, the network and clocks', async (t) => {
+    const cluster = await ClusterProcess.start(t, { size: 1, flags: CALM, links: true })
+    const m1 = cluster.member('m1')
+    const operator = new Operator([`--endpoints=${m1.endpoint}`])
+    assert.deepEqual(await operator.run('doctor', ...PATIENT), {
+      code: 0,
+      stdout: 'Checked 1 member: no problems found.\n',
+      stderr: '',
+    })
+
+    const m2 = await cluster.join()
+    await cluster.join({ learner: true })
+    await cluster.settled()
+    await operator.pastes(await operator.finds(['evenVoters']), ['promote'])
+
+    const client = connect(t, [m1.endpoint])
+    const put = (): Promise<unknown> => client.kv.put({ key: Buffer.from('k') })
+    const busy = new AbortController()
+    const writing = (async () => {
+      while (!busy.signal.aborted) await put()
+    })()
+    await operator.isHealthy().finally(() => busy.abort())
+    await writing
+
+    // As from a browser that reaches only one member.
+    const { verdict, members } = await diagnose(client, { endpointsOf: () => [], timeoutMs: WAIT_MS })
+    assert.deepEqual([verdict, members.filter(({ facts }) => facts).length], ['healthy', 1])
+
+    cluster.delay(m1, m2, 4000)
+    await operator.finds(['lagging m2'], put)
+    cluster.heal()
+    cluster.isolate(m2, 'reset')
+    await operator.finds(['partitioned m2'], put)
+    cluster.heal()
+
+    await cluster.join({ program: withClockAnHourBehind(ourServer()) })
+    const { findings } = await operator.finds(['clockSkew m4', 'evenVoters'])
+    assert.equal(Math.round(Number(findings[0]?.['aheadMs']) / 600_000), -6)
+  })
+
+  void test('a paused member', async (t) => {
+    const cluster = await ClusterProcess.start(t, { size: 1, flags: CALM })
+    const m2 = await cluster.join()
+    await cluster.join()
+    m2.pause()
+    const operator = new Operator([`--endpoints=${cluster.endpoints.toReversed().join(',')}`])
+    const output = await operator.finds(['unreachable m2'])
+    assert.match(output.notChecked.join('\n'), new RegExp(`no response from ${m2.endpoint}`))
+    await operator.pastes(output, ['removeLost'])
+    await m2.kill()
+    const survivors = new Operator([`--endpoints=${cluster.member('m1').endpoint}`])
+    await survivors.finds(['evenVoters'])
+  })
+
+  void test('restarts, a slow disk and elections', async (t) => {
+    const cluster = await startCluster({ heartbeatInterval: 100, electionTimeout: 3000 })
+    freeAfter(t, () => cluster.close())
+    const operator = new Operator([`--endpoints=${cluster.endpoints.join(',')}`])
+    const client = connect(t, cluster.endpoints)
+    const { members } = await client.cluster.memberList({})
+    const lead = (index: number): Promise<unknown> =>
+      eventually(`m${index} leads`, WAIT_MS, async () => {
+        const { ID } = members.find(({ name }) => name === `m${index}`)!
+        const [endpoint] = cluster.leader?.endpoints ?? []
+        // It fails if the target has not caught up since its restart.
+        return endpoint && client.maintenance.moveLeader(endpoint, ID).catch(() => undefined)
+      })
+
+    // The worst order for a rolling restart: each member is the leader when its turn comes.
+    for (const [index, member] of cluster.members.entries()) {
+      await lead((index + 1) % 3)
+      await member.kill()
+      await member.start()
+    }
+    await operator.isHealthy()
+
+    const slow = cluster.leader!
+    const sync = async (): Promise<void> => {
+      for (let count = 0; count < 3; count++) await client.kv.put({ key: Buffer.from('k') })
+    }
+    slow.slowDisk(150)
+    await operator.pastes(await operator.finds([`slowDisk ${slow.name}`], sync), ['moveLeader'])
+    assert.notEqual(cluster.leader, slow)
+    slow.slowDisk(0)
+    await operator.pastes(await operator.finds(['frequentElections'], sync), ['showLoad'])
+  })
+
+  void test('authentication, the v2 API and a lost quorum', async (t) => {
+    const cluster = await startCluster({ bcryptCost: 4 })
+    freeAfter(t, () => cluster.close())
+    const [url = ''] = cluster.endpoints
+    const client = connect(t, [url])
+    const ids = new Map(
+      (await client.cluster.memberList({})).members.map(({ name, ID }) => [name, ID.toString(16)]),
+    )
+    await fetch(`${url}/v2/keys/k?value=v`, { method: 'PUT' })
+    const root = new Operator([`--endpoints=${url}`, '--user=root:secret'])
+    const hasOpenV2 = ({ findings }: Output): boolean => findings.some(({ kind }) => kind === 'openV2')
+    assert.ok(!hasOpenV2(await root.doctor(...PATIENT)))
+    await enableAuth(client)
+    assert.ok(hasOpenV2(await root.doctor(...PATIENT)))
+    await fetch(`${url}/v2/keys/k`, { method: 'DELETE' })
+
+    await Promise.all(cluster.members.slice(1).map((member) => member.kill()))
+    const { notChecked } = await root.finds([`noLeader ${[ids.get('m1')!, ids.get('m2')!].sort().join(' ')}`])
+    assert.match(notChecked.join('\n'), /Logging in needs a quorum/)
+
+    await cluster.members[0]!.kill()
+    const { code, stdout } = await root.run('doctor')
+    assert.equal(code, 2)
+    assert.match(stdout, /nothing is listening on .*\n\nCould not check the cluster/)
+  })
+
+  void test('space and alarms', async (t) => {
+    const { endpoint } = await ServerProcess.start(t, {
+      flags: [...CALM, `--quota-backend-bytes=${QUOTA_BYTES}`],
+    })
+    const client = connect(t, [endpoint])
+    // A printed command must not pass a flag whose variable is set.
+    const operator = new Operator([], [`ETCDCTL_ENDPOINTS=${endpoint}`])
+    const causeOf = ({ findings }: Output): unknown => findings[0]?.['cause']
+    await write(client, 0.15, 'one')
+    await operator.pastes(await operator.finds(['neverCompacted']), ['compact'])
+
+    await write(client, 1.5, 'one')
+    const full = await operator.finds(['noSpace m1'])
+    assert.deepEqual([causeOf(full), full.findings[0]?.['clearsItself']], ['history', true])
+    await operator.pastes(full, ['compact'])
+    await operator.finds([])
+
+    await write(client, 0.85, 'many')
+    const filling = await operator.finds(['fillingUp m1'])
+    assert.equal(causeOf(filling), 'liveKeys')
+    await operator.pastes(filling, ['findLargeKeys'])
+    await client.kv.deleteRange({ key: Buffer.from('/many/'), rangeEnd: Buffer.from('/many0') })
+    await operator.pastes(await operator.finds(['fillingUp m1']), ['compact'])
+
+    const grpc = new GrpcClient(endpoint)
+    freeAfter(t, () => grpc.close())
+    const { AlarmAction, AlarmType, MaintenanceService } = etcdserverpb
+    const memberID = (await client.maintenance.status(endpoint)).header?.memberId ?? 0n
+    for (const [alarm, kind] of [
+      [AlarmType.NOSPACE, 'noSpace'],
+      [AlarmType.CORRUPT, 'corrupt'],
+    ] as const) {
+      await grpc.call(MaintenanceService.Alarm, { action: AlarmAction.ACTIVATE, memberID, alarm })
+      await operator.pastes(await operator.finds([`${kind} m1`]), ['disarm'])
+    }
+
+    await write(client, 0.85, 'one')
+    await enableAuth(client)
+    const { stdout } = await operator.run('doctor', '--user=root:secret', ...PATIENT)
+    assert.match(
+      stdout,
+      /^WARNING: The store is filling up: m1 uses [^]* etcdctl --user=root compaction \d+ /,
+    )
+    assert.doesNotMatch(stdout, /secret/)
+  })
+
+  void test('certificates', async (t) => {
+    const tls = certificates(t, { leaf: 20, ca: 3 })
+    const { endpoint } = await ServerProcess.start(t, { flags: CALM, tls })
+    const { verdict, findings } = await operatorWithTls(endpoint, tls).finds(['certificateExpiry m1'])
+    const flags = (findings[0]!['certificates'] as { flag: string }[]).map(({ flag }) => flag)
+    assert.equal(verdict, 'critical')
+    assert.deepEqual(flags.slice(0, 3).sort(), ['cacert', 'peer-trusted-ca-file', 'trusted-ca-file'])
+    assert.deepEqual(flags.slice(3).sort(), ['cert', 'cert-file', 'peer-cert-file'])
+  })
+
+  for (const release of etcdReleases) {
+    const program = findEtcd(release)?.server
+    void test(`etcd ${release}`, { skip: skipWithout(program, `etcd ${release}`) ?? false }, async (t) => {
+      const hasV2 = release < '3.6'
+      const flags = [
+        ...CALM,
+        '--election-timeout=1000',
+        `--quota-backend-bytes=${QUOTA_BYTES}`,
+        ...(hasV2 ? ['--enable-v2'] : []),
+      ]
+      const { endpoint } = await ServerProcess.start(t, { program: program!, flags })
+      const client = connect(t, [endpoint])
+      const operator = new Operator([`--endpoints=${endpoint}`])
+      await operator.isHealthy()
+
+      const full = await operator.finds(['noSpace m1'], () => write(client, 1.5, 'one'))
+      await operator.pastes(full, ['findLargeKeys', 'compact', 'defragment', 'disarm'])
+      await enableAuth(client)
+      const root = new Operator([`--endpoints=${endpoint}`, '--user=root:secret'])
+      await root.finds(hasV2 ? ['openV2 m1'] : [])
+    })
+  }
+
+  void test('a mixed cluster with TLS', { skip: skipWithoutOracle }, async (t) => {
+    const tls = certificates(t, { leaf: 20, ca: 100 })
+    const cluster = await ClusterProcess.start(t, {
+      programs: [oracle, ourServer()],
+      flags: (program) => [
+        ...CALM,
+        '--election-timeout=3000',
+        ...(program === oracle ? [] : ['--cluster-version-max=3.7']),
+      ],
+      tls,
+    })
+    const { endpoint } = cluster.member('m1')
+    const { verdict, notChecked } = await operatorWithTls(endpoint, tls).finds([
+      'certificateExpiry m1 m2',
+      'evenVoters',
+    ])
+    assert.equal(verdict, 'warning')
+    assert.match(notChecked.join('\n'), /^m1: .*peer and CA certificates/)
+  })
+})
