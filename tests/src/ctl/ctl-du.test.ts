@@ -172,5 +172,10 @@ void test('du during NOSPACE and without a quorum, and its fallback with etcd', 
     const { stdout, stderr } = await runTool(ourCtlCommand(), `--endpoints=${endpoint}`, 'du', '/app/')
     assert.match(stdout, /^ +2 +3\.1 kB +unknown +\(total\)$[^]*does not report the size of its history/m)
     assert.equal(stderr, '')
+
+    // The page that reaches these values is sized for the small ones before them.
+    for (let i = 10; i < 50; i++) await etcd.kv.put({ key: latin1(`c/${i}`), value: Buffer.alloc(10_000) })
+    const limited = [...ourCtlCommand(), `--endpoints=${endpoint}`, '--max-recv-bytes=100000']
+    assert.match(await runWell(limited, 'du'), /^ *300 .*\(total\)$[^]*^ +40 .* c\/$/m)
   })
 })

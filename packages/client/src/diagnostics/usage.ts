@@ -51,9 +51,18 @@ async function usageFromReads(
   const rangeEnd = prefixEnd(request.prefix)
   let key = request.prefix.length > 0 ? request.prefix : ZERO
   let first: etcdserverpb.RangeResponse | undefined
-  for (let limit = PAGE_KEYS_FIRST, keysRead = 0; ;) {
+  for (let limit = PAGE_KEYS_FIRST, keysRead = 0, smallUntil = 0; ;) {
     const revision = BigInt(first?.header?.revision ?? 0)
-    const page = await readPage(kv, { key, rangeEnd, revision, limit: BigInt(limit) }, options)
+    let page: etcdserverpb.RangeResponse
+    try {
+      page = await readPage(kv, { key, rangeEnd, revision, limit: BigInt(limit) }, options)
+    } catch (error) {
+      if (limit <= PAGE_KEYS_FIRST) throw error
+      // Large values after many small ones can make a page too large or too slow. Any other error will recur.
+      smallUntil = keysRead + limit
+      limit = PAGE_KEYS_FIRST
+      continue
+    }
     first ??= page
     let pageBytes = 0
     for (const pair of page.kvs) {
@@ -66,7 +75,8 @@ async function usageFromReads(
     const last = page.kvs.at(-1)
     if (!page.more || last === undefined) break
     key = joinBytes([last.key, ZERO])
-    limit = Math.min(2 * limit, Math.ceil((limit * PAGE_BYTES) / pageBytes), PAGE_KEYS_MAX)
+    const limitMax = keysRead < smallUntil ? PAGE_KEYS_FIRST : PAGE_KEYS_MAX
+    limit = Math.min(2 * limit, Math.ceil((limit * PAGE_BYTES) / pageBytes), limitMax)
   }
   return etcdts.UsageResponse.create({ ...tally.finish(), header: first.header, historyUnknown: true })
 }
