@@ -1,4 +1,4 @@
-import { ApiError, bytesOf } from '@etcd-ts/api'
+import { ApiError, bytesOf, joinBytes } from '@etcd-ts/api'
 import { usageOf } from '@etcd-ts/client'
 import { ROWS_MAX } from '@etcd-ts/client/usage-tally'
 import type { Command, Invocation } from '../cli/command.ts'
@@ -8,6 +8,11 @@ import { display } from '../output/display.ts'
 import { usageViews } from '../output/usage.ts'
 import { ExitCode, ExitError, badArguments } from '../process/exit.ts'
 import { Progress } from './check/progress.ts'
+
+/** Unless `--command-timeout` is given. A full store of small keys takes longer to scan than that flag's default. */
+const SCAN_TIMEOUT_MS = 120_000
+/** Appended to a prefix, it selects practically no key. */
+const UNUSED_SUFFIX = new Uint8Array(16).fill(0xff)
 
 export const du: Command = {
   name: 'du',
@@ -46,7 +51,15 @@ async function run(invocation: Invocation): Promise<void> {
     if (keysRead < keysTotal && io.errIsTerminal) progress ??= new Progress(io, keysTotal, 'err')
     progress?.show(keysRead)
   }
-  const usage = await usageOf(client, request, { timeoutMs: session.timeoutMs, onProgress })
+  let { timeoutMs } = session
+  if (!flags.changed('command-timeout')) {
+    // An empty scan comes first, so that an unreachable member is reported as soon as by other commands.
+    await usageOf(client, { prefix: joinBytes([request.prefix, UNUSED_SUFFIX]) }, { timeoutMs }).catch(
+      explain,
+    )
+    timeoutMs = SCAN_TIMEOUT_MS
+  }
+  const usage = await usageOf(client, request, { timeoutMs, onProgress })
     .catch(explain)
     .finally(() => progress?.erase())
   display(io, session.format, usageViews(usage, session))
