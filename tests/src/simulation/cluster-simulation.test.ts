@@ -48,6 +48,25 @@ void test('the same seed gives the same history', async () => {
   assert.deepEqual(second.cluster.journal, first.cluster.journal)
 })
 
+void test('a member that fails to install a snapshot does not spin while it waits to take one', () =>
+  new ClusterSimulation(1035, {
+    features: [
+      'bulk',
+      'leases',
+      'renewals',
+      'alarms',
+      'maintenance',
+      'crashes',
+      'partitions',
+      'slowEntries',
+      'client',
+      'snapshots',
+      'finestSlices',
+      'quota',
+      'compactions',
+    ],
+  }).survive())
+
 void test('after a loss of power, and alone, a member knows that the entries in its backend were committed', async () => {
   for (let seed = 1; seed <= 10; seed++) {
     const flags = ['--backend-batch-interval=20ms']

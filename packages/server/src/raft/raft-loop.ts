@@ -204,9 +204,16 @@ export class RaftLoop {
     if (this.#isStarted) await this.#applyQueue.idle()
   }
 
-  /** Runs `work` at an entry boundary, with apply paused. A failure of `work` is fatal to the member. */
+  /**
+   * Runs `work` at an entry boundary, with apply paused, unless the loop stops while it waits for one. A failure of
+   * `work` is fatal to the member.
+   */
   async betweenEntries(work: () => Promise<void>): Promise<void> {
-    while (this.#installing !== undefined || this.isApplying) await this.idle()
+    while (this.#installing !== undefined || this.isApplying) {
+      await this.idle()
+      // An installation that was interrupted leaves `#installing` set, and this loop would spin.
+      if (this.#isStopped) return
+    }
     await this.#applyQueue.pauseFor(work())
   }
 

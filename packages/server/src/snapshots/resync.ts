@@ -87,6 +87,7 @@ export class Resync {
       markSuspect(backend) // the next round verifies the new database
       return
     }
+    if (signal.aborted) return
     clearSuspect(backend)
     logger.error(
       'only members that run etcd have the correct data: remove this member and add it again',
